@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/base/config.h"
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "common/log.h"
@@ -105,6 +106,9 @@ TEST_F(ConnectionLimiterTest, WhoeverIsTurnedAwayForWantOfFilesIsToldOfWithWhatT
 }
 
 TEST_F(ConnectionLimiterTest, WithoutAFileToAcceptThemConnectionsWaitAndThatIsTold) {
+#ifdef ABSL_HAVE_ADDRESS_SANITIZER  // Whose builds have UndefinedBehaviorSanitizer, too.
+  GTEST_SKIP() << "the check of vptrs opens a pipe, and without one calls every object invalid";
+#endif
   const int client = socket(AF_INET, SOCK_STREAM, 0);
   ASSERT_GE(client, 0);
   Allow(static_cast<rlim_t>(client) + 1);  // The other end would need the next number.
