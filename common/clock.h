@@ -27,6 +27,9 @@ struct NodeTimeline {
 
 using Instant = std::chrono::time_point<NodeTimeline, Duration>;
 
+// Milliseconds since 1970, in which keys end. Unlike instants, these are compared between nodes.
+using UnixMillis = uint64_t;
+
 // Where an instant comes from, for the rooms that live in time (runtime, rpc).
 // Threading: thread-safe.
 class Clock {

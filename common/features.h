@@ -33,6 +33,9 @@ enum class Feature : uint32_t {
   kLevelInCards = 2,       // Records of the topology have the level that each member knows.
   kRequestPurpose = 2,     // Entries and sessions have what a request id was used for.
   kForwardedRequests = 3,  // Nodes forward the requests of clients as clients send them.
+  kKeyTags = 3,            // Topologies say whether keys are placed by their tags.
+  kExpiry = 3,             // Entries have a time, values an end, writes further conditions.
+  kScan = 3,               // Nodes read ranges of keys for each other.
 };
 
 // Whether whoever knows `level` can read `feature`.

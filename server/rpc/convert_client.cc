@@ -173,7 +173,9 @@ Asked FromProto(pb::PipelineRequest::Operation& in) {
       return FromProto(*in.mutable_increment());
     case pb::PipelineRequest::Operation::kBatch:
       return FromProto(*in.mutable_batch());
+    case pb::PipelineRequest::Operation::kWrite:
     case pb::PipelineRequest::Operation::REQUEST_NOT_SET:
+    case pb::PipelineRequest::Operation::kScan:
       break;
   }
   return BadRequest("request", "the operation has no request that this node knows");
@@ -271,7 +273,9 @@ void ToProto(node::Answer answer, pb::PipelineRequest::Operation::RequestCase as
       return ToProto(std::move(answer), *out.mutable_increment());
     case pb::PipelineRequest::Operation::kBatch:
       return ToProto(std::move(answer), *out.mutable_batch());
+    case pb::PipelineRequest::Operation::kWrite:
     case pb::PipelineRequest::Operation::REQUEST_NOT_SET:
+    case pb::PipelineRequest::Operation::kScan:
       break;
   }
   KVD_CHECK(false, "what has no request is refused before it reaches the node");

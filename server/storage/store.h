@@ -29,6 +29,7 @@ using Generation = uint64_t;
 struct StoredValue {
   Version version = 0;
   std::string value;
+  UnixMillis expires_at = 0;  // 0: never.
 
   friend bool operator==(const StoredValue&, const StoredValue&) = default;
 };
@@ -44,9 +45,15 @@ struct KnownValue {
 struct StoredHead {
   Version version = 0;
   uint64_t bytes = 0;  // Of the value.
+  UnixMillis expires_at = 0;
 
   friend bool operator==(const StoredHead&, const StoredHead&) = default;
 };
+
+// Whether a value with this end is absent in a partition whose time is `time`.
+constexpr bool HasExpired(UnixMillis expires_at, UnixMillis time) {
+  return expires_at != 0 && expires_at <= time;
+}
 
 // How far a partition has been applied; written in the same batch as the entries' effects.
 struct AppliedRecord {
@@ -62,6 +69,9 @@ struct AppliedRecord {
   // Where a snapshot installed this generation; 0: none did. The data may be ahead of its log at
   // this very index, because the log is reset after the switch.
   Index snapshot_index = 0;
+
+  // The latest time that an entry carried. It alone decides what has expired.
+  UnixMillis time = 0;
 
   friend bool operator==(const AppliedRecord&, const AppliedRecord&) = default;
 };

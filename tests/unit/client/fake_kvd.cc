@@ -348,7 +348,9 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
                          answer.mutable_increment(), answer);
       case Operation::kBatch:
         return AnswerOne(&Services::Batch, context, asked.batch(), answer.mutable_batch(), answer);
+      case Operation::kWrite:
       case Operation::REQUEST_NOT_SET:
+      case Operation::kScan:
         break;
     }
     return {grpc::StatusCode::INVALID_ARGUMENT, "no request"};
