@@ -9,7 +9,9 @@
 #include <string_view>
 #include <vector>
 
+#include <chrono>
 #include "common/clock.h"
+#include "common/key_placement.h"
 #include "common/types.h"
 #include "common/uuid.h"
 
@@ -110,6 +112,10 @@ struct NodeLoad {
   bool disk_full = false;     // Puts to what the node owns are refused.
   bool disk_stalled = false;  // Writes take too long: the node gives what it owns to others.
 
+  // Of the partitions that the node has a replica of, the one with the most keys.
+  uint32_t largest_partition = 0;
+  uint64_t largest_partition_keys = 0;
+
   // In percent, rounded down; nullopt: not known.
   [[nodiscard]] std::optional<uint64_t> disk_free_percent() const {
     if (disk_capacity_bytes == 0) return std::nullopt;
@@ -133,6 +139,9 @@ struct NodeStatus {
 
   // Log entries committed and not yet applied by its replicas; nullopt: not known.
   std::optional<uint64_t> behind;
+
+  // How far its clock is ahead of the answering node's; negative: behind. nullopt: not known.
+  std::optional<std::chrono::milliseconds> clock_ahead = {};
 };
 
 // What clients asked of a node since it started: how many operations were answered within each of
@@ -189,9 +198,14 @@ struct Ring {
   Epoch epoch;
   uint32_t replication = 0;
   std::vector<RingNode> nodes;
-  std::vector<RingPartition>
-      partitions;  // A power of two of them; see PartitionOf in common/hash.h.
+  std::vector<RingPartition> partitions;  // A power of two of them.
   std::string endpoint;
+  bool key_tags = false;
+
+  // Finds the partition of a key.
+  [[nodiscard]] KeyPlacement key_placement() const {
+    return {static_cast<uint32_t>(partitions.size()), key_tags};
+  }
 };
 
 }  // namespace kvd::client

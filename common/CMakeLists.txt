@@ -1,5 +1,5 @@
 kvd_room(common
-  SOURCES bytes.cc check.cc hash.cc manual_page.cc names.cc refusal.cc uuid.cc
+  SOURCES bytes.cc check.cc hash.cc key_placement.cc manual_page.cc names.cc refusal.cc uuid.cc
   DEPS absl::status absl::statusor
   PRIVATE fmt::fmt PkgConfig::XXHASH)
 

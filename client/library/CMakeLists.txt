@@ -20,8 +20,8 @@ target_link_libraries(kvd_library
 set(headers
   client/admin.h client/answers.h client/change.h client/client.h client/error.h client/pipeline.h
   client/request_id.h client/result.h
-  common/check.h common/clock.h common/hash.h common/log.h common/random.h common/refusal.h
-  common/types.h common/uuid.h)
+  common/check.h common/clock.h common/hash.h common/key_placement.h common/log.h
+  common/random.h common/refusal.h common/types.h common/uuid.h)
 list(TRANSFORM headers PREPEND ${PROJECT_SOURCE_DIR}/)
 target_sources(kvd_library
   PUBLIC FILE_SET HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR} FILES ${headers})

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "common/features.h"
+#include "common/key_placement.h"
 #include "common/status.h"
 #include "common/types.h"
 #include "common/uuid.h"
@@ -118,6 +119,9 @@ struct Topology {
   uint32_t desired_replication = 0;
   uint32_t replication = 0;
 
+  // Whether keys are placed by their tags: all founders knew them. It never changes.
+  bool key_tags = false;
+
   std::vector<Member> members;  // In order of id.
 
   // Per partition, in ring order: the first one is the preferred owner's. An id is never reused.
@@ -137,6 +141,7 @@ struct Topology {
   JobId next_job{1};
 
   [[nodiscard]] uint32_t partitions() const { return static_cast<uint32_t>(ring.size()); }
+  [[nodiscard]] KeyPlacement key_placement() const { return {partitions(), key_tags}; }
 
   // Whether nodes of this cluster may write, propose and send `feature`: every member can read it.
   [[nodiscard]] bool Permits(Feature feature) const { return Includes(feature_level, feature); }
@@ -179,7 +184,8 @@ struct Topology {
 // Decoding refuses damage and inconsistency with DATA_LOSS, and a newer format or a feature level
 // that this build does not know with FAILED_PRECONDITION. A record of format 1, which knew members
 // and ring alone, is read as what FoundTopology() would make of it today. Format 3 adds the cards'
-// feature levels: until all members can read it, format 2 is written.
+// feature levels: until all members can read it, format 2 is written. Format 4 has the same
+// fields, and says that the cluster has key tags.
 [[nodiscard]] std::string EncodeTopology(const Topology& topology);
 [[nodiscard]] StatusOr<Topology> DecodeTopology(std::string_view bytes);
 
