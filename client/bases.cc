@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "common/hash.h"
-
 namespace kvd::client {
 
 void Bases::Learn(PartitionId partition, Index index) {
@@ -14,8 +12,8 @@ void Bases::Learn(PartitionId partition, Index index) {
 
 void Bases::Learn(const Ring& ring) {
   const absl::MutexLock lock(&mu_);
-  partitions_ = static_cast<uint32_t>(ring.partitions.size());
-  for (uint32_t p = 0; p < partitions_; ++p) {
+  placement_ = ring.key_placement();
+  for (uint32_t p = 0; p < placement_->partitions; ++p) {
     Index& known = known_[PartitionId{p}];
     known = std::max(known, ring.partitions[p].base);
   }
@@ -23,9 +21,9 @@ void Bases::Learn(const Ring& ring) {
 
 Index Bases::Of(std::string_view key) const {
   const absl::MutexLock lock(&mu_);
-  if (partitions_ == 0) return 0;
-  const auto it = known_.find(PartitionOf(key, partitions_));
-  return it == known_.end() ? 0 : it->second;
+  if (!placement_) return 0;
+  const auto it = known_.find(placement_->PartitionOf(key));
+  return it == known_.end() ? 0 : placement_->BaseFromIndex(key, it->second);
 }
 
 }  // namespace kvd::client

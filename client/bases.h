@@ -4,13 +4,14 @@
 // Threading: thread-safe, by one lock held for a few instructions.
 #pragma once
 
-#include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
 #include "client/answers.h"
+#include "common/key_placement.h"
 #include "common/types.h"
 
 namespace kvd::client {
@@ -20,15 +21,15 @@ class Bases {
   // An index of `partition` that exists. Lower ones than known are ignored.
   void Learn(PartitionId partition, Index index) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // All partitions, and how many there are.
+  // All partitions, and how keys are placed.
   void Learn(const Ring& ring) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Of the partition of `key`; 0 if none is known, or no ring was learnt yet.
+  // The base for a write of `key`; 0 if none is known, or no ring was learnt yet.
   [[nodiscard]] Index Of(std::string_view key) const ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
   mutable absl::Mutex mu_;
-  uint32_t partitions_ ABSL_GUARDED_BY(mu_) = 0;
+  std::optional<KeyPlacement> placement_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<PartitionId, Index> known_ ABSL_GUARDED_BY(mu_);
 };
 

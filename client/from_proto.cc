@@ -59,6 +59,7 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
       .behind = std::nullopt,
   };
   if (node.has_behind()) status.behind = node.behind();
+  if (node.has_clock_ahead_ms()) status.clock_ahead = milliseconds(node.clock_ahead_ms());
   if (node.has_load()) {
     status.load = NodeLoad{.keys = node.load().keys(),
                            .disk_bytes = node.load().disk_bytes(),
@@ -67,7 +68,9 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
                            .disk_free_bytes = node.load().disk_free_bytes(),
                            .disk_capacity_bytes = node.load().disk_capacity_bytes(),
                            .disk_full = node.load().disk_full(),
-                           .disk_stalled = node.load().disk_stalled()};
+                           .disk_stalled = node.load().disk_stalled(),
+                           .largest_partition = node.load().largest_partition(),
+                           .largest_partition_keys = node.load().largest_partition_keys()};
   }
   return status;
 }
@@ -261,7 +264,8 @@ std::optional<Ring> FromProto(const v1::GetRingResponse& response) {
             .replication = response.replication(),
             .nodes = {},
             .partitions = {},
-            .endpoint = {}};
+            .endpoint = {},
+            .key_tags = response.key_tags()};
   for (const auto& node : response.nodes()) {
     ring.nodes.push_back({.name = node.name(),
                           .address = node.address(),

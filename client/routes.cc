@@ -2,11 +2,10 @@
 
 #include <algorithm>
 
-#include "common/hash.h"
-
 namespace kvd::client {
 
 void Routes::Learn(const Ring& ring) {
+  placement_ = ring.key_placement();
   nodes_.clear();
   for (const RingNode& node : ring.nodes) {
     nodes_.push_back({.name = node.name, .address = node.address});
@@ -24,7 +23,7 @@ bool Routes::Learn(PartitionId partition, std::string_view owner) {
 
 const std::string* Routes::AddressOf(std::string_view key) const {
   if (owners_.empty()) return nullptr;
-  const PartitionId partition = PartitionOf(key, static_cast<uint32_t>(owners_.size()));
+  const PartitionId partition = placement_.PartitionOf(key);
   return &nodes_[owners_[partition.value]].address;
 }
 

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "client/answers.h"
+#include "common/key_placement.h"
 #include "common/types.h"
 
 namespace kvd::client {
@@ -40,6 +41,7 @@ class Routes {
     std::string address;
   };
 
+  KeyPlacement placement_;
   std::vector<Node> nodes_;
   std::vector<uint32_t> owners_;  // By partition; positions in `nodes_`.
 };

@@ -17,22 +17,26 @@ std::optional<std::string_view> KeyTagOf(std::string_view key) {
   return key.substr(open + 1, close - open - 1);
 }
 
+std::optional<std::string_view> KeyPlacement::TagOf(std::string_view key) const {
+  return tags ? KeyTagOf(key) : std::nullopt;
+}
+
 PartitionId KeyPlacement::PartitionOf(std::string_view key) const {
-  return kvd::PartitionOf(tags ? KeyTagOf(key).value_or(key) : key, partitions);
+  return kvd::PartitionOf(TagOf(key).value_or(key), partitions);
 }
 
 std::optional<PartitionId> KeyPlacement::PartitionOfPrefix(std::string_view prefix) const {
-  if (!tags || !KeyTagOf(prefix)) return std::nullopt;
+  if (!TagOf(prefix)) return std::nullopt;
   return PartitionOf(prefix);
 }
 
-Index KeyPlacement::BaseFromIndex(Index index) const {
-  return tags ? index | kBaseKnowsTags : index;
+Index KeyPlacement::BaseFromIndex(std::string_view key, Index index) const {
+  return TagOf(key) ? index | kBaseKnowsTags : index;
 }
 
-Index KeyPlacement::IndexFromBase(Index base) const {
+Index KeyPlacement::IndexFromBase(std::string_view key, Index base) const {
   const bool knows_tags = (base & kBaseKnowsTags) != 0;
-  return knows_tags == tags ? base & ~kBaseKnowsTags : 0;
+  return knows_tags || !TagOf(key) ? base & ~kBaseKnowsTags : 0;
 }
 
 }  // namespace kvd

@@ -22,16 +22,19 @@ struct KeyPlacement {
   uint32_t partitions = 1;  // A power of two.
   bool tags = false;
 
+  // The tag that places `key`; nullopt: the whole key does.
+  [[nodiscard]] std::optional<std::string_view> TagOf(std::string_view key) const;
+
   [[nodiscard]] PartitionId PartitionOf(std::string_view key) const;
 
   // The partition of all keys that begin with `prefix`, if the prefix holds a whole tag.
   [[nodiscard]] std::optional<PartitionId> PartitionOfPrefix(std::string_view prefix) const;
 
   // The base of a request id is an index of the key's partition. A client that does not know tags
-  // takes it from the wrong partition, and a base that is too high lets a retry apply twice. In a
-  // cluster with tags, a base therefore counts only if its highest bit is set.
-  [[nodiscard]] Index BaseFromIndex(Index index) const;
-  [[nodiscard]] Index IndexFromBase(Index base) const;
+  // takes it from the wrong partition, and a base that is too high lets a retry apply twice. For a
+  // key that is placed by its tag, a base therefore counts only if its highest bit is set.
+  [[nodiscard]] Index BaseFromIndex(std::string_view key, Index index) const;
+  [[nodiscard]] Index IndexFromBase(std::string_view key, Index base) const;
 
   friend bool operator==(const KeyPlacement&, const KeyPlacement&) = default;
 };

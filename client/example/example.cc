@@ -7,7 +7,6 @@
 #include <string>
 
 #include "client/client.h"
-#include "common/hash.h"
 
 namespace {
 
@@ -57,7 +56,7 @@ int Tour(const Client& client) {
   const auto ring = client.GetRing();
   if (!ring.ok()) return Complain("ring", ring.error());
   const auto partitions = static_cast<uint32_t>(ring->partitions.size());
-  const uint32_t partition = kvd::PartitionOf(key, partitions).value;
+  const uint32_t partition = ring->key_placement().PartitionOf(key).value;
   const uint32_t owner = ring->partitions[partition].owner;
   std::printf("ring    partition %u of %u, owned by %s\n", partition, partitions,
               ring->nodes[owner].name.c_str());

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "common/bytes.h"
-#include "common/hash.h"
+#include "common/key_placement.h"
 #include "common/names.h"
 #include "server/node/requests.h"
 
@@ -44,25 +44,31 @@ std::optional<Refusal> RefuseValue(uint64_t bytes, const RequestLimits& limits) 
   return TooLarge(Reason::kValueTooLarge, "value", bytes, limits.max_value_bytes);
 }
 
+Refusal InDifferentPartitions(std::string_view a, std::string_view b, KeyPlacement placement) {
+  const std::string_view advice =
+      placement.tags ? "give its keys one tag, as in {user:42}:cart and {user:42}:total"
+                     : "key tags need a cluster that was founded with them";
+  return BadRequest("items", fmt::format("keys {} and {} are in different partitions ({} and {}); "
+                                         "a batch is atomic within one partition only: {}",
+                                         Quoted(a), Quoted(b), placement.PartitionOf(a).value,
+                                         placement.PartitionOf(b).value, advice));
+}
+
 // What the keys of a batch may not be beside each other.
-std::optional<Refusal> RefuseBatch(const partition::KeyUses& keys, uint32_t partitions) {
+std::optional<Refusal> RefuseBatch(const partition::KeyUses& keys, KeyPlacement placement) {
   if (keys.empty() || keys.size() > kMaxBatchItems) {
     return BadRequest("items", fmt::format("a batch has 1 to {} items, this one has {}",
                                            kMaxBatchItems, keys.size()));
   }
-  const PartitionId partition = PartitionOf(keys.front().key, partitions);
+  const PartitionId partition = placement.PartitionOf(keys.front().key);
   std::set<std::string_view> distinct;
   uint64_t bytes = 0;
   for (const partition::KeyUse& use : keys) {
     if (!distinct.insert(use.key).second) {
       return BadRequest("items", fmt::format("key {} is twice in the batch", Quoted(use.key)));
     }
-    if (PartitionOf(use.key, partitions) != partition) {
-      return BadRequest("items",
-                        fmt::format("keys {} and {} are in different partitions ({} and "
-                                    "{}); a batch is atomic within one partition only",
-                                    Quoted(keys.front().key), Quoted(use.key), partition.value,
-                                    PartitionOf(use.key, partitions).value));
+    if (placement.PartitionOf(use.key) != partition) {
+      return InDifferentPartitions(keys.front().key, use.key, placement);
     }
     bytes += use.key.size() + use.value_bytes;
   }
@@ -168,7 +174,7 @@ std::optional<Refusal> Admission::RefuseSizes(const Operation& operation) const 
   const auto* command = std::get_if<Command>(&operation);
   const bool is_batch =
       command != nullptr && std::holds_alternative<partition::Batch>(command->mutation);
-  return is_batch ? RefuseBatch(keys, context_.topology->partitions()) : std::nullopt;
+  return is_batch ? RefuseBatch(keys, context_.topology->key_placement()) : std::nullopt;
 }
 
 std::optional<Refusal> Admission::Refuse(NodeId peer, const Forward& forward,

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "common/check.h"
-#include "common/hash.h"
 #include "server/topology/reports.h"
 
 namespace kvd::node {
@@ -25,7 +24,7 @@ std::vector<NodeId> Context::DesiredNodes(PartitionId partition) const {
 
 PartitionId Context::PartitionFor(const Operation& operation) const {
   if (std::holds_alternative<Administer>(operation)) return topology::kSystemPartition;
-  return PartitionOf(KeyOf(operation), topology->partitions());
+  return topology->key_placement().PartitionOf(KeyOf(operation));
 }
 
 bool Context::HasGroup(GroupId group) const {

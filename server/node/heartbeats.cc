@@ -47,7 +47,8 @@ Load Heartbeats::LoadAt(Instant now) const {
           .version = KVD_VERSION,
           .disk_free_bytes = disk.capacity_bytes - disk.used_bytes,
           .disk_capacity_bytes = disk.capacity_bytes,
-          .disk_full = disk_.room().full};
+          .disk_full = disk_.room().full,
+          .largest = replicas_ ? replicas_->FindLargest() : PartitionKeys{}};
 }
 
 // The groups that this shard leads are counted as the peers were told: so all nodes say the same.

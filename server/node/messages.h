@@ -3,6 +3,7 @@
 // Pure values.
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -59,6 +60,14 @@ struct Room {
   std::optional<uint64_t> takes_up_to = {};
 };
 
+// The keys of one partition. The partition with more keys compares greater.
+struct PartitionKeys {
+  uint64_t keys = 0;
+  PartitionId partition = {};
+
+  friend auto operator<=>(const PartitionKeys&, const PartitionKeys&) = default;
+};
+
 // What a node tells of itself.
 struct Load {
   uint64_t keys = 0;
@@ -72,6 +81,8 @@ struct Load {
   uint64_t disk_free_bytes = 0;
   uint64_t disk_capacity_bytes = 0;
   bool disk_full = false;  // See Room.
+
+  PartitionKeys largest = {};  // Of the partitions that it has a replica of.
 };
 
 // A node may be divided into shards, see shard.h: this is one of `count`. REQUIRES: index < count.

@@ -244,6 +244,7 @@ void Peers::Describe(NodeId peer, Instant now, NodeView& view) const {
     const bool stalled = view.load && view.load->disk_stalled;
     if (!view.load) view.load = told.load;
     view.load->keys = keys + told.load.keys;
+    view.load->largest = std::max(view.load->largest, told.load.largest);
     view.load->disk_stalled = stalled || told.load.disk_stalled;
     draining = draining || told.draining;
   }

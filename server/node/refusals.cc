@@ -63,4 +63,11 @@ Refusal GaveUp(const Context& context, const RoutingTable& routes, const Request
   return routes.NoMajority(request.partition, request.is_write());
 }
 
+Refusal TooEarly(const Context& context) {
+  const std::string& self = context.card.name;
+  return {.reason = Reason::kNodeJoining,
+          .message = fmt::format("{} did not serve yet when the request arrived; try again", self),
+          .metadata = {{"node", self}}};
+}
+
 }  // namespace kvd::node

@@ -28,4 +28,7 @@ namespace kvd::node {
 [[nodiscard]] Refusal GaveUp(const Context& context, const RoutingTable& routes,
                              const Request& request);
 
+// The call was given to a shard before the node knew whether its cluster has key tags.
+[[nodiscard]] Refusal TooEarly(const Context& context);
+
 }  // namespace kvd::node

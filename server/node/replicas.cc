@@ -261,6 +261,15 @@ uint64_t Replicas::CountKeys() const {
   return keys;
 }
 
+PartitionKeys Replicas::FindLargest() const {
+  PartitionKeys largest;
+  for (const auto& [partition, replica] : replicas_) {
+    const uint64_t keys = replica.size().keys;
+    if (partition != topology::kSystemPartition && keys > largest.keys) largest = {keys, partition};
+  }
+  return largest;
+}
+
 std::optional<Instant> Replicas::OldestWrite() const {
   std::optional<Instant> oldest;
   for (const auto& [partition, replica] : replicas_) {

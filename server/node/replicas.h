@@ -134,6 +134,7 @@ class Replicas {
 
   // Of all partitions here, without the system group.
   [[nodiscard]] uint64_t CountKeys() const;
+  [[nodiscard]] PartitionKeys FindLargest() const;
 
   [[nodiscard]] const GroupCounts& counts() const { return counts_; }
 

@@ -1,9 +1,23 @@
 #include "server/node/request_answers.h"
 
+#include <cstdlib>
+#include <string>
 #include <utility>
 #include <variant>
 
 namespace kvd::node {
+namespace {
+
+// The owner tells an index. The client needs the base that it can send.
+void ConvertBase(const Context& context, const Request& request, Refusal& refusal) {
+  const auto told = refusal.metadata.find("base");
+  if (refusal.reason != Reason::kBaseTooOld || told == refusal.metadata.end()) return;
+  const Index index = std::strtoull(told->second.c_str(), nullptr, 10);
+  const KeyPlacement placement = context.topology->key_placement();
+  told->second = std::to_string(placement.BaseFromIndex(KeyOf(request.operation), index));
+}
+
+}  // namespace
 
 void RequestAnswers::Give(const Request& request, Result result) {
   if (request.answered) return;
@@ -17,7 +31,9 @@ void RequestAnswers::Give(const Request& request, Result result) {
   }
   Answer answer{
       .result = std::move(result), .partition = request.partition, .stale_by = request.stale_by};
-  if (!std::holds_alternative<Refusal>(answer.result)) {
+  if (auto* refusal = std::get_if<Refusal>(&answer.result)) {
+    ConvertBase(context_, request, *refusal);
+  } else {
     answer.owner = context_.NameOf(request.owner);
     answer.hops = request.owner == context_.self ? 0 : request.relayed ? 2 : 1;
   }

@@ -53,7 +53,7 @@ struct ToResult {
   Result operator()(const partition::BaseTooOld& old) const {
     return Refused(Reason::kBaseTooOld, partition,
                    fmt::format("partition {} has forgotten requests up to index {}; not applied by "
-                               "this call: ask for the ring, and send it with a younger base",
+                               "this call: send it with the base that this refusal names",
                                partition.value, old.floor),
                    {{"base", fmt::to_string(old.floor)}});
   }

@@ -42,6 +42,12 @@ void RequestRouter::OnCall(CallId call, Operation operation, std::optional<Durat
     return answers_.Give(request, *std::move(refusal));
   }
   request.partition = context_.PartitionFor(operation);
+  if (!context_.shard.Holds(request.partition)) return answers_.Give(request, TooEarly(context_));
+  // Between nodes and in the log, a base is a plain index.
+  if (auto* command = std::get_if<Command>(&operation); command != nullptr && command->id) {
+    Index& base = command->id->base;
+    base = context_.topology->key_placement().IndexFromBase(KeyOf(operation), base);
+  }
   request.operation = std::move(operation);
   Route(requests_.Add(std::move(request)), now);
 }

@@ -89,6 +89,7 @@ void Merge(ClusterView& first, const ClusterView& other) {
     const bool is_self = to.card.uuid == first.self.uuid;
     if (!is_self || !to.load || !from.load) continue;
     to.load->keys += from.load->keys;
+    to.load->largest = std::max(to.load->largest, from.load->largest);
     to.load->disk_stalled = to.load->disk_stalled || from.load->disk_stalled;
   }
 }
@@ -152,7 +153,7 @@ Counts Node::CountsAt(Instant now) const {
 std::optional<RingView> Node::ViewRing(Instant now) const {
   const topology::Topology* topology = context_.topology;
   if (topology == nullptr) return std::nullopt;
-  RingView view{.cluster = ViewCluster(now), .partitions = {}};
+  RingView view{.cluster = ViewCluster(now), .partitions = {}, .key_tags = topology->key_tags};
   for (uint32_t p = 0; p < topology->partitions(); ++p) {
     PartitionView partition;
     for (const raft::ReplicaDescriptor& replica : topology->ring[p]) {

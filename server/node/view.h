@@ -73,6 +73,7 @@ struct PartitionView {
 struct RingView {
   ClusterView cluster;
   std::vector<PartitionView> partitions;  // All of them; of those of other shards the replicas.
+  bool key_tags = false;
 };
 
 // Adds what another shard of the same node has to show to the view of the first one. One of them

@@ -317,6 +317,8 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
     status.mutable_load()->set_disk_capacity_bytes(node.load->disk_capacity_bytes);
     status.mutable_load()->set_disk_full(node.load->disk_full);
     status.mutable_load()->set_disk_stalled(node.load->disk_stalled);
+    status.mutable_load()->set_largest_partition(node.load->largest.partition.value);
+    status.mutable_load()->set_largest_partition_keys(node.load->largest.keys);
   }
 }
 
@@ -325,6 +327,7 @@ void ToProto(const node::RingView& view, pb::GetRingResponse& out) {
   out.set_cluster_id(view.cluster.cluster_id.ToBytes());
   out.set_epoch(view.cluster.epoch.value);
   out.set_replication(view.cluster.replication);
+  out.set_key_tags(view.key_tags);
   for (const node::NodeView& node : view.cluster.nodes) {
     pb::RingNode& member = *out.add_nodes();
     member.set_name(node.card.name);

@@ -56,7 +56,9 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
                                .version = in.version(),
                                .disk_free_bytes = in.disk_free_bytes(),
                                .disk_capacity_bytes = in.disk_capacity_bytes(),
-                               .disk_full = in.disk_full()},
+                               .disk_full = in.disk_full(),
+                               .largest = {.keys = in.largest_partition_keys(),
+                                           .partition = PartitionId{in.largest_partition()}}},
                       .behind = in.you_are_behind(),
                       .sent = in.sent(),
                       .seen = in.seen(),
@@ -75,6 +77,8 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
 void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   if (in.heard_ago) out.set_heard_ms_ago(ToMilliseconds(*in.heard_ago));
   out.set_keys(in.load.keys);
+  out.set_largest_partition(in.load.largest.partition.value);
+  out.set_largest_partition_keys(in.load.largest.keys);
   out.set_disk_bytes(in.load.disk_bytes);
   out.set_behind(in.load.behind);
   out.set_you_are_behind(in.behind);

@@ -7,7 +7,7 @@
 
 #include "absl/time/clock.h"
 #include "common/check.h"
-#include "common/hash.h"
+#include "common/key_placement.h"
 #include "server/runtime/effect_lock.h"
 #include "server/runtime/thread_name.h"
 
@@ -89,6 +89,7 @@ Runtime::Runtime(Options options, storage::Log& log, storage::DataDir& data_dir,
                  partition::StateMachines& machines, const Clock& clock, Logger& logger)
     : options_(std::move(options)),
       partitions_(options_.node.founding.terms.partitions),
+      key_tags_(options_.node.founding.topology && options_.node.founding.topology->key_tags),
       log_(log),
       data_dir_(data_dir),
       machines_(machines),
@@ -128,7 +129,8 @@ uint32_t Runtime::ShardFor(const node::Operation& operation) const {
   if (shards() == 1 || std::holds_alternative<node::Administer>(operation)) {
     return node::kFirstShard;
   }
-  return node::ShardOf(PartitionOf(KeyOf(operation), partitions_), shards());
+  const KeyPlacement placement{.partitions = partitions_, .tags = key_tags_};
+  return node::ShardOf(placement.PartitionOf(KeyOf(operation)), shards());
 }
 
 bool Runtime::Post(uint32_t shard, Event event, bool always, size_t work) {
@@ -312,7 +314,10 @@ void Runtime::DispatchToDisk(std::span<node::Effects> wanted) {
   if (!appends.empty()) writer_->Append(std::move(appends));
   for (node::Effects& effects : wanted) {
     if (effects.founding.bind) writer_->Bind(*effects.founding.bind);
-    if (effects.founding.store) writer_->StoreTopology(*effects.founding.store);
+    if (effects.founding.store) {
+      key_tags_ = effects.founding.store->key_tags;
+      writer_->StoreTopology(*effects.founding.store);
+    }
     if (effects.incarnations) writer_->StoreIncarnations(*std::move(effects.incarnations));
   }
   applier_->Do({.applies = Collect(wanted, &node::Effects::applies),

@@ -173,6 +173,7 @@ class Runtime final : public Watch {
 
   Options options_;
   const uint32_t partitions_;
+  std::atomic<bool> key_tags_;  // Of the topology. Set before any shard serves by it.
   storage::Log& log_;
   storage::DataDir& data_dir_;
   partition::StateMachines& machines_;

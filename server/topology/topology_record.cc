@@ -15,7 +15,8 @@
 namespace kvd::topology {
 namespace {
 
-constexpr uint8_t kTopologyFormat = 3;
+constexpr uint8_t kTopologyFormat = 4;
+constexpr uint8_t kFormatWithoutTags = 3;
 constexpr uint8_t kFormatWithoutLevels = 2;  // Of the cards: the first release writes it.
 
 void WriteReplica(ByteWriter& out, const raft::ReplicaDescriptor& replica) {
@@ -134,6 +135,7 @@ std::optional<Topology> ReadFields(ByteReader& in, uint8_t format) {
   topology.cluster_name = *name;
   topology.epoch = Epoch{*epoch};
   topology.feature_level = *feature_level;
+  topology.key_tags = format > kFormatWithoutTags;
   topology.desired_replication = *desired;
   topology.replication = *replication;
   auto members = ReadCounted(in, [&] { return ReadMember(in, format); });
@@ -191,7 +193,8 @@ bool IsConsistent(const Topology& topology) {
 }
 
 uint8_t FormatOf(const Topology& topology) {
-  return topology.Permits(Feature::kLevelInCards) ? kTopologyFormat : kFormatWithoutLevels;
+  if (topology.key_tags && topology.Permits(Feature::kKeyTags)) return kTopologyFormat;
+  return topology.Permits(Feature::kLevelInCards) ? kFormatWithoutTags : kFormatWithoutLevels;
 }
 
 }  // namespace

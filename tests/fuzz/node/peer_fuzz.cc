@@ -20,6 +20,7 @@
 #include "common/bytes.h"
 #include "common/features.h"
 #include "common/hash.h"
+#include "common/key_placement.h"
 #include "server/node/node.h"
 #include "server/partition/command.h"
 #include "server/rpc/convert.h"
@@ -206,7 +207,8 @@ void SetCard(peer_pb::NodeCard& card) {
 // Forwards are sent under the partition and replica that their keys belong to.
 void AddressForwards(peer_pb::Frame& frame) {
   for (peer_pb::Forward& forward : *frame.mutable_forwards()) {
-    const PartitionId partition = PartitionOf(forward.key(), kPartitions);
+    const PartitionId partition =
+        KeyPlacement{kPartitions, /*tags=*/true}.PartitionOf(forward.key());
     forward.set_partition(partition.value);
     forward.set_replica_id(Founded().PreferredOwner(partition).id.value);
   }

@@ -65,5 +65,16 @@ TEST(RoutesTest, AnOwnerThatIsNotInTheRingIsNotBelieved) {
   EXPECT_EQ(*routes.AddressOf(KeyIn(2)), "10.0.0.1:7400");
 }
 
+TEST(RoutesTest, ATaggedKeyBelongsToTheOwnerOfItsTag) {
+  Ring ring = TwoNodes();
+  ring.key_tags = true;
+  Routes routes;
+  routes.Learn(ring);
+  for (uint32_t i = 0; i < 20; ++i) {
+    const std::string tag = KeyIn(i % kPartitions);
+    EXPECT_EQ(routes.AddressOf("{" + tag + "}" + std::to_string(i)), routes.AddressOf(tag));
+  }
+}
+
 }  // namespace
 }  // namespace kvd::client

@@ -69,5 +69,16 @@ TEST(BasesTest, HighestIndexKnownCountsOnceTheRingIsKnown) {
   EXPECT_EQ(bases.Of("k"), 12U);
 }
 
+TEST(BasesTest, TaggedKeyHasTheIndexOfItsTagWithTheHighestBit) {
+  Ring ring;
+  ring.key_tags = true;
+  ring.partitions.resize(256);
+  ring.partitions[PartitionOf("k", 256).value].base = 4;
+  Bases bases;
+  bases.Learn(ring);
+  EXPECT_EQ(bases.Of("{k}:cart"), 0x8000'0000'0000'0004U);
+  EXPECT_EQ(bases.Of("k"), 4U);
+}
+
 }  // namespace
 }  // namespace kvd::client

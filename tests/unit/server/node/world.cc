@@ -4,7 +4,6 @@
 
 #include "common/bytes.h"
 #include "common/check.h"
-#include "common/hash.h"
 #include "server/node/recovery.h"
 #include "server/storage/merge.h"
 #include "tests/unit/server/topology/cards.h"
@@ -242,7 +241,7 @@ Duration World::PassUntil(const std::function<bool()>& holds, Duration most) {
 }
 
 PartitionId World::PartitionOfKey(const std::string& key) const {
-  return PartitionOf(key, topology_.partitions());
+  return topology_.key_placement().PartitionOf(key);
 }
 
 std::string World::KeyOf(NodeId node, int n) const {

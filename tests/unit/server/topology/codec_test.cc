@@ -176,10 +176,10 @@ TEST(TopologyCodecTest, FieldsThatAreMissingOrTooManyAreRefused) {
 
 TEST(TopologyCodecTest, NewerFormatIsRefusedNamingBoth) {
   std::string body = BodyOf(Small());
-  body[0] = 4;
+  body[0] = 5;
   const Status status = DecodeTopology(Sealed(body)).status();
   EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition);
-  EXPECT_EQ(Message(status), "topology record has format 4, this kvd reads 3; run a newer kvd");
+  EXPECT_EQ(Message(status), "topology record has format 5, this kvd reads 4; run a newer kvd");
 }
 
 // Its directory may hold anything that this build cannot read.
@@ -239,6 +239,13 @@ TEST(TopologyCodecTest, MemberBelowTheLevelOfItsClusterIsRefused) {
   std::string body = BodyOf(Small());
   body[0] = 3;
   EXPECT_EQ(CodeOf(Sealed(body)), StatusCode::kDataLoss) << "a format that the level forbids";
+}
+
+TEST(TopologyCodecTest, KeyTagsHaveAFormatThatEarlierLevelsForbid) {
+  EXPECT_EQ(BodyOf(FoundTopology(UuidOf(0xcc), TermsOf(1), CardsOf(1)))[0], 4);
+  std::string body = BodyOf(SmallAtLevelTwo());
+  body[0] = 4;
+  EXPECT_EQ(CodeOf(Sealed(body)), StatusCode::kDataLoss);
 }
 
 TEST(TopologyCodecTest, IdsNeverAllottedOrUsedTwiceAreRefused) {

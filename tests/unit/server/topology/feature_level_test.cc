@@ -91,6 +91,18 @@ TEST(FeatureLevelTest, RecoveredClusterKeepsIt) {
   EXPECT_TRUE(DecodeTopology(EncodeTopology(old)).ok());
 }
 
+TEST(FeatureLevelTest, KeyTagsAreFixedAtFounding) {
+  const auto has_tags_after_recovery = [](const Topology& topology) {
+    const Topology stored = DecodeTopology(EncodeTopology(topology)).value();
+    return PlanSalvage(stored, {NodeId{1}}, {}, UuidOf(0xdd)).topology.key_tags;
+  };
+  EXPECT_TRUE(has_tags_after_recovery(FoundedBy(3)));
+  std::vector<NodeCard> cards = CardsOf(3);
+  cards.back().feature_level = 2;
+  Decided upgraded(FoundTopology(kCluster, TermsOf(3), cards));
+  EXPECT_FALSE(has_tags_after_recovery(upgraded.Accept(RaiseLevel{kFeatureLevel})));
+}
+
 class HelloOfTwoReleasesTest : public ::testing::Test {
  protected:
   // n3 is old, and so is the cluster that n1 founds with it.
