@@ -7,6 +7,7 @@ kvd_room(client/kvctl
           line_reader.cc live_line.cc manual.cc outlook.cc progress.cc render_bench.cc
           render_entry.cc render_jobs.cc render_plan.cc render_ring.cc render_status.cc
           render_top.cc run.cc session.cc settings.cc watch.cc
+          crowding.cc
   DEPS kvd::client kvd::common kvd::config kvd::load
   PRIVATE fmt::fmt nlohmann_json::nlohmann_json PkgConfig::EDIT)
 

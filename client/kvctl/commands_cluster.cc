@@ -15,7 +15,6 @@
 #include "client/kvctl/render_ring.h"
 #include "client/kvctl/render_status.h"
 #include "client/kvctl/watch.h"
-#include "common/hash.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -143,8 +142,7 @@ ExitCode ShowRing(Session& session, const CommandLine& line) {
 
   const bool colour = session.settings().out_colour;
   if (key) {
-    const auto partitions = static_cast<uint32_t>(ring->partitions.size());
-    const auto groups = GroupsOf(session, PartitionOf(*key, partitions));
+    const auto groups = GroupsOf(session, ring->key_placement().PartitionOf(*key));
     const auto group = groups.empty() ? std::nullopt : std::optional(groups.front());
     return session.PrintPage(session.json() ? KeyPlaceJson(*ring, *key, group)
                                             : KeyPlace(*ring, *key, colour, group));

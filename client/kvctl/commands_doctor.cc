@@ -75,6 +75,7 @@ Examination Examine(Session& session, client::ClusterStatus status) {
   if (auto answer = ring.get(); answer.ok()) found.ring = *std::move(answer);
   if (auto answer = jobs.get(); answer.ok()) found.jobs = *std::move(answer);
   if (auto answer = moving.get(); answer.ok()) found.moving = *std::move(answer);
+  found.crowding = FindCrowding(found.status);
   return found;
 }
 

@@ -46,6 +46,7 @@ class Sampler {
     }
     // The first answer took connecting, too, as those of the others will.
     AskOthers(sample, std::min(LookTime(session_), kAskLimit + 2 * (status_at - began)));
+    sample.crowding = FindCrowding(sample.status);
     return sample;
   }
 

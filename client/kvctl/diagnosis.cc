@@ -4,6 +4,8 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <chrono>
+#include <cmath>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -38,11 +40,13 @@ class Examiner {
     ExamineReach();
     ExamineDisks();
     ExamineVersions();
+    ExamineClocks();
     if (found_.ring) {
       ExamineMajorities(*found_.ring);
       ExamineZones(*found_.ring);
       ExamineBalance(*found_.ring);
     }
+    ExamineCrowding();
     ExamineReplicas();
     ExamineJobs();
     return std::move(findings_);
@@ -159,6 +163,40 @@ class Examiner {
          .what = fmt::format("{}", fmt::join(what, "; ")),
          .meaning = "they work together, but what only the newest knows waits for the others",
          .next = "finish the upgrade, one node after the other: kvctl wait --ready in between"});
+  }
+
+  // Clocks are compared with their median, because the answering node may have the wrong one.
+  void ExamineClocks() {
+    std::vector<std::pair<double, std::string>> clocks;  // Seconds ahead, and the node.
+    for (const auto& node : found_.status.nodes) {
+      if (node.state != NodeState::kUp || !node.clock_ahead) continue;
+      clocks.emplace_back(std::chrono::duration<double>(*node.clock_ahead).count(), node.name);
+    }
+    if (clocks.size() < 2) return;
+    std::ranges::sort(clocks);
+    const auto& [median, reference] = clocks[(clocks.size() - 1) / 2];
+    std::vector<std::string> off;
+    for (const auto& [ahead, name] : clocks) {
+      const double seconds = std::abs(ahead - median);
+      if (seconds < 1) continue;
+      off.push_back(fmt::format("{} is {:.1f} s {} {}", name, seconds,
+                                ahead > median ? "ahead of" : "behind", reference));
+    }
+    if (off.empty()) return AddFine("clocks", "none is off by a second");
+    Add({.grade = Grade::kAdvice,
+         .subject = "clocks",
+         .what = fmt::format("{}", fmt::join(off, ", ")),
+         .meaning = "keys expire at the wrong time if most replicas have a wrong clock",
+         .next = "correct the clock of that machine (NTP), then restart its node"});
+  }
+
+  void ExamineCrowding() {
+    if (!found_.crowding) return;
+    Add({.grade = Grade::kAdvice,
+         .subject = "tags",
+         .what = DescribeCrowding(*found_.crowding),
+         .meaning = "one node serves all keys of a tag, however many nodes the cluster has",
+         .next = "share a tag only between keys that a batch writes together, such as one user's"});
   }
 
   void ExamineMajorities(const Ring& ring) {

@@ -12,6 +12,7 @@
 
 #include "client/answers.h"
 #include "client/change.h"
+#include "client/kvctl/crowding.h"
 
 namespace kvd::kvctl {
 
@@ -30,6 +31,7 @@ struct Examination {
   std::optional<client::Ring> ring{};                  // nullopt: there is none yet,
   std::optional<std::vector<client::Job>> jobs{};      // or nobody could say.
   std::optional<std::vector<client::Group>> moving{};  // Those that are not as desired.
+  std::optional<Crowding> crowding{};
 };
 
 struct Finding {

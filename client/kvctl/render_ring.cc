@@ -276,10 +276,17 @@ std::string RingJson(const Ring& ring, const std::vector<Group>& moving) {
 
 std::string KeyPlace(const Ring& ring, std::string_view key, bool colour,
                      const std::optional<Group>& group) {
-  const uint32_t number = PartitionOf(key, static_cast<uint32_t>(ring.partitions.size())).value;
+  const uint32_t number = ring.key_placement().PartitionOf(key).value;
+  const auto tag = ring.key_placement().TagOf(key);
   const bool plain = IsUtf8(key) && Visible(key) == key;
-  std::string out = fmt::format("key {}   hash 0x{:016x}   partition {}\n",
-                                plain ? std::string(key) : Quoted(key), Hash64(key), number);
+  const auto show = [plain](std::string_view text) {
+    return plain ? std::string(text) : Quoted(text);
+  };
+  std::string out =
+      fmt::format("key {}{}   hash 0x{:016x}   partition {}\n", show(key),
+                  tag ? "   tag " + show(*tag) : "", Hash64(tag.value_or(key)), number);
+  if (!tag && KeyTagOf(key))
+    out += "  the whole key is hashed: this cluster was founded without key tags\n";
   const RingPartition& partition = ring.partitions[number];
   std::vector<uint32_t> holders = HoldersOf(partition);
   std::ranges::copy(Leaving(ring, group, holders), std::back_inserter(holders));
@@ -303,13 +310,15 @@ std::string KeyPlace(const Ring& ring, std::string_view key, bool colour,
 
 std::string KeyPlaceJson(const Ring& ring, std::string_view key,
                          const std::optional<Group>& group) {
-  const uint32_t number = PartitionOf(key, static_cast<uint32_t>(ring.partitions.size())).value;
+  const uint32_t number = ring.key_placement().PartitionOf(key).value;
+  const auto tag = ring.key_placement().TagOf(key);
   const RingNode& owner = ring.nodes[ring.partitions[number].owner];
   const bool text = IsUtf8(key);
   ordered_json object;
   object["key"] = text ? std::string(key) : ToBase64(key);
   object["encoding"] = text ? "utf-8" : "base64";
-  object["hash"] = fmt::format("0x{:016x}", Hash64(key));
+  if (tag) object["tag"] = text ? std::string(*tag) : ToBase64(*tag);
+  object["hash"] = fmt::format("0x{:016x}", Hash64(tag.value_or(key)));
   object.update(PartitionObject(ring, number));
   object["owner_address"] = Visible(owner.address);
   object["owner_state"] = client::StateName(owner.state);

@@ -235,7 +235,10 @@ std::string RenderTop(const Sample& before, const Sample& now, bool colour, size
   if (!asked.empty()) {
     out += LatencyLine("reads", total.reads) + LatencyLine("writes", total.writes);
   }
-  return out + table.Render(colour) + BusiestLine(now, rates);
+  out += table.Render(colour) + BusiestLine(now, rates);
+  if (now.crowding)
+    out += Paint("crowded:", Tint::kYellow, colour) + " " + DescribeCrowding(*now.crowding) + "\n";
+  return out;
 }
 
 std::string TopJson(const Sample& before, const Sample& now) {
@@ -275,6 +278,12 @@ std::string TopJson(const Sample& before, const Sample& now) {
   if (!asked.empty()) {
     object["reads_per_second"] = Whole(total.reads_per_second);
     AddLatencies(object, total);
+  }
+  if (const auto& crowding = now.crowding) {
+    object["crowded"] = {{"partition", crowding->partition.value},
+                         {"keys", crowding->keys},
+                         {"mean_keys", crowding->mean_keys}};
+    if (crowding->tag) object["crowded"]["tag"] = Visible(*crowding->tag);
   }
   return object.dump() + "\n";
 }

@@ -6,9 +6,11 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 
 #include "client/answers.h"
+#include "client/kvctl/crowding.h"
 #include "client/kvctl/layout.h"
 
 namespace kvd::kvctl {
@@ -24,6 +26,7 @@ struct Sample {
   client::Ring ring;  // The base of a partition is how far it was; 0: nobody asked knows.
   Duration at{};      // Of the status and the ring.
   std::map<std::string, TrafficAt> traffic{};  // By node, of those that told.
+  std::optional<Crowding> crowding{};
 };
 
 // The cluster, its nodes and the partitions that are written most. Rates are those between the two.

@@ -162,5 +162,14 @@ TEST_F(DiagnosisTest, DiskIsAdvisedAboutBeforeItIsFull) {
   EXPECT_THAT(On("nodes").what, HasSubstr("the disk of n2 is full"));
 }
 
+TEST_F(DiagnosisTest, ClockThatIsASecondOffIsNamedAlsoIfItsNodeAnswers) {
+  auto& nodes = found_.status.nodes;
+  nodes[0].clock_ahead = std::chrono::milliseconds(0);
+  nodes[1].clock_ahead = nodes[2].clock_ahead = std::chrono::milliseconds(999);
+  EXPECT_EQ(On("clocks").grade, Grade::kFine);
+  nodes[1].clock_ahead = nodes[2].clock_ahead = std::chrono::milliseconds(1000);
+  EXPECT_EQ(On("clocks").what, "n1 is 1.0 s behind n2");
+}
+
 }  // namespace
 }  // namespace kvd::kvctl

@@ -163,5 +163,16 @@ TEST(RenderRingTest, KeyHasItsCopiesAndHowFarTheyAre) {
                         R"("behind":0},{"node":"n4","role":"learner")"));
 }
 
+TEST(RenderRingTest, KeyShowsTheTagThatPlacesIt) {
+  client::Ring ring = RingOf(4, 256);
+  EXPECT_THAT(KeyPlace(ring, "{user:42}:cart", /*colour=*/false),
+              HasSubstr("founded without key tags"));
+  ring.key_tags = true;
+  EXPECT_THAT(KeyPlace(ring, "{user:42}:cart", /*colour=*/false),
+              HasSubstr("   tag user:42   hash 0x9fc1e605fa7174aa   partition 159\n"));
+  EXPECT_THAT(KeyPlaceJson(ring, "{user:42}:cart"),
+              HasSubstr(R"("tag":"user:42","hash":"0x9fc1e605fa7174aa","partition":159)"));
+}
+
 }  // namespace
 }  // namespace kvd::kvctl

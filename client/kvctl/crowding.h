@@ -1,0 +1,32 @@
+// Finds a partition that holds far more keys than its share, and the key tag that fills it.
+//
+// Pure. Threading: values.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/answers.h"
+#include "common/types.h"
+
+namespace kvd::kvctl {
+
+struct Crowding {
+  PartitionId partition = {};
+  uint64_t keys = 0;
+  uint64_t mean_keys = 0;               // Of all partitions, at least 1.
+  std::optional<std::string> tag = {};  // nullopt: not known.
+};
+
+// The largest partition, if it has at least 1000 keys and more than five times the mean.
+[[nodiscard]] std::optional<Crowding> FindCrowding(const client::ClusterStatus& status);
+
+// The tag that more than half of `keys` have.
+[[nodiscard]] std::optional<std::string> DominantTag(const std::vector<std::string>& keys);
+
+// One line, without its end.
+[[nodiscard]] std::string DescribeCrowding(const Crowding& crowding);
+
+}  // namespace kvd::kvctl
