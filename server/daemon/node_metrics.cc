@@ -84,6 +84,12 @@ void AddCounts(MetricsPage& page, const node::Counts& counts) {
   AddCounter(page, "kvd_partition_duplicates_total",
              "Entries applied here that did nothing, because their request had been decided.",
              counts.duplicates);
+  AddCounter(page, "kvd_partition_expired_keys_total",
+             "Expired keys that the replicas here have deleted.", counts.expired);
+  page.AddGauge(
+      "kvd_partition_expiry_backlog_seconds",
+      "How far the deletion of expired keys is behind, in the worst partition owned here.",
+      static_cast<double>(counts.expiry_backlog_ms) / 1000);
   page.AddGauge("kvd_heartbeat_self_late_seconds",
                 "How late this node's own heartbeats were, at the worst, in the last minute or "
                 "two.",

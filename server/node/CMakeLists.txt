@@ -1,6 +1,7 @@
 kvd_room(server/node
   SOURCES admin_requests.cc admin_view.cc admission.cc awaited_changes.cc cluster_membership.cc
-          context.cc disk_space.cc group_members.cc heard_logs.cc heartbeats.cc job_watch.cc
+          clocks.cc context.cc disk_space.cc expiry.cc
+          group_members.cc heard_logs.cc heartbeats.cc job_watch.cc
           leader_selection.cc leadership.cc led_groups.cc liveness_reports.cc local_replica.cc
           node.cc operation.cc peer_incarnations.cc peer_outbox.cc peers.cc read_confirmations.cc
           readiness.cc recovery.cc refusals.cc replica_lifecycle.cc replica_registry.cc replicas.cc

@@ -14,7 +14,7 @@
 namespace kvd::node {
 namespace {
 
-constexpr uint64_t kMaxBatchBytes = 4U << 20U;
+constexpr uint64_t kMaxBatchBytes = partition::Batch::kMaxBytes;
 constexpr size_t kMaxBatchItems = 1000;
 
 Refusal TooLarge(Reason reason, std::string_view what, uint64_t bytes, uint64_t limit) {
@@ -70,12 +70,26 @@ std::optional<Refusal> RefuseBatch(const partition::KeyUses& keys, KeyPlacement 
     if (placement.PartitionOf(use.key) != partition) {
       return InDifferentPartitions(keys.front().key, use.key, placement);
     }
-    bytes += use.key.size() + use.value_bytes;
+    bytes += use.bytes();
   }
   if (bytes <= kMaxBatchBytes) return std::nullopt;
   return BadRequest(
       "items", fmt::format("the batch is {}, the limit is {}",
                            FormatBytesBeside(bytes, kMaxBatchBytes), FormatBytes(kMaxBatchBytes)));
+}
+
+std::optional<Refusal> RefuseTooNew(const Operation& operation,
+                                    const topology::Topology& topology) {
+  if (topology.Permits(Feature::kExpiry)) return std::nullopt;
+  const auto* command = std::get_if<Command>(&operation);
+  if (command == nullptr || partition::KeyWritesOf(command->mutation).empty()) return std::nullopt;
+  const auto level = static_cast<uint32_t>(Feature::kExpiry);
+  return Refusal{
+      .reason = Reason::kNodeTooOld,
+      .message = fmt::format("expiry and conditions on values are refused until every node runs a "
+                             "release of feature level {}; not written: finish the upgrade",
+                             level),
+      .metadata = {{"expected", fmt::to_string(level)}}};
 }
 
 // Names end up in the topology, which every node keeps.
@@ -133,7 +147,7 @@ uint64_t SizeOf(const Operation& operation) {
   constexpr uint64_t kOverhead = 512;  // Of each key.
   const partition::KeyUses keys = KeysOf(operation);
   uint64_t bytes = kOverhead * std::max<size_t>(keys.size(), 1);
-  for (const partition::KeyUse& use : keys) bytes += use.key.size() + use.value_bytes;
+  for (const partition::KeyUse& use : keys) bytes += use.bytes();
   return bytes;
 }
 
@@ -151,6 +165,7 @@ std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t un
         .metadata = {{"node", self}}};
   }
   if (auto refusal = RefuseSizes(operation)) return refusal;
+  if (auto refusal = RefuseTooNew(operation, *context_.topology)) return refusal;
   // One alone is always let in: a shard's part of the limit may be less than the largest operation.
   const uint64_t most = limits_.max_inflight_bytes / context_.shard.count;
   const bool is_alone = underway == 0;

@@ -32,6 +32,9 @@ struct Counts {
   GroupCounts groups;
   uint32_t led = 0;  // Groups led here now, the system group included.
   Duration late{};   // See Peers::Late().
+
+  uint64_t expired = 0;            // Keys that the replicas here cleared up.
+  uint64_t expiry_backlog_ms = 0;  // How far sweeps are behind, in the worst partition owned here.
 };
 
 // Adds what another shard of the same node counted.
@@ -44,6 +47,8 @@ inline void Merge(Counts& first, const Counts& other) {
   first.groups.commits.Add(other.groups.commits);
   first.led += other.led;
   first.late = std::max(first.late, other.late);
+  first.expired += other.expired;
+  first.expiry_backlog_ms = std::max(first.expiry_backlog_ms, other.expiry_backlog_ms);
 }
 
 // How far what a group's leader proposed has come, and when, until it is applied.

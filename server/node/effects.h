@@ -102,6 +102,9 @@ struct Effects {
   // call OnDropped().
   std::vector<PartitionId> drops;
 
+  // Sweep the expiry index, after the applies above, then call OnSwept().
+  std::vector<partition::SweepJob> sweeps;
+
   // What leaders of groups answered to steps that this node sent.
   std::vector<StepAnswer> step_answers;
 

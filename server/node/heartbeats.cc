@@ -34,6 +34,7 @@ Heartbeat Heartbeats::Make(NodeId peer, const Load& load, Instant now) const {
   heartbeat.unfit = !leadership_.IsFit(now);
   heartbeat.takes_up_to = disk_.room().takes_up_to;
   heartbeat.hears = peers_->Heard(now);
+  clocks_.AddTo(heartbeat);
   return heartbeat;
 }
 

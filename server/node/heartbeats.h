@@ -1,6 +1,6 @@
-// What a node tells its peers of itself with every heartbeat: its load, whether it may be given
-// leadership, what its disk has room for, whom it hears, and which of its groups lack replicas. The
-// same frame carries the beats of the groups that are led here.
+// What a node tells its peers of itself with every heartbeat: its load, its clock, whether it may
+// be given leadership, what its disk has room for, whom it hears, and which of its groups lack
+// replicas. The same frame carries the beats of the groups that are led here.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -9,6 +9,7 @@
 
 #include "common/clock.h"
 #include "common/types.h"
+#include "server/node/clocks.h"
 #include "server/node/context.h"
 #include "server/node/disk_space.h"
 #include "server/node/leadership.h"
@@ -23,14 +24,15 @@ class Heartbeats {
  public:
   Heartbeats(Instant now, const Context& context, PeerOutbox& outbox,
              const std::optional<Peers>& peers, std::optional<Replicas>& replicas,
-             const DiskSpace& disk, const Leadership& leadership)
+             const DiskSpace& disk, const Leadership& leadership, const Clocks& clocks)
       : started_at_(now),
         context_(context),
         outbox_(outbox),
         peers_(peers),
         replicas_(replicas),
         disk_(disk),
-        leadership_(leadership) {}
+        leadership_(leadership),
+        clocks_(clocks) {}
 
   // To every peer. REQUIRES: founded.
   void Send(Instant now);
@@ -55,6 +57,7 @@ class Heartbeats {
   std::optional<Replicas>& replicas_;  // Likewise.
   const DiskSpace& disk_;
   const Leadership& leadership_;
+  const Clocks& clocks_;
   Weakened weakened_;  // Groups led here, as the peers were told last.
 };
 

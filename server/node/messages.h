@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/clock.h"
@@ -142,6 +143,10 @@ struct Heartbeat {
 
   // Members to which the sender can forward.
   std::vector<NodeId> hears = {};
+
+  // See Clocks: the sender's, 0 if not told, and those of members that it has not heard lately.
+  UnixMillis clock = 0;
+  std::vector<std::pair<NodeId, UnixMillis>> silent_clocks = {};
 };
 
 // A message of consensus, and the group it belongs to.

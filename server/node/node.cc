@@ -42,12 +42,15 @@ Node::Node(Options options, Instant now)
                    .stalled_after = options_.stalled_after,
                    .stall_pause = options_.stall_pause},
                   now, context_, effects_, peers_, replicas_, disk_),
-      heartbeats_(now, context_, outbox_, peers_, replicas_, disk_, leadership_),
+      clocks_(context_),
+      expiry_(context_, effects_, replicas_, clocks_),
+      heartbeats_(now, context_, outbox_, peers_, replicas_, disk_, leadership_, clocks_),
       admission_(options_.limits, context_, founding_),
       requests_({.retry_every = options_.retry_every,
                  .client_id = ClientId(context_),
                  .last_ticket = LastNumber(context_)},
-                context_, effects_, outbox_, replicas_, routes_, admission_, disk_, system_),
+                context_, effects_, outbox_, replicas_, routes_, admission_, disk_, system_,
+                expiry_),
       lifecycle_(
           {.inquire_every = options_.inquire_every, .reconciles = options_.system.reconciles}, now,
           context_, effects_, outbox_, peers_, replicas_, snapshots_, routes_, requests_),
@@ -72,9 +75,15 @@ void Node::Advance(Instant now) {
   for (const heartbeat::HealthChange& change : changes.health) OnHealth(change, now);
   replicas_->Advance(now);
   snapshots_.Advance(now);
+  expiry_.Advance();
   if (!context_.departed.empty()) membership_.ForgetDeparted(now);
   requests_.Retry(now);
   if (peers_->IsTimeToBeat(now)) Beat(now);
+}
+
+void Node::OnWallClock(UnixMillis wall, Instant now) {
+  context_.now = now;
+  clocks_.OnWallClock(wall);
 }
 
 Instant Node::NextWakeAt() const {
@@ -82,7 +91,7 @@ Instant Node::NextWakeAt() const {
   if (context_.shard.is_first()) wake = std::min(wake, founding_.NextWakeAt());
   if (!peers_) return wake;
   return std::min({wake, peers_->NextWakeAt(), replicas_->NextWakeAt(), snapshots_.NextWakeAt(),
-                   system_.NextWakeAt()});
+                   system_.NextWakeAt(), expiry_.NextWakeAt()});
 }
 
 Effects Node::TakeEffects() {
@@ -220,6 +229,7 @@ void Node::OnFrame(NodeId peer, Frame frame, Instant now) {
   if (peers_->OnFrame(peer, envelope.from_incarnation, frame.heartbeat, now)) {
     leadership_.OnRestart(peer, now);
   }
+  if (frame.heartbeat) clocks_.OnHeartbeat(peer, envelope.from_incarnation, *frame.heartbeat);
   if (frame.reply_now) outbox_.AnswerSoon(peer);
   const uint64_t settled = frame.heartbeat ? frame.heartbeat->settled : 0;
   // The stamp is one of this node: of the past, whatever the peer says.
@@ -332,6 +342,12 @@ void Node::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapsho
        "node",
        "a snapshot took the place of what was missed",
        {{"partition", partition.value}, {"index", snapshot.index}, {"keys", *keys}}});
+}
+
+void Node::OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took,
+                   Instant now) {
+  context_.now = now;
+  expiry_.OnSwept(partition, std::move(swept), took);
 }
 
 void Node::OnDropped(PartitionId partition, Instant now) {

@@ -8,6 +8,7 @@
 //   who is in the cluster  ClusterMembership, SystemGroupClient; SystemGroup, if it is led here
 //   the replicas here      Replicas, ReplicaLifecycle, Snapshots
 //   peers                  Peers (who is reachable), PeerIncarnations, PeerOutbox, Heartbeats
+//   keys that expire       Clocks, Expiry
 //   this node's health     Leadership, DiskSpace
 //
 // The parts share the Context, and the questions that their headers answer. What they want done
@@ -29,11 +30,13 @@
 #include "common/types.h"
 #include "server/heartbeat/handback.h"
 #include "server/node/admission.h"
+#include "server/node/clocks.h"
 #include "server/node/cluster_membership.h"
 #include "server/node/context.h"
 #include "server/node/counts.h"
 #include "server/node/disk_space.h"
 #include "server/node/effects.h"
+#include "server/node/expiry.h"
 #include "server/node/heartbeats.h"
 #include "server/node/leadership.h"
 #include "server/node/messages.h"
@@ -96,6 +99,9 @@ class Node {
   // harmless.
   void Advance(Instant now);
 
+  // What the machine's wall clock shows. Call before the first event, and with every Advance().
+  void OnWallClock(UnixMillis wall, Instant now);
+
   // A client asks. `budget`: the time it allows; nullopt: it gave none. `waited`: for this call.
   void OnCall(CallId call, Operation operation, std::optional<Duration> budget, Instant now,
               Duration waited = {});
@@ -134,6 +140,9 @@ class Node {
   // `keys`: of the partition, as it is now; an error: what was to be installed is not there.
   void OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot,
                    StatusOr<uint64_t> keys, Instant now);
+
+  // `took`: of the applier's time.
+  void OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took, Instant now);
 
   // The data of a replica that was removed is gone, durably.
   void OnDropped(PartitionId partition, Instant now);
@@ -214,6 +223,8 @@ class Node {
   RoutingTable routes_;
   DiskSpace disk_;
   Leadership leadership_;
+  Clocks clocks_;
+  Expiry expiry_;
   Heartbeats heartbeats_;
   Admission admission_;
   RequestRouter requests_;

@@ -33,6 +33,8 @@ using partition::Written;
 struct Found {
   std::string value;
   Version version = 0;
+  UnixMillis expires_at = 0;  // 0: never.
+  uint64_t expires_in_ms = 0;
 
   friend bool operator==(const Found&, const Found&) = default;
 };

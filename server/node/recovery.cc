@@ -56,7 +56,8 @@ StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines
                                  .id = extent.replica,
                                  .initial = initial,
                                  .restored = std::move(loaded->restored),
-                                 .keys = applied.size_estimate.total().keys});
+                                 .keys = applied.size_estimate.total().keys,
+                                 .time = applied.time});
   }
   return recovery;
 }

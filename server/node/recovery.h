@@ -26,6 +26,7 @@ struct RecoveredReplica {
   raft::Configuration initial;  // The group began with it. No voters: the ring of epoch 1 says it.
   raft::Restored restored;
   uint64_t keys = 0;
+  UnixMillis time = 0;
 };
 
 struct Recovery {

@@ -64,7 +64,7 @@ void ReplicaLifecycle::StartFounding(PartitionId partition, RecoveredReplica fou
 }
 
 void ReplicaLifecycle::StartReplica(const RecoveredReplica& found, Instant now) {
-  requests_.AddPartition(found.partition, found.restored.applied);
+  requests_.AddPartition(found.partition, found.restored.applied, found.time);
   registry_.Found(found.partition, found.id);
   replicas_->Add(found, context_.DesiredNodes(found.partition), now);
 }

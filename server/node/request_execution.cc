@@ -95,6 +95,9 @@ void RequestRouter::ExecuteWrite(Ticket ticket, Instant now) {
   if (disk_.HasRoomSoon(request)) return Wait(ticket, now);
   if (auto refusal = disk_.Refuse(request, now)) return refuse(*std::move(refusal));
   Command& command = std::get<Command>(request.operation);
+  if (auto refusal = expiry_.Refuse(partition, command.mutation))
+    return refuse(*std::move(refusal));
+  command.now = expiry_.Now(partition);
   const bool has_purpose = command.id && context_.topology->Permits(Feature::kRequestPurpose);
   command.purpose.what = has_purpose ? partition::DigestOf(command.mutation) : 0;
   const auto proposed =
@@ -151,6 +154,7 @@ void RequestRouter::ReadHere(Ticket ticket) {
   Request& request = *requests_.Find(ticket);
   if (request.owner.value == 0) request.owner = context_.self;
   const Get& get = std::get<Get>(request.operation);
+  request.read_at = expiry_.TimeOf(request.partition);
   effects_.reads.push_back({ticket, request.partition, get.key, get.omit_value});
   requests_.Move(ticket, Stage::kReading, context_.now);
 }
@@ -165,10 +169,39 @@ void RequestRouter::OnRead(Ticket ticket, StatusOr<std::optional<storage::Stored
   }
   if (!value->has_value()) return Finish(ticket, Absent{});
   storage::StoredValue& found = **value;
+  if (found.expires_at != 0) return OnReadExpiring(ticket, std::move(found));
   Finish(ticket, Found{.value = std::move(found.value), .version = found.version});
 }
 
+// The clock may delay a read, but never decides it: if the clock has passed the value's end and the
+// log has not, the owner has the log catch up, and reads again. It does so once, because a value
+// that is found then was written during this call.
+//
+// Only the time from before the read says that the value has expired. Under a later one, the key
+// may have been renewed in between.
+void RequestRouter::OnReadExpiring(Ticket ticket, storage::StoredValue found) {
+  Request& request = *requests_.Find(ticket);
+  const UnixMillis end = found.expires_at;
+  if (storage::HasExpired(end, request.read_at)) return Finish(ticket, Absent{});
+  const raft::Replica* replica = replicas_->Find(request.partition);
+  if (replica == nullptr || request.answered) return RouteElsewhere(ticket, context_.now);
+  const UnixMillis now = expiry_.Now(request.partition);
+  if (now < end || storage::HasExpired(request.awaited_end, request.read_at)) {
+    return Finish(ticket, Found{.value = std::move(found.value),
+                                .version = found.version,
+                                .expires_at = end,
+                                .expires_in_ms = now < end ? end - now : 1});
+  }
+  request.awaited_end = end;
+  if (replica->role() != raft::Role::kLeader || expiry_.TimeOf(request.partition) >= end) {
+    return RouteElsewhere(ticket, context_.now);
+  }
+  expiry_.CatchUp(request.partition, end);
+  Wait(ticket, context_.now);
+}
+
 void RequestRouter::OnApplied(const partition::Applied& applied, Instant now) {
+  const bool has_caught_up = expiry_.OnApplied(applied);
   Waiters& waiters = waiters_[applied.partition];
   for (const partition::Outcome& outcome : applied.outcomes) {
     OnOutcome(applied.partition, outcome, now);
@@ -180,6 +213,7 @@ void RequestRouter::OnApplied(const partition::Applied& applied, Instant now) {
     const Ticket ticket = waiters.confirmed.extract(waiters.confirmed.begin()).mapped();
     if (requests_.Find(ticket) != nullptr) ReadHere(ticket);
   }
+  if (has_caught_up) RouteWaiting(applied.partition, now);
 }
 
 // If another entry is applied at the index of a write, the write is applied nowhere and can be
@@ -228,6 +262,7 @@ void RequestRouter::AnswerWrite(Ticket ticket, PartitionId partition,
 void RequestRouter::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot,
                                 Instant now) {
   waiters_[partition].applied = snapshot.index;
+  expiry_.OnInstalled(partition);
   GiveUpWrites(partition, snapshot.index, now);
   TryOlderAgain(partition, snapshot.term, now);
 }
@@ -249,12 +284,14 @@ void RequestRouter::GiveUpWrites(PartitionId partition, Index through, Instant n
   }
 }
 
-void RequestRouter::AddPartition(PartitionId partition, Index applied) {
+void RequestRouter::AddPartition(PartitionId partition, Index applied, UnixMillis time) {
+  expiry_.AddPartition(partition, time);
   waiters_[partition].applied = applied;
 }
 
 // Requests that wait for the replica are served elsewhere.
 void RequestRouter::RemovePartition(PartitionId partition, Instant now) {
+  expiry_.RemovePartition(partition);
   GiveUpWrites(partition, ~Index{0}, now);
   const auto waiters = waiters_.extract(partition);
   std::vector<Ticket> readers;

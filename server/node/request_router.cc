@@ -80,7 +80,7 @@ void RequestRouter::Route(Ticket ticket, Instant now) {
   if (request.is_system()) return Finish(ticket, routes_.NotOwner(request.partition));
   const LocalReplica* follower = replicas_->Get(request.partition);
   const auto as_of = follower != nullptr ? follower->applied_as_of() : std::nullopt;
-  if (request.is_stale_read() && as_of) {
+  if (request.is_stale_read() && as_of && request.awaited_end == 0) {
     request.stale_by = now - *as_of;
     return ReadHere(ticket);
   }
@@ -184,7 +184,7 @@ bool RequestRouter::TryAgain(Ticket ticket, const ForwardReply& reply, Instant n
     if (base == refusal->metadata.end()) return false;
     std::get<Command>(request.operation).id->base =
         std::strtoull(base->second.c_str(), nullptr, 10);
-  } else if (!MayBeTriedAgain(refusal->reason)) {
+  } else if (!MayBeTriedAgain(refusal->reason) || refusal->metadata.contains(kClocksApart)) {
     return false;
   }
   const NodeId before = request.owner;

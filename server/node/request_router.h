@@ -25,6 +25,7 @@
 #include "server/node/counts.h"
 #include "server/node/disk_space.h"
 #include "server/node/effects.h"
+#include "server/node/expiry.h"
 #include "server/node/messages.h"
 #include "server/node/peer_outbox.h"
 #include "server/node/read_confirmations.h"
@@ -52,7 +53,7 @@ class RequestRouter {
 
   RequestRouter(Options options, const Context& context, Effects& effects, PeerOutbox& outbox,
                 std::optional<Replicas>& replicas, RoutingTable& routes, const Admission& admission,
-                const DiskSpace& disk, SystemGroup& system)
+                const DiskSpace& disk, SystemGroup& system, Expiry& expiry)
       : options_(options),
         context_(context),
         effects_(effects),
@@ -62,6 +63,7 @@ class RequestRouter {
         admission_(admission),
         disk_(disk),
         system_(system),
+        expiry_(expiry),
         requests_(context.shard, options.last_ticket),
         answers_(context, effects, outbox, replicas, routes, admission, system) {}
 
@@ -108,7 +110,7 @@ class RequestRouter {
   void OnReadLost(raft::ReadId read);
 
   // A replica of the partition is here from now on, or no more.
-  void AddPartition(PartitionId partition, Index applied);
+  void AddPartition(PartitionId partition, Index applied, UnixMillis time);
   void RemovePartition(PartitionId partition, Instant now);
 
   // What the disk did. REQUIRES: a replica of the partition is here.
@@ -149,6 +151,7 @@ class RequestRouter {
   void Execute(Ticket ticket, Instant now);
   void ExecuteWrite(Ticket ticket, Instant now);
   void ReadHere(Ticket ticket);
+  void OnReadExpiring(Ticket ticket, storage::StoredValue found);
   void OnOutcome(PartitionId partition, const partition::Outcome& outcome, Instant now);
   void TryOlderAgain(PartitionId partition, Term term, Instant now);
   void AnswerWrite(Ticket ticket, PartitionId partition, const partition::Outcome& outcome);
@@ -163,6 +166,7 @@ class RequestRouter {
   const Admission& admission_;
   const DiskSpace& disk_;
   SystemGroup& system_;
+  Expiry& expiry_;
   Requests requests_;
   std::map<PartitionId, Waiters> waiters_;
   Instant retry_at_ = Instant::max();

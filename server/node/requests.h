@@ -72,6 +72,11 @@ struct Request {
   bool answered = false;                     // Its time was up while the disk was at it.
   std::optional<Duration> stale_by = {};
 
+  // Of a read: the partition's time when it went to the store, and the end of a value that it has
+  // had to wait for; 0: none.
+  UnixMillis read_at = 0;
+  UnixMillis awaited_end = 0;
+
   [[nodiscard]] bool is_write() const { return std::holds_alternative<Command>(operation); }
   [[nodiscard]] bool is_stale_read() const {
     const auto* get = std::get_if<Get>(&operation);

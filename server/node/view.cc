@@ -130,6 +130,7 @@ ClusterView Node::ViewCluster(Instant now) const {
     } else {
       peers_->Describe(member.id, now, node);
     }
+    node.clock_ahead = clocks_.LeadOf(member.id);
     view.nodes.push_back(std::move(node));
   }
   CountReplicas(context_, routes_, view.nodes);
@@ -147,6 +148,7 @@ Counts Node::CountsAt(Instant now) const {
   counts.groups = replicas_->counts();
   counts.led = replicas_->CountLed();
   counts.late = peers_->Late(now);
+  expiry_.AddTo(counts);
   return counts;
 }
 

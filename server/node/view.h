@@ -34,6 +34,8 @@ struct NodeView {
   std::optional<Load> load = {};
   Duration average_gap{};   // Between what was heard of it; of this node itself 0.
   uint64_t suspicions = 0;  // How often it was suspected here since this node started.
+
+  std::optional<std::chrono::milliseconds> clock_ahead = {};  // See Clocks::LeadOf().
 };
 
 struct ClusterView {

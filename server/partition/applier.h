@@ -11,6 +11,7 @@
 
 #include "common/status.h"
 #include "common/types.h"
+#include "server/partition/expiry_index.h"
 #include "server/partition/outcome.h"
 #include "server/partition/sessions.h"
 #include "server/storage/log.h"
@@ -36,11 +37,17 @@ class Applier {
   // Behind the last Apply().
   [[nodiscard]] const storage::AppliedRecord& applied() const { return applied_; }
   [[nodiscard]] const Sessions& sessions() const { return sessions_; }
+  [[nodiscard]] ExpiryIndex& expiry_index() { return index_; }
+
+  // How many expired keys the last Apply() cleared up.
+  [[nodiscard]] uint64_t expired() const { return expired_; }
 
  private:
   const PartitionId partition_;
   storage::AppliedRecord applied_;
   Sessions sessions_;
+  ExpiryIndex index_;
+  uint64_t expired_ = 0;
 };
 
 }  // namespace kvd::partition

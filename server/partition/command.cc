@@ -13,8 +13,9 @@ namespace kvd::partition {
 namespace {
 
 constexpr uint8_t kFormatWithoutPurpose = 1;
-constexpr uint8_t kCommandFormat = 2;
-enum Kind : uint8_t { kPut = 1, kDelete = 2, kIncrement = 3, kBatch = 4 };
+constexpr uint8_t kFormatWithPurpose = 2;
+constexpr uint8_t kFormatWithTime = 3;
+enum Kind : uint8_t { kPut = 1, kDelete = 2, kIncrement = 3, kBatch = 4, kKeyWrite = 5 };
 
 Status Damaged() {
   return MakeStatus(StatusCode::kDataLoss, "log entry: fields are missing or too many");
@@ -31,7 +32,8 @@ class Encoder {
   std::string Encode(const Command& command) {
     const bool has_purpose = command.purpose.what != 0;
     KVD_CHECK(command.id || !has_purpose, "a purpose is one of a request id");
-    out_.U8(has_purpose ? kCommandFormat : kFormatWithoutPurpose).U8(command.id ? 1 : 0);
+    if (command.now != 0) out_.Integers(kFormatWithTime, command.now);
+    out_.U8(has_purpose ? kFormatWithPurpose : kFormatWithoutPurpose).U8(command.id ? 1 : 0);
     if (command.id) {
       out_.U64(command.id->client).U64(command.id->sequence);
       out_.U64(command.id->done_below).U64(command.id->base);
@@ -62,6 +64,20 @@ class Encoder {
     for (const Batch::Item& item : batch.items) std::visit(*this, item);
   }
 
+  void operator()(const KeyWrite& write) {
+    out_.U8(kKeyWrite).U8(static_cast<uint8_t>(write.action)).String(write.key);
+    if (write.action == KeyWrite::Action::kExpire) return;
+    out_.U8(static_cast<uint8_t>(write.lifetime.kind)).U64(write.lifetime.ms);
+    Condition(write.if_version);
+    out_.U8(write.if_value ? 1 : 0);
+    if (write.if_value) out_.String(*write.if_value);
+    out_.U8(write.if_exists.has_value() ? 1 : 0);
+    if (write.if_exists.has_value()) out_.U8(*write.if_exists ? 1 : 0);
+    out_.U8(static_cast<uint8_t>(write.if_end));
+    if (write.action == KeyWrite::Action::kPut) out_.String(write.value);
+    if (write.action == KeyWrite::Action::kIncrement) out_.U64(static_cast<uint64_t>(write.by));
+  }
+
  private:
   void Condition(const std::optional<Version>& if_version) {
     out_.U8(if_version ? 1 : 0);
@@ -77,9 +93,14 @@ class Decoder {
 
   StatusOr<Command> Decode() {
     Command command;
-    const uint8_t format = in_.U8().value_or(0);
-    if (!in_.ok() || format == 0) return Damaged();
-    if (format > kCommandFormat) return TooNew("format", format, kCommandFormat);
+    uint8_t format = in_.U8().value_or(0);
+    if (format > kFormatWithTime) return TooNew("format", format, kFormatWithTime);
+    if (format == kFormatWithTime) {
+      command.now = Time();
+      canonical_ = canonical_ && command.now != 0;
+      format = in_.U8().value_or(0);
+    }
+    if (format != kFormatWithoutPurpose && format != kFormatWithPurpose) return Damaged();
     if (Flag()) command.id = Id();
     if (format != kFormatWithoutPurpose) {
       command.purpose = {.what = in_.U32().value_or(0), .who = in_.U32().value_or(0)};
@@ -117,8 +138,12 @@ class Decoder {
         KVD_ASSIGN_OR_RETURN(Batch batch, ReadBatch());
         return Mutation(std::move(batch));
       }
+      case kKeyWrite: {
+        KVD_ASSIGN_OR_RETURN(KeyWrite write, ReadKeyWrite());
+        return Mutation(std::move(write));
+      }
       default:
-        return TooNew("kind", kind, kBatch);
+        return TooNew("kind", kind, kKeyWrite);
     }
   }
 
@@ -133,8 +158,11 @@ class Decoder {
         batch.items.emplace_back(ReadPut());
       } else if (kind == kDelete) {
         batch.items.emplace_back(ReadDelete());
+      } else if (kind == kKeyWrite) {
+        KVD_ASSIGN_OR_RETURN(KeyWrite write, ReadKeyWrite());
+        batch.items.emplace_back(std::move(write));
       } else {
-        return kind > kBatch ? TooNew("kind", kind, kBatch) : Damaged();
+        return kind > kKeyWrite ? TooNew("kind", kind, kKeyWrite) : Damaged();
       }
     }
     return batch;
@@ -153,6 +181,37 @@ class Decoder {
     del.if_version = Condition();
     del.key = String();
     return del;
+  }
+
+  StatusOr<KeyWrite> ReadKeyWrite() {
+    KeyWrite write;
+    KVD_ASSIGN_OR_RETURN(write.action, UpTo("action", KeyWrite::Action::kExpire));
+    write.key = String();
+    if (write.action == KeyWrite::Action::kExpire) return write;
+    KVD_ASSIGN_OR_RETURN(write.lifetime.kind, UpTo("lifetime", Lifetime::Kind::kTtlIfNew));
+    write.lifetime.ms = Time();
+    write.if_version = Condition();
+    if (Flag()) write.if_value = String();
+    if (Flag()) write.if_exists = Flag();
+    KVD_ASSIGN_OR_RETURN(write.if_end, UpTo("condition", KeyWrite::IfEnd::kAfter));
+    if (write.action == KeyWrite::Action::kPut) write.value = String();
+    if (write.action == KeyWrite::Action::kIncrement) {
+      write.by = static_cast<int64_t>(in_.U64().value_or(0));
+    }
+    return write;
+  }
+
+  template <typename Enum>
+  StatusOr<Enum> UpTo(std::string_view what, Enum last) {
+    const uint8_t found = in_.U8().value_or(0);
+    if (found > static_cast<uint8_t>(last)) return TooNew(what, found, static_cast<uint8_t>(last));
+    return static_cast<Enum>(found);
+  }
+
+  UnixMillis Time() {
+    const UnixMillis time = in_.U64().value_or(0);
+    canonical_ = canonical_ && time <= kLatestTime;
+    return time;
   }
 
   std::optional<Version> Condition() {
@@ -192,6 +251,17 @@ class MutationDigest {
   void operator()(const Batch& batch) {
     Add(kBatch);
     for (const Batch::Item& item : batch.items) std::visit(*this, item);
+  }
+  void operator()(const KeyWrite& write) {
+    Begin(kKeyWrite, write.key, write.if_version);
+    Add(static_cast<uint64_t>(write.action));
+    Add(Hash64(write.value));
+    Add(static_cast<uint64_t>(write.by));
+    Add(static_cast<uint64_t>(write.lifetime.kind));
+    Add(write.lifetime.ms);
+    Add(write.if_value ? Hash64(*write.if_value) : 0);
+    Add(write.if_exists.has_value() ? static_cast<uint64_t>(*write.if_exists) : 2);
+    Add(static_cast<uint64_t>(write.if_end));
   }
 
   [[nodiscard]] uint32_t Get() const { return std::max(static_cast<uint32_t>(hash_), 1U); }

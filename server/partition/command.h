@@ -26,6 +26,10 @@ struct Command {
   // Feature::kRequestPurpose permits it.
   Purpose purpose = {};
 
+  // The time that the owner proposes with it; 0: none, as long as Feature::kExpiry is not
+  // permitted.
+  UnixMillis now = 0;
+
   friend bool operator==(const Command&, const Command&) = default;
 };
 
@@ -35,7 +39,8 @@ struct Command {
 
 // A format byte, whether there is an id, a kind, the fields. The log's record around it carries the
 // checksum. Exactly one encoding for each command. Format 2 has a purpose behind the id; without
-// one, format 1 is written. REQUIRES: a purpose has an id, and says what.
+// one, format 1 is written. Format 3 is a time, followed by the command in format 1 or 2.
+// REQUIRES: a purpose has an id, and says what.
 [[nodiscard]] std::string EncodeCommand(const Command& command);
 
 // DATA_LOSS if the bytes are no command; FAILED_PRECONDITION if they are of a newer format or kind:

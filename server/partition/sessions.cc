@@ -68,7 +68,7 @@ StatusOr<Sessions::Client> Sessions::Decode(std::string_view state) {
     if (format != kFormatWithoutPurposes) {
       past.purpose = {.what = in.U32().value_or(0), .who = in.U32().value_or(0)};
     }
-    const bool known = kind >= 1 && kind <= static_cast<uint8_t>(Decision::Kind::kOverflow);
+    const bool known = kind >= 1 && kind <= static_cast<uint8_t>(Decision::Kind::kTouchesTooMuch);
     if (!known || past.index <= previous || past.index > client.touched) return damaged;
     previous = past.index;
     client.past.push_back(past);

@@ -44,6 +44,7 @@ struct Decision {
     kIncremented = 4,
     kNotANumber = 5,
     kOverflow = 6,
+    kTouchesTooMuch = 7,
   };
 
   Kind kind = Kind::kWritten;

@@ -62,6 +62,7 @@ class Digest {
             .U64(hash_)
             .String(value.key)
             .U64(value.value.version)
+            .U64(value.value.expires_at)
             .String(value.value.value));
   }
   // Neither the generation nor how it came nor whether all keys are counted: they differ between
@@ -70,6 +71,7 @@ class Digest {
     const storage::DataSize& sample = applied.size_estimate.sample;
     Add(ByteWriter().U64(hash_).U64(applied.index).U64(applied.term).U64(sample.keys));
     Add(ByteWriter().U64(hash_).U64(sample.bytes).U64(applied.floor).String(applied.configuration));
+    Add(ByteWriter().U64(hash_).U64(applied.time));
   }
 
   [[nodiscard]] uint64_t hash() const { return hash_; }
@@ -135,7 +137,8 @@ StatusOr<std::string> SnapshotReader::Next(uint64_t max_bytes) {
                                  .value_bytes = sent_.bytes,
                                  .sessions = sent_sessions_,
                                  .floor = point().floor,
-                                 .configuration = point().configuration};
+                                 .configuration = point().configuration,
+                                 .time = point().time};
   done_ = true;
   return EncodeChunk(chunk);
 }
@@ -229,6 +232,9 @@ Status SnapshotWriter::Add(std::string_view bytes) {
     batch.Add(storage::StoreBatch::PutSession{partition_, generation_, std::move(session)});
   }
   for (auto& [key, value] : chunk.values) {
+    if (value.expires_at != 0) {
+      batch.Add(storage::StoreBatch::SetDue{partition_, generation_, {value.expires_at, key}});
+    }
     batch.Add(storage::StoreBatch::Put{partition_, generation_, std::move(key), std::move(value)});
   }
   if (!batch.empty()) KVD_RETURN_IF_ERROR(store_->Write(std::move(batch)));
@@ -244,7 +250,8 @@ storage::AppliedRecord SnapshotWriter::received() const {
           .size_estimate = size_estimate_,
           .configuration = end_->configuration,
           .floor = end_->floor,
-          .snapshot_index = index_};
+          .snapshot_index = index_,
+          .time = end_->time};
 }
 
 StatusOr<uint64_t> DigestOf(const storage::PartitionSnapshot& stored) {

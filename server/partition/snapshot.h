@@ -12,6 +12,9 @@
 //           the last one: keys u64 | value bytes u64 | sessions u64 | floor u64 | configuration
 //           checksum u32 of all that precedes it
 //
+// A chunk with an end or a time has format 2: each value is followed by its end u64, and the
+// configuration by the partition's time u64. The receiver builds its own expiry index.
+//
 // Pure but for the store.
 #pragma once
 
@@ -47,6 +50,7 @@ struct ChunkContents {
     uint64_t sessions = 0;
     Index floor = 0;
     std::string configuration = {};
+    UnixMillis time = 0;
 
     friend bool operator==(const End&, const End&) = default;
   };
@@ -140,7 +144,8 @@ class SnapshotWriter {
 };
 
 // A number that is the same for two replicas of a partition if, and, but for chance, only if they
-// hold the same behind the same entry: values, versions, sessions, configuration, counts and floor.
+// hold the same behind the same entry: values, versions, ends, sessions, configuration, counts,
+// floor and time.
 [[nodiscard]] StatusOr<uint64_t> DigestOf(const storage::PartitionSnapshot& stored);
 
 }  // namespace kvd::partition

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "common/bytes.h"
@@ -11,12 +12,18 @@
 namespace kvd::partition {
 namespace {
 
-constexpr uint8_t kChunkFormat = 1;
+constexpr uint8_t kChunkFormatWithoutTimes = 1;
+constexpr uint8_t kChunkFormat = 2;
 constexpr size_t kChecksumBytes = 4;
 
 Status Damaged(std::string_view why) {
   return MakeStatus(StatusCode::kDataLoss,
                     fmt::format("chunk of a snapshot: damaged ({}); send it again", why));
+}
+
+bool HasTimes(const ChunkContents& chunk) {
+  const auto expires = [](const storage::StoredKey& one) { return one.value.expires_at != 0; };
+  return (chunk.end && chunk.end->time != 0) || std::ranges::any_of(chunk.values, expires);
 }
 
 // The counts are not trusted: memory grows with the records that are there.
@@ -28,24 +35,26 @@ void ReadSessions(ByteReader& in, ChunkContents& chunk) {
   }
 }
 
-void ReadValues(ByteReader& in, ChunkContents& chunk) {
+void ReadValues(ByteReader& in, bool has_times, ChunkContents& chunk) {
   const uint32_t count = in.U32().value_or(0);
   for (uint32_t i = 0; i < count && in.ok(); ++i) {
     storage::StoredKey value;
     value.key = in.String().value_or("");
     value.value.version = in.U64().value_or(0);
     value.value.value = in.String().value_or("");
+    if (has_times) value.value.expires_at = in.U64().value_or(0);
     chunk.values.push_back(std::move(value));
   }
 }
 
-ChunkContents::End ReadEnd(ByteReader& in) {
+ChunkContents::End ReadEnd(ByteReader& in, bool has_times) {
   ChunkContents::End end;
   end.keys = in.U64().value_or(0);
   end.value_bytes = in.U64().value_or(0);
   end.sessions = in.U64().value_or(0);
   end.floor = in.U64().value_or(0);
   end.configuration = in.String().value_or("");
+  if (has_times) end.time = in.U64().value_or(0);
   return end;
 }
 
@@ -53,17 +62,21 @@ ChunkContents::End ReadEnd(ByteReader& in) {
 
 std::string EncodeChunk(const ChunkContents& chunk) {
   ByteWriter out;
-  out.U8(kChunkFormat).U32(chunk.partition.value).U64(chunk.index).U64(chunk.term);
+  const bool has_times = HasTimes(chunk);
+  out.U8(has_times ? kChunkFormat : kChunkFormatWithoutTimes);
+  out.U32(chunk.partition.value).U64(chunk.index).U64(chunk.term);
   out.U32(chunk.sequence).U8(chunk.end ? 1 : 0);
   out.U32(static_cast<uint32_t>(chunk.sessions.size()));
   for (const auto& session : chunk.sessions) out.U64(session.client).String(session.state);
   out.U32(static_cast<uint32_t>(chunk.values.size()));
   for (const auto& [key, value] : chunk.values) {
     out.String(key).U64(value.version).String(value.value);
+    if (has_times) out.U64(value.expires_at);
   }
   if (const auto& end = chunk.end) {
     out.U64(end->keys).U64(end->value_bytes).U64(end->sessions).U64(end->floor);
     out.String(end->configuration);
+    if (has_times) out.U64(end->time);
   }
   out.U32(Checksum32(out.bytes()));
   return out.Take();
@@ -90,9 +103,11 @@ StatusOr<ChunkContents> DecodeChunk(std::string_view bytes) {
   chunk.sequence = in.U32().value_or(0);
   const uint8_t last = in.U8().value_or(0);
   ReadSessions(in, chunk);
-  ReadValues(in, chunk);
-  if (last == 1) chunk.end = ReadEnd(in);
+  const bool has_times = body.front() == kChunkFormat;
+  ReadValues(in, has_times, chunk);
+  if (last == 1) chunk.end = ReadEnd(in, has_times);
   if (!in.exhausted() || last > 1) return Damaged("fields are missing or too many");
+  if (has_times != HasTimes(chunk)) return Damaged("format 2 without a time");
   return chunk;
 }
 

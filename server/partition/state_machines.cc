@@ -117,10 +117,22 @@ StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jo
     done.push_back({.partition = partition,
                     .outcomes = std::move(outcomes),
                     .keys = held.keys,
-                    .bytes = held.bytes});
+                    .bytes = held.bytes,
+                    .time = applier.applied().time,
+                    .next_due = applier.expiry_index().next_due(),
+                    .expired = applier.expired()});
   }
   KVD_RETURN_IF_ERROR(store_.Write(std::move(batch)));
   return done;
+}
+
+StatusOr<Swept> StateMachines::Sweep(const SweepJob& job) {
+  const auto it = appliers_.find(job.partition);
+  if (it == appliers_.end()) return Swept{};
+  storage::StoreBatch batch;
+  KVD_ASSIGN_OR_RETURN(Swept swept, it->second.expiry_index().Sweep(job, store_, batch));
+  if (!batch.empty()) KVD_RETURN_IF_ERROR(store_.Write(std::move(batch)));
+  return swept;
 }
 
 StatusOr<std::optional<storage::StoredValue>> StateMachines::Read(PartitionId partition,

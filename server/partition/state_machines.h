@@ -34,6 +34,9 @@ struct Applied {
   std::vector<Outcome> outcomes;
   uint64_t keys = 0;   // Of the partition behind it, see storage::SizeEstimate.
   uint64_t bytes = 0;  // Of keys and values.
+  UnixMillis time = 0;
+  UnixMillis next_due = kNothingDue;  // See ExpiryIndex.
+  uint64_t expired = 0;               // Keys that it cleared up.
 };
 
 class StateMachines {
@@ -53,7 +56,10 @@ class StateMachines {
   // Applies all jobs in one batch of the store. After an error the node must stop.
   [[nodiscard]] StatusOr<std::vector<Applied>> Apply(std::span<const ApplyJob> jobs);
 
-  // The value of `key` as applied so far; nullopt if absent.
+  // See ExpiryIndex::Sweep(). Changes nothing but the index.
+  [[nodiscard]] StatusOr<Swept> Sweep(const SweepJob& job);
+
+  // The value of `key` as applied so far, expired or not; nullopt if none is stored.
   [[nodiscard]] StatusOr<std::optional<storage::StoredValue>> Read(PartitionId partition,
                                                                    std::string_view key) const;
 

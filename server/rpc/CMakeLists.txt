@@ -2,7 +2,8 @@ kvd_room(server/rpc
   SOURCES admin_service.cc authorizer.cc calls.cc channel.cc cluster_service.cc
           connection_limiter.cc connector.cc convert_admin.cc convert_client.cc convert_forward.cc
           convert_membership.cc convert_peer.cc convert_raft.cc convert_released_forward.cc
-          credentials.cc directory.cc errors.cc event_loop.cc file_room.cc frame_queue.cc goaway.cc
+          convert_write.cc credentials.cc
+          directory.cc errors.cc event_loop.cc file_room.cc frame_queue.cc goaway.cc
           health_service.cc hello_client.cc kv_service.cc library_log.cc link.cc links.cc
           peer_link.cc peer_service.cc pipeline_call.cc pipeline_flow.cc probe.cc refusals.cc
           request_metrics.cc response_timeout.cc server.cc

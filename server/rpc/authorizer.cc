@@ -32,10 +32,11 @@ struct AccessRequestOf {
   AccessRequest operator()(const node::Rebalance&) const { return {"rebalance", kAdmin}; }
 };
 
-// What an operation of this kind does to each of its keys.
-AccessRequest AccessFor(const partition::OperationKind& kind) {
+// What an operation of this kind does to one of its keys.
+AccessRequest AccessFor(const partition::OperationKind& kind, const partition::KeyUse& use) {
+  if (use.only_reads) return {"check", kRead};
   if (!kind.writes) return {kind.verb, kRead};
-  if (!kind.reads) return {kind.verb, kWrite};
+  if (!kind.reads && !use.also_reads) return {kind.verb, kWrite};
   return {kind.verb, kReadAndWrite};
 }
 
@@ -45,8 +46,9 @@ std::optional<Refusal> CheckAccess(const node::Operation& operation, const WhyNo
   if (const auto* asked = std::get_if<node::Administer>(&operation)) {
     return why_not(std::visit(AccessRequestOf(), asked->request));
   }
-  AccessRequest access = AccessFor(node::kKinds.at(KindOf(operation)));
+  const partition::OperationKind& kind = node::kKinds.at(KindOf(operation));
   for (const partition::KeyUse& use : KeysOf(operation)) {
+    AccessRequest access = AccessFor(kind, use);
     access.key = use.key;
     if (auto refusal = why_not(access)) return refusal;
   }

@@ -8,6 +8,7 @@
 #include "common/check.h"
 #include "server/rpc/convert.h"
 #include "server/rpc/convert_frame.h"
+#include "server/rpc/convert_write.h"
 
 namespace kvd::rpc {
 namespace {
@@ -94,20 +95,25 @@ struct WriteMutation {
     request.set_by(increment.by);
     return request;
   }
+  pb::WriteRequest& operator()(partition::KeyWrite& write) const {
+    pb::WriteRequest& request = *out.mutable_write();
+    request.set_key(std::move(write.key));
+    WriteKeyWrite(write, *request.mutable_write());
+    return request;
+  }
   pb::BatchRequest& operator()(partition::Batch& batch) const {
     pb::BatchRequest& request = *out.mutable_batch();
     for (partition::Batch::Item& item : batch.items) {
       pb::BatchItem& written = *request.add_items();
-      std::visit(
-          [&](auto& one) {
-            written.set_key(std::move(one.key));
-            SetCondition(one.if_version, written);
-          },
-          item);
+      std::visit([&](auto& one) { written.set_key(std::move(one.key)); }, item);
       if (auto* put = std::get_if<partition::Put>(&item)) {
         written.mutable_put()->set_value(std::move(put->value));
-      } else {
+        SetCondition(put->if_version, written);
+      } else if (const auto* del = std::get_if<partition::Delete>(&item)) {
         written.mutable_delete_();
+        SetCondition(del->if_version, written);
+      } else {
+        WriteKeyWrite(std::get<partition::KeyWrite>(item), *written.mutable_write());
       }
     }
     return request;
@@ -141,6 +147,14 @@ Asked FromProto(pb::IncrementRequest& in) {
                                             .by = in.has_by() ? in.by() : 1});
 }
 
+Asked FromProto(pb::WriteRequest& in) {
+  partition::KeyWrite write{.key = std::move(*in.mutable_key())};
+  if (auto refusal = ReadKeyWrite(*in.mutable_write(), /*in_batch=*/false, write)) {
+    return *std::move(refusal);
+  }
+  return CommandOf(in, std::move(write));
+}
+
 Asked FromProto(pb::BatchRequest& in) {
   if (in.items_size() == 0) return BadRequest("items", "the batch is empty");
   partition::Batch batch;
@@ -153,6 +167,16 @@ Asked FromProto(pb::BatchRequest& in) {
     } else if (item.has_delete_()) {
       batch.items.emplace_back(
           partition::Delete{.key = std::move(*item.mutable_key()), .if_version = IfVersion(item)});
+    } else if (item.has_write()) {
+      partition::KeyWrite write{.key = std::move(*item.mutable_key())};
+      auto refusal = item.has_if_version()
+                         ? BadRequest("if_version", "if_version belongs inside of write")
+                         : ReadKeyWrite(*item.mutable_write(), /*in_batch=*/true, write);
+      if (refusal) {
+        refusal->message.insert(0, fmt::format("item {} of the batch: ", batch.items.size()));
+        return *std::move(refusal);
+      }
+      batch.items.emplace_back(std::move(write));
     } else {
       return BadRequest("items", fmt::format("item {} of the batch has no action this node knows",
                                              batch.items.size()));
@@ -174,6 +198,7 @@ Asked FromProto(pb::PipelineRequest::Operation& in) {
     case pb::PipelineRequest::Operation::kBatch:
       return FromProto(*in.mutable_batch());
     case pb::PipelineRequest::Operation::kWrite:
+      return FromProto(*in.mutable_write());
     case pb::PipelineRequest::Operation::REQUEST_NOT_SET:
     case pb::PipelineRequest::Operation::kScan:
       break;
@@ -206,6 +231,10 @@ void ToProto(node::Answer answer, pb::GetResponse& out) {
     out.set_found(true);
     out.set_value(std::move(found->value));
     out.set_version(found->version);
+    if (found->expires_at != 0) {
+      out.set_expires_at_ms(found->expires_at);
+      out.set_expires_in_ms(found->expires_in_ms);
+    }
   }
   if (answer.stale_by) out.set_staleness_ms(MillisecondsUp(*answer.stale_by));
   SetServed(answer, out);
@@ -243,6 +272,20 @@ void ToProto(node::Answer answer, pb::IncrementResponse& out) {
   SetServed(answer, out);
 }
 
+void ToProto(node::Answer answer, pb::WriteResponse& out) {
+  if (const auto* written = std::get_if<node::Written>(&answer.result)) {
+    out.set_written(true);
+    out.set_version(written->version);
+  } else if (const auto* incremented = std::get_if<node::Incremented>(&answer.result)) {
+    out.set_written(true);
+    out.set_version(incremented->version);
+    out.set_sum(incremented->value);
+  } else if (const auto* mismatch = std::get_if<node::Mismatch>(&answer.result)) {
+    out.set_actual_version(mismatch->actual);
+  }
+  SetServed(answer, out);
+}
+
 void ToProto(node::Answer answer, pb::BatchResponse& out) {
   if (auto* mismatch = std::get_if<node::Mismatch>(&answer.result)) {
     out.set_actual_version(mismatch->actual);
@@ -274,6 +317,7 @@ void ToProto(node::Answer answer, pb::PipelineRequest::Operation::RequestCase as
     case pb::PipelineRequest::Operation::kBatch:
       return ToProto(std::move(answer), *out.mutable_batch());
     case pb::PipelineRequest::Operation::kWrite:
+      return ToProto(std::move(answer), *out.mutable_write());
     case pb::PipelineRequest::Operation::REQUEST_NOT_SET:
     case pb::PipelineRequest::Operation::kScan:
       break;
@@ -307,6 +351,7 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
     status.set_silent_reason(node.silent_reason);
     status.set_owned(node.owned);
     status.set_replicas(node.replicas);
+    if (node.clock_ahead) status.set_clock_ahead_ms(node.clock_ahead->count());
     if (!node.load) continue;
     status.set_behind(node.load->behind);
     status.mutable_load()->set_keys(node.load->keys);

@@ -44,6 +44,8 @@ struct WriteResult {
   void operator()(node::Found& found) const {
     out.mutable_value()->set_value(std::move(found.value));
     out.mutable_value()->set_version(found.version);
+    out.mutable_value()->set_expires_at_ms(found.expires_at);
+    out.mutable_value()->set_expires_in_ms(found.expires_in_ms);
     if (stale_by) out.mutable_value()->set_stale_by_ms(ToMilliseconds(*stale_by));
   }
   void operator()(const node::Written& written) const {
@@ -71,7 +73,9 @@ std::optional<node::Result> ReadResult(peer_pb::ForwardReply& in) {
   switch (in.result_case()) {
     case peer_pb::ForwardReply::kValue:
       return node::Found{.value = std::move(*in.mutable_value()->mutable_value()),
-                         .version = in.value().version()};
+                         .version = in.value().version(),
+                         .expires_at = in.value().expires_at_ms(),
+                         .expires_in_ms = in.value().expires_in_ms()};
     case peer_pb::ForwardReply::kWritten:
       return node::Written{in.written().version()};
     case peer_pb::ForwardReply::kAbsent:

@@ -25,6 +25,8 @@ void KvService::Start() {
         {service_, service_.IndexOf("Delete"), loop_}, &FromProto, calls_);
     KvCall<pb::IncrementRequest, pb::IncrementResponse>::New(
         {service_, service_.IndexOf("Increment"), loop_}, &FromProto, calls_);
+    KvCall<pb::WriteRequest, pb::WriteResponse>::New({service_, service_.IndexOf("Write"), loop_},
+                                                     &FromProto, calls_);
     KvCall<pb::BatchRequest, pb::BatchResponse>::New({service_, service_.IndexOf("Batch"), loop_},
                                                      &FromProto, calls_);
   }

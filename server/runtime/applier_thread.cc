@@ -49,7 +49,8 @@ ApplierThread::~ApplierThread() {
 
 bool ApplierThread::Jobs::empty() const {
   return applies.empty() && installs.empty() && reads.empty() && fetches.empty() &&
-         chunk_closes.empty() && chunk_reads.empty() && chunk_writes.empty() && drops.empty();
+         chunk_closes.empty() && chunk_reads.empty() && chunk_writes.empty() && drops.empty() &&
+         sweeps.empty();
 }
 
 void ApplierThread::Do(Jobs jobs) {
@@ -86,6 +87,7 @@ Status ApplierThread::Work(std::vector<Jobs> pending) {
     Take(all.chunk_reads, jobs.chunk_reads);
     Take(all.chunk_writes, jobs.chunk_writes);
     Take(all.drops, jobs.drops);
+    Take(all.sweeps, jobs.sweeps);
     all.flush_done = all.flush_done || jobs.flush_done;
   }
   Done done;
@@ -108,7 +110,16 @@ Status ApplierThread::Work(std::vector<Jobs> pending) {
   KVD_RETURN_IF_ERROR(DoDrops(all.drops));
   if (all.flush_done) KVD_RETURN_IF_ERROR(EndFlush());
   if (!done.empty()) callbacks_.on_done(std::move(done));
+  for (const partition::SweepJob& job : all.sweeps) DoSweep(job);  // No client waits for these.
   return OkStatus();
+}
+
+void ApplierThread::DoSweep(const partition::SweepJob& job) {
+  const Instant begun = clock_.Now();
+  auto swept = machines_.Sweep(job);
+  Done done;
+  done.emplace_back(SweepResult{job.partition, std::move(swept), clock_.Now() - begun});
+  callbacks_.on_done(std::move(done));
 }
 
 Status ApplierThread::DoApplies(const std::vector<partition::ApplyJob>& jobs, Done& done) {

@@ -63,6 +63,11 @@ class ApplierThread {
     NodeId peer;
     bool ok = false;
   };
+  struct SweepResult {
+    PartitionId partition;
+    StatusOr<partition::Swept> swept;
+    Duration took{};
+  };
   struct DropResult {
     PartitionId partition;
   };
@@ -74,7 +79,7 @@ class ApplierThread {
 
   // One per job, in this order; installs and drops come later, when they are durable.
   using Result = std::variant<partition::Applied, InstallResult, ReadResult, FetchResult,
-                              ChunkResult, WriteResult, DropResult>;
+                              ChunkResult, WriteResult, SweepResult, DropResult>;
   using Done = std::vector<Result>;
 
   // Called on this thread. After on_fatal nothing more is applied.
@@ -112,6 +117,7 @@ class ApplierThread {
     std::vector<node::ChunkRead> chunk_reads;
     std::vector<node::ChunkWrite> chunk_writes;
     std::vector<PartitionId> drops;
+    std::vector<partition::SweepJob> sweeps = {};
     bool flush_done = false;  // Said by the thread that flushes.
 
     [[nodiscard]] bool empty() const;
@@ -131,6 +137,7 @@ class ApplierThread {
   [[nodiscard]] Status DoTransfers(const Jobs& jobs, Done& done);
   [[nodiscard]] ReadResult DoRead(const node::ReadJob& job);
   [[nodiscard]] StatusOr<FetchResult> DoFetch(const node::FetchJob& job) const;
+  void DoSweep(const partition::SweepJob& job);
   [[nodiscard]] Status DoDrops(const std::vector<PartitionId>& partitions);
   [[nodiscard]] Instant NextFlush() const;
   void MeasureIfDue();

@@ -34,6 +34,9 @@ struct Report {
   void operator()(ApplierThread::ChunkResult read) const {
     node.OnChunkRead(read.stream, std::move(read.chunk), now);
   }
+  void operator()(ApplierThread::SweepResult sweep) const {
+    node.OnSwept(sweep.partition, std::move(sweep.swept), sweep.took, now);
+  }
   void operator()(ApplierThread::DropResult dropped) const {
     node.OnDropped(dropped.partition, now);
   }
@@ -46,26 +49,15 @@ struct Report {
 struct Addressee {
   uint32_t count;
 
-  uint32_t operator()(const partition::Applied& applied) const {
-    return node::ShardOf(applied.partition, count);
-  }
-  uint32_t operator()(const ApplierThread::InstallResult& installed) const {
-    return node::ShardOf(installed.partition, count);
-  }
   uint32_t operator()(const ApplierThread::ReadResult& read) const {
     return node::ShardOfNumber(read.ticket.value, count);
-  }
-  uint32_t operator()(const ApplierThread::FetchResult& fetch) const {
-    return node::ShardOf(fetch.partition, count);
   }
   uint32_t operator()(const ApplierThread::ChunkResult& read) const {
     return node::ShardOfNumber(read.stream.value, count);
   }
-  uint32_t operator()(const ApplierThread::DropResult& dropped) const {
-    return node::ShardOf(dropped.partition, count);
-  }
-  uint32_t operator()(const ApplierThread::WriteResult& written) const {
-    return node::ShardOf(written.partition, count);
+  template <typename OfPartition>
+  uint32_t operator()(const OfPartition& result) const {
+    return node::ShardOf(result.partition, count);
   }
 };
 
@@ -77,6 +69,10 @@ std::vector<T> Collect(std::span<node::Effects> from, std::vector<T> node::Effec
     std::ranges::move(effects.*kind, std::back_inserter(all));
   }
   return all;
+}
+
+UnixMillis WallClock() {
+  return std::max<int64_t>(Milliseconds(std::chrono::system_clock::now().time_since_epoch()), 0);
 }
 
 // Where there are several shards: so many operations of one are worth waking its thread for, and
@@ -253,6 +249,7 @@ void Runtime::Run(Shard& shard, Wanted& wanted) {
   auto events = shard.mailbox.Take();
   node::Node& node = *shard.node;
   const Instant now = shard.began = clock_.Now();
+  node.OnWallClock(WallClock(), now);
   for (Event& event : events) event(node, now);
   node.Advance(now);
   node::Effects& effects = wanted.emplace_back(node.TakeEffects());
@@ -327,7 +324,8 @@ void Runtime::DispatchToDisk(std::span<node::Effects> wanted) {
                 .chunk_closes = Collect(wanted, &node::Effects::chunk_closes),
                 .chunk_reads = Collect(wanted, &node::Effects::chunk_reads),
                 .chunk_writes = Collect(wanted, &node::Effects::chunk_writes),
-                .drops = Collect(wanted, &node::Effects::drops)});
+                .drops = Collect(wanted, &node::Effects::drops),
+                .sweeps = Collect(wanted, &node::Effects::sweeps)});
   auto truncations = Collect(wanted, &node::Effects::truncations);
   if (!truncations.empty()) writer_->Truncate(std::move(truncations));
 }

@@ -10,7 +10,7 @@ namespace {
 constexpr size_t kDataPrefixBytes = 12;
 
 // What stands beside each other in a generation.
-enum class DataSpace : uint8_t { kSessions = 1, kValues = 2 };
+enum class DataSpace : uint8_t { kSessions = 1, kValues = 2, kExpiryIndex = 3 };
 
 template <typename T>
 void AppendBigEndian(std::string& out, T value) {
@@ -57,6 +57,14 @@ std::string SessionKey(PartitionId partition, Generation generation, uint64_t cl
   return key;
 }
 
+std::string IndexKey(PartitionId partition, Generation generation, const DueKey& entry) {
+  CheckGeneration(generation);
+  std::string key = SpacePrefix(partition, generation, static_cast<int>(DataSpace::kExpiryIndex));
+  AppendBigEndian(key, entry.due);
+  key += entry.key;
+  return key;
+}
+
 std::string AppliedKey(PartitionId partition) {
   return DataPrefix(partition, 0);
 }
@@ -94,6 +102,15 @@ std::optional<uint64_t> ClientOfSessionKey(std::string_view session_key) {
   if (session_key.size() != kDataPrefixBytes + 1 + 8) return std::nullopt;
   if (session_key[kDataPrefixBytes] != static_cast<char>(DataSpace::kSessions)) return std::nullopt;
   return ParseBigEndian<uint64_t>(session_key.substr(kDataPrefixBytes + 1));
+}
+
+std::optional<DueKey> EntryOfIndexKey(std::string_view index_key) {
+  if (index_key.size() < kDataPrefixBytes + 1 + 8) return std::nullopt;
+  if (index_key[kDataPrefixBytes] != static_cast<char>(DataSpace::kExpiryIndex))
+    return std::nullopt;
+  index_key.remove_prefix(kDataPrefixBytes + 1);
+  return DueKey{.due = ParseBigEndian<uint64_t>(index_key),
+                .key = std::string(index_key.substr(8))};
 }
 
 std::optional<PartitionId> PartitionOfDataKey(std::string_view data_key) {

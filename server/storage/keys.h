@@ -3,6 +3,7 @@
 // contiguous range, which can be read and deleted as a whole.
 //
 //   data             partition u32 | generation u64 | space u8 | key, or client u64
+//   expiry index     partition u32 | generation u64 | space u8 | due u64 | key
 //   applied record   partition u32 | generation 0, which no data has
 //
 // These layouts are a contract with every disk, held by golden vectors.
@@ -23,6 +24,8 @@ namespace kvd::storage {
 [[nodiscard]] std::string DataKey(PartitionId partition, Generation generation,
                                   std::string_view key);
 [[nodiscard]] std::string SessionKey(PartitionId partition, Generation generation, uint64_t client);
+[[nodiscard]] std::string IndexKey(PartitionId partition, Generation generation,
+                                   const DueKey& entry);
 [[nodiscard]] std::string AppliedKey(PartitionId partition);
 
 // Above every key of the partition, and below every key of the next one.
@@ -40,6 +43,9 @@ namespace kvd::storage {
 
 // The client of a session's key; nullopt for every other key.
 [[nodiscard]] std::optional<uint64_t> ClientOfSessionKey(std::string_view session_key);
+
+// The entry that a key of the expiry index stands for; nullopt for every other key.
+[[nodiscard]] std::optional<DueKey> EntryOfIndexKey(std::string_view index_key);
 
 // The partition a key of the data belongs to; nullopt for what is no such key.
 [[nodiscard]] std::optional<PartitionId> PartitionOfDataKey(std::string_view data_key);

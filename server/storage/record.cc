@@ -10,6 +10,8 @@ namespace kvd::storage {
 namespace {
 
 constexpr uint8_t kEntryFormat = 1;
+constexpr uint8_t kFormatWithTime = 2;  // Of values and applied records.
+constexpr uint8_t kPlainBytes = 0;      // The only kind of value so far.
 constexpr size_t kChecksumBytes = 4;
 constexpr size_t kLeastBytes = 2 + kChecksumBytes;
 
@@ -191,18 +193,26 @@ StatusOr<ReplicaId> DecodeTombstone(GroupId group, std::string_view bytes) {
 }
 
 std::string EncodeStoredValue(const StoredValue& value) {
-  ByteWriter record = BeginRecord(RecordKind::kStoredValue);
-  record.U64(value.version).Raw(value.value);
+  const bool expires = value.expires_at != 0;
+  ByteWriter record = BeginRecord(RecordKind::kStoredValue, expires ? kFormatWithTime : 1);
+  record.U64(value.version);
+  if (expires) record.U64(value.expires_at).U8(kPlainBytes);
+  record.Raw(value.value);
   return Seal(std::move(record));
 }
 
 StatusOr<StoredValue> DecodeStoredValue(PartitionId partition, std::string_view key,
                                         std::string_view bytes) {
-  auto fields = Unseal(RecordKind::kStoredValue, bytes);
+  auto fields = Unseal(RecordKind::kStoredValue, bytes, kFormatWithTime);
   if (!fields.ok()) return Annotate(fields.status(), ValueName(partition, key));
   const auto version = fields->U64();
-  if (!version) return Annotate(MalformedRecord("too short"), ValueName(partition, key));
-  return StoredValue{.version = *version, .value = std::string(fields->rest())};
+  const bool expires = bytes.front() == kFormatWithTime;
+  const UnixMillis end = expires ? fields->U64().value_or(0) : 0;
+  const uint8_t kind = expires ? fields->U8().value_or(0) : kPlainBytes;
+  if (!fields->ok()) return Annotate(MalformedRecord("too short"), ValueName(partition, key));
+  if (kind != kPlainBytes) return Annotate(NewerKind(kind, kPlainBytes), ValueName(partition, key));
+  if (expires && end == 0) return Annotate(MalformedRecord("end 0"), ValueName(partition, key));
+  return StoredValue{.version = *version, .value = std::string(fields->rest()), .expires_at = end};
 }
 
 namespace {
@@ -225,7 +235,8 @@ SizeEstimate ReadSizeEstimate(const DataSize& total, ByteReader& fields) {
 }  // namespace
 
 std::string EncodeApplied(const AppliedRecord& record) {
-  ByteWriter writer = BeginRecord(RecordKind::kApplied);
+  ByteWriter writer = BeginRecord(RecordKind::kApplied, record.time != 0 ? kFormatWithTime : 1);
+  if (record.time != 0) writer.U64(record.time);
   writer.U64(record.index).U64(record.term).U64(record.generation);
   const DataSize total = record.size_estimate.total();
   writer.U64(total.keys).U64(total.bytes).String(record.configuration);
@@ -236,9 +247,13 @@ std::string EncodeApplied(const AppliedRecord& record) {
 }
 
 StatusOr<AppliedRecord> DecodeApplied(PartitionId partition, std::string_view bytes) {
-  auto fields = Unseal(RecordKind::kApplied, bytes);
+  auto fields = Unseal(RecordKind::kApplied, bytes, kFormatWithTime);
   if (!fields.ok()) return Annotate(fields.status(), AppliedName(partition));
   AppliedRecord record;
+  if (bytes.front() == kFormatWithTime) {
+    record.time = fields->U64().value_or(0);
+    if (record.time == 0) return Annotate(MalformedRecord("time 0"), AppliedName(partition));
+  }
   record.index = fields->U64().value_or(0);
   record.term = fields->U64().value_or(0);
   record.generation = fields->U64().value_or(0);

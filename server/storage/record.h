@@ -79,11 +79,13 @@ void WriteEntry(const LogEntry& entry, ByteWriter& out);
 [[nodiscard]] std::string EncodeTombstone(ReplicaId removed);
 [[nodiscard]] StatusOr<ReplicaId> DecodeTombstone(GroupId group, std::string_view bytes);
 
+// A value that expires has format 2: version u64 | end u64 | kind of value u8 | bytes.
 // Errors name a key by its length and hash: stored keys do not belong in logs.
 [[nodiscard]] std::string EncodeStoredValue(const StoredValue& value);
 [[nodiscard]] StatusOr<StoredValue> DecodeStoredValue(PartitionId partition, std::string_view key,
                                                       std::string_view bytes);
 
+// A record with a time has format 2, which begins with it.
 [[nodiscard]] std::string EncodeApplied(const AppliedRecord& record);
 [[nodiscard]] StatusOr<AppliedRecord> DecodeApplied(PartitionId partition, std::string_view bytes);
 

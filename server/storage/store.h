@@ -8,6 +8,7 @@
 // Threading: thread-safe. Calls may block on the disk, except Peek(): never call them from a shard.
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -50,6 +51,12 @@ struct StoredHead {
   friend bool operator==(const StoredHead&, const StoredHead&) = default;
 };
 
+[[nodiscard]] inline std::optional<StoredHead> HeadOf(const std::optional<StoredValue>& value) {
+  if (!value) return std::nullopt;
+  return StoredHead{
+      .version = value->version, .bytes = value->value.size(), .expires_at = value->expires_at};
+}
+
 // Whether a value with this end is absent in a partition whose time is `time`.
 constexpr bool HasExpired(UnixMillis expires_at, UnixMillis time) {
   return expires_at != 0 && expires_at <= time;
@@ -91,6 +98,14 @@ struct StoredSession {
   friend bool operator==(const StoredSession&, const StoredSession&) = default;
 };
 
+// An entry of a partition's expiry index, see partition/expiry_index.h.
+struct DueKey {
+  UnixMillis due = 0;
+  std::string key = {};
+
+  friend auto operator<=>(const DueKey&, const DueKey&) = default;
+};
+
 // An atomic set of changes. Later changes to a key win over earlier ones.
 class StoreBatch {
  public:
@@ -109,7 +124,7 @@ class StoreBatch {
     PartitionId partition;
     AppliedRecord record;
   };
-  // Deletes every key and every session of a generation.
+  // Deletes the keys, the sessions and the expiry index of a generation.
   struct DropGeneration {
     PartitionId partition;
     Generation generation;
@@ -128,8 +143,15 @@ class StoreBatch {
   struct DropPartition {
     PartitionId partition;
   };
+  // Adds an entry to the expiry index, or removes it.
+  struct SetDue {
+    PartitionId partition;
+    Generation generation;
+    DueKey entry;
+    bool present = true;
+  };
   using Change = std::variant<Put, Delete, SetApplied, DropGeneration, PutSession, DeleteSession,
-                              DropPartition>;
+                              DropPartition, SetDue>;
 
   template <typename T>
   void Add(T change) {
@@ -198,6 +220,14 @@ class Store {
 
   [[nodiscard]] virtual StatusOr<std::unique_ptr<PartitionSnapshot>> OpenSnapshot(
       PartitionId partition) const = 0;
+
+  // Entries of the expiry index at or after `from`, in order: those due up to `through` and the
+  // next one, `max_entries` at most. REQUIRES: max_entries > 0.
+  [[nodiscard]] virtual StatusOr<std::vector<DueKey>> ScanDue(PartitionId partition,
+                                                              Generation generation,
+                                                              const DueKey& from,
+                                                              UnixMillis through,
+                                                              size_t max_entries) const = 0;
 
   // Every partition that has an applied record, in order.
   [[nodiscard]] virtual StatusOr<std::vector<PartitionId>> Partitions() const = 0;

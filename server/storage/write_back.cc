@@ -30,6 +30,14 @@ uint64_t SizeOf(const std::pair<Generation, uint64_t>& /*client*/) {
   return 0;
 }
 
+uint64_t SizeOf(const std::pair<Generation, DueKey>& entry) {
+  return entry.second.key.size();
+}
+
+uint64_t SizeOf(bool /*present*/) {
+  return kOverhead;
+}
+
 bool DropsSomething(const StoreBatch& batch) {
   return std::ranges::any_of(batch.changes(), [](const StoreBatch::Change& change) {
     return std::holds_alternative<StoreBatch::DropGeneration>(change) ||
@@ -57,6 +65,9 @@ class WriteBackStore::ChangeBuffer {
   }
   void operator()(const StoreBatch::DeleteSession& gone) {
     Keep(Of(gone.partition), &Kept::sessions, {gone.generation, gone.client}, std::nullopt);
+  }
+  void operator()(StoreBatch::SetDue& set) {
+    Keep(Of(set.partition), &Kept::due, {set.generation, std::move(set.entry)}, set.present);
   }
   void operator()(StoreBatch::SetApplied& applied) {
     Of(applied.partition).applied = std::move(applied.record);
@@ -157,6 +168,9 @@ Status WriteBackStore::HandOn(PartitionId partition) const {
       batch.Add(StoreBatch::DeleteSession{partition, client.first, client.second});
     }
   }
+  for (const auto& [entry, present] : kept.due) {
+    batch.Add(StoreBatch::SetDue{partition, entry.first, entry.second, present});
+  }
   if (kept.applied) batch.Add(StoreBatch::SetApplied{partition, *std::move(kept.applied)});
   return behind_.Write(std::move(batch));
 }
@@ -198,10 +212,7 @@ StatusOr<std::optional<StoredHead>> WriteBackStore::Head(PartitionId partition,
                                                          std::string_view key) const {
   {
     const absl::MutexLock lock(&mu_);
-    if (const auto* kept = FindKept(partition, generation, key)) {
-      if (!*kept) return std::nullopt;
-      return StoredHead{.version = (*kept)->version, .bytes = (*kept)->value.size()};
-    }
+    if (const auto* kept = FindKept(partition, generation, key)) return HeadOf(*kept);
   }
   return behind_.Head(partition, generation, key);
 }
@@ -243,6 +254,16 @@ StatusOr<std::unique_ptr<PartitionSnapshot>> WriteBackStore::OpenSnapshot(
   const absl::MutexLock lock(&mu_);
   KVD_RETURN_IF_ERROR(HandOn(partition));
   return behind_.OpenSnapshot(partition);
+}
+
+StatusOr<std::vector<DueKey>> WriteBackStore::ScanDue(PartitionId partition, Generation generation,
+                                                      const DueKey& from, UnixMillis through,
+                                                      size_t max_entries) const {
+  {
+    const absl::MutexLock lock(&mu_);
+    KVD_RETURN_IF_ERROR(HandOn(partition));
+  }
+  return behind_.ScanDue(partition, generation, from, through, max_entries);
 }
 
 StatusOr<std::vector<PartitionId>> WriteBackStore::Partitions() const {

@@ -50,6 +50,10 @@ class WriteBackStore final : public Store {
       size_t max_sessions) const override ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] StatusOr<std::unique_ptr<PartitionSnapshot>> OpenSnapshot(
       PartitionId partition) const override ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] StatusOr<std::vector<DueKey>> ScanDue(PartitionId partition, Generation generation,
+                                                      const DueKey& from, UnixMillis through,
+                                                      size_t max_entries) const override
+      ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] StatusOr<std::vector<PartitionId>> Partitions() const override
       ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] StatusOr<std::optional<AppliedRecord>> Applied(PartitionId partition,
@@ -80,6 +84,7 @@ class WriteBackStore final : public Store {
   struct Kept {
     absl::flat_hash_map<ValueKey, std::optional<StoredValue>, HashOfKey, SameKey> values;
     std::map<std::pair<Generation, uint64_t>, std::optional<std::string>> sessions;
+    std::map<std::pair<Generation, DueKey>, bool> due;  // Whether the entry is present.
     std::optional<AppliedRecord> applied;
     uint64_t bytes = 0;
   };

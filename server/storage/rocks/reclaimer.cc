@@ -124,7 +124,8 @@ StatusOr<uint64_t> Reclaimer::GarbageIn(const Stretch& stretch, double bytes_on_
     const auto bytes = static_cast<double>(keys.bytes + keys.keys * kOverhead);
     used = static_cast<uint64_t>(bytes * bytes_on_disk) +
            db_.BytesIn(BeginOfGeneration(stretch.partition, generation),
-                       EndOfSessions(stretch.partition, generation));
+                       EndOfSessions(stretch.partition, generation)) +
+           db_.BytesIn(EndOfValues(stretch.partition, generation), next);
   }
   const uint64_t bytes = db_.BytesIn(stretch.from, stretch.to);
   return bytes - std::min(bytes, used);

@@ -59,6 +59,11 @@ class BatchBuilder {
     Expect(batch_.Delete(SessionKey(gone.partition, gone.generation, gone.client)));
   }
 
+  void operator()(const StoreBatch::SetDue& set) {
+    const std::string key = IndexKey(set.partition, set.generation, set.entry);
+    Expect(set.present ? batch_.Put(key, "") : batch_.Delete(key));
+  }
+
   [[nodiscard]] rocksdb::WriteBatch& batch() { return batch_; }
 
  private:
@@ -162,6 +167,9 @@ class RocksStore : public StoreOnDisk {
       size_t max_sessions) const override;
   [[nodiscard]] StatusOr<std::unique_ptr<PartitionSnapshot>> OpenSnapshot(
       PartitionId partition) const override;
+  [[nodiscard]] StatusOr<std::vector<DueKey>> ScanDue(PartitionId partition, Generation generation,
+                                                      const DueKey& from, UnixMillis through,
+                                                      size_t max_entries) const override;
   [[nodiscard]] StatusOr<std::vector<PartitionId>> Partitions() const override;
   [[nodiscard]] StatusOr<std::optional<AppliedRecord>> Applied(PartitionId partition,
                                                                Tier tier) const override;
@@ -220,6 +228,21 @@ StatusOr<std::unique_ptr<PartitionSnapshot>> RocksStore::OpenSnapshot(PartitionI
     KVD_ASSIGN_OR_RETURN(applied, DecodeApplied(partition, *bytes));
   }
   return std::make_unique<RocksSnapshot>(*db_, std::move(moment), partition, std::move(applied));
+}
+
+StatusOr<std::vector<DueKey>> RocksStore::ScanDue(PartitionId partition, Generation generation,
+                                                  const DueKey& from, UnixMillis through,
+                                                  size_t max_entries) const {
+  std::vector<DueKey> entries;
+  const auto collect = [&](std::string_view key, std::string_view /*empty*/) -> StatusOr<bool> {
+    auto entry = EntryOfIndexKey(key);
+    if (!entry) return MalformedRecord("an entry of the expiry index that is too short");
+    entries.push_back(*std::move(entry));
+    return entries.size() < max_entries && entries.back().due <= through;
+  };
+  KVD_RETURN_IF_ERROR(db_->Visit(IndexKey(partition, generation, from),
+                                 EndOfGeneration(partition, generation), collect));
+  return entries;
 }
 
 StatusOr<std::vector<PartitionId>> RocksStore::Partitions() const {

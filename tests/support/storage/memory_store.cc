@@ -51,6 +51,10 @@ void MemoryStore::Drop(State& state, const Place& from, const Place& to) {
   const auto session = [](const Place& place) {
     return SessionPlace(std::get<0>(place), std::get<1>(place), 0);
   };
+  const auto due = [&](const Place& place) {
+    return state.due.lower_bound({std::get<0>(place), std::get<1>(place), DueKey{}});
+  };
+  state.due.erase(due(from), due(to));
   state.values.erase(state.values.lower_bound(from), state.values.lower_bound(to));
   state.sessions.erase(state.sessions.lower_bound(session(from)),
                        state.sessions.lower_bound(session(to)));
@@ -72,6 +76,9 @@ void MemoryStore::Apply(State& state, const StoreBatch& batch) {
                                             c.session.state);
           } else if constexpr (std::is_same_v<Change, StoreBatch::DeleteSession>) {
             state.sessions.erase({c.partition, c.generation, c.client});
+          } else if constexpr (std::is_same_v<Change, StoreBatch::SetDue>) {
+            state.due.erase({c.partition, c.generation, c.entry});
+            if (c.present) state.due.emplace(c.partition, c.generation, c.entry);
           } else if constexpr (std::is_same_v<Change, StoreBatch::DropPartition>) {
             Drop(state, {c.partition, 0, ""}, {c.partition, kBeyond, ""});
             state.applied.erase(c.partition);
@@ -188,6 +195,20 @@ StatusOr<std::unique_ptr<PartitionSnapshot>> MemoryStore::OpenSnapshot(
   return std::make_unique<Snapshot>(
       partition, found == latest_.applied.end() ? AppliedRecord() : found->second, std::move(state),
       damaged_);
+}
+
+StatusOr<std::vector<DueKey>> MemoryStore::ScanDue(PartitionId partition, Generation generation,
+                                                   const DueKey& from, UnixMillis through,
+                                                   size_t max_entries) const {
+  const absl::ReaderMutexLock lock(&mu_);
+  KVD_RETURN_IF_ERROR(failed_);
+  std::vector<DueKey> entries;
+  const auto end = latest_.due.lower_bound({partition, generation + 1, DueKey{}});
+  for (auto it = latest_.due.lower_bound({partition, generation, from}); it != end; ++it) {
+    entries.push_back(std::get<DueKey>(*it));
+    if (entries.size() == max_entries || entries.back().due > through) break;
+  }
+  return entries;
 }
 
 StatusOr<std::vector<PartitionId>> MemoryStore::Partitions() const {

@@ -39,6 +39,9 @@ class MemoryStore : public Store {
       size_t max_sessions) const override;
   [[nodiscard]] StatusOr<std::unique_ptr<PartitionSnapshot>> OpenSnapshot(
       PartitionId partition) const override;
+  [[nodiscard]] StatusOr<std::vector<DueKey>> ScanDue(PartitionId partition, Generation generation,
+                                                      const DueKey& from, UnixMillis through,
+                                                      size_t max_entries) const override;
   [[nodiscard]] StatusOr<std::vector<PartitionId>> Partitions() const override;
   [[nodiscard]] StatusOr<std::optional<AppliedRecord>> Applied(PartitionId partition,
                                                                Tier tier) const override;
@@ -66,16 +69,18 @@ class MemoryStore : public Store {
 
   using Place = std::tuple<PartitionId, Generation, std::string>;
   using SessionPlace = std::tuple<PartitionId, Generation, uint64_t>;
+  using DuePlace = std::tuple<PartitionId, Generation, DueKey>;
 
   struct State {
     std::map<Place, StoredValue> values;
     std::map<SessionPlace, std::string> sessions;
+    std::set<DuePlace> due;
     std::map<PartitionId, AppliedRecord> applied;
   };
 
   static std::vector<StoredSession> SessionsOf(const State& state, const SessionPlace& from,
                                                size_t max_sessions);
-  // Of values and sessions, [from, to).
+  // Of values, sessions and the expiry index, [from, to).
   static void Drop(State& state, const Place& from, const Place& to);
   static void Apply(State& state, const StoreBatch& batch);
 

@@ -1,5 +1,6 @@
 kvd_test(node_test
-  SOURCES administration_test.cc counts_test.cc failover_test.cc feature_level_test.cc
+  SOURCES administration_test.cc counts_test.cc expiry_test.cc
+          failover_test.cc feature_level_test.cc
           forwarding_test.cc founding_test.cc frames_test.cc frugality_test.cc key_tags_test.cc
           liveness_reports_test.cc membership_test.cc operations_test.cc ownership_test.cc
           job_watch_test.cc peer_incarnations_test.cc peers_test.cc recovery_test.cc relay_test.cc

@@ -130,7 +130,14 @@ void World::Start(NodeId node) {
             .value();
   }
   machine.node = std::make_unique<Node>(std::move(options), now_);
+  TellWallClock(machine);
   Settle();
+}
+
+void World::TellWallClock(Machine& machine) const {
+  constexpr UnixMillis kFirstInstant = 1'800'000'000'000;
+  machine.node->OnWallClock(
+      kFirstInstant + Milliseconds(now_.time_since_epoch() + machine.clock_ahead), now_);
 }
 
 void World::Stop(NodeId node) {
@@ -151,6 +158,7 @@ void World::Stop(NodeId node) {
   machine.chunk_writes.clear();
   machine.chunk_closes.clear();
   machine.drops.clear();
+  machine.sweeps.clear();
   machine.truncations.clear();
 }
 
@@ -399,6 +407,7 @@ void World::Collect(NodeId id, Machine& machine) {
   Append(machine.chunk_writes, effects.chunk_writes);
   Append(machine.chunk_closes, effects.chunk_closes);
   Append(machine.drops, effects.drops);
+  Append(machine.sweeps, effects.sweeps);
   Append(machine.step_answers, effects.step_answers);
   Append(machine.truncations, effects.truncations);
   Append(machine.lines, effects.log);
@@ -476,6 +485,10 @@ bool World::WorkApplier(Machine& machine) {
                             now_);
     moved = true;
   }
+  for (const partition::SweepJob& job : std::exchange(machine.sweeps, {})) {
+    machine.node->OnSwept(job.partition, machine.state->Sweep(job), /*took=*/{}, now_);
+    moved = true;
+  }
   return moved;
 }
 
@@ -536,7 +549,9 @@ void World::Pass(Duration duration) {
       frames_.push_back(std::move(underway_.front().second));
     }
     for (auto& [id, machine] : machines_) {
-      if (machine.node && !frozen_.contains(id)) machine.node->Advance(now_);
+      if (!machine.node || frozen_.contains(id)) continue;
+      TellWallClock(machine);
+      machine.node->Advance(now_);
     }
     Settle();
   }

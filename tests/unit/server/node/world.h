@@ -184,6 +184,9 @@ class World {
   // Carries out what all nodes want, until nobody wants anything.
   void Settle();
 
+  // The wall clock of the node's machine is so far ahead from now on.
+  void SetWallClock(NodeId node, Duration ahead) { machines_.at(node).clock_ahead = ahead; }
+
   // Lets time pass, a few milliseconds at once.
   void Pass(Duration duration);
 
@@ -233,15 +236,18 @@ class World {
     std::vector<ChunkWrite> chunk_writes;
     std::vector<partition::StreamId> chunk_closes;
     std::vector<PartitionId> drops;
+    std::vector<partition::SweepJob> sweeps;
     std::vector<StepAnswer> step_answers;
     std::vector<storage::Log::Prefix> truncations;
     std::vector<LogLine> lines;
     bool is_removed = false;
+    Duration clock_ahead{};
   };
 
   [[nodiscard]] Incarnation IncarnationOf(NodeId node) const;
   void Start(NodeId node);
   void Stop(NodeId node);
+  void TellWallClock(Machine& machine) const;
   void Collect(NodeId id, Machine& machine);
   [[nodiscard]] bool WorkLog(Machine& machine);
   [[nodiscard]] bool WorkApplier(Machine& machine);

@@ -30,6 +30,19 @@ const std::vector<Command>& Samples() {
       {.id = kId, .mutation = Increment{"n", -1}},
       {.id = kId, .mutation = Delete{"k"}, .purpose = {.what = 7, .who = 0}},
       {.mutation = Batch{}},
+      {.id = kId, .mutation = Put{"k", "v"}, .purpose = {.what = 7}, .now = 5},
+      {.mutation = KeyWrite{.key = "k",
+                            .value = "v",
+                            .lifetime = {Lifetime::Kind::kTtl, 9},
+                            .if_version = 1,
+                            .if_value = "",
+                            .if_exists = false},
+       .now = kLatestTime},
+      {.mutation = KeyWrite{.key = "n", .action = KeyWrite::Action::kIncrement, .by = -3}},
+      {.mutation = Batch{{KeyWrite{.key = "a", .action = KeyWrite::Action::kExpire},
+                          KeyWrite{.key = "b",
+                                   .action = KeyWrite::Action::kTouch,
+                                   .if_end = KeyWrite::IfEnd::kAfter}}}},
       {.id = kId,
        .mutation = Batch{{Put{"a", "1", 0}, Delete{"b"}, Put{"c", ""}, Delete{"d", 5}}}}};
   return kSamples;
@@ -121,21 +134,27 @@ TEST(MutationDigestTest, TellsApartWhateverDiffers) {
   EXPECT_EQ(digests.size(), all.size());
 }
 
+TEST(CommandTest, BytesWithATimeAndATtlStayAsTheyAre) {
+  const KeyWrite write{.key = "k", .value = "v", .lifetime = {Lifetime::Kind::kTtl, 6}};
+  EXPECT_EQ(EncodeCommand({.mutation = write, .now = 7}),
+            "\3\7\0\0\0\0\0\0\0\1\0\5\0\1\0\0\0k\1\6\0\0\0\0\0\0\0\0\0\0\0\1\0\0\0v"s);
+}
+
 TEST(CommandTest, UnknownFormatIsRefusedNamingBoth) {
-  const Status status = DecodeCommand("\x03\x01\x01\0\0\0k\0\0\0\0"s).status();
+  const Status status = DecodeCommand("\x04\x01\x01\0\0\0k\0\0\0\0"s).status();
   EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition);
-  EXPECT_EQ(Message(status), "log entry has format 3, this kvd knows up to 2; run a newer kvd");
+  EXPECT_EQ(Message(status), "log entry has format 4, this kvd knows up to 3; run a newer kvd");
 }
 
 TEST(CommandTest, UnknownKindIsRefusedNamingBoth) {
-  const Status status = DecodeCommand("\x01\0\x05\x01\0\0\0k"s).status();
+  const Status status = DecodeCommand("\x01\0\x06\x01\0\0\0k"s).status();
   EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition);
-  EXPECT_EQ(Message(status), "log entry has kind 5, this kvd knows up to 4; run a newer kvd");
+  EXPECT_EQ(Message(status), "log entry has kind 6, this kvd knows up to 5; run a newer kvd");
 }
 
-TEST(CommandTest, ABatchHoldsPutsAndDeletesAlone) {
+TEST(CommandTest, ABatchHoldsNoBatch) {
   EXPECT_EQ(CodeOf("\1\0\4\1\0\0\0\4\0\0\0\0"s), StatusCode::kDataLoss);
-  EXPECT_EQ(CodeOf("\1\0\4\1\0\0\0\5"s), StatusCode::kFailedPrecondition);
+  EXPECT_EQ(CodeOf("\1\0\4\1\0\0\0\6"s), StatusCode::kFailedPrecondition);
 }
 
 }  // namespace

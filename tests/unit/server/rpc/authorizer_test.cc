@@ -63,6 +63,22 @@ TEST_F(AuthorizerTest, ReadingAndWritingTakeARightEach) {
   EXPECT_EQ(Refused(partition::Increment{"rw/k"}), "");
 }
 
+TEST_F(AuthorizerTest, WritesThatTellOfAValueTakeTheRightToRead) {
+  using partition::KeyWrite;
+  EXPECT_EQ(Refused(KeyWrite{.key = "w/k", .if_exists = true}), "");
+  EXPECT_THAT(Refused(KeyWrite{.key = "w/k", .if_value = "v"}), HasSubstr("needs read and write"));
+  EXPECT_THAT(Refused(KeyWrite{.key = "w/k", .action = KeyWrite::Action::kIncrement}),
+              HasSubstr("needs read and write"));
+  EXPECT_THAT(Refused(KeyWrite{.key = "r/k", .action = KeyWrite::Action::kTouch}),
+              HasSubstr("needs write"));
+  const auto checking = [](const std::string& key) {
+    return partition::Batch{
+        {partition::Put{"w/a", ""}, KeyWrite{.key = key, .action = KeyWrite::Action::kCheck}}};
+  };
+  EXPECT_EQ(Refused(checking("r/k")), "");
+  EXPECT_THAT(Refused(checking("w/k")), HasSubstr("may not check \"w/k\" (needs read)"));
+}
+
 TEST_F(AuthorizerTest, EveryKeyOfABatchIsLookedAt) {
   const auto batch = [](const std::string& last) {
     return node::Command{.mutation =

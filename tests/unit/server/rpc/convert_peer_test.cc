@@ -59,7 +59,9 @@ node::Frame SomeFrame() {
                                     .unfit = true,
                                     .takes_up_to = 0,
                                     .weakened = {.partitions = 8, .system_group = true},
-                                    .hears = {NodeId{3}, NodeId{300}}};
+                                    .hears = {NodeId{3}, NodeId{300}},
+                                    .clock = 9,
+                                    .silent_clocks = {{NodeId{4}, 10}}};
   frame.forwards.push_back(
       {.id = 1,
        .remaining = 1500ms,
@@ -139,6 +141,8 @@ TEST(ConvertPeerTest, FrameComesBackAsItWas) {
   EXPECT_TRUE(back->heartbeat->unfit);
   EXPECT_EQ(back->heartbeat->takes_up_to, 0U);
   EXPECT_EQ(back->heartbeat->hears, SomeFrame().heartbeat->hears);
+  EXPECT_EQ(back->heartbeat->clock, 9U);
+  EXPECT_EQ(back->heartbeat->silent_clocks, SomeFrame().heartbeat->silent_clocks);
   EXPECT_EQ(back->forwards.size(), 1U);
   EXPECT_EQ(back->replies.size(), 1U);
   EXPECT_EQ(back->chunk_acks, SomeFrame().chunk_acks);

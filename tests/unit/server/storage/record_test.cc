@@ -126,15 +126,28 @@ TEST(RecordTest, EveryTruncationIsDamage) {
   }
 }
 
+TEST(RecordTest, AnEndAndATimeAreKeptInTheSecondFormat) {
+  const StoredValue value{.version = 1, .value = "v", .expires_at = 7};
+  const std::string head = "\2v\1\0\0\0\0\0\0\0\7\0\0\0\0\0\0\0"s;
+  EXPECT_EQ(EncodeStoredValue(value), Sealed(head + "\0v"s));
+  EXPECT_EQ(DecodeStoredValue({}, "k", EncodeStoredValue(value)).value(), value);
+  EXPECT_EQ(DecodeStoredValue({}, "k", Sealed(head + "\1v")).status().code(),
+            StatusCode::kFailedPrecondition)
+      << "a later kind of value";
+  AppliedRecord applied = kApplied;
+  applied.time = 7;
+  EXPECT_EQ(DecodeApplied({}, EncodeApplied(applied)).value(), applied);
+}
+
 TEST(RecordTest, FutureFormatIsRefusedNamingBoth) {
   for (const Case& c : Cases()) {
     std::string body = c.bytes.substr(0, c.bytes.size() - 4);
-    body[0] = '\x02';
+    body[0] = '\x03';
     const Status status = c.decode(Sealed(body + "more fields"));
     EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition) << c.name;
     EXPECT_THAT(Message(status),
-                ::testing::AllOf(HasSubstr(c.name), HasSubstr("written in format 2")));
-    EXPECT_THAT(Message(status), HasSubstr("up to format 1"));
+                ::testing::AllOf(HasSubstr(c.name), HasSubstr("written in format 3")));
+    EXPECT_THAT(Message(status), ::testing::ContainsRegex("up to format [12]"));
   }
 }
 

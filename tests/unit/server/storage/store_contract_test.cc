@@ -357,5 +357,26 @@ TYPED_TEST(StoreContractTest, ADroppedGenerationStaysDroppedAfterACrash) {
   EXPECT_EQ(this->Get("a", 2), "y");
 }
 
+TYPED_TEST(StoreContractTest, TheExpiryIndexIsInOrderOfTimeAndGoesWithItsGeneration) {
+  const DueKey first{255, "z"};
+  const DueKey second{256, "a"};
+  const DueKey removed{256, "b"};
+  const DueKey third{300, "a"};
+  for (const DueKey& entry : {third, first, removed, second}) {
+    this->batch_.Add(StoreBatch::SetDue{kPartition, 1, entry});
+  }
+  this->batch_.Add(StoreBatch::SetDue{kPartition, 1, removed, /*present=*/false});
+  this->Put("k", 1, "v").Put("other", 1, "v", 2).Write();
+  const auto due = [this](const DueKey& from, UnixMillis through, size_t most) {
+    return this->store().ScanDue(kPartition, 1, from, through, most).value();
+  };
+  EXPECT_THAT(due({}, 255, 9), ElementsAre(first, second));
+  EXPECT_THAT(due(second, 999, 9), ElementsAre(second, third));
+  EXPECT_THAT(due({}, 999, 1), ElementsAre(first));
+  EXPECT_THAT(this->Scan(""), ElementsAre("k"));
+  this->Drop(1).Write();
+  EXPECT_THAT(due({}, 999, 9), IsEmpty());
+}
+
 }  // namespace
 }  // namespace kvd::storage

@@ -1,0 +1,81 @@
+#include "server/partition/expiry_index.h"
+
+#include <algorithm>
+#include <bit>
+#include <utility>
+
+#include "common/check.h"
+
+namespace kvd::partition {
+namespace {
+
+// Of one sweep. To learn a value's end, the store reads the whole value.
+constexpr uint64_t kSweptKeyBytes = uint64_t{64} << 10U;
+constexpr uint64_t kSweptValueBytes = uint64_t{4} << 20U;
+
+// Whether `due` is `end` with some of its low bits cleared, or none.
+bool IsDueOf(UnixMillis due, UnixMillis end) {
+  if (due == 0) return false;
+  const int cleared = std::countr_zero(due);
+  return due >> cleared == end >> cleared;
+}
+
+}  // namespace
+
+UnixMillis RoundedDue(UnixMillis end, UnixMillis time) {
+  KVD_CHECK_OP(<, time, end);
+  const uint64_t step = std::bit_floor(std::max<uint64_t>((end - time) / 16, 1));
+  return end - end % step;
+}
+
+// A partition that never had a time has no keys that expire.
+ExpiryIndex::ExpiryIndex(PartitionId partition, const storage::AppliedRecord& applied)
+    : partition_(partition),
+      generation_(applied.generation),
+      first_{.due = applied.time == 0 ? kNothingDue : 0} {}
+
+void ExpiryIndex::Add(storage::DueKey entry, storage::StoreBatch& batch) {
+  if (entry < first_) first_ = entry;
+  batch.Add(storage::StoreBatch::SetDue{partition_, generation_, std::move(entry), true});
+}
+
+void ExpiryIndex::Remove(storage::DueKey entry, storage::StoreBatch& batch) const {
+  batch.Add(storage::StoreBatch::SetDue{partition_, generation_, std::move(entry), false});
+}
+
+StatusOr<Swept> ExpiryIndex::Sweep(const SweepJob& job, const storage::Store& store,
+                                   storage::StoreBatch& batch) {
+  KVD_ASSIGN_OR_RETURN(const auto entries,
+                       store.ScanDue(partition_, generation_, first_, job.now, kMaxEntries + 1));
+  Swept swept;
+  storage::DueKey first_left{.due = kNothingDue};
+  uint64_t key_bytes = 0;
+  uint64_t value_bytes = 0;
+  size_t seen = 0;
+  for (; seen < entries.size() && entries[seen].due <= job.now; ++seen) {
+    swept.has_more =
+        seen == kMaxEntries || key_bytes >= kSweptKeyBytes || value_bytes >= kSweptValueBytes;
+    if (swept.has_more) break;
+    const storage::DueKey& entry = entries[seen];
+    KVD_ASSIGN_OR_RETURN(const auto head, store.Head(partition_, generation_, entry.key));
+    key_bytes += entry.key.size();
+    value_bytes += head ? head->bytes : 0;
+    if (!head || !IsDueOf(entry.due, head->expires_at)) {
+      Remove(entry, batch);
+      continue;
+    }
+    const bool has_expired = storage::HasExpired(head->expires_at, job.now);
+    if (has_expired && !job.is_owner) break;
+    if (has_expired) swept.expired.push_back(entry.key);
+    storage::DueKey exact{.due = head->expires_at, .key = entry.key};
+    if (exact < first_left) first_left = exact;
+    if (exact.due == entry.due) continue;
+    Remove(entry, batch);
+    Add(std::move(exact), batch);
+  }
+  first_ = seen < entries.size() ? std::min(first_left, entries[seen]) : first_left;
+  swept.next_due = next_due();
+  return swept;
+}
+
+}  // namespace kvd::partition

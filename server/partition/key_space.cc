@@ -1,0 +1,68 @@
+#include "server/partition/key_space.h"
+
+#include <utility>
+
+namespace kvd::partition {
+
+StatusOr<KeySpace::Before> KeySpace::Find(const std::string& key, Need need) const {
+  if (need == Need::kNothing && !applied_.size_estimate.Counts(key)) return Before{};
+  Before before{.is_known = true};
+  if (const auto it = changed_.find(key); it != changed_.end()) {
+    before.stored = storage::HeadOf(it->second);
+    if (it->second && need == Need::kValue) before.value = it->second->value;
+  } else if (need == Need::kValue) {
+    KVD_ASSIGN_OR_RETURN(auto stored, store_.Get(partition_, applied_.generation, key));
+    before.stored = storage::HeadOf(stored);
+    if (stored) before.value = std::move(stored->value);
+  } else {
+    KVD_ASSIGN_OR_RETURN(before.stored, store_.Head(partition_, applied_.generation, key));
+  }
+  before.exists = before.stored && !storage::HasExpired(before.stored->expires_at, applied_.time);
+  return before;
+}
+
+void KeySpace::Write(std::string key, const Before& before, storage::StoredValue value) {
+  if (storage::HasExpired(value.expires_at, applied_.time)) return Erase(key, before);
+  if (before.stored) applied_.size_estimate.Remove(key, before.stored->bytes);
+  applied_.size_estimate.Add(key, value.value.size());
+  Refile(key, before, value.expires_at);
+  changed_.insert_or_assign(std::move(key), std::move(value));
+}
+
+void KeySpace::Erase(const std::string& key, const Before& before) {
+  if (before.stored) applied_.size_estimate.Remove(key, before.stored->bytes);
+  Refile(key, before, 0);
+  changed_[key] = std::nullopt;
+}
+
+void KeySpace::Expire(const std::string& key, const Before& before) {
+  if (!before.stored || before.exists) return;
+  Erase(key, before);
+  ++expired_;
+}
+
+// Most new keys are never renewed. Filed under their exact end, they cost a sweep one visit.
+void KeySpace::Refile(const std::string& key, const Before& before, UnixMillis end) {
+  const UnixMillis old_end = before.stored ? before.stored->expires_at : 0;
+  if (end == old_end) return;
+  if (end == 0) return index_.Remove({.due = old_end, .key = key}, index_changes_);
+  const bool is_new = before.is_known && !before.exists;
+  index_.Add({.due = is_new ? end : RoundedDue(end, applied_.time), .key = key}, index_changes_);
+}
+
+void KeySpace::MoveChangesTo(storage::StoreBatch& batch) {
+  while (!changed_.empty()) {
+    auto change = changed_.extract(changed_.begin());
+    std::string& key = change.key();
+    if (auto& value = change.mapped()) {
+      batch.Add(storage::StoreBatch::Put{partition_, applied_.generation, std::move(key),
+                                         *std::move(value)});
+    } else {
+      batch.Add(storage::StoreBatch::Delete{partition_, applied_.generation, std::move(key)});
+    }
+  }
+  for (auto& change : index_changes_.changes()) batch.changes().push_back(std::move(change));
+  index_changes_.changes().clear();
+}
+
+}  // namespace kvd::partition

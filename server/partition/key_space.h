@@ -1,0 +1,67 @@
+// The keys of one partition while a run of entries is applied: the store, and on top of it what the
+// entries so far have changed. Keeps the count of keys and the expiry index in step with the
+// values.
+//
+// Pure but for reading the store. Threading: confined to the thread that applies.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "common/clock.h"
+#include "common/status.h"
+#include "common/types.h"
+#include "server/partition/expiry_index.h"
+#include "server/storage/store.h"
+
+namespace kvd::partition {
+
+class KeySpace {
+ public:
+  // How much a write has to know of its key. A blind write does not wait for the disk.
+  enum class Need : uint8_t { kNothing, kHead, kValue };
+
+  // What a write finds.
+  struct Before {
+    bool is_known = false;                           // False: nobody looked.
+    std::optional<storage::StoredHead> stored = {};  // Expired or not.
+    bool exists = false;                             // Stored, and not expired.
+    std::string value = {};                          // With Need::kValue.
+
+    [[nodiscard]] Version version() const { return exists ? stored->version : 0; }
+    [[nodiscard]] UnixMillis end() const { return exists ? stored->expires_at : 0; }
+  };
+
+  // Everything referred to must outlive this.
+  KeySpace(PartitionId partition, storage::AppliedRecord& applied, ExpiryIndex& index,
+           const storage::Store& store)
+      : partition_(partition), applied_(applied), index_(index), store_(store) {}
+
+  [[nodiscard]] UnixMillis time() const { return applied_.time; }
+
+  [[nodiscard]] StatusOr<Before> Find(const std::string& key, Need need) const;
+
+  // A value that has expired already erases the key.
+  void Write(std::string key, const Before& before, storage::StoredValue value);
+  void Erase(const std::string& key, const Before& before);
+
+  // Erases the key if it has expired, and counts that.
+  void Expire(const std::string& key, const Before& before);
+  [[nodiscard]] uint64_t expired() const { return expired_; }
+
+  void MoveChangesTo(storage::StoreBatch& batch);
+
+ private:
+  void Refile(const std::string& key, const Before& before, UnixMillis end);
+
+  const PartitionId partition_;
+  storage::AppliedRecord& applied_;
+  ExpiryIndex& index_;
+  const storage::Store& store_;
+  std::map<std::string, std::optional<storage::StoredValue>> changed_;
+  storage::StoreBatch index_changes_;
+  uint64_t expired_ = 0;
+};
+
+}  // namespace kvd::partition

@@ -1,0 +1,186 @@
+#include "server/partition/mutate.h"
+
+#include <charconv>
+#include <limits>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace kvd::partition {
+namespace {
+
+using Action = KeyWrite::Action;
+using Before = KeySpace::Before;
+
+// Put, Delete and Increment are special cases of KeyWrite, so the rules stand once.
+KeyWrite AsKeyWrite(Put& put) {
+  return {.key = std::move(put.key), .value = std::move(put.value), .if_version = put.if_version};
+}
+KeyWrite AsKeyWrite(Delete& del) {
+  return {.key = std::move(del.key), .action = Action::kDelete, .if_version = del.if_version};
+}
+KeyWrite AsKeyWrite(Increment& increment) {
+  return {.key = std::move(increment.key), .action = Action::kIncrement, .by = increment.by};
+}
+
+// REQUIRES: `write` is of one key.
+template <typename Variant>
+KeyWrite& TurnIntoKeyWrite(Variant& write) {
+  std::visit(
+      [&](auto& one) {
+        if constexpr (requires { AsKeyWrite(one); }) write = AsKeyWrite(one);
+      },
+      write);
+  return std::get<KeyWrite>(write);
+}
+
+// The whole text, and nothing but a number in the range.
+std::optional<int64_t> ParseNumber(std::string_view text) {
+  int64_t number = 0;
+  const char* const end = text.data() + text.size();
+  const auto [stopped, error] = std::from_chars(text.data(), end, number);
+  if (error != std::errc() || stopped != end) return std::nullopt;
+  return number;
+}
+
+KeySpace::Need NeedOf(const KeyWrite& write) {
+  if (write.if_value || write.action == Action::kIncrement || write.action == Action::kTouch) {
+    return KeySpace::Need::kValue;
+  }
+  const bool may_keep_end = write.lifetime.kind == Lifetime::Kind::kKeep ||
+                            write.lifetime.kind == Lifetime::Kind::kTtlIfNew;
+  const bool is_blind = write.action == Action::kPut && !write.has_condition() && !may_keep_end;
+  return is_blind ? KeySpace::Need::kNothing : KeySpace::Need::kHead;
+}
+
+// The end that the key has after the write; 0: none.
+UnixMillis EndAfter(const KeyWrite& write, const Before& before, UnixMillis time) {
+  switch (write.lifetime.kind) {
+    case Lifetime::Kind::kUnset:
+      return write.action == Action::kIncrement ? before.end() : 0;
+    case Lifetime::Kind::kTtl:
+      return time + write.lifetime.ms;
+    case Lifetime::Kind::kUntil:
+      return write.lifetime.ms;
+    case Lifetime::Kind::kKeep:
+      return before.end();
+    case Lifetime::Kind::kTtlIfNew:
+      return before.exists ? before.end() : time + write.lifetime.ms;
+  }
+  return 0;
+}
+
+bool EndIs(KeyWrite::IfEnd condition, UnixMillis end, UnixMillis new_end) {
+  const auto when = [](UnixMillis one) {
+    return one == 0 ? std::numeric_limits<UnixMillis>::max() : one;
+  };
+  switch (condition) {
+    case KeyWrite::IfEnd::kAny:
+      return true;
+    case KeyWrite::IfEnd::kNone:
+      return end == 0;
+    case KeyWrite::IfEnd::kSet:
+      return end != 0;
+    case KeyWrite::IfEnd::kBefore:
+      return when(end) < when(new_end);
+    case KeyWrite::IfEnd::kAfter:
+      return when(end) > when(new_end);
+  }
+  return false;
+}
+
+bool ConditionsHold(const KeyWrite& write, const Before& before, UnixMillis time) {
+  if (write.if_version && *write.if_version != before.version()) return false;
+  if (write.if_exists && *write.if_exists != before.exists) return false;
+  if (!before.exists) return !write.if_value;
+  if (write.if_value && *write.if_value != before.value) return false;
+  return EndIs(write.if_end, before.end(), EndAfter(write, before, time));
+}
+
+Decision Sum(const Before& before, int64_t by) {
+  const std::optional<int64_t> number = before.exists ? ParseNumber(before.value) : 0;
+  if (!number) return {.kind = Decision::Kind::kNotANumber, .value = before.version()};
+  int64_t sum = 0;
+  if (__builtin_add_overflow(*number, by, &sum)) {
+    return {.kind = Decision::Kind::kOverflow, .value = static_cast<uint64_t>(*number)};
+  }
+  return {.kind = Decision::Kind::kIncremented, .value = static_cast<uint64_t>(sum)};
+}
+
+// Its conditions hold.
+Decision Perform(KeyWrite& write, Before& before, Index index, KeySpace& keys) {
+  const auto store = [&](std::string&& value) {
+    const UnixMillis end = EndAfter(write, before, keys.time());
+    keys.Write(std::move(write.key), before,
+               {.version = index, .value = std::move(value), .expires_at = end});
+  };
+  switch (write.action) {
+    case Action::kPut:
+      store(std::move(write.value));
+      break;
+    case Action::kDelete:
+      if (!before.exists) return {.kind = Decision::Kind::kAbsent};
+      keys.Erase(write.key, before);
+      break;
+    case Action::kIncrement: {
+      const Decision sum = Sum(before, write.by);
+      if (sum.kind != Decision::Kind::kIncremented) return sum;
+      store(std::to_string(static_cast<int64_t>(sum.value)));
+      return sum;
+    }
+    case Action::kTouch:
+      if (!before.exists) return {.kind = Decision::Kind::kAbsent};
+      store(std::move(before.value));
+      break;
+    case Action::kCheck:
+      break;
+    case Action::kExpire:
+      keys.Expire(write.key, before);
+      break;
+  }
+  return {.kind = Decision::Kind::kWritten};
+}
+
+// A touch writes its value anew, so a small batch could otherwise write gigabytes at once.
+StatusOr<std::optional<Decision>> WhyNotWrite(Batch& batch, const KeySpace& keys) {
+  uint64_t touched_bytes = 0;
+  for (uint32_t item = 0; item < batch.items.size(); ++item) {
+    const KeyWrite& write = TurnIntoKeyWrite(batch.items[item]);
+    const bool is_touch = write.action == Action::kTouch;
+    if (!write.has_condition() && !is_touch) continue;
+    KVD_ASSIGN_OR_RETURN(const Before before, keys.Find(write.key, NeedOf(write)));
+    if (!ConditionsHold(write, before, keys.time()) || (is_touch && !before.exists)) {
+      return Decision{.kind = Decision::Kind::kMismatch, .item = item, .value = before.version()};
+    }
+    if (is_touch) touched_bytes += before.value.size();
+    if (touched_bytes > Batch::kMaxBytes) return Decision{.kind = Decision::Kind::kTouchesTooMuch};
+  }
+  return std::nullopt;
+}
+
+StatusOr<Decision> MutateAll(Batch& batch, Index index, KeySpace& keys) {
+  KVD_ASSIGN_OR_RETURN(const auto why_not, WhyNotWrite(batch, keys));
+  if (why_not) return *why_not;
+  for (Batch::Item& item : batch.items) {
+    auto& write = std::get<KeyWrite>(item);
+    if (write.action == Action::kCheck) continue;
+    KVD_ASSIGN_OR_RETURN(Before before, keys.Find(write.key, NeedOf(write)));
+    (void)Perform(write, before, index, keys);
+  }
+  return Decision{.kind = Decision::Kind::kWritten};
+}
+
+}  // namespace
+
+StatusOr<Decision> Mutate(Mutation& mutation, Index index, KeySpace& keys) {
+  if (auto* batch = std::get_if<Batch>(&mutation)) return MutateAll(*batch, index, keys);
+  KeyWrite& write = TurnIntoKeyWrite(mutation);
+  KVD_ASSIGN_OR_RETURN(Before before, keys.Find(write.key, NeedOf(write)));
+  if (!ConditionsHold(write, before, keys.time())) {
+    return Decision{.kind = Decision::Kind::kMismatch, .value = before.version()};
+  }
+  return Perform(write, before, index, keys);
+}
+
+}  // namespace kvd::partition

@@ -1,0 +1,18 @@
+// What each mutation does to the keys of a partition: its conditions, its value, its end.
+//
+// Pure but for reading the store. Threading: confined to the thread that applies.
+#pragma once
+
+#include "common/status.h"
+#include "common/types.h"
+#include "server/partition/key_space.h"
+#include "server/partition/operation.h"
+#include "server/partition/sessions.h"
+
+namespace kvd::partition {
+
+// Executes the mutation of the entry at `index`. Takes the keys and values that it writes out of
+// `mutation`; if a condition fails, the keys stay.
+[[nodiscard]] StatusOr<Decision> Mutate(Mutation& mutation, Index index, KeySpace& keys);
+
+}  // namespace kvd::partition
