@@ -7,3 +7,4 @@ kvd_test(rpc_test
           pipeline_flow_test.cc refusals_test.cc request_metrics_test.cc response_budget_test.cc
           response_timeout_test.cc
   DEPS kvd::rpc kvd::storage kvd_memory_storage kvd_test_support)
+target_link_options(rpc_test PRIVATE LINKER:--wrap=accept4)  # See connection_limiter_test.cc.

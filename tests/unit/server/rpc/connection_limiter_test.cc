@@ -10,11 +10,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <atomic>
+#include <cerrno>
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "absl/base/config.h"
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "common/log.h"
@@ -23,6 +24,21 @@
 #include "tests/support/eventually.h"
 #include "tests/support/http.h"
 #include "tests/unit/server/rpc/nothing_is_due.h"
+
+// The linker sends calls of accept4() here. A process that really has no file left would not do:
+// UndefinedBehaviorSanitizer opens a pipe to look at an object, and calls it invalid without one.
+namespace {
+std::atomic<bool> is_out_of_files = false;
+}  // namespace
+
+extern "C" int RealAccept(int, sockaddr*, socklen_t*, int) __asm__("__real_accept4");
+extern "C" int WrappedAccept(int, sockaddr*, socklen_t*, int) __asm__("__wrap_accept4");
+
+int WrappedAccept(int listener, sockaddr* from, socklen_t* size, int flags) {
+  if (!is_out_of_files) return RealAccept(listener, from, size, flags);
+  errno = EMFILE;
+  return -1;
+}
 
 namespace kvd::rpc {
 namespace {
@@ -42,6 +58,7 @@ class ConnectionLimiterTest : public ::testing::Test {
   }
 
   ~ConnectionLimiterTest() override {
+    is_out_of_files = false;
     setrlimit(RLIMIT_NOFILE, &before_);
     limiter_.Close();
     server_->Shutdown(std::chrono::system_clock::now());
@@ -106,12 +123,9 @@ TEST_F(ConnectionLimiterTest, WhoeverIsTurnedAwayForWantOfFilesIsToldOfWithWhatT
 }
 
 TEST_F(ConnectionLimiterTest, WithoutAFileToAcceptThemConnectionsWaitAndThatIsTold) {
-#ifdef ABSL_HAVE_ADDRESS_SANITIZER  // Whose builds have UndefinedBehaviorSanitizer, too.
-  GTEST_SKIP() << "the check of vptrs opens a pipe, and without one calls every object invalid";
-#endif
   const int client = socket(AF_INET, SOCK_STREAM, 0);
   ASSERT_GE(client, 0);
-  Allow(static_cast<rlim_t>(client) + 1);  // The other end would need the next number.
+  is_out_of_files = true;
   ASSERT_TRUE(Dial(client));
   EXPECT_TRUE(AwaitLine("connections cannot be accepted, and wait: Too many open files; allow it"));
   close(client);
