@@ -8,7 +8,6 @@
 #include <csignal>
 #include <filesystem>
 #include <map>
-#include <ranges>
 #include <string>
 #include <vector>
 
@@ -82,9 +81,10 @@ class ReshapingTest : public ::testing::Test {
 
   void ExpectEven(size_t nodes, int seen_by) const {
     const auto copies = Copies(seen_by);
-    EXPECT_EQ(copies.size(), nodes);
-    const auto [least, most] = std::ranges::minmax(copies | std::views::values);
-    EXPECT_LE(most - least, 1);
+    ASSERT_EQ(copies.size(), nodes);
+    const auto [least, most] =
+        std::ranges::minmax_element(copies, {}, [](const auto& each) { return each.second; });
+    EXPECT_LE(most->second - least->second, 1);
   }
 
   void ExpectDone(std::vector<std::string> words) const {
