@@ -1,10 +1,12 @@
 kvd_room(client
   SOURCES admin.cc answers.cc bases.cc caller.cc change.cc client.cc connection.cc core.cc
-          credentials.cc dial.cc error.cc failover.cc from_proto.cc handshake.cc pipeline.cc
-          pipeline_core.cc pipeline_operation.cc pipeline_stream.cc pipeline_streams.cc
-          request_id.cc requests.cc retry.cc routes.cc translate.cc write_ids.cc
+          credentials.cc dial.cc error.cc failover.cc from_proto.cc handshake.cc key_write.cc
+          lock.cc lock_keeper.cc page_fetcher.cc pipeline.cc pipeline_core.cc pipeline_operation.cc
+          pipeline_stream.cc pipeline_streams.cc request_id.cc requests.cc retry.cc routes.cc scan.cc
+          translate.cc walk_position.cc write_ids.cc
   DEPS kvd::common kvd::config kvd::machine absl::any_invocable
-  PRIVATE fmt::fmt absl::flat_hash_map absl::synchronization kvd_proto OpenSSL::Crypto OpenSSL::SSL)
+  PRIVATE fmt::fmt absl::flat_hash_map absl::strings absl::synchronization kvd_proto
+          OpenSSL::Crypto OpenSSL::SSL)
 
 if(PROJECT_IS_TOP_LEVEL AND NOT KVD_SANITIZE)
   add_subdirectory(library)

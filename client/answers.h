@@ -3,13 +3,14 @@
 // Threading: values.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include <chrono>
+#include "client/expiry.h"
 #include "common/clock.h"
 #include "common/key_placement.h"
 #include "common/types.h"
@@ -37,12 +38,14 @@ struct GetAnswer {
   std::optional<Entry> entry;  // nullopt: the key is absent.
   std::optional<Duration> stale_by;
   Served served;
+  std::optional<Expires> expires{};  // nullopt: the key is absent, or does not expire.
 };
 
 struct ExistsAnswer {
   std::optional<Version> version;  // nullopt: the key is absent.
   std::optional<Duration> stale_by;
   Served served;
+  std::optional<Expires> expires{};
 };
 
 // Writes with a condition that failed wrote nothing, and say what was found: the version the key is
@@ -65,6 +68,16 @@ struct IncrementAnswer {
   int64_t value = 0;    // The sum.
   Version version = 0;  // The version this write created.
   Served served;
+  std::optional<Version> actual_version{};  // Set: the condition failed.
+
+  [[nodiscard]] bool written() const { return !actual_version; }
+};
+
+struct TouchAnswer {
+  std::optional<Version>
+      version;  // The new one; nullopt: the key is absent, or a condition failed.
+  std::optional<Version> actual_version;  // Set: the condition failed.
+  Served served;
 };
 
 struct BatchAnswer {
@@ -74,6 +87,24 @@ struct BatchAnswer {
   Served served;
 
   [[nodiscard]] bool written() const { return !actual_version; }
+};
+
+struct ScanEntry {
+  std::string key;
+  std::string value{};  // Only with Want::kValues.
+
+  // Not with Want::kKeys.
+  Version version = 0;
+  uint64_t value_bytes = 0;
+  std::optional<Expires> expires{};
+};
+
+struct ScanPage {
+  std::vector<ScanEntry> entries{};  // In key order.
+  uint64_t count = 0;                // The keys of this page, also with Want::kCount.
+
+  // For ScanOptions::after. Only an empty `next` ends a scan: a page may be short, or empty.
+  std::string next{};
 };
 
 enum class NodeState : uint8_t {

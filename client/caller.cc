@@ -37,7 +37,7 @@ class Caller::Operation {
                 .sent_before = plan.request_id.has_value(),
                 .persistent = plan.persistent,
                 .timeout = plan.timeout,
-                .try_timeout = caller.try_timeout_},
+                .try_timeout = caller.try_timeout_ * (plan.scans ? Retry::kPageTimeFactor : 1)},
                /*seed=*/static_cast<uint64_t>(SteadyClock::now().time_since_epoch().count())) {
     if (plan.request_id) id_ = *plan.request_id;
     if (!OwnsId()) return;
@@ -68,9 +68,9 @@ class Caller::Operation {
            deadline_ - SteadyClock::now() > time;
   }
 
-  // False: the deadline comes first.
+  // False: the deadline comes first, or the operation is cancelled.
   [[nodiscard]] bool Sleep(Duration pause) const {
-    if (!HasTime(pause)) return false;
+    if (!HasTime(pause) || plan_.stop.stop_requested()) return false;
     std::this_thread::sleep_for(pause);
     return true;
   }
@@ -79,17 +79,19 @@ class Caller::Operation {
   std::optional<Result<Answered>> Try(const std::shared_ptr<Connection>& at) {
     grpc::ClientContext context;
     context.set_deadline(ToGrpc(TryDeadline()));
+    const std::stop_callback cancel(plan_.stop, [&context] { context.TryCancel(); });
     const auto sent_at = SteadyClock::now();
     const grpc::Status status = send_(*at, context, id_);
     if (status.ok()) {
       if (OwnsId()) caller_.write_ids_.Finish(id_);
       const Duration took = SteadyClock::now() - sent_at;
-      if (plan_.persistent) caller_.answer_time_.Note(took);
+      if (plan_.persistent && !plan_.scans) caller_.answer_time_.Note(took);
       return Answered{.endpoint = at->name, .took = took};
     }
     const Error error = Translate(status, {plan_.writes, at->name});
     const Retry::Step step = retry_.OnError(error);
     if (step == Retry::Step::kStop || SteadyClock::now() >= deadline_) return GiveUp();
+    if (plan_.stop.stop_requested()) return GiveUp();
     // What broke or is silent is not worth another try while there is something else.
     if (!error.reason) caller_.failover_.Forget(at);
     if (!Prepare(step, *at, error)) return GiveUp();

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -42,6 +43,8 @@ class Caller {
     Duration timeout{};                     // Zero: no limit.
     std::string_view key{};                 // Of a write: where its base belongs.
     std::optional<RequestId> request_id{};  // Of a write: the caller's own.
+    bool scans = false;                     // The answer takes longer than others.
+    std::stop_token stop{};  // Cancels the try in progress, and prevents further ones.
   };
 
   // One try, and what it needs: makes the call and says how it ended. The id is for writes only.

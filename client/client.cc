@@ -6,7 +6,9 @@
 
 #include "client/core.h"
 #include "client/from_proto.h"
+#include "client/key_write.h"
 #include "client/requests.h"
+#include "client/scan.h"
 
 namespace kvd::client {
 namespace {
@@ -19,6 +21,13 @@ Result<Reply<v1::GetResponse>> GetEntry(Core& core, std::string_view key, bool o
                                     [](auto& at, auto* context, const auto& sent, auto* response) {
                                       return at.kv->Get(context, sent, response);
                                     });
+}
+
+template <typename T>
+Result<T> SendKeyWrite(Core& core, Result<v1::WriteRequest> request, const WriteOptions& options) {
+  const auto reply = core.WriteKey(std::move(request), options);
+  if (!reply.ok()) return reply.error();
+  return ToWriteAnswer<T>(reply->response, reply->ServedBy());
 }
 
 }  // namespace
@@ -49,6 +58,9 @@ Result<ExistsAnswer> Client::Exists(std::string_view key, ReadOptions options) c
 
 Result<PutAnswer> Client::Put(std::string_view key, std::string_view value,
                               const WriteOptions& options) const {
+  if (NeedsKeyWrite(options)) {
+    return SendKeyWrite<PutAnswer>(*core_, MakePutWrite(key, value, options), options);
+  }
   auto request = MakePut(key, value, options.if_version);
   if (!request.ok()) return request.error();
   auto reply =
@@ -61,6 +73,9 @@ Result<PutAnswer> Client::Put(std::string_view key, std::string_view value,
 }
 
 Result<DeleteAnswer> Client::Delete(std::string_view key, const WriteOptions& options) const {
+  if (NeedsKeyWrite(options)) {
+    return SendKeyWrite<DeleteAnswer>(*core_, MakeDeleteWrite(key, options), options);
+  }
   auto request = MakeDelete(key, options.if_version);
   if (!request.ok()) return request.error();
   auto reply = core_->Write<v1::DeleteResponse>(
@@ -84,6 +99,18 @@ Result<IncrementAnswer> Client::Increment(std::string_view key, int64_t by,
   return ToAnswer(reply->response, reply->ServedBy());
 }
 
+Result<IncrementAnswer> Client::IncrementWith(std::string_view key, int64_t by,
+                                              const WriteOptions& options) const {
+  if (IncrementNeedsKeyWrite(options)) {
+    return SendKeyWrite<IncrementAnswer>(*core_, MakeIncrementWrite(key, by, options), options);
+  }
+  return Increment(key, by, RepeatOptions{options.timeout, options.request_id});
+}
+
+Result<TouchAnswer> Client::Touch(std::string_view key, const WriteOptions& options) const {
+  return SendKeyWrite<TouchAnswer>(*core_, MakeTouch(key, options), options);
+}
+
 Result<BatchAnswer> Client::Batch(const std::vector<BatchItem>& items,
                                   const RepeatOptions& options) const {
   auto request = MakeBatch(items);
@@ -95,6 +122,34 @@ Result<BatchAnswer> Client::Batch(const std::vector<BatchItem>& items,
       });
   if (!reply.ok()) return reply.error();
   return ToAnswer(reply->response, reply->ServedBy());
+}
+
+std::vector<Result<GetAnswer>> Client::GetMany(const std::vector<std::string>& keys,
+                                               ReadOptions options) const {
+  return core_->pipeline().GetMany(keys, options);
+}
+
+std::vector<Result<DeleteAnswer>> Client::DeleteMany(const std::vector<std::string>& keys,
+                                                     CallOptions options) const {
+  return core_->pipeline().DeleteMany(keys, options);
+}
+
+Result<ScanPage> Client::Scan(const KeyRange& range, const ScanOptions& options) const {
+  return core_->Scan(range, options);
+}
+
+Result<uint64_t> Client::Count(const KeyRange& range, ReadOptions options) const {
+  auto walk = PartitionWalk::Open(
+      *this, range,
+      {.timeout = options.timeout, .consistency = options.consistency, .want = Want::kCount});
+  if (!walk.ok()) return walk.error();
+  uint64_t count = 0;
+  while (true) {
+    const auto page = walk->NextPage();
+    if (!page.ok()) return page.error();
+    if (!*page) return count;
+    count += (*page)->count;
+  }
 }
 
 Result<Ring> Client::GetRing(CallOptions options) const {

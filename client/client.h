@@ -20,6 +20,9 @@
 //
 // Keys and values are bytes. Keys have 1 byte to limits.max_key_bytes (4 KiB), values at most
 // limits.max_value_bytes (1 MiB unless the cluster file says otherwise, 4 MiB at most).
+//
+// Expiry, `if_value`, `if_exists`, Touch, Check and scans are refused with NODE_TOO_OLD until every
+// node of the cluster runs a release that has them.
 #pragma once
 
 #include <chrono>
@@ -30,6 +33,7 @@
 #include <vector>
 
 #include "client/answers.h"
+#include "client/expiry.h"
 #include "client/request_id.h"
 #include "client/result.h"
 #include "common/clock.h"
@@ -42,6 +46,13 @@ inline constexpr uint64_t kMaxValueBytes = uint64_t{4} << 20U;
 // Of the keys and values of a batch together, and its operations.
 inline constexpr uint64_t kMaxBatchBytes = uint64_t{4} << 20U;
 inline constexpr size_t kMaxBatchItems = 1000;
+
+// Of the condition `if_value`.
+inline constexpr size_t kMaxIfValueBytes = 4096;
+
+// Of one page of a scan.
+inline constexpr uint32_t kMaxPageEntries = 10'000;
+inline constexpr uint32_t kMaxPageBytes = uint32_t{3} << 20U;
 
 // Names of PEM files.
 struct Tls {
@@ -58,7 +69,8 @@ struct Options {
   Duration timeout = std::chrono::seconds(5);
 
   // A node that is silent for so long, beside the time that answers take, is passed over; the next
-  // try may take twice as long. Zero: it may take all the time.
+  // try may take twice as long. A page of a scan may take five times as long. Zero: it may take all
+  // the time.
   Duration try_timeout = std::chrono::milliseconds(300);
 
   // Unset: plaintext.
@@ -83,6 +95,7 @@ struct ReadOptions {
   Consistency consistency = Consistency::kLinearizable;
 };
 
+// All conditions that are set must hold.
 struct WriteOptions {
   std::optional<Duration> timeout{};
 
@@ -91,6 +104,15 @@ struct WriteOptions {
 
   // Of an earlier call of the same write, to repeat it. Unset: the library makes one.
   std::optional<RequestId> request_id{};
+
+  // Write only if the key has this value. Needs the right to read.
+  std::optional<std::string> if_value{};
+
+  // Write only if the key exists; false: only if it is absent.
+  std::optional<bool> if_exists{};
+
+  Expiry expiry{};             // Not for a deletion.
+  IfEnd if_end = IfEnd::kAny;  // Only for Touch().
 };
 
 // As WriteOptions, for writes without a condition of their own.
@@ -99,11 +121,47 @@ struct RepeatOptions {
   std::optional<RequestId> request_id{};
 };
 
-// One write of a batch: a put of the value, or a deletion.
+// One item of a batch. Conditions and expiry are as in WriteOptions.
 struct BatchItem {
+  enum class Action : uint8_t {
+    kWrite,  // A put of the value, or a deletion.
+    kTouch,  // As Touch(), without a value. An absent key is a condition that fails.
+    kCheck,  // Writes nothing. Its conditions, one at least, must hold. Needs the right to read.
+  };
+
   std::string key;
   std::optional<std::string> value{};  // nullopt: delete the key.
   std::optional<Version> if_version{};
+  std::optional<std::string> if_value{};
+  std::optional<bool> if_exists{};
+  Expiry expiry{};
+  IfEnd if_end = IfEnd::kAny;
+  Action action = Action::kWrite;
+};
+
+// The keys for which all fields that are not empty hold, compared as bytes.
+struct KeyRange {
+  std::string prefix{};
+  std::string start{};  // Inclusive.
+  std::string end{};    // Exclusive.
+};
+
+// What a scan tells of each key.
+enum class Want : uint8_t {
+  kKeys,
+  kHeads,  // Everything but the bytes of the value.
+  kValues,
+  kCount,  // No entries, only their number.
+};
+
+struct ScanOptions {
+  std::optional<Duration> timeout{};  // Of one page.
+  Consistency consistency = Consistency::kLinearizable;
+  Want want = Want::kValues;
+  uint32_t limit = 0;      // Entries of one page. 0: 1000.
+  uint32_t max_bytes = 0;  // Of one page, whose first entry may be larger. 0: 1 MiB.
+  std::optional<PartitionId> partition{};  // Only the keys of this partition.
+  std::string after{};  // ScanPage::next of the page before, of the same range and partition.
 };
 
 class Core;
@@ -141,9 +199,34 @@ class Client {
   Result<IncrementAnswer> Increment(std::string_view key, int64_t by = 1,
                                     const RepeatOptions& options = {}) const;
 
+  // The same with conditions or expiry. It is a template so that braces which fit both kinds of
+  // options are not ambiguous.
+  template <typename = void>
+  Result<IncrementAnswer> Increment(std::string_view key, int64_t by,
+                                    const WriteOptions& options) const {
+    return IncrementWith(key, by, options);
+  }
+
+  // Gives an existing key a new version and the end of `options.expiry`: Ttl(), At(), or unset for
+  // no end. The value stays.
+  Result<TouchAnswer> Touch(std::string_view key, const WriteOptions& options) const;
+
   // Writes distinct keys of one partition, all or nothing. A condition that failed is an answer.
   Result<BatchAnswer> Batch(const std::vector<BatchItem>& items,
                             const RepeatOptions& options = {}) const;
+
+  // One result per key, in the order of the keys. The keys may be of any partitions, and the
+  // operations are independent of each other. They use a Pipeline, which the first call opens.
+  [[nodiscard]] std::vector<Result<GetAnswer>> GetMany(const std::vector<std::string>& keys,
+                                                       ReadOptions options = {}) const;
+  [[nodiscard]] std::vector<Result<DeleteAnswer>> DeleteMany(const std::vector<std::string>& keys,
+                                                             CallOptions options = {}) const;
+
+  // One page of the keys of a range. scan.h reads all pages.
+  Result<ScanPage> Scan(const KeyRange& range, const ScanOptions& options = {}) const;
+
+  // The number of keys in a range, by a PartitionWalk. The timeout is that of each page.
+  Result<uint64_t> Count(const KeyRange& range = {}, ReadOptions options = {}) const;
 
   // Who owns which partition. Refused with NODE_JOINING before the cluster is founded.
   Result<Ring> GetRing(CallOptions options = {}) const;
@@ -155,9 +238,15 @@ class Client {
   Result<PingAnswer> Ping(CallOptions options = {}) const;
 
  private:
-  friend class Admin;  // Shares the connections.
+  // These share the connections.
+  friend class Admin;
+  friend class Lock;
+  friend class PageFetcher;
 
   explicit Client(std::shared_ptr<Core> core);
+
+  Result<IncrementAnswer> IncrementWith(std::string_view key, int64_t by,
+                                        const WriteOptions& options) const;
 
   std::shared_ptr<Core> core_;
 };

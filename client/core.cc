@@ -3,6 +3,9 @@
 #include <fmt/format.h>
 
 #include "client/credentials.h"
+#include "client/pipeline_core.h"
+#include "client/requests.h"
+#include "client/translate.h"
 #include "config/host_port.h"
 
 namespace kvd::client {
@@ -29,16 +32,6 @@ Result<std::vector<Endpoint>> ParseEndpoints(const Options& options) {
 
 }  // namespace
 
-Error BadRequest(std::string message) {
-  return {.kind = ErrorKind::kBadRequest, .message = std::move(message)};
-}
-
-Error Nonsense(std::string_view what, const std::string& endpoint) {
-  return {.kind = ErrorKind::kFault,
-          .message = fmt::format("{} answered {} that contradicts itself", endpoint, what),
-          .endpoint = endpoint};
-}
-
 Result<Access> Access::From(const Options& options) {
   auto endpoints = ParseEndpoints(options);
   if (!endpoints.ok()) return endpoints.error();
@@ -54,6 +47,50 @@ Result<std::shared_ptr<Core>> Core::Open(const Options& options) {
   auto access = Access::From(options);
   if (!access.ok()) return access.error();
   return std::make_shared<Core>(*std::move(access), options);
+}
+
+Result<Reply<v1::WriteResponse>> Core::WriteKey(Result<v1::WriteRequest> request,
+                                                const WriteOptions& options,
+                                                const std::stop_token& stop) {
+  if (!request.ok()) return request.error();
+  const auto call = [](auto& at, auto* context, const auto& sent, auto* response) {
+    return at.kv->Write(context, sent, response);
+  };
+  auto reply = Write<v1::WriteResponse>(request->key(), *request,
+                                        {options.timeout, options.request_id}, call, stop);
+  if (!reply.ok()) return ExplainUnimplemented(reply.error());
+  return reply;
+}
+
+Result<ScanPage> Core::Scan(const KeyRange& range, const ScanOptions& options,
+                            const std::stop_token& stop) {
+  const auto request = MakeScan(range, options);
+  if (!request.ok()) return request.error();
+  v1::ScanResponse response;
+  const auto answered =
+      caller_.Run({.persistent = true,
+                   .timeout = options.timeout.value_or(timeout_),
+                   .scans = true,
+                   .stop = stop},
+                  [&](const Connection& at, grpc::ClientContext& context, const RequestId&) {
+                    return at.kv->Scan(&context, *request, &response);
+                  });
+  if (!answered.ok()) return ExplainUnimplemented(answered.error());
+  // A token that does not move would make a scan endless.
+  if (!options.after.empty() && response.next() == options.after) {
+    return Nonsense("a page", answered->endpoint);
+  }
+  return ToPage(std::move(response), answered->endpoint);
+}
+
+Pipeline& Core::pipeline() {
+  std::call_once(pipeline_opened_, [this] {
+    const PipelineCore::Settings settings{.timeout = timeout_,
+                                          .try_timeout = try_timeout_,
+                                          .max_underway = PipelineOptions().max_underway};
+    pipeline_ = Pipeline(std::make_unique<PipelineCore>(access_, settings));
+  });
+  return *pipeline_;
 }
 
 }  // namespace kvd::client

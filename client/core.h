@@ -5,7 +5,9 @@
 #pragma once
 
 #include <memory>
+#include <mutex>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,14 +17,11 @@
 #include "client/client.h"
 #include "client/connection.h"
 #include "client/from_proto.h"
+#include "client/own_errors.h"
+#include "client/pipeline.h"
 #include "client/result.h"
 
 namespace kvd::client {
-
-[[nodiscard]] Error BadRequest(std::string message);
-
-// A node answered what contradicts itself: "a ring", "a job".
-[[nodiscard]] Error Nonsense(std::string_view what, const std::string& endpoint);
 
 template <typename Response>
 struct Reply {
@@ -55,9 +54,11 @@ class Core {
 
   Core(Access access, const Options& options)
       : timeout_(options.timeout),
-        caller_({.endpoints = std::move(access.endpoints),
-                 .credentials = std::move(access.credentials),
-                 .tls = std::move(access.tls),
+        try_timeout_(options.try_timeout),
+        access_(std::move(access)),
+        caller_({.endpoints = access_.endpoints,
+                 .credentials = access_.credentials,
+                 .tls = access_.tls,
                  .try_timeout = options.try_timeout}) {}
 
   // Has a request answered that may be repeated. `persistent`: until the time is over, not only
@@ -80,14 +81,16 @@ class Core {
   // As Read(); `request` is sent under a request id. `key` decides the partition.
   template <typename Response, typename Request, typename Call>
   Result<Reply<Response>> Write(std::string_view key, Request& request,
-                                const RepeatOptions& options, Call call) {
+                                const RepeatOptions& options, Call call,
+                                const std::stop_token& stop = {}) {
     Reply<Response> reply;
     auto answered =
         caller_.Run({.writes = true,
                      .persistent = true,
                      .timeout = options.timeout.value_or(timeout_),
                      .key = key,
-                     .request_id = options.request_id},
+                     .request_id = options.request_id,
+                     .stop = stop},
                     [&](const Connection& at, grpc::ClientContext& context, const RequestId& id) {
                       request.mutable_request_id()->set_client(id.client);
                       request.mutable_request_id()->set_sequence(id.sequence);
@@ -102,11 +105,29 @@ class Core {
     return reply;
   }
 
+  // The call Write, or the error that `request` is. `stop` cancels it.
+  Result<Reply<v1::WriteResponse>> WriteKey(Result<v1::WriteRequest> request,
+                                            const WriteOptions& options,
+                                            const std::stop_token& stop = {});
+
+  // As Client::Scan(). `stop` cancels it.
+  Result<ScanPage> Scan(const KeyRange& range, const ScanOptions& options,
+                        const std::stop_token& stop = {});
+
+  // To the same cluster. The first call opens it.
+  Pipeline& pipeline();
+
+  [[nodiscard]] Duration timeout() const { return timeout_; }
+
   void Learn(const Ring& ring) { caller_.Learn(ring); }
 
  private:
   const Duration timeout_;
+  const Duration try_timeout_;
+  const Access access_;
   Caller caller_;
+  std::once_flag pipeline_opened_;
+  std::optional<Pipeline> pipeline_;
 };
 
 }  // namespace kvd::client

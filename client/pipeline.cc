@@ -5,6 +5,7 @@
 
 #include "client/core.h"
 #include "client/from_proto.h"
+#include "client/key_write.h"
 #include "client/pipeline_core.h"
 #include "client/requests.h"
 
@@ -56,7 +57,24 @@ struct BatchKind {
   static v1::BatchResponse& In(Answer& answer) { return *answer.mutable_batch(); }
   static const v1::BatchResponse& In(const Answer& answer) { return answer.batch(); }
 };
+struct WriteKind {
+  static constexpr bool kWrites = true;
+  static constexpr Answer::ResultCase kResult = Answer::kWrite;
+  static v1::WriteRequest& In(Request& request) { return *request.mutable_write(); }
+  static const v1::WriteRequest& In(const Request& request) { return request.write(); }
+  static v1::WriteResponse& In(Answer& answer) { return *answer.mutable_write(); }
+  static const v1::WriteResponse& In(const Answer& answer) { return answer.write(); }
+};
+struct ScanKind {
+  static constexpr Answer::ResultCase kResult = Answer::kScan;
+  static v1::ScanRequest& In(Request& request) { return *request.mutable_scan(); }
+  static v1::ScanResponse& In(Answer& answer) { return *answer.mutable_scan(); }
+};
 
+// Any node serves a scan. This spreads scans over the nodes, and finds the owner of a key tag.
+const std::string& KeyOf(const v1::ScanRequest& scan) {
+  return scan.start().empty() ? scan.prefix() : scan.start();
+}
 const std::string& KeyOf(const v1::BatchRequest& batch) {
   return batch.items(0).key();
 }
@@ -81,6 +99,18 @@ constexpr PipelineOperation::Kind Describe() {
   if constexpr (Kind::kWrites) kind.id = &IdIn<Kind>;
   return kind;
 }
+
+// A page names no partition and no owner.
+template <>
+constexpr PipelineOperation::Kind Describe<ScanKind>() {
+  return {
+      .key = [](const Request& request) -> const std::string& { return KeyOf(request.scan()); },
+      .id = nullptr,
+      .served = [](const Answer&) -> const v1::Served& { return v1::Served::default_instance(); },
+      .index = [](const Answer&) -> Index { return 0; },
+      .try_time_factor = Retry::kPageTimeFactor};
+}
+
 template <typename Kind>
 constexpr PipelineOperation::Kind kDescription = Describe<Kind>();
 
@@ -90,6 +120,11 @@ GetAnswer Read(GetAnswer* /*wanted*/, v1::GetResponse& response, Served served) 
 
 ExistsAnswer Read(ExistsAnswer* /*wanted*/, v1::GetResponse& response, Served served) {
   return ToExistsAnswer(response, std::move(served));
+}
+
+template <typename T>
+T Read(T* /*wanted*/, v1::WriteResponse& response, Served served) {
+  return ToWriteAnswer<T>(response, std::move(served));
 }
 
 template <typename T, typename Response>
@@ -107,10 +142,14 @@ Result<T> Interpret(Result<Answered> answered) {
                  .endpoint = told.endpoint};
   }
   auto& response = Kind::In(told.answer);
-  Served served = FromProto(response.served());
-  served.endpoint = std::move(told.endpoint);
-  served.took = told.took;
-  return Read(static_cast<T*>(nullptr), response, std::move(served));
+  if constexpr (Kind::kResult == Answer::kScan) {
+    return ToPage(std::move(response), told.endpoint);
+  } else {
+    Served served = FromProto(response.served());
+    served.endpoint = std::move(told.endpoint);
+    served.took = told.took;
+    return Read(static_cast<T*>(nullptr), response, std::move(served));
+  }
 }
 
 template <typename Kind, typename T, typename Asked>
@@ -125,6 +164,25 @@ void Submit(PipelineCore& core, Result<Asked> asked, Pipeline::Done<T> done,
     done(Interpret<Kind, T>(std::move(answered)));
   };
   core.Submit(std::move(asking));
+}
+
+template <typename T>
+void SubmitKeyWrite(PipelineCore& core, Result<v1::WriteRequest> asked, Pipeline::Done<T> done,
+                    const WriteOptions& options) {
+  Submit<WriteKind>(core, std::move(asked), std::move(done),
+                    {.timeout = options.timeout, .request_id = options.request_id});
+}
+
+// `ask` submits the operation of one key, and returns its future.
+template <typename T, typename Ask>
+std::vector<Result<T>> AskForEach(const std::vector<std::string>& keys, Ask ask) {
+  std::vector<std::future<Result<T>>> futures;
+  futures.reserve(keys.size());
+  for (const std::string& key : keys) futures.push_back(ask(key));
+  std::vector<Result<T>> results;
+  results.reserve(keys.size());
+  for (auto& future : futures) results.push_back(future.get());
+  return results;
 }
 
 // Something to be called with a result, and to wait for it with.
@@ -169,11 +227,17 @@ void Pipeline::Exists(std::string_view key, Done<ExistsAnswer> done, const ReadO
 
 void Pipeline::Put(std::string_view key, std::string_view value, Done<PutAnswer> done,
                    const WriteOptions& options) {
+  if (NeedsKeyWrite(options)) {
+    return SubmitKeyWrite(*core_, MakePutWrite(key, value, options), std::move(done), options);
+  }
   Submit<PutKind>(*core_, MakePut(key, value, options.if_version), std::move(done),
                   {.timeout = options.timeout, .request_id = options.request_id});
 }
 
 void Pipeline::Delete(std::string_view key, Done<DeleteAnswer> done, const WriteOptions& options) {
+  if (NeedsKeyWrite(options)) {
+    return SubmitKeyWrite(*core_, MakeDeleteWrite(key, options), std::move(done), options);
+  }
   Submit<DeleteKind>(*core_, MakeDelete(key, options.if_version), std::move(done),
                      {.timeout = options.timeout, .request_id = options.request_id});
 }
@@ -181,6 +245,22 @@ void Pipeline::Delete(std::string_view key, Done<DeleteAnswer> done, const Write
 void Pipeline::Increment(std::string_view key, int64_t by, Done<IncrementAnswer> done,
                          const RepeatOptions& options) {
   Submit<IncrementKind>(*core_, MakeIncrement(key, by), std::move(done), options);
+}
+
+void Pipeline::IncrementWith(std::string_view key, int64_t by, Done<IncrementAnswer> done,
+                             const WriteOptions& options) {
+  if (IncrementNeedsKeyWrite(options)) {
+    return SubmitKeyWrite(*core_, MakeIncrementWrite(key, by, options), std::move(done), options);
+  }
+  Increment(key, by, std::move(done), RepeatOptions{options.timeout, options.request_id});
+}
+
+void Pipeline::Touch(std::string_view key, Done<TouchAnswer> done, const WriteOptions& options) {
+  SubmitKeyWrite(*core_, MakeTouch(key, options), std::move(done), options);
+}
+
+void Pipeline::Scan(const KeyRange& range, Done<ScanPage> done, const ScanOptions& options) {
+  Submit<ScanKind>(*core_, MakeScan(range, options), std::move(done), {.timeout = options.timeout});
 }
 
 void Pipeline::Batch(const std::vector<BatchItem>& items, Done<BatchAnswer> done,
@@ -220,6 +300,37 @@ std::future<Result<BatchAnswer>> Pipeline::Batch(const std::vector<BatchItem>& i
   Promise<BatchAnswer> promise;
   Batch(items, promise.Done(), options);
   return std::move(promise.future);
+}
+
+std::future<Result<IncrementAnswer>> Pipeline::IncrementWith(std::string_view key, int64_t by,
+                                                             const WriteOptions& options) {
+  Promise<IncrementAnswer> promise;
+  IncrementWith(key, by, promise.Done(), options);
+  return std::move(promise.future);
+}
+
+std::future<Result<TouchAnswer>> Pipeline::Touch(std::string_view key,
+                                                 const WriteOptions& options) {
+  Promise<TouchAnswer> promise;
+  Touch(key, promise.Done(), options);
+  return std::move(promise.future);
+}
+
+std::future<Result<ScanPage>> Pipeline::Scan(const KeyRange& range, const ScanOptions& options) {
+  Promise<ScanPage> promise;
+  Scan(range, promise.Done(), options);
+  return std::move(promise.future);
+}
+
+std::vector<Result<GetAnswer>> Pipeline::GetMany(const std::vector<std::string>& keys,
+                                                 const ReadOptions& options) {
+  return AskForEach<GetAnswer>(keys, [&](const std::string& key) { return Get(key, options); });
+}
+
+std::vector<Result<DeleteAnswer>> Pipeline::DeleteMany(const std::vector<std::string>& keys,
+                                                       const CallOptions& options) {
+  const WriteOptions each{.timeout = options.timeout};
+  return AskForEach<DeleteAnswer>(keys, [&](const std::string& key) { return Delete(key, each); });
 }
 
 void Pipeline::AwaitAll() {

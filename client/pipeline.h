@@ -20,7 +20,9 @@
 #include <cstdint>
 #include <future>
 #include <memory>
+#include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -64,6 +66,13 @@ class Pipeline {
                  const RepeatOptions& options = {});
   void Batch(const std::vector<BatchItem>& items, Done<BatchAnswer> done,
              const RepeatOptions& options = {});
+  template <typename = void>
+  void Increment(std::string_view key, int64_t by, Done<IncrementAnswer> done,
+                 const WriteOptions& options) {
+    IncrementWith(key, by, std::move(done), options);
+  }
+  void Touch(std::string_view key, Done<TouchAnswer> done, const WriteOptions& options);
+  void Scan(const KeyRange& range, Done<ScanPage> done, const ScanOptions& options = {});
 
   // The same, to be waited for.
   std::future<Result<GetAnswer>> Get(std::string_view key, const ReadOptions& options = {});
@@ -74,12 +83,32 @@ class Pipeline {
                                                  const RepeatOptions& options = {});
   std::future<Result<BatchAnswer>> Batch(const std::vector<BatchItem>& items,
                                          const RepeatOptions& options = {});
+  template <typename = void>
+  std::future<Result<IncrementAnswer>> Increment(std::string_view key, int64_t by,
+                                                 const WriteOptions& options) {
+    return IncrementWith(key, by, options);
+  }
+  std::future<Result<TouchAnswer>> Touch(std::string_view key, const WriteOptions& options);
+  std::future<Result<ScanPage>> Scan(const KeyRange& range, const ScanOptions& options = {});
+
+  // As Client's. They block until each key has its result. Not in a Done.
+  [[nodiscard]] std::vector<Result<GetAnswer>> GetMany(const std::vector<std::string>& keys,
+                                                       const ReadOptions& options = {});
+  [[nodiscard]] std::vector<Result<DeleteAnswer>> DeleteMany(const std::vector<std::string>& keys,
+                                                             const CallOptions& options = {});
 
   // Blocks until everything submitted so far is answered and told. Not in a Done.
   void AwaitAll();
 
  private:
+  friend class Core;  // Opens one for a Client.
+
   explicit Pipeline(std::unique_ptr<PipelineCore> core);
+
+  void IncrementWith(std::string_view key, int64_t by, Done<IncrementAnswer> done,
+                     const WriteOptions& options);
+  std::future<Result<IncrementAnswer>> IncrementWith(std::string_view key, int64_t by,
+                                                     const WriteOptions& options);
 
   std::unique_ptr<PipelineCore> core_;
 };

@@ -26,7 +26,7 @@ PipelineOperation::PipelineOperation(Asking asked, Duration timeout_, Duration t
                                      Deadline now)
     : asking(std::move(asked)),
       timeout(timeout_),
-      try_timeout(try_timeout_),
+      try_timeout(try_timeout_ * asking.kind->try_time_factor),
       deadline(After(now, timeout_)),
       next_at(now) {
   if (writes() && asking.options.request_id) id = *asking.options.request_id;

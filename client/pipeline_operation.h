@@ -34,6 +34,8 @@ class PipelineOperation {
 
     const v1::Served& (*served)(const Answer& answer);
     Index (*index)(const Answer& answer);  // Of the partition, at least; 0: the answer tells none.
+
+    int try_time_factor = 1;
   };
 
   struct Answered {

@@ -23,6 +23,9 @@ class Retry {
   static constexpr Duration kLongestPause = std::chrono::milliseconds(50);
   static constexpr Duration kLeastTime = std::chrono::milliseconds(50);
 
+  // A try for a page of a scan may take so many times as long as another.
+  static constexpr int kPageTimeFactor = 5;
+
   struct Options {
     bool writes = false;
 

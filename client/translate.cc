@@ -20,6 +20,25 @@ constexpr std::string_view kDomain = "kvd";
 // What a node says to a client at the port for other nodes begins so.
 constexpr std::string_view kPortOfNodes = "this port is for the nodes of the cluster";
 
+constexpr std::string_view kUnimplemented =
+    " does not know this operation: it is another version of kvd, or not kvd";
+
+Error TooOld(const std::string& endpoint) {
+  return {.kind = ErrorKind::kRefused,
+          .reason = Reason::kNodeTooOld,
+          .message = endpoint +
+                     " does not know expiry, scans or conditions other than the version, and "
+                     "nothing was written; upgrade kvd on every node",
+          .endpoint = endpoint};
+}
+
+// Earlier releases answer so to an unknown operation of a pipeline, or item of a batch.
+bool IsUnknownToNode(const Error& error) {
+  return error.reason == Reason::kBadRequest &&
+         (error.message.ends_with("has no request that this node knows") ||
+          error.message.ends_with("has no action this node knows"));
+}
+
 struct Details {
   std::optional<google::rpc::ErrorInfo> info;  // Ours only.
   std::optional<Duration> retry_after;
@@ -73,10 +92,7 @@ Error FromTransport(const grpc::Status& status, const SentCall& call) {
                            " is the port between nodes; clients have another, as a rule the one "
                            "below it"};
       }
-      return {.kind = ErrorKind::kFault,
-              .message = call.endpoint +
-                         " does not know this operation: it is another version of "
-                         "kvd, or not kvd"};
+      return {.kind = ErrorKind::kFault, .message = call.endpoint + std::string(kUnimplemented)};
     case grpc::StatusCode::UNAUTHENTICATED:
     case grpc::StatusCode::PERMISSION_DENIED: {
       const bool who = status.error_code() == grpc::StatusCode::UNAUTHENTICATED;
@@ -110,6 +126,7 @@ Error Translate(const grpc::Status& status, const SentCall& call) {
   KVD_CHECK(!status.ok(), "only failures are translated");
   const Details details = Unpack(status);
   Error error = details.info ? FromInfo(status, details) : FromTransport(status, call);
+  if (IsUnknownToNode(error)) return TooOld(call.endpoint);
   error.endpoint = call.endpoint;
   // A read cannot have an unknown outcome: whatever a node says, nothing was changed.
   if (!call.writes && error.kind == ErrorKind::kOutcomeUnknown) {
@@ -125,6 +142,11 @@ Error TranslateRefusal(const google::rpc::Status& refusal, const SentCall& call)
   const auto code =
       is_code ? static_cast<grpc::StatusCode>(refusal.code()) : grpc::StatusCode::UNKNOWN;
   return Translate(grpc::Status(code, refusal.message(), refusal.SerializeAsString()), call);
+}
+
+Error ExplainUnimplemented(Error error) {
+  if (error.kind != ErrorKind::kFault || !error.message.ends_with(kUnimplemented)) return error;
+  return TooOld(error.endpoint);
 }
 
 }  // namespace kvd::client

@@ -31,4 +31,8 @@ struct SentCall {
 // none, has no answer.
 [[nodiscard]] Error TranslateRefusal(const google::rpc::Status& refusal, const SentCall& call);
 
+// For the calls that earlier releases lack: an error that says that the endpoint does not know the
+// call becomes a refusal with NODE_TOO_OLD. Any other error stays as it is.
+[[nodiscard]] Error ExplainUnimplemented(Error error);
+
 }  // namespace kvd::client

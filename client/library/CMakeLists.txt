@@ -13,13 +13,13 @@ target_compile_features(kvd_library PUBLIC cxx_std_20)
 target_link_libraries(kvd_library
   PUBLIC absl::any_invocable
   PRIVATE $<BUILD_INTERFACE:kvd_options> gRPC::grpc++ protobuf::libprotobuf absl::flat_hash_map
-          absl::status absl::statusor absl::synchronization absl::time fmt::fmt OpenSSL::SSL
-          OpenSSL::Crypto Threads::Threads xxhash)
+          absl::status absl::statusor absl::strings absl::synchronization absl::time fmt::fmt
+          OpenSSL::SSL OpenSSL::Crypto Threads::Threads xxhash)
 
 # What programs include, and what that includes.
 set(headers
-  client/admin.h client/answers.h client/change.h client/client.h client/error.h client/pipeline.h
-  client/request_id.h client/result.h
+  client/admin.h client/answers.h client/change.h client/client.h client/error.h client/expiry.h
+  client/lock.h client/pipeline.h client/request_id.h client/result.h client/scan.h
   common/check.h common/clock.h common/hash.h common/key_placement.h common/log.h
   common/random.h common/refusal.h common/types.h common/uuid.h)
 list(TRANSFORM headers PREPEND ${PROJECT_SOURCE_DIR}/)

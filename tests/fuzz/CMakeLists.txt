@@ -43,8 +43,9 @@ kvd_fuzz_part(fuzz_convert OF server/rpc
           convert_raft.cc errors.cc
   DEPS kvd_proto kvd::common kvd::node kvd::topology fmt::fmt)
 kvd_fuzz_part(fuzz_client OF client
-  SOURCES answers.cc change.cc from_proto.cc request_id.cc translate.cc
-  DEPS kvd_proto kvd::common kvd::config fmt::fmt)
+  SOURCES answers.cc change.cc from_proto.cc key_write.cc request_id.cc requests.cc translate.cc
+          walk_position.cc
+  DEPS kvd_proto kvd::common kvd::config absl::strings fmt::fmt)
 
 foreach(room client config storage node observability)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/CMakeLists.txt)

@@ -17,6 +17,7 @@
 #include <string_view>
 
 #include "client/from_proto.h"
+#include "client/key_write.h"
 #include "client/kvctl/diagnosis.h"
 #include "client/kvctl/failure.h"
 #include "client/kvctl/layout.h"
@@ -27,6 +28,7 @@
 #include "client/kvctl/render_ring.h"
 #include "client/kvctl/render_status.h"
 #include "client/kvctl/render_top.h"
+#include "client/requests.h"
 #include "client/translate.h"
 #include "common/bytes.h"
 #include "common/check.h"
@@ -188,8 +190,27 @@ void TryEntry(std::string_view bytes) {
   RequireJson(EntryJson(view));
 }
 
+void TryPage(std::string_view bytes) {
+  v1::ScanResponse response;
+  if (!Parse(bytes, response)) return;
+  const auto page = client::ToPage(response, "n:1");
+  if (!page.ok()) return TryError(page.error());
+  KVD_CHECK(std::ranges::is_sorted(page->entries, {}, &client::ScanEntry::key), Quoted(bytes));
+  for (const client::ScanEntry& entry : page->entries) {
+    KVD_CHECK(!entry.expires || Duration(entry.expires->in) >= Duration::zero(), Quoted(bytes));
+  }
+}
+
+void TryWrite(std::string_view bytes) {
+  v1::WriteResponse response;
+  if (!Parse(bytes, response)) return;
+  const auto answer =
+      client::ToWriteAnswer<client::TouchAnswer>(response, client::FromProto(response.served()));
+  KVD_CHECK(answer.version.has_value() == response.written(), Quoted(bytes));
+}
+
 void Try(uint8_t choice, std::string_view bytes) {
-  switch (choice % 8) {
+  switch (choice % 10) {
     case 0:
       return TryRefusal(bytes);
     case 1:
@@ -204,8 +225,12 @@ void Try(uint8_t choice, std::string_view bytes) {
       return TryGroups(bytes);
     case 6:
       return TryPing(bytes);
-    default:
+    case 7:
       return TryEntry(bytes);
+    case 8:
+      return TryPage(bytes);
+    default:
+      return TryWrite(bytes);
   }
 }
 

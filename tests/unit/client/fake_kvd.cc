@@ -3,16 +3,20 @@
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 
+#include <algorithm>
+#include <atomic>
 #include <chrono>
+#include <limits>
 #include <map>
 #include <mutex>
 #include <optional>
 #include <set>
 #include <thread>
 
-#include "common/hash.h"
+#include "common/key_placement.h"
 #include "common/uuid.h"
 #include "fake_status.h"
+#include "fake_store.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/kv.grpc.pb.h"
 
@@ -27,34 +31,16 @@ std::string UuidOf(size_t position) {
   return bytes;
 }
 
+grpc::Status StatusOf(const std::optional<Refusal>& refusal) {
+  return refusal ? ToStatus(*refusal) : grpc::Status::OK;
+}
+
+grpc::Status Unknown(const std::string& field, const std::string& message) {
+  return ToStatus(
+      {.reason = Reason::kBadRequest, .message = message, .metadata = {{"field", field}}});
+}
+
 }  // namespace
-
-class FakeKvd::Store {
- public:
-  struct Entry {
-    std::string value;
-    uint64_t version = 0;
-  };
-
-  std::mutex mu;
-  std::map<std::string, Entry> entries;
-  uint64_t version = 0;
-  std::map<std::pair<uint64_t, uint64_t>, std::string> applied;  // Answers, by client and sequence.
-
-  [[nodiscard]] uint64_t VersionOf(const std::string& key) const {
-    const auto it = entries.find(key);
-    return it == entries.end() ? 0 : it->second.version;
-  }
-
-  // Sets the answer's fields if the condition of `request` does not hold.
-  template <typename Request, typename Response>
-  [[nodiscard]] bool Mismatches(const Request& request, Response* response) const {
-    const uint64_t actual = VersionOf(request.key());
-    if (!request.has_if_version() || request.if_version() == actual) return false;
-    response->set_actual_version(actual);
-    return true;
-  }
-};
 
 class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Service {
  public:
@@ -76,6 +62,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
 
   const std::string& address() const { return address_; }
   FakeAdmin& admin() { return admin_; }
+  Store& store() { return *store_; }
 
   template <typename Change>
   void Script(Change change) {
@@ -93,13 +80,14 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     if (it == store_->entries.end()) return grpc::Status::OK;
     response->set_found(true);
     response->set_version(it->second.version);
+    store_->TellEnd(it->second, *response);
     if (!request->omit_value()) response->set_value(it->second.value);
     return grpc::Status::OK;
   }
 
   grpc::Status Put(grpc::ServerContext* context, const v1::PutRequest* request,
                    v1::PutResponse* response) override {
-    return Write(context, *request, request->key(), response, [&] {
+    return WriteOnce(context, *request, request->key(), response, [&] {
       if (store_->Mismatches(*request, response)) return grpc::Status::OK;
       store_->entries[request->key()] = {request->value(), ++store_->version};
       response->set_written(true);
@@ -110,7 +98,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
 
   grpc::Status Delete(grpc::ServerContext* context, const v1::DeleteRequest* request,
                       v1::DeleteResponse* response) override {
-    return Write(context, *request, request->key(), response, [&] {
+    return WriteOnce(context, *request, request->key(), response, [&] {
       if (store_->Mismatches(*request, response)) return grpc::Status::OK;
       if (store_->entries.erase(request->key()) == 0) return grpc::Status::OK;
       response->set_found(true);
@@ -122,41 +110,43 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
 
   grpc::Status Increment(grpc::ServerContext* context, const v1::IncrementRequest* request,
                          v1::IncrementResponse* response) override {
-    return Write(context, *request, request->key(), response, [&] {
-      auto& entry = store_->entries[request->key()];
-      if (!entry.value.empty() && entry.value.find_first_not_of("-0123456789") == 0) {
-        return ToStatus({.reason = Reason::kBadRequest,
-                         .message = "the value is not a number",
-                         .metadata = {{"field", "value"}}});
-      }
-      const int64_t sum = (entry.value.empty() ? 0 : std::stoll(entry.value)) + request->by();
-      entry = {std::to_string(sum), ++store_->version};
-      response->set_value(sum);
-      response->set_version(store_->version);
-      return grpc::Status::OK;
+    return WriteOnce(context, *request, request->key(), response, [&] {
+      v1::KeyWrite write;
+      write.mutable_increment()->set_by(request->by());
+      v1::WriteResponse written;
+      const auto refusal = store_->Write(request->key(), write, written);
+      response->set_value(written.sum());
+      response->set_version(written.version());
+      return StatusOf(refusal);
     });
   }
 
   grpc::Status Batch(grpc::ServerContext* context, const v1::BatchRequest* request,
                      v1::BatchResponse* response) override {
-    return Write(context, *request, request->items(0).key(), response, [&] {
-      for (const v1::BatchItem& item : request->items()) {
-        if (!store_->Mismatches(item, response)) continue;
-        response->set_failed_key(item.key());
-        return grpc::Status::OK;
-      }
-      ++store_->version;
-      for (const v1::BatchItem& item : request->items()) {
-        if (item.has_put()) {
-          store_->entries[item.key()] = {item.put().value(), store_->version};
-        } else {
-          store_->entries.erase(item.key());
-        }
-      }
-      response->set_written(true);
-      response->set_version(store_->version);
+    if (is_old_ && std::any_of(request->items().begin(), request->items().end(),
+                               [](const v1::BatchItem& item) { return item.has_write(); })) {
+      return Unknown("items", "item 0 of the batch has no action this node knows");
+    }
+    return WriteOnce(context, *request, request->items(0).key(), response, [&] {
+      store_->Batch(*request, *response);
       return grpc::Status::OK;
     });
+  }
+
+  grpc::Status Write(grpc::ServerContext* context, const v1::WriteRequest* request,
+                     v1::WriteResponse* response) override {
+    if (is_old_) return {grpc::StatusCode::UNIMPLEMENTED, ""};
+    return WriteOnce(context, *request, request->key(), response, [&] {
+      return StatusOf(store_->Write(request->key(), request->write(), *response));
+    });
+  }
+
+  grpc::Status Scan(grpc::ServerContext* context, const v1::ScanRequest* request,
+                    v1::ScanResponse* response) override {
+    if (is_old_) return {grpc::StatusCode::UNIMPLEMENTED, ""};
+    if (auto scripted = Scripted(context)) return *scripted;
+    const std::lock_guard lock(store_->mu);
+    return StatusOf(store_->Scan(*request, placement(), page_keys_, *response));
   }
 
   grpc::Status Pipeline(
@@ -220,6 +210,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     const std::lock_guard lock(mu_);
     response->set_cluster("demo");
     response->set_epoch(1);
+    response->set_key_tags(options_.key_tags);
     response->set_replication(1);
     for (const std::string& name : options_.nodes) {
       auto* node = response->add_nodes();
@@ -237,6 +228,9 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     }
     return grpc::Status::OK;
   }
+
+  std::atomic<bool> is_old_ = false;
+  std::atomic<size_t> page_keys_ = std::numeric_limits<size_t>::max();
 
   // Guarded by mu_; set through Script().
   std::optional<grpc::Status> scripted_;
@@ -256,8 +250,8 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
  private:
   // At most once per request id, as the real one.
   template <typename Request, typename Response, typename Apply>
-  grpc::Status Write(grpc::ServerContext* context, const Request& request, const std::string& key,
-                     Response* response, Apply apply) {
+  grpc::Status WriteOnce(grpc::ServerContext* context, const Request& request,
+                         const std::string& key, Response* response, Apply apply) {
     if (auto scripted = Scripted(context)) return *scripted;
     const std::lock_guard lock(mu_);
     const std::lock_guard store_lock(store_->mu);
@@ -268,7 +262,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
       response->ParseFromString(applied->second);
       return grpc::Status::OK;
     }
-    if (request.has_request_id() && id.base() < floor_) {
+    if (request.has_request_id() && placement().IndexFromBase(id.base()) < floor_) {
       return ToStatus({.reason = Reason::kBaseTooOld, .message = "base too old"});
     }
     Describe(key, response->mutable_served());
@@ -335,6 +329,12 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
                          v1::PipelineResponse::Answer& answer) {
     using Operation = v1::PipelineRequest::Operation;
     answer.set_tag(asked.tag());
+    if (is_old_ && (asked.has_write() || asked.has_scan())) {
+      const grpc::Status unknown =
+          Unknown("request", "the operation has no request that this node knows");
+      answer.mutable_refusal()->ParseFromString(unknown.error_details());
+      return grpc::Status::OK;
+    }
     switch (asked.request_case()) {
       case Operation::kGet:
         return AnswerOne(&Services::Get, context, asked.get(), answer.mutable_get(), answer);
@@ -349,8 +349,10 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
       case Operation::kBatch:
         return AnswerOne(&Services::Batch, context, asked.batch(), answer.mutable_batch(), answer);
       case Operation::kWrite:
-      case Operation::REQUEST_NOT_SET:
+        return AnswerOne(&Services::Write, context, asked.write(), answer.mutable_write(), answer);
       case Operation::kScan:
+        return AnswerOne(&Services::Scan, context, asked.scan(), answer.mutable_scan(), answer);
+      case Operation::REQUEST_NOT_SET:
         break;
     }
     return {grpc::StatusCode::INVALID_ARGUMENT, "no request"};
@@ -361,8 +363,10 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     return pause_;
   }
 
+  [[nodiscard]] KeyPlacement placement() const { return {kPartitions, options_.key_tags}; }
+
   void Describe(const std::string& key, v1::Served* served) const {
-    const uint32_t partition = PartitionOf(key, kPartitions).value;
+    const uint32_t partition = placement().PartitionOf(key).value;
     served->set_partition(partition);
     served->set_owner(options_.nodes[partition % options_.nodes.size()]);
   }
@@ -424,6 +428,19 @@ void FakeKvd::FailWith(int code, std::string message) {
 
 void FakeKvd::SlowDown(Duration pause) {
   services_->Script([&](Services& services) { services.pause_ = pause; });
+}
+
+void FakeKvd::AdvanceClock(Duration time) {
+  const std::lock_guard lock(services_->store().mu);
+  services_->store().AdvanceClock(time);
+}
+
+void FakeKvd::ShortenPages(size_t keys) {
+  services_->page_keys_ = keys;
+}
+
+void FakeKvd::ActAsOldRelease() {
+  services_->is_old_ = true;
 }
 
 void FakeKvd::Hang() {

@@ -20,10 +20,14 @@ class FakeKvd {
   class Store;
   [[nodiscard]] static std::shared_ptr<Store> MakeStore();
 
+  // The clock by which keys expire stands at this time until AdvanceClock().
+  static constexpr UnixMillis kStartTime = 1'800'000'000'000;
+
   struct Options {
     std::string node = "n1";
     std::vector<std::string> nodes = {"n1"};  // Of the cluster, all up.
     std::shared_ptr<Store> store = nullptr;   // Null: one of its own.
+    bool key_tags = false;
   };
 
   // A request id as it arrived.
@@ -70,6 +74,15 @@ class FakeKvd {
 
   // From now on every operation of a pipeline takes so long, one after the other.
   void SlowDown(Duration pause);
+
+  // Of all nodes that share the store.
+  void AdvanceClock(Duration time);
+
+  // From now on a page of a scan ends after it has looked at `keys` keys, of whichever partition.
+  void ShortenPages(size_t keys);
+
+  // From now on it knows neither Write nor Scan, and says so as the earlier releases do.
+  void ActAsOldRelease();
 
   // Reports `node` as down in status and ring.
   void SetDown(const std::string& node);

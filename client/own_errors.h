@@ -1,0 +1,25 @@
+// Errors that the library finds itself, not a node.
+//
+// Pure. Threading: values.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "client/error.h"
+
+namespace kvd::client {
+
+[[nodiscard]] inline Error BadRequest(std::string message) {
+  return {.kind = ErrorKind::kBadRequest, .message = std::move(message)};
+}
+
+// A node answered what contradicts itself: "a ring", "a job".
+[[nodiscard]] inline Error Nonsense(std::string_view what, const std::string& endpoint) {
+  return {.kind = ErrorKind::kFault,
+          .message = endpoint + " answered " + std::string(what) + " that contradicts itself",
+          .endpoint = endpoint};
+}
+
+}  // namespace kvd::client

@@ -1,0 +1,49 @@
+// How far a walk over partitions has come, and that as text. Partitions are begun in order and
+// kAtOnce at a time, so the text is short however many partitions there are.
+//
+// Pure. Threading: values.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "client/client.h"
+#include "common/types.h"
+
+namespace kvd::client {
+
+class WalkPosition {
+ public:
+  static constexpr size_t kAtOnce = 4;
+
+  // The beginning of a walk over `partitions` partitions, from `first` on.
+  WalkPosition(const KeyRange& range, PartitionId first, uint32_t partitions);
+
+  // The position of this walk that `text` names; nullopt: it is damaged, or of another walk.
+  [[nodiscard]] std::optional<WalkPosition> Parse(std::string_view text) const;
+  [[nodiscard]] std::string ToString() const;
+
+  // A page of `partition` was read. If it was the last, returns the partition to begin instead.
+  std::optional<PartitionId> OnPage(PartitionId partition, const std::string& next);
+
+  // The partitions in progress, each with the token for its next page.
+  [[nodiscard]] const std::map<PartitionId, std::string>& open() const { return open_; }
+
+  [[nodiscard]] uint32_t partitions() const { return partitions_; }
+  [[nodiscard]] uint32_t done() const { return begun_ - static_cast<uint32_t>(open_.size()); }
+
+ private:
+  std::optional<PartitionId> Begin();
+
+  std::string identity_;  // The arguments of the constructor, which the checksum covers.
+  PartitionId first_;
+  uint32_t partitions_;
+  uint32_t begun_ = 0;
+  std::map<PartitionId, std::string> open_;
+};
+
+}  // namespace kvd::client
