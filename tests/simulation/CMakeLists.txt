@@ -12,7 +12,8 @@ foreach(room raft topology)
 endforeach()
 
 add_library(kvd_simulation STATIC
-  applier.cc clients.cc consensus.cc disk.cc electorate.cc history.cc ledger.cc links.cc
+  applier.cc clients.cc consensus.cc disk.cc electorate.cc expiring_keys.cc history.cc
+  key_rules.cc leftovers.cc wall_clocks.cc ledger.cc links.cc
   log_writer.cc machine.cc nemesis.cc network.cc operator.cc oracle.cc overload.cc process.cc
   recovery.cc release.cc simulation.cc swarm.cc sweep.cc trials.cc truth.cc wholeness.cc world.cc)
 target_compile_definitions(kvd_simulation PRIVATE KVD_RAFT_BREAKABLE KVD_TOPOLOGY_BREAKABLE)

@@ -50,12 +50,14 @@ std::function<uint32_t(uint32_t)> OfNumber(uint64_t number) {
 
 bool Applier::Jobs::empty() const {
   return applies.empty() && installs.empty() && reads.empty() && fetches.empty() &&
-         chunk_closes.empty() && chunk_reads.empty() && chunk_writes.empty() && drops.empty();
+         chunk_closes.empty() && chunk_reads.empty() && chunk_writes.empty() && drops.empty() &&
+         sweeps.empty();
 }
 
-Applier::Applier(const Surroundings& around, Life& life, Disk& disk,
+Applier::Applier(const Surroundings& around, std::string name, Life& life, Disk& disk,
                  partition::StateMachines& machines, Callbacks callbacks)
     : around_(around),
+      name_(std::move(name)),
       life_(life),
       disk_(disk),
       machines_(machines),
@@ -81,6 +83,7 @@ void Applier::Do(Jobs jobs) {
   Take(jobs_.chunk_reads, jobs.chunk_reads);
   Take(jobs_.chunk_writes, jobs.chunk_writes);
   Take(jobs_.drops, jobs.drops);
+  Take(jobs_.sweeps, jobs.sweeps);
   Start();
 }
 
@@ -133,7 +136,33 @@ Status Applier::WorkOff(const Jobs& jobs, Done& done) {
                             node.OnDropped(partition, now);
                           }});
   }
+  for (const partition::SweepJob& job : jobs.sweeps) KVD_RETURN_IF_ERROR(Sweep(job, done));
   return OkStatus();
+}
+
+Status Applier::Sweep(const partition::SweepJob& job, Done& done) {
+  if (around_.sabotage == Sabotage::kExpireWithoutLog && job.is_owner) {
+    KVD_RETURN_IF_ERROR(DropExpired(job.partition, job.now));
+  }
+  auto swept = machines_.Sweep(job);
+  if (swept.ok() && around_.sabotage == Sabotage::kKeepExpired) swept->expired.clear();
+  done.push_back(
+      {Of(job.partition), [job, swept = std::move(swept)](node::Node& node, Instant now) {
+         node.OnSwept(job.partition, swept, /*took=*/std::chrono::milliseconds(1), now);
+       }});
+  return OkStatus();
+}
+
+// Sabotage: behind the back of the log.
+Status Applier::DropExpired(PartitionId partition, UnixMillis time) {
+  const storage::Generation generation = machines_.applied(partition).generation;
+  KVD_ASSIGN_OR_RETURN(const auto stored, disk_.store().Scan(partition, generation, "", 1000));
+  storage::StoreBatch batch;
+  for (const auto& [key, value] : stored) {
+    if (!storage::HasExpired(value.expires_at, time)) continue;
+    batch.Add(storage::StoreBatch::Delete{partition, generation, key});
+  }
+  return batch.empty() ? OkStatus() : disk_.store().Write(std::move(batch));
 }
 
 Status Applier::Apply(const std::vector<partition::ApplyJob>& jobs, Done& done) {
@@ -212,6 +241,11 @@ Status Applier::Transfer(const Jobs& jobs, Done& done) {
 }
 
 Status Applier::Flush() {
+  if (around_.sabotage == Sabotage::kExpireByCompaction) {
+    for (uint32_t p = 0; p < around_.swarm.partitions; ++p) {
+      KVD_RETURN_IF_ERROR(DropExpired(PartitionId{p}, machines_.applied(PartitionId{p}).time));
+    }
+  }
   KVD_ASSIGN_OR_RETURN(auto truncations, machines_.Flush());
   callbacks_.on_flushed(std::move(truncations));
   return OkStatus();
@@ -223,7 +257,22 @@ std::optional<Applier::Value> Applier::Peek(const node::ReadJob& job) {
 }
 
 Applier::Value Applier::ReadOne(const node::ReadJob& job) {
-  if (around_.sabotage != Sabotage::kReadStale) return machines_.Read(job.partition, job.key);
+  if (around_.sabotage == Sabotage::kReadStale) return ReadStale(job);
+  Value read = machines_.Read(job.partition, job.key);
+  if (!read.ok() || !read->has_value()) return read;
+  UnixMillis& end = (*read)->expires_at;
+  if (around_.sabotage == Sabotage::kReadExpired &&
+      storage::HasExpired(end, machines_.applied(job.partition).time)) {
+    end = 0;
+  }
+  if (around_.sabotage == Sabotage::kExpireByReadersClock &&
+      storage::HasExpired(end, around_.clocks.Of(name_))) {
+    read->reset();
+  }
+  return read;
+}
+
+Applier::Value Applier::ReadStale(const node::ReadJob& job) {
   const auto before = read_before_.find({job.partition, job.key});
   if (before != read_before_.end() && around_.world.random().Chance(200'000)) return before->second;
   Value value = machines_.Read(job.partition, job.key);

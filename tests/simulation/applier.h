@@ -51,12 +51,13 @@ class Applier {
     std::vector<node::ChunkRead> chunk_reads;
     std::vector<node::ChunkWrite> chunk_writes;
     std::vector<PartitionId> drops;
+    std::vector<partition::SweepJob> sweeps;
 
     [[nodiscard]] bool empty() const;
   };
 
-  Applier(const Surroundings& around, Life& life, Disk& disk, partition::StateMachines& machines,
-          Callbacks callbacks);
+  Applier(const Surroundings& around, std::string name, Life& life, Disk& disk,
+          partition::StateMachines& machines, Callbacks callbacks);
 
   using Value = StatusOr<std::optional<storage::StoredValue>>;
 
@@ -77,10 +78,14 @@ class Applier {
   [[nodiscard]] Status Fetch(const node::FetchJob& job, Done& done);
   [[nodiscard]] Status Transfer(const Jobs& jobs, Done& done);
   [[nodiscard]] Value ReadOne(const node::ReadJob& job);
+  [[nodiscard]] Value ReadStale(const node::ReadJob& job);
+  [[nodiscard]] Status Sweep(const partition::SweepJob& job, Done& done);
+  [[nodiscard]] Status DropExpired(PartitionId partition, UnixMillis time);
   [[nodiscard]] Status Flush();
   void FlushLater();
 
   const Surroundings& around_;
+  const std::string name_;  // Of the machine.
   Life& life_;
   Disk& disk_;
   partition::StateMachines& machines_;

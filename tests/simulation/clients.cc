@@ -3,9 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
-#include "common/hash.h"
+#include "common/key_placement.h"
 
 namespace kvd::simulation {
 namespace {
@@ -14,41 +15,51 @@ constexpr Duration kTimeout = std::chrono::seconds(2);  // Beyond the budget.
 constexpr Duration kTryAgainMax = std::chrono::milliseconds(200);
 constexpr uint32_t kMaxTries = 4;  // Of clients that give up.
 
-// What is done to one key, as the history has it.
-Op OpOf(const node::Get& get) {
-  return {.key = get.key, .kind = OpKind::kGet, .stale = get.stale};
-}
-Op OpOf(const partition::Put& put) {
-  return {.key = put.key, .kind = OpKind::kPut, .value = put.value, .if_version = put.if_version};
-}
-Op OpOf(const partition::Delete& del) {
-  return {.key = del.key, .kind = OpKind::kDelete, .if_version = del.if_version};
-}
-Op OpOf(const partition::Increment& increment) {
-  return {.key = increment.key, .kind = OpKind::kIncrement, .by = increment.by};
+OpKind KindOf(partition::KeyWrite::Action action) {
+  constexpr std::array kKinds = {OpKind::kPut, OpKind::kDelete, OpKind::kIncrement, OpKind::kTouch,
+                                 OpKind::kCheck};
+  return kKinds.at(static_cast<size_t>(action));
 }
 
-struct AddOps {
-  std::vector<Op>& out;
+OpEnd EndOf(partition::Lifetime::Kind kind) {
+  constexpr std::array kEnds = {OpEnd::kUnset, OpEnd::kSet, OpEnd::kSet, OpEnd::kKeep,
+                                OpEnd::kSetIfNew};
+  return kEnds.at(static_cast<size_t>(kind));
+}
 
-  void operator()(const node::Command& command) const { std::visit(*this, command.mutation); }
-  void operator()(const partition::Batch& batch) const {
-    for (const partition::Batch::Item& item : batch.items) {
-      std::visit(*this, item);
-      out.back().in_batch = true;
-    }
-  }
-  void operator()(const node::Administer&) const {}
-  template <typename One>
-  void operator()(const One& one) const {
-    out.push_back(OpOf(one));
-  }
-};
-
+// What is done to each key, as the history has it.
 std::vector<Op> OpsOf(const node::Operation& operation) {
+  if (const auto* get = std::get_if<node::Get>(&operation)) {
+    return {Op{.key = get->key, .kind = OpKind::kGet, .stale = get->stale}};
+  }
+  const partition::Mutation& mutation = std::get<node::Command>(operation).mutation;
   std::vector<Op> ops;
-  std::visit(AddOps{ops}, operation);
+  for (const partition::KeyWrite& write : WritesOf(mutation)) {
+    ops.push_back({.key = write.key,
+                   .kind = KindOf(write.action),
+                   .value = write.value,
+                   .by = write.by,
+                   .if_version = write.if_version,
+                   .in_batch = std::holds_alternative<partition::Batch>(mutation),
+                   .end = EndOf(write.lifetime.kind),
+                   .if_value = write.if_value,
+                   .if_exists = write.if_exists});
+  }
   return ops;
+}
+
+std::string KeyName(const Swarm& swarm, char kind, uint32_t number) {
+  if (swarm.tagged_keys) return fmt::format("{}{{{}}}", kind, number);
+  return fmt::format("{}{}", kind, number);
+}
+
+// Another key of the same partition. A cluster with old founders may have no key tags.
+std::string SiblingOf(const Swarm& swarm, const std::string& key) {
+  const KeyPlacement placement{.partitions = swarm.partitions, .tags = !swarm.begins_old};
+  for (uint32_t i = 0;; ++i) {
+    std::string candidate = fmt::format("{}.{}", key, i);
+    if (placement.PartitionOf(candidate) == placement.PartitionOf(key)) return candidate;
+  }
 }
 
 node::Command Writing(partition::Mutation mutation) {
@@ -66,7 +77,6 @@ struct Clients::Client {
 
 struct Clients::Asked {
   node::Operation operation;
-  PartitionId partition;
   Duration budget{};
   Client* client = nullptr;
   World::Action then = [] {};
@@ -74,11 +84,11 @@ struct Clients::Asked {
   size_t count = 0;
   bool persistent = false;
   bool reuses = false;   // The id of the operation before.
-  bool is_over = false;  // The id is another operation's: it is refused whenever it is sent.
+  bool is_over = false;  // It would be refused again: its id is taken, or the nodes are too old.
   uint32_t attempt = 0;
   bool maybe_applied = false;
   bool ended = false;
-  std::optional<Index> arrival = {};  // What was committed when it first arrived.
+  std::optional<Truth::Arrival> arrival = {};
 };
 
 Clients::Clients(const Surroundings& around, Machines& machines)
@@ -93,21 +103,21 @@ Clients::Clients(const Surroundings& around, Machines& machines)
 Clients::~Clients() = default;
 
 void Clients::NameKeys() {
-  const uint32_t partitions = around_.swarm.partitions;
-  const uint32_t counted = around_.swarm.keys / 3 + 1;
-  for (uint32_t i = 0; i < around_.swarm.keys; ++i) {
-    std::string key = fmt::format("k{}", i);
-    std::string sibling;
-    for (uint32_t j = 0; sibling.empty(); ++j) {
-      std::string candidate = fmt::format("{}.{}", key, j);
-      if (PartitionOf(candidate, partitions) == PartitionOf(key, partitions)) sibling = candidate;
-    }
+  const Swarm& swarm = around_.swarm;
+  for (uint32_t i = 0; i < swarm.keys; ++i) {
+    std::string key = KeyName(swarm, 'k', i);
+    std::string sibling = SiblingOf(swarm, key);
     siblings_[key] = sibling;
     siblings_[sibling] = key;
     registers_.push_back(std::move(key));
     registers_.push_back(std::move(sibling));
   }
-  for (uint32_t i = 0; i < counted; ++i) counters_.push_back(fmt::format("c{}", i));
+  for (uint32_t i = 0; i < swarm.keys / 3 + 1; ++i) {
+    counters_.push_back(KeyName(swarm, 'c', i));
+    if (swarm.expiring_ppm == 0) continue;
+    const std::string key = KeyName(swarm, 'e', i);
+    expiring_.Add(key, SiblingOf(swarm, key), KeyName(swarm, 'l', i));
+  }
 }
 
 Machine& Clients::AnyMachine() {
@@ -155,6 +165,10 @@ node::Operation Clients::DrawConditional(const Client& client, const std::string
 node::Operation Clients::DrawOperation(Client& client) {
   Random& random = around_.world.random();
   const bool stale = random.Chance(around_.swarm.stale_ppm);
+  // Old nodes refuse them, and a few tries show that.
+  const uint32_t expiring_ppm =
+      around_.swarm.expiring_ppm / (around_.ledger.Permits(Feature::kExpiry) ? 1 : 10);
+  if (expiring_ppm != 0 && random.Chance(expiring_ppm)) return expiring_.Draw(stale);
   if (random.Chance(300'000)) {
     const std::string& key = counters_[random.Below(counters_.size())];
     if (random.Chance(250'000)) return node::Get{.key = key, .stale = stale};
@@ -169,17 +183,28 @@ node::Operation Clients::DrawOperation(Client& client) {
   return Writing(partition::Delete{key});
 }
 
+// Each write of unknown outcome doubles the orders that the history of an expiring key may have.
+bool Clients::MustLearnOutcome(const node::Operation& operation) const {
+  const std::string_view key = KeyOf(operation);
+  if (std::ranges::find(expiring(), key) == expiring().end()) return false;
+  return std::ranges::count_if(history_, [key](const Op& op) {
+           return op.state == OpState::kOpen && op.kind != OpKind::kGet && op.key == key;
+         }) >= 2;
+}
+
 // An id is used again for puts alone: each has a value of its own, and so is another operation.
 void Clients::Name(Client& client, Asked& asked) {
   auto& command = std::get<node::Command>(asked.operation);
-  const PartitionId partition = PartitionOf(KeyOf(asked.operation), around_.swarm.partitions);
+  const KeyPlacement placement = around_.ledger.key_placement();
+  const std::string_view key = KeyOf(asked.operation);
+  const Index known = client.known[placement.PartitionOf(key)];
   asked.reuses = client.sequence > 0 && std::holds_alternative<partition::Put>(command.mutation) &&
                  around_.world.random().Chance(around_.swarm.reused_ppm);
   if (!asked.reuses) ++client.sequence;
   command.id = node::RequestId{.client = client.id,
                                .sequence = client.sequence,
                                .done_below = client.sequence,
-                               .base = client.known[partition]};
+                               .base = placement.BaseFromIndex(key, known)};
 }
 
 void Clients::AskSomething(Client& client) {
@@ -193,9 +218,10 @@ void Clients::AskSomething(Client& client) {
   asked->budget = 24 * around_.swarm.distance +
                   world.Between(std::chrono::milliseconds(5), around_.swarm.budget_max);
   const bool is_write = std::holds_alternative<node::Command>(asked->operation);
-  if (is_write && world.random().Chance(around_.swarm.named_ppm)) {
+  const bool must_learn = is_write && MustLearnOutcome(asked->operation);
+  if (must_learn || (is_write && world.random().Chance(around_.swarm.named_ppm))) {
     Name(client, *asked);
-    asked->persistent = world.random().Chance(around_.swarm.persistent_ppm);
+    asked->persistent = must_learn || world.random().Chance(around_.swarm.persistent_ppm);
   }
   Begin(asked, AnyMachine());
 }
@@ -215,7 +241,6 @@ void Clients::Await() {
 }
 
 void Clients::Begin(const AskedPtr& asked, Machine& machine) {
-  asked->partition = PartitionOf(KeyOf(asked->operation), around_.swarm.partitions);
   asked->first = history_.size();
   ++last_id_;
   for (Op& op : OpsOf(asked->operation)) {
@@ -243,7 +268,10 @@ void Clients::Deliver(Machine& machine, const AskedPtr& asked, uint32_t attempt)
     last_refusal_ = machine.name() + " does not listen";
     return Refused(asked, attempt, false);
   }
-  if (!asked->arrival) asked->arrival = around_.truth.committed(asked->partition);
+  if (!asked->arrival) {
+    const auto partition = around_.ledger.key_placement().PartitionOf(KeyOf(asked->operation));
+    asked->arrival = Truth::Arrival{around_.truth.committed(partition), around_.clocks.TrueTime()};
+  }
   machine.process()->Call(
       asked->operation, asked->budget, [this, asked, attempt](std::optional<node::Answer> answer) {
         if (answer) around_.truth.Answered(asked->operation, *asked->arrival, *answer);
@@ -270,12 +298,14 @@ void Clients::Answered(const AskedPtr& asked, uint32_t attempt,
       refusal->reason == Reason::kDataDamaged || refusal->reason == Reason::kInternal ||
       refusal->reason == Reason::kStaleRequest || refusal->reason == Reason::kBaseTooOld ||
       refusal->reason == Reason::kBadRequest ||
+      (refusal->reason == Reason::kNodeTooOld && !around_.swarm.begins_old) ||
       (refusal->reason == Reason::kRequestIdReused && !asked->reuses);
   if (absurd) {
     around_.world.Fail(FailureKind::kWrong,
                        Describe(history_[asked->first]) + ": " + refusal->message);
   }
-  asked->is_over = refusal->reason == Reason::kRequestIdReused;
+  asked->is_over =
+      refusal->reason == Reason::kRequestIdReused || refusal->reason == Reason::kNodeTooOld;
   Refused(asked, attempt, refusal->reason == Reason::kOutcomeUnknown);
 }
 
@@ -283,6 +313,9 @@ void Clients::NoteResult(Asked& asked, const node::Answer& answer) {
   for (size_t i = asked.first; i < asked.first + asked.count; ++i) {
     Op& op = history_[i];
     op.partition = answer.partition;
+    if (op.partition != around_.ledger.key_placement().PartitionOf(op.key)) {
+      around_.world.Fail(FailureKind::kWrong, Describe(op) + ": served by the wrong partition");
+    }
     op.state = OpState::kDone;
     op.ended = around_.world.now();
     if (const auto* found = std::get_if<node::Found>(&answer.result)) {
@@ -299,6 +332,8 @@ void Clients::NoteResult(Asked& asked, const node::Answer& answer) {
     } else if (const auto* mismatch = std::get_if<node::Mismatch>(&answer.result)) {
       op.mismatch = true;
       op.version = mismatch->actual;
+      // Of the other keys of its batch nothing is told, and nothing is written.
+      if (op.in_batch && op.key != mismatch->key) op.state = OpState::kRefused;
     }
     if (asked.client == nullptr) continue;
     asked.client->versions[op.key] =

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/simulation/expiring_keys.h"
 #include "tests/simulation/history.h"
 #include "tests/simulation/machine.h"
 #include "tests/simulation/surroundings.h"
@@ -38,6 +39,9 @@ class Clients {
   [[nodiscard]] const std::vector<std::string>& registers() const { return registers_; }
   [[nodiscard]] const std::vector<std::string>& counters() const { return counters_; }
 
+  // Further keys of both kinds, which expire.
+  [[nodiscard]] const std::vector<std::string>& expiring() const { return expiring_.keys(); }
+
   // Asked and not yet answered or given up.
   [[nodiscard]] uint32_t waiting() const { return waiting_; }
   [[nodiscard]] const std::vector<Op>& history() const { return history_; }
@@ -57,6 +61,7 @@ class Clients {
   [[nodiscard]] node::Operation DrawBatch(const std::string& key);
   [[nodiscard]] node::Operation DrawConditional(const Client& client, const std::string& key);
   [[nodiscard]] std::string NewValue();
+  [[nodiscard]] bool MustLearnOutcome(const node::Operation& operation) const;
   void Name(Client& client, Asked& asked);
 
   void Begin(const AskedPtr& asked, Machine& machine);
@@ -75,6 +80,7 @@ class Clients {
   std::vector<std::string> registers_;
   std::vector<std::string> counters_;
   std::map<std::string, std::string> siblings_;  // Another key in the partition of a register.
+  ExpiringKeys expiring_{around_};
   std::vector<Op> history_;
   uint64_t last_id_ = 0;
   uint32_t waiting_ = 0;

@@ -24,12 +24,24 @@ struct Register {
   int64_t number = 0;
   Version version = 0;  // Of the last write; at least this if it is not known.
   bool known = true;
+  bool has_end = false;
 
   friend auto operator<=>(const Register&, const Register&) = default;
 };
 
 bool IsWrite(const Op& op) {
   return op.kind != OpKind::kGet && !op.mismatch && op.version.has_value();
+}
+
+// An operation that neither expiry nor its conditions have a part in.
+bool IsPlain(const Op& op) {
+  return op.kind != OpKind::kTouch && op.end == OpEnd::kUnset && !op.if_value &&
+         !op.if_exists.has_value();
+}
+
+bool HasEndAfter(const Op& op, const Register& at) {
+  if (op.end == OpEnd::kSet || (op.end == OpEnd::kSetIfNew && at.writer == kAbsent)) return true;
+  return at.has_end && (op.end != OpEnd::kUnset || op.kind == OpKind::kIncrement);
 }
 
 // Depth first over all orders that respect real time. Operations are sorted by their beginning.
@@ -41,7 +53,8 @@ class Search {
       if (ops_[i].kind == OpKind::kPut) writers_[ops_[i].value] = i;
       left_ += ops_[i].state == OpState::kDone ? 1U : 0U;
     }
-    ShareVersions();
+    is_plain_ = std::ranges::all_of(ops_, IsPlain);
+    if (is_plain_) ShareVersions();
   }
 
   Judgement Run() {
@@ -80,6 +93,7 @@ class Search {
     if (op.version && *op.version <= at.version) return std::nullopt;
     next.version = op.version.value_or(at.version);
     next.known = op.version.has_value();
+    next.has_end = HasEndAfter(op, at);
     return next;
   }
 
@@ -91,7 +105,14 @@ class Search {
     }
     if (op.if_version && !MayBeAt(at, *op.if_version)) return std::nullopt;
     const bool present = at.writer != kAbsent;
+    if (op.if_exists.value_or(present) != present) return std::nullopt;
+    if (op.if_value && (!present || ops_.at(at.writer).value != *op.if_value)) return std::nullopt;
     switch (op.kind) {
+      case OpKind::kCheck:
+        return at;
+      case OpKind::kTouch:
+        if (op.state == OpState::kDone && op.found != present) return std::nullopt;
+        return present ? Written(op, at, at) : at;
       case OpKind::kGet:
         return Sees(op, at) ? std::optional(at) : std::nullopt;
       case OpKind::kPut:
@@ -132,13 +153,14 @@ class Search {
       if (!may_be_next(i) || IsNameless(ops_[i])) continue;
       if (const auto next = Do(i, at); next && Place(i, *next)) return true;
     }
+    if (at.has_end && Extend({.version = at.version, .known = at.known})) return true;
     return ExtendNameless(at, first_end);
   }
 
   // A write without an answer that nobody saw: one is as good as another of its kind, and each is
   // as good later, so it is enough to try the first, and last.
-  static bool IsNameless(const Op& op) {
-    return op.state == OpState::kOpen && !op.version && !op.if_version &&
+  [[nodiscard]] bool IsNameless(const Op& op) const {
+    return is_plain_ && op.state == OpState::kOpen && !op.version && !op.if_version &&
            op.kind != OpKind::kIncrement;
   }
 
@@ -170,8 +192,9 @@ class Search {
   std::vector<bool> taken_;
   std::map<std::string, size_t> writers_;
   std::set<std::pair<std::vector<bool>, Register>> states_;
-  size_t left_ = 0;   // Done and not placed.
-  size_t first_ = 0;  // All before are placed.
+  size_t left_ = 0;       // Done and not placed.
+  size_t first_ = 0;      // All before are placed.
+  bool is_plain_ = true;  // A value has one version then, and unseen writes are alike.
   bool contradiction_ = false;
 };
 
@@ -272,12 +295,16 @@ CheckResult CheckHistory(const std::vector<Op>& ops) {
 }
 
 std::string Describe(const Op& op) {
-  constexpr std::array kKinds = {"put", "get", "delete", "increment"};
+  constexpr std::array kKinds = {"put", "get", "delete", "increment", "touch", "check"};
   std::string text =
       fmt::format("op {}: {} {}", op.id, kKinds[static_cast<size_t>(op.kind)], Quoted(op.key));
   if (op.kind == OpKind::kPut) text += fmt::format(" {}", op.value.substr(0, 8));
   if (op.kind == OpKind::kIncrement) text += fmt::format(" by {}", op.by);
   if (op.if_version) text += fmt::format(" if at {}", *op.if_version);
+  if (op.if_value) text += " if it is " + Quoted(*op.if_value);
+  if (op.if_exists.has_value()) text += *op.if_exists ? " if it exists" : " if it is absent";
+  constexpr std::array kEndings = {"", " with an end", " keeping its end", " with an end if new"};
+  text += kEndings.at(static_cast<size_t>(op.end));
   text += fmt::format(" through {}", op.node);
   if (op.state == OpState::kOpen) return text + ": outcome unknown";
   if (op.state == OpState::kRefused) return text + ": refused";

@@ -7,6 +7,8 @@
 // stale: it is judged elsewhere.
 //
 // A key is either a register, of unique values, or a counter, which is incremented and never put.
+// A key that has an end may vanish between any two operations, and stays absent until it is written
+// again. Whether it vanishes at the right time is judged in truth.h.
 //
 // Pure.
 #pragma once
@@ -21,7 +23,10 @@
 
 namespace kvd::simulation {
 
-enum class OpKind : uint8_t { kPut, kGet, kDelete, kIncrement };
+enum class OpKind : uint8_t { kPut, kGet, kDelete, kIncrement, kTouch, kCheck };
+
+// What a write says about the end of its key. kUnset: none, but an increment keeps it.
+enum class OpEnd : uint8_t { kUnset, kSet, kKeep, kSetIfNew };
 
 enum class OpState : uint8_t { kOpen, kDone, kRefused };
 
@@ -34,7 +39,7 @@ struct Op {
   Duration began{};
   Duration ended = Duration::max();
   OpState state = OpState::kOpen;
-  bool found = false;                   // Get: there was a value. Delete: it removed one.
+  bool found = false;                   // Get, Delete, Touch: there was a value.
   std::optional<Version> version = {};  // Created or found.
   int64_t by = 0;                       // Increment.
   int64_t number = 0;  // What an Increment made of it, or a Get of a counter found.
@@ -45,6 +50,10 @@ struct Op {
   bool stale = false;     // Get: of any replica.
   bool in_batch = false;  // Delete: nobody is told whether there was a value.
   PartitionId partition{};
+
+  OpEnd end = OpEnd::kUnset;
+  std::optional<std::string> if_value = {};
+  std::optional<bool> if_exists = {};
 };
 
 enum class Judgement : uint8_t { kLinearizable, kNot, kTooHard };

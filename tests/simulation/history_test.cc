@@ -169,5 +169,53 @@ TEST_F(HistoryTest, VersionsOfAPartitionNeverGoBackNorRepeat) {
   EXPECT_FALSE(CheckHistory(ops_).wrong.has_value());
 }
 
+TEST_F(HistoryTest, AKeyWithAnEndMayVanishButNotComeBack) {
+  Put("a", 0, 1, 1).end = OpEnd::kSet;
+  Found("a", 2, 3, 1);
+  Absent(4, 5);
+  EXPECT_EQ(JudgeKey(ops_), Judgement::kLinearizable);
+  Found("a", 6, 7, 1);
+  EXPECT_EQ(JudgeKey(ops_), Judgement::kNot);
+}
+
+TEST_F(HistoryTest, APutRemovesTheEndUnlessItKeepsIt) {
+  Put("a", 0, 1, 1).end = OpEnd::kSet;
+  Put("b", 2, 3, 2);
+  Absent(4, 5);
+  EXPECT_EQ(JudgeKey(ops_), Judgement::kNot);
+  ops_[1].end = OpEnd::kKeep;
+  EXPECT_EQ(JudgeKey(ops_), Judgement::kLinearizable);
+}
+
+TEST_F(HistoryTest, ATouchKeepsTheValueAndRevivesNothing) {
+  Put("a", 0, 1, 1).end = OpEnd::kSet;
+  Op& touch = Add(OpKind::kTouch, 4, 5);
+  touch.found = true;
+  touch.version = 2;
+  Found("a", 6, 7, 2);
+  EXPECT_EQ(JudgeKey(ops_), Judgement::kLinearizable);
+  Absent(2, 3);
+  EXPECT_EQ(JudgeKey(ops_), Judgement::kNot);
+}
+
+TEST_F(HistoryTest, ACounterBeginsAnewOnlyIfItWasCreatedWithAnEnd) {
+  Increment(1, 0, 1, 1, 1);
+  Increment(1, 2, 3, 2, 2).end = OpEnd::kSetIfNew;
+  Increment(1, 4, 5, 1, 3);
+  EXPECT_EQ(JudgeKey(ops_), Judgement::kNot);
+  ops_[0].end = OpEnd::kSetIfNew;
+  EXPECT_EQ(JudgeKey(ops_), Judgement::kLinearizable);
+}
+
+TEST_F(HistoryTest, ConditionsOnValueAndExistenceMustHaveHeld) {
+  Put("a", 0, 1, 1);
+  Add(OpKind::kCheck, 2, 3).if_value = "b";
+  EXPECT_EQ(JudgeKey(ops_), Judgement::kNot);
+  ops_[1].if_value = "a";
+  EXPECT_EQ(JudgeKey(ops_), Judgement::kLinearizable);
+  Put("b", 4, 5, 2).if_exists = false;
+  EXPECT_EQ(JudgeKey(ops_), Judgement::kNot);
+}
+
 }  // namespace
 }  // namespace kvd::simulation

@@ -75,6 +75,11 @@ void Ledger::Shows(HostId host, const node::ClusterView& view, const std::string
                                          " and, on " + who + ", " + view.cluster_id.ToString());
   }
   cluster_id_ = view.cluster_id;
+  const topology::Topology shown = topology::DecodeTopology(topology_bytes).value();
+  if (!founded_) founded_ = shown;
+  if (shown.key_placement() != key_placement()) {
+    world_.Fail(FailureKind::kWrong, who + " places keys otherwise than at the founding");
+  }
   Epoch& epoch = epochs_[host];
   if (view.epoch < epoch) {
     world_.Fail(FailureKind::kWrong, fmt::format("S1: the epoch of {} went back from {} to {}", who,

@@ -47,6 +47,15 @@ class Ledger {
   // The newest topology that was decided; nullopt: the one of the founding, or none.
   [[nodiscard]] const std::optional<topology::Topology>& newest() const { return newest_; }
 
+  // As the cluster was founded. Until then everything is in partition 0, where nothing is written.
+  [[nodiscard]] KeyPlacement key_placement() const {
+    return founded_ ? founded_->key_placement() : KeyPlacement{};
+  }
+
+  [[nodiscard]] bool Permits(Feature feature) const {
+    return founded_ && (newest_ ? newest_ : founded_)->Permits(feature);
+  }
+
  private:
   [[nodiscard]] bool MayBecome(const topology::Binding& said, const topology::Binding& now) const;
   void Decided(const std::string& record);
@@ -55,6 +64,7 @@ class Ledger {
   Consensus& consensus_;
   std::optional<Uuid> cluster_id_;
   std::map<Epoch, std::string> topologies_;  // As bytes: that of the founding, and decided ones.
+  std::optional<topology::Topology> founded_;
   std::optional<topology::Topology> newest_;
   std::map<HostId, Epoch> epochs_;
   std::map<HostId, topology::Binding> bound_;

@@ -18,6 +18,7 @@ void Nemesis::Start() {
   Repeat(swarm.overload, [this](Duration time) { overload_.Begin(time); });
   if (swarm.crashes.strikes()) CrashWhileFounding();
   Repeat(swarm.full_disks, [this](Duration time) { FillDisk(time); });
+  Repeat(swarm.clock_jumps, [this](Duration off) { around_.clocks.Jump(off); });
 }
 
 // Founding is over so soon that what befalls it must be aimed.

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/hash.h"
+#include "common/key_placement.h"
 #include "tests/simulation/recovery.h"
 #include "tests/simulation/release.h"
 
@@ -74,6 +74,7 @@ Status Process::Recover() {
   options_.founding.fresh_cluster_id = Uuid::Draw(around_.world.random());
   const auto& topology = options_.founding.topology;
   if (!topology) return OkStatus();
+  key_tags_ = topology->key_tags;
   if (topology->Find(disk_.node_uuid()) == nullptr) {
     return MakeStatus(StatusCode::kFailedPrecondition, "it is no member of its topology");
   }
@@ -146,7 +147,7 @@ void Process::StartWriter() {
 
 void Process::StartApplier() {
   applier_ = std::make_unique<Applier>(
-      around_, life_, disk_, machines_,
+      around_, name_, life_, disk_, machines_,
       Applier::Callbacks{
           .on_done =
               [this](const std::vector<Applier::Report>& done) {
@@ -283,8 +284,16 @@ void Process::OnFrame(NodeId peer, const node::Frame& frame) {
   if (around_.sabotage == Sabotage::kAssumeNeighbours && taken.heartbeat) {
     taken.heartbeat->seen_ago.reset();
   }
+  if (taken.heartbeat) TrustOwnClock(*taken.heartbeat);
   Abstain(taken);
   PostFrame(peer, taken);
+}
+
+void Process::TrustOwnClock(node::Heartbeat& heartbeat) const {
+  const UnixMillis own = around_.clocks.Of(name_);
+  const Sabotage trusting =
+      own > heartbeat.clock ? Sabotage::kTrustFastClock : Sabotage::kTrustSlowClock;
+  if (around_.sabotage == trusting) heartbeat.clock = own;
 }
 
 void Process::Abstain(node::Frame& frame) const {
@@ -332,7 +341,8 @@ void Process::OnNotSent(const std::vector<uint64_t>& forward_ids) {
 
 uint32_t Process::ShardFor(const node::Operation& operation) const {
   if (std::holds_alternative<node::Administer>(operation)) return node::kFirstShard;
-  return node::ShardOf(PartitionOf(KeyOf(operation), around_.swarm.partitions), shards());
+  const KeyPlacement placement{.partitions = around_.swarm.partitions, .tags = key_tags_};
+  return node::ShardOf(placement.PartitionOf(KeyOf(operation)), shards());
 }
 
 uint64_t Process::HeardLogOf(const Uuid& node) const {
@@ -374,8 +384,10 @@ void Process::Run(uint32_t shard) {
   shards_[shard].run_at = Duration::max();
   node::Node& node = *shards_[shard].node;
   const Instant now = Now();
+  if (!options_.is_old) node.OnWallClock(around_.clocks.Of(name_), now);
   for (const Event& event : std::exchange(shards_[shard].mailbox, {})) event(node, now);
   node.Advance(now);
+  around_.clocks.NoteVoters(node);
   if (TakeEffects(node, now)) TakeEffects(node, now);
   uint64_t held = 0;
   uint64_t largest = 0;
@@ -416,7 +428,10 @@ void Process::Dispatch(node::Effects effects) {
   if (effects.condemned) return options_.on_condemned();
   if (!effects.appends.empty()) writer_->Append(std::move(effects.appends));
   if (effects.founding.bind) writer_->Bind(*effects.founding.bind);
-  if (effects.founding.store) writer_->StoreTopology(*effects.founding.store);
+  if (effects.founding.store) {
+    key_tags_ = effects.founding.store->key_tags;
+    writer_->StoreTopology(*effects.founding.store);
+  }
   if (effects.incarnations) writer_->StoreIncarnations(*std::move(effects.incarnations));
   applier_->Do({.applies = std::move(effects.applies),
                 .installs = std::move(effects.installs),
@@ -425,7 +440,8 @@ void Process::Dispatch(node::Effects effects) {
                 .chunk_closes = std::move(effects.chunk_closes),
                 .chunk_reads = std::move(effects.chunk_reads),
                 .chunk_writes = std::move(effects.chunk_writes),
-                .drops = std::move(effects.drops)});
+                .drops = std::move(effects.drops),
+                .sweeps = std::move(effects.sweeps)});
   if (!effects.truncations.empty()) {
     for (const auto& prefix : effects.truncations) {
       around_.consensus.Truncates(options_.host, prefix);

@@ -138,6 +138,7 @@ class Process final : public LinkUser {
   void MeasureDisk();
 
   void OnFrameForAnyone(NodeId peer, node::Frame frame);
+  void TrustOwnClock(node::Heartbeat& heartbeat) const;
   void Abstain(node::Frame& frame) const;
   void PostFrame(NodeId peer, const node::Frame& frame);
   void Post(uint32_t shard, Event event);
@@ -160,6 +161,7 @@ class Process final : public LinkUser {
   node::Recovery recovery_;
   std::optional<topology::IncarnationTable> incarnations_;
   std::vector<Shard> shards_;
+  bool key_tags_ = false;  // Known as early as the runtime knows it.
   Duration lag_{};
   Duration stalled_until_{};  // As its node may see it.
   node::Room room_ = {};

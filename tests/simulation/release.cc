@@ -19,11 +19,17 @@ std::string Beyond(std::string_view name, std::string_view record, int newest) {
   return format > newest ? fmt::format("{} of format {}", name, format) : "";
 }
 
+bool HasKeyWrite(const partition::Command& command) {
+  return !partition::KeyWritesOf(command.mutation).empty();
+}
+
 std::string BeyondIn(GroupId group, const storage::LogEntry& entry) {
   if (entry.kind != storage::EntryKind::kCommand || entry.payload.empty()) return "";
   std::string newer = Beyond("an entry", entry.payload, kNewestOther);
-  if (!newer.empty() || group != kSystemGroup) return newer;
+  if (!newer.empty()) return newer;
   const auto command = partition::DecodeCommand(entry.payload);
+  if (command.ok() && HasKeyWrite(*command)) return "an entry with expiry or further conditions";
+  if (group != kSystemGroup) return "";
   const auto* put = command.ok() ? std::get_if<partition::Put>(&command->mutation) : nullptr;
   return put != nullptr ? Beyond("a topology", put->value, kNewestTopology) : "";
 }
@@ -35,7 +41,7 @@ std::string BeyondIn(const node::SnapshotChunk& sent) {
     std::string newer = Beyond("a session", session.state, kNewestOther);
     if (!newer.empty()) return newer;
   }
-  return "";
+  return Beyond("a chunk of a snapshot", sent.bytes, kNewestOther);
 }
 
 }  // namespace
@@ -51,6 +57,9 @@ std::string BeyondFirstRelease(const node::Frame& frame) {
   for (const node::Forward& forward : frame.forwards) {
     const bool is_admins = std::holds_alternative<node::Administer>(forward.operation);
     if (!is_admins && !forward.as_released) return "a request as clients send it";
+    const auto* command = std::get_if<node::Command>(&forward.operation);
+    if (command != nullptr && HasKeyWrite(*command))
+      return "a write with expiry or further conditions";
   }
   for (const node::SnapshotChunk& chunk : frame.chunks) {
     if (std::string newer = BeyondIn(chunk); !newer.empty()) return newer;

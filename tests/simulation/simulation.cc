@@ -12,6 +12,7 @@
 #include "common/check.h"
 #include "common/hash.h"
 #include "tests/simulation/clients.h"
+#include "tests/simulation/leftovers.h"
 #include "tests/simulation/machine.h"
 #include "tests/simulation/nemesis.h"
 #include "tests/simulation/operator.h"
@@ -60,6 +61,9 @@ class Simulation {
         links_(world_, network_, swarm_) {
     Break(options.sabotage);
     for (uint32_t i = 0; i < swarm_.nodes + swarm_.spares; ++i) AddMachine(i);
+    std::vector<std::string> names;
+    for (const auto& machine : machines_) names.push_back(machine->name());
+    clocks_.ChooseWrong(names);
   }
 
   RunReport Run() {
@@ -167,7 +171,11 @@ class Simulation {
   // Until the cluster is whole; empty if it is.
   std::string WhatIsMissing() {
     if (clients_.waiting() > 0) return "a client waits for an answer: " + clients_.last_refusal();
-    return wholeness_.WhatIsMissing();
+    std::string missing = wholeness_.WhatIsMissing();
+    for (const auto& machine : machines_) {
+      if (missing.empty()) missing = FindLeftover(around_, *machine);
+    }
+    return missing;
   }
 
   // A write and reads of every key: all must be served.
@@ -199,7 +207,7 @@ class Simulation {
   void ReadAll() {
     for (const auto& machine : machines_) {
       if (machine->process() == nullptr) continue;
-      for (const auto* keys : {&clients_.registers(), &clients_.counters()}) {
+      for (const auto* keys : {&clients_.registers(), &clients_.counters(), &clients_.expiring()}) {
         for (const std::string& key : *keys) {
           clients_.Ask(*machine, key, OpKind::kGet, kFinalBudget);
           clients_.Await();  // One at a time: limits of few bytes must not refuse them.
@@ -240,7 +248,7 @@ class Simulation {
 
   void JudgeCounters() {
     for (const std::string& key : clients_.counters()) {
-      const int64_t value = truth_.NumberAt(PartitionOf(key, swarm_.partitions), key);
+      const int64_t value = truth_.NumberAt(ledger_.key_placement().PartitionOf(key), key);
       const auto wrong = JudgeCount(clients_.history(), key, value);
       if (wrong) world_.Fail(FailureKind::kWrong, *wrong);
     }
@@ -272,11 +280,12 @@ class Simulation {
   const Swarm swarm_;
   Network network_;
   Links links_;
-  Truth truth_{world_};
+  WallClocks clocks_{world_, swarm_};
+  Truth truth_{world_, clocks_};
   Consensus consensus_{world_, truth_};
   Ledger ledger_{world_, consensus_};
   Surroundings around_{world_,  swarm_, options_.sabotage, network_, links_,
-                       ledger_, truth_, consensus_};
+                       ledger_, truth_, consensus_,        clocks_};
   std::vector<std::unique_ptr<Machine>> machines_;
   Clients clients_{around_, machines_};
   Overload overload_{around_, machines_};

@@ -7,6 +7,7 @@
 #include "tests/simulation/network.h"
 #include "tests/simulation/swarm.h"
 #include "tests/simulation/truth.h"
+#include "tests/simulation/wall_clocks.h"
 #include "tests/simulation/world.h"
 
 namespace kvd::simulation {
@@ -20,6 +21,7 @@ struct Surroundings {
   Ledger& ledger;
   Truth& truth;
   Consensus& consensus;
+  WallClocks& clocks;
 
   // One write of a disk.
   [[nodiscard]] Duration DrawWriteTime() const {

@@ -131,6 +131,23 @@ void DrawDiskChanges(Draw& draw, Swarm& swarm) {
   swarm.disk_changes_every = draw.Between(milliseconds(50), seconds(2));
 }
 
+void DrawTags(Draw& /*draw*/, Swarm& swarm) {
+  swarm.tagged_keys = true;
+}
+
+// Keys may end early by the drift of the clocks, so a large drift would hide every mistake.
+void DrawExpiry(Draw& draw, Swarm& swarm) {
+  swarm.expiring_ppm = draw.Between(200'000, 800'000);
+  swarm.ttl_max = draw.Between(milliseconds(50), seconds(5));
+  swarm.clock_spread_ppm /= 50;
+}
+
+void DrawWrongClocks(Draw& draw, Swarm& swarm) {
+  if (swarm.expiring_ppm == 0) DrawExpiry(draw, swarm);
+  const Duration off = draw.Between(1, 4) == 1 ? seconds(10) : std::chrono::days(10);
+  swarm.clock_jumps = {draw.Between(milliseconds(500), seconds(10)), off};
+}
+
 // Each is drawn from chance of its own, and then with a likelihood of one in four. A new one is a
 // line here, a function above, fields of the swarm, and whoever strikes: nemesis.cc, if it strikes
 // now and then.
@@ -143,6 +160,9 @@ constexpr std::array kFaults = {
     Fault{"overload", DrawOverload},
     Fault{"distance", DrawDistance},
     Fault{"disk-changes", DrawDiskChanges},
+    Fault{"tags", DrawTags},
+    Fault{"expiry", DrawExpiry},
+    Fault{"wrong-clocks", DrawWrongClocks},
 };
 
 void DrawFaults(const SwarmOptions& options, Swarm& swarm) {
@@ -238,6 +258,13 @@ constexpr std::array kNames = {
     Named{Sabotage::kOverstateLevel, "overstate-level"},
     Named{Sabotage::kVoteWhenWiped, "vote-when-wiped", kMembers},
     Named{Sabotage::kCountLearners, "count-learners", kMembers},
+    Named{Sabotage::kExpireWithoutLog, "expire-without-log"},
+    Named{Sabotage::kExpireByCompaction, "expire-by-compaction"},
+    Named{Sabotage::kExpireByReadersClock, "expire-by-readers-clock"},
+    Named{Sabotage::kReadExpired, "read-expired"},
+    Named{Sabotage::kKeepExpired, "keep-expired"},
+    Named{Sabotage::kTrustFastClock, "trust-fast-clock"},
+    Named{Sabotage::kTrustSlowClock, "trust-slow-clock"},
     Named{Sabotage::kRaftVoteBeforeSync, "raft-vote-before-sync", kFaultsAlone,
           raft::RaftRule::kVoteBeforeSync},
     Named{Sabotage::kRaftAckBeforeSync, "raft-ack-before-sync", kFaultsAlone,

@@ -59,6 +59,7 @@ struct Swarm {
   Plague slowness = {};
   Plague overload = {};
   uint32_t clock_spread_ppm = 0;  // Rates are 1 +- this.
+  Plague clock_jumps = {};        // Of a few wall clocks, and how far they are off.
 
   // The disks.
   Duration write_max{};
@@ -97,6 +98,9 @@ struct Swarm {
   uint32_t reused_ppm = 0;      // Of those: puts under the id of the operation before.
   uint32_t stale_ppm = 0;       // Reads of any replica.
   uint64_t max_inflight_bytes = 0;
+  bool tagged_keys = false;
+  uint32_t expiring_ppm = 0;  // Operations on keys that expire.
+  Duration ttl_max{};         // Of those that end within the run.
 };
 
 enum class NemesisKind : uint8_t {
@@ -123,7 +127,7 @@ struct SwarmOptions {
 [[nodiscard]] Swarm DrawSwarm(Random& random, const SwarmOptions& options);
 
 // Faults that are drawn for themselves, so that one more changes no seed that is without it:
-// "pair-cuts", "overload", "distance", "disk-changes".
+// "pair-cuts", "overload", "distance", "disk-changes", "tags", "expiry", "wrong-clocks".
 [[nodiscard]] std::vector<std::string> FaultNames();
 
 // A rule that is broken on purpose: by the driver, or in a room itself. A rig that does not
@@ -153,6 +157,15 @@ enum class Sabotage : uint8_t {
   kOverstateLevel,      // Who runs the first release says that it knows what this one does.
   kVoteWhenWiped,       // Who lost its disk goes on under its old name, with its replicas blank.
   kCountLearners,       // The operator takes a node for whole whose replicas do not vote yet.
+
+  // Rules of expiry.
+  kExpireWithoutLog,    // The owner deletes expired keys from its own store, and proposes nothing.
+  kExpireByCompaction,  // Each replica drops expired keys when it flushes.
+  kExpireByReadersClock,  // A read hides what has ended by the wall clock of its machine.
+  kReadExpired,           // A read finds expired keys until they are cleared up.
+  kKeepExpired,           // Expired keys are never cleared up.
+  kTrustFastClock,        // A node takes no peer's clock for slower than its own,
+  kTrustSlowClock,        // or none for faster.
 
   // Rules of server/raft/rules.h.
   kRaftVoteBeforeSync,

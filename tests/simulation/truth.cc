@@ -10,17 +10,19 @@
 namespace kvd::simulation {
 namespace {
 
-using partition::Batch;
-using partition::Delete;
-using partition::Increment;
-using partition::Put;
+// How far the time of a partition may be behind the true time, beside the drift.
+constexpr uint64_t kMaxLagMs = 1000;
 
-const std::string& KeyOf(const Batch::Item& item) {
-  return std::visit([](const auto& each) -> const std::string& { return each.key; }, item);
+bool HasTtl(const partition::KeyWrite& write) {
+  return write.lifetime.kind == partition::Lifetime::Kind::kTtl ||
+         write.lifetime.kind == partition::Lifetime::Kind::kTtlIfNew;
 }
 
-int64_t NumberIn(const std::string& value) {
-  return std::strtoll(value.c_str(), nullptr, 10);
+// 0: nothing was written.
+Version VersionWrittenBy(const node::Result& result) {
+  if (const auto* written = std::get_if<node::Written>(&result)) return written->version;
+  const auto* incremented = std::get_if<node::Incremented>(&result);
+  return incremented != nullptr ? incremented->version : 0;
 }
 
 }  // namespace
@@ -34,9 +36,14 @@ void Truth::Committed(PartitionId partition, Index index) {
   committed = std::max(committed, index);
 }
 
-Index Truth::committed(PartitionId partition) const {
+const Truth::Partition& Truth::At(PartitionId partition) const {
+  static const Partition kUnused;
   const auto found = partitions_.find(partition);
-  return found == partitions_.end() ? 0 : found->second.committed;
+  return found == partitions_.end() ? kUnused : found->second;
+}
+
+Index Truth::committed(PartitionId partition) const {
+  return At(partition).committed;
 }
 
 void Truth::Applied(const std::string& who, const partition::ApplyJob& job,
@@ -74,7 +81,9 @@ void Truth::Append(PartitionId partition, const storage::LogEntry& entry,
       return Fail(partition, fmt::format("entry {} is no command", entry.index));
     }
     next.command = *std::move(command);
+    PassTime(partition, known, next.command->now, entry.index);
   }
+  next.time = known.time;
   if (next.command) Execute(partition, known, next);
   known.entries.push_back(std::move(next));
 }
@@ -107,66 +116,39 @@ void Truth::Execute(PartitionId id, Partition& partition, const Entry& entry) {
 
 void Truth::Judge(PartitionId id, Partition& partition, const Entry& entry) {
   const Version version = entry.entry.index;
-  const partition::Mutation& mutation = entry.command->mutation;
-  if (entry.outcome.what != Expect(partition, mutation, version)) {
+  const Expected expected = Expect(entry.command->mutation, partition.present, version, entry.time);
+  if (entry.outcome.what != expected.what) {
     return Fail(id, fmt::format("entry {} does what it should not", version));
   }
-  if (entry.outcome.version == version) Write(partition, mutation, version);
+  for (const auto& [key, state] : expected.changed) Set(partition, key, version, state);
 }
 
-const Truth::State& Truth::Last(const Partition& partition, const std::string& key) {
-  static const State kAbsent;
-  const auto found = partition.keys.find(key);
-  return found == partition.keys.end() ? kAbsent : found->second.back().second;
+void Truth::PassTime(PartitionId id, Partition& partition, UnixMillis time, Index index) {
+  if (clocks_.MustKeepTime(id) && time > clocks_.TrueTime() + clocks_.Drift()) {
+    Fail(id,
+         fmt::format("entry {} is {} ms ahead of the true time", index, time - clocks_.TrueTime()));
+  }
+  partition.time = std::max(partition.time, time);
+  std::vector<std::string> ended;
+  for (const auto& [key, state] : partition.present) {
+    if (state.end != 0 && state.end <= partition.time) ended.push_back(key);
+  }
+  for (const std::string& key : ended) {
+    world_.Trace("truth", fmt::format("{} expires at entry {}", Quoted(key), index));
+    Set(partition, key, index, {});
+  }
 }
 
-Truth::What Truth::Expect(const Partition& partition, const partition::Mutation& mutation,
-                          Version version) const {
-  const auto mismatch = [&](const auto& change) -> std::optional<What> {
-    const State& state = Last(partition, change.key);
-    if (!change.if_version || *change.if_version == state.version) return std::nullopt;
-    return partition::Mismatch{change.key, state.version};
-  };
-  if (const auto* put = std::get_if<Put>(&mutation)) {
-    return mismatch(*put).value_or(What(partition::Written{version}));
-  }
-  if (const auto* del = std::get_if<Delete>(&mutation)) {
-    if (auto failed = mismatch(*del)) return *failed;
-    if (!Last(partition, del->key).present) return partition::Absent{};
-    return partition::Written{version};
-  }
-  if (const auto* increment = std::get_if<Increment>(&mutation)) {
-    const State& state = Last(partition, increment->key);
-    return partition::Incremented{NumberIn(state.value) + increment->by, version};
-  }
-  for (const auto& item : std::get<Batch>(mutation).items) {
-    if (auto failed = std::visit(mismatch, item)) return *failed;
-  }
-  return partition::Written{version};
+void Truth::Set(Partition& partition, const std::string& key, Index index, const KeyState& state) {
+  partition.keys[key].emplace_back(index, state);
+  partition.present.erase(key);
+  if (state.version != 0) partition.present.emplace(key, state);
 }
 
-void Truth::Write(Partition& partition, const partition::Mutation& mutation, Version version) {
-  const auto put = [&](const std::string& key, const std::string& value) {
-    partition.keys[key].emplace_back(version, State{true, value, version});
-  };
-  const auto remove = [&](const std::string& key) {
-    partition.keys[key].emplace_back(version, State{});
-  };
-  if (const auto* one = std::get_if<Put>(&mutation)) put(one->key, one->value);
-  if (const auto* one = std::get_if<Delete>(&mutation)) remove(one->key);
-  if (const auto* one = std::get_if<Increment>(&mutation)) {
-    const int64_t before = NumberIn(Last(partition, one->key).value);
-    put(one->key, fmt::to_string(before + one->by));
-  }
-  if (const auto* batch = std::get_if<Batch>(&mutation)) {
-    for (const auto& item : batch->items) {
-      if (const auto* one = std::get_if<Put>(&item)) {
-        put(one->key, one->value);
-      } else {
-        remove(KeyOf(item));
-      }
-    }
-  }
+std::vector<std::string> Truth::Keys(PartitionId partition) const {
+  std::vector<std::string> keys;
+  for (const auto& [key, states] : At(partition).keys) keys.push_back(key);
+  return keys;
 }
 
 void Truth::Digest(const std::string& who, PartitionId partition, Index index, uint64_t digest) {
@@ -175,14 +157,14 @@ void Truth::Digest(const std::string& who, PartitionId partition, Index index, u
   Fail(partition, fmt::format("behind entry {} {} differs from others", index, who));
 }
 
-template <typename Predicate>
-bool Truth::Was(const Partition& partition, const std::string& key, Index from, Index to,
-                const Predicate& fits) const {
-  const auto found = partition.keys.find(key);
-  if (found == partition.keys.end()) return fits(State{});
+bool Truth::Was(PartitionId partition, const std::string& key, Index from, Index to,
+                const std::function<bool(const KeyState&)>& fits) const {
+  const auto& keys = At(partition).keys;
+  const auto found = keys.find(key);
+  if (found == keys.end()) return fits({});
   const auto& states = found->second;
   auto at = std::ranges::upper_bound(states, from, {}, [](const auto& each) { return each.first; });
-  if (at == states.begin() ? fits(State{}) : fits(std::prev(at)->second)) return true;
+  if (at == states.begin() ? fits({}) : fits(std::prev(at)->second)) return true;
   for (; at != states.end() && at->first <= to; ++at) {
     if (fits(at->second)) return true;
   }
@@ -205,14 +187,15 @@ bool Truth::FitsWrite(const Partition& partition, const node::Operation& operati
   return std::holds_alternative<partition::Written>(entry.outcome.what) && !entry.outcome.duplicate;
 }
 
-bool Truth::Fits(const Partition& partition, const node::Operation& operation, Index arrival,
+bool Truth::Fits(PartitionId partition, const node::Operation& operation, Index arrival,
                  const node::Result& result) const {
-  const Index now = partition.entries.size();
+  const Index now = applied(partition);
   const std::string key(KeyOf(operation));
-  const auto was_absent = [](const State& state) { return !state.present; };
+  const auto was_absent = [](const KeyState& state) { return state.version == 0; };
   if (const auto* found = std::get_if<node::Found>(&result)) {
-    return Was(partition, key, arrival, now, [&](const State& state) {
-      return state.present && state.value == found->value && state.version == found->version;
+    return Was(partition, key, arrival, now, [&](const KeyState& state) {
+      return state.version != 0 &&
+             state == KeyState{found->version, found->value, found->expires_at};
     });
   }
   if (std::holds_alternative<node::Absent>(result)) {
@@ -220,30 +203,52 @@ bool Truth::Fits(const Partition& partition, const node::Operation& operation, I
   }
   if (const auto* mismatch = std::get_if<node::Mismatch>(&result)) {
     return Was(partition, mismatch->key, arrival, now,
-               [&](const State& state) { return state.version == mismatch->actual; });
+               [&](const KeyState& state) { return state.version == mismatch->actual; });
   }
   if (const auto* written = std::get_if<node::Written>(&result)) {
-    return FitsWrite(partition, operation, written->version, std::nullopt);
+    return FitsWrite(At(partition), operation, written->version, std::nullopt);
   }
   const auto* incremented = std::get_if<node::Incremented>(&result);
   return incremented == nullptr ||
-         FitsWrite(partition, operation, incremented->version, incremented->value);
+         FitsWrite(At(partition), operation, incremented->version, incremented->value);
 }
 
-void Truth::Answered(const node::Operation& operation, Index arrival, const node::Answer& answer) {
+void Truth::Answered(const node::Operation& operation, Arrival arrival,
+                     const node::Answer& answer) {
   const auto* get = std::get_if<node::Get>(&operation);
-  const Index from = get != nullptr && get->stale ? 0 : arrival;
-  const Partition& partition = partitions_[answer.partition];
-  if (Fits(partition, operation, from, answer.result)) return;
+  const Index from = get != nullptr && get->stale ? 0 : arrival.index;
+  if (Fits(answer.partition, operation, from, answer.result))
+    return JudgeLag(operation, arrival.time, answer);
   Fail(answer.partition,
        fmt::format("the answer about {} by {}, kind {}, is what was at no index from {} to {}",
                    Quoted(KeyOf(operation)), answer.owner, answer.result.index(), from,
-                   partition.entries.size()));
+                   applied(answer.partition)));
+}
+
+// A TTL that counts from a time long past ends early. A key that is read after its end ends late,
+// which only a wrong clock excuses: beside a silent node, the slower of two clocks counts.
+void Truth::JudgeLag(const node::Operation& operation, UnixMillis arrived,
+                     const node::Answer& answer) {
+  if (!clocks_.MustKeepTime(answer.partition)) return;
+  const auto expect_recent = [&](UnixMillis time, std::string_view what) {
+    if (time + kMaxLagMs + clocks_.Drift() >= arrived) return;
+    Fail(answer.partition,
+         fmt::format("{} at {} {} {} ms before the request arrived", Quoted(KeyOf(operation)),
+                     answer.owner, what, arrived - time));
+  };
+  if (const Version version = VersionWrittenBy(answer.result); version != 0) {
+    const Entry& entry = At(answer.partition).entries[version - 1];
+    if (std::ranges::none_of(WritesOf(entry.command->mutation), HasTtl)) return;
+    return expect_recent(entry.time, "gets a TTL that counts from");
+  }
+  const auto* found = std::get_if<node::Found>(&answer.result);
+  if (found == nullptr || found->expires_at == 0 || !clocks_.are_all_right()) return;
+  expect_recent(found->expires_at, "is read, but ended");
 }
 
 int64_t Truth::NumberAt(PartitionId partition, const std::string& key) const {
-  const auto found = partitions_.find(partition);
-  return found == partitions_.end() ? 0 : NumberIn(Last(found->second, key).value);
+  const KeyStates& keys = present(partition);
+  return keys.contains(key) ? std::strtoll(keys.at(key).value.c_str(), nullptr, 10) : 0;
 }
 
 }  // namespace kvd::simulation
