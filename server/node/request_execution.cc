@@ -33,6 +33,7 @@ Refusal IdReused(PartitionId partition) {
 // What an entry did, as the answer to whoever proposed it.
 struct ToResult {
   PartitionId partition;
+  Index index = 0;  // Of the entry.
 
   // The entry was no command of ours to begin with.
   Result operator()(const partition::Nothing&) const {
@@ -50,12 +51,13 @@ struct ToResult {
                    {{"done_below", fmt::to_string(stale.done_below)}});
   }
   Result operator()(const partition::Reused&) const { return IdReused(partition); }
+  // The floor itself would be a valid base, but it may rise before the client has sent again.
   Result operator()(const partition::BaseTooOld& old) const {
     return Refused(Reason::kBaseTooOld, partition,
                    fmt::format("partition {} has forgotten requests up to index {}; not applied by "
                                "this call: send it with the base that this refusal names",
                                partition.value, old.floor),
-                   {{"base", fmt::to_string(old.floor)}});
+                   {{"base", fmt::to_string(index)}});
   }
 
   // Everything else is what clients are told.
@@ -249,7 +251,7 @@ void RequestRouter::AnswerWrite(Ticket ticket, PartitionId partition,
                                 const partition::Outcome& outcome) {
   const Request* request = requests_.Find(ticket);
   if (request == nullptr) return;
-  Result result = std::visit(ToResult{partition}, outcome.what);
+  Result result = std::visit(ToResult{partition, outcome.index}, outcome.what);
   if (!Fits(request->operation, result)) {
     result = IdReused(partition);
   }

@@ -54,8 +54,10 @@ TEST(KeyTagsTest, ForgottenRequestWithTheBaseOfAnotherPartitionIsNotAppliedAgain
     ASSERT_THAT(world.OutcomeOf(retry), StartsWith("BASE_TOO_OLD"));
     const Index told = std::stoull(world.RefusalOf(retry).metadata.at("base"));
     EXPECT_GT(told, kForeignBase) << "clients send the larger one";
-    const CallId fresh = increment(node, ++count, told);
-    EXPECT_EQ(world.OutcomeOf(fresh), "incremented to " + std::to_string(count));
+    for (int i = 0; i < 3; ++i) {  // With each of them the partition forgets another request.
+      const CallId fresh = increment(node, ++count, told);
+      EXPECT_EQ(world.OutcomeOf(fresh), "incremented to " + std::to_string(count));
+    }
   }
   EXPECT_EQ(world.OutcomeOf(world.Increment(kN1, key)),
             "incremented to " + std::to_string(count + 1))
