@@ -20,16 +20,15 @@ struct Word {
   std::string_view hint;
 };
 
-constexpr std::string_view kNoList =
-    "keys cannot be listed: they are spread by their hash. exists KEY... looks for some";
-constexpr std::string_view kNoExpiry = "keys do not expire";
+constexpr std::string_view kRangesHint = "kvctl scan reads the keys of a prefix or a range";
+constexpr std::string_view kExpiryHint = "put and incr take --ttl, and ttl takes --set";
 
 constexpr auto kCommandsElsewhere = std::to_array<Word>({
     {"delete", "did you mean 'del'?"},
     {"erase", "did you mean 'del'?"},
     {"unset", "did you mean 'del'?"},
     {"mget", "did you mean 'get'?"},
-    {"mset", "did you mean 'put'? It takes one key"},
+    {"mset", "did you mean 'batch', or 'import'?"},
     {"read", "did you mean 'get'?"},
     {"fetch", "did you mean 'get'?"},
     {"cat", "did you mean 'get'?"},
@@ -65,16 +64,18 @@ constexpr auto kCommandsElsewhere = std::to_array<Word>({
     {"cli", "did you mean 'shell'?"},
     {"repl", "did you mean 'shell'?"},
     {"benchmark", "did you mean 'bench'?"},
-    {"ls", kNoList},
-    {"list", kNoList},
-    {"keys", kNoList},
-    {"scan", kNoList},
-    {"range", kNoList},
-    {"count", kNoList},
-    {"dbsize", "kvctl status shows how many keys there are"},
-    {"expire", kNoExpiry},
-    {"ttl", kNoExpiry},
-    {"lease", kNoExpiry},
+    {"list", "did you mean 'keys'?"},
+    {"range", "did you mean 'scan'?"},
+    {"dbsize", "did you mean 'count'?"},
+    {"expire", "did you mean 'ttl KEY --set TTL'?"},
+    {"touch", "did you mean 'ttl KEY --set TTL'?"},
+    {"persist", "did you mean 'ttl KEY --clear'?"},
+    {"setex", "did you mean 'put KEY VALUE --ttl TTL'?"},
+    {"lease", "did you mean 'put KEY VALUE --ttl TTL'?"},
+    {"txn", "did you mean 'batch'?"},
+    {"multi", "did you mean 'batch'?"},
+    {"dump", "did you mean 'export'?"},
+    {"load", "did you mean 'import'?"},
     {"watch", "changes of keys cannot be watched"},
     {"subscribe", "changes of keys cannot be watched"},
 });
@@ -102,12 +103,12 @@ constexpr auto kOptionsElsewhere = std::to_array<Word>({
     {"--command-timeout", "did you mean '--timeout'?"},
     {"--dial-timeout", "did you mean '--timeout'?"},
     {"--print-value-only", "get prints the value alone"},
-    {"--prefix", kNoList},
-    {"--from-key", kNoList},
-    {"--keys-only", kNoList},
-    {"--ttl", kNoExpiry},
-    {"--lease", kNoExpiry},
-    {"--ex", kNoExpiry},
+    {"--prefix", kRangesHint},
+    {"--from-key", "did you mean 'scan --from KEY'?"},
+    {"--keys-only", kRangesHint},
+    {"--ttl", kExpiryHint},
+    {"--lease", kExpiryHint},
+    {"--ex", kExpiryHint},
 });
 
 // "; did you mean ...", or nothing.
@@ -124,15 +125,21 @@ std::string InLowerCase(std::string word) {
 
 class Parser {
  public:
-  explicit Parser(const std::vector<std::string>& words) : words_(words) {}
+  explicit Parser(const std::vector<std::string>& words)
+      : words_(words), global_(GlobalOptions()) {}
+
+  Parser(const std::vector<std::string>& words, const CommandSpec& item) : words_(words), at_(1) {
+    line_.command = &item;
+  }
 
   std::variant<CommandLine, Failure> Run() {
     while (at_ < words_.size() && !failure_) {
       const std::string& word = words_[at_++];
-      if (only_arguments_ || word == "-" || !word.starts_with('-') || IsNegativeNumber(word)) {
+      if (line_.arguments_before_dashes || word == "-" || !word.starts_with('-') ||
+          IsNegativeNumber(word)) {
         OnArgument(word);
       } else if (word == "--") {
-        only_arguments_ = true;
+        line_.arguments_before_dashes = line_.arguments.size();
       } else if (word.starts_with("--")) {
         OnLong(word.substr(2));
       } else {
@@ -205,15 +212,13 @@ class Parser {
       const auto& own = line_.command->options;
       if (const auto it = std::ranges::find_if(own, matches); it != own.end()) return &*it;
     }
-    const auto global = GlobalOptions();
-    const auto it = std::ranges::find_if(global, matches);
-    return it == global.end() ? nullptr : &*it;
+    const auto it = std::ranges::find_if(global_, matches);
+    return it == global_.end() ? nullptr : &*it;
   }
 
   void FailUnknown(const std::string& text) {
     std::vector<std::string> names;
-    for (const OptionSpec& option : GlobalOptions())
-      names.push_back(fmt::format("--{}", option.name));
+    for (const OptionSpec& option : global_) names.push_back(fmt::format("--{}", option.name));
     if (line_.command != nullptr) {
       for (const OptionSpec& option : line_.command->options) {
         names.push_back(fmt::format("--{}", option.name));
@@ -232,9 +237,11 @@ class Parser {
     const CommandSpec& command = *line_.command;
     const size_t count = line_.arguments.size();
     if (count >= command.min_arguments && count <= command.max_arguments) return;
+    if (count == 0 && line_.Has(command.instead_of_arguments)) return;
     const bool few = count < command.min_arguments;
-    Fail(fmt::format("{}: {}: kvctl {}{}{}", command.name,
-                     few ? "an argument is missing" : "too many arguments", command.name,
+    Fail(fmt::format("{}: {}: {}{}{}{}", command.name,
+                     few ? "an argument is missing" : "too many arguments",
+                     global_.empty() ? "" : "kvctl ", command.name,
                      command.usage.empty() ? "" : " ", command.usage));
   }
 
@@ -243,8 +250,8 @@ class Parser {
   }
 
   const std::vector<std::string>& words_;
+  const std::span<const OptionSpec> global_{};  // Empty in an item of a batch.
   size_t at_ = 0;
-  bool only_arguments_ = false;
   CommandLine line_;
   std::optional<Failure> failure_;
 };
@@ -272,6 +279,11 @@ Failure UnknownCommand(const std::string& word, const std::string& next) {
 
 std::variant<CommandLine, Failure> ParseCommandLine(const std::vector<std::string>& words) {
   return Parser(words).Run();
+}
+
+std::variant<CommandLine, Failure> ParseItemLine(const std::vector<std::string>& words,
+                                                 const CommandSpec& item) {
+  return Parser(words, item).Run();
 }
 
 bool AsksForJson(const std::vector<std::string>& words) {

@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -23,6 +24,8 @@ struct CommandLine {
   // By name; a flag's value is empty. Global options and the command's own.
   std::map<std::string, std::string, std::less<>> options;
 
+  std::optional<size_t> arguments_before_dashes{};  // nullopt: there was no "--".
+
   [[nodiscard]] bool Has(std::string_view option) const { return options.contains(option); }
 
   // Null if it was not given.
@@ -37,6 +40,10 @@ struct CommandLine {
 // say what is wrong and what was probably meant.
 [[nodiscard]] std::variant<CommandLine, Failure> ParseCommandLine(
     const std::vector<std::string>& words);
+
+// The same for an item of a batch, which the first word names. It has no global options.
+[[nodiscard]] std::variant<CommandLine, Failure> ParseItemLine(
+    const std::vector<std::string>& words, const CommandSpec& item);
 
 // Says what was probably meant. `next` is the word after it: other stores have commands of two.
 [[nodiscard]] Failure UnknownCommand(const std::string& word, const std::string& next = {});

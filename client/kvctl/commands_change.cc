@@ -33,13 +33,6 @@ std::string TextOf(const CommandLine& line, std::string_view option) {
   return value == nullptr ? "" : *value;
 }
 
-bool IsYes(std::string answer) {
-  std::ranges::transform(answer, answer.begin(), [](char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  });
-  return answer == "y" || answer == "yes";
-}
-
 // How the node that has to call in is brought to do so. `address`: where it is meant to be.
 std::string HowToStart(const std::string& node, const std::string& address,
                        const client::ClusterStatus& status) {
@@ -85,7 +78,7 @@ class Changer {
         return Attend(*job);
       }
       if (const ExitCode shown = ShowPlan(); shown != ExitCode::kDone) return shown;
-      if (!consented() && !Agrees()) return session_.Fail(Declined());
+      if (!consented() && !session_.Confirm("Proceed?")) return session_.Fail(Declined());
     }
     return Start();
   }
@@ -147,13 +140,6 @@ class Changer {
     if (session_.json()) return session_.Print(PlanJson(change_, *plan));
     const auto ping = session_.Cluster()->Ping({.timeout = LookTime(session_)});
     return session_.Print(RenderPlan(change_, *plan, ping.ok() ? ping->cluster : ""));
-  }
-
-  // On standard output, which is known to be a terminal.
-  bool Agrees() {
-    if (session_.Print("Proceed? [y/N] ") != ExitCode::kDone) return false;
-    const auto answer = session_.console().ReadLine();
-    return answer.ok() && *answer && IsYes(**answer);
   }
 
   static Failure Declined() {

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "client/admin.h"
-#include "client/kvctl/commands_data.h"
+#include "client/kvctl/arguments.h"
 #include "client/kvctl/commands_jobs.h"
 #include "client/kvctl/follow.h"
 #include "client/kvctl/layout.h"

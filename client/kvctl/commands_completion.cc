@@ -17,6 +17,7 @@ namespace {
 
 // Somebody has pressed a key, and waits.
 constexpr Duration kTimeout = std::chrono::milliseconds(500);
+constexpr Duration kKeysTimeout = std::chrono::seconds(2);  // Of several scans.
 
 std::vector<Candidate> KnownNodes(const client::Client& cluster) {
   std::vector<Candidate> found;
@@ -50,9 +51,45 @@ std::vector<Candidate> SavedContexts(const Session& session) {
   return found;
 }
 
-std::vector<Candidate> Known(Session& session, std::string_view wanted) {
+// The first keys that begin with `prefix` and can be typed. Shells insert what all candidates
+// share, so after a full page the search goes on behind that shared beginning.
+std::vector<Candidate> KnownKeys(const client::Client& cluster, const std::string& prefix) {
+  constexpr uint32_t kKeysShown = 50;
+  const auto deadline = std::chrono::steady_clock::now() + kKeysTimeout;
+  std::vector<Candidate> found;
+  client::KeyRange range{.prefix = prefix};
+  client::ScanOptions options{.want = client::Want::kKeys, .limit = kKeysShown};
+  while (true) {
+    options.timeout = deadline - std::chrono::steady_clock::now();
+    if (*options.timeout <= Duration::zero()) return {};
+    const auto page = cluster.Scan(range, options);
+    if (!page.ok()) return {};
+    const size_t before = found.size();
+    for (const client::ScanEntry& entry : page->entries) {
+      if (Visible(entry.key) == entry.key) found.push_back({entry.key, ""});
+    }
+    if (page->next.empty()) return found;
+    options.after = page->next;
+    if (found.size() < kKeysShown || found.size() == before) continue;
+    found.back().text = "and more";
+    range.start = SharedBeginning(found);
+    if (range.start.size() <= prefix.size()) return found;
+    range.start += '\xff';  // No text has this byte.
+    options.after.clear();
+    options.limit = 1;
+  }
+}
+
+// Bash inserts a candidate as it is, and would run a key such as $(reboot).
+bool NeedsQuotes(std::string_view word) {
+  return word.find_first_of(" !\"#$&'()*,;<>?[\\]^`|~") != std::string_view::npos ||
+         word.find("..") != std::string_view::npos;
+}
+
+std::vector<Candidate> Known(Session& session, std::string_view wanted, const std::string& begun) {
   if (wanted == "CONTEXT") return SavedContexts(session);
-  if ((wanted != "NODE" && wanted != "JOB") || session.Cluster() == nullptr) return {};
+  if (wanted.empty() || wanted == "FILE" || session.Cluster() == nullptr) return {};
+  if (wanted == "KEY") return KnownKeys(*session.Cluster(), begun);
   return wanted == "NODE" ? KnownNodes(*session.Cluster()) : KnownJobs(*session.Cluster());
 }
 
@@ -67,7 +104,7 @@ ExitCode PrintCompletionScript(Session& session, const CommandLine& line) {
 
 ShellCompletion FindCompletion(Session& session, std::span<const std::string> words) {
   ShellCompletion completion = Complete(words);
-  for (Candidate& known : Known(session, completion.wanted)) {
+  for (Candidate& known : Known(session, completion.wanted, completion.begun)) {
     if (!known.word.starts_with(completion.begun)) continue;
     completion.candidates.push_back({completion.typed + known.word, std::move(known.text)});
   }
@@ -79,6 +116,7 @@ ExitCode PrintCompletion(Session& session, std::span<const std::string> words) {
   if (completion.wanted == "FILE") return session.Print(":file\n");
   std::string out;
   for (const auto& [word, text] : completion.candidates) {
+    if (completion.wanted == "KEY" && NeedsQuotes(word)) continue;
     out += fmt::format("{}\t{}\n", Visible(word), Visible(text));
   }
   return session.Print(out);

@@ -14,8 +14,8 @@ namespace kvd::kvctl {
 
 ExitCode PrintCompletionScript(Session& session, const CommandLine& line);
 
-// What could be the last of `words`. Nodes and jobs are those of the cluster, if it answers soon;
-// nothing is worth an error. Only files are left for the caller to list.
+// What could be the last of `words`. Keys, nodes and jobs are those of the cluster, if it answers
+// soon; nothing is worth an error. Only files are left for the caller to list.
 [[nodiscard]] ShellCompletion FindCompletion(Session& session, std::span<const std::string> words);
 
 // Prints it: a line each, the word, a tab, and what it means; or ":file".

@@ -1,4 +1,4 @@
-// put, get, del, incr, exists: operations on keys.
+// put, del, incr, ttl: writes of single keys.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -8,18 +8,17 @@
 
 namespace kvd::kvctl {
 
+// While a write may be on its way.
+inline constexpr const char* kInterrupted =
+    "kvctl: interrupted; the write may or may not be applied. Read the key to find out\n";
+
 ExitCode Put(Session& session, const CommandLine& line);
-ExitCode Get(Session& session, const CommandLine& line);
 ExitCode Del(Session& session, const CommandLine& line);
 ExitCode Incr(Session& session, const CommandLine& line);
-ExitCode Exists(Session& session, const CommandLine& line);
+ExitCode Ttl(Session& session, const CommandLine& line);
 
 // Says what became of a put that had no condition, or whose condition held.
 ExitCode ReportPut(Session& session, const std::string& key,
                    const client::Result<client::PutAnswer>& put, bool prints_version = false);
-
-// The bytes of a KEY argument, decoded as --key-encoding says. Fails with a usage error.
-[[nodiscard]] std::variant<std::string, Failure> KeyOf(const std::string& argument,
-                                                       const CommandLine& line);
 
 }  // namespace kvd::kvctl

@@ -106,7 +106,8 @@ class Completer {
       choices.remove_prefix(std::min(end + 1, choices.size()));
       if (choice == "COMMAND") {
         AddCommands(begun);
-      } else if (choice == "NODE" || choice == "JOB" || choice == "CONTEXT" || choice == "FILE") {
+      } else if (choice == "KEY" || choice == "NODE" || choice == "JOB" || choice == "CONTEXT" ||
+                 choice == "FILE") {
         found_.wanted = choice;
         found_.begun = begun;
       } else if (std::ranges::none_of(choice, [](char c) { return c >= 'A' && c <= 'Z'; })) {
@@ -217,6 +218,15 @@ complete -c kvctl -f -a '(__kvctl_complete)'
 
 ShellCompletion Complete(std::span<const std::string> words) {
   return Completer().Run(words);
+}
+
+std::string SharedBeginning(const std::vector<Candidate>& candidates) {
+  std::string shared = candidates.front().word;
+  for (const Candidate& candidate : candidates) {
+    const auto differs = std::ranges::mismatch(shared, candidate.word);
+    shared.erase(differs.in1, shared.end());
+  }
+  return shared;
 }
 
 std::string_view CompletionScript(std::string_view shell) {

@@ -20,8 +20,8 @@ struct ShellCompletion {
   // In the order of the help, all of them beginning as the last word does.
   std::vector<Candidate> candidates;
 
-  // What only somebody else can list: "NODE", "JOB", "CONTEXT" or "FILE"; empty: nothing. `typed`
-  // stands before whatever that is, and `begun` is what there is of it.
+  // What only somebody else can list: "KEY", "NODE", "JOB", "CONTEXT" or "FILE"; empty: nothing.
+  // `typed` stands before whatever that is, and `begun` is what there is of it.
   std::string_view wanted{};
   std::string typed{};
   std::string begun{};
@@ -29,6 +29,9 @@ struct ShellCompletion {
 
 // `words` follow the program's name; the last one is what is being typed, and may be empty.
 [[nodiscard]] ShellCompletion Complete(std::span<const std::string> words);
+
+// The bytes that all candidates begin with. REQUIRES: there is one.
+[[nodiscard]] std::string SharedBeginning(const std::vector<Candidate>& candidates);
 
 // For source or eval, or a file in the shell's own folder; empty if the shell is none of bash, zsh
 // and fish.

@@ -9,29 +9,13 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <cerrno>
-#include <system_error>
 #include <utility>
+
+#include "client/kvctl/file.h"
 
 namespace kvd::kvctl {
 namespace {
-
-Status ErrnoStatus(int error) {
-  std::string text = std::generic_category().message(error);
-  text[0] = static_cast<char>(std::tolower(static_cast<unsigned char>(text[0])));
-  return MakeStatus(error == EPIPE ? StatusCode::kCancelled : StatusCode::kUnknown, text);
-}
-
-Status WriteAll(int fd, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t written = write(fd, bytes.data(), bytes.size());
-    if (written < 0 && errno == EINTR) continue;
-    if (written < 0) return ErrnoStatus(errno);
-    bytes.remove_prefix(static_cast<size_t>(written));
-  }
-  return OkStatus();
-}
 
 StatusOr<std::string> ReadAll(int fd, size_t limit) {
   std::string bytes;
@@ -106,6 +90,13 @@ StatusOr<std::optional<std::string>> StandardConsole::ReadLine() {
     if (ahead_.empty()) return std::nullopt;
     return std::exchange(ahead_, {});
   }
+}
+
+StatusOr<std::string> StandardConsole::ReadSome() {
+  KVD_RETURN_IF_ERROR(CheckInputIsLeft());
+  std::string ahead = std::exchange(ahead_, {}).substr(std::exchange(ahead_from_, 0));
+  if (!ahead.empty()) return ahead;
+  return ReadChunk(STDIN_FILENO, "standard input");
 }
 
 bool StandardConsole::has_more_in() const {

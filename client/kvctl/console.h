@@ -27,6 +27,9 @@ class Console {
   // The next line of standard input, without its end; nullopt if there is none.
   [[nodiscard]] virtual StatusOr<std::optional<std::string>> ReadLine() = 0;
 
+  // The next bytes of standard input, as soon as there are any; empty at its end.
+  [[nodiscard]] virtual StatusOr<std::string> ReadSome() = 0;
+
   // Reading standard input would not wait now.
   [[nodiscard]] virtual bool has_more_in() const = 0;
 
@@ -46,6 +49,7 @@ class StandardConsole final : public Console {
   void WriteErr(std::string_view text) override;
   [[nodiscard]] StatusOr<std::string> ReadIn(size_t limit) override;
   [[nodiscard]] StatusOr<std::optional<std::string>> ReadLine() override;
+  [[nodiscard]] StatusOr<std::string> ReadSome() override;
   [[nodiscard]] bool has_more_in() const override;
   [[nodiscard]] bool in_is_terminal() const override;
   [[nodiscard]] bool out_is_terminal() const override;

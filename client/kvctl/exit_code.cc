@@ -12,6 +12,7 @@ ExitCode OfRefusal(Reason reason) {
     case Reason::kNodeJoining:
     case Reason::kNotOwner:
     case Reason::kBaseTooOld:
+    case Reason::kNodeTooOld:
       return ExitCode::kRefused;
     case Reason::kOutcomeUnknown:
       return ExitCode::kOutcomeUnknown;
@@ -37,7 +38,6 @@ ExitCode OfRefusal(Reason reason) {
     case Reason::kWrongNode:
     case Reason::kNameInUse:
     case Reason::kNodeRemoved:
-    case Reason::kNodeTooOld:
     case Reason::kStaleRequest:
     case Reason::kInternal:
       return ExitCode::kError;
@@ -50,7 +50,7 @@ constexpr std::array<ExitCodeMeaning, 13> kMeanings = {{
     {ExitCode::kError, "any other error"},
     {ExitCode::kUsage, "usage"},
     {ExitCode::kNotFound, "no such key, node or job"},
-    {ExitCode::kNotWritten, "a condition failed, nothing was written"},
+    {ExitCode::kNotWritten, "a condition failed or a lock is held, nothing was written"},
     {ExitCode::kUnreachable, "nobody reached, nothing was sent"},
     {ExitCode::kRefused, "refused for now, nothing was applied"},
     {ExitCode::kOutcomeUnknown, "outcome of a write unknown"},
@@ -58,7 +58,7 @@ constexpr std::array<ExitCodeMeaning, 13> kMeanings = {{
     {ExitCode::kLimit, "a limit"},
     {ExitCode::kUnsafe, "a change refused as unsafe"},
     {ExitCode::kDamaged, "damaged data"},
-    {ExitCode::kDegraded, "degraded cluster, or a job that was aborted"},
+    {ExitCode::kDegraded, "degraded cluster, aborted job, lost lock, or not done in time"},
 }};
 
 }  // namespace
@@ -86,6 +86,7 @@ ExitCode ExitCodeOf(const client::Error& error) {
 }
 
 bool IsPassing(const client::Error& error) {
+  if (error.reason == Reason::kNodeTooOld) return false;  // It takes an upgrade.
   const ExitCode code = ExitCodeOf(error);
   return code == ExitCode::kUnreachable || code == ExitCode::kRefused || code == ExitCode::kLimit;
 }

@@ -1,11 +1,14 @@
 #include "client/kvctl/failure.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "client/kvctl/layout.h"
+#include "client/kvctl/render_entry.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -33,9 +36,24 @@ std::string ReasonOf(const client::Error& error) {
 
 // The metadata that the protocol defines as numbers; an owner called "7" stays a string.
 bool IsNumeric(const std::string& field) {
-  constexpr std::array kFields = {"actual_version", "base",      "done_below",   "epoch",   "job",
-                                  "limit",          "partition", "records_left", "replica", "term"};
+  constexpr std::array kFields = {
+      "actual_version", "base",      "done_below", "epoch",        "job",     "limit",
+      "line",           "from_line", "partition",  "records_left", "replica", "term"};
   return std::ranges::find(kFields, field) != kFields.end();
+}
+
+std::string WhyNotWritten(const client::WriteOptions& wanted, Version actual) {
+  if (const Version version = wanted.if_version.value_or(actual); version != actual) {
+    if (version == 0) return fmt::format("exists (version {})", actual);
+    if (actual == 0) return fmt::format("does not exist, so it is not at version {}", version);
+    return fmt::format("is at version {}, not {}", actual, version);
+  }
+  if (actual == 0) return "does not exist";
+  if (wanted.if_end == client::IfEnd::kAny) {
+    return fmt::format("has another value (version {})", actual);
+  }
+  return fmt::format("has {}an end that --if-end excludes (version {})",
+                     wanted.if_value ? "another value, or " : "", actual);
 }
 
 }  // namespace
@@ -59,6 +77,31 @@ Failure FromError(const client::Error& error) {
     failure.message += ". Is kvd running? Try: kvd --dev";
   }
   return failure;
+}
+
+Failure LocalFailure(const Status& status) {
+  return {.exit_code = ExitCode::kError, .reason = "LOCAL_FILE", .message = Message(status)};
+}
+
+Failure NotFound(std::string_view key) {
+  return {.exit_code = ExitCode::kNotFound,
+          .reason = "NOT_FOUND",
+          .message = fmt::format("key {} not found", ShowKey(key))};
+}
+
+Failure NotDoneInTime() {
+  return {.exit_code = ExitCode::kDegraded,
+          .reason = "NOT_DONE",
+          .message = "not done within --timeout"};
+}
+
+Failure NotWritten(std::string_view done, std::string_view key, const client::WriteOptions& wanted,
+                   Version actual) {
+  return {.exit_code = ExitCode::kNotWritten,
+          .reason = "CONDITION_FAILED",
+          .message =
+              fmt::format("not {}: key {} {}", done, ShowKey(key), WhyNotWritten(wanted, actual)),
+          .metadata = {{"actual_version", std::to_string(actual)}}};
 }
 
 std::string FailureText(const Failure& failure, bool colour) {

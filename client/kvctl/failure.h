@@ -5,9 +5,12 @@
 
 #include <map>
 #include <string>
+#include <string_view>
 
+#include "client/client.h"
 #include "client/error.h"
 #include "client/kvctl/exit_code.h"
+#include "common/status.h"
 
 namespace kvd::kvctl {
 
@@ -20,6 +23,16 @@ struct Failure {
 
 [[nodiscard]] Failure UsageFailure(std::string message);
 [[nodiscard]] Failure FromError(const client::Error& error);
+[[nodiscard]] Failure LocalFailure(const Status& status);
+[[nodiscard]] Failure NotFound(std::string_view key);
+
+// --timeout ended a command that has no time limit by default.
+[[nodiscard]] Failure NotDoneInTime();
+
+// Says which condition of `wanted` does not hold for a key at version `actual`; 0 is "absent".
+// `done` is what did not happen: "written".
+[[nodiscard]] Failure NotWritten(std::string_view done, std::string_view key,
+                                 const client::WriteOptions& wanted, Version actual);
 
 // "kvctl: ..." and a newline, control characters escaped; the prefix red if `colour`.
 [[nodiscard]] std::string FailureText(const Failure& failure, bool colour);

@@ -2,14 +2,10 @@
 
 #include <algorithm>
 
+#include "client/kvctl/grammar_data.h"
+
 namespace kvd::kvctl {
 namespace {
-
-constexpr OptionSpec kKeyEncoding{
-    .name = "key-encoding", .value = "hex|base64", .text = "KEY is given in hex or base64"};
-
-constexpr OptionSpec kRequestId{
-    .name = "request-id", .value = "ID", .text = "repeat a write of unknown outcome (rc 7)"};
 
 std::vector<OptionSpec> MakeGlobalOptions() {
   return {
@@ -32,85 +28,6 @@ std::vector<OptionSpec> MakeGlobalOptions() {
       {"no-input", 0, "", "", "ask nothing, fail instead"},
       {"help", 'h', "", "", "help, also of one command"},
       {"version", 'V', "", "", "kvctl's version"},
-  };
-}
-
-std::vector<CommandSpec> DataCommands() {
-  return {
-      {.name = "put",
-       .alias = "set",
-       .usage = "KEY VALUE | KEY - | KEY --file FILE | KEY --empty",
-       .text = "write a value",
-       .more = "The value is the argument, standard input (-), a file, or empty. Standard\n"
-               "input is never read unless asked. A key or value that begins with a dash\n"
-               "goes after --. Prints OK once the write is durable; rc 4 if a condition did\n"
-               "not hold, rc 7 if it is not known whether the value was written: --request-id\n"
-               "with the id that is then printed writes it at most once.",
-       .examples = {"kvctl put greeting \"hello world\"", "kvctl put photo:1 --file cat.jpg",
-                    "date | kvctl put now -", "kvctl put lock me --if-absent"},
-       .min_arguments = 1,
-       .max_arguments = 2,
-       .options = {{"file", 0, "FILE", "", "the value is the file's content; -: stdin"},
-                   {"empty", 0, "", "", "the value has 0 bytes"},
-                   {"if-absent", 0, "", "", "only if the key does not exist"},
-                   {"if-version", 0, "N", "", "only if the key is at version N; 0: absent"},
-                   {"print-version", 0, "", "", "print the version written, not OK"},
-                   kRequestId,
-                   kKeyEncoding}},
-      {.name = "get",
-       .alias = "",
-       .usage = "KEY...",
-       .text = "read values",
-       .more = "Writes exactly the bytes that were put, and a newline only on a terminal. What\n"
-               "is not text is not written to a terminal. rc 3 if a key does not exist.\n"
-               "Of several keys, and in a shell, each value ends in a newline; not with -o raw.\n"
-               "A key that does not exist has no line, unless there is a --default.",
-       .examples = {"kvctl get greeting", "kvctl get a b c", "kvctl get photo:1 --out cat.jpg",
-                    "kvctl get greeting --with-meta", "kvctl get colour --default blue",
-                    "kvctl get greeting --consistency stale"},
-       .min_arguments = 1,
-       .max_arguments = CommandSpec::kAnyNumber,
-       .options = {{"out", 0, "FILE", "", "write the value to a file; -: to stdout"},
-                   {"with-meta", 0, "", "", "version, partition and owner as well"},
-                   {"default", 0, "TEXT", "", "the value of a key that does not exist"},
-                   {"consistency", 0, "HOW", "", "linearizable, or stale: any replica answers",
-                    false, "linearizable|stale"},
-                   kKeyEncoding}},
-      {.name = "del",
-       .alias = "rm",
-       .usage = "KEY...",
-       .text = "delete keys",
-       .more = "rc 3 if a key does not exist; the others are deleted. A condition or a request\n"
-               "id goes with one KEY.",
-       .examples = {"kvctl del greeting", "kvctl del a b c --missing-ok",
-                    "kvctl del lock --if-version 17"},
-       .min_arguments = 1,
-       .max_arguments = CommandSpec::kAnyNumber,
-       .options = {{"missing-ok", 0, "", "", "an absent key is no error"},
-                   {"if-version", 0, "N", "", "only if the key is at version N"},
-                   kRequestId,
-                   kKeyEncoding}},
-      {.name = "incr",
-       .alias = "",
-       .usage = "KEY [BY]",
-       .text = "add to a number",
-       .more = "Adds 1, or BY, to a value that is a decimal 64-bit integer, and prints the sum.\n"
-               "A key that does not exist counts as 0. rc 2 if the value is no number or the\n"
-               "sum does not fit; nothing is written then.",
-       .examples = {"kvctl incr visits", "kvctl incr stock:42 -5"},
-       .min_arguments = 1,
-       .max_arguments = 2,
-       .takes_numbers = true,
-       .options = {kRequestId, kKeyEncoding}},
-      {.name = "exists",
-       .alias = "",
-       .usage = "KEY...",
-       .text = "rc 0 if every key exists, else rc 3",
-       .more = "Prints nothing, unless -o json: then an object per key.",
-       .examples = {"kvctl exists greeting && echo yes"},
-       .min_arguments = 1,
-       .max_arguments = CommandSpec::kAnyNumber,
-       .options = {kKeyEncoding}},
   };
 }
 
@@ -152,6 +69,7 @@ std::vector<CommandSpec> ClusterCommands() {
                "it is down. -o table prints one line per partition, -o json one object.",
        .examples = {"kvctl ring", "kvctl ring greeting", "kvctl ring -o json"},
        .max_arguments = 1,
+       .choices = "KEY",
        .options = {kKeyEncoding}},
       {.name = "nodes",
        .alias = "",
@@ -357,8 +275,8 @@ std::vector<CommandSpec> ToolCommands() {
        .alias = "",
        .usage = "bash|zsh|fish",
        .text = "a script with which the shell completes commands",
-       .more = "It completes commands, options, what options can be, and nodes and jobs, which\n"
-               "it asks the cluster for. To have it in every new shell, for bash a line in\n"
+       .more = "It completes commands, options, what options can be, and the keys, nodes and\n"
+               "jobs of the cluster. To have it in every new shell, for bash a line in\n"
                "~/.bashrc: source <(kvctl completion bash). For zsh the same in ~/.zshrc,\n"
                "after compinit. For fish: kvctl completion fish\n"
                "> ~/.config/fish/completions/kvctl.fish. Packages have installed it already.",
@@ -388,7 +306,8 @@ std::vector<CommandSpec> ToolCommands() {
 
 std::vector<CommandSpec> MakeCommands() {
   std::vector<CommandSpec> all = DataCommands();
-  for (auto* family : {&ClusterCommands, &ChangeCommands, &ToolCommands}) {
+  for (auto* family :
+       {&CoordinationCommands, &RangeCommands, &ClusterCommands, &ChangeCommands, &ToolCommands}) {
     for (CommandSpec& command : family()) all.push_back(std::move(command));
   }
   return all;

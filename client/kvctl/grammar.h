@@ -32,11 +32,12 @@ struct CommandSpec {
   std::vector<std::string_view> examples;
   size_t min_arguments = 0;
   size_t max_arguments = 0;
-  bool takes_numbers = false;  // After the first argument, -5 is an argument too.
+  std::string_view instead_of_arguments{};  // An option with which no argument is needed.
+  bool takes_numbers = false;               // After the first argument, -5 is an argument too.
 
   // What the arguments can be, for completion, one after the other: "add|rm CONTEXT"; the last one
-  // goes for those that follow. NODE, JOB, CONTEXT, COMMAND and FILE stand for those that there
-  // are, any other word in capitals for nothing that is known.
+  // goes for those that follow. KEY, NODE, JOB, CONTEXT, COMMAND and FILE stand for those that
+  // there are, any other word in capitals for nothing that is known.
   std::string_view choices{};
   std::vector<OptionSpec> options;
 };

@@ -2,7 +2,9 @@
 
 #include <unistd.h>
 
+#include <array>
 #include <atomic>
+#include <charconv>
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
@@ -15,6 +17,8 @@ namespace {
 
 std::atomic<const std::string*> last_words = nullptr;
 static_assert(std::atomic<const std::string*>::is_always_lock_free, "a signal handler reads it");
+
+std::atomic<uint64_t> last_number = 0;  // 0: none.
 
 std::atomic<char* const*> new_beginning = nullptr;
 static_assert(std::atomic<char* const*>::is_always_lock_free, "a signal handler reads it");
@@ -51,6 +55,13 @@ void OnSignal(int signal) {
   if (const std::string* words = last_words.load(); words != nullptr) {
     [[maybe_unused]] const auto written = write(STDERR_FILENO, words->data(), words->size());
   }
+  if (const uint64_t number = last_number.load(); number != 0) {
+    std::array<char, 24> text{};
+    char* end = std::to_chars(text.data(), &text.back(), number).ptr;
+    *end++ = '\n';
+    [[maybe_unused]] const auto written =
+        write(STDERR_FILENO, text.data(), static_cast<size_t>(end - text.data()));
+  }
   EndBy(signal);
 }
 
@@ -77,6 +88,19 @@ LastWords::LastWords(const std::string& text)
 
 LastWords::~LastWords() {
   last_words = before_;
+}
+
+LastNumber::LastNumber(const std::string& text, uint64_t number)
+    : words_(text.substr(0, text.size() - 1) + " ") {
+  Set(number);
+}
+
+LastNumber::~LastNumber() {
+  last_number = 0;
+}
+
+void LastNumber::Set(uint64_t number) {
+  last_number = number;
 }
 
 NewBeginning::NewBeginning(std::vector<std::string> words) : words_(std::move(words)) {

@@ -4,6 +4,7 @@
 // Threading: confined to the main thread.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,21 @@ class LastWords {
  private:
   const std::string* const before_;
   const std::string text_;
+};
+
+// As LastWords, with a number at the end of the line that is cheap to change. Numbers are above 0.
+// REQUIRES: `text` ends in a newline; no LastWords are made while this exists.
+class LastNumber {
+ public:
+  LastNumber(const std::string& text, uint64_t number);
+  ~LastNumber();
+  LastNumber(const LastNumber&) = delete;
+  LastNumber& operator=(const LastNumber&) = delete;
+
+  void Set(uint64_t number);
+
+ private:
+  const LastWords words_;
 };
 
 // While one exists, Ctrl-C does not end the process but makes it begin anew, as kvctl with these

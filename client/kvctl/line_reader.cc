@@ -11,21 +11,12 @@
 #include <system_error>
 
 #include "client/kvctl/layout.h"
+#include "common/bytes.h"
 
 namespace kvd::kvctl {
 namespace {
 
 constexpr int kHistoryLines = 1000;
-
-// What all candidates begin with.
-std::string SharedBeginning(const std::vector<Candidate>& candidates) {
-  std::string shared = candidates.front().word;
-  for (const Candidate& candidate : candidates) {
-    const auto differs = std::ranges::mismatch(shared, candidate.word);
-    shared.erase(differs.in1, shared.end());
-  }
-  return shared;
-}
 
 std::string ListOf(const std::vector<Candidate>& candidates) {
   size_t width = 0;
@@ -47,6 +38,17 @@ std::optional<std::vector<std::string>> SplitWords(const std::string& line) {
   const char** words = nullptr;
   if (tok_str(tokenizer.get(), line.c_str(), &count, &words) != 0) return std::nullopt;
   return std::vector<std::string>(words, words + count);
+}
+
+std::string TextToInsert(const std::vector<Candidate>& candidates, const std::string& typed) {
+  std::string shared = SharedBeginning(candidates).substr(typed.size());
+  while (!IsUtf8(shared)) shared.pop_back();  // The candidates differ within a character.
+  std::string text;
+  for (const char c : shared) {
+    if (c == ' ' || c == '\'' || c == '"' || c == '\\') text += '\\';
+    text += c;
+  }
+  return candidates.size() == 1 ? text + ' ' : text;
 }
 
 class LineReader::Editor {
@@ -112,14 +114,14 @@ class LineReader::Editor {
   static unsigned char OnTab(EditLine* editor, int key) {
     const LineInfo* line = el_line(editor);
     const std::string typed(line->buffer, line->cursor);
-    auto words = SplitWords(typed);
-    if (!words) return CC_ERROR;
-    if (typed.empty() || typed.back() == ' ') words->emplace_back();
+    // One more character ends the last word, or begins a new one after a blank.
+    auto words = SplitWords(typed + "x");
+    if (!words || words->empty() || !words->back().ends_with('x')) return CC_ERROR;
+    words->back().pop_back();
     const ShellCompletion found = Of(editor).options_.complete(*words);
     if (found.wanted == "FILE") return _el_fn_complete(editor, key);
     if (found.candidates.empty()) return CC_ERROR;
-    std::string more = SharedBeginning(found.candidates).substr(words->back().size());
-    if (found.candidates.size() == 1) more += ' ';
+    const std::string more = TextToInsert(found.candidates, words->back());
     if (more.empty()) {
       std::fputs(ListOf(found.candidates).c_str(), stderr);
       return CC_REDISPLAY;

@@ -19,6 +19,11 @@ namespace kvd::kvctl {
 // let them. nullopt: a quote is open.
 [[nodiscard]] std::optional<std::vector<std::string>> SplitWords(const std::string& line);
 
+// What Tab adds to the word `typed`, escaped for SplitWords(). REQUIRES: there are candidates, and
+// they begin with `typed`.
+[[nodiscard]] std::string TextToInsert(const std::vector<Candidate>& candidates,
+                                       const std::string& typed);
+
 class LineReader {
  public:
   // What could be the last of the words.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "client/kvctl/console.h"
 #include "client/kvctl/interrupt.h"
 #include "client/kvctl/run.h"
+#include "client/kvctl/supervisor.h"
 
 namespace {
 
@@ -40,6 +42,9 @@ void SetVerbosityOfGrpc(const std::vector<std::string>& words) {
 int main(int argc, char** argv) {
   OpenStandardStreams();
   const std::vector<std::string> words(argv + (argc > 0 ? 1 : 0), argv + argc);
+  if (!words.empty() && words[0] == kvd::kvctl::kSuperviseWord) {
+    std::_Exit(kvd::kvctl::Supervise(std::span(words).subspan(1)));
+  }
   SetVerbosityOfGrpc(words);
   kvd::kvctl::HandleSignals();
   kvd::kvctl::StandardConsole console;

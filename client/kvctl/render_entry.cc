@@ -7,6 +7,7 @@
 
 #include "client/kvctl/encoding.h"
 #include "client/kvctl/layout.h"
+#include "client/kvctl/ttl.h"
 #include "common/bytes.h"
 
 namespace kvd::kvctl {
@@ -38,6 +39,27 @@ std::string ShowValue(std::string_view value, Format format) {
   return IsUtf8(value) ? std::string(value) : ToBase64(value) + " (base64)";
 }
 
+void AddExpires(ordered_json& object, const std::optional<client::Expires>& expires) {
+  if (!expires) return;
+  object["expires_in_ms"] = expires->in.count();
+  object["expires_at_ms"] = expires->at;
+}
+
+ordered_json KeyObject(std::string_view key, std::optional<std::string_view> value = std::nullopt) {
+  const bool text = IsUtf8(key) && IsUtf8(value.value_or(""));
+  ordered_json object;
+  object["key"] = Encode(key, text);
+  if (value) object["value"] = Encode(*value, text);
+  object["encoding"] = EncodingName(text);
+  return object;
+}
+
+std::string ScanField(std::string_view bytes, Format format) {
+  if (format == Format::kHex) return ToHex(bytes);
+  if (format == Format::kBase64) return ToBase64(bytes);
+  return format == Format::kRaw ? std::string(bytes) : Visible(bytes);
+}
+
 }  // namespace
 
 std::string RenderValue(std::string_view value, Format format, bool as_line) {
@@ -57,6 +79,10 @@ std::string RenderMeta(const EntryView& entry, Format format) {
       fmt::format("version    {}\n", entry.version ? std::to_string(*entry.version) : "- (absent)");
   out += fmt::format("partition  {}\nowner      {}\n", entry.served.partition.value,
                      Visible(entry.served.owner));
+  if (entry.expires) {
+    out += fmt::format("expires    in {}, at {}\n", FormatAge(entry.expires->in),
+                       FormatTimestamp(entry.expires->at));
+  }
   if (entry.stale_by) {
     out += fmt::format("staleness  at most {} ms\n", MillisecondsRoundedUp(*entry.stale_by));
   }
@@ -64,40 +90,56 @@ std::string RenderMeta(const EntryView& entry, Format format) {
 }
 
 std::string EntryJson(const EntryView& entry) {
-  const bool text = IsUtf8(entry.key) && IsUtf8(entry.value.value_or(""));
-  ordered_json object;
-  object["key"] = Encode(entry.key, text);
-  if (entry.value) object["value"] = Encode(*entry.value, text);
-  object["encoding"] = EncodingName(text);
+  ordered_json object = KeyObject(entry.key, entry.value);
   if (entry.version) {
     object["version"] = *entry.version;
   } else {
     object["default"] = true;
   }
   if (entry.stale_by) object["staleness_ms"] = MillisecondsRoundedUp(*entry.stale_by);
+  AddExpires(object, entry.expires);
   AddServed(object, entry.served);
   return object.dump() + "\n";
 }
 
 std::string KeyFactJson(const KeyFact& fact) {
-  const bool text = IsUtf8(fact.key);
-  ordered_json object;
-  object["key"] = Encode(fact.key, text);
-  object["encoding"] = EncodingName(text);
+  ordered_json object = KeyObject(fact.key);
   object[std::string(fact.flag)] = fact.holds;
   if (fact.version) object["version"] = *fact.version;
+  AddExpires(object, fact.expires);
   AddServed(object, fact.served);
   return object.dump() + "\n";
 }
 
 std::string SumJson(std::string_view key, const client::IncrementAnswer& answer) {
-  const bool text = IsUtf8(key);
-  ordered_json object;
-  object["key"] = Encode(key, text);
-  object["encoding"] = EncodingName(text);
+  ordered_json object = KeyObject(key);
   object["value"] = answer.value;
   object["version"] = answer.version;
   AddServed(object, answer.served);
+  return object.dump() + "\n";
+}
+
+std::string BatchJson(size_t items, const client::BatchAnswer& answer) {
+  ordered_json object{{"written", true}, {"items", items}, {"version", answer.version}};
+  AddServed(object, answer.served);
+  return object.dump() + "\n";
+}
+
+std::string ScanLine(const client::ScanEntry& entry, Format format, bool keys_only) {
+  if (format != Format::kJson) {
+    if (keys_only) return ScanField(entry.key, format) + "\n";
+    return ScanField(entry.key, format) + "\t" + ScanField(entry.value, format) + "\n";
+  }
+  if (keys_only) return KeyObject(entry.key).dump() + "\n";
+  ordered_json object = KeyObject(entry.key, entry.value);
+  object["version"] = entry.version;
+  AddExpires(object, entry.expires);
+  return object.dump() + "\n";
+}
+
+std::string ExportLine(const client::ScanEntry& entry) {
+  ordered_json object = KeyObject(entry.key, entry.value);
+  if (entry.expires) object["expires_at_ms"] = entry.expires->at;
   return object.dump() + "\n";
 }
 

@@ -23,6 +23,7 @@ struct EntryView {
   std::optional<Version> version;  // nullopt: the key is absent, the value a default.
   std::optional<Duration> stale_by;
   const client::Served& served;
+  std::optional<client::Expires> expires{};
 };
 [[nodiscard]] std::string RenderMeta(const EntryView& entry, Format format);
 
@@ -32,15 +33,26 @@ struct EntryView {
 // {"key":...,"encoding":...,FLAG:...,"version":...,...}: what became of a key.
 struct KeyFact {
   std::string_view key;
-  std::string_view flag;  // "written", "deleted", "exists".
+  std::string_view flag;  // "written", "deleted", "exists", "expires".
   bool holds = false;
   std::optional<Version> version;
   const client::Served& served;
+  std::optional<client::Expires> expires{};
 };
 [[nodiscard]] std::string KeyFactJson(const KeyFact& fact);
 
 // {"key":...,"encoding":...,"value":SUM,"version":...,...}
 [[nodiscard]] std::string SumJson(std::string_view key, const client::IncrementAnswer& answer);
+
+// {"written":true,"items":...,"version":...,...}
+[[nodiscard]] std::string BatchJson(size_t items, const client::BatchAnswer& answer);
+
+// One line of a scan: the key, and unless `keys_only` a tab and the value; or an object.
+[[nodiscard]] std::string ScanLine(const client::ScanEntry& entry, Format format, bool keys_only);
+
+// One line of an export, as import_record.h reads it. It has no version and no relative time, so
+// equal data gives equal lines.
+[[nodiscard]] std::string ExportLine(const client::ScanEntry& entry);
 
 // A key in a sentence: between quotes, as it is if it can be shown.
 [[nodiscard]] std::string ShowKey(std::string_view key);

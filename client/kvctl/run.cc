@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "client/kvctl/command_line.h"
+#include "client/kvctl/commands_batch.h"
 #include "client/kvctl/commands_bench.h"
 #include "client/kvctl/commands_change.h"
 #include "client/kvctl/commands_cluster.h"
@@ -15,8 +16,13 @@
 #include "client/kvctl/commands_context.h"
 #include "client/kvctl/commands_data.h"
 #include "client/kvctl/commands_doctor.h"
+#include "client/kvctl/commands_export.h"
+#include "client/kvctl/commands_import.h"
 #include "client/kvctl/commands_jobs.h"
+#include "client/kvctl/commands_lock.h"
 #include "client/kvctl/commands_node.h"
+#include "client/kvctl/commands_read.h"
+#include "client/kvctl/commands_scan.h"
 #include "client/kvctl/commands_shell.h"
 #include "client/kvctl/commands_tools.h"
 #include "client/kvctl/commands_top.h"
@@ -37,6 +43,14 @@ constexpr std::array kRunners = std::to_array<std::pair<std::string_view, Comman
     {"del", Del},
     {"incr", Incr},
     {"exists", Exists},
+    {"ttl", Ttl},
+    {"batch", Batch},
+    {"lock", RunLocked},
+    {"keys", Scan},
+    {"scan", Scan},
+    {"count", CountKeys},
+    {"export", Export},
+    {"import", Import},
     {"status", ShowStatus},
     {"ring", ShowRing},
     {"nodes", ShowNodes},

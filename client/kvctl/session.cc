@@ -9,6 +9,16 @@
 #include "client/kvctl/layout.h"
 
 namespace kvd::kvctl {
+namespace {
+
+bool IsYes(std::string answer) {
+  std::ranges::transform(answer, answer.begin(), [](char c) {
+    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  });
+  return answer == "y" || answer == "yes";
+}
+
+}  // namespace
 
 bool AreSame(const client::Options& a, const client::Options& b) {
   const auto files = [](const client::Options& options) {
@@ -39,8 +49,8 @@ const client::Client* Session::Cluster() {
 }
 
 client::Pipeline* Session::Pipeline() {
-  auto opened = shell_->pipeline.Open(access_);
-  if (opened.ok()) return opened->get();  // The shell keeps it.
+  auto opened = (shell_ != nullptr ? shell_->pipeline : pipeline_).Open(access_);
+  if (opened.ok()) return opened->get();
   Fail(opened.error());
   return nullptr;
 }
@@ -95,6 +105,12 @@ ExitCode Session::PrintValue(std::string_view value) {
 
 void Session::TakeInput() {
   if (shell_ != nullptr) shell_->input_is_taken = true;
+}
+
+bool Session::Confirm(std::string_view question) {
+  if (Print(fmt::format("{} [y/N] ", question)) != ExitCode::kDone) return false;
+  const auto answer = console_.ReadLine();
+  return answer.ok() && *answer && IsYes(**answer);
 }
 
 size_t Session::columns() const {

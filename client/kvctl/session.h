@@ -63,7 +63,7 @@ class Session {
   // The cluster at the endpoints of the settings; null after a failure, which has been reported.
   [[nodiscard]] const client::Client* Cluster();
 
-  // As Cluster(), for operations that are sent together. REQUIRES: the command runs in a shell.
+  // As Cluster(), for operations that are sent together.
   [[nodiscard]] client::Pipeline* Pipeline();
 
   // From now on Cluster() also asks the nodes that `status` lists, after the endpoints: whoever
@@ -96,6 +96,12 @@ class Session {
   // left for commands.
   void TakeInput();
 
+  // Standard input holds the further commands of a shell.
+  [[nodiscard]] bool in_script() const { return shell_ != nullptr && !console_.in_is_terminal(); }
+
+  // Asks on standard output; true if the answer is yes. REQUIRES: settings().may_ask.
+  [[nodiscard]] bool Confirm(std::string_view question);
+
   // The width of what people look at; kAnyWidth if nobody does.
   [[nodiscard]] size_t columns() const;
 
@@ -120,6 +126,7 @@ class Session {
   client::Options access_;
   ShellState* const shell_;
   std::shared_ptr<const client::Client> client_;
+  Kept<client::Pipeline> pipeline_;  // Outside a shell.
 };
 
 }  // namespace kvd::kvctl

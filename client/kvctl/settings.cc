@@ -49,6 +49,10 @@ bool IsForValues(Format format) {
   return format == Format::kRaw || format == Format::kHex || format == Format::kBase64;
 }
 
+bool PrintsBytes(const CommandSpec& command) {
+  return command.name == "get" || command.name == "keys" || command.name == "scan";
+}
+
 // At commas, and at spaces: addresses are pasted from all kinds of lists.
 std::vector<std::string> SplitEndpoints(std::string_view text) {
   std::vector<std::string> parts;
@@ -166,7 +170,7 @@ class SettingsMaker {
                               given->source, config::InQuotes(given->value)));
     }
     const bool fits =
-        !IsForValues(it->second) || line_.command == nullptr || line_.command->name == "get";
+        !IsForValues(it->second) || line_.command == nullptr || PrintsBytes(*line_.command);
     if (fits) {
       settings_.output = it->second;
     } else if (given->by_flag) {

@@ -24,5 +24,6 @@ kvd_test(kvctl_test
           kvctl/render_ring_test.cc kvctl/render_status_test.cc kvctl/render_top_test.cc
           kvctl/run_bench_test.cc kvctl/run_change_test.cc kvctl/run_context_test.cc
           kvctl/run_jobs_test.cc kvctl/run_shell_test.cc kvctl/run_test.cc
-          kvctl/settings_test.cc
-  DEPS kvd::kvctl kvd_fake_cluster nlohmann_json::nlohmann_json)
+          kvctl/run_range_test.cc kvctl/run_transfer_test.cc kvctl/run_write_test.cc
+          kvctl/settings_test.cc kvctl/ttl_test.cc
+  DEPS kvd::kvctl kvd_fake_cluster kvd_test_support nlohmann_json::nlohmann_json)

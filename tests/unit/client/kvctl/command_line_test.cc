@@ -88,9 +88,9 @@ TEST(CommandLineTest, WordsOfOtherStoresLeadToThoseOfThisOne) {
   EXPECT_THAT(Refused({"member", "add"}), HasSubstr("'join'"));
   EXPECT_THAT(Refused({"SET", "k", "v"}), HasSubstr("'put'"));
   EXPECT_THAT(Refused({"health"}), HasSubstr("'status'"));
-  EXPECT_THAT(Refused({"ls"}), HasSubstr("keys cannot be listed"));
+  EXPECT_THAT(Refused({"list"}), HasSubstr("'keys'"));
   EXPECT_EQ(Refused({"get", "k", "--json"}), "unknown option '--json'; did you mean '-o json'?");
-  EXPECT_THAT(Refused({"get", "k", "--prefix"}), HasSubstr("keys cannot be listed"));
+  EXPECT_THAT(Refused({"get", "k", "--prefix"}), HasSubstr("kvctl scan"));
 }
 
 TEST(CommandLineTest, NumberOfArgumentsIsChecked) {

@@ -26,6 +26,7 @@ class MemoryConsole final : public Console {
     if (full) return MakeStatus(StatusCode::kUnknown, "write standard output: no space left");
     if (closed) return MakeStatus(StatusCode::kCancelled, "write standard output: broken pipe");
     out += bytes;
+    if (on_out) on_out();
     return OkStatus();
   }
   void WriteErr(std::string_view text) override {
@@ -44,6 +45,7 @@ class MemoryConsole final : public Console {
     in.erase(0, end + 1);
     return line;
   }
+  [[nodiscard]] StatusOr<std::string> ReadSome() override { return ReadIn(1000); }
   [[nodiscard]] bool has_more_in() const override { return !in.empty(); }
   [[nodiscard]] bool in_is_terminal() const override { return terminal; }
   [[nodiscard]] bool out_is_terminal() const override { return terminal; }
@@ -59,6 +61,7 @@ class MemoryConsole final : public Console {
   size_t columns = 80;  // Of standard output, if it is a terminal.
   bool full = false;
   bool closed = false;
+  std::function<void()> on_out;  // After every write to standard output.
   std::function<void()> on_err;  // After every write to standard error.
 };
 
@@ -75,6 +78,19 @@ class RunWorld : public ::testing::Test {
       return it == variables_.end() ? std::nullopt : std::optional(it->second);
     };
     return kvctl::Run(words, environment, console_);
+  }
+
+  // Standard output of a command that must succeed.
+  std::string Out(const std::vector<std::string>& words) {
+    EXPECT_EQ(Do(words), ExitCode::kDone) << console_.err;
+    return console_.out;
+  }
+
+  // The one line of a command that must fail with `code`.
+  std::string Err(ExitCode code, const std::vector<std::string>& words) {
+    EXPECT_EQ(Do(words), code) << console_.err;
+    EXPECT_EQ(std::ranges::count(console_.err, '\n'), 1) << console_.err;
+    return console_.err;
   }
 
   client::FakeKvd node_{{.node = "n1", .nodes = {"n1", "n2"}}};

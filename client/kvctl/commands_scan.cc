@@ -1,0 +1,100 @@
+#include "client/kvctl/commands_scan.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <limits>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "client/kvctl/arguments.h"
+#include "client/kvctl/bulk.h"
+#include "client/kvctl/encoding.h"
+#include "client/kvctl/render_entry.h"
+
+namespace kvd::kvctl {
+namespace {
+
+const std::string* PrefixArgument(const CommandLine& line) {
+  return line.arguments.empty() ? nullptr : &line.arguments.front();
+}
+
+// After no key was found.
+void NoteIfPattern(Session& session, const client::KeyRange& range) {
+  if (range.prefix.ends_with('*')) session.Note("a prefix is no pattern; try it without the *");
+}
+
+void NoteToken(Session& session, const std::string& token) {
+  if (session.json()) {
+    return session.console().WriteErr(fmt::format("{{\"next\":\"{}\"}}\n", ToBase64(token)));
+  }
+  session.Note("more keys may follow; to continue: --after " + ToBase64(token));
+}
+
+// `token` is behind what this run has printed; empty: nothing was printed.
+ExitCode FailScan(Session& session, Failure failure, const std::string& token) {
+  if (!token.empty()) {
+    failure.metadata["next"] = ToBase64(token);
+    failure.message += ". To continue: --after " + ToBase64(token);
+  }
+  return session.Fail(failure);
+}
+
+ExitCode PrintEntries(Session& session, const client::ScanPage& page, bool keys_only) {
+  Format format = session.settings().output;
+  if (format == Format::kRaw && session.console().out_is_terminal()) format = Format::kText;
+  std::string out;
+  for (const client::ScanEntry& entry : page.entries) out += ScanLine(entry, format, keys_only);
+  return session.Print(out);
+}
+
+// No page is larger than what is left of `limit`, so that the last token skips no key.
+ExitCode PrintRange(Session& session, RangeQuery query, uint64_t limit) {
+  std::string token;
+  for (uint64_t keys = 0; keys < limit;) {
+    if (session.IsOutOfTime()) return FailScan(session, NotDoneInTime(), token);
+    query.options.timeout = token.empty() ? session.TimeLeft() : BulkTimeout(session);
+    query.options.limit =
+        static_cast<uint32_t>(std::min<uint64_t>(limit - keys, client::kMaxPageEntries));
+    const auto page = session.Cluster()->Scan(query.range, query.options);
+    if (!page.ok()) return FailScan(session, BulkFailure(session, page.error()), token);
+    const ExitCode printed =
+        PrintEntries(session, *page, query.options.want == client::Want::kKeys);
+    keys += page->entries.size();
+    if (keys == 0 && page->next.empty()) NoteIfPattern(session, query.range);
+    if (printed != ExitCode::kDone || page->next.empty()) return printed;
+    query.options.after = token = page->next;
+  }
+  NoteToken(session, token);
+  return ExitCode::kDone;
+}
+
+}  // namespace
+
+ExitCode Scan(Session& session, const CommandLine& line) {
+  const bool keys_only = line.command->name == "keys" || line.Has("keys-only");
+  const auto query = RangeQueryOf(line, keys_only ? client::Want::kKeys : client::Want::kValues,
+                                  PrefixArgument(line));
+  if (const auto* failure = std::get_if<Failure>(&query)) return session.Fail(*failure);
+  const auto limit = PositiveNumberOf(line, "limit", std::numeric_limits<uint64_t>::max());
+  if (const auto* failure = std::get_if<Failure>(&limit)) return session.Fail(*failure);
+  if (session.Cluster() == nullptr) return ExitCode::kUsage;
+  session.LiftDefaultTimeout();
+  return PrintRange(session, std::get<RangeQuery>(query), std::get<uint64_t>(limit));
+}
+
+ExitCode CountKeys(Session& session, const CommandLine& line) {
+  const auto query = RangeQueryOf(line, client::Want::kCount, PrefixArgument(line));
+  if (const auto* failure = std::get_if<Failure>(&query)) return session.Fail(*failure);
+  if (session.Cluster() == nullptr) return ExitCode::kUsage;
+  session.LiftDefaultTimeout();
+  const auto counted = CountRange(session, std::get<RangeQuery>(query));
+  if (const auto* failure = std::get_if<Failure>(&counted)) return session.Fail(*failure);
+  const uint64_t count = std::get<uint64_t>(counted);
+  if (count == 0) NoteIfPattern(session, std::get<RangeQuery>(query).range);
+  return session.Print(session.json() ? fmt::format("{{\"count\":{}}}\n", count)
+                                      : fmt::format("{}\n", count));
+}
+
+}  // namespace kvd::kvctl

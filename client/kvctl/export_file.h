@@ -1,0 +1,58 @@
+// The file of an export, which appears under its name only when it is complete.
+//
+// Lines go to NAME.partial. About once a second that file is synced, and NAME.resume gets a
+// checkpoint: the size of the file and the position of the walk. A resumed export cuts the file to
+// that size, so every key is in it once, however the earlier run ended.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "client/kvctl/file.h"
+#include "common/status.h"
+
+namespace kvd::kvctl {
+
+class ExportFile {
+ public:
+  explicit ExportFile(std::string name) : name_(std::move(name)) {}
+
+  // Reads the checkpoint of an earlier run. Without this call the export begins anew.
+  [[nodiscard]] Status Resume();
+
+  // `position` is that of the walk behind these lines. No file changes before the first call.
+  [[nodiscard]] Status Append(std::string_view lines, uint64_t keys, std::string position);
+
+  // Saves a checkpoint behind the last successful Append(). REQUIRES: is_begun().
+  [[nodiscard]] Status Checkpoint();
+
+  // Gives the file its name.
+  [[nodiscard]] Status Finish();
+
+  // This run has saved a checkpoint.
+  [[nodiscard]] bool is_begun() const { return is_begun_; }
+
+  // Earlier runs included.
+  [[nodiscard]] uint64_t keys() const { return keys_; }
+  [[nodiscard]] const std::string& position() const { return position_; }
+
+ private:
+  [[nodiscard]] std::string partial_name() const { return name_ + ".partial"; }
+  [[nodiscard]] std::string checkpoint_name() const { return name_ + ".resume"; }
+  [[nodiscard]] Status OpenPartial();
+
+  const std::string name_;
+  File partial_;
+  uint64_t bytes_ = 0;
+  uint64_t keys_ = 0;
+  std::string position_;
+  bool is_begun_ = false;
+  std::chrono::steady_clock::time_point next_checkpoint_at_;
+};
+
+}  // namespace kvd::kvctl

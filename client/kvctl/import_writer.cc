@@ -1,0 +1,58 @@
+#include "client/kvctl/import_writer.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "client/kvctl/bulk.h"
+
+namespace kvd::kvctl {
+namespace {
+
+// More than a pipeline has under way, so that one slow partition does not hold up the others.
+constexpr size_t kMaxPendingPuts = 4000;
+constexpr size_t kMaxPendingBytes = size_t{16} << 20U;
+
+}  // namespace
+
+void ImportWriter::Put(ImportRecord record, uint64_t line) {
+  while (!pending_.empty() && (!HasRoomFor(record.key) || IsOldestAnswered())) AwaitOldest();
+  if (failure_) return;
+  client::WriteOptions options{.timeout = BulkTimeout(session_), .expiry = record.expiry};
+  if (if_absent_) options.if_version = 0;
+  auto answer = pipeline_.Put(record.key, record.value, options);
+  const size_t bytes = record.key.size() + record.value.size();
+  pending_bytes_ += bytes;
+  pending_keys_.insert(record.key);
+  pending_.push_back({line, std::move(record.key), bytes, std::move(answer)});
+}
+
+void ImportWriter::AwaitAll() {
+  while (!pending_.empty()) AwaitOldest();
+}
+
+bool ImportWriter::HasRoomFor(const std::string& key) const {
+  return pending_.size() < kMaxPendingPuts && pending_bytes_ < kMaxPendingBytes &&
+         !pending_keys_.contains(key);
+}
+
+bool ImportWriter::IsOldestAnswered() const {
+  return pending_.front().answer.wait_for(Duration::zero()) == std::future_status::ready;
+}
+
+void ImportWriter::AwaitOldest() {
+  Pending put = std::move(pending_.front());
+  pending_.pop_front();
+  pending_keys_.erase(put.key);
+  pending_bytes_ -= put.bytes;
+  const auto answer = put.answer.get();
+  if (answer.ok()) ++(answer->written() ? written_ : existing_);
+  if (failure_) return;
+  next_line_ = answer.ok() ? put.line + 1 : put.line;
+  if (answer.ok()) return;
+  failure_ = BulkFailure(session_, answer.error());
+  failure_->message = fmt::format("line {}: {}", put.line, failure_->message);
+  failure_->metadata["line"] = std::to_string(put.line);
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,153 @@
+#include "client/kvctl/supervised_command.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <spawn.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <cerrno>
+#include <chrono>
+#include <csignal>
+#include <fstream>
+
+#include "config/units.h"
+
+namespace kvd::kvctl {
+namespace {
+
+constexpr std::array kForwardedSignals = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
+
+std::atomic<int> supervisor_socket = -1;
+
+void SendOrder(int socket, SupervisorOrder order) {
+  send(socket, &order, sizeof(order), MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+void ForwardSignal(int signal, siginfo_t* info, void* /*context*/) {
+  const int saved = errno;
+  // A hangup goes to the leader of the session alone, and Ctrl-C to the whole process group.
+  SendOrder(supervisor_socket, {.signal = static_cast<uint8_t>(signal),
+                                .delivered = info->si_code == SI_KERNEL && signal != SIGHUP});
+  errno = saved;
+}
+
+// While one exists, signals go to the supervisor. A signal that nohup(1) ignores stays ignored.
+class SignalForwarding {
+ public:
+  explicit SignalForwarding(int socket) {
+    supervisor_socket = socket;
+    struct sigaction action {};
+    action.sa_sigaction = ForwardSignal;
+    action.sa_flags = SA_SIGINFO | SA_RESTART;
+    for (size_t i = 0; i < before_.size(); ++i) {
+      sigaction(kForwardedSignals[i], nullptr, &before_[i]);
+      if (before_[i].sa_handler != SIG_IGN) sigaction(kForwardedSignals[i], &action, nullptr);
+    }
+  }
+
+  ~SignalForwarding() {
+    for (size_t i = 0; i < before_.size(); ++i)
+      sigaction(kForwardedSignals[i], &before_[i], nullptr);
+    supervisor_socket = -1;
+  }
+
+  SignalForwarding(const SignalForwarding&) = delete;
+  SignalForwarding& operator=(const SignalForwarding&) = delete;
+
+ private:
+  std::array<struct sigaction, kForwardedSignals.size()> before_{};
+};
+
+// Not from `environ`, in which kvctl has set variables for gRPC.
+std::vector<std::string> EnvironmentWith(const std::string& variable) {
+  const std::string name = variable.substr(0, variable.find('=') + 1);
+  std::vector<std::string> variables = {variable};
+  std::ifstream initial("/proc/self/environ");
+  for (std::string each; std::getline(initial, each, '\0');) {
+    if (!each.starts_with(name)) variables.push_back(each);
+  }
+  return variables;
+}
+
+// Returns an errno, or 0.
+int SpawnSupervisor(const SupervisedCommand& command, int socket, pid_t& supervisor) {
+  std::vector<std::string> words = {"lock-supervisor", std::string(kSuperviseWord),
+                                    std::to_string(socket), config::FormatDuration(command.silence),
+                                    config::FormatDuration(command.grace)};
+  words.insert(words.end(), command.words.begin(), command.words.end());
+  std::vector<std::string> variables = EnvironmentWith(command.variable);
+
+  posix_spawn_file_actions_t files;
+  posix_spawn_file_actions_init(&files);
+  posix_spawn_file_actions_adddup2(&files, socket, socket);  // It stays open.
+  if (!command.reads_input) {
+    posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  }
+  posix_spawnattr_t attributes;
+  posix_spawnattr_init(&attributes);
+  sigset_t all;
+  sigfillset(&all);
+  posix_spawnattr_setsigmask(&attributes, &all);
+  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+  const int error = posix_spawn(&supervisor, "/proc/self/exe", &files, &attributes,
+                                ExecArray(words).data(), ExecArray(variables).data());
+  posix_spawnattr_destroy(&attributes);
+  posix_spawn_file_actions_destroy(&files);
+  return error;
+}
+
+// Sends heartbeats until the supervisor reports, or `may_go_on` says no.
+void SendHeartbeats(int socket, Duration grace, const std::function<bool()>& may_go_on) {
+  const auto interval_ms = std::clamp<int64_t>(grace / std::chrono::milliseconds(4), 1, 100);
+  pollfd report{.fd = socket, .events = POLLIN, .revents = 0};
+  while (may_go_on()) {
+    SendOrder(socket, {});
+    if (poll(&report, 1, static_cast<int>(interval_ms)) > 0) return;
+  }
+}
+
+CommandEnd AwaitReport(int socket) {
+  while (true) {
+    CommandEnd end;
+    const ssize_t got = recv(socket, &end, sizeof(end), 0);
+    if (got > 0) return end;
+    // ECONNRESET precedes the report if the supervisor has left a heartbeat unread.
+    if (got < 0 && (errno == EINTR || errno == ECONNRESET)) continue;
+    return {CommandEnd::Kind::kExited, 128 + SIGKILL};  // The command dies with its supervisor.
+  }
+}
+
+// Closes `theirs`.
+CommandEnd RunOverSockets(const SupervisedCommand& command, int ours, int theirs,
+                          const std::function<bool()>& may_go_on) {
+  const SignalForwarding forwarding(ours);
+  pid_t supervisor = -1;
+  const int error = SpawnSupervisor(command, theirs, supervisor);
+  close(theirs);
+  if (error != 0) return {CommandEnd::Kind::kNotStarted, error};
+  SendHeartbeats(ours, command.grace, may_go_on);
+  shutdown(ours, SHUT_WR);
+  const CommandEnd end = AwaitReport(ours);
+  waitpid(supervisor, nullptr, 0);
+  return end;
+}
+
+}  // namespace
+
+CommandEnd RunSupervised(const SupervisedCommand& command, const std::function<bool()>& may_go_on) {
+  if (!may_go_on()) return {CommandEnd::Kind::kEnded, 0};
+  std::array<int, 2> sockets{};
+  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, sockets.data()) != 0) {
+    return {CommandEnd::Kind::kNotStarted, errno};
+  }
+  const CommandEnd end = RunOverSockets(command, sockets[0], sockets[1], may_go_on);
+  close(sockets[0]);
+  return end;
+}
+
+}  // namespace kvd::kvctl

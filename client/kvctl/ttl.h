@@ -1,0 +1,25 @@
+// Times to live and points in time, as people write them. Errors begin with the quoted text.
+//
+// Pure. Threading: values.
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <string_view>
+
+#include "common/clock.h"
+#include "common/status.h"
+
+namespace kvd::kvctl {
+
+// Numbers with the units ms, s, m, h, d, w and y (365.25 days): "30s", "1.5h", "3d 4h". The sum is
+// 1 ms to 100 years.
+[[nodiscard]] StatusOr<std::chrono::milliseconds> ParseTtl(std::string_view text);
+
+// "2030-01-31T12:00:00Z", or with an offset such as +01:00. After 1970.
+[[nodiscard]] StatusOr<UnixMillis> ParseTimestamp(const std::string& text);
+
+// "2030-01-31T12:00:00Z".
+[[nodiscard]] std::string FormatTimestamp(UnixMillis at);
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,80 @@
+// kvctl's commands over many keys, against real nodes.
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <string>
+
+#include "tests/support/binaries.h"
+#include "tests/support/cluster.h"
+#include "tests/support/eventually.h"
+
+namespace kvd::testing {
+namespace {
+
+using ::testing::HasSubstr;
+
+class KvctlRangeTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    std::string lines;
+    for (int i = 0; i < 500; ++i) {
+      lines += fmt::format("{{\"key\":\"k{0:03}\",\"value\":\"{0:0100}\"}}\n", i);
+      listing_ += fmt::format("k{0:03}\t{0:0100}\n", i);
+    }
+    ASSERT_EQ(cluster_.Kvctl({"import", "-"}, lines).out, "imported 500 keys\n");
+  }
+
+  Cluster cluster_{{.partitions = 16}};
+  std::string listing_;
+};
+
+TEST_F(KvctlRangeTest, ATokenContinuesItsOwnScanAtAnyNode) {
+  const Finished first = cluster_.KvctlAt(1, {"scan", "k", "--limit", "250", "-o", "json"});
+  ASSERT_EQ(first.code, 0) << first;
+  const std::string token = nlohmann::json::parse(first.err)["next"];
+  EXPECT_EQ(cluster_.KvctlAt(2, {"scan", "k", "--after", token}).out,
+            listing_.substr(listing_.size() / 2));
+  const Finished other = cluster_.Kvctl({"scan", "k2", "--after", token});
+  EXPECT_EQ(other.code, 2) << other;
+  EXPECT_EQ(other.out, "");
+}
+
+TEST_F(KvctlRangeTest, AnExportThatFailsInTheMiddleOfALineIsResumedAndRestoresAllKeys) {
+  const std::string file = cluster_.folder() / "all.jsonl";
+  const Finished cut =
+      RunToEnd({.command = {"/bin/bash", "-c", R"(trap "" XFSZ; ulimit -f 32; exec "$@")", "bash",
+                            KvctlBinary(), "-e", cluster_.endpoints(), "export", file}});
+  ASSERT_THAT(cut.err, HasSubstr("To continue: --resume")) << cut;
+  EXPECT_FALSE(std::filesystem::exists(file));
+  EXPECT_EQ(cluster_.Kvctl({"export", file, "--resume", "--prefix", "k1"}).code, 2);
+  EXPECT_EQ(cluster_.Kvctl({"export", file, "--resume"}).out, "exported 500 keys\n");
+
+  EXPECT_EQ(cluster_.Kvctl({"del", "--prefix", "k", "--yes"}).out, "deleted 500 keys\n");
+  EXPECT_EQ(cluster_.Kvctl({"count"}).out, "0\n");
+  EXPECT_EQ(cluster_.Kvctl({"import", file}).out, "imported 500 keys\n");
+  EXPECT_EQ(cluster_.Kvctl({"scan"}).out, listing_);
+}
+
+TEST_F(KvctlRangeTest, AnImportNamesTheLineThatTheClusterRefuses) {
+  const std::string good = "{\"key\":\"a\",\"value\":\"1\"}\n";
+  const std::string large = fmt::format("{{\"key\":\"{:5000}\",\"value\":\"1\"}}\n", 1);
+  const Finished refused = cluster_.Kvctl({"import", "-"}, good + large + good);
+  EXPECT_EQ(refused.code, 9);
+  EXPECT_THAT(refused.err, HasSubstr("--from-line 2\n"));
+}
+
+TEST_F(KvctlRangeTest, KeysOfABatchAreListedUntilTheyExpire) {
+  EXPECT_EQ(cluster_.Kvctl({"batch", "put {u}a 1 --ttl 100y", "put {u}b 2 --ttl 1h"}).code, 0);
+  EXPECT_EQ(cluster_.Kvctl({"batch", "put {u}c 3", "check {u}a --if-value 2"}).code, 4);
+  EXPECT_EQ(cluster_.Kvctl({"keys", "{u}"}).out, "{u}a\n{u}b\n");
+  EXPECT_EQ(cluster_.Kvctl({"ttl", "{u}b", "--set", "50ms"}).code, 0);
+  EXPECT_TRUE(Eventually([&] { return cluster_.Kvctl({"keys", "{u}"}).out == "{u}a\n"; }));
+  EXPECT_EQ(cluster_.Kvctl({"get", "{u}b"}).code, 3);
+}
+
+}  // namespace
+}  // namespace kvd::testing

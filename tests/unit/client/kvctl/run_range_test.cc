@@ -1,0 +1,104 @@
+// keys, scan, count, del --prefix and the completion of keys, against a fake node.
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <nlohmann/json.hpp>
+#include <string>
+
+#include "client/kvctl/line_reader.h"
+#include "run_world.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using ::testing::HasSubstr;
+
+class RunRangeTest : public RunWorld {
+ protected:
+  RunRangeTest() {
+    for (const char* key : {"b2", "a", "b1", "c", "b3"}) Out({"put", key, "v"});
+  }
+
+  [[nodiscard]] nlohmann::json ErrObject() const { return nlohmann::json::parse(console_.err); }
+};
+
+TEST_F(RunRangeTest, PrefixAndBoundsChooseKeysOverShortPages) {
+  node_.ShortenPages(2);
+  EXPECT_EQ(Out({"keys"}), "a\nb1\nb2\nb3\nc\n");
+  EXPECT_EQ(Out({"scan", "b", "--from", "b2"}), "b2\tv\nb3\tv\n");
+  EXPECT_EQ(Out({"scan", "--keys-only", "--to", "b2"}), "a\nb1\n");
+  EXPECT_EQ(Out({"count", "b"}), "3\n");
+  EXPECT_EQ(Out({"count", "-o", "json"}), "{\"count\":5}\n");
+  EXPECT_EQ(Out({"keys", "b*"}), "");
+  EXPECT_THAT(console_.err, HasSubstr("no pattern"));
+  EXPECT_THAT(Err(ExitCode::kUsage, {"scan", "--from", "c", "--to", "a"}), HasSubstr("swap"));
+}
+
+TEST_F(RunRangeTest, AKeyIsOneLineWhateverItsBytes) {
+  Out({"put", "x\n", "\xff"});
+  EXPECT_EQ(Out({"scan", "x"}), "x\\x0a\t\\xff\n");
+  EXPECT_EQ(Out({"scan", "78", "--key-encoding", "hex", "-o", "hex"}), "780a\tff\n");
+}
+
+TEST_F(RunRangeTest, TheTokenOfALimitContinuesWithTheNextKey) {
+  node_.ShortenPages(2);
+  Out({"keys", "--limit", "3", "-o", "json"});
+  const std::string token = ErrObject()["next"];
+  EXPECT_EQ(Out({"keys", "--after", token}), "b3\nc\n");
+  Err(ExitCode::kUsage, {"keys", "--after", "user:7"});
+  Err(ExitCode::kUsage, {"keys", "--limit", "0"});
+}
+
+TEST_F(RunRangeTest, AScanThatFailsSaysWhereToContinue) {
+  node_.ShortenPages(2);
+  console_.on_out = [&] {
+    node_.RefuseNext(1, {.reason = Reason::kDataDamaged, .message = "bad disk"});
+  };
+  Err(ExitCode::kDamaged, {"keys", "-o", "json"});
+  console_.on_out = nullptr;
+  const std::string token = ErrObject()["error"]["next"];
+  EXPECT_EQ(Out({"keys", "--after", token}), "b2\nb3\nc\n");
+}
+
+TEST_F(RunRangeTest, AClosedPipeIsNotWorthAMessage) {
+  console_.closed = true;
+  for (const char* command : {"scan", "export"}) {
+    EXPECT_EQ(Do({command}), ExitCode::kError);
+    EXPECT_EQ(console_.err, "");
+  }
+}
+
+TEST_F(RunRangeTest, DeletingAPrefixNeedsConsent) {
+  EXPECT_THAT(Err(ExitCode::kUsage, {"del", "--prefix", "b"}), HasSubstr("--yes"));
+  EXPECT_THAT(Err(ExitCode::kUsage, {"del", "--prefix", "", "--yes"}), HasSubstr("--confirm"));
+  Err(ExitCode::kUsage, {"del", "--prefix", "", "--confirm", "another"});
+  Err(ExitCode::kUsage, {"del", "--prefix", "b", "--if-value", "w", "--yes"});
+  Err(ExitCode::kUsage, {"del", "a", "--prefix", "b", "--yes"});
+  console_.terminal = true;
+  console_.in = "\ny\n";
+  Err(ExitCode::kError, {"del", "--prefix", "b"});
+  EXPECT_EQ(Out({"del", "--prefix", "b"}),
+            "Delete 3 keys with the prefix \"b\"? [y/N] deleted 3 keys\n");
+  EXPECT_EQ(Out({"keys"}), "a\nc\n");
+}
+
+TEST_F(RunRangeTest, KeysAreCompletedUnlessAShellWouldInterpretThem) {
+  Out({"put", "b$(date)", "v"});
+  EXPECT_EQ(Out({"__complete", "get", "b"}), "b1\t\nb2\t\nb3\t\n");
+  EXPECT_EQ(Out({"__complete", "put", "a", "b"}), "");
+}
+
+TEST_F(RunRangeTest, CompletionOfManyKeysSharesNoMoreThanAllKeysDo) {
+  for (int i = 100; i < 160; ++i) Out({"put", "user:" + std::to_string(i), "v"});
+  Out({"put", "usual", "v"});
+  EXPECT_THAT(Out({"__complete", "get", "u"}), HasSubstr("user:149\tand more\nusual\t"));
+}
+
+TEST(TextToInsertTest, IsOneWordOfWholeCharacters) {
+  EXPECT_EQ(TextToInsert({{"it's a", ""}}, "i"), R"(t\'s\ a )");
+  EXPECT_EQ(TextToInsert({{"gr\xC3\xBCn", ""}, {"gr\xC3\xB6l", ""}}, "g"), "r");
+}
+
+}  // namespace
+}  // namespace kvd::kvctl

@@ -1,0 +1,134 @@
+// export and import, against a fake node.
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <map>
+#include <string>
+
+#include "client/kvctl/export_file.h"
+#include "client/kvctl/import_record.h"
+#include "run_world.h"
+#include "tests/support/files.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using ::testing::HasSubstr;
+
+class RunTransferTest : public RunWorld {
+ protected:
+  static std::string Record(const std::string& key, const std::string& value) {
+    return R"({"key":")" + key + R"(","value":")" + value + "\"}\n";
+  }
+
+  testing::TempFolder folder_;
+  const std::string file_ = folder_.path() / "keys.jsonl";
+};
+
+TEST_F(RunTransferTest, AnotherClusterGetsTheSameBytesAndEnds) {
+  Out({"put", "text", "two\nlines", "--expires-at", "2100-01-01T00:00:00Z"});
+  Out({"put", "\xff", std::string(1, '\0')});
+  Out({"put", "empty", "--empty"});
+  const std::string before = Out({"scan", "-o", "hex"});
+  EXPECT_EQ(Out({"export", file_}), "exported 3 keys\n");
+  EXPECT_FALSE(std::filesystem::exists(file_ + ".resume"));
+
+  const client::FakeKvd other;
+  endpoints_ = other.address();
+  EXPECT_EQ(Out({"import", file_, "--dry-run"}), "would import 3 keys\n");
+  EXPECT_EQ(other.calls(), 0);
+  EXPECT_EQ(Out({"import", file_}), "imported 3 keys\n");
+  EXPECT_EQ(Out({"scan", "-o", "hex"}), before);
+  EXPECT_THAT(Out({"export", "--prefix", "t"}), HasSubstr(R"("expires_at_ms":4102444800000})"));
+}
+
+TEST_F(RunTransferTest, AFailedExportLeavesTheEarlierOne) {
+  testing::WriteWholeFile(file_, "earlier");
+  EXPECT_THAT(Err(ExitCode::kError, {"export", file_, "--resume"}), HasSubstr("cannot resume"));
+  node_.ActAsOldRelease();
+  Err(ExitCode::kRefused, {"export", file_});
+  EXPECT_EQ(testing::ReadWholeFile(file_), "earlier");
+  EXPECT_FALSE(std::filesystem::exists(file_ + ".partial"));
+}
+
+TEST_F(RunTransferTest, AResumedExportDropsWhatFollowsItsCheckpoint) {
+  {
+    ExportFile first(file_);
+    ASSERT_TRUE(first.Append("one\n", 1, "behind-one").ok());
+    EXPECT_THAT(Message(ExportFile(file_).Append("", 0, "p")), HasSubstr("another process"));
+  }
+  testing::WriteWholeFile(file_ + ".partial", "on");
+  EXPECT_THAT(Message(ExportFile(file_).Resume()), HasSubstr("cut short"));
+  testing::WriteWholeFile(file_ + ".partial", "one\ntw");
+  ExportFile second(file_);
+  ASSERT_TRUE(second.Resume().ok());
+  EXPECT_EQ(second.position(), "behind-one");
+  ASSERT_TRUE(second.Append("two\n", 1, "behind-two").ok());
+  ASSERT_TRUE(second.Finish().ok());
+  EXPECT_EQ(testing::ReadWholeFile(file_), "one\ntwo\n");
+  EXPECT_EQ(second.keys(), 2U);
+}
+
+TEST_F(RunTransferTest, TheLastLineOfAKeyWinsEvenIfTheFirstIsRetried) {
+  node_.RefuseNext(2, {.reason = Reason::kNoMajority, .message = "no owner"});
+  console_.in = Record("k", "1") + Record("k", "2") + Record("k", "3");
+  Out({"import", "-"});
+  EXPECT_EQ(Out({"get", "k"}), "3");
+}
+
+TEST_F(RunTransferTest, WhatIsLeftOutIsCounted) {
+  Out({"put", "a", "old"});
+  console_.in =
+      Record("a", "1") + Record("b", "2") + R"({"key":"c","value":"3","expires_at_ms":1000})";
+  EXPECT_EQ(Out({"import", "-", "--if-absent"}),
+            "imported 1 key, left out 1 expired, kept 1 existing\n");
+  EXPECT_EQ(Out({"scan"}), "a\told\nb\t2\n");
+}
+
+TEST_F(RunTransferTest, AFileWithBadLinesWritesNothing) {
+  testing::WriteWholeFile(file_, Record("a", "1") + "\nnonsense\n" + Record("", "2"));
+  EXPECT_EQ(Do({"import", file_}), ExitCode::kDamaged);
+  EXPECT_THAT(console_.err, HasSubstr("keys.jsonl, line 3: "));
+  EXPECT_THAT(console_.err, HasSubstr("keys.jsonl, line 4: "));
+  EXPECT_EQ(node_.calls(), 0);
+}
+
+TEST_F(RunTransferTest, APipeStopsAtItsBadLineAndCanBeContinued) {
+  console_.in = Record("a", "1") + "{\n" + Record("c", "3");
+  EXPECT_THAT(Err(ExitCode::kDamaged, {"import", "-", "-q"}), HasSubstr("--from-line 2\n"));
+  EXPECT_EQ(Out({"keys"}), "a\n");
+  console_.in = Record("a", "skipped") + Record("b", "2") + Record("c", "3");
+  Out({"import", "-", "--from-line", "2"});
+  EXPECT_EQ(Out({"scan"}), "a\t1\nb\t2\nc\t3\n");
+}
+
+TEST_F(RunTransferTest, AnEndlessLineIsRefused) {
+  EXPECT_THAT(Err(ExitCode::kDamaged, {"import", "/dev/zero"}), HasSubstr("line 1: is longer"));
+}
+
+TEST(ImportRecordTest, NothingIsGuessed) {
+  const std::map<std::string, std::string> refusals = {
+      {R"("value":"v","ttl":5)", "\"ttl\" is not one of"},
+      {R"("value":"v","ttl_ms":0)", "1 ms to 100 years"},
+      {R"("value":"v","ttl_ms":1,"expires_at_ms":1)", "give one"},
+      {R"("value":"v","expires_in_ms":5)", "sets no end"},
+      {R"("value":"v","expires_at_ms":1e30)", "100 years ahead"},
+      {R"("value":"v","value":"w")", "twice"},
+      {R"("value":"v","encoding":"hex")", "not one of utf-8"},
+      {R"("value":"v","encoding":"base64")", "not base64"},
+      {R"("value":1.50)", "no string"},
+      {R"("value":null)", "has no \"value\""},
+      {R"("value":{"a":[1]})", "an object or an array"},
+      {"\"value\":" + std::string(100'000, '['), "an object or an array"},
+      {"\"value\":\"\xE9\"", "not UTF-8"},
+  };
+  for (const auto& [fields, why] : refusals) {
+    EXPECT_THAT(Message(ParseImportRecord(R"({"key":"k",)" + fields + "}", 0).status()),
+                HasSubstr(why));
+  }
+}
+
+}  // namespace
+}  // namespace kvd::kvctl
