@@ -8,5 +8,5 @@ kvd_room(server/rpc
           peer_link.cc peer_service.cc pipeline_call.cc pipeline_flow.cc probe.cc refusals.cc
           request_metrics.cc response_timeout.cc server.cc
   DEPS kvd_proto kvd_health_proto kvd::common kvd::config kvd::machine kvd::node kvd::observability kvd::raft kvd::runtime
-       kvd::security kvd::topology absl::flat_hash_map absl::synchronization
+       kvd::partition kvd::security kvd::topology absl::flat_hash_map absl::synchronization
   PRIVATE fmt::fmt gRPC::grpc++_reflection)
