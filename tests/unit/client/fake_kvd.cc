@@ -262,7 +262,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
       response->ParseFromString(applied->second);
       return grpc::Status::OK;
     }
-    if (request.has_request_id() && placement().IndexFromBase(id.base()) < floor_) {
+    if (request.has_request_id() && placement().IndexFromBase(key, id.base()) < floor_) {
       return ToStatus({.reason = Reason::kBaseTooOld, .message = "base too old"});
     }
     Describe(key, response->mutable_served());
