@@ -223,7 +223,7 @@ std::vector<CommandSpec> CoordinationCommands() {
        .max_arguments = CommandSpec::kAnyNumber,
        .choices = "KEY FILE",
        .options = {{"wait", 0, "", "", "wait while somebody else holds the lock"},
-                   {"ttl", 0, "TTL", "", "the lock outlives a dead holder so long; default 10s"},
+                   {"ttl", 0, "TTL", "", "how long it outlives a dead kvctl; default 10s"},
                    kKeyEncoding}},
   };
 }

@@ -74,7 +74,7 @@ TEST(CommandLineTest, MistakesAreNamedWithWhatWasProbablyMeant) {
   EXPECT_EQ(Refused({"get", "k", "--with-mata"}),
             "unknown option '--with-mata'; did you mean '--with-meta'?");
   EXPECT_THAT(Refused({"put", "k", "-5"}), HasSubstr("goes after --"));
-  EXPECT_THAT(Refused({"scan"}), HasSubstr("unknown command 'scan'"));
+  EXPECT_THAT(Refused({"watch"}), HasSubstr("unknown command 'watch'"));
   EXPECT_THAT(Refused({"get", "k", "--out"}), HasSubstr("--out needs a value"));
   EXPECT_THAT(Refused({"get", "k", "--with-meta=yes"}), HasSubstr("takes no value"));
   EXPECT_THAT(Refused({}), HasSubstr("no command"));

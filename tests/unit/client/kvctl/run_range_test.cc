@@ -83,6 +83,15 @@ TEST_F(RunRangeTest, DeletingAPrefixNeedsConsent) {
   EXPECT_EQ(Out({"keys"}), "a\nc\n");
 }
 
+// The first node lists the key. The deletion fails over to a node that has a later version.
+TEST_F(RunRangeTest, DeletingAPrefixKeepsWhatIsWrittenAfterItWasListed) {
+  const client::FakeKvd later;
+  for (int i = 0; i < 10; ++i) Out({"-e", later.address(), "put", "a", "new"});
+  for (const char* owner : {"n1", "n2"}) node_.SetAddress(owner, later.address());
+  node_.LoseAnswers(1'000'000);
+  EXPECT_EQ(Out({"del", "--prefix", "a", "--yes"}), "deleted 0 keys, kept 1 written meanwhile\n");
+}
+
 TEST_F(RunRangeTest, KeysAreCompletedUnlessAShellWouldInterpretThem) {
   Out({"put", "b$(date)", "v"});
   EXPECT_EQ(Out({"__complete", "get", "b"}), "b1\t\nb2\t\nb3\t\n");
