@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "client/kvctl/ttl.h"
 #include "common/bytes.h"
 #include "config/units.h"
 
@@ -90,6 +91,7 @@ class PlanMaker {
       plan_.records = *records;
     }
     if (auto seed = TakeNumber("seed", 0, UINT64_MAX)) plan_.seed = *seed;
+    if (const std::string* ttl = line_.Value("ttl")) plan_.ttl = Check("ttl", ParseTtl(*ttl));
   }
 
   void TakeFormat() {
@@ -179,7 +181,8 @@ load::RunOptions BenchPlan::RunWith(size_t some_callers) const {
           .callers = some_callers,
           .per_second = per_second,
           .length = length,
-          .seed = seed};
+          .seed = seed,
+          .expiry = ttl ? client::Expiry::Ttl(*ttl) : client::Expiry()};
 }
 
 std::variant<BenchPlan, Failure> MakeBenchPlan(const CommandLine& line) {

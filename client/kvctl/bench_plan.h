@@ -3,6 +3,7 @@
 // Pure. Threading: values.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <variant>
@@ -25,6 +26,7 @@ struct BenchPlan {
   std::optional<uint64_t> per_second{};  // nullopt: a closed loop.
   Duration length = std::chrono::seconds(10);
   uint64_t seed = 1;
+  std::optional<std::chrono::milliseconds> ttl{};  // Of what the runs write.
 
   // What is done, in this order.
   bool loads = true;

@@ -204,11 +204,12 @@ CommandSpec BenchCommand() {
               "Loads records first, unless they are there; then runs a workload of YCSB:\n"
               "  a  50% read 50% update     b  95% read 5% update     c  100% read\n"
               "  d  95% read 5% insert, of the latest records         f  50% read 50% rmw\n"
+              "  e  95% scan 5% insert; a scan reads 1 to 100 records in key order\n"
               "rmw writes only over the version that it read, and begins again if somebody\n"
-              "else wrote. There is no workload e: kvd has no scans.\n"
+              "else wrote.\n"
               "\n"
               "What it writes are the keys bench/000000000000000000 and on, as many as there\n"
-              "are records (workload d adds some). It touches no other key, and leaves the\n"
+              "are records (d and e add some). It touches no other key, and leaves the\n"
               "records for the next run; --clean deletes them, those of an earlier run too.\n"
               "\n"
               "Without --rate a thread does one operation after another. With it so many are\n"
@@ -221,13 +222,14 @@ CommandSpec BenchCommand() {
                        "kvctl bench --workload c --threads 1,16,64 --pipeline",
                        "kvctl bench --mix read=80,update=20 --keys uniform --rate 5000",
                        "kvctl bench --no-load --no-run --clean"},
-          .options = {{"workload", 0, "NAME", "", "a, b, c, d or f; default a", false, "a|b|c|d|f"},
-                      {"mix", 0, "KIND=%,..", "", "instead: shares of read, update, insert, rmw"},
+          .options = {{"workload", 0, "NAME", "", "a to f; default a", false, "a|b|c|d|e|f"},
+                      {"mix", 0, "KIND=%,..", "", "or shares of read, update, insert, rmw, scan"},
                       {"keys", 0, "HOW", "", "zipf uniform latest; default as in YCSB", false,
                        "zipf|uniform|latest"},
                       {"records", 0, "N", "", "default 100000"},
                       {"key-size", 0, "SIZE", "", "default 24"},
                       {"value-size", 0, "SIZE", "", "default 1KiB; random letters"},
+                      {"ttl", 0, "DUR", "", "what the run writes expires after so long"},
                       {"threads", 0, "N[,N..]", "", "at once, default 16; several: a run each"},
                       {"duration", 0, "DUR", "", "of each run, default 10s"},
                       {"rate", 0, "N", "", "operations per second, of all threads together"},

@@ -11,6 +11,7 @@
 #include "client/kvctl/layout.h"
 #include "client/load/zipf.h"
 #include "common/bytes.h"
+#include "config/units.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -99,6 +100,7 @@ std::string BenchTitle(const BenchPlan& plan) {
   std::string title = workload.name == "mix" ? "mix" : "workload " + workload.name;
   title += fmt::format("   {}   {}   {} x {}", workload.mix.ToString(), KeysOf(plan),
                        Plural(plan.records, "record"), FormatBytes(plan.format.value_bytes));
+  if (plan.ttl) title += "   ttl " + config::FormatDuration(*plan.ttl);
   if (plan.pipelined) title += "   pipelined";
   if (plan.per_second) title += fmt::format("   {}/s due", *plan.per_second);
   return title + "\n";
@@ -138,6 +140,7 @@ std::string BenchJson(const BenchPlan& plan, const BenchResult& result) {
   object["records"] = plan.records;
   object["key_bytes"] = plan.format.key_bytes;
   object["value_bytes"] = plan.format.value_bytes;
+  if (plan.ttl) object["ttl_ms"] = plan.ttl->count();
   object["threads"] = result.callers;
   object["pipelined"] = plan.pipelined;
   if (plan.per_second) object["due_per_second"] = *plan.per_second;
@@ -173,7 +176,7 @@ std::vector<std::string> BenchRemarks(const std::vector<BenchResult>& results) {
   }
   if (total.absent > 0) {
     remarks.push_back(
-        fmt::format("{} found no record: not all were loaded, or somebody deletes them",
+        fmt::format("{} found no record: not all were loaded, or they expire or are deleted",
                     Plural(total.absent, "operation")));
   }
   if (total.conflicts > 0) {

@@ -3,6 +3,7 @@
 
 #include "absl/time/time.h"
 #include "client/load/course.h"
+#include "client/load/record_scan.h"
 #include "client/load/run.h"
 #include "client/load/source.h"
 
@@ -62,14 +63,24 @@ class Calls final : public Run {
       }
       case Kind::kUpdate:
       case Kind::kInsert: {
-        const auto put = client_.Put(key, value);
+        const auto put = client_.Put(key, value, {.expiry = options_.expiry});
         if (operation.kind == Kind::kInsert) target_.records.EndInsert(operation.record, put.ok());
         return put.ok() ? OperationResult{} : OperationResult{.error = put.error()};
       }
       case Kind::kReadModifyWrite:
         return ReadModifyWrite(key, value);
+      case Kind::kScan:
+        return Scan(RecordScan(target_.format, operation));
     }
     return {};
+  }
+
+  [[nodiscard]] OperationResult Scan(RecordScan scan) {
+    while (true) {
+      const auto page = client_.Scan(scan.range(), scan.options());
+      if (!page.ok()) return {.error = page.error()};
+      if (!scan.OnPage(*page)) return {.absent = scan.absent()};
+    }
   }
 
   // Whoever conflicts made somebody else succeed: this comes to an end.
@@ -82,7 +93,7 @@ class Calls final : public Run {
         return ended;
       }
       const Version version = get->entry ? get->entry->version : 0;
-      const auto put = client_.Put(key, value, {.if_version = version});
+      const auto put = client_.Put(key, value, {.if_version = version, .expiry = options_.expiry});
       if (put.ok() && !put->written()) {
         ++ended.conflicts;
         continue;

@@ -27,10 +27,9 @@ StatusOr<Kind> KindOf(std::string_view name) {
     if (KindName(kind) == name) return kind;
     names.emplace_back(KindName(kind));
   }
-  if (name == "scan") return Invalid(kNoScans);
   const std::string hint = config::DidYouMean(name, names);
-  return Invalid(
-      fmt::format("{} is not one of read, update, insert, rmw{}", config::InQuotes(name), hint));
+  return Invalid(fmt::format("{} is not one of read, update, insert, rmw, scan{}",
+                             config::InQuotes(name), hint));
 }
 
 // Takes one "read=80" into `shares`.

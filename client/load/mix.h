@@ -21,7 +21,7 @@ class Mix {
   explicit Mix(Shares shares);
 
   // "read=80,update=20": kinds by name, each once, whole percents that sum to 100. Errors say what
-  // is wrong and what was probably meant; scans are refused, because kvd has none.
+  // is wrong and what was probably meant.
   [[nodiscard]] static StatusOr<Mix> Parse(std::string_view text);
 
   [[nodiscard]] Kind Pick(Random& random) const;
@@ -38,9 +38,5 @@ class Mix {
  private:
   Shares shares_;
 };
-
-// Why there are no scans, for whoever asks for them.
-inline constexpr std::string_view kNoScans =
-    "kvd has no scans: keys are placed by their hash, so no node knows which key comes next";
 
 }  // namespace kvd::load

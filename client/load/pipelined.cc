@@ -4,6 +4,7 @@
 
 #include "absl/time/time.h"
 #include "client/load/course.h"
+#include "client/load/record_scan.h"
 #include "client/load/run.h"
 #include "client/load/slots.h"
 #include "client/load/source.h"
@@ -16,7 +17,7 @@ namespace {
 constexpr size_t kEnoughForEveryNode = 64;
 
 // One thread begins the operations; the pipeline's own ends them, and goes on with those that take
-// two steps.
+// several steps.
 class Pipelined final : public Run {
  public:
   Pipelined(client::Pipeline pipeline, Target target, const RunOptions& options)
@@ -94,18 +95,33 @@ class Pipelined final : public Run {
       case Kind::kUpdate:
       case Kind::kInsert:
         return pipeline_.Put(
-            flight.key, flight.value, [this, flight](const client::Result<client::PutAnswer>& put) {
+            flight.key, flight.value,
+            [this, flight](const client::Result<client::PutAnswer>& put) {
               const bool inserts = flight.operation.kind == Kind::kInsert;
               if (inserts) target_.records.EndInsert(flight.operation.record, put.ok());
               End(flight, put.ok() ? OperationResult{} : OperationResult{.error = put.error()});
-            });
+            },
+            {.expiry = options_.expiry});
       case Kind::kReadModifyWrite:
         return pipeline_.Get(flight.key,
                              [this, flight](const client::Result<client::GetAnswer>& get) {
                                if (!get.ok()) return End(flight, {.error = get.error()});
                                WriteOver(get->entry ? get->entry->version : 0, flight);
                              });
+      case Kind::kScan:
+        return Scan(RecordScan(target_.format, flight.operation), flight);
     }
+  }
+
+  void Scan(const RecordScan& scan, const Flight& flight) {
+    pipeline_.Scan(
+        scan.range(),
+        [this, rest = scan, flight](const client::Result<client::ScanPage>& page) mutable {
+          if (!page.ok()) return End(flight, {.error = page.error()});
+          if (rest.OnPage(*page)) return Scan(rest, flight);
+          End(flight, {.absent = rest.absent()});
+        },
+        scan.options());
   }
 
   // Whoever conflicts made somebody else succeed: this comes to an end.
@@ -118,7 +134,7 @@ class Pipelined final : public Run {
           ++flight.conflicts;
           Begin(flight);
         },
-        {.if_version = version});
+        {.if_version = version, .expiry = options_.expiry});
   }
 
   void End(const Flight& flight, OperationResult ended) {

@@ -23,6 +23,7 @@ struct RunOptions {
   std::optional<uint64_t> per_second{};  // Open loop; nullopt: closed. See Schedule.
   Duration length = std::chrono::seconds(10);
   uint64_t seed = 1;
+  client::Expiry expiry{};  // Of every write.
 };
 
 inline constexpr size_t kMaxCallers = 4096;

@@ -11,7 +11,11 @@ Source::Source(const Options& options, RecordCount& records)
 LoadOperation Source::Next() {
   const Kind kind = mix_.Pick(random_);
   if (kind == Kind::kInsert) return {.kind = kind, .record = records_.BeginInsert()};
-  return {.kind = kind, .record = choice_.Pick(records_.count(), random_)};
+  LoadOperation operation{.kind = kind, .record = choice_.Pick(records_.count(), random_)};
+  if (kind == Kind::kScan) {
+    operation.length = static_cast<uint32_t>(random_.Between(1, kMaxScanLength));
+  }
+  return operation;
 }
 
 }  // namespace kvd::load

@@ -20,16 +20,17 @@ constexpr std::array<std::pair<std::string_view, KeyDistribution>, 3> kDistribut
 
 struct Standard {
   char letter;
-  Mix::Shares shares;  // Read, update, insert, read-modify-write.
+  Mix::Shares shares;  // Read, update, insert, read-modify-write, scan.
   KeyDistribution distribution;
 };
 
-constexpr std::array<Standard, 5> kStandards = {{
-    {'a', {50, 50, 0, 0}, KeyDistribution::kZipf},
-    {'b', {95, 5, 0, 0}, KeyDistribution::kZipf},
-    {'c', {100, 0, 0, 0}, KeyDistribution::kZipf},
-    {'d', {95, 0, 5, 0}, KeyDistribution::kLatest},
-    {'f', {50, 0, 0, 50}, KeyDistribution::kZipf},
+constexpr std::array<Standard, 6> kStandards = {{
+    {'a', {50, 50, 0, 0, 0}, KeyDistribution::kZipf},
+    {'b', {95, 5, 0, 0, 0}, KeyDistribution::kZipf},
+    {'c', {100, 0, 0, 0, 0}, KeyDistribution::kZipf},
+    {'d', {95, 0, 5, 0, 0}, KeyDistribution::kLatest},
+    {'e', {0, 0, 5, 0, 95}, KeyDistribution::kZipf},
+    {'f', {50, 0, 0, 50, 0}, KeyDistribution::kZipf},
 }};
 
 }  // namespace
@@ -57,12 +58,8 @@ StatusOr<Workload> ParseWorkload(std::string_view name) {
                     .mix = Mix(standard.shares),
                     .distribution = standard.distribution};
   }
-  if (letter == 'e') {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      fmt::format("workload e scans, and {}", kNoScans));
-  }
   return MakeStatus(StatusCode::kInvalidArgument,
-                    fmt::format("{} is not one of a, b, c, d, f, nor a mix such as "
+                    fmt::format("{} is not one of a, b, c, d, e, f, nor a mix such as "
                                 "--mix read=80,update=20",
                                 config::InQuotes(name)));
 }

@@ -1,9 +1,9 @@
 // The workloads of YCSB (Cooper et al., "Benchmarking cloud serving systems with YCSB", SoCC 2010,
 // table 2): what is done, and to which records.
 //
-// Deviations. E, which scans, is not there: kvd has no scans. In F the write of a read-modify-write
-// has the version that was read as its condition and is tried again if somebody else was faster;
-// YCSB's overwrites what the other wrote.
+// Deviations. Inserted keys come last in key order, where YCSB scatters them by default. In F the
+// write of a read-modify-write has the version that was read as its condition and is tried again if
+// somebody else was faster; YCSB's overwrites what the other wrote.
 //
 // Pure. Threading: values.
 #pragma once
@@ -35,7 +35,7 @@ struct Workload {
   KeyDistribution distribution = KeyDistribution::kZipf;
 };
 
-// By its letter, small or capital. E is refused with the reason.
+// By its letter, small or capital.
 [[nodiscard]] StatusOr<Workload> ParseWorkload(std::string_view name);
 
 }  // namespace kvd::load

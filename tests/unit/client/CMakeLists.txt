@@ -11,8 +11,8 @@ kvd_test(client_test
 
 kvd_test(load_test
   SOURCES load/histogram_test.cc load/key_choice_test.cc load/mix_test.cc load/pace_test.cc
-          load/records_test.cc load/run_test.cc load/schedule_test.cc load/source_test.cc
-          load/sweep_test.cc load/tally_test.cc load/workload_test.cc load/zipf_test.cc
+          load/record_scan_test.cc load/records_test.cc load/run_test.cc load/schedule_test.cc
+          load/source_test.cc load/sweep_test.cc load/tally_test.cc load/workload_test.cc load/zipf_test.cc
   DEPS kvd::load kvd_fake_cluster kvd_test_support)
 
 kvd_test(kvctl_test

@@ -79,6 +79,11 @@ TEST(BenchPlanTest, EverythingCanBeAskedFor) {
   EXPECT_EQ(run.seed, 9U);
 }
 
+TEST(BenchPlanTest, TtlIsOfTheWritesOfEachRun) {
+  EXPECT_EQ(PlanOf({"--ttl", "30s"}).RunWith(1).expiry.milliseconds, 30'000);
+  EXPECT_EQ(PlanOf({}).RunWith(1).expiry.kind, client::Expiry::Kind::kUnset);
+}
+
 TEST(BenchPlanTest, AMixOfOnesOwnChoosesByZipfUnlessTold) {
   const BenchPlan plan = PlanOf({"--mix", "read=80,rmw=20"});
   EXPECT_EQ(plan.workload.name, "mix");
@@ -96,7 +101,8 @@ TEST(BenchPlanTest, TwoMixesOrNoneAreRefused) {
 
 TEST(BenchPlanTest, MistakesNameTheirOption) {
   for (const auto& [option, value] : std::vector<std::pair<std::string, std::string>>{
-           {"--workload", "e"},
+           {"--ttl", "0s"},
+           {"--ttl", "-1s"},
            {"--workload", "z"},
            {"--mix", "read=99"},
            {"--keys", "zpif"},
@@ -149,7 +155,7 @@ TEST(BenchPlanTest, ValuesThatNoClusterTakesAreALimit) {
 }
 
 TEST(BenchPlanTest, TheFirstMistakeIsTold) {
-  EXPECT_THAT(RefusedPlan({"--workload", "e", "--value-size", "5MiB"}), StartsWith("--workload"));
+  EXPECT_THAT(RefusedPlan({"--workload", "z", "--value-size", "5MiB"}), StartsWith("--workload"));
   EXPECT_THAT(RefusedPlan({"--rate", "0", "--records", "0"}), StartsWith("--records"));
 }
 

@@ -41,6 +41,12 @@ TEST_F(RunBenchTest, TableIsOnStandardOutputAndProgressIsNot) {
   }
 }
 
+TEST_F(RunBenchTest, ScansAndTtlAreShown) {
+  ASSERT_EQ(Bench({"--workload=e", "--ttl=30s"}), ExitCode::kDone) << console_.err;
+  EXPECT_THAT(console_.out, HasSubstr("   ttl 30s\n"));
+  EXPECT_THAT(console_.out, ContainsRegex("\nscan +[0-9]+ "));
+}
+
 TEST_F(RunBenchTest, TerminalHasALiveLineThatIsGoneInTheEnd) {
   console_.err_terminal = true;
   ASSERT_EQ(Bench({"--duration=500ms"}), ExitCode::kDone);
@@ -140,9 +146,8 @@ TEST_F(RunBenchTest, NobodyThereIsSaidAtOnce) {
 }
 
 TEST_F(RunBenchTest, MistakesAreFoundBeforeAnythingIsSent) {
-  EXPECT_EQ(Bench({"--workload=e"}), ExitCode::kUsage);
-  EXPECT_THAT(console_.err,
-              StartsWith("kvctl: --workload: workload e scans, and kvd has no scans"));
+  EXPECT_EQ(Bench({"--workload=z"}), ExitCode::kUsage);
+  EXPECT_THAT(console_.err, StartsWith("kvctl: --workload: 'z' is not one of"));
   EXPECT_EQ(Bench({"--rate=fast"}), ExitCode::kUsage);
   EXPECT_EQ(Bench({"--value-size=5MiB"}), ExitCode::kLimit);
   EXPECT_EQ(node_.calls(), 0);

@@ -9,7 +9,6 @@ namespace kvd::load {
 namespace {
 
 using ::testing::HasSubstr;
-using ::testing::StartsWith;
 
 std::string Refused(std::string_view text) {
   const auto mix = Mix::Parse(text);
@@ -36,15 +35,15 @@ TEST(MixTest, SharesSumToAHundred) {
 
 TEST(MixTest, MistakesAreNamed) {
   EXPECT_EQ(Refused("raed=100"),
-            "'raed' is not one of read, update, insert, rmw; did you mean 'read'?");
+            "'raed' is not one of read, update, insert, rmw, scan; did you mean 'read'?");
   EXPECT_EQ(Refused("read"), "'read' is not KIND=PERCENT");
   EXPECT_EQ(Refused("read=50,"), "'' is not KIND=PERCENT");
   EXPECT_EQ(Refused("read=50,read=50"), "read is there twice");
   EXPECT_THAT(Refused("read=half,update=50"), HasSubstr("'half'"));
 }
 
-TEST(MixTest, ScansAreRefusedWithTheReason) {
-  EXPECT_THAT(Refused("read=95,scan=5"), StartsWith("kvd has no scans: keys are placed by"));
+TEST(MixTest, ScansHaveAShare) {
+  EXPECT_EQ(Mix::Parse("read=95,scan=5")->share(Kind::kScan), 5U);
 }
 
 TEST(MixTest, KindsComeAsOftenAsTheirShares) {

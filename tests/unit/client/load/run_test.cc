@@ -75,7 +75,8 @@ INSTANTIATE_TEST_SUITE_P(Load, RunTest, ::testing::Values(false, true),
 
 TEST_P(RunTest, EveryKindOfTheMixIsDoneAndAnswered) {
   FillRecords();
-  Begin({.workload = MixOf({25, 25, 25, 25}), .callers = 4, .length = hours(1)});
+  node_.ShortenPages(3);
+  Begin({.workload = MixOf({20, 20, 20, 20, 20}), .callers = 4, .length = hours(1)});
   const Figures figures = EndWhen([](const Figures& so_far) {
     return std::ranges::all_of(kKinds,
                                [&](Kind kind) { return so_far.tally.Of(kind).answered() >= 10; });
@@ -87,6 +88,17 @@ TEST_P(RunTest, EveryKindOfTheMixIsDoneAndAnswered) {
   const auto client = Client::Open({.endpoints = {node_.address()}});
   EXPECT_TRUE(client->Exists(format_.Key(records_.count() - 1))->version);
   EXPECT_FALSE(client->Exists(format_.Key(records_.count()))->version);
+}
+
+TEST_P(RunTest, EveryWriteHasTheExpiryOfTheRun) {
+  Begin({.workload = MixOf({0, 20, 20, 60, 0}),
+         .length = hours(1),
+         .expiry = client::Expiry::Ttl(hours(1))});
+  EndWhen([](const Figures& so_far) { return so_far.tally.Total().answered() >= 30; });
+  const auto client = Client::Open({.endpoints = {node_.address()}});
+  EXPECT_GT(*client->Count(), 0U);
+  node_.AdvanceClock(hours(1));
+  EXPECT_EQ(*client->Count(), 0U);
 }
 
 TEST_P(RunTest, NothingIsDoneAfterItHasEnded) {

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <set>
 #include <vector>
 
 namespace kvd::load {
@@ -26,6 +27,16 @@ TEST(SourceTest, CallersOfOneSeedDoNotDoTheSame) {
   const Workload a = *ParseWorkload("a");
   EXPECT_NE(First(100, a, 1, 0), First(100, a, 1, 1));
   EXPECT_NE(First(100, a, 1, 1), First(100, a, 0, 2));
+}
+
+TEST(SourceTest, ScansHaveEveryLengthFromOneToAHundred) {
+  std::set<uint32_t> lengths;
+  for (const LoadOperation& operation : First(2000, *ParseWorkload("e"), 1, 0)) {
+    if (operation.kind == Kind::kScan) lengths.insert(operation.length);
+  }
+  ASSERT_EQ(lengths.size(), 100U);
+  EXPECT_EQ(*lengths.begin(), 1U);
+  EXPECT_EQ(*lengths.rbegin(), 100U);
 }
 
 TEST(SourceTest, InsertsAreOfNewRecordsAndReadsOfThoseThatAreThere) {

@@ -23,16 +23,13 @@ TEST(WorkloadTest, LettersMeanWhatTheyMeanInYcsb) {
   EXPECT_EQ(Described("b"), "b: 95% read 5% update, zipf");
   EXPECT_EQ(Described("c"), "c: 100% read, zipf");
   EXPECT_EQ(Described("d"), "d: 95% read 5% insert, latest");
+  EXPECT_EQ(Described("e"), "e: 5% insert 95% scan, zipf");
   EXPECT_EQ(Described("f"), "f: 50% read 50% rmw, zipf");
   EXPECT_EQ(Described("A"), Described("a"));
 }
 
-TEST(WorkloadTest, ScansAreRefusedWithTheReasonAndNotFaked) {
-  EXPECT_THAT(Described("e"), StartsWith("workload e scans, and kvd has no scans"));
-}
-
 TEST(WorkloadTest, UnknownOnesAreRefusedWithThoseThereAre) {
-  EXPECT_THAT(Described("g"), StartsWith("'g' is not one of a, b, c, d, f, nor a mix"));
+  EXPECT_THAT(Described("g"), StartsWith("'g' is not one of a, b, c, d, e, f, nor a mix"));
   EXPECT_THAT(Described(""), StartsWith("'' is not one of"));
   EXPECT_THAT(Described("ab"), HasSubstr("'ab' is not one of"));
 }

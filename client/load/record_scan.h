@@ -1,0 +1,43 @@
+// One scan of a load: a number of records in key order, from one record on. Pages may be short, so
+// it can take several.
+//
+// Pure. Threading: values.
+#pragma once
+
+#include <cstdint>
+
+#include "client/client.h"
+#include "client/load/operation.h"
+#include "client/load/records.h"
+
+namespace kvd::load {
+
+class RecordScan {
+ public:
+  RecordScan(const RecordFormat& format, const LoadOperation& operation)
+      : range_{.prefix = format.options().prefix, .start = format.Key(operation.record)},
+        options_{.limit = operation.length} {}
+
+  // Of the next page.
+  [[nodiscard]] const client::KeyRange& range() const { return range_; }
+  [[nodiscard]] const client::ScanOptions& options() const { return options_; }
+
+  // True: the scan needs another page.
+  [[nodiscard]] bool OnPage(const client::ScanPage& page) {
+    if (!page.entries.empty() && page.entries.front().key == range_.start) absent_ = false;
+    if (page.next.empty() || page.entries.size() >= options_.limit) return false;
+    options_.limit -= static_cast<uint32_t>(page.entries.size());
+    options_.after = page.next;
+    return true;
+  }
+
+  // The record to begin with was not found.
+  [[nodiscard]] bool absent() const { return absent_; }
+
+ private:
+  client::KeyRange range_;
+  client::ScanOptions options_;
+  bool absent_ = true;
+};
+
+}  // namespace kvd::load
