@@ -1,8 +1,8 @@
 # Real processes, seen from the outside. Every test has a cluster of its own, in a folder and on
 # ports of its own, so that they may run side by side.
 kvd_test(integration_test SEPARATE
-  SOURCES crash_test.cc data_test.cc dev_test.cc disk_full_test.cc examples_test.cc failover_test.cc
-          foreign_clients_test.cc founding_test.cc garbage_test.cc hosts_test.cc joining_test.cc key_tags_test.cc
+  SOURCES crash_test.cc data_test.cc dev_test.cc disk_full_test.cc examples_test.cc expiry_test.cc
+          failover_test.cc foreign_clients_test.cc founding_test.cc garbage_test.cc hosts_test.cc joining_test.cc key_tags_test.cc
           kvctl_bench_test.cc kvctl_cluster_test.cc kvctl_data_test.cc kvctl_input_test.cc
           kvctl_lock_test.cc kvctl_range_test.cc
           kvctl_shell_test.cc names_test.cc observation_test.cc pipeline_test.cc reasons_test.cc recover_test.cc
@@ -10,8 +10,19 @@ kvd_test(integration_test SEPARATE
           signals_test.cc snapshot_test.cc tls_test.cc traffic.cc
   DEPS kvd_test_support kvd::client kvd::common kvd_proto kvd::storage fmt::fmt nlohmann_json::nlohmann_json)
 
+find_file(KVD_FAKETIME libfaketimeMT.so.1
+  PATHS /usr/lib/${CMAKE_LIBRARY_ARCHITECTURE} /usr/lib64 /usr/lib PATH_SUFFIXES faketime)
+set(why_no_faketime "")
+if(KVD_SANITIZE)
+  set(why_no_faketime "libfaketime and the sanitizers intercept the same functions")
+elseif(NOT KVD_FAKETIME)
+  set(why_no_faketime "libfaketime is not installed")
+endif()
+
 find_program(KVD_SYSTEM_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH REQUIRED)
 target_compile_definitions(integration_test PRIVATE
+  KVD_FAKETIME="${KVD_FAKETIME}"
+  KVD_WHY_NO_FAKETIME="${why_no_faketime}"
   KVD_PYTHON="${KVD_SYSTEM_PYTHON}"
   KVD_PROTOC="$<TARGET_FILE:protobuf::protoc>"
   KVD_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

@@ -37,9 +37,9 @@ Cluster::~Cluster() {
   }
 }
 
-void Cluster::Start(int node) {
-  At(node).process = std::make_unique<Process>(
-      Process::Options{.command = Command(node), .log_file = log_path(node).string()});
+void Cluster::Start(int node, const std::vector<std::string>& environment) {
+  At(node).process = std::make_unique<Process>(Process::Options{
+      .command = Command(node), .environment = environment, .log_file = log_path(node).string()});
 }
 
 void Cluster::StartAll() {

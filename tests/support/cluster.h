@@ -43,7 +43,8 @@ class Cluster {
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
-  void Start(int node);
+  // `environment`: NAME=VALUE, in addition.
+  void Start(int node, const std::vector<std::string>& environment = {});
   void StartAll();         // The founders.
   void Kill(int node);     // kill -9, and its end.
   int Stop(int node);      // SIGTERM, and its exit code.
