@@ -3,14 +3,9 @@
 #include <fmt/format.h>
 
 namespace kvd::bench {
-namespace {
 
-constexpr size_t kEtcdNodes = 3;
-
-}  // namespace
-
-EtcdCluster::EtcdCluster() : nodes_(kEtcdNodes) {
-  for (size_t node = 0; node < nodes_.size(); ++node) Start(node);
+EtcdCluster::EtcdCluster(size_t members, const std::vector<std::string>& more) : nodes_(members) {
+  for (size_t node = 0; node < nodes_.size(); ++node) Start(node, more);
 }
 
 std::vector<std::string> EtcdCluster::endpoints() const {
@@ -33,7 +28,7 @@ std::string EtcdCluster::log(size_t node) const {
   return testing::ReadWholeFile(log_file(node));
 }
 
-void EtcdCluster::Start(size_t number) {
+void EtcdCluster::Start(size_t number, const std::vector<std::string>& more) {
   std::string members;
   for (size_t i = 0; i < nodes_.size(); ++i) {
     members += fmt::format("{}e{}=http://{}", i == 0 ? "" : ",", i, nodes_[i].peer_port.address());
@@ -41,13 +36,15 @@ void EtcdCluster::Start(size_t number) {
   Node& node = nodes_[number];
   const std::string client = "http://" + node.port.address();
   const std::string peer = "http://" + node.peer_port.address();
-  node.process = std::make_unique<testing::Process>(testing::Process::Options{
+  testing::Process::Options options{
       .command = {"etcd", "--name", fmt::format("e{}", number), "--data-dir",
                   fmt::format("{}/e{}", folder_.path().string(), number), "--listen-client-urls",
                   client, "--advertise-client-urls", client, "--listen-peer-urls", peer,
                   "--initial-advertise-peer-urls", peer, "--initial-cluster", members,
                   "--initial-cluster-state", "new", "--log-level", "error"},
-      .log_file = log_file(number)});
+      .log_file = log_file(number)};
+  options.command.insert(options.command.end(), more.begin(), more.end());
+  node.process = std::make_unique<testing::Process>(options);
 }
 
 }  // namespace kvd::bench

@@ -1,4 +1,4 @@
-// Three etcd processes on loopback, in a folder of their own, as Debian's etcd-server has them:
+// Processes of etcd on loopback, in a folder of their own, as Debian's etcd-server has them:
 // fsync on, nothing tuned.
 //
 // Threading: confined to the program's main thread.
@@ -16,7 +16,8 @@ namespace kvd::bench {
 
 class EtcdCluster {
  public:
-  EtcdCluster();
+  // `more`: further options of each member.
+  explicit EtcdCluster(size_t members = 3, const std::vector<std::string>& more = {});
 
   [[nodiscard]] std::vector<std::string> endpoints() const;
   [[nodiscard]] std::string log(size_t node) const;
@@ -30,7 +31,7 @@ class EtcdCluster {
   };
 
   [[nodiscard]] std::string log_file(size_t node) const;
-  void Start(size_t node);
+  void Start(size_t node, const std::vector<std::string>& more);
 
   testing::TempFolder folder_;
   std::vector<Node> nodes_;

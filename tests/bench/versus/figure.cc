@@ -4,9 +4,11 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <fstream>
 #include <sstream>
+#include <thread>
 
 #include "common/check.h"
 
@@ -52,6 +54,19 @@ double CpuSeconds(const std::vector<pid_t>& pids) {
   double all = 0;
   for (const pid_t pid : pids) all += SecondsOf(pid);
   return all;
+}
+
+void AwaitRest(const std::vector<pid_t>& pids) {
+  constexpr double kIdleShare = 0.1;
+  constexpr auto kLook = std::chrono::seconds(2);
+  constexpr int kMostLooks = 60;
+  double before = CpuSeconds(pids);
+  for (int look = 0; look < kMostLooks; ++look) {
+    std::this_thread::sleep_for(kLook);
+    const double now = CpuSeconds(pids);
+    if (now - before < kIdleShare * std::chrono::duration<double>(kLook).count()) return;
+    before = now;
+  }
 }
 
 const Standing& Figure::Of(const std::string& contestant) const {

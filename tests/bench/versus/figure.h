@@ -21,6 +21,10 @@ struct Contestant {
 // Seconds of CPU that these processes have used.
 [[nodiscard]] double CpuSeconds(const std::vector<pid_t>& pids);
 
+// Waits until they are idle, for two minutes at most: written data goes on being merged for a
+// while.
+void AwaitRest(const std::vector<pid_t>& pids);
+
 struct Standing {
   std::string name;
   LoadResult typical;

@@ -130,4 +130,10 @@ std::string ToTable(const Findings& findings) {
   return table;
 }
 
+const Figure& AddFigure(Findings& findings, Figure figure) {
+  findings.itself.push_back(std::move(figure));
+  Print(findings.itself.back());
+  return findings.itself.back();
+}
+
 }  // namespace kvd::bench

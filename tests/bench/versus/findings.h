@@ -16,7 +16,7 @@ struct Findings {
   double seconds = 0;  // That each contestant was under load, per round.
   int rounds = 0;
   std::vector<Figure> figures{};
-  std::vector<Figure> itself{};            // kvd beside kvd.
+  std::vector<Figure> itself{};            // Not in table and plot: kvd beside kvd, and scans.
   std::map<std::string, double> ratios{};  // kvd's throughput, or latency, by another's.
 
   // False: something failed.
@@ -46,5 +46,8 @@ struct Series {
 
 // In Markdown: a row for each figure, a column for each series, throughput and p99.
 [[nodiscard]] std::string ToTable(const Findings& findings);
+
+// Adds a figure to `itself`, and prints it.
+const Figure& AddFigure(Findings& findings, Figure figure);
 
 }  // namespace kvd::bench

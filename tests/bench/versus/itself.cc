@@ -2,10 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <chrono>
 #include <cstdio>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "common/check.h"
@@ -58,18 +56,7 @@ class Variant {
     return {name_, [load] { return RunLoad(load); }, pids_};
   }
 
-  // Data that was written goes on being merged for a while.
-  void AwaitRest() const {
-    constexpr double kIdleShare = 0.1;
-    constexpr auto kLook = std::chrono::seconds(2);
-    double before = CpuSeconds(pids_);
-    while (true) {
-      std::this_thread::sleep_for(kLook);
-      const double now = CpuSeconds(pids_);
-      if (now - before < kIdleShare * std::chrono::duration<double>(kLook).count()) return;
-      before = now;
-    }
-  }
+  [[nodiscard]] const std::vector<pid_t>& pids() const { return pids_; }
 
  private:
   const std::string name_;
@@ -79,12 +66,6 @@ class Variant {
   std::vector<pid_t> pids_;
 };
 
-const Figure& Add(Findings& findings, Figure figure) {
-  findings.itself.push_back(std::move(figure));
-  Print(findings.itself.back());
-  return findings.itself.back();
-}
-
 }  // namespace
 
 void CompareShards(const Plan& plan, Findings& findings) {
@@ -92,10 +73,10 @@ void CompareShards(const Plan& plan, Findings& findings) {
   const Variant one("1 shard", 1, kFewKeys);
   const Variant two("2 shards", 2, kFewKeys);
   for (const Shape& shape : Shapes()) {
-    const Figure& figure =
-        Add(findings,
-            Measure(shape.name, {one.Under(shape, plan.seconds), two.Under(shape, plan.seconds)},
-                    plan.rounds));
+    const Figure& figure = AddFigure(
+        findings,
+        Measure(shape.name, {one.Under(shape, plan.seconds), two.Under(shape, plan.seconds)},
+                plan.rounds));
     findings.ratios["shards_cpu_" + shape.name] =
         figure.standings[1].cpu_us / figure.standings[0].cpu_us;
   }
@@ -105,12 +86,12 @@ void CompareKeys(const Plan& plan, Findings& findings) {
   PrintHeader();
   const Variant few("100 k keys", 0, kFewKeys);
   const Variant many("10 M keys", 0, kManyKeys);
-  many.AwaitRest();
+  AwaitRest(many.pids());
   for (const Shape& shape : Shapes()) {
-    const Figure& figure =
-        Add(findings,
-            Measure(shape.name, {few.Under(shape, plan.seconds), many.Under(shape, plan.seconds)},
-                    plan.rounds));
+    const Figure& figure = AddFigure(
+        findings,
+        Measure(shape.name, {few.Under(shape, plan.seconds), many.Under(shape, plan.seconds)},
+                plan.rounds));
     findings.ratios["keys_" + shape.name] =
         figure.standings[1].typical.per_second / figure.standings[0].typical.per_second;
   }

@@ -7,16 +7,20 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
+#include <cstdint>
 #include <fstream>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/synchronization/mutex.h"
 #include "tests/bench/versus/comparison.h"
 #include "tests/bench/versus/echo.h"
+#include "tests/bench/versus/expiry.h"
 #include "tests/bench/versus/findings.h"
 #include "tests/bench/versus/itself.h"
 #include "tests/bench/versus/plot.h"
+#include "tests/bench/versus/scans.h"
 #include "tests/support/files.h"
 
 namespace kvd::bench {
@@ -27,6 +31,13 @@ struct Options {
   bool quick = false;
   bool shards = false;
   bool keys = false;
+
+  // Numbers of keys, for a run each.
+  std::vector<uint64_t> ttl;
+  std::vector<uint64_t> expiring;
+  std::vector<uint64_t> tombstones;
+  std::vector<uint64_t> scans;
+
   std::string from;
   std::string json;
   std::string table;
@@ -39,6 +50,15 @@ void AddTo(CLI::App& app, Options& options) {
   app.add_flag("--quick", options.quick, "Three rounds of two seconds: under five minutes");
   app.add_flag("--shards", options.shards, "Only kvd of two shards beside kvd of one");
   app.add_flag("--keys", options.keys, "Only kvd with ten million keys beside kvd with few");
+  const auto add_sizes = [&](const char* name, std::vector<uint64_t>& sizes, const char* help) {
+    app.add_option(name, sizes, help)
+        ->delimiter(',')
+        ->check(CLI::Range(kScanLength, 1'000'000'000U));
+  };
+  add_sizes("--ttl", options.ttl, "Only puts with and without a TTL, over so many keys");
+  add_sizes("--expiring", options.expiring, "Only gets while so many keys expire in one second");
+  add_sizes("--tombstones", options.tombstones, "Only gets while so many deleted keys are scanned");
+  add_sizes("--scans", options.scans, "Only scans beside etcd and Redis, over so many keys");
   app.add_option("--json", options.json, "Write figures and ratios to this file");
   app.add_option("--table", options.table, "Write the main figures to this file, in Markdown");
   app.add_option("--plot", options.plot, "Draw throughput and p99 to this file, a PNG");
@@ -62,7 +82,12 @@ bool CanWrite(const Options& options) {
 
 Findings MeasureAll(const Options& options) {
   Findings findings{.seconds = options.plan.seconds, .rounds = options.plan.rounds};
-  const bool all = !options.shards && !options.keys;
+  for (const uint64_t keys : options.ttl) CompareTtl(options.plan, keys, findings);
+  for (const uint64_t keys : options.expiring) MeasureMassExpiry(options.plan, keys, findings);
+  for (const uint64_t keys : options.tombstones)
+    MeasureTombstoneScans(options.plan, keys, findings);
+  for (const uint64_t keys : options.scans) CompareScans(options.plan, keys, findings);
+  const bool all = !options.shards && !options.keys && findings.itself.empty();
   if (all) findings = Compare(options.plan);
   if (options.shards || (all && !options.quick)) CompareShards(options.plan, findings);
   if (options.keys || (all && !options.quick)) CompareKeys(options.plan, findings);

@@ -1,0 +1,56 @@
+#include "tests/bench/versus/kvd_trio.h"
+
+#include <utility>
+
+#include "client/pipeline.h"
+#include "common/check.h"
+#include "tests/support/eventually.h"
+#include "tests/support/http.h"
+
+namespace kvd::bench {
+
+KvdTrio::KvdTrio()
+    : cluster_({.http = true}),
+      access_{.endpoints = {cluster_.address(1), cluster_.address(2), cluster_.address(3)},
+              .timeout = testing::kTimeout},
+      client_(*client::Client::Open(access_)) {
+  for (int node = 1; node <= cluster_.size(); ++node) pids_.push_back(cluster_.process(node).pid());
+}
+
+void KvdTrio::Write(uint64_t count,
+                    const std::function<client::BatchItem(uint64_t)>& item_of) const {
+  constexpr size_t kBatchItems = 200;
+  const KeyPlacement placement = client_.GetRing()->key_placement();
+  auto pipeline = client::Pipeline::Open(access_, {.max_underway = 32});
+  const auto send = [&](std::vector<client::BatchItem>& items) {
+    pipeline->Batch(std::exchange(items, {}),
+                    [](const client::Result<client::BatchAnswer>& answer) {
+                      KVD_CHECK(answer->written(), "a batch without conditions is written");
+                    });
+  };
+  std::vector<std::vector<client::BatchItem>> batches(placement.partitions);
+  for (uint64_t number = 0; number < count; ++number) {
+    client::BatchItem item = item_of(number);
+    auto& batch = batches[placement.PartitionOf(item.key).value];
+    batch.push_back(std::move(item));
+    if (batch.size() == kBatchItems) send(batch);
+  }
+  for (auto& batch : batches) {
+    if (!batch.empty()) send(batch);
+  }
+  pipeline->AwaitAll();
+}
+
+double KvdTrio::SumOf(const std::string& metric) const {
+  const std::string line = "\n" + metric + " ";
+  double sum = 0;
+  for (int node = 1; node <= cluster_.size(); ++node) {
+    const std::string page = testing::HttpGet(cluster_.http_address(node), "/metrics").body;
+    const size_t at = page.find(line);
+    KVD_CHECK(at != std::string::npos, "a node does not export " + metric);
+    sum += std::stod(page.substr(at + line.size()));
+  }
+  return sum;
+}
+
+}  // namespace kvd::bench
