@@ -40,9 +40,11 @@ std::string PeerAddressOf(const std::string& name) {
 // These are not drawn with the rest, which is as it was before there were any: so that seeds stay.
 // The first release answers a request id without a look at what it comes with.
 Swarm SwarmFor(const RunOptions& options, Random& random) {
+  // A slow clock does harm only at the first owner of a partition, which few seeds would draw.
+  const bool needs_wrong_clocks = options.sabotage == Sabotage::kTrustSlowClock;
   Swarm swarm = DrawSwarm(random, {.seed = options.seed,
                                    .nemesis = options.nemesis,
-                                   .fault = options.fault,
+                                   .fault = needs_wrong_clocks ? "wrong-clocks" : options.fault,
                                    .is_long = options.is_long});
   const bool forgets = options.sabotage == Sabotage::kForgetPurposes;
   if (options.seed % 4 == 0) swarm.max_shards = 3;

@@ -231,6 +231,8 @@ void Truth::JudgeLag(const node::Operation& operation, UnixMillis arrived,
                      const node::Answer& answer) {
   if (!clocks_.MustKeepTime(answer.partition)) return;
   const auto expect_recent = [&](UnixMillis time, std::string_view what) {
+    if (time < arrived)
+      world_.Trace("truth", fmt::format("a key {} {} ms ago", what, arrived - time));
     if (time + kMaxLagMs + clocks_.Drift() >= arrived) return;
     Fail(answer.partition,
          fmt::format("{} at {} {} {} ms before the request arrived", Quoted(KeyOf(operation)),
