@@ -7,7 +7,8 @@
 //
 // The lock is a key with a TTL, which is put if it is absent. A thread renews it after each third
 // of the TTL. The holder counts the lock as lost when 90 % of the TTL have passed since it first
-// sent the last successful renewal. The remaining tenth allows for the drift of the nodes' clocks.
+// sent the last successful renewal. The remaining tenth must cover the drift of the nodes' clocks
+// and the delay of their heartbeats, by which a key can end early.
 //
 // A process can be paused between held() and what it does next. The protected resource should
 // therefore refuse a token() that is lower than one it has seen.

@@ -119,7 +119,7 @@ TEST_F(ExpiryOnNodesTest, EveryNodeSetsKeepsAndChangesEnds) {
     EXPECT_EQ(at.Get("k")->entry.value().value, "3");
 
     const auto sent_at = std::chrono::steady_clock::now();
-    EXPECT_TRUE(at.Touch("k", {.expiry = Expiry::Ttl(500ms)})->version);
+    EXPECT_TRUE(at.Touch("k", {.expiry = Expiry::Ttl(1200ms)})->version);
     EXPECT_TRUE(Eventually([&] { return !at.Get("k")->entry; }));
     EXPECT_GT(std::chrono::steady_clock::now() - sent_at, 100ms);
     EXPECT_FALSE(at.Touch("k", {.expiry = Expiry::Ttl(1h)})->version) << "it does not come back";
