@@ -184,6 +184,10 @@ class PartitionSnapshot {
       uint64_t from, size_t max_sessions) const = 0;
 };
 
+// See range_reader.h.
+class RangeReader;
+struct RangeOptions;
+
 class Store {
  public:
   virtual ~Store() = default;
@@ -228,6 +232,10 @@ class Store {
                                                               const DueKey& from,
                                                               UnixMillis through,
                                                               size_t max_entries) const = 0;
+
+  // A range of the partition as of its latest applied record. Reads nothing from the disk yet.
+  [[nodiscard]] virtual std::unique_ptr<RangeReader> OpenRange(
+      PartitionId partition, const RangeOptions& options) const = 0;
 
   // Every partition that has an applied record, in order.
   [[nodiscard]] virtual StatusOr<std::vector<PartitionId>> Partitions() const = 0;

@@ -201,7 +201,7 @@ StatusOr<std::optional<StoredValue>> WriteBackStore::Get(PartitionId partition,
                                                          Generation generation,
                                                          std::string_view key) const {
   {
-    const absl::MutexLock lock(&mu_);
+    const absl::ReaderMutexLock lock(&mu_);
     if (const auto* kept = FindKept(partition, generation, key)) return *kept;
   }
   return behind_.Get(partition, generation, key);
@@ -220,10 +220,10 @@ StatusOr<std::optional<StoredHead>> WriteBackStore::Head(PartitionId partition,
 // Whoever has the lock may be handing on, and wait for the disk.
 std::optional<KnownValue> WriteBackStore::Peek(PartitionId partition, Generation generation,
                                                std::string_view key) const {
-  if (!mu_.TryLock()) return std::nullopt;
+  if (!mu_.ReaderTryLock()) return std::nullopt;
   std::optional<KnownValue> known;
   if (const auto* kept = FindKept(partition, generation, key)) known = KnownValue{*kept};
-  mu_.Unlock();
+  mu_.ReaderUnlock();
   if (known) return known;
   return behind_.Peek(partition, generation, key);
 }

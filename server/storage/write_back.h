@@ -54,6 +54,9 @@ class WriteBackStore final : public Store {
                                                       const DueKey& from, UnixMillis through,
                                                       size_t max_entries) const override
       ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] std::unique_ptr<RangeReader> OpenRange(PartitionId partition,
+                                                       const RangeOptions& options) const override
+      ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] StatusOr<std::vector<PartitionId>> Partitions() const override
       ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] StatusOr<std::optional<AppliedRecord>> Applied(PartitionId partition,
@@ -94,7 +97,7 @@ class WriteBackStore final : public Store {
   [[nodiscard]] const std::optional<StoredValue>* FindKept(PartitionId partition,
                                                            Generation generation,
                                                            std::string_view key) const
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+      ABSL_SHARED_LOCKS_REQUIRED(mu_);
   [[nodiscard]] Status HandOn(PartitionId partition) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   [[nodiscard]] Status HandOnAll() const ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] Status MakeRoom() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

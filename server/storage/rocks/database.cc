@@ -264,7 +264,7 @@ StatusOr<std::optional<Database::Record>> Database::FirstWith(rocksdb::ReadOptio
     first = Record{.key = std::string(key), .value = std::string(value)};
     return false;
   };
-  KVD_RETURN_IF_ERROR(VisitWith(std::move(options), from, to, take));
+  KVD_RETURN_IF_ERROR(VisitWith(std::move(options), from, to, take).status());
   return first;
 }
 
@@ -275,16 +275,29 @@ rocksdb::ReadOptions Database::Moment::options() const {
 }
 
 Status Database::Visit(const std::string& from, const std::string& to, const Visitor& visit) const {
-  return VisitWith({}, from, to, visit);
+  return VisitWith({}, from, to, visit).status();
 }
 
 Status Database::Visit(const Moment& moment, const std::string& from, const std::string& to,
                        const Visitor& visit) const {
-  return VisitWith(moment.options(), from, to, visit);
+  return VisitWith(moment.options(), from, to, visit).status();
 }
 
-Status Database::VisitWith(rocksdb::ReadOptions options, const std::string& from,
-                           const std::string& to, const Visitor& visit) const {
+StatusOr<std::optional<std::string>> Database::VisitUncached(const Moment& moment,
+                                                             const std::string& from,
+                                                             const std::string& to,
+                                                             uint64_t max_skips,
+                                                             const Visitor& visit) const {
+  rocksdb::ReadOptions options = moment.options();
+  options.fill_cache = false;
+  options.max_skippable_internal_keys = max_skips;
+  return VisitWith(std::move(options), from, to, visit);
+}
+
+StatusOr<std::optional<std::string>> Database::VisitWith(rocksdb::ReadOptions options,
+                                                         const std::string& from,
+                                                         const std::string& to,
+                                                         const Visitor& visit) const {
   KVD_RETURN_IF_ERROR(Check());
   const rocksdb::Slice lower(from);
   const rocksdb::Slice upper(to);
@@ -292,9 +305,14 @@ Status Database::VisitWith(rocksdb::ReadOptions options, const std::string& from
       db_->NewIterator(Bounded(lower, upper, std::move(options))));
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     KVD_ASSIGN_OR_RETURN(const bool go_on, visit(View(it->key()), View(it->value())));
-    if (!go_on) return OkStatus();
+    if (!go_on) return std::nullopt;
   }
-  return it->status().ok() ? OkStatus() : ReadError(it->status());
+  if (it->status().ok()) return std::nullopt;
+  if (!it->status().IsIncomplete()) return ReadError(it->status());
+  std::string stopped;
+  const rocksdb::Status told = it->GetProperty("rocksdb.iterator.internal-key", &stopped);
+  if (!told.ok()) return ReadError(told);
+  return stopped;
 }
 
 uint64_t Database::BytesIn(const std::string& from, const std::string& to) const {

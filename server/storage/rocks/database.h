@@ -107,6 +107,14 @@ class Database {
   [[nodiscard]] Status Visit(const Moment& moment, const std::string& from, const std::string& to,
                              const Visitor& visit) const;
 
+  // Likewise, and leaves the cache as it is. Gives up after `max_skips` deleted or overwritten
+  // records in a row, and then answers a key below which it has shown everything.
+  [[nodiscard]] StatusOr<std::optional<std::string>> VisitUncached(const Moment& moment,
+                                                                   const std::string& from,
+                                                                   const std::string& to,
+                                                                   uint64_t max_skips,
+                                                                   const Visitor& visit) const;
+
   // Of the files, what [from, to) takes, about.
   [[nodiscard]] uint64_t BytesIn(const std::string& from, const std::string& to) const;
 
@@ -135,8 +143,10 @@ class Database {
            std::shared_ptr<const EventCounters> event_counters,
            std::shared_ptr<rocksdb::SstFileManager> files, std::unique_ptr<rocksdb::DB> db);
 
-  [[nodiscard]] Status VisitWith(rocksdb::ReadOptions options, const std::string& from,
-                                 const std::string& to, const Visitor& visit) const;
+  [[nodiscard]] StatusOr<std::optional<std::string>> VisitWith(rocksdb::ReadOptions options,
+                                                               const std::string& from,
+                                                               const std::string& to,
+                                                               const Visitor& visit) const;
   [[nodiscard]] StatusOr<std::optional<Record>> FirstWith(rocksdb::ReadOptions options,
                                                           const std::string& from,
                                                           const std::string& to) const;

@@ -19,6 +19,7 @@
 #include "server/storage/record.h"
 #include "server/storage/rocks/database.h"
 #include "server/storage/rocks/reclaimer.h"
+#include "server/storage/rocks/rocks_range.h"
 
 namespace kvd::storage {
 namespace {
@@ -170,6 +171,10 @@ class RocksStore : public StoreOnDisk {
   [[nodiscard]] StatusOr<std::vector<DueKey>> ScanDue(PartitionId partition, Generation generation,
                                                       const DueKey& from, UnixMillis through,
                                                       size_t max_entries) const override;
+  [[nodiscard]] std::unique_ptr<RangeReader> OpenRange(PartitionId partition,
+                                                       const RangeOptions& options) const override {
+    return std::make_unique<RocksRange>(*db_, partition, options.range);
+  }
   [[nodiscard]] StatusOr<std::vector<PartitionId>> Partitions() const override;
   [[nodiscard]] StatusOr<std::optional<AppliedRecord>> Applied(PartitionId partition,
                                                                Tier tier) const override;

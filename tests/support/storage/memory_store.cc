@@ -10,6 +10,7 @@
 
 #include "common/check.h"
 #include "common/hash.h"
+#include "server/storage/range_reader.h"
 
 namespace kvd::storage {
 namespace {
@@ -18,6 +19,32 @@ namespace {
 constexpr Generation kBeyond = std::numeric_limits<Generation>::max();
 
 constexpr uint64_t kBytesPerValue = 32;  // About what a record on disk adds to key and value.
+
+class MemoryRange final : public RangeReader {
+ public:
+  MemoryRange(StatusOr<std::unique_ptr<PartitionSnapshot>> snapshot, KeyRange range)
+      : snapshot_(std::move(snapshot)), range_(std::move(range)) {}
+
+  [[nodiscard]] StatusOr<AppliedRecord> Applied() const override {
+    KVD_RETURN_IF_ERROR(snapshot_.status());
+    return (*snapshot_)->applied();
+  }
+
+  [[nodiscard]] Status Visit(Generation /*generation*/, const Visitor& visit) const override {
+    KVD_RETURN_IF_ERROR(snapshot_.status());
+    for (std::string from = range_.start;;) {
+      KVD_ASSIGN_OR_RETURN(const auto found, (*snapshot_)->Scan(from, 1));
+      if (found.empty()) return OkStatus();
+      const auto& [key, value] = found.front();
+      if (!range_.Contains(key) || !visit(RangeRecordOf(key, value))) return OkStatus();
+      from = key + '\0';
+    }
+  }
+
+ private:
+  const StatusOr<std::unique_ptr<PartitionSnapshot>> snapshot_;
+  const KeyRange range_;
+};
 
 }  // namespace
 
@@ -209,6 +236,11 @@ StatusOr<std::vector<DueKey>> MemoryStore::ScanDue(PartitionId partition, Genera
     if (entries.size() == max_entries || entries.back().due > through) break;
   }
   return entries;
+}
+
+std::unique_ptr<RangeReader> MemoryStore::OpenRange(PartitionId partition,
+                                                    const RangeOptions& options) const {
+  return std::make_unique<MemoryRange>(OpenSnapshot(partition), options.range);
 }
 
 StatusOr<std::vector<PartitionId>> MemoryStore::Partitions() const {

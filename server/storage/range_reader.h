@@ -1,0 +1,59 @@
+// Reads a range of keys of one partition as it stood at one moment, for the scans of clients. It
+// leaves caches and write-back memory as they are, and its caller can stop it after a bounded
+// amount of work, however many deleted keys the range has.
+//
+// Threading: a reader is confined to one thread, and does not outlive its store.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string_view>
+
+#include "common/key_range.h"
+#include "common/status.h"
+#include "server/storage/store.h"
+
+namespace kvd::storage {
+
+struct RangeOptions {
+  KeyRange range = {};  // Not empty.
+  bool values = true;   // False: the bytes of values may be left out.
+
+  // How much the caller needs at most, about. See RangeReader::cut().
+  uint64_t max_keys = 0;
+  uint64_t max_bytes = 0;
+};
+
+// Valid during the call of the visitor.
+struct RangeRecord {
+  std::string_view key;
+
+  // nullopt: only a mark of progress among deleted keys. All keys below `key` were shown, and `key`
+  // is above the start of the range.
+  std::optional<StoredHead> head = {};
+  std::string_view value = {};
+};
+
+[[nodiscard]] inline RangeRecord RangeRecordOf(std::string_view key, const StoredValue& stored) {
+  return {key, StoredHead{stored.version, stored.value.size(), stored.expires_at}, stored.value};
+}
+
+class RangeReader {
+ public:
+  virtual ~RangeReader() = default;
+
+  // A default record if the partition was never applied. May block on the disk.
+  [[nodiscard]] virtual StatusOr<AppliedRecord> Applied() const = 0;
+
+  // Shows the records in order, expired ones too, until `visit` answers false. May block on the
+  // disk. REQUIRES: `generation` is that of Applied().
+  using Visitor = std::function<bool(const RangeRecord&)>;
+  [[nodiscard]] virtual Status Visit(Generation generation, const Visitor& visit) const = 0;
+
+  // If not empty, the reader shows only the keys below this one, which is above the start of the
+  // range. The rest would have taken more memory than the options ask for.
+  [[nodiscard]] virtual std::string_view cut() const { return {}; }
+};
+
+}  // namespace kvd::storage

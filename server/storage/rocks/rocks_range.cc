@@ -1,0 +1,51 @@
+#include "server/storage/rocks/rocks_range.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "server/storage/keys.h"
+#include "server/storage/record.h"
+
+namespace kvd::storage {
+namespace {
+
+// Deleted and overwritten records between two marks of progress.
+constexpr uint64_t kSkipsPerMark = 256;
+
+}  // namespace
+
+StatusOr<AppliedRecord> RocksRange::Applied() const {
+  KVD_ASSIGN_OR_RETURN(const auto bytes, db_.Get(moment_.options(), AppliedKey(partition_)));
+  if (!bytes) return AppliedRecord();
+  return DecodeApplied(partition_, *bytes);
+}
+
+Status RocksRange::Visit(Generation generation, const Visitor& visit) const {
+  std::string unseen = DataKey(partition_, generation, range_.start);  // All below it was shown.
+  const std::string end = range_.end.empty() ? EndOfValues(partition_, generation)
+                                             : DataKey(partition_, generation, range_.end);
+  const auto show = [&](std::string_view data_key, std::string_view record) -> StatusOr<bool> {
+    unseen.assign(data_key).push_back('\0');
+    const std::string_view key = UserKey(data_key);
+    KVD_ASSIGN_OR_RETURN(const StoredValue value, DecodeStoredValue(partition_, key, record));
+    return visit(RangeRecordOf(key, value));
+  };
+  uint64_t max_skips = kSkipsPerMark;
+  while (unseen < end) {
+    const std::string from = unseen;
+    KVD_ASSIGN_OR_RETURN(const auto stopped,
+                         db_.VisitUncached(moment_, from, end, max_skips, show));
+    if (!stopped) break;
+    if (*stopped <= unseen) {
+      max_skips *= 2;  // All were versions of one key.
+      continue;
+    }
+    unseen = *stopped;
+    if (!visit({.key = UserKey(unseen)})) break;
+  }
+  return OkStatus();
+}
+
+}  // namespace kvd::storage

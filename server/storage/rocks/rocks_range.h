@@ -1,0 +1,28 @@
+// A range of one partition in a RocksDB snapshot. Private to rocks/.
+//
+// Threading: as RangeReader.
+#pragma once
+
+#include <utility>
+
+#include "server/storage/range_reader.h"
+#include "server/storage/rocks/database.h"
+
+namespace kvd::storage {
+
+class RocksRange final : public RangeReader {
+ public:
+  RocksRange(const Database& db, PartitionId partition, KeyRange range)
+      : db_(db), moment_(db), partition_(partition), range_(std::move(range)) {}
+
+  [[nodiscard]] StatusOr<AppliedRecord> Applied() const override;
+  [[nodiscard]] Status Visit(Generation generation, const Visitor& visit) const override;
+
+ private:
+  const Database& db_;
+  const Database::Moment moment_;
+  const PartitionId partition_;
+  const KeyRange range_;
+};
+
+}  // namespace kvd::storage
