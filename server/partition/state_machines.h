@@ -72,6 +72,9 @@ class StateMachines {
     return store_.Peek(partition, generation, key);
   }
 
+  // For ReadPage() (scan_read.h). Threading: thread-safe.
+  [[nodiscard]] const storage::Store& store() const { return store_; }
+
   // How far a partition is applied; a default record if it never was.
   [[nodiscard]] const storage::AppliedRecord& applied(PartitionId partition) const;
 

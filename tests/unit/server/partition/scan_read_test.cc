@@ -1,0 +1,94 @@
+#include "server/partition/scan_read.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "tests/support/storage/memory_store.h"
+
+namespace kvd::partition {
+namespace {
+
+// Keys are letters. Partition 0 has a, b, e, f, and partition 1 has c, d, g. Their time is 100.
+class ScanReadTest : public ::testing::Test {
+ protected:
+  ScanReadTest() {
+    Fill(0, "abef");
+    Fill(1, "cdg");
+  }
+
+  void Fill(uint32_t number, const std::string& keys, UnixMillis end = 0) {
+    storage::StoreBatch batch;
+    for (const char key : keys) {
+      batch.Add(storage::StoreBatch::Put{PartitionId{number}, 1, {key}, {5, "123456789", end}});
+    }
+    batch.Add(storage::StoreBatch::SetApplied{PartitionId{number}, {.index = 5, .time = 100}});
+    ASSERT_TRUE(store_.Write(batch).ok());
+  }
+
+  ScanRead Read() { return ReadPage(store_, query_, sources_, pace_).value(); }
+
+  // "ab|c": a and b, and it goes on at c.
+  std::string Page() {
+    const ScanPage page = Read().page;
+    std::string shown;
+    for (const ScanEntry& entry : page.entries) shown += entry.key;
+    return shown + "|" + page.next;
+  }
+
+  storage::MemoryStore store_;
+  ScanQuery query_{.limit = 7, .max_bytes = 70};
+  std::vector<ScanSource> sources_{{PartitionId{0}, 5}, {PartitionId{1}, 5}};
+  ScanPace pace_;
+};
+
+TEST_F(ScanReadTest, APageHasTheSmallestKeysThatFitAndOneAtLeast) {
+  EXPECT_EQ(Page(), "abcdefg|");
+  query_.limit = 3;
+  EXPECT_EQ(Page(), "abc|d");
+  query_.max_bytes = 29;
+  EXPECT_EQ(Page(), "ab|c");
+  query_.max_bytes = 1;
+  EXPECT_EQ(Page(), "a|b");
+}
+
+TEST_F(ScanReadTest, NothingBehindTheEndOfThePageIsLookedAt) {
+  query_.limit = 1;
+  EXPECT_EQ(Read().records, 2U);
+}
+
+TEST_F(ScanReadTest, ALateReadEndsWhereAllPartitionsHaveBeenRead) {
+  pace_ = {.is_late = [] { return true; }, .min_steps = 1};
+  query_.range.start = "b";
+  EXPECT_EQ(Page(), "bc|d");
+}
+
+TEST_F(ScanReadTest, EntriesHoldWhatIsWanted) {
+  EXPECT_EQ(Read().page.entries.at(0), (ScanEntry{"a", "123456789", 5, 9}));
+  query_.want = ScanWant::kHeads;
+  EXPECT_EQ(Read().page.entries.at(0), (ScanEntry{"a", "", 5, 9}));
+  query_.want = ScanWant::kKeys;
+  EXPECT_EQ(Read().page.entries.at(0), ScanEntry{"a"});
+  query_ = {.limit = 1, .max_bytes = 1, .want = ScanWant::kCount};
+  sources_.pop_back();
+  EXPECT_EQ(Read().page, (ScanPage{.count = 4, .partitions = {PartitionId{0}}}));
+}
+
+TEST_F(ScanReadTest, TheTimeOfThePartitionHidesExpiredKeys) {
+  Fill(0, "a", 100);
+  Fill(0, "b", 200);
+  Fill(0, "e", 101);
+  EXPECT_EQ(Page(), "bcdefg|");
+  EXPECT_EQ(Read().earliest_ends, (std::map<PartitionId, UnixMillis>{{PartitionId{0}, 101}}));
+}
+
+TEST_F(ScanReadTest, ADeletedReplicaIsNotTakenForAnEmptyOne) {
+  storage::StoreBatch batch;
+  batch.Add(storage::StoreBatch::DropPartition{PartitionId{0}});
+  ASSERT_TRUE(store_.Write(batch).ok());
+  EXPECT_EQ(Read().page.partitions, std::vector{PartitionId{1}});
+}
+
+}  // namespace
+}  // namespace kvd::partition
