@@ -81,6 +81,10 @@ void AddGroups(MetricsPage& page, const node::Counts& counts) {
 void AddCounts(MetricsPage& page, const node::Counts& counts) {
   AddCounter(page, "kvd_node_forwards_total",
              "Times that an operation was sent to its owner on another node.", counts.forwards);
+  AddCounter(page, "kvd_node_scan_records_total", "Stored keys that this node looked at for scans.",
+             counts.scan_records);
+  page.AddGauge("kvd_node_scans_waiting", "Scans of clients that wait behind other scans.",
+                static_cast<double>(counts.scans_waiting));
   AddCounter(page, "kvd_partition_duplicates_total",
              "Entries applied here that did nothing, because their request had been decided.",
              counts.duplicates);

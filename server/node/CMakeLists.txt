@@ -6,8 +6,8 @@ kvd_room(server/node
           node.cc operation.cc peer_incarnations.cc peer_outbox.cc peers.cc read_confirmations.cc
           readiness.cc recovery.cc refusals.cc replica_lifecycle.cc replica_registry.cc replicas.cc
           request_answers.cc request_execution.cc request_router.cc requests.cc routing_table.cc
-          shard.cc slow_log.cc snapshots.cc system_group.cc system_group_client.cc
-          transfer_budget.cc view.cc
+          scan.cc scan_executor.cc scan_gatherer.cc shard.cc slow_log.cc snapshots.cc
+          system_group.cc system_group_client.cc transfer_budget.cc view.cc
   DEPS kvd::common kvd::heartbeat kvd::partition kvd::raft kvd::storage kvd::topology
        absl::btree
   PRIVATE fmt::fmt)

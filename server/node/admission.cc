@@ -141,12 +141,23 @@ std::optional<Refusal> RefuseNames(const Administer& asked) {
   return std::visit(RefuseNamesOf{}, start->change);
 }
 
+// What an operation without keys holds.
+uint64_t RangeBytesOf(const Operation& operation) {
+  const auto of = [](const ScanQuery& query) {
+    return query.range.start.size() + query.range.end.size();
+  };
+  if (const auto* scan = std::get_if<Scan>(&operation)) return of(scan->query);
+  const auto* part = std::get_if<ScanPart>(&operation);
+  return part != nullptr ? of(part->query) + sizeof(PartitionId) * part->partitions.size() : 0;
+}
+
 }  // namespace
 
 uint64_t SizeOf(const Operation& operation) {
   constexpr uint64_t kOverhead = 512;  // Of each key.
   const partition::KeyUses keys = KeysOf(operation);
-  uint64_t bytes = kOverhead * std::max<size_t>(keys.size(), 1);
+  if (keys.empty()) return kOverhead + RangeBytesOf(operation);
+  uint64_t bytes = kOverhead * keys.size();
   for (const partition::KeyUse& use : keys) bytes += use.bytes();
   return bytes;
 }
@@ -181,6 +192,12 @@ std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t un
 
 std::optional<Refusal> Admission::RefuseSizes(const Operation& operation) const {
   if (const auto* asked = std::get_if<Administer>(&operation)) return RefuseNames(*asked);
+  if (const auto* scan = std::get_if<Scan>(&operation)) {
+    return RefuseScan(*scan, *context_.topology);
+  }
+  if (const auto* part = std::get_if<ScanPart>(&operation)) {
+    return RefuseScan(*part, *context_.topology);
+  }
   const partition::KeyUses keys = KeysOf(operation);
   for (const partition::KeyUse& use : keys) {
     if (auto refusal = RefuseKey(use.key, limits_)) return refusal;

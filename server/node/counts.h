@@ -35,6 +35,9 @@ struct Counts {
 
   uint64_t expired = 0;            // Keys that the replicas here cleared up.
   uint64_t expiry_backlog_ms = 0;  // How far sweeps are behind, in the worst partition owned here.
+
+  uint64_t scan_records = 0;   // Looked at for scans.
+  uint64_t scans_waiting = 0;  // For their turn, now.
 };
 
 // Adds what another shard of the same node counted.
@@ -46,6 +49,8 @@ inline void Merge(Counts& first, const Counts& other) {
   }
   first.groups.commits.Add(other.groups.commits);
   first.led += other.led;
+  first.scan_records += other.scan_records;
+  first.scans_waiting += other.scans_waiting;
   first.late = std::max(first.late, other.late);
   first.expired += other.expired;
   first.expiry_backlog_ms = std::max(first.expiry_backlog_ms, other.expiry_backlog_ms);

@@ -14,6 +14,7 @@
 #include "common/types.h"
 #include "server/node/messages.h"
 #include "server/node/requests.h"
+#include "server/node/scan_work.h"
 #include "server/partition/state_machines.h"
 #include "server/partition/transfers.h"
 #include "server/raft/replica.h"
@@ -80,6 +81,8 @@ struct ShardMessage {
   std::optional<topology::Topology> topology;              // On the disk, and in force from now on.
   std::optional<topology::IncarnationTable> incarnations;  // Of the other nodes, on the disk.
   Membership membership;
+  std::vector<ScanOrder> scan_orders = {};
+  std::vector<ScanResult> scan_results = {};
 };
 
 using CallAnswer = std::pair<CallId, Answer>;
@@ -97,6 +100,9 @@ struct Effects {
   std::vector<ChunkWrite> chunk_writes;
   std::vector<partition::StreamId> chunk_closes;
   std::vector<InstallJob> installs;
+
+  // In any order with all other work on the disk.
+  std::vector<ScanJob> scans;
 
   // Their replicas here were removed, durably: delete their data, behind everything above, then
   // call OnDropped().

@@ -132,6 +132,8 @@ void Node::OnShardMessage(ShardMessage message, Instant now) {
     founding_.TakeOver(*std::move(message.topology));
     OnTopology(now);
   }
+  for (ScanOrder& order : message.scan_orders) scan_gatherer_.OnOrder(std::move(order));
+  for (ScanResult& result : message.scan_results) scan_gatherer_.OnResult(std::move(result));
   if (membership_.has_left()) return;
   KVD_CHECK(peers_.has_value(), "the topology comes before what depends on it");
   if (message.incarnations) {
@@ -294,6 +296,11 @@ void Node::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> v
   requests_.OnRead(ticket, std::move(value));
 }
 
+void Node::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read, Instant now) {
+  context_.now = now;
+  scan_executor_.OnScanned(ticket, std::move(read));
+}
+
 void Node::OnFetched(PartitionId partition, ReplicaId follower,
                      std::vector<storage::LogEntry> entries, Instant now) {
   context_.now = now;
@@ -392,13 +399,20 @@ void Node::Settle() {
       if (replica != nullptr) replica->OnSnapshotSent(follower, std::move(sent));
     }
     SettleSystemGroup();
-  } while (replicas_->HasEffects() || requests_.MayConfirm());
+    SettleScans();
+  } while (replicas_->HasEffects() || requests_.MayConfirm() || !requests_.scans().empty());
 }
 
 void Node::SettleReplicas() {
   const Replicas::Happened happened =
       replicas_->Collect(effects_, [this](NodeId peer) -> Frame& { return outbox_.FrameTo(peer); });
-  for (const auto& [partition, read] : happened.reads) requests_.OnConfirmed(partition, read);
+  for (const auto& [partition, read] : happened.reads) {
+    if (ScanExecutor::IsOfScan(read.id)) {
+      scan_executor_.OnConfirmed(read);
+    } else {
+      requests_.OnConfirmed(partition, read);
+    }
+  }
   for (const raft::ReadId read : happened.lost_reads) requests_.OnReadLost(read);
   for (const PartitionId partition : happened.leader_changed) {
     // If this node loses the leader, others may still hear it.
@@ -415,6 +429,16 @@ void Node::SettleReplicas() {
     snapshots_.Want(partition, replicas_->Find(partition)->self().id, follower, context_.now);
   }
   if (!happened.leader_changed.empty()) disk_.SpareFullDisks(context_.now);
+}
+
+void Node::SettleScans() {
+  if (!requests_.scans().empty()) {
+    ScanInbox inbox = std::exchange(requests_.scans(), {});
+    for (ScanResult& result : inbox.results) scan_gatherer_.OnResult(std::move(result));
+    for (const Ticket scan : inbox.scans) scan_gatherer_.OnScan(scan);
+    for (const Ticket part : inbox.parts) scan_executor_.OnPart(part);
+  }
+  scan_executor_.ReadReady();
 }
 
 void Node::SettleSystemGroup() {

@@ -5,6 +5,7 @@
 // Node hands each event to the parts that it concerns, in order, until nothing follows from it:
 //
 //   what clients ask       RequestRouter, with Admission, RoutingTable (who owns a partition)
+//   scans                  ScanGatherer for clients, ScanExecutor as an owner
 //   who is in the cluster  ClusterMembership, SystemGroupClient; SystemGroup, if it is led here
 //   the replicas here      Replicas, ReplicaLifecycle, Snapshots
 //   peers                  Peers (who is reachable), PeerIncarnations, PeerOutbox, Heartbeats
@@ -47,6 +48,8 @@
 #include "server/node/replicas.h"
 #include "server/node/request_router.h"
 #include "server/node/routing_table.h"
+#include "server/node/scan_executor.h"
+#include "server/node/scan_gatherer.h"
 #include "server/node/snapshots.h"
 #include "server/node/system_group.h"
 #include "server/node/system_group_client.h"
@@ -130,6 +133,7 @@ class Node {
   void OnDurable(GroupId group, uint64_t number, Instant now);
   void OnApplied(const partition::Applied& applied, Instant now);
   void OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value, Instant now);
+  void OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read, Instant now);
   void OnFetched(PartitionId partition, ReplicaId follower, std::vector<storage::LogEntry> entries,
                  Instant now);
   void OnFlushed(const std::vector<partition::StateMachines::Truncation>& flushed, Instant now);
@@ -209,6 +213,7 @@ class Node {
   void Settle();
   void SettleReplicas();
   void SettleSystemGroup();
+  void SettleScans();
 
   Options options_;
   Context context_;
@@ -231,6 +236,8 @@ class Node {
   ReplicaLifecycle lifecycle_;
   SystemGroupClient system_client_;
   ClusterMembership membership_;
+  ScanGatherer scan_gatherer_{context_, effects_, routes_, admission_, requests_};
+  ScanExecutor scan_executor_{context_, effects_, peers_, replicas_, expiry_, requests_};
 };
 
 // The options of each of the `count` shards of a node, of those of the whole.

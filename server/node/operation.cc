@@ -13,6 +13,11 @@ struct FitsTo {
     return Operation::Outcomes::Includes(result);
   }
 
+  bool operator()(const ScanPart& part) const {
+    const auto* page = std::get_if<ScanPage>(&result);
+    return page != nullptr && IsPageOf(part, *page);
+  }
+
   bool operator()(const Administer& asked) const {
     if (std::holds_alternative<PlanChange>(asked.request)) {
       return std::holds_alternative<PlanView>(result);
@@ -33,7 +38,8 @@ struct FitsTo {
 size_t KindOf(const Operation& operation) {
   if (std::holds_alternative<Get>(operation)) return 0;
   const auto* command = std::get_if<Command>(&operation);
-  return command != nullptr ? 1 + command->mutation.index() : kAdministerKind;
+  if (command != nullptr) return 1 + command->mutation.index();
+  return std::holds_alternative<Administer>(operation) ? kAdministerKind : kScanKind;
 }
 
 partition::KeyUses KeysOf(const Operation& operation) {

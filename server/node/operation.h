@@ -17,6 +17,7 @@
 #include "common/refusal.h"
 #include "common/types.h"
 #include "server/node/admin.h"
+#include "server/node/scan.h"
 #include "server/partition/command.h"
 #include "server/partition/outcome.h"
 
@@ -50,21 +51,23 @@ struct Get {
   friend bool operator==(const Get&, const Get&) = default;
 };
 
-using Operation = std::variant<Get, Command, Administer>;
+using Operation = std::variant<Get, Command, Administer, Scan, ScanPart>;
 
-// All kinds of operations: a read, the writes, and last what operators ask.
+// All kinds of operations: a read, the writes, a scan, and last what operators ask.
 template <typename... Mutations>
 constexpr auto KindsWith(std::type_identity<std::variant<Mutations...>>) {
-  return std::array{Get::kKind, Mutations::kKind..., partition::OperationKind{.name = "admin"}};
+  return std::array{Get::kKind, Mutations::kKind..., Scan::kKind,
+                    partition::OperationKind{.name = "admin"}};
 }
 inline constexpr auto kKinds = KindsWith(std::type_identity<partition::Mutation>());
 inline constexpr size_t kAdministerKind = kKinds.size() - 1;
+inline constexpr size_t kScanKind = kAdministerKind - 1;
 
 // The place in kKinds.
 [[nodiscard]] size_t KindOf(const Operation& operation);
 
-// All keys of an operation, which point into it. They are of one partition; none: it is of the
-// system group.
+// All keys of an operation, which point into it. They are of one partition; none: it is a scan,
+// or of the system group.
 [[nodiscard]] partition::KeyUses KeysOf(const Operation& operation);
 
 // The first of them, by which an operation is routed and called; empty: it has none.
@@ -73,8 +76,15 @@ inline constexpr size_t kAdministerKind = kKinds.size() - 1;
 // What an operation came to. Writes are answered with what the state machine says, see
 // partition/outcome.h. A PlanView answers a PlanChange; Jobs a ListJobs, StartChange or AbortJob:
 // one, but to ListJobs of all; Groups a ListGroups.
-using Result =
-    std::variant<Found, Written, Absent, Refusal, Incremented, Mismatch, PlanView, Jobs, Groups>;
+using Result = std::variant<Found, Written, Absent, Refusal, Incremented, Mismatch, PlanView, Jobs,
+                            Groups, ScanPage>;
+
+// The bytes of stored data in a result, which queues and budgets count.
+[[nodiscard]] inline uint64_t DataBytesOf(const Result& result) {
+  if (const auto* found = std::get_if<Found>(&result)) return found->value.size();
+  const auto* page = std::get_if<ScanPage>(&result);
+  return page != nullptr ? page->bytes() : 0;
+}
 
 // Whether `operation` can come to `result`: peers are not trusted to know.
 [[nodiscard]] bool Fits(const Operation& operation, const Result& result);

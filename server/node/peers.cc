@@ -146,6 +146,12 @@ std::optional<Duration> Peers::HeardAgo(NodeId peer, Instant now) const {
   return now - *state->heard_at;
 }
 
+uint32_t Peers::ShardsOf(NodeId peer) const {
+  const auto found = peers_.find(peer);
+  if (found == peers_.end() || found->second.told.empty()) return 1;
+  return found->second.told.begin()->second.shard.count;
+}
+
 bool Peers::IsFit(NodeId peer) const {
   const auto it = peers_.find(peer);
   if (it == peers_.end() || it->second.told.empty()) return false;

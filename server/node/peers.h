@@ -81,6 +81,9 @@ class Peers {
   // `peer` said that it is about to stop, or should not own anything for another reason.
   [[nodiscard]] bool IsFit(NodeId peer) const;
 
+  // Into how many shards `peer` said that it is divided; 1 if it has not.
+  [[nodiscard]] uint32_t ShardsOf(NodeId peer) const;
+
   // Leadership can be given to `peer`.
   [[nodiscard]] bool MayLead(NodeId peer) const { return IsReachable(peer) && IsFit(peer); }
 

@@ -20,6 +20,14 @@ bool IsChange(const Operation& operation) {
                               std::holds_alternative<AbortJob>(asked->request));
 }
 
+Refusal BehindOtherScans(const Context& context, const Request& request) {
+  Refusal refusal = TooLate(context);
+  refusal.message =
+      fmt::format("the scan waited {} behind other scans at {}; not read; run fewer at a time",
+                  ForPeople(request.budget), context.card.name);
+  return refusal;
+}
+
 }  // namespace
 
 Refusal TooLate(const Context& context) {
@@ -47,6 +55,7 @@ Refusal DoesNotFit(const Context& context, const Request& request, NodeId peer) 
 }
 
 Refusal GaveUp(const Context& context, const RoutingTable& routes, const Request& request) {
+  if (request.is_scan()) return BehindOtherScans(context, request);
   const bool tried = request.stage == Stage::kForwarded || request.stage == Stage::kLog;
   const bool asked = request.tries > 0 || request.stage == Stage::kReading;
   if (IsChange(request.operation) && asked) {

@@ -22,6 +22,10 @@ void ConvertBase(const Context& context, const Request& request, Refusal& refusa
 void RequestAnswers::Give(const Request& request, Result result) {
   if (request.answered) return;
   if (request.is_system()) return GiveSystemGroup(request, result);
+  if (const auto* origin = std::get_if<ScanOrigin>(&request.origin)) {
+    const auto& asked = std::get<ScanPart>(request.operation).partitions;
+    return scans_.results.push_back({origin->scan, std::move(result), asked});
+  }
   if (admission_.limits().slow != Duration::zero()) NoteSlow(request, result);
   if (const auto* origin = std::get_if<ForwardOrigin>(&request.origin)) {
     ForwardReply reply{.id = origin->id, .result = std::move(result), .stale_by = request.stale_by};

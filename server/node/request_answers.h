@@ -1,5 +1,5 @@
-// Gives each result to whoever asked: a client, the node that forwarded the request, or the leader
-// of the system group. Tells in the log which operations were slow.
+// Gives each result to whoever asked: a client, the node that forwarded the request, a scan, or the
+// leader of the system group. Tells in the log which operations were slow.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -23,14 +23,15 @@ class RequestAnswers {
  public:
   RequestAnswers(const Context& context, Effects& effects, PeerOutbox& outbox,
                  const std::optional<Replicas>& replicas, const RoutingTable& routes,
-                 const Admission& admission, SystemGroup& system)
+                 const Admission& admission, SystemGroup& system, ScanInbox& scans)
       : context_(context),
         effects_(effects),
         outbox_(outbox),
         replicas_(replicas),
         routes_(routes),
         admission_(admission),
-        system_(system) {}
+        system_(system),
+        scans_(scans) {}
 
   // Answers a request, unless it says that it was answered.
   void Give(const Request& request, Result result);
@@ -49,6 +50,7 @@ class RequestAnswers {
   const RoutingTable& routes_;
   const Admission& admission_;
   SystemGroup& system_;
+  ScanInbox& scans_;
   SlowLog slow_log_;
 };
 

@@ -73,6 +73,7 @@ void RequestRouter::Execute(Ticket ticket, Instant now) {
   Request& request = *requests_.Find(ticket);
   request.owner = context_.self;
   if (request.is_write()) return ExecuteWrite(ticket, now);
+  if (request.is_scan_part()) return LeaveToScans(ticket);
   if (const auto* asked = std::get_if<Administer>(&request.operation)) {
     if (!system_.term()) return Wait(ticket, now);
     requests_.Move(ticket, Stage::kReading, now);

@@ -13,7 +13,9 @@ namespace kvd::node {
 namespace {
 
 // Refusals that another try may not meet, a little later or at another node.
-bool MayBeTriedAgain(Reason reason) {
+bool MayBeTriedAgain(const Request& request, Reason reason) {
+  // The parts of one page can fill a link. If the client repeated them all, they would again.
+  if (reason == Reason::kOverloaded) return request.is_scan_part();
   return reason == Reason::kNotOwner || reason == Reason::kNodeDraining ||
          reason == Reason::kNodeJoining || reason == Reason::kNoMajority;
 }
@@ -75,6 +77,7 @@ void RequestRouter::OnForward(NodeId peer, Forward forward, Instant now) {
 
 void RequestRouter::Route(Ticket ticket, Instant now) {
   Request& request = *requests_.Find(ticket);
+  if (request.is_scan()) return LeaveToScans(ticket);
   const raft::Replica* replica = replicas_->Find(request.partition);
   if (replica != nullptr && replica->role() == raft::Role::kLeader) return Execute(ticket, now);
   if (request.is_system()) return Finish(ticket, routes_.NotOwner(request.partition));
@@ -82,7 +85,7 @@ void RequestRouter::Route(Ticket ticket, Instant now) {
   const auto as_of = follower != nullptr ? follower->applied_as_of() : std::nullopt;
   if (request.is_stale_read() && as_of && request.awaited_end == 0) {
     request.stale_by = now - *as_of;
-    return ReadHere(ticket);
+    return request.is_scan_part() ? LeaveToScans(ticket) : ReadHere(ticket);
   }
   if (request.is_forward() && !request.is_relay()) {
     if (!request.maybe_applied) return Finish(ticket, routes_.NotOwner(request.partition));
@@ -184,7 +187,8 @@ bool RequestRouter::TryAgain(Ticket ticket, const ForwardReply& reply, Instant n
     if (base == refusal->metadata.end()) return false;
     std::get<Command>(request.operation).id->base =
         std::strtoull(base->second.c_str(), nullptr, 10);
-  } else if (!MayBeTriedAgain(refusal->reason) || refusal->metadata.contains(kClocksApart)) {
+  } else if (!MayBeTriedAgain(request, refusal->reason) ||
+             refusal->metadata.contains(kClocksApart)) {
     return false;
   }
   const NodeId before = request.owner;
@@ -225,6 +229,27 @@ void RequestRouter::AskSystemGroup(uint64_t number, Operation operation) {
                   .deadline = context_.now + kSystemBudget};
   request.bytes = SizeOf(request.operation);
   Route(requests_.Add(std::move(request)), context_.now);
+}
+
+void RequestRouter::AskForScan(Ticket scan, ScanPart part, Instant deadline) {
+  Request request{.origin = ScanOrigin{scan},
+                  .operation = std::move(part),
+                  .budget = deadline - context_.now,
+                  .accepted = context_.now,
+                  .deadline = deadline};
+  // The scan has reserved the memory.
+  if (auto refusal = admission_.Refuse(request.operation, /*underway=*/0)) {
+    return answers_.Give(request, *std::move(refusal));
+  }
+  request.partition = context_.PartitionFor(request.operation);
+  Route(requests_.Add(std::move(request)), context_.now);
+}
+
+void RequestRouter::LeaveToScans(Ticket ticket) {
+  Request& request = *requests_.Find(ticket);
+  request.owner = context_.self;
+  (request.is_scan() ? scans_.scans : scans_.parts).push_back(ticket);
+  requests_.Move(ticket, Stage::kReading, context_.now);
 }
 
 void RequestRouter::RouteWaiting(PartitionId partition, Instant now) {

@@ -65,7 +65,7 @@ class RequestRouter {
         system_(system),
         expiry_(expiry),
         requests_(context.shard, options.last_ticket),
-        answers_(context, effects, outbox, replicas, routes, admission, system) {}
+        answers_(context, effects, outbox, replicas, routes, admission, system, scans_) {}
 
   // See Node::OnCall().
   void OnCall(CallId call, Operation operation, std::optional<Duration> budget, Instant now,
@@ -85,6 +85,13 @@ class RequestRouter {
   // The leader of the system group, which is at this node, reads and writes its own group. The
   // result is told to SystemGroup, by the number.
   void AskSystemGroup(uint64_t number, Operation operation);
+
+  // Routes a part of a scan that this node gathers. Its result comes to scans().
+  void AskForScan(Ticket scan, ScanPart part, Instant deadline);
+
+  // Scans and their parts are executed by others. They stay in accepted() until these end them.
+  [[nodiscard]] ScanInbox& scans() { return scans_; }
+  [[nodiscard]] Requests& accepted() { return requests_; }
 
   // Answers a request, or tries it again elsewhere, if it is not answered yet.
   void Finish(Ticket ticket, Result result);
@@ -146,6 +153,7 @@ class RequestRouter {
   void SendForward(Ticket ticket, const RoutingTable::Way& way, Instant now);
   [[nodiscard]] bool TryAgain(Ticket ticket, const ForwardReply& reply, Instant now);
   void Expire(Instant now);
+  void LeaveToScans(Ticket ticket);
 
   // Execution by the owner (request_execution.cc).
   void Execute(Ticket ticket, Instant now);
@@ -171,6 +179,7 @@ class RequestRouter {
   std::map<PartitionId, Waiters> waiters_;
   Instant retry_at_ = Instant::max();
   ReadConfirmations confirmations_;
+  ScanInbox scans_;
   RequestAnswers answers_;
   Counts counts_;
 };

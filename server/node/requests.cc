@@ -43,6 +43,11 @@ void Requests::Move(Ticket ticket, Stage stage, Instant now) {
   }
 }
 
+void Requests::Reserve(Ticket ticket, uint64_t bytes) {
+  requests_.at(ticket).bytes += bytes;
+  bytes_ += bytes;
+}
+
 uint64_t Requests::DoneBelow() const {
   return own_sequences_.empty() ? next_sequence_ : *own_sequences_.begin();
 }

@@ -40,6 +40,11 @@ struct SystemOrigin {
   uint64_t number = 0;
 };
 
+// A scan that this node gathers.
+struct ScanOrigin {
+  Ticket scan;
+};
+
 // Where a request stands.
 enum class Stage : uint8_t {
   kWaiting,     // Nobody who could serve it is known or reachable: tried again soon.
@@ -51,7 +56,7 @@ enum class Stage : uint8_t {
 inline constexpr size_t kStages = static_cast<size_t>(Stage::kReading) + 1;
 
 struct Request {
-  std::variant<CallId, ForwardOrigin, SystemOrigin> origin;
+  std::variant<CallId, ForwardOrigin, SystemOrigin, ScanOrigin> origin;
   Operation operation;
   PartitionId partition{};
   uint64_t bytes = 0;
@@ -78,7 +83,10 @@ struct Request {
   UnixMillis awaited_end = 0;
 
   [[nodiscard]] bool is_write() const { return std::holds_alternative<Command>(operation); }
+  [[nodiscard]] bool is_scan() const { return std::holds_alternative<Scan>(operation); }
+  [[nodiscard]] bool is_scan_part() const { return std::holds_alternative<ScanPart>(operation); }
   [[nodiscard]] bool is_stale_read() const {
+    if (const auto* part = std::get_if<ScanPart>(&operation)) return part->stale;
     const auto* get = std::get_if<Get>(&operation);
     return get != nullptr && get->stale;
   }
@@ -125,6 +133,12 @@ class Requests {
 
   // Moves a request to another stage.
   void Move(Ticket ticket, Stage stage, Instant now);
+
+  // The request holds so many bytes more, until it is taken out.
+  void Reserve(Ticket ticket, uint64_t bytes);
+
+  // Expire() passes the request by. The caller answers it in time.
+  void ClearDeadline(Ticket ticket) { deadlines_.erase({requests_.at(ticket).deadline, ticket}); }
 
   // Gives a write the sequence under which this node may retry it until it is taken out. Sequences
   // count up from 1 in the order in which they are used: what is said to be done was used before.

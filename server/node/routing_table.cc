@@ -80,6 +80,21 @@ std::optional<RoutingTable::Way> RoutingTable::FindWay(const Request& request) c
   return knows ? std::nullopt : any();
 }
 
+RoutingTable::Server RoutingTable::GuessServer(PartitionId partition, bool stale) const {
+  const auto on = [&](NodeId node) {
+    return Server(node, ShardOf(partition, peers_->ShardsOf(node)));
+  };
+  const LocalReplica* here = replicas_->Get(partition);
+  if (stale && here != nullptr && (here->Leads() || here->applied_as_of()))
+    return on(context_.self);
+  if (const auto owner = OwnerOf(partition); owner && !stale) return on(owner->node);
+  const auto& ring = context_.DesiredReplicas(partition);
+  for (const raft::ReplicaDescriptor& replica : ring) {
+    if (peers_->IsReachable(replica.node)) return on(replica.node);
+  }
+  return on(ring.front().node);
+}
+
 // A node that hears `owner` and is heard here; another one with every turn.
 std::optional<NodeId> RoutingTable::FindRelay(NodeId owner, uint32_t turn) const {
   std::vector<NodeId> relays;

@@ -11,6 +11,7 @@
 #include <map>
 #include <optional>
 
+#include <utility>
 #include "common/clock.h"
 #include "common/refusal.h"
 #include "common/types.h"
@@ -50,6 +51,10 @@ class RoutingTable {
 
   // nullopt: nobody who could serve the request is known and reachable.
   [[nodiscard]] std::optional<Way> FindWay(const Request& request) const;
+
+  // The node, and its shard, that most likely serves a read of the partition.
+  using Server = std::pair<NodeId, uint32_t>;
+  [[nodiscard]] Server GuessServer(PartitionId partition, bool stale) const;
 
   // Whether the request has waited long enough for a majority that is not reachable.
   [[nodiscard]] bool IsHopeless(const Request& request, Instant now) const;

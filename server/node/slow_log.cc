@@ -63,7 +63,7 @@ std::optional<LogLine> SlowLog::Tell(const Answered& answered, Instant now) {
   if (const std::string_view key = KeyOf(request.operation); !key.empty()) {
     line.fields.push_back(LogField::StoredKey("key", std::string(key)));
   }
-  add("partition", request.partition.value);
+  if (!request.is_scan()) add("partition", request.partition.value);
   if (!answered.owner.empty()) add("owner", answered.owner);
   if (!answered.asked_by.empty()) add("asked_by", answered.asked_by);
   if (const RequestId* id = request.id()) {

@@ -149,6 +149,8 @@ Counts Node::CountsAt(Instant now) const {
   counts.led = replicas_->CountLed();
   counts.late = peers_->Late(now);
   expiry_.AddTo(counts);
+  counts.scan_records = scan_executor_.records();
+  counts.scans_waiting = scan_gatherer_.waiting();
   return counts;
 }
 

@@ -46,6 +46,9 @@ std::optional<Refusal> CheckAccess(const node::Operation& operation, const WhyNo
   if (const auto* asked = std::get_if<node::Administer>(&operation)) {
     return why_not(std::visit(AccessRequestOf(), asked->request));
   }
+  if (const auto* scan = std::get_if<node::Scan>(&operation)) {
+    return why_not({.what = node::Scan::kKind.verb, .needs = kRead, .range = &scan->query.range});
+  }
   const partition::OperationKind& kind = node::kKinds.at(KindOf(operation));
   for (const partition::KeyUse& use : KeysOf(operation)) {
     AccessRequest access = AccessFor(kind, use);

@@ -103,9 +103,9 @@ Refusal Calls::Overloaded() {
 }
 
 ResponseBudget::Share Calls::TakeShare(Call& call, node::Answer& answer) {
-  const auto* found = std::get_if<node::Found>(&answer.result);
-  if (found == nullptr || found->value.empty()) return {};
-  if (auto share = response_budget_.Take(call.Reader(), found->value.size())) {
+  const uint64_t bytes = node::DataBytesOf(answer.result);
+  if (bytes == 0) return {};
+  if (auto share = response_budget_.Take(call.Reader(), bytes)) {
     return *std::move(share);
   }
   answer.result =

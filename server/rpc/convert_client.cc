@@ -189,6 +189,8 @@ Asked FromProto(pb::PipelineRequest::Operation& in) {
   switch (in.request_case()) {
     case pb::PipelineRequest::Operation::kGet:
       return FromProto(*in.mutable_get());
+    case pb::PipelineRequest::Operation::kScan:
+      return FromProto(*in.mutable_scan());
     case pb::PipelineRequest::Operation::kPut:
       return FromProto(*in.mutable_put());
     case pb::PipelineRequest::Operation::kDelete:
@@ -200,7 +202,6 @@ Asked FromProto(pb::PipelineRequest::Operation& in) {
     case pb::PipelineRequest::Operation::kWrite:
       return FromProto(*in.mutable_write());
     case pb::PipelineRequest::Operation::REQUEST_NOT_SET:
-    case pb::PipelineRequest::Operation::kScan:
       break;
   }
   return BadRequest("request", "the operation has no request that this node knows");
@@ -308,6 +309,8 @@ void ToProto(node::Answer answer, pb::PipelineRequest::Operation::RequestCase as
   switch (asked) {
     case pb::PipelineRequest::Operation::kGet:
       return ToProto(std::move(answer), *out.mutable_get());
+    case pb::PipelineRequest::Operation::kScan:
+      return ToProto(std::move(answer), *out.mutable_scan());
     case pb::PipelineRequest::Operation::kPut:
       return ToProto(std::move(answer), *out.mutable_put());
     case pb::PipelineRequest::Operation::kDelete:
@@ -319,7 +322,6 @@ void ToProto(node::Answer answer, pb::PipelineRequest::Operation::RequestCase as
     case pb::PipelineRequest::Operation::kWrite:
       return ToProto(std::move(answer), *out.mutable_write());
     case pb::PipelineRequest::Operation::REQUEST_NOT_SET:
-    case pb::PipelineRequest::Operation::kScan:
       break;
   }
   KVD_CHECK(false, "what has no request is refused before it reaches the node");

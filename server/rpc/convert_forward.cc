@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/check.h"
 #include "server/rpc/convert_frame.h"
 
 namespace kvd::rpc {
@@ -18,7 +19,9 @@ std::optional<Duration> StaleBy(const peer_pb::ForwardReply& in) {
 
 std::optional<node::Operation> ReadOperation(peer_pb::Forward& in) {
   if (in.has_administer()) return ReadAdmin(in.administer());
+  if (in.has_scan()) return ReadScan(in.scan());
   if (!in.has_request()) return ReadReleased(in);
+  if (in.request().has_scan()) return std::nullopt;  // Only its parts are forwarded.
   Asked asked = FromProto(*in.mutable_request());
   if (std::holds_alternative<Refusal>(asked)) return std::nullopt;
   return std::get<node::Operation>(std::move(asked));
@@ -29,6 +32,8 @@ struct WriteOperation {
   peer_pb::Forward& out;
 
   void operator()(node::Administer& asked) const { WriteAdmin(asked, *out.mutable_administer()); }
+  void operator()(node::ScanPart& part) const { WriteScan(part, *out.mutable_scan()); }
+  void operator()(node::Scan&) const { KVD_CHECK(false, "only the parts of a scan are forwarded"); }
 
   template <typename OfClients>
   void operator()(OfClients& asked) const {
@@ -67,6 +72,7 @@ struct WriteResult {
   void operator()(const node::PlanView& plan) const { WriteAdmin(plan, *out.mutable_plan()); }
   void operator()(const node::Jobs& jobs) const { WriteAdmin(jobs, *out.mutable_jobs()); }
   void operator()(const node::Groups& groups) const { WriteAdmin(groups, *out.mutable_groups()); }
+  void operator()(node::ScanPage& page) const { WriteScan(std::move(page), *out.mutable_page()); }
 };
 
 std::optional<node::Result> ReadResult(peer_pb::ForwardReply& in) {
@@ -96,6 +102,8 @@ std::optional<node::Result> ReadResult(peer_pb::ForwardReply& in) {
     case peer_pb::ForwardReply::kGroups:
       if (auto groups = ReadAdmin(in.groups())) return *std::move(groups);
       return std::nullopt;
+    case peer_pb::ForwardReply::kPage:
+      return ReadScan(*in.mutable_page());
     case peer_pb::ForwardReply::RESULT_NOT_SET:
       return std::nullopt;
   }

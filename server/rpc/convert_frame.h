@@ -33,6 +33,11 @@ namespace kvd::rpc {
 void Write(const topology::NodeCard& in, peer_pb::NodeCard& out);
 void Write(node::Forward in, peer_pb::Forward& out);
 
+[[nodiscard]] std::optional<node::ScanPart> ReadScan(const peer_pb::ScanPart& in);
+[[nodiscard]] node::ScanPage ReadScan(peer_pb::ScanPage& in);
+void WriteScan(const node::ScanPart& in, peer_pb::ScanPart& out);
+void WriteScan(node::ScanPage in, peer_pb::ScanPage& out);
+
 // An operation as clients ask it, and as released nodes read it.
 void Write(node::Get in, pb::PipelineRequest::Operation& out);
 void Write(node::Command in, pb::PipelineRequest::Operation& out);

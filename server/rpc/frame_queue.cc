@@ -25,8 +25,7 @@ uint64_t SizeOf(const node::GroupMessage& message) {
 }
 
 uint64_t SizeOf(const node::ForwardReply& reply) {
-  const auto* found = std::get_if<node::Found>(&reply.result);
-  return kOverhead + (found != nullptr ? found->value.size() : 0);
+  return kOverhead + node::DataBytesOf(reply.result);
 }
 
 uint64_t SizeOf(const node::SnapshotAck&) {
@@ -104,7 +103,7 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
   for (node::ForwardReply& reply : frame.replies) {
     if (!MakeRoom(SizeOf(reply))) {
       // Only a read may be taken back: the word that a write is done must not become a refusal.
-      if (std::holds_alternative<node::Found>(reply.result)) reply.result = NoRoom();
+      if (node::DataBytesOf(reply.result) > 0) reply.result = NoRoom();
       queued_bytes_ += SizeOf(reply);
     }
     replies_.push_back(std::move(reply));

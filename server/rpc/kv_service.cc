@@ -19,6 +19,8 @@ void KvService::Start() {
   for (int i = 0; i < kAnnouncedOperations; ++i) {
     KvCall<pb::GetRequest, pb::GetResponse>::New({service_, service_.IndexOf("Get"), loop_},
                                                  &FromProto, calls_);
+    KvCall<pb::ScanRequest, pb::ScanResponse>::New({service_, service_.IndexOf("Scan"), loop_},
+                                                   &FromProto, calls_);
     KvCall<pb::PutRequest, pb::PutResponse>::New({service_, service_.IndexOf("Put"), loop_},
                                                  &FromProto, calls_);
     KvCall<pb::DeleteRequest, pb::DeleteResponse>::New(

@@ -58,7 +58,8 @@ void PipelineFlow::Add(::kvd::v1::PipelineResponse::Answer answer, ResponseBudge
   if (broken_) return;
   if (waiting_.empty() || waiting_.back().bytes >= kMessageBytes) waiting_.emplace_back();
   constexpr uint64_t kAnswerOverhead = 32;
-  const uint64_t bytes = answer.get().value().size() + kAnswerOverhead;
+  const uint64_t bytes = kAnswerOverhead + (answer.has_scan() ? answer.scan().ByteSizeLong()
+                                                              : answer.get().value().size());
   Message& last = waiting_.back();
   last.bytes += bytes;
   last.share.Add(std::move(share));

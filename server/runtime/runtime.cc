@@ -103,6 +103,8 @@ void Runtime::Start(Transport& transport) {
   writer_ = std::make_unique<LogWriter>(log_, data_dir_, WriterCallbacks());
   applier_ = std::make_unique<ApplierThread>(machines_, log_, clock_, options_.flush_every,
                                              ApplierCallbacks());
+  scanner_ = std::make_unique<ScanThread>(machines_.store(), clock_,
+                                          std::bind_front(&Runtime::OnScanned, this));
   auto divided = node::Divide(std::move(options_.node), shards());
   // All nodes before any thread: one shard posts to another.
   for (uint32_t i = 0; i < shards(); ++i) {
@@ -117,12 +119,14 @@ void Runtime::Stop() {
   if (!shards_.front()->thread.joinable()) return;
   for (const auto& shard : shards_) shard->mailbox.Close();
   for (const auto& shard : shards_) shard->thread.join();
+  scanner_.reset();
   applier_.reset();
   writer_.reset();
 }
 
 uint32_t Runtime::ShardFor(const node::Operation& operation) const {
-  if (shards() == 1 || std::holds_alternative<node::Administer>(operation)) {
+  if (shards() == 1 || std::holds_alternative<node::Administer>(operation) ||
+      std::holds_alternative<node::Scan>(operation)) {
     return node::kFirstShard;
   }
   const KeyPlacement placement{.partitions = partitions_, .tags = key_tags_};
@@ -316,6 +320,7 @@ void Runtime::DispatchToDisk(std::span<node::Effects> wanted) {
       writer_->StoreTopology(*effects.founding.store);
     }
     if (effects.incarnations) writer_->StoreIncarnations(*std::move(effects.incarnations));
+    for (node::ScanJob& job : effects.scans) scanner_->Do(std::move(job));
   }
   applier_->Do({.applies = Collect(wanted, &node::Effects::applies),
                 .installs = Collect(wanted, &node::Effects::installs),
@@ -381,6 +386,13 @@ ApplierThread::Callbacks Runtime::ApplierCallbacks() {
           .measure_disk = options_.measure_disk,
           .on_fatal = [this](const Status& status) { Fatal(status); },
           .on_applied = options_.on_applied};
+}
+
+void Runtime::OnScanned(node::Ticket ticket, StatusOr<partition::ScanRead> read) {
+  Post(node::ShardOfNumber(ticket.value, shards()),
+       [ticket, done = std::move(read)](node::Node& node, Instant now) mutable {
+         node.OnScanned(ticket, std::move(done), now);
+       });
 }
 
 void Runtime::Fatal(const Status& status) {

@@ -11,8 +11,8 @@
 // lock that the effects of a round need (effect_lock.h). If there are several shards, the event
 // loop leaves large rounds to their threads.
 //
-// Owns: a thread per shard, the log writer and the applier. Threading: thread-safe, except Start()
-// and Stop(), which one thread calls.
+// Owns: a thread per shard, the log writer, the applier and the scan thread. Threading:
+// thread-safe, except Start() and Stop(), which one thread calls.
 #pragma once
 
 #include <atomic>
@@ -36,6 +36,7 @@
 #include "server/runtime/applier_thread.h"
 #include "server/runtime/log_writer.h"
 #include "server/runtime/mailbox.h"
+#include "server/runtime/scan_thread.h"
 #include "server/runtime/transport.h"
 #include "server/runtime/watch.h"
 #include "server/storage/data_dir.h"
@@ -170,6 +171,7 @@ class Runtime final : public Watch {
   void Fatal(const Status& status);
   [[nodiscard]] LogWriter::Callbacks WriterCallbacks();
   [[nodiscard]] ApplierThread::Callbacks ApplierCallbacks();
+  void OnScanned(node::Ticket ticket, StatusOr<partition::ScanRead> read);
 
   Options options_;
   const uint32_t partitions_;
@@ -185,6 +187,7 @@ class Runtime final : public Watch {
   std::atomic<bool> fatal_ = false;
   std::unique_ptr<LogWriter> writer_;
   std::unique_ptr<ApplierThread> applier_;
+  std::unique_ptr<ScanThread> scanner_;
 };
 
 }  // namespace kvd::runtime

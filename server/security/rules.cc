@@ -41,7 +41,24 @@ bool Suffices(std::span<const Permission> allowed, std::span<const Permission> n
 // cluster; only a rule for every key takes that.
 bool Decides(const config::AuthRule& rule, const AccessRequest& request) {
   if (request.needs.empty()) return !rule.allow.empty() || rule.prefix.empty();
+  if (request.range != nullptr) return KeyRange::OfPrefix(rule.prefix).Covers(*request.range);
   return request.key ? request.key->starts_with(rule.prefix) : rule.prefix.empty();
+}
+
+// Whether the rule is for some keys of the range, and not for all.
+bool Splits(const config::AuthRule& rule, const AccessRequest& request) {
+  if (request.range == nullptr) return false;
+  const KeyRange ruled = KeyRange::OfPrefix(rule.prefix);
+  return ruled.Overlaps(*request.range) && !ruled.Covers(*request.range);
+}
+
+// What follows the verb in a message.
+std::string ObjectOf(const AccessRequest& request) {
+  if (request.range == nullptr) return request.key ? " " + Quoted(*request.key) : "";
+  const KeyRange& range = *request.range;
+  if (range == KeyRange()) return " all keys";
+  if (range == KeyRange::OfPrefix(range.start)) return " prefix " + Quoted(range.start);
+  return " from " + Quoted(range.start) + (range.end.empty() ? "" : " to " + Quoted(range.end));
 }
 
 std::string Needed(const AccessRequest& request) {
@@ -64,6 +81,7 @@ Rights Rules::RightsFor(const Identity& who, const AccessRequest& request) const
     const bool of_cluster = who.role != IdentityRole::kNone;
     if (!config::IdentityPattern(rule.identity).Fits(who.uri, of_cluster)) continue;
     if (Decides(rule, request)) return {rule.allow, i};
+    if (Splits(rule, request)) return {{}, i};
   }
   return {};
 }
@@ -80,11 +98,14 @@ std::optional<Refusal> Rules::WhyNot(const Identity& who, const AccessRequest& r
                                uri_prefix_),
         .metadata = {{"identity", who.uri}, {"needs", needs}}};
   }
-  const std::string on = request.key ? " " + Quoted(*request.key) : "";
-  return Refusal{.reason = Reason::kPermissionDenied,
-                 .message = fmt::format("permission denied: {} may not {}{} (needs {})",
-                                        Describe(who), request.what, on, needs),
-                 .metadata = {{"identity", who.uri}, {"needs", needs}}};
+  const bool is_split = rights.rule && Splits(rules_[*rights.rule], request);
+  const std::string_view advice =
+      is_split ? "; a rule applies to only a part of the range: scan a narrower one" : "";
+  return Refusal{
+      .reason = Reason::kPermissionDenied,
+      .message = fmt::format("permission denied: {} may not {}{} (needs {}){}", Describe(who),
+                             request.what, ObjectOf(request), needs, advice),
+      .metadata = {{"identity", who.uri}, {"needs", needs}}};
 }
 
 std::string Rules::Name(const Rights& rights) const {

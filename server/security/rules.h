@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/key_range.h"
 #include "common/refusal.h"
 #include "config/cluster_file.h"
 #include "server/security/identity.h"
@@ -26,6 +27,10 @@ struct AccessRequest {
 
   // nullopt: it is about no key, so a rule with a prefix does not fit.
   std::optional<std::string_view> key = std::nullopt;
+
+  // Instead of `key`. The first rule that fits any key of the range decides, and it allows nothing
+  // unless it fits all of them.
+  const KeyRange* range = nullptr;
 };
 
 // What somebody may do, and which rule says so.

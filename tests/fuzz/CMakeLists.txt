@@ -39,8 +39,9 @@ function(kvd_fuzz_part name)
 endfunction()
 
 kvd_fuzz_part(fuzz_convert OF server/rpc
-  SOURCES convert_admin.cc convert_client.cc convert_forward.cc convert_membership.cc convert_peer.cc
-          convert_raft.cc errors.cc
+  SOURCES convert_admin.cc convert_client.cc convert_forward.cc convert_membership.cc
+          convert_peer.cc convert_raft.cc convert_released_forward.cc convert_scan.cc
+          convert_write.cc errors.cc
   DEPS kvd_proto kvd::common kvd::node kvd::topology fmt::fmt)
 kvd_fuzz_part(fuzz_client OF client
   SOURCES answers.cc change.cc from_proto.cc key_write.cc request_id.cc requests.cc translate.cc

@@ -167,6 +167,7 @@ class World {
     for (const auto& read : effects.reads) {
       node_.OnRead(read.ticket, std::optional<storage::StoredValue>(), now_);
     }
+    for (const auto& job : effects.scans) node_.OnScanned(job.ticket, gone, now_);
     for (const auto& job : effects.fetches) {
       node_.OnFetched(job.partition, job.fetch.follower, {}, now_);
     }
@@ -180,7 +181,7 @@ class World {
     for (const PartitionId partition : effects.drops) node_.OnDropped(partition, now_);
     return !effects.drops.empty() || !effects.appends.empty() || !effects.applies.empty() ||
            !effects.reads.empty() || !effects.fetches.empty() || !effects.chunk_reads.empty() ||
-           !effects.chunk_writes.empty() || !effects.installs.empty();
+           !effects.chunk_writes.empty() || !effects.installs.empty() || !effects.scans.empty();
   }
 
   Instant now_ = Instant{} + std::chrono::hours(1);
@@ -207,6 +208,7 @@ void SetCard(peer_pb::NodeCard& card) {
 // Forwards are sent under the partition and replica that their keys belong to.
 void AddressForwards(peer_pb::Frame& frame) {
   for (peer_pb::Forward& forward : *frame.mutable_forwards()) {
+    if (forward.has_scan()) continue;  // It names its partitions itself.
     const PartitionId partition =
         KeyPlacement{kPartitions, /*tags=*/true}.PartitionOf(forward.key());
     forward.set_partition(partition.value);

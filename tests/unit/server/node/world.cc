@@ -50,6 +50,11 @@ struct Shown {
   std::string operator()(const Groups& groups) const {
     return std::to_string(groups.groups.size()) + " groups";
   }
+  std::string operator()(const ScanPage& page) const {
+    std::string shown = "page";
+    for (const ScanEntry& entry : page.entries) shown += " " + entry.key;
+    return shown + (page.next.empty() ? "" : " and more");
+  }
   std::string operator()(const Jobs& jobs) const {
     std::string shown = "jobs";
     for (const JobView& job : jobs.jobs) shown += " " + std::to_string(job.id.value);
@@ -153,6 +158,7 @@ void World::Stop(NodeId node) {
   machine.applies.clear();
   machine.reads.clear();
   machine.fetches.clear();
+  machine.scans.clear();
   machine.installs.clear();
   machine.chunk_reads.clear();
   machine.chunk_writes.clear();
@@ -402,6 +408,7 @@ void World::Collect(NodeId id, Machine& machine) {
   Append(machine.applies, effects.applies);
   Append(machine.reads, effects.reads);
   Append(machine.fetches, effects.fetches);
+  Append(machine.scans, effects.scans);
   Append(machine.installs, effects.installs);
   Append(machine.chunk_reads, effects.chunk_reads);
   Append(machine.chunk_writes, effects.chunk_writes);
@@ -477,6 +484,10 @@ bool World::WorkApplier(Machine& machine) {
     machine.node->OnRead(read.ticket, machine.state->Read(read.partition, read.key), now_);
     moved = true;
   }
+  for (const ScanJob& job : std::exchange(machine.scans, {})) {
+    machine.node->OnScanned(job.ticket, ReadPage(*machine.store, job.query, job.sources, {}), now_);
+    moved = true;
+  }
   for (const FetchJob& job : std::exchange(machine.fetches, {})) {
     auto entries = machine.log->Read(GroupOf(job.partition), job.fetch.from, job.fetch.to,
                                      job.fetch.max_bytes);
@@ -528,7 +539,7 @@ bool World::WorkNetwork() {
   bool moved = false;
   for (Sent& sent : std::exchange(frames_, {})) {
     const std::pair way{sent.from, sent.to};
-    if (!links_.contains(way) || cuts_.contains(way)) continue;
+    if (!links_.contains(way) || cuts_.contains(way) || !IsRunning(sent.to)) continue;
     if (filter_ && !filter_(sent)) continue;
     if (frozen_.contains(sent.to)) {
       frozen_frames_[sent.to].push_back(std::move(sent));

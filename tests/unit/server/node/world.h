@@ -231,6 +231,7 @@ class World {
     std::vector<partition::ApplyJob> applies;
     std::vector<ReadJob> reads;
     std::vector<FetchJob> fetches;
+    std::vector<ScanJob> scans;
     std::vector<InstallJob> installs;
     std::vector<ChunkRead> chunk_reads;
     std::vector<ChunkWrite> chunk_writes;

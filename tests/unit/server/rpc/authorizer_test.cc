@@ -89,6 +89,16 @@ TEST_F(AuthorizerTest, EveryKeyOfABatchIsLookedAt) {
   EXPECT_THAT(Refused(batch("r/c")), HasSubstr("may not write \"r/c\""));
 }
 
+TEST_F(AuthorizerTest, AScanTakesTheRightToReadItsWholeRange) {
+  const auto scan = [&](const node::ScanRequest& request) {
+    return Refused(std::get<node::Scan>(node::MakeScan(request)));
+  };
+  EXPECT_EQ(scan({.prefix = "r/"}), "");
+  EXPECT_THAT(scan({.prefix = "w/"}), HasSubstr("may not scan prefix \"w/\" (needs read)"));
+  EXPECT_THAT(scan({.start = "r/"}), HasSubstr("a rule applies to only a part of the range"));
+  EXPECT_THAT(scan({.want = node::ScanWant::kCount}), HasSubstr("may not scan all keys"));
+}
+
 TEST_F(AuthorizerTest, ChangesOfTheClusterTakeAnAdmin) {
   EXPECT_THAT(Refused(node::JoinNode()), HasSubstr("may not add a node (needs admin)"));
   EXPECT_THAT(Refused(node::LeaveNode()), HasSubstr("may not let a node leave (needs admin)"));

@@ -64,6 +64,25 @@ TEST(RulesTest, OnceThereIsARuleWhatNoneFitsIsDenied) {
   EXPECT_FALSE(May(rules, kNode, kLeave));
 }
 
+TEST(RulesTest, ARangeNeedsOneRuleForAllOfItAndNoEarlierOneForAPart) {
+  const Rules rules({{"kvd://demo/client/alice", {}, "app/secret/"},
+                     {"*", {Permission::kRead}, "app/"},
+                     {"*", {}, "app/later/"}},
+                    kPrefix);
+  const auto may_scan = [&](const Identity& who, const KeyRange& range) {
+    return May(rules, who, {.what = "scan", .needs = kRead, .range = &range});
+  };
+  EXPECT_TRUE(may_scan(kBob, KeyRange::OfPrefix("app/")));
+  EXPECT_FALSE(may_scan(kBob, KeyRange::OfPrefix("app")));
+  EXPECT_FALSE(may_scan(kBob, {"app/", ""}));
+  EXPECT_FALSE(may_scan(kBob, {}));
+  EXPECT_TRUE(may_scan(kAlice, {"app/", "app/secret/"}));
+  EXPECT_FALSE(may_scan(kAlice, {"app/", "app/secret/a"}));
+  EXPECT_FALSE(may_scan(kAlice, {"app/secret/z", "app/z"}));
+  EXPECT_FALSE(may_scan(kAlice, KeyRange::OfPrefix("app/")));
+  EXPECT_FALSE(may_scan(kAlice, KeyRange::OfPrefix("app/secret/a")));
+}
+
 TEST(RulesTest, TheFirstRuleThatFitsDecides) {
   const Rules rules({{"kvd://demo/client/alice", {Permission::kRead}, "app/secret/"},
                      {"kvd://demo/client/*", {Permission::kRead, Permission::kWrite}, "app/"}},

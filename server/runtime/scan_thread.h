@@ -1,0 +1,50 @@
+// The thread that reads the pages of scans, one after the other, so that they delay neither the
+// shards nor the applier.
+//
+// Owns: its thread. Threading: thread-safe.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <thread>
+#include <utility>
+
+#include "common/clock.h"
+#include "common/status.h"
+#include "server/node/scan_work.h"
+#include "server/partition/scan_read.h"
+#include "server/runtime/queue.h"
+#include "server/storage/store.h"
+
+namespace kvd::runtime {
+
+class ScanThread {
+ public:
+  // After so long a read ends with a short page, see partition::ScanPace.
+  static constexpr Duration kTimePerPage = std::chrono::milliseconds(50);
+
+  // Called on this thread, once for each job.
+  using OnDone = std::function<void(node::Ticket, StatusOr<partition::ScanRead>)>;
+
+  // Everything referred to must outlive the thread.
+  ScanThread(const storage::Store& store, const Clock& clock, OnDone on_done);
+
+  // Drops what is queued, and ends the thread.
+  ~ScanThread();
+
+  void Do(node::ScanJob job) { jobs_.Push(std::move(job)); }
+
+ private:
+  void Run();
+  [[nodiscard]] StatusOr<partition::ScanRead> Read(const node::ScanJob& job) const;
+
+  const storage::Store& store_;
+  const Clock& clock_;
+  const OnDone on_done_;
+  Queue<node::ScanJob> jobs_;
+  std::atomic<bool> stopping_ = false;
+  std::thread thread_;
+};
+
+}  // namespace kvd::runtime
