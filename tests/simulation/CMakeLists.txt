@@ -15,7 +15,8 @@ add_library(kvd_simulation STATIC
   applier.cc clients.cc consensus.cc disk.cc electorate.cc expiring_keys.cc history.cc
   key_rules.cc leftovers.cc wall_clocks.cc ledger.cc links.cc
   log_writer.cc machine.cc nemesis.cc network.cc operator.cc oracle.cc overload.cc process.cc
-  recovery.cc release.cc simulation.cc swarm.cc sweep.cc trials.cc truth.cc wholeness.cc world.cc)
+  recovery.cc release.cc scanner.cc
+  simulation.cc swarm.cc sweep.cc trials.cc truth.cc wholeness.cc world.cc)
 target_compile_definitions(kvd_simulation PRIVATE KVD_RAFT_BREAKABLE KVD_TOPOLOGY_BREAKABLE)
 target_link_libraries(kvd_simulation
   PUBLIC kvd::common kvd::node kvd::partition kvd::runtime kvd::storage kvd::topology

@@ -31,8 +31,7 @@ uint64_t SizeOf(const node::Frame& frame) {
     bytes += 64 + node::SizeOf(forward.operation);
   }
   for (const node::ForwardReply& reply : frame.replies) {
-    const auto* found = std::get_if<node::Found>(&reply.result);
-    bytes += 64 + (found != nullptr ? found->value.size() : 0);
+    bytes += 64 + node::DataBytesOf(reply.result);
   }
   for (const node::GroupMessage& message : frame.raft) bytes += SizeOf(message);
   for (const node::SnapshotChunk& chunk : frame.chunks) bytes += 64 + chunk.bytes.size();
@@ -204,7 +203,7 @@ void Links::Send(HostId host, NodeId id, node::Frame frame) {
     frame.raft.clear();
     frame.membership = {};
     for (node::ForwardReply& reply : frame.replies) {
-      if (std::holds_alternative<node::Found>(reply.result)) {
+      if (node::DataBytesOf(reply.result) > 0) {
         reply.result = Refusal{.reason = Reason::kOverloaded, .message = "no room"};
       }
     }

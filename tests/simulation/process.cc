@@ -8,6 +8,7 @@
 #include "common/key_placement.h"
 #include "tests/simulation/recovery.h"
 #include "tests/simulation/release.h"
+#include "tests/simulation/scan_reader.h"
 
 namespace kvd::simulation {
 namespace {
@@ -341,6 +342,7 @@ void Process::OnNotSent(const std::vector<uint64_t>& forward_ids) {
 
 uint32_t Process::ShardFor(const node::Operation& operation) const {
   if (std::holds_alternative<node::Administer>(operation)) return node::kFirstShard;
+  if (std::holds_alternative<node::Scan>(operation)) return node::kFirstShard;
   const KeyPlacement placement{.partitions = around_.swarm.partitions, .tags = key_tags_};
   return node::ShardOf(placement.PartitionOf(KeyOf(operation)), shards());
 }
@@ -442,6 +444,7 @@ void Process::Dispatch(node::Effects effects) {
                 .chunk_writes = std::move(effects.chunk_writes),
                 .drops = std::move(effects.drops),
                 .sweeps = std::move(effects.sweeps)});
+  for (const node::ScanJob& job : effects.scans) ScanLater(job);
   if (!effects.truncations.empty()) {
     for (const auto& prefix : effects.truncations) {
       around_.consensus.Truncates(options_.host, prefix);
@@ -472,6 +475,14 @@ void Process::Dispatch(node::Effects effects) {
     around_.links.Send(options_.host, peer, std::move(frame));
   }
   if (effects.removed) options_.on_removed();
+}
+
+void Process::ScanLater(const node::ScanJob& job) {
+  life_.After(around_.DrawWriteTime(), [this, job] {
+    Post(node::ShardOfNumber(job.ticket.value, shards()),
+         [ticket = job.ticket, read = ReadScanJob(around_, disk_.store(), job)](
+             node::Node& node, Instant now) { node.OnScanned(ticket, read, now); });
+  });
 }
 
 void Process::Answer(node::CallId id, node::Answer answer) {

@@ -149,6 +149,7 @@ class Process final : public LinkUser {
   void Run(uint32_t shard);
   bool TakeEffects(node::Node& node, Instant now);
   void Dispatch(node::Effects effects);
+  void ScanLater(const node::ScanJob& job);
   void Answer(node::CallId id, node::Answer answer);
   void CheckShown();
   void Fatal(const Status& status);

@@ -18,6 +18,7 @@
 #include "tests/simulation/operator.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/overload.h"
+#include "tests/simulation/scanner.h"
 #include "tests/simulation/trials.h"
 #include "tests/simulation/wholeness.h"
 
@@ -72,6 +73,7 @@ class Simulation {
     UnderFaults();
     Recover();
     ReadEverything();
+    scanner_.Mirror();
     UnderTrial();
     return Judge();
   }
@@ -143,8 +145,10 @@ class Simulation {
     oracle_.Start();
     operator_.Start();
     clients_.Start();
+    scanner_.Start();
     world_.RunFor(swarm_.safety_phase);
     clients_.Stop();
+    scanner_.Stop();
     oracle_.Stop();
     operator_.Stop();
     nemesis_.Heal();
@@ -290,6 +294,7 @@ class Simulation {
                        ledger_, truth_, consensus_,        clocks_};
   std::vector<std::unique_ptr<Machine>> machines_;
   Clients clients_{around_, machines_};
+  Scanner scanner_{around_, machines_, options_.seed};
   Overload overload_{around_, machines_};
   Nemesis nemesis_{around_, machines_, overload_};
   Oracle oracle_{around_, machines_};

@@ -156,6 +156,7 @@ enum class Sabotage : uint8_t {
   kForgetPurposes,      // What a request id was used for is not remembered.
   kOverstateLevel,      // Who runs the first release says that it knows what this one does.
   kVoteWhenWiped,       // Who lost its disk goes on under its old name, with its replicas blank.
+  kScanPastShortPart,   // A page of a scan goes on behind the key at which a part stopped.
   kCountLearners,       // The operator takes a node for whole whose replicas do not vote yet.
 
   // Rules of expiry.

@@ -1,0 +1,24 @@
+// The scan thread of a simulated process. Its time is up at random, so that pages end anywhere.
+//
+// Threading: one world, one thread.
+#pragma once
+
+#include "common/status.h"
+#include "server/node/scan_work.h"
+#include "server/partition/scan_read.h"
+#include "server/storage/store.h"
+#include "tests/simulation/surroundings.h"
+
+namespace kvd::simulation {
+
+[[nodiscard]] inline StatusOr<partition::ScanRead> ReadScanJob(const Surroundings& around,
+                                                               const storage::Store& store,
+                                                               const node::ScanJob& job) {
+  const partition::ScanPace pace{.is_late = [&] { return around.world.random().Chance(100'000); },
+                                 .min_steps = 1};
+  auto read = partition::ReadPage(store, job.query, job.sources, pace);
+  if (read.ok() && around.sabotage == Sabotage::kScanPastShortPart) read->page.next.clear();
+  return read;
+}
+
+}  // namespace kvd::simulation
