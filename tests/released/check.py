@@ -1,9 +1,9 @@
 """Does what was released go on working?  tests/released/check runs it.
 
 Of every release kept beside this file: its data opens, whole; a cluster of it is upgraded node by
-node under writes, and one node goes back meanwhile; everything that people and programs see of it
-is still there; a program written against its C++ library runs. Ends with 0, or says what was not
-so.
+node under writes, and one node goes back meanwhile; new features wait for the last node; its kvctl
+works on a cluster with key tags; everything that people and programs see of it is still there; a
+program written against its C++ library runs. Ends with 0, or says what was not so.
 """
 
 import argparse
@@ -13,8 +13,10 @@ import sys
 import tempfile
 from pathlib import Path
 
+import features
 import surface
 from cluster import Cluster, await_that
+from key_tags import check_key_tags
 from release import CLUSTERS, PARTITIONS, all_releases, answer_of, ask, unpack
 from writer import Writer
 
@@ -70,7 +72,11 @@ def upgrade(cluster: Cluster, old: Path, new: Path) -> int:
             subprocess.run([kvctl, "-e", cluster.endpoints(), "status"], capture_output=True,
                            check=False).returncode == 0 for kvctl in clients)
 
+    gains_features = not features.has_features(old / "kvctl")
+    features.put_braced(old / "kvctl", cluster)
     for node in UPGRADED:
+        if gains_features:
+            features.check_refused(new / "kvctl", cluster)
         cluster.stop(node)
         cluster.start(node, new / "kvd")
         await_that(f"whole after the upgrade of {node}", is_whole)
@@ -86,6 +92,9 @@ def upgrade(cluster: Cluster, old: Path, new: Path) -> int:
             cluster.start("n3", old / "kvd")
             await_that("n3, not upgraded yet, has a new disk", is_whole)
         check_both_clients(clients, cluster.endpoints(node))
+    features.check_served(new / "kvctl", cluster)
+    if gains_features:
+        features.check_without_tags(new / "kvctl", cluster)
     return len(UPGRADED) * len(clients)
 
 
@@ -164,6 +173,7 @@ def main() -> None:
             old = unpack(release / "bin.tar.xz", Path(name, "bin"))
             for check, arguments in ((check_data, (release, binaries)),
                                      (check_upgrade, (old, binaries)),
+                                     (check_key_tags, (old, binaries)),
                                      (check_surface, (release, old, binaries)),
                                      (check_program, (release, binaries))):
                 folder = Path(name, check.__name__)

@@ -32,10 +32,15 @@ def unpack(archive: Path, folder: Path) -> Path:
     return folder
 
 
+def run(kvctl: Path, endpoints: str, *words: str,
+        stdin: str = "") -> subprocess.CompletedProcess[str]:
+    return subprocess.run([kvctl, "-e", endpoints, "-o", "json", "-t", "30s", *words], input=stdin,
+                          capture_output=True, text=True, check=False)
+
+
 def ask(kvctl: Path, endpoints: str, *words: str) -> dict[str, Any] | None:
     """The answer to a command that prints JSON; None if what it asks for does not exist."""
-    ran = subprocess.run([kvctl, "-e", endpoints, "-o", "json", "-t", "30s", *words],
-                         capture_output=True, text=True, check=False)
+    ran = run(kvctl, endpoints, *words)
     if ran.returncode not in (0, 3):
         raise SystemExit(f"kvctl {' '.join(words)}: {ran.stderr}")
     return json.loads(ran.stdout) if ran.returncode == 0 else None

@@ -1,0 +1,61 @@
+"""Expiry, scans and key tags in a cluster that is upgraded from a release without them."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+from cluster import Cluster, await_that
+from release import ask, run
+
+BRACED = tuple(f"{{user}}:{number}" for number in range(8))
+WRITES = (("put", "new", "1", "--ttl", "1h"), ("incr", "new", "--ttl-if-new", "1h"),
+          ("ttl", "new", "--set", "2h"), ("batch", "put new 3 --ttl 1h"), ("import", "-"),
+          ("lock", "new-lock", "--", "true"))
+SCANS = (("keys", "new"), ("count",))
+IMPORTED = '{"key":"new","value":"4","ttl_ms":3600000}\n'
+
+
+def has_features(kvctl: Path) -> bool:
+    return subprocess.run([kvctl, "help", "scan"], capture_output=True, check=False).returncode == 0
+
+
+def put_braced(kvctl: Path, cluster: Cluster) -> None:
+    for key in BRACED:
+        ask(kvctl, cluster.endpoints(), "put", key, key)
+
+
+def check_refused(kvctl: Path, cluster: Cluster) -> None:
+    """Old and upgraded nodes refuse alike, and write nothing."""
+    for node in cluster.nodes:
+        for words in WRITES + SCANS:
+            ran = run(kvctl, cluster.endpoints(node), *words, stdin=IMPORTED)
+            if ran.returncode != 6 or "NODE_TOO_OLD" not in ran.stderr:
+                sys.exit(f"{node}, {' '.join(words)}: rc {ran.returncode}, {ran.stderr}")
+    for key in ("new", "new-lock"):
+        if ask(kvctl, cluster.endpoints(), "get", key) is not None:
+            sys.exit(f"a refused write has created the key {key}")
+
+
+def check_served(kvctl: Path, cluster: Cluster) -> None:
+    await_that("every node serves scans", lambda: all(
+        run(kvctl, cluster.endpoints(node), "count").returncode == 0 for node in cluster.nodes))
+    for words in WRITES + SCANS:
+        ran = run(kvctl, cluster.endpoints(), *words, stdin=IMPORTED)
+        if ran.returncode != 0:
+            sys.exit(f"after the upgrade, {' '.join(words)}: {ran.stderr}")
+    if ask(kvctl, cluster.endpoints(), "ttl", "new", "--set", "50ms") is None:
+        sys.exit("a key with a TTL of an hour is gone")
+    await_that("a key expires", lambda: ask(kvctl, cluster.endpoints(), "get", "new") is None)
+
+
+def check_without_tags(kvctl: Path, cluster: Cluster) -> None:
+    """Keys with braces stay spread over the partitions, where gets and scans find them."""
+    found = [ask(kvctl, cluster.endpoints(), "get", key) or {} for key in BRACED]
+    if tuple(each.get("value") for each in found) != BRACED:
+        sys.exit(f"keys with braces are lost: {found}")
+    if len({each["partition"] for each in found}) == 1:
+        sys.exit("the upgraded cluster places keys by their tags")
+    listed = run(kvctl, cluster.endpoints(), "keys", "{user}").stdout.splitlines()
+    counted = ask(kvctl, cluster.endpoints(), "count", "{user}")
+    if len(listed) != len(BRACED) or counted != {"count": len(BRACED)}:
+        sys.exit(f"scans miss keys with braces: {listed}, {counted}")
