@@ -76,6 +76,7 @@ Examination Examine(Session& session, client::ClusterStatus status) {
   if (auto answer = jobs.get(); answer.ok()) found.jobs = *std::move(answer);
   if (auto answer = moving.get(); answer.ok()) found.moving = *std::move(answer);
   found.crowding = FindCrowding(found.status);
+  if (found.crowding) found.crowding->tag = SampleTag(cluster, *found.crowding, LookTime(session));
   return found;
 }
 

@@ -47,6 +47,7 @@ class Sampler {
     // The first answer took connecting, too, as those of the others will.
     AskOthers(sample, std::min(LookTime(session_), kAskLimit + 2 * (status_at - began)));
     sample.crowding = FindCrowding(sample.status);
+    if (sample.crowding) sample.crowding->tag = TagOf(*sample.crowding);
     return sample;
   }
 
@@ -103,6 +104,13 @@ class Sampler {
     }
   }
 
+  // Each partition is scanned once: watching must not add to its load.
+  std::optional<std::string> TagOf(const Crowding& crowding) {
+    const auto [known, is_new] = tags_.try_emplace(crowding.partition);
+    if (is_new) known->second = SampleTag(*session_.Cluster(), crowding, LookTime(session_));
+    return known->second;
+  }
+
   const client::Client* ClientOf(const std::string& address) {
     const auto known = clients_.find(address);
     if (known != clients_.end()) return &known->second;
@@ -116,6 +124,7 @@ class Sampler {
   Session& session_;
   std::map<std::string, client::Client> clients_;
   std::map<std::string, Duration> silent_since_;  // By the stopwatch.
+  std::map<PartitionId, std::optional<std::string>> tags_;
   Stopwatch stopwatch_;
 };
 

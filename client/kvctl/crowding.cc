@@ -41,6 +41,26 @@ std::optional<std::string> DominantTag(const std::vector<std::string>& keys) {
   return std::nullopt;
 }
 
+// Keys come in order, so the partition's normal share of other keys may come first. A sample of
+// three shares outweighs them.
+std::optional<std::string> SampleTag(const client::Client& cluster, const Crowding& crowding,
+                                     Duration timeout) {
+  constexpr int kMostPages = 16;
+  client::ScanOptions options{.timeout = timeout,
+                              .want = client::Want::kKeys,
+                              .limit = 10'000,
+                              .partition = crowding.partition};
+  std::vector<std::string> keys;
+  for (int i = 0; i < kMostPages && keys.size() < 3 * crowding.mean_keys; ++i) {
+    const auto page = cluster.Scan({}, options);
+    if (!page.ok()) return std::nullopt;
+    for (const client::ScanEntry& entry : page->entries) keys.push_back(entry.key);
+    if (page->next.empty()) break;
+    options.after = page->next;
+  }
+  return DominantTag(keys);
+}
+
 std::string DescribeCrowding(const Crowding& crowding) {
   std::string line =
       fmt::format("partition {} holds {} keys, the mean is {}", crowding.partition.value,

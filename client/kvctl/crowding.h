@@ -1,6 +1,6 @@
 // Finds a partition that holds far more keys than its share, and the key tag that fills it.
 //
-// Pure. Threading: values.
+// Pure but for SampleTag(). Threading: values.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "client/answers.h"
+#include "client/client.h"
 #include "common/types.h"
 
 namespace kvd::kvctl {
@@ -25,6 +26,11 @@ struct Crowding {
 
 // The tag that more than half of `keys` have.
 [[nodiscard]] std::optional<std::string> DominantTag(const std::vector<std::string>& keys);
+
+// The dominant tag among the first keys of the partition. nullopt also if they cannot be scanned.
+// The timeout is that of each page.
+[[nodiscard]] std::optional<std::string> SampleTag(const client::Client& cluster,
+                                                   const Crowding& crowding, Duration timeout);
 
 // One line, without its end.
 [[nodiscard]] std::string DescribeCrowding(const Crowding& crowding);

@@ -62,9 +62,10 @@ TEST(KeyTagsTest, RingDoctorAndTopNameTheTagThatHasMostKeys) {
       return ::testing::Value(cluster.Kvctl(words).out, ::testing::ContainsRegex(pattern));
     });
   };
-  EXPECT_TRUE(prints({"doctor"}, "advice +tags +partition 9 holds .*"));
-  EXPECT_TRUE(prints({"top", "--count", "1"}, "crowded: partition 9 holds .*"));
-  EXPECT_TRUE(prints({"top", "--count", "1", "-o", "json"}, R"("crowded":."partition":9,.*)"));
+  EXPECT_TRUE(prints({"doctor"}, "advice +tags +partition 9 holds .* the tag .user:42."));
+  EXPECT_TRUE(prints({"top", "--count", "1"}, "crowded: partition 9 holds .* the tag .user:42."));
+  EXPECT_TRUE(prints({"top", "--count", "1", "-o", "json"},
+                     R"("crowded":."partition":9,.*"tag":"user:42")"));
 }
 
 }  // namespace
