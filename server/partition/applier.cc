@@ -86,7 +86,7 @@ class Run {
     return applied_;
   }
 
-  [[nodiscard]] uint64_t expired() const { return keys_.expired(); }
+  [[nodiscard]] const RunCounts& counts() const { return keys_.counts(); }
 
  private:
   // Takes what the command writes.
@@ -145,9 +145,10 @@ StatusOr<std::vector<Outcome>> Applier::Apply(std::span<const storage::LogEntry>
                       fmt::format("apply partition {} index {}", partition_.value, entry.index));
     }
     outcomes.push_back(*std::move(outcome));
+    if (run.counts().touched_bytes >= kEnoughTouchedBytes) break;
   }
   applied_ = run.FlushTo(batch);
-  expired_ = run.expired();
+  counts_ = run.counts();
   return outcomes;
 }
 

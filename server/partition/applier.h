@@ -12,6 +12,7 @@
 #include "common/status.h"
 #include "common/types.h"
 #include "server/partition/expiry_index.h"
+#include "server/partition/key_space.h"
 #include "server/partition/outcome.h"
 #include "server/partition/sessions.h"
 #include "server/storage/log.h"
@@ -21,6 +22,9 @@ namespace kvd::partition {
 
 class Applier {
  public:
+  // A touch is a few bytes in the log, and may write megabytes.
+  static constexpr uint64_t kEnoughTouchedBytes = uint64_t{4} << 20U;
+
   // `applied`: the partition's record in the store, or a default one if it was never applied;
   // `sessions`: as loaded behind it.
   Applier(PartitionId partition, storage::AppliedRecord applied, Sessions sessions = Sessions());
@@ -30,6 +34,8 @@ class Applier {
   // entry that cannot be read stops the replica: DATA_LOSS or FAILED_PRECONDITION, nothing added,
   // and the applier must not be used again. REQUIRES: entries follow the last one applied without a
   // gap.
+  //
+  // Stops early, with fewer outcomes, once it has touched kEnoughTouchedBytes.
   [[nodiscard]] StatusOr<std::vector<Outcome>> Apply(std::span<const storage::LogEntry> entries,
                                                      const storage::Store& store,
                                                      storage::StoreBatch& batch);
@@ -39,15 +45,15 @@ class Applier {
   [[nodiscard]] const Sessions& sessions() const { return sessions_; }
   [[nodiscard]] ExpiryIndex& expiry_index() { return index_; }
 
-  // How many expired keys the last Apply() cleared up.
-  [[nodiscard]] uint64_t expired() const { return expired_; }
+  // Of the last Apply().
+  [[nodiscard]] const RunCounts& counts() const { return counts_; }
 
  private:
   const PartitionId partition_;
   storage::AppliedRecord applied_;
   Sessions sessions_;
   ExpiryIndex index_;
-  uint64_t expired_ = 0;
+  RunCounts counts_;
 };
 
 }  // namespace kvd::partition

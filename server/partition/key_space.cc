@@ -38,16 +38,24 @@ void KeySpace::Erase(const std::string& key, const Before& before) {
 void KeySpace::Expire(const std::string& key, const Before& before) {
   if (!before.stored || before.exists) return;
   Erase(key, before);
-  ++expired_;
+  ++counts_.expired;
 }
 
-// Most new keys are never renewed. Filed under their exact end, they cost a sweep one visit.
+// Most new keys are never renewed. Filed under their exact end, they cost a sweep one visit. If
+// they are renewed, that entry stays until it is due, so this is only for short TTLs.
 void KeySpace::Refile(const std::string& key, const Before& before, UnixMillis end) {
+  constexpr uint64_t kShortTtlMs = 3'600'000;
   const UnixMillis old_end = before.stored ? before.stored->expires_at : 0;
   if (end == old_end) return;
-  if (end == 0) return index_.Remove({.due = old_end, .key = key}, index_changes_);
-  const bool is_new = before.is_known && !before.exists;
-  index_.Add({.due = is_new ? end : RoundedDue(end, applied_.time), .key = key}, index_changes_);
+  if (end != 0) {
+    const bool is_exact = before.is_known && !before.exists && end - time() <= kShortTtlMs;
+    return index_.Add({.due = is_exact ? end : RoundedDue(end, time()), .key = key},
+                      index_changes_);
+  }
+  // Where its entry most likely is. Any other one is removed when it is due.
+  index_.Remove({.due = old_end, .key = key}, index_changes_);
+  if (before.exists)
+    index_.Remove({.due = RoundedDue(old_end, time()), .key = key}, index_changes_);
 }
 
 void KeySpace::MoveChangesTo(storage::StoreBatch& batch) {

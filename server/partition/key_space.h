@@ -17,6 +17,12 @@
 
 namespace kvd::partition {
 
+// What a run of entries did that their outcomes do not tell.
+struct RunCounts {
+  uint64_t expired = 0;        // Keys that were cleared up.
+  uint64_t touched_bytes = 0;  // Of values that were written anew, and are not in the log.
+};
+
 class KeySpace {
  public:
   // How much a write has to know of its key. A blind write does not wait for the disk.
@@ -48,7 +54,9 @@ class KeySpace {
 
   // Erases the key if it has expired, and counts that.
   void Expire(const std::string& key, const Before& before);
-  [[nodiscard]] uint64_t expired() const { return expired_; }
+
+  void CountTouched(uint64_t bytes) { counts_.touched_bytes += bytes; }
+  [[nodiscard]] const RunCounts& counts() const { return counts_; }
 
   void MoveChangesTo(storage::StoreBatch& batch);
 
@@ -61,7 +69,7 @@ class KeySpace {
   const storage::Store& store_;
   std::map<std::string, std::optional<storage::StoredValue>> changed_;
   storage::StoreBatch index_changes_;
-  uint64_t expired_ = 0;
+  RunCounts counts_;
 };
 
 }  // namespace kvd::partition

@@ -131,6 +131,7 @@ Decision Perform(KeyWrite& write, Before& before, Index index, KeySpace& keys) {
     }
     case Action::kTouch:
       if (!before.exists) return {.kind = Decision::Kind::kAbsent};
+      keys.CountTouched(before.value.size());
       store(std::move(before.value));
       break;
     case Action::kCheck:

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "common/check.h"
@@ -32,6 +33,33 @@ std::vector<storage::LogEntry> Join(std::span<const ApplyJob* const> jobs) {
     entries.insert(entries.end(), job->entries.begin(), job->entries.end());
   }
   return entries;
+}
+
+struct Unwritten {
+  storage::StoreBatch batch;
+  uint64_t touched_bytes = 0;
+};
+
+Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, storage::Store& store,
+                Unwritten& pending, Applied& done) {
+  do {
+    KVD_ASSIGN_OR_RETURN(auto outcomes, applier.Apply(entries, store, pending.batch));
+    entries = entries.subspan(outcomes.size());
+    if (done.outcomes.empty()) done.outcomes.swap(outcomes);
+    std::ranges::move(outcomes, std::back_inserter(done.outcomes));
+    done.expired += applier.counts().expired;
+    done.touched_bytes += applier.counts().touched_bytes;
+    pending.touched_bytes += applier.counts().touched_bytes;
+    if (pending.touched_bytes >= Applier::kEnoughTouchedBytes) {
+      KVD_RETURN_IF_ERROR(store.Write(std::exchange(pending, {}).batch));
+    }
+  } while (!entries.empty());
+  const storage::DataSize held = applier.applied().size_estimate.total();
+  done.keys = held.keys;
+  done.bytes = held.bytes;
+  done.time = applier.applied().time;
+  done.next_due = applier.expiry_index().next_due();
+  return OkStatus();
 }
 
 bool WasRemoved(PartitionId partition, std::span<const storage::GroupExtent> extents) {
@@ -93,7 +121,7 @@ Applier& StateMachines::ApplierOf(PartitionId partition) {
 }
 
 StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jobs) {
-  storage::StoreBatch batch;
+  Unwritten pending;
   std::vector<Applied> done;
   done.reserve(jobs.size());
   // Jobs of one partition are applied together: an applier sees the store only between batches.
@@ -111,18 +139,10 @@ StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jo
     std::span<const storage::LogEntry> entries = of_one.front()->entries;
     std::vector<storage::LogEntry> joined;
     if (of_one.size() > 1) entries = joined = Join(of_one);
-    Applier& applier = ApplierOf(partition);
-    KVD_ASSIGN_OR_RETURN(auto outcomes, applier.Apply(entries, store_, batch));
-    const storage::DataSize held = applier.applied().size_estimate.total();
-    done.push_back({.partition = partition,
-                    .outcomes = std::move(outcomes),
-                    .keys = held.keys,
-                    .bytes = held.bytes,
-                    .time = applier.applied().time,
-                    .next_due = applier.expiry_index().next_due(),
-                    .expired = applier.expired()});
+    done.push_back({.partition = partition, .outcomes = {}});
+    KVD_RETURN_IF_ERROR(ApplyAll(entries, ApplierOf(partition), store_, pending, done.back()));
   }
-  KVD_RETURN_IF_ERROR(store_.Write(std::move(batch)));
+  KVD_RETURN_IF_ERROR(store_.Write(std::move(pending.batch)));
   return done;
 }
 

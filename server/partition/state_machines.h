@@ -36,7 +36,8 @@ struct Applied {
   uint64_t bytes = 0;  // Of keys and values.
   UnixMillis time = 0;
   UnixMillis next_due = kNothingDue;  // See ExpiryIndex.
-  uint64_t expired = 0;               // Keys that it cleared up.
+  uint64_t expired = 0;               // See RunCounts.
+  uint64_t touched_bytes = 0;
 };
 
 class StateMachines {
@@ -53,7 +54,8 @@ class StateMachines {
   };
   [[nodiscard]] StatusOr<std::vector<Opened>> Open(std::span<const storage::GroupExtent> extents);
 
-  // Applies all jobs in one batch of the store. After an error the node must stop.
+  // Applies all jobs in one batch of the store, or in several if they touch large values. After an
+  // error the node must stop.
   [[nodiscard]] StatusOr<std::vector<Applied>> Apply(std::span<const ApplyJob> jobs);
 
   // See ExpiryIndex::Sweep(). Changes nothing but the index.

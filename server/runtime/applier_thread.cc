@@ -123,13 +123,16 @@ void ApplierThread::DoSweep(const partition::SweepJob& job) {
 }
 
 Status ApplierThread::DoApplies(const std::vector<partition::ApplyJob>& jobs, Done& done) {
-  const uint64_t bytes = BytesOf(jobs);
-  unflushed_bytes_ += bytes;
-  unmeasured_bytes_ += bytes;
   const Instant begun = clock_.Now();
   KVD_ASSIGN_OR_RETURN(auto applied, machines_.Apply(jobs));
   if (callbacks_.on_applied) callbacks_.on_applied(clock_.Now() - begun);
-  for (partition::Applied& one : applied) done.emplace_back(std::move(one));
+  uint64_t bytes = BytesOf(jobs);
+  for (partition::Applied& one : applied) {
+    bytes += one.touched_bytes;
+    done.emplace_back(std::move(one));
+  }
+  unflushed_bytes_ += bytes;
+  unmeasured_bytes_ += bytes;
   return OkStatus();
 }
 

@@ -191,6 +191,34 @@ TEST_F(PartitionExpiryTest, ABatchTouchesNoMoreThanItCouldPut) {
   EXPECT_EQ(EndOf("a"), 0U);
 }
 
+TEST_F(PartitionExpiryTest, TouchesOfLargeValuesAreWrittenInSeveralBatches) {
+  const std::string large(Applier::kEnoughTouchedBytes, 'v');
+  for (const char* key : {"a", "b"}) Set(key, {}, large);
+  ASSERT_TRUE(store_.Flush().ok());
+  ApplyJob job{kP3, {}};
+  for (const char* key : {"a", "b"}) {
+    job.entries.push_back({++last_, 1, EncodeCommand({.mutation = Touch(key, Ttl(5))})});
+  }
+  const Applied applied = machines_->Apply({&job, 1}).value().front();
+  EXPECT_THAT(applied.outcomes, SizeIs(2));
+  EXPECT_EQ(applied.touched_bytes, 2 * large.size());
+  store_.Crash(/*surviving_batches=*/1);
+  Reopen();
+  EXPECT_EQ(machines_->applied(kP3).index, 3U);
+  EXPECT_EQ(EndOf("a"), now_ + 5);
+  EXPECT_EQ(EndOf("b"), 0U);
+}
+
+TEST_F(PartitionExpiryTest, AKeyWithALongTtlThatComesAndGoesLeavesNoEntries) {
+  for (int i = 0; i < 20; ++i) {
+    Set("k", Ttl(Lifetime::kMaxMs));
+    now_ += 1000;
+    Do(Touch("k", Ttl(Lifetime::kMaxMs)));
+    Do(Delete{"k"});
+  }
+  EXPECT_THAT(Filed(), IsEmpty());
+}
+
 TEST_F(PartitionExpiryTest, ClearingSparesAKeyThatWasWrittenAgainSinceTheSweep) {
   Set("a", Ttl(10));
   Set("b", Ttl(10));
