@@ -52,7 +52,11 @@ void Clocks::OnHeartbeat(NodeId peer, const Incarnation& incarnation, const Hear
   known = reading;
   for (const auto& [member, time] : heartbeat.silent_clocks) {
     if (member == context_.self || context_.topology->Find(member) == nullptr) continue;
-    peers_.try_emplace(member, ReadingOf(time));
+    // What this node remembers falls behind while its machine is suspended.
+    const Reading passed = ReadingOf(time);
+    Reading& remembered = peers_.try_emplace(member, passed).first->second;
+    const bool is_silent = context_.now - remembered.taken >= kPassOnAfter;
+    if (is_silent && passed.offset > remembered.offset) remembered = passed;
   }
 }
 

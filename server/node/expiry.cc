@@ -27,8 +27,11 @@ constexpr uint64_t kFollowerLagMs = 2000;
 // Clearing up takes one part in so many of the applier's time.
 constexpr int kShareOfApplier = 4;
 
-// Clocks that are closer than this agree.
-constexpr uint64_t kClocksAgreeMs = 1000;
+// Clocks that are closer than this agree well enough for a TTL. The least allows for the time that
+// a heartbeat takes.
+uint64_t ToleranceFor(uint64_t ttl_ms) {
+  return std::clamp<uint64_t>(ttl_ms / 20, 250, 1000);
+}
 
 Refusal TooFarAhead(UnixMillis end) {
   return {.reason = Reason::kBadRequest,
@@ -44,7 +47,7 @@ Refusal TimeUnknown(PartitionId partition, std::optional<uint64_t> apart) {
       apart ? fmt::format(
                   "their clocks are {} s apart, and a node that could settle it is silent; "
                   "not written: start that node, or restart the one whose clock is wrong",
-                  *apart / 1000)
+                  static_cast<double>(*apart) / 1000)
             : "too few of them were heard yet; not written: try again";
   Refusal refusal{.reason = Reason::kNoMajority,
                   .message = fmt::format("the replicas of partition {} cannot tell the time: {}",
@@ -58,7 +61,7 @@ Refusal TimeUnknown(PartitionId partition, std::optional<uint64_t> apart) {
 
 void Expiry::AddPartition(PartitionId partition, UnixMillis time) {
   if (partition == topology::kSystemPartition) return;
-  State& state = partitions_[partition] = {.time = time, .anchor = time, .anchored = context_.now};
+  State& state = partitions_[partition] = {.time = time};
   if (time != 0) SetDue(state, 0);  // The first sweep finds out.
 }
 
@@ -82,9 +85,14 @@ UnixMillis Expiry::MajorityTime(PartitionId partition, UnixMillis if_unknown) co
 UnixMillis Expiry::Now(PartitionId partition) const {
   const auto found = partitions_.find(partition);
   if (found == partitions_.end()) return 0;
+  const State& state = found->second;
   // A time in the log proves that the feature level has risen, even if this node is yet to hear it.
-  if (found->second.time == 0 && !context_.topology->Permits(Feature::kExpiry)) return 0;
-  return std::min(std::max(MajorityTime(partition, 0), RunOn(found->second)), kLatestTime);
+  if (state.time == 0 && !context_.topology->Permits(Feature::kExpiry)) return 0;
+  // The log's time runs on within one term only. The owner before may have counted less of it, and
+  // its TTLs would end early.
+  const bool runs_on = state.term == replicas_->Find(partition)->term();
+  const UnixMillis by_log = runs_on ? RunOn(state) : state.time;
+  return std::min(std::max(MajorityTime(partition, 0), by_log), kLatestTime);
 }
 
 // A TTL counts from the partition's time. If a voter whose clock is not known could make that time
@@ -99,7 +107,7 @@ std::optional<Refusal> Expiry::Refuse(PartitionId partition,
     if (now == 0 || latest == kLatestTime) return TimeUnknown(partition, std::nullopt);
     if (lifetime.kind == Lifetime::Kind::kUntil) {
       if (lifetime.ms > now + Lifetime::kMaxMs) return TooFarAhead(lifetime.ms);
-    } else if (latest > now + kClocksAgreeMs) {
+    } else if (latest > now + ToleranceFor(lifetime.ms)) {
       return TimeUnknown(partition, latest - now);
     }
   }
@@ -143,7 +151,8 @@ bool Expiry::OnApplied(const partition::Applied& applied) {
   State& state = found->second;
   state.time = applied.time;
   // Anchored anew by every entry, the time would lose what each of them took to commit.
-  if (state.time > RunOn(state)) {
+  if (state.time > RunOn(state) || state.term != applied.outcomes.back().term) {
+    state.term = applied.outcomes.back().term;
     state.anchor = state.time;
     state.anchored = context_.now;
   }

@@ -74,6 +74,7 @@ class Expiry {
 
   struct State {
     UnixMillis time = 0;
+    Term term = 0;          // Of the last entry applied since the start.
     UnixMillis anchor = 0;  // A time of the log,
     Instant anchored = {};  // and when it was applied.
     UnixMillis next_due = partition::kNothingDue;

@@ -150,6 +150,29 @@ TEST_F(NodeExpiryTest, TtlsStillEndWhenTheLogIsAheadOfAllClocks) {
   ExpectEndAt(world_.now() + 3s);
 }
 
+TEST_F(NodeExpiryTest, ALogThatIsAheadOfAllClocksDoesNotLeapWithTheOwner) {
+  Set(1s);
+  for (const NodeId node : world_.nodes()) StartWithClock(node, -48h);
+  world_.Restart(kN1);
+  (void)world_.PassUntil([this] { return world_.ServerOf(home()) == kN1; }, 60s);
+  Set(3s);
+  const Instant end = world_.now() + 3s;
+  world_.Kill(kN1);
+  world_.Pass(end - world_.now() - 100ms);
+  EXPECT_THAT(Read(kN2), StartsWith("found"));
+}
+
+TEST_F(NodeExpiryTest, ASilentNodesClockIsTheLatestThatAnybodyRemembers) {
+  world_.Kill(kN3);
+  world_.SetFilter([](World::Sent& sent) {
+    if (sent.from != kN2 || !sent.frame.heartbeat) return true;
+    for (auto& [member, time] : sent.frame.heartbeat->silent_clocks) time += 5000;
+    return true;
+  });
+  world_.Pass(800ms);
+  EXPECT_EQ(world_.at(kN1).ViewCluster(world_.now()).nodes.back().clock_ahead, 5s);
+}
+
 TEST_F(NodeExpiryTest, AnEndMoreThanACenturyAheadIsRefused) {
   const partition::KeyWrite write{
       .key = key_, .lifetime = {partition::Lifetime::Kind::kUntil, partition::kLatestTime}};
