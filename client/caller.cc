@@ -138,7 +138,9 @@ class Caller::Operation {
         id_.base = std::max(id_.base, *base);
       }
     }
-    if (id_.base == before && caller_.FetchBases(at, TryDeadline())) {
+    // Without the ring every later write would be refused once, and could not outlive a failover.
+    const bool needs_ring = id_.base == before || caller_.bases_.Of(plan_.key) == 0;
+    if (needs_ring && caller_.FetchBases(at, TryDeadline())) {
       id_.base = std::max(id_.base, caller_.bases_.Of(plan_.key));
     }
     return id_.base > before;

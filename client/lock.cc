@@ -44,6 +44,12 @@ Result<bool> TakeLease(const Client& client, Lease& lease) {
   return TtlTooShort(lease);
 }
 
+bool IsOutage(const Error& error) {
+  return error.kind == ErrorKind::kUnreachable || error.kind == ErrorKind::kTimedOut ||
+         error.reason == Reason::kNoMajority || error.reason == Reason::kNodeDraining ||
+         error.reason == Reason::kNodeJoining || error.reason == Reason::kOverloaded;
+}
+
 // False: the wait is over first. It reads, because a put that fails costs an entry in the log.
 Result<bool> AwaitAbsence(const Client& client, std::string_view key, const LockOptions& options,
                           Duration began) {
@@ -54,6 +60,7 @@ Result<bool> AwaitAbsence(const Client& client, std::string_view key, const Lock
     const Duration pause = std::chrono::milliseconds(random.Between(20, 100));
     std::this_thread::sleep_for(std::min(pause, options.wait - waited));
     const auto exists = client.Exists(key);
+    if (!exists.ok() && IsOutage(exists.error())) continue;  // A standby outlasts it.
     if (!exists.ok()) return exists.error();
     if (!exists->version) return true;
   }

@@ -14,7 +14,8 @@
 // therefore refuse a token() that is lower than one it has seen.
 //
 // A lock needs the rights to read and to write its key. It shares the connections of a Client,
-// which may be destroyed before it.
+// which may be destroyed before it. A partition that refuses puts for a full disk refuses renewals,
+// too.
 #pragma once
 
 #include <chrono>

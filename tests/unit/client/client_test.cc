@@ -281,6 +281,18 @@ TEST(ClientTest, BaseThatIsTooOldAtFirstIsFetched) {
   EXPECT_EQ(ids[2].base, 7U);
 }
 
+TEST(ClientTest, BaseThatTheRefusalNamesIsKnownForLaterWritesToo) {
+  FakeKvd node;
+  node.SetFloor(7);
+  node.RefuseNext(1,
+                  {.reason = Reason::kBaseTooOld, .message = "old", .metadata = {{"base", "7"}}});
+  const Client client = OpenAt({node.address()});
+  ASSERT_TRUE(client.Put("k", "v").ok());
+  const int calls = node.calls();
+  ASSERT_TRUE(client.Put("k", "v").ok());
+  EXPECT_EQ(node.calls(), calls + 1);
+}
+
 TEST(ClientTest, BaseThatIsTooOldLaterLeavesTheOutcomeUnknownForGood) {
   FakeKvd node;
   node.SetFloor(7);

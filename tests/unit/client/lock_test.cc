@@ -65,6 +65,20 @@ TEST_F(ClientLockTest, WaiterGetsAnExpiredLockWhichItsFormerHolderCannotRelease)
   EXPECT_TRUE(second->value().Release().value());
 }
 
+TEST_F(ClientLockTest, WaiterGoesOnWaitingWhileTheClusterIsAway) {
+  std::optional<FakeKvd> gone(std::in_place);
+  const auto client = Client::Open({.endpoints = {gone->address()}, .timeout = 2s});
+  ASSERT_TRUE(client->Put("lock", "held").ok());
+  int looks = 0;
+  LockOptions waiting{.ttl = 1h, .wait = Duration::max()};
+  waiting.keep_waiting = [&] {
+    gone.reset();
+    return ++looks < 2;
+  };
+  (void)Lock::Acquire(*client, "lock", waiting);
+  EXPECT_EQ(looks, 2);
+}
+
 TEST_F(ClientLockTest, OutlivesItsTtlDespiteRefusalsAndLostAnswers) {
   Lock lock = Hold(4s);
   node_.RefuseNext(1, {.reason = Reason::kInternal, .message = "no"});
