@@ -53,10 +53,10 @@ class ScanClusterTest : public ::testing::Test {
     return served;
   }
 
-  // Puts or deletes kKeysPerWrite keys, in one batch for each partition. A value is its key.
-  void WriteKeys(int first, const std::string& suffix, bool deletes) {
+  // Puts or deletes numbered keys, in one batch for each partition. A value is its key.
+  void WriteKeys(int first, int count, const std::string& suffix, bool deletes) {
     std::map<PartitionId, v1::BatchRequest> batches;
-    for (int number = first; number < first + kKeysPerWrite; ++number) {
+    for (int number = first; number < first + count; ++number) {
       const std::string key = Numbered(number) + suffix;
       v1::BatchItem& item = *batches[KeyPlacement{kPartitions}.PartitionOf(key)].add_items();
       item.set_key(key);
@@ -114,13 +114,15 @@ class ScanClusterTest : public ::testing::Test {
 
 TEST_F(ScanClusterTest, UntouchedKeysComeOnceAndInOrderThroughAKillAndAJoin) {
   for (int first = 0; first < kKeys; first += kKeysPerWrite) {
-    ASSERT_NO_FATAL_FAILURE(WriteKeys(first, "", /*deletes=*/false));
+    ASSERT_NO_FATAL_FAILURE(WriteKeys(first, kKeysPerWrite, "", /*deletes=*/false));
   }
-  // Other keys come and go where the scan is.
+  // Other keys come and go just ahead of the scan, and at its pace.
   const std::jthread churn([this](const std::stop_token& stop) {
     while (!stop.stop_requested()) {
-      const int first = untouched_;
-      for (const bool deletes : {false, true}) WriteKeys(first, "+", deletes);
+      const int first = untouched_ + 2000;
+      WriteKeys(first, 200, "+", /*deletes=*/false);
+      WriteKeys(first, 100, "+", /*deletes=*/true);
+      (void)Eventually([&] { return stop.stop_requested() || untouched_ >= first; });
     }
   });
   ASSERT_NO_FATAL_FAILURE(CheckPagesUpTo(kKeys / 5));
