@@ -17,6 +17,9 @@
 
 namespace kvd::kvctl {
 
+// No cluster takes a longer key.
+inline constexpr uint64_t kMaxKeyBytes = 4096;
+
 // The bytes of a KEY argument, decoded as --key-encoding says.
 [[nodiscard]] std::variant<std::string, Failure> KeyOf(const std::string& argument,
                                                        const CommandLine& line);

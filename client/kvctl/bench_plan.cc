@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "client/kvctl/arguments.h"
 #include "client/kvctl/ttl.h"
 #include "common/bytes.h"
 #include "config/units.h"
@@ -14,7 +15,6 @@
 namespace kvd::kvctl {
 namespace {
 
-constexpr uint64_t kMaxKeyBytes = 4096;
 constexpr uint64_t kMaxPerSecond = 10'000'000;
 constexpr Duration kLongest = std::chrono::hours(24 * 7);
 

@@ -69,6 +69,10 @@ std::string InterruptedText(const Session& session, std::string_view advice) {
                      advice);
 }
 
+void NoteIfPattern(Session& session, const client::KeyRange& range) {
+  if (range.prefix.ends_with('*')) session.Note("a prefix is no pattern; try it without the *");
+}
+
 std::optional<Failure> WalkRange(Session& session, RangeQuery query, std::string_view title,
                                  const PageVisitor& visit) {
   query.options.timeout = std::min(session.TimeLeft().value_or(kPageTimeout), kPageTimeout);

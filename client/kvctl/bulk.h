@@ -52,6 +52,9 @@ class BulkProgress {
 // For LastWords: "kvctl: interrupted; `advice`", in place of a line of progress.
 [[nodiscard]] std::string InterruptedText(const Session& session, std::string_view advice);
 
+// After no key was found: a hint if the prefix looks like a pattern.
+void NoteIfPattern(Session& session, const client::KeyRange& range);
+
 // A failure ends the walk. The walk's position is behind the page.
 using PageVisitor = std::function<std::optional<Failure>(const client::ScanPage& page,
                                                          const client::PartitionWalk& walk)>;

@@ -201,6 +201,9 @@ class Parser {
       }
       value = words_[at_++];
     }
+    if (option.once && line_.Has(option.name)) {
+      return Fail(fmt::format("--{} is given twice; run the command once for each", option.name));
+    }
     std::string& held = line_.options[std::string(option.name)];
     held = option.appends && !held.empty() ? held + "," + *value : value.value_or("");
   }
@@ -216,7 +219,16 @@ class Parser {
     return it == global_.end() ? nullptr : &*it;
   }
 
+  // Without "--", kvctl would take the options of the user's command for its own.
+  void CheckDashes() {
+    if (line_.command == nullptr || !line_.command->runs_command) return;
+    if (line_.arguments_before_dashes.value_or(line_.arguments.size()) <= 1) return;
+    Fail(fmt::format("{0}: the command goes after --: kvctl {0} NAME -- COMMAND",
+                     line_.command->name));
+  }
+
   void FailUnknown(const std::string& text) {
+    CheckDashes();
     std::vector<std::string> names;
     for (const OptionSpec& option : global_) names.push_back(fmt::format("--{}", option.name));
     if (line_.command != nullptr) {
@@ -234,6 +246,7 @@ class Parser {
 
   void CheckArguments() {
     if (line_.command == nullptr) return Fail("no command. See kvctl --help.");
+    CheckDashes();
     const CommandSpec& command = *line_.command;
     const size_t count = line_.arguments.size();
     if (count >= command.min_arguments && count <= command.max_arguments) return;

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <system_error>
 #include <variant>
 
@@ -16,6 +17,7 @@
 #include "client/kvctl/interrupt.h"
 #include "client/kvctl/layout.h"
 #include "client/kvctl/render_entry.h"
+#include "config/units.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -31,15 +33,33 @@ std::optional<Failure> FailureUnlessOk(const Status& status) {
   return LocalFailure(status);
 }
 
-// Pipes, devices and links such as /dev/stdout are written to, and not replaced.
-bool IsStream(const std::string& name) {
+// The regular file that an export to `name` creates or replaces, behind any symbolic links.
+// nullopt: a stream, such as a pipe, a device, or an open descriptor (/dev/stdout leads to /proc).
+std::optional<std::string> FileToReplace(const std::string& name) {
+  namespace fs = std::filesystem;
+  constexpr int kMaxLinks = 40;
+  if (name == "-") return std::nullopt;
   std::error_code ignored;
-  const auto status = std::filesystem::symlink_status(name, ignored);
-  return name == "-" ||
-         (std::filesystem::exists(status) && !std::filesystem::is_regular_file(status));
+  fs::path path = name;
+  for (int links = 0; links < kMaxLinks && fs::is_symlink(path, ignored); ++links) {
+    const fs::path folder = fs::canonical(fs::absolute(path, ignored).parent_path(), ignored);
+    if (folder.string().starts_with("/proc/")) return std::nullopt;
+    path = folder / fs::read_symlink(path, ignored);
+  }
+  const auto status = fs::symlink_status(path, ignored);
+  if (fs::exists(status) && !fs::is_regular_file(status)) return std::nullopt;
+  return path.string();
+}
+
+std::optional<Failure> CheckExportName(const std::string& name) {
+  if (name.empty()) return UsageFailure("export: FILE is empty; name a file, or -");
+  if (!name.ends_with(':')) return std::nullopt;
+  return UsageFailure(fmt::format(
+      "export: FILE {0} looks like a prefix; did you mean --prefix {0}?", config::InQuotes(name)));
 }
 
 ExitCode ExportToStream(Session& session, const RangeQuery& query, const std::string& name) {
+  static constexpr std::string_view kIncomplete = "the export is incomplete";
   File file;
   uint64_t keys = 0;
   ExitCode printed = ExitCode::kDone;
@@ -47,19 +67,22 @@ ExitCode ExportToStream(Session& session, const RangeQuery& query, const std::st
                          const client::PartitionWalk&) -> std::optional<Failure> {
     keys += page.entries.size();
     if (name == "-") {
-      printed = session.Print(ExportLines(page));
+      printed = session.Print(ExportLines(page), kIncomplete);
       return printed == ExitCode::kDone ? std::nullopt : std::optional(Failure{});
     }
     const Status opened =
         file.is_open() ? OkStatus() : file.Open(name, O_WRONLY | O_CREAT | O_TRUNC);
     return FailureUnlessOk(opened.ok() ? file.Write(ExportLines(page)) : opened);
   };
-  const LastWords words(InterruptedText(session, "the export is incomplete"));
+  const LastWords words(InterruptedText(session, kIncomplete));
   const bool shows_lines = name == "-" && session.console().out_is_terminal();
-  const auto failure = WalkRange(session, query, shows_lines ? "" : "exporting", write);
+  auto failure = WalkRange(session, query, shows_lines ? "" : "exporting", write);
   if (printed != ExitCode::kDone) return printed;  // Print() has reported it.
-  if (failure) return session.Fail(*failure);
-  session.Note("exported " + Plural(keys, "key"));
+  if (failure) {
+    failure->message += fmt::format("; {}", kIncomplete);
+    return session.Fail(*failure);
+  }
+  session.Note("exported " + Plural(keys, "key") + (name == "-" ? "" : " to " + name));
   return ExitCode::kDone;
 }
 
@@ -77,9 +100,9 @@ ExitCode ExportToFile(Session& session, RangeQuery query, ExportFile& file) {
     failure->message += ". To continue: --resume";
   }
   if (failure) return session.Fail(*failure);
-  const std::string done = "exported " + Plural(file.keys(), "key");
+  const std::string done = "exported " + Plural(file.keys(), "key") + " to " + file.name();
   if (session.json()) return session.Print(fmt::format("{{\"exported\":{}}}\n", file.keys()), done);
-  return session.settings().quiet ? ExitCode::kDone : session.Print(done + "\n", done);
+  return session.settings().quiet ? ExitCode::kDone : session.Print(Visible(done) + "\n", done);
 }
 
 }  // namespace
@@ -90,12 +113,15 @@ ExitCode Export(Session& session, const CommandLine& line) {
   if (session.Cluster() == nullptr) return ExitCode::kUsage;
   session.LiftDefaultTimeout();
   const std::string name = line.arguments.empty() ? "-" : line.arguments[0];
-  if (name.empty()) return session.Fail(UsageFailure("export: FILE is empty; name a file, or -"));
-  if (IsStream(name)) {
+  if (const auto failure = CheckExportName(name)) return session.Fail(*failure);
+  const auto target = FileToReplace(name);
+  if (!target) {
     if (!line.Has("resume")) return ExportToStream(session, std::get<RangeQuery>(query), name);
     return session.Fail(UsageFailure("export: --resume goes with a regular FILE"));
   }
-  ExportFile file(name);
+  const auto ping = session.Cluster()->Ping({.timeout = session.TimeLeft()});
+  if (!ping.ok()) return session.Fail(ping.error());
+  ExportFile file(*target, ping->cluster_id.value_or(Uuid{}).ToString());
   if (line.Has("resume")) {
     if (const auto failure = FailureUnlessOk(file.Resume())) return session.Fail(*failure);
   }

@@ -66,6 +66,7 @@ class RecordReader {
   }
 
   [[nodiscard]] bool can_be_read_twice() const { return size_ > 0; }
+  [[nodiscard]] bool starts_beyond_end() const { return starts_beyond_end_; }
   [[nodiscard]] const std::vector<Failure>& failures() const { return failures_; }
   [[nodiscard]] uint64_t records() const { return records_; }
   [[nodiscard]] uint64_t expired() const { return expired_; }
@@ -80,6 +81,12 @@ class RecordReader {
                                      : LocalFailure(text.status()));
       return std::nullopt;
     }
+    if (!*text && lines_.number() + 1 < first_line_) {
+      starts_beyond_end_ = true;
+      failures_.push_back(
+          UsageFailure(fmt::format("--from-line: {} is beyond the end of the input, which has {}",
+                                   first_line_, Plural(lines_.number(), "line"))));
+    }
     if (!*text || !session_.IsOutOfTime()) return *text;
     failures_.push_back(NotDoneInTime());
     return std::nullopt;
@@ -93,6 +100,7 @@ class RecordReader {
   std::vector<Failure> failures_;
   uint64_t records_ = 0;
   uint64_t expired_ = 0;
+  bool starts_beyond_end_ = false;
 };
 
 struct ImportTotals {
@@ -141,6 +149,7 @@ ExitCode WriteRecords(Session& session, RecordReader& reader, ImportWriter& writ
         {.imported = writer.written(), .expired = reader.expired(), .existing = writer.existing()});
   }
   Failure failure = writer.failure() ? *writer.failure() : reader.failures().front();
+  if (reader.starts_beyond_end()) return session.Fail(failure);
   failure.metadata["from_line"] = std::to_string(writer.next_line());
   if (writer.written() > 0 || writer.next_line() > 1) {
     failure.message += fmt::format(". Imported {}; to continue: --from-line {}",

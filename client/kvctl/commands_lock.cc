@@ -22,10 +22,6 @@ namespace {
 
 std::variant<client::LockOptions, Failure> LockOptionsOf(const Session& session,
                                                          const CommandLine& line) {
-  // Otherwise kvctl would take the options of the command for its own.
-  if (line.arguments_before_dashes.value_or(2) > 1) {
-    return UsageFailure("lock: the command goes after --: kvctl lock NAME -- COMMAND");
-  }
   client::LockOptions options;
   options.holder = fmt::format("{} pid {}", session.settings().asked_by, getpid());
   if (line.Has("wait")) options.wait = session.TimeLeft().value_or(Duration::max());
@@ -122,7 +118,8 @@ ExitCode AcquireAndRun(Session& session, const CommandLine& line, const std::str
 }  // namespace
 
 ExitCode RunLocked(Session& session, const CommandLine& line) {
-  session.LiftDefaultTimeout();
+  // The timeout of the environment or a context is meant for requests, not for the user's command.
+  if (!line.Has("timeout")) session.LiftTimeout();
   const auto key = KeyOf(line.arguments[0], line);
   if (const auto* failure = std::get_if<Failure>(&key)) return session.Fail(*failure);
   const auto options = LockOptionsOf(session, line);

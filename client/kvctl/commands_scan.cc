@@ -20,11 +20,6 @@ const std::string* PrefixArgument(const CommandLine& line) {
   return line.arguments.empty() ? nullptr : &line.arguments.front();
 }
 
-// After no key was found.
-void NoteIfPattern(Session& session, const client::KeyRange& range) {
-  if (range.prefix.ends_with('*')) session.Note("a prefix is no pattern; try it without the *");
-}
-
 void NoteToken(Session& session, const std::string& token) {
   if (session.json()) {
     return session.console().WriteErr(fmt::format("{{\"next\":\"{}\"}}\n", ToBase64(token)));

@@ -70,13 +70,14 @@ class PrefixDeleter {
     while (!pending_.empty()) AwaitOldest();
   }
 
-  ExitCode Report() {
+  ExitCode Report(const client::KeyRange& range) {
     std::string done = "deleted " + Plural(deleted_, "key");
     if (kept_ > 0) done += fmt::format(", kept {} written meanwhile", kept_);
     if (failure_) {
       if (deleted_ > 0) failure_->message += fmt::format("; {}, run it again for the rest", done);
       return session_.Fail(*failure_);
     }
+    if (deleted_ + kept_ == 0) NoteIfPattern(session_, range);
     if (session_.json()) {
       return session_.Print(fmt::format("{{\"deleted\":{},\"kept\":{}}}\n", deleted_, kept_), done);
     }
@@ -130,7 +131,7 @@ ExitCode DeletePrefix(Session& session, const CommandLine& line) {
 
   PrefixDeleter deleter(session, *pipeline);
   if (std::get<bool>(may)) deleter.Delete(std::get<RangeQuery>(query));
-  return deleter.Report();
+  return deleter.Report(std::get<RangeQuery>(query).range);
 }
 
 }  // namespace kvd::kvctl

@@ -25,8 +25,14 @@ Status ExportFile::Resume() {
   if (!text.ok()) return refuse(Message(text.status()));
   std::istringstream words(*text);
   std::string format;
-  if (!(words >> format >> bytes_ >> keys_ >> position_) || format != kCheckpointFormat) {
+  std::string cluster_id;
+  if (!(words >> format >> cluster_id >> bytes_ >> keys_ >> position_) ||
+      format != kCheckpointFormat) {
     return refuse(checkpoint_name() + " is damaged");
+  }
+  if (cluster_id != cluster_id_) {
+    return refuse(fmt::format("{} is from another cluster ({}, not {})", partial_name(), cluster_id,
+                              cluster_id_));
   }
   if (SizeOfFile(partial_name()) < bytes_)
     return refuse(partial_name() + " is missing or cut short");
@@ -47,8 +53,8 @@ Status ExportFile::Checkpoint() {
   File next;
   KVD_RETURN_IF_ERROR(
       next.Open(checkpoint_name() + ".new", O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW));
-  KVD_RETURN_IF_ERROR(
-      next.Write(fmt::format("{} {} {} {}\n", kCheckpointFormat, bytes_, keys_, position_)));
+  KVD_RETURN_IF_ERROR(next.Write(
+      fmt::format("{} {} {} {} {}\n", kCheckpointFormat, cluster_id_, bytes_, keys_, position_)));
   KVD_RETURN_IF_ERROR(next.CommitAs(checkpoint_name()));
   is_begun_ = true;
   next_checkpoint_at_ = std::chrono::steady_clock::now() + std::chrono::seconds(1);

@@ -1,8 +1,8 @@
 // The file of an export, which appears under its name only when it is complete.
 //
 // Lines go to NAME.partial. About once a second that file is synced, and NAME.resume gets a
-// checkpoint: the size of the file and the position of the walk. A resumed export cuts the file to
-// that size, so every key is in it once, however the earlier run ended.
+// checkpoint: the cluster's id, the size of the file and the position of the walk. A resumed export
+// cuts the file to that size, so every key is in it once, however the earlier run ended.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -20,9 +20,11 @@ namespace kvd::kvctl {
 
 class ExportFile {
  public:
-  explicit ExportFile(std::string name) : name_(std::move(name)) {}
+  ExportFile(std::string name, std::string cluster_id)
+      : name_(std::move(name)), cluster_id_(std::move(cluster_id)) {}
 
-  // Reads the checkpoint of an earlier run. Without this call the export begins anew.
+  // Reads the checkpoint of an earlier run on the same cluster. Without this call the export begins
+  // anew.
   [[nodiscard]] Status Resume();
 
   // `position` is that of the walk behind these lines. No file changes before the first call.
@@ -33,6 +35,8 @@ class ExportFile {
 
   // Gives the file its name.
   [[nodiscard]] Status Finish();
+
+  [[nodiscard]] const std::string& name() const { return name_; }
 
   // This run has saved a checkpoint.
   [[nodiscard]] bool is_begun() const { return is_begun_; }
@@ -47,6 +51,7 @@ class ExportFile {
   [[nodiscard]] Status OpenPartial();
 
   const std::string name_;
+  const std::string cluster_id_;
   File partial_;
   uint64_t bytes_ = 0;
   uint64_t keys_ = 0;

@@ -19,6 +19,7 @@ struct OptionSpec {
   std::string_view text{};     // For the help, one line.
   bool appends = false;        // Given again: joined by a comma, instead of replacing.
   std::string_view choices{};  // As of a command; empty: those that `value` names, if it does.
+  bool once = false;           // Given again: an error.
 };
 
 struct CommandSpec {
@@ -34,6 +35,7 @@ struct CommandSpec {
   size_t max_arguments = 0;
   std::string_view instead_of_arguments{};  // An option with which no argument is needed.
   bool takes_numbers = false;               // After the first argument, -5 is an argument too.
+  bool runs_command = false;                // The arguments after the first must follow "--".
 
   // What the arguments can be, for completion, one after the other: "add|rm CONTEXT"; the last one
   // goes for those that follow. KEY, NODE, JOB, CONTEXT, COMMAND and FILE stand for those that

@@ -33,7 +33,8 @@ constexpr OptionSpec kClearTtl{.name = "clear", .text = "the key does not expire
 constexpr OptionSpec kKeyPrefix{.name = "prefix",
                                 .value = "PREFIX",
                                 .text = "the keys that begin with PREFIX",
-                                .choices = "KEY"};
+                                .choices = "KEY",
+                                .once = true};
 constexpr OptionSpec kFromKey{.name = "from", .value = "KEY", .text = "this key and later ones"};
 constexpr OptionSpec kToKey{.name = "to", .value = "KEY", .text = "the keys before this one"};
 constexpr OptionSpec kKeyLimit{.name = "limit", .value = "N", .text = "stop after N keys"};
@@ -199,6 +200,7 @@ std::vector<CommandSpec> CoordinationCommands() {
                "nothing is written.",
        .examples = {"kvctl batch \"put {u7}:cart book\" \"put {u7}:total 12\"",
                     "kvctl batch \"check {u7}:state --if-value paid\" \"del {u7}:cart\"",
+                    R"(kvctl batch "put {u7}:cart '{\"item\": \"book\"}'")",
                     "kvctl batch --file order.txt"},
        .max_arguments = CommandSpec::kAnyNumber,
        .options = {{"file", 0, "FILE", "", "an item per line; -: stdin"},
@@ -216,11 +218,13 @@ std::vector<CommandSpec> CoordinationCommands() {
                "If the lock is lost, --timeout is over, or kvctl is killed, COMMAND and its\n"
                "children get SIGTERM, and SIGKILL a twentieth of the TTL later. There is no time\n"
                "limit unless --timeout is given. rc is that of COMMAND; 4 if somebody else holds\n"
-               "the lock, 12 if it was lost or time ran out, 126 or 127 if COMMAND cannot run.",
+               "the lock, 12 if it was lost or time ran out, 126 or 127 if COMMAND cannot run.\n"
+               "KVCTL_TIMEOUT limits neither the wait nor COMMAND.",
        .examples = {"kvctl lock locks/report -- ./report.sh",
                     "kvctl lock locks/deploy --wait --ttl 1m -- make deploy"},
        .min_arguments = 2,
        .max_arguments = CommandSpec::kAnyNumber,
+       .runs_command = true,
        .choices = "KEY FILE",
        .options = {{"wait", 0, "", "", "wait while somebody else holds the lock"},
                    {"ttl", 0, "TTL", "", "how long it outlives a dead kvctl; default 10s"},
@@ -300,12 +304,13 @@ std::vector<CommandSpec> RangeCommands() {
            "  {\"key\":\"/w==\",\"value\":\"AA==\",\"encoding\":\"base64\"}\n"
            "  {\"key\":\"b\",\"value\":\"2\",\"expires_at_ms\":1896091200000}      or \"ttl_ms\"\n"
            "Of several lines with one key the last wins, with --if-absent the first. Lines\n"
-           "that have expired by this machine's clock are left out and counted.\n"
+           "that have expired by this machine's clock are left out and counted. If the last\n"
+           "line of a key has expired, the key keeps the value of the earlier line.\n"
            "\n"
            "A file is checked first, and a bad line means rc 11 with nothing written. A pipe\n"
            "is imported up to its first bad line. An import that stops names the line for\n"
            "--from-line. There is no time limit unless --timeout is given: rc 12 if it is\n"
-           "over.",
+           "over. A cluster's lower limits on keys and values show only while writing.",
        .examples = {"kvctl import all.jsonl", "zcat all.jsonl.gz | kvctl import -"},
        .min_arguments = 1,
        .max_arguments = 1,

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "client/client.h"
+#include "client/kvctl/arguments.h"
 #include "client/kvctl/encoding.h"
 #include "common/bytes.h"
 
@@ -80,7 +81,8 @@ nlohmann::json* RecordField(nlohmann::json& object, const char* name) {
   return field == object.end() || field->is_null() ? nullptr : &*field;
 }
 
-Status TakeRecordBytes(nlohmann::json& object, const char* name, bool base64, std::string& bytes) {
+Status TakeRecordBytes(nlohmann::json& object, const char* name, bool base64, size_t max_bytes,
+                       std::string& bytes) {
   nlohmann::json* field = RecordField(object, name);
   if (field == nullptr) return BadRecord(fmt::format("has no \"{}\"", name));
   if (!field->is_string())
@@ -91,9 +93,9 @@ Status TakeRecordBytes(nlohmann::json& object, const char* name, bool base64, st
     if (!decoded.ok()) return BadRecord(fmt::format("{} {}", name, Message(decoded.status())));
     bytes = *std::move(decoded);
   }
-  if (bytes.size() <= client::kMaxValueBytes) return OkStatus();
+  if (bytes.size() <= max_bytes) return OkStatus();
   return BadRecord(fmt::format("\"{}\" is larger than {}, which no cluster takes", name,
-                               FormatBytes(client::kMaxValueBytes)));
+                               FormatBytes(max_bytes)));
 }
 
 // Some programs write whole numbers as 1000.0.
@@ -138,9 +140,10 @@ StatusOr<ImportRecord> ParseImportRecord(std::string_view line, UnixMillis now) 
   if (base64 && *encoding != "base64")
     return BadRecord(R"("encoding" is not one of utf-8, base64)");
   ImportRecord record;
-  KVD_RETURN_IF_ERROR(TakeRecordBytes(object, "key", base64, record.key));
+  KVD_RETURN_IF_ERROR(TakeRecordBytes(object, "key", base64, kMaxKeyBytes, record.key));
   if (record.key.empty()) return BadRecord(R"("key" is empty; a key has at least 1 byte)");
-  KVD_RETURN_IF_ERROR(TakeRecordBytes(object, "value", base64, record.value));
+  KVD_RETURN_IF_ERROR(
+      TakeRecordBytes(object, "value", base64, client::kMaxValueBytes, record.value));
   KVD_RETURN_IF_ERROR(TakeRecordExpiry(object, now, record));
   return record;
 }

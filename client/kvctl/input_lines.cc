@@ -19,6 +19,7 @@ StatusOr<std::optional<std::string_view>> InputLines::Next() {
     ++number_;
     auto line = TakeLine();
     if (!line.ok()) return line.status();
+    if (at_end_ && line->empty()) --number_;  // No line follows the last newline.
     if (line->find('\0') != std::string_view::npos) {
       return MakeStatus(StatusCode::kInvalidArgument,
                         place() + ": has a NUL character; unpack the file, or save it as UTF-8");

@@ -80,6 +80,9 @@ class Session {
   // default.
   void LiftDefaultTimeout() { limited_ = settings_.timeout_given; }
 
+  // As LiftDefaultTimeout(), even if a time was given.
+  void LiftTimeout() { limited_ = false; }
+
   // For the next call: what is left of the command's time; nullopt: it has no limit.
   [[nodiscard]] std::optional<Duration> TimeLeft() const;
   [[nodiscard]] bool IsOutOfTime() const;

@@ -51,7 +51,8 @@ TEST_F(KvctlRangeTest, AnExportThatFailsInTheMiddleOfALineIsResumedAndRestoresAl
   ASSERT_THAT(cut.err, HasSubstr("To continue: --resume")) << cut;
   EXPECT_FALSE(std::filesystem::exists(file));
   EXPECT_EQ(cluster_.Kvctl({"export", file, "--resume", "--prefix", "k1"}).code, 2);
-  EXPECT_EQ(cluster_.Kvctl({"export", file, "--resume"}).out, "exported 500 keys\n");
+  EXPECT_EQ(cluster_.Kvctl({"export", file, "--resume"}).out,
+            "exported 500 keys to " + file + "\n");
 
   EXPECT_EQ(cluster_.Kvctl({"del", "--prefix", "k", "--yes"}).out, "deleted 500 keys\n");
   EXPECT_EQ(cluster_.Kvctl({"count"}).out, "0\n");
@@ -61,7 +62,7 @@ TEST_F(KvctlRangeTest, AnExportThatFailsInTheMiddleOfALineIsResumedAndRestoresAl
 
 TEST_F(KvctlRangeTest, AnImportNamesTheLineThatTheClusterRefuses) {
   const std::string good = "{\"key\":\"a\",\"value\":\"1\"}\n";
-  const std::string large = fmt::format("{{\"key\":\"{:5000}\",\"value\":\"1\"}}\n", 1);
+  const std::string large = fmt::format("{{\"key\":\"b\",\"value\":\"{:1100000}\"}}\n", 1);
   const Finished refused = cluster_.Kvctl({"import", "-"}, good + large + good);
   EXPECT_EQ(refused.code, 9);
   EXPECT_THAT(refused.err, HasSubstr("--from-line 2\n"));

@@ -109,5 +109,17 @@ TEST(TextToInsertTest, IsOneWordOfWholeCharacters) {
   EXPECT_EQ(TextToInsert({{"gr\xC3\xBCn", ""}, {"gr\xC3\xB6l", ""}}, "g"), "r");
 }
 
+TEST_F(RunRangeTest, ASecondPrefixIsRefused) {
+  for (const char* command : {"keys", "scan", "count", "export", "del"}) {
+    EXPECT_THAT(Err(ExitCode::kUsage, {command, "--prefix", "a", "--prefix=b"}),
+                HasSubstr("twice"));
+  }
+}
+
+TEST_F(RunRangeTest, DeletingAPatternGivesAHint) {
+  Out({"del", "--prefix", "u:*", "--yes"});
+  EXPECT_THAT(console_.err, HasSubstr("no pattern"));
+}
+
 }  // namespace
 }  // namespace kvd::kvctl

@@ -1,7 +1,9 @@
 // export and import, against a fake node.
 
+#include <fcntl.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <filesystem>
 #include <map>
@@ -32,7 +34,7 @@ TEST_F(RunTransferTest, AnotherClusterGetsTheSameBytesAndEnds) {
   Out({"put", "\xff", std::string(1, '\0')});
   Out({"put", "empty", "--empty"});
   const std::string before = Out({"scan", "-o", "hex"});
-  EXPECT_EQ(Out({"export", file_}), "exported 3 keys\n");
+  EXPECT_EQ(Out({"export", file_}), "exported 3 keys to " + file_ + "\n");
   EXPECT_FALSE(std::filesystem::exists(file_ + ".resume"));
 
   const client::FakeKvd other;
@@ -55,20 +57,76 @@ TEST_F(RunTransferTest, AFailedExportLeavesTheEarlierOne) {
 
 TEST_F(RunTransferTest, AResumedExportDropsWhatFollowsItsCheckpoint) {
   {
-    ExportFile first(file_);
+    ExportFile first(file_, "id");
     ASSERT_TRUE(first.Append("one\n", 1, "behind-one").ok());
-    EXPECT_THAT(Message(ExportFile(file_).Append("", 0, "p")), HasSubstr("another process"));
+    EXPECT_THAT(Message(ExportFile(file_, "id").Append("", 0, "p")), HasSubstr("another process"));
   }
   testing::WriteWholeFile(file_ + ".partial", "on");
-  EXPECT_THAT(Message(ExportFile(file_).Resume()), HasSubstr("cut short"));
+  EXPECT_THAT(Message(ExportFile(file_, "id").Resume()), HasSubstr("cut short"));
   testing::WriteWholeFile(file_ + ".partial", "one\ntw");
-  ExportFile second(file_);
+  ExportFile second(file_, "id");
   ASSERT_TRUE(second.Resume().ok());
   EXPECT_EQ(second.position(), "behind-one");
   ASSERT_TRUE(second.Append("two\n", 1, "behind-two").ok());
   ASSERT_TRUE(second.Finish().ok());
   EXPECT_EQ(testing::ReadWholeFile(file_), "one\ntwo\n");
   EXPECT_EQ(second.keys(), 2U);
+}
+
+TEST_F(RunTransferTest, AnExportThroughALinkReplacesTheTargetAndDoesNotOverwriteIt) {
+  Out({"put", "a", "1"});
+  testing::WriteWholeFile(file_, "earlier");
+  std::filesystem::create_hard_link(file_, file_ + ".old");
+  const std::string latest = folder_.path() / "latest";
+  std::filesystem::create_symlink("keys.jsonl", latest);
+  Out({"export", latest});
+  EXPECT_TRUE(std::filesystem::is_symlink(latest));
+  EXPECT_EQ(testing::ReadWholeFile(file_), Out({"export"}));
+  EXPECT_EQ(testing::ReadWholeFile(file_ + ".old"), "earlier");
+}
+
+TEST_F(RunTransferTest, AnOpenDescriptorIsAStream) {
+  Out({"put", "a", "1"});
+  const int descriptor = open(file_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  ASSERT_GE(descriptor, 0);
+  EXPECT_EQ(Out({"export", "/dev/fd/" + std::to_string(descriptor)}), "");
+  EXPECT_GT(lseek(descriptor, 0, SEEK_END), 0);
+  close(descriptor);
+}
+
+TEST_F(RunTransferTest, AnExportIsNotResumedOnAnotherCluster) {
+  ASSERT_TRUE(ExportFile(file_, "other").Append("one\n", 1, "behind-one").ok());
+  EXPECT_THAT(Err(ExitCode::kError, {"export", file_, "--resume"}), HasSubstr("another cluster"));
+  EXPECT_EQ(testing::ReadWholeFile(file_ + ".partial"), "one\n");
+}
+
+TEST_F(RunTransferTest, APrefixIsNotTakenForAFile) {
+  EXPECT_THAT(Err(ExitCode::kUsage, {"export", file_ + ":"}), HasSubstr("--prefix"));
+}
+
+TEST_F(RunTransferTest, AFailedExportToAStreamSaysThatItIsIncomplete) {
+  Out({"put", "a", "1"});
+  console_.full = true;
+  EXPECT_THAT(Err(ExitCode::kError, {"export"}), HasSubstr("incomplete"));
+  node_.ActAsOldRelease();
+  EXPECT_THAT(Err(ExitCode::kRefused, {"export"}), HasSubstr("incomplete"));
+}
+
+TEST_F(RunTransferTest, TheCheckRefusesAKeyThatNoClusterTakes) {
+  console_.in = Record(std::string(4096, 'k'), "1") + Record(std::string(4097, 'k'), "2");
+  EXPECT_THAT(Err(ExitCode::kDamaged, {"import", "-", "--dry-run"}),
+              HasSubstr("line 2: \"key\" is larger"));
+}
+
+TEST_F(RunTransferTest, AnImportStartsAtMostOneLineAfterTheLast) {
+  for (const char* end : {"", "\n"}) {
+    console_.in = std::string(R"({"key":"a","value":"1"})") + end;
+    testing::WriteWholeFile(file_, console_.in);
+    EXPECT_THAT(Err(ExitCode::kUsage, {"import", "-", "--from-line", "3"}),
+                HasSubstr("has 1 line\n"));
+    Err(ExitCode::kUsage, {"import", file_, "--from-line", "3"});
+    EXPECT_EQ(Out({"import", file_, "--from-line", "2"}), "imported 0 keys\n");
+  }
 }
 
 TEST_F(RunTransferTest, TheLastLineOfAKeyWinsEvenIfTheFirstIsRetried) {

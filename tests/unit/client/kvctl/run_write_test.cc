@@ -5,7 +5,9 @@
 
 #include <chrono>
 #include <string>
+#include <variant>
 
+#include "client/kvctl/commands_lock.h"
 #include "run_world.h"
 
 namespace kvd::kvctl {
@@ -82,6 +84,32 @@ TEST_F(RunWriteTest, BadOptionsSendNothing) {
   Err(ExitCode::kUsage, {"lock", "k", "ls", "-v"});
   Err(ExitCode::kUsage, {"lock", "k", "--ttl", "1ms", "--", "ls"});
   EXPECT_EQ(tagged_.calls(), 0);
+}
+
+TEST_F(RunWriteTest, TheCommandOfALockGoesAfterDashes) {
+  EXPECT_THAT(Err(ExitCode::kUsage, {"lock", "l", "ls", "-l"}),
+              HasSubstr("the command goes after --"));
+}
+
+TEST_F(RunWriteTest, OnlyTheFlagLimitsTheTimeOfALock) {
+  Out({"put", "l", "held"});
+  Settings settings;
+  settings.client.endpoints = {endpoints_};
+  settings.client.timeout = 1h;
+  settings.timeout_given = true;
+  const auto is_limited = [&](const std::string& option) {
+    Session session(settings, console_);
+    const auto line = ParseCommandLine({"lock", "l", option, "--", "true"});
+    EXPECT_EQ(RunLocked(session, std::get<CommandLine>(line)), ExitCode::kNotWritten);
+    return session.TimeLeft().has_value();
+  };
+  EXPECT_FALSE(is_limited("--quiet"));
+  EXPECT_TRUE(is_limited("--timeout=1h"));
+}
+
+TEST_F(RunWriteTest, AnItemOfABatchQuotesJson) {
+  Out({"batch", R"(put {u7}:cart '{"item": "book"}')"});
+  EXPECT_EQ(Out({"get", "{u7}:cart"}), R"({"item": "book"})");
 }
 
 TEST_F(RunWriteTest, AnOldClusterRefusesOnlyWhatIsNew) {
