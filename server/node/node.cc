@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "common/check.h"
@@ -97,7 +98,11 @@ Instant Node::NextWakeAt() const {
 Effects Node::TakeEffects() {
   Settle();
   outbox_.Send();
-  return std::exchange(effects_, {});
+  // Half the work of std::exchange(), and done in every round.
+  Effects taken = std::move(effects_);
+  std::destroy_at(&effects_);
+  std::construct_at(&effects_);
+  return taken;
 }
 
 void Node::OnHello(topology::HelloId id, const topology::HelloRequest& request, Instant now) {

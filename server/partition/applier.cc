@@ -68,9 +68,10 @@ class Run {
     if (entry.kind == storage::EntryKind::kConfiguration) {
       applied_.configuration = std::string(entry.payload);
     } else if (!entry.payload.empty()) {
-      KVD_ASSIGN_OR_RETURN(Command command, DecodeCommand(entry.payload));
-      applied_.time = std::max(applied_.time, command.now);
-      KVD_RETURN_IF_ERROR(Execute(command, outcome));
+      auto command = DecodeCommand(entry.payload);
+      if (!command.ok()) return command.status();
+      applied_.time = std::max(applied_.time, command->now);
+      KVD_RETURN_IF_ERROR(Execute(*command, outcome));
     }
     applied_.index = entry.index;
     applied_.term = entry.term;

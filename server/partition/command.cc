@@ -106,7 +106,7 @@ class Decoder {
       command.purpose = {.what = in_.U32().value_or(0), .who = in_.U32().value_or(0)};
       canonical_ = canonical_ && command.id && command.purpose.what != 0;
     }
-    KVD_ASSIGN_OR_RETURN(command.mutation, AnyMutation());
+    KVD_RETURN_IF_ERROR(Read(command.mutation));
     if (!in_.exhausted() || !canonical_) return Damaged();
     return command;
   }
@@ -121,73 +121,52 @@ class Decoder {
     return id;
   }
 
-  StatusOr<Mutation> AnyMutation() {
+  // In place: every replica does this for every write.
+  Status Read(Mutation& mutation) {
     const uint8_t kind = in_.U8().value_or(0);
-    if (!in_.ok() || kind == 0) return Damaged();
-    switch (kind) {
-      case kPut:
-        return Mutation(ReadPut());
-      case kDelete:
-        return Mutation(ReadDelete());
-      case kIncrement: {
-        std::string key = String();
-        return Mutation(
-            Increment{.key = std::move(key), .by = static_cast<int64_t>(in_.U64().value_or(0))});
-      }
-      case kBatch: {
-        KVD_ASSIGN_OR_RETURN(Batch batch, ReadBatch());
-        return Mutation(std::move(batch));
-      }
-      case kKeyWrite: {
-        KVD_ASSIGN_OR_RETURN(KeyWrite write, ReadKeyWrite());
-        return Mutation(std::move(write));
-      }
-      default:
-        return TooNew("kind", kind, kKeyWrite);
-    }
+    if (kind == kBatch) return Read(mutation.emplace<Batch>());
+    if (kind != kIncrement) return ReadItem(kind, mutation);
+    auto& increment = mutation.emplace<Increment>();
+    increment.key = String();
+    increment.by = static_cast<int64_t>(in_.U64().value_or(0));
+    return OkStatus();
   }
 
   // The count is not trusted: memory grows with the items that are there.
-  StatusOr<Batch> ReadBatch() {
-    Batch batch;
+  Status Read(Batch& batch) {
     const uint32_t count = in_.U32().value_or(0);
     for (uint32_t i = 0; i < count; ++i) {
-      const uint8_t kind = in_.U8().value_or(0);
-      if (!in_.ok()) return Damaged();
-      if (kind == kPut) {
-        batch.items.emplace_back(ReadPut());
-      } else if (kind == kDelete) {
-        batch.items.emplace_back(ReadDelete());
-      } else if (kind == kKeyWrite) {
-        KVD_ASSIGN_OR_RETURN(KeyWrite write, ReadKeyWrite());
-        batch.items.emplace_back(std::move(write));
-      } else {
-        return kind > kKeyWrite ? TooNew("kind", kind, kKeyWrite) : Damaged();
-      }
+      KVD_RETURN_IF_ERROR(ReadItem(in_.U8().value_or(0), batch.items.emplace_back()));
     }
-    return batch;
+    return OkStatus();
   }
 
-  Put ReadPut() {
-    Put put;
+  // What stands alone or in a batch.
+  template <typename Variant>
+  Status ReadItem(uint8_t kind, Variant& item) {
+    if (kind == kPut) return Read(item.template emplace<Put>());
+    if (kind == kDelete) return Read(item.template emplace<Delete>());
+    if (kind == kKeyWrite) return Read(item.template emplace<KeyWrite>());
+    return kind > kKeyWrite ? TooNew("kind", kind, kKeyWrite) : Damaged();
+  }
+
+  Status Read(Put& put) {
     put.if_version = Condition();
     put.key = String();
     put.value = String();
-    return put;
+    return OkStatus();
   }
 
-  Delete ReadDelete() {
-    Delete del;
+  Status Read(Delete& del) {
     del.if_version = Condition();
     del.key = String();
-    return del;
+    return OkStatus();
   }
 
-  StatusOr<KeyWrite> ReadKeyWrite() {
-    KeyWrite write;
+  Status Read(KeyWrite& write) {
     KVD_ASSIGN_OR_RETURN(write.action, UpTo("action", KeyWrite::Action::kExpire));
     write.key = String();
-    if (write.action == KeyWrite::Action::kExpire) return write;
+    if (write.action == KeyWrite::Action::kExpire) return OkStatus();
     KVD_ASSIGN_OR_RETURN(write.lifetime.kind, UpTo("lifetime", Lifetime::Kind::kTtlIfNew));
     write.lifetime.ms = Time();
     write.if_version = Condition();
@@ -198,7 +177,7 @@ class Decoder {
     if (write.action == KeyWrite::Action::kIncrement) {
       write.by = static_cast<int64_t>(in_.U64().value_or(0));
     }
-    return write;
+    return OkStatus();
   }
 
   template <typename Enum>

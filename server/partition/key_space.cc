@@ -21,7 +21,7 @@ StatusOr<KeySpace::Before> KeySpace::Find(const std::string& key, Need need) con
   return before;
 }
 
-void KeySpace::Write(std::string key, const Before& before, storage::StoredValue value) {
+void KeySpace::Write(std::string&& key, const Before& before, storage::StoredValue&& value) {
   if (storage::HasExpired(value.expires_at, applied_.time)) return Erase(key, before);
   if (before.stored) applied_.size_estimate.Remove(key, before.stored->bytes);
   applied_.size_estimate.Add(key, value.value.size());

@@ -49,7 +49,7 @@ class KeySpace {
   [[nodiscard]] StatusOr<Before> Find(const std::string& key, Need need) const;
 
   // A value that has expired already erases the key.
-  void Write(std::string key, const Before& before, storage::StoredValue value);
+  void Write(std::string&& key, const Before& before, storage::StoredValue&& value);
   void Erase(const std::string& key, const Before& before);
 
   // Erases the key if it has expired, and counts that.

@@ -24,15 +24,10 @@ KeyWrite AsKeyWrite(Increment& increment) {
   return {.key = std::move(increment.key), .action = Action::kIncrement, .by = increment.by};
 }
 
-// REQUIRES: `write` is of one key.
-template <typename Variant>
-KeyWrite& TurnIntoKeyWrite(Variant& write) {
-  std::visit(
-      [&](auto& one) {
-        if constexpr (requires { AsKeyWrite(one); }) write = AsKeyWrite(one);
-      },
-      write);
-  return std::get<KeyWrite>(write);
+KeyWrite& TurnIntoKeyWrite(Batch::Item& item) {
+  if (auto* put = std::get_if<Put>(&item)) item = AsKeyWrite(*put);
+  if (auto* del = std::get_if<Delete>(&item)) item = AsKeyWrite(*del);
+  return std::get<KeyWrite>(item);
 }
 
 // The whole text, and nothing but a number in the range.
@@ -160,7 +155,7 @@ StatusOr<std::optional<Decision>> WhyNotWrite(Batch& batch, const KeySpace& keys
   return std::nullopt;
 }
 
-StatusOr<Decision> MutateAll(Batch& batch, Index index, KeySpace& keys) {
+StatusOr<Decision> Do(Batch& batch, Index index, KeySpace& keys) {
   KVD_ASSIGN_OR_RETURN(const auto why_not, WhyNotWrite(batch, keys));
   if (why_not) return *why_not;
   for (Batch::Item& item : batch.items) {
@@ -172,16 +167,27 @@ StatusOr<Decision> MutateAll(Batch& batch, Index index, KeySpace& keys) {
   return Decision{.kind = Decision::Kind::kWritten};
 }
 
+StatusOr<Decision> Do(KeyWrite& write, Index index, KeySpace& keys) {
+  auto before = keys.Find(write.key, NeedOf(write));
+  if (!before.ok()) return before.status();
+  if (write.has_condition() && !ConditionsHold(write, *before, keys.time())) {
+    return Decision{.kind = Decision::Kind::kMismatch, .value = before->version()};
+  }
+  return Perform(write, *before, index, keys);
+}
+
+template <typename SpecialCase>
+StatusOr<Decision> Do(SpecialCase& one, Index index, KeySpace& keys) {
+  KeyWrite write = AsKeyWrite(one);
+  auto decision = Do(write, index, keys);
+  if (decision.ok() && decision->kind == Decision::Kind::kMismatch) one.key = std::move(write.key);
+  return decision;
+}
+
 }  // namespace
 
 StatusOr<Decision> Mutate(Mutation& mutation, Index index, KeySpace& keys) {
-  if (auto* batch = std::get_if<Batch>(&mutation)) return MutateAll(*batch, index, keys);
-  KeyWrite& write = TurnIntoKeyWrite(mutation);
-  KVD_ASSIGN_OR_RETURN(Before before, keys.Find(write.key, NeedOf(write)));
-  if (!ConditionsHold(write, before, keys.time())) {
-    return Decision{.kind = Decision::Kind::kMismatch, .value = before.version()};
-  }
-  return Perform(write, before, index, keys);
+  return std::visit([&](auto& one) { return Do(one, index, keys); }, mutation);
 }
 
 }  // namespace kvd::partition

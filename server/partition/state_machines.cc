@@ -122,6 +122,10 @@ Applier& StateMachines::ApplierOf(PartitionId partition) {
 
 StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jobs) {
   Unwritten pending;
+  size_t changes =
+      0;  // About: one for each entry, and an applied record and a session for each job.
+  for (const ApplyJob& job : jobs) changes += job.entries.size() + 2;
+  pending.batch.changes().reserve(changes);
   std::vector<Applied> done;
   done.reserve(jobs.size());
   // Jobs of one partition are applied together: an applier sees the store only between batches.
