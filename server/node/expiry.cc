@@ -209,9 +209,9 @@ Instant Expiry::NextWakeAt() const {
 }
 
 void Expiry::OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took) {
-  // Deleting keys costs about as much as finding them, and for each entry that a node proposes it
+  // Deleting keys costs a little less than finding them, and for each entry that a node proposes it
   // applies those of as many owners as there are replicas. All shards share one applier.
-  if (swept.ok() && !swept->expired.empty()) took *= 1 + context_.topology->replication;
+  if (swept.ok() && !swept->expired.empty()) took *= context_.topology->replication;
   const Instant began = std::exchange(sweeping_since_, std::nullopt).value_or(context_.now);
   rest_until_ =
       began + std::min<Duration>(took * kShareOfApplier * context_.shard.count, kSweepEvery);

@@ -9,7 +9,9 @@
 namespace kvd::partition {
 namespace {
 
-// Of one sweep. To learn a value's end, the store reads the whole value.
+// Of one sweep. Clients may have to wait for it, and for the entry that follows, so it should take
+// about a millisecond. To learn a value's end, the store reads the whole value.
+constexpr size_t kMaxEntries = 64;
 constexpr uint64_t kSweptKeyBytes = uint64_t{64} << 10U;
 constexpr uint64_t kSweptValueBytes = uint64_t{4} << 20U;
 

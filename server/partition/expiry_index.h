@@ -46,9 +46,6 @@ struct Swept {
 
 class ExpiryIndex {
  public:
-  // Of one sweep.
-  static constexpr size_t kMaxEntries = 256;
-
   ExpiryIndex(PartitionId partition, const storage::AppliedRecord& applied);
 
   void Add(storage::DueKey entry, storage::StoreBatch& batch);

@@ -41,14 +41,14 @@ void KeySpace::Expire(const std::string& key, const Before& before) {
   ++counts_.expired;
 }
 
-// Most new keys are never renewed. Filed under their exact end, they cost a sweep one visit. If
-// they are renewed, that entry stays until it is due, so this is only for short TTLs.
+// Most keys keep their first end. Filed under exactly that, they cost a sweep one visit. If they
+// are renewed, that entry stays until it is due, so this is only for short TTLs.
 void KeySpace::Refile(const std::string& key, const Before& before, UnixMillis end) {
   constexpr uint64_t kShortTtlMs = 3'600'000;
   const UnixMillis old_end = before.stored ? before.stored->expires_at : 0;
   if (end == old_end) return;
   if (end != 0) {
-    const bool is_exact = before.is_known && !before.exists && end - time() <= kShortTtlMs;
+    const bool is_exact = before.is_known && before.end() == 0 && end - time() <= kShortTtlMs;
     return index_.Add({.due = is_exact ? end : RoundedDue(end, time()), .key = key},
                       index_changes_);
   }

@@ -101,7 +101,7 @@ TEST_F(NodeExpiryTest, AStaleReadOfAKeyThatIsOverGoesToTheOwner) {
 
 TEST_F(NodeExpiryTest, KeysThatNobodyReadsAreClearedInFewEntriesEvenOnFullDisks) {
   partition::Batch batch;
-  for (int i = 0; batch.items.size() < 600; ++i) {
+  for (int i = 0; batch.items.size() < 150; ++i) {
     const std::string key = std::to_string(i);
     if (world_.PartitionOfKey(key) != home()) continue;
     batch.items.emplace_back(std::get<partition::KeyWrite>(PutFor(key, 100ms).mutation));
@@ -114,7 +114,7 @@ TEST_F(NodeExpiryTest, KeysThatNobodyReadsAreClearedInFewEntriesEvenOnFullDisks)
   EXPECT_LE(world_.PassUntil([this] { return IsCleared(); }), Duration(1s));
   world_.Pass(3s);
   EXPECT_EQ(LastEntry(), written + 3);
-  EXPECT_EQ(world_.at(kN2).CountsAt(world_.now()).expired, 600U);
+  EXPECT_EQ(world_.at(kN2).CountsAt(world_.now()).expired, 150U);
   EXPECT_EQ(world_.at(kN1).CountsAt(world_.now()).expiry_backlog_ms, 0U);
 }
 

@@ -232,10 +232,10 @@ TEST_F(PartitionExpiryTest, ClearingSparesAKeyThatWasWrittenAgainSinceTheSweep) 
 }
 
 TEST_F(PartitionExpiryTest, ASweepIsBoundedInKeysAndInBytes) {
-  for (int i = 0; i < 300; ++i) Set(std::to_string(i), Ttl(10));
+  for (int i = 0; i < 100; ++i) Set(std::to_string(i), Ttl(10));
   for (const char* key : {"a", "b", "c"}) Set(key, Ttl(20), std::string(2U << 20U, 'v'));
   now_ += 20;
-  for (const size_t keys : {256U, 44U + 2U, 1U}) {
+  for (const size_t keys : {64U, 36U + 2U, 1U}) {
     const Swept swept = Sweep();
     EXPECT_THAT(swept.expired, SizeIs(keys));
     EXPECT_EQ(swept.has_more, keys != 1);
