@@ -41,13 +41,17 @@ Refusal TooFarAhead(UnixMillis end) {
           .metadata = {{"field", "expires_at_ms"}}};
 }
 
+std::string FormatApart(uint64_t ms) {
+  return ms < 10'000 ? fmt::format("{} ms", ms) : fmt::format("{} s", ms / 1000);
+}
+
 // `apart`: nullopt if too few clocks are known to compare them.
 Refusal TimeUnknown(PartitionId partition, std::optional<uint64_t> apart) {
   const std::string why =
       apart ? fmt::format(
-                  "their clocks are {} s apart, and a node that could settle it is silent; "
+                  "their clocks are {} apart, and a node that could settle it is silent; "
                   "not written: start that node, or restart the one whose clock is wrong",
-                  static_cast<double>(*apart) / 1000)
+                  FormatApart(*apart))
             : "too few of them were heard yet; not written: try again";
   Refusal refusal{.reason = Reason::kNoMajority,
                   .message = fmt::format("the replicas of partition {} cannot tell the time: {}",
