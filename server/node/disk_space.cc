@@ -61,9 +61,10 @@ bool DiskSpace::OnMeasured(uint64_t used_bytes, const topology::Disk& disk, cons
 bool DiskSpace::HasRoomSoon(const Request& request) const {
   if (!room_.full || request.is_system() || !TakesRoom(request.operation)) return false;
   const auto may_lead = [this](const raft::ReplicaDescriptor& voter) {
-    return peers_->MayLead(voter.node);
+    return voter.node != context_.self && peers_->MayLead(voter.node);
   };
-  return replicas_->Get(request.partition)->NextLeader(may_lead).has_value();
+  // Not NextLeader(): an owner that was just elected has heard no follower yet.
+  return std::ranges::any_of(replicas_->Find(request.partition)->configuration().voters, may_lead);
 }
 
 std::optional<Refusal> DiskSpace::Refuse(const Request& request, Instant now) const {

@@ -126,6 +126,22 @@ TEST_F(OwnershipTest, FullDiskGivesOwnershipAwayAndGetsItBackWhenThereIsRoom) {
   EXPECT_LE(world_.PassUntil([this] { return world_.IsServedAsDesired(); }), Duration(3s));
 }
 
+TEST_F(OwnershipTest, DiskThatFillsJustAfterAnElectionRefusesNoPut) {
+  world_.SetDiskFull(kN2, true);
+  world_.Pass(300ms);
+  world_.SetDiskFull(kN2, false);
+  const auto is_elected = [this] {
+    return world_.at(kN2).replicas()->Find(world_.PartitionOfKey(key_))->role() ==
+           raft::Role::kLeader;
+  };
+  world_.SetFilter([&](World::Sent& sent) { return sent.to != kN2 || !is_elected(); });
+  (void)world_.PassUntil(is_elected);
+  world_.SetDiskFull(kN2, true);
+  const CallId put = world_.Put(kN2, key_, "v");
+  world_.SetFilter({});
+  EXPECT_THAT(world_.InTime(put), StartsWith("written"));
+}
+
 TEST_F(OwnershipTest, WhenEveryDiskIsFullDeletesAndReadsStillWork) {
   (void)world_.Put(kN1, key_, "v");
   for (const NodeId node : world_.nodes()) world_.SetDiskFull(node, true);
