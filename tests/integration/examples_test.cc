@@ -46,6 +46,7 @@ const std::vector<Step>& Values() {
       {"kvctl get colour --default blue"},
       {"kvctl put lock me --if-absent"},
       {"kvctl del lock --if-version 17", /*code=*/4},
+      {"kvctl del lock --if-value me"},
       {"kvctl del greeting"},
       {"cat puts.txt | kvctl shell -q"},
       {"kvctl get a b c"},
@@ -56,6 +57,34 @@ const std::vector<Step>& Values() {
       {"kvctl bench --workload c --threads 1,16,64 --pipeline"},
       {"kvctl bench --mix read=80,update=20 --keys uniform --rate 5000"},
       {"kvctl bench --no-load --no-run --clean"},
+  };
+  return steps;
+}
+
+const std::vector<Step>& ManyKeys() {
+  static const std::vector<Step> steps = {
+      {"kvctl put session:7 alice --ttl 30m"},
+      {"kvctl ttl session:7"},
+      {"kvctl ttl session:7 --set 10m"},
+      {"kvctl ttl session:7 --clear"},
+      {"kvctl incr requests:alice --ttl-if-new 60s"},
+      {R"(kvctl batch "put {u7}:cart book" "put {u7}:total 12")"},
+      {"kvctl batch --file order.txt"},
+      {R"(kvctl batch "check {u7}:state --if-value paid" "del {u7}:cart")"},
+      {R"(kvctl batch "put {u7}:cart '{\"item\": \"book\"}'")"},
+      {"kvctl lock locks/report -- ./report.sh"},
+      {"kvctl lock locks/deploy --wait --ttl 1m -- make deploy"},
+      {"kvctl keys user:"},
+      {"kvctl keys --limit 20"},
+      {"kvctl scan user:"},
+      {"kvctl scan --from log:2030-01 --to log:2030-02 -o json"},
+      {"kvctl count user:"},
+      {"kvctl export all.jsonl"},
+      {"kvctl export all.jsonl --resume", /*code=*/1},  // It is complete.
+      {"kvctl export --prefix user: -"},
+      {"kvctl import all.jsonl"},
+      {"zcat all.jsonl.gz | kvctl import -"},
+      {"kvctl del --prefix cache/"},
   };
   return steps;
 }
@@ -153,6 +182,7 @@ class ExamplesTest : public ::testing::Test {
       case "$1" in
         bench) command kvctl "$@" --records 500 --duration 100ms ;;
         join | leave | replace) command kvctl "$@" --yes --wait ;;
+        del) [[ $2 != --prefix ]] || set -- "$@" --yes; command kvctl "$@" ;;
         top) KVCTL_TIMEOUT=3s command kvctl "$@" ;;
         *) [[ "$*" == *--watch ]] && export KVCTL_TIMEOUT=3s; command kvctl "$@" ;;
       esac
@@ -180,6 +210,17 @@ class ExamplesTest : public ::testing::Test {
 TEST_F(ExamplesTest, OfValues) {
   Cluster cluster({.nodes = 1, .partitions = 16});
   Tell(Values(), cluster);
+}
+
+TEST_F(ExamplesTest, OfManyKeys) {
+  Cluster cluster({.nodes = 1, .partitions = 16});
+  WriteWholeFile(folder_.path() / "order.txt", "put {u7}:state paid\n");
+  const Finished prepared =
+      Run("kvctl put user:1 a && kvctl put cache/1 b && kvctl export - | gzip >all.jsonl.gz && "
+          "ln -s /bin/true report.sh && ln -s /bin/true bin/make",
+          cluster.endpoints());
+  ASSERT_EQ(prepared.code, 0) << prepared;
+  Tell(ManyKeys(), cluster);
 }
 
 TEST_F(ExamplesTest, OfLooks) {
@@ -228,7 +269,7 @@ TEST_F(ExamplesTest, OfTheDaemon) {
 // What stands behind "$ " in the help is what the manual has.
 TEST_F(ExamplesTest, EveryOneIsInAStory) {
   std::set<std::string> told;
-  for (const auto* story : {&Values(), &Looks(), &Changes(), &Replacement()}) {
+  for (const auto* story : {&Values(), &ManyKeys(), &Looks(), &Changes(), &Replacement()}) {
     for (const Step& step : *story) told.insert(step.example);
   }
   std::istringstream commands(Run("kvctl __complete ''").out);
