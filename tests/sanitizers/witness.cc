@@ -4,6 +4,7 @@
 // ThreadSanitizer. As gRPC calls them as well, its own locks are seen, too.
 //
 // Everything else keeps what it is: a race in our sources is found as ever (witness_test.cc).
+// A way to take a lock that is missing here shows as a race on what the lock guards.
 #include <dlfcn.h>
 #include <grpc/grpc.h>
 #include <sanitizer/tsan_interface.h>
@@ -42,6 +43,15 @@ void Taking(void* mutex, unsigned how, Take take) {
   __tsan_mutex_post_lock(mutex, how, 0);
 }
 
+template <typename Try>
+bool Trying(void* mutex, unsigned how, Try attempt) {
+  how |= __tsan_mutex_try_lock;
+  __tsan_mutex_pre_lock(mutex, how);
+  const bool taken = attempt();
+  __tsan_mutex_post_lock(mutex, taken ? how : how | __tsan_mutex_try_lock_failed, 0);
+  return taken;
+}
+
 template <typename Give>
 void Giving(void* mutex, unsigned how, Give give) {
   __tsan_mutex_pre_unlock(mutex, how);
@@ -77,12 +87,12 @@ void Mutex::Unlock() {
 
 bool Mutex::TryLock() {
   static const auto real = Real<bool(Mutex*)>("_ZN4absl7debian35Mutex7TryLockEv");
-  __tsan_mutex_pre_lock(this, __tsan_mutex_try_lock);
-  const bool taken = real(this);
-  __tsan_mutex_post_lock(
-      this, taken ? __tsan_mutex_try_lock : __tsan_mutex_try_lock | __tsan_mutex_try_lock_failed,
-      0);
-  return taken;
+  return Trying(this, kWriter, [&] { return real(this); });
+}
+
+bool Mutex::ReaderTryLock() {
+  static const auto real = Real<bool(Mutex*)>("_ZN4absl7debian35Mutex13ReaderTryLockEv");
+  return Trying(this, kReader, [&] { return real(this); });
 }
 
 void Mutex::ReaderLock() {

@@ -37,6 +37,23 @@ void Locked() {
   std::exit(count == 2000 ? 0 : 1);
 }
 
+// The reader never writes, so only the lock that it tries orders it after the writer.
+void TriedAsReader() {
+  absl::Mutex mu;
+  int value = 0;
+  std::thread other([&] {
+    const absl::MutexLock lock(&mu);
+    value = 1;
+  });
+  for (int seen = 0; seen == 0; std::this_thread::yield()) {
+    if (!mu.ReaderTryLock()) continue;
+    seen = value;
+    mu.ReaderUnlock();
+  }
+  other.join();
+  std::exit(0);
+}
+
 void Unlocked() {
   int count = 0;
   Twice([&] { ++count; });
@@ -105,6 +122,10 @@ TEST_F(WitnessTest, ARaceIsReported) {
 
 TEST_F(WitnessTest, WhatALockGuardsIsNoRace) {
   EXPECT_EXIT(Locked(), ::testing::ExitedWithCode(0), "");
+}
+
+TEST_F(WitnessTest, WhatIsReadUnderATriedLockIsNoRace) {
+  EXPECT_EXIT(TriedAsReader(), ::testing::ExitedWithCode(0), "");
 }
 
 TEST_F(WitnessTest, WhatWaitsForAConditionIsNoRace) {
