@@ -205,6 +205,16 @@ struct ClusterStatus {
 
   // The cluster was just founded: some partitions still move to the nodes that shall own them.
   bool settling = false;
+
+  std::optional<Uuid> cluster_id = {};  // nullopt: not founded yet.
+  Index first_index = 0;                // Every version is above it.
+
+  // The clock by which the answering node lets keys expire. 0: it does not tell.
+  UnixMillis clock = 0;
+
+  // The limits of the answering node. 0: it does not tell.
+  uint64_t max_key_bytes = 0;
+  uint64_t max_value_bytes = 0;
 };
 
 struct RingNode {

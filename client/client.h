@@ -242,6 +242,7 @@ class Client {
   friend class Admin;
   friend class Lock;
   friend class PageFetcher;
+  friend class PartitionReader;
 
   explicit Client(std::shared_ptr<Core> core);
 

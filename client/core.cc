@@ -83,6 +83,20 @@ Result<ScanPage> Core::Scan(const KeyRange& range, const ScanOptions& options,
   return ToPage(std::move(response), answered->endpoint);
 }
 
+Result<Reply<v1::ReadPartitionResponse>> Core::ReadPartition(
+    const v1::ReadPartitionRequest& request, std::optional<Duration> timeout,
+    const std::stop_token& stop) {
+  Reply<v1::ReadPartitionResponse> reply;
+  auto answered = caller_.Run(
+      {.persistent = true, .timeout = timeout.value_or(timeout_), .scans = true, .stop = stop},
+      [&](const Connection& at, grpc::ClientContext& context, const RequestId&) {
+        return at.kv->ReadPartition(&context, request, &reply.response);
+      });
+  if (!answered.ok()) return ExplainUnimplemented(answered.error());
+  reply.answered = *std::move(answered);
+  return reply;
+}
+
 Pipeline& Core::pipeline() {
   std::call_once(pipeline_opened_, [this] {
     const PipelineCore::Settings settings{.timeout = timeout_,

@@ -114,6 +114,11 @@ class Core {
   Result<ScanPage> Scan(const KeyRange& range, const ScanOptions& options,
                         const std::stop_token& stop = {});
 
+  // The call ReadPartition. `stop` cancels it.
+  Result<Reply<v1::ReadPartitionResponse>> ReadPartition(const v1::ReadPartitionRequest& request,
+                                                         std::optional<Duration> timeout,
+                                                         const std::stop_token& stop);
+
   // To the same cluster. The first call opens it.
   Pipeline& pipeline();
 

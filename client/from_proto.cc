@@ -239,6 +239,11 @@ ClusterStatus FromProto(const v1::GetStatusResponse& response) {
       .weakened_system_group = response.weakened_system_group(),
       .traffic = TrafficFromProto(response),
       .settling = response.settling(),
+      .cluster_id = Uuid::FromBytes(response.cluster_id()),
+      .first_index = response.first_index(),
+      .clock = response.clock_ms(),
+      .max_key_bytes = response.max_key_bytes(),
+      .max_value_bytes = response.max_value_bytes(),
   };
   for (const auto& node : response.nodes()) status.nodes.push_back(NodeFromProto(node));
   return status;
