@@ -10,10 +10,10 @@
 #include <system_error>
 #include <variant>
 
+#include "client/files/file.h"
 #include "client/kvctl/arguments.h"
 #include "client/kvctl/bulk.h"
 #include "client/kvctl/export_file.h"
-#include "client/kvctl/file.h"
 #include "client/kvctl/interrupt.h"
 #include "client/kvctl/layout.h"
 #include "client/kvctl/render_entry.h"
@@ -60,7 +60,7 @@ std::optional<Failure> CheckExportName(const std::string& name) {
 
 ExitCode ExportToStream(Session& session, const RangeQuery& query, const std::string& name) {
   static constexpr std::string_view kIncomplete = "the export is incomplete";
-  File file;
+  files::File file;
   uint64_t keys = 0;
   ExitCode printed = ExitCode::kDone;
   const auto write = [&](const client::ScanPage& page,

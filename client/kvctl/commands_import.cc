@@ -10,9 +10,9 @@
 #include <variant>
 #include <vector>
 
+#include "client/files/file.h"
 #include "client/kvctl/arguments.h"
 #include "client/kvctl/bulk.h"
-#include "client/kvctl/file.h"
 #include "client/kvctl/import_record.h"
 #include "client/kvctl/import_writer.h"
 #include "client/kvctl/input_lines.h"
@@ -43,7 +43,7 @@ class RecordReader {
   // Gives up after `max_failures` bad lines.
   RecordReader(Session& session, std::string name, uint64_t first_line, size_t max_failures)
       : session_(session),
-        size_(name == "-" ? 0 : SizeOfFile(name)),
+        size_(name == "-" ? 0 : files::SizeOfFile(name)),
         first_line_(first_line),
         max_failures_(max_failures),
         lines_(session.console(), std::move(name)) {}

@@ -9,8 +9,8 @@
 #include <string>
 #include <variant>
 
+#include "client/files/file.h"
 #include "client/kvctl/arguments.h"
-#include "client/kvctl/file.h"
 #include "client/kvctl/render_entry.h"
 #include "client/kvctl/supervised_command.h"
 #include "client/kvctl/ttl.h"
@@ -55,7 +55,7 @@ Failure LockIsHeld(const client::Client& cluster, const std::string& key, bool h
 Failure CannotRun(const std::string& program, int error) {
   return {.exit_code = static_cast<ExitCode>(error == ENOENT ? 127 : 126),
           .reason = "CANNOT_RUN",
-          .message = fmt::format("run {}: {}", program, Message(ErrnoStatus(error)))};
+          .message = fmt::format("run {}: {}", program, Message(files::ErrnoStatus(error)))};
 }
 
 // A lock counts as lost with a tenth of its TTL left, and a lock that is renewed in time has two

@@ -12,7 +12,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "client/kvctl/file.h"
+#include "client/files/file.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -26,7 +26,7 @@ StatusOr<std::string> ReadAll(int fd, size_t limit) {
     const ssize_t got = read(fd, bytes.data() + have, bytes.size() - have);
     bytes.resize(have + static_cast<size_t>(std::max<ssize_t>(got, 0)));
     if (got < 0 && errno == EINTR) continue;
-    if (got < 0) return ErrnoStatus(errno);
+    if (got < 0) return files::ErrnoStatus(errno);
     if (got == 0) break;
   }
   return bytes;
@@ -51,11 +51,11 @@ size_t ColumnsOf(int terminal) {
 }  // namespace
 
 Status StandardConsole::WriteOut(std::string_view bytes) {
-  return Annotate(WriteAll(STDOUT_FILENO, bytes), "write standard output");
+  return Annotate(files::WriteAll(STDOUT_FILENO, bytes), "write standard output");
 }
 
 void StandardConsole::WriteErr(std::string_view text) {
-  (void)WriteAll(STDERR_FILENO, text).ok();
+  (void)files::WriteAll(STDERR_FILENO, text).ok();
 }
 
 StatusOr<std::string> StandardConsole::ReadIn(size_t limit) {
@@ -85,7 +85,7 @@ StatusOr<std::optional<std::string>> StandardConsole::ReadLine() {
     const int error = errno;
     ahead_.resize(seen + static_cast<size_t>(std::max<ssize_t>(got, 0)));
     if (got < 0 && error == EINTR) continue;
-    if (got < 0) return Annotate(ErrnoStatus(error), "read standard input");
+    if (got < 0) return Annotate(files::ErrnoStatus(error), "read standard input");
     if (got > 0) continue;
     if (ahead_.empty()) return std::nullopt;
     return std::exchange(ahead_, {});
@@ -96,7 +96,7 @@ StatusOr<std::string> StandardConsole::ReadSome() {
   KVD_RETURN_IF_ERROR(CheckInputIsLeft());
   std::string ahead = std::exchange(ahead_, {}).substr(std::exchange(ahead_from_, 0));
   if (!ahead.empty()) return ahead;
-  return ReadChunk(STDIN_FILENO, "standard input");
+  return files::ReadChunk(STDIN_FILENO, "standard input");
 }
 
 bool StandardConsole::has_more_in() const {
@@ -127,8 +127,8 @@ StatusOr<std::string> FileOfStandardInput() {
   const auto bytes = ReadAll(STDIN_FILENO, kMost);
   if (!bytes.ok()) return Annotate(bytes.status(), "read standard input");
   const int fd = memfd_create("standard input", MFD_CLOEXEC);
-  if (fd < 0) return Annotate(ErrnoStatus(errno), "keep standard input");
-  KVD_RETURN_IF_ERROR(Annotate(WriteAll(fd, *bytes), "keep standard input"));
+  if (fd < 0) return Annotate(files::ErrnoStatus(errno), "keep standard input");
+  KVD_RETURN_IF_ERROR(Annotate(files::WriteAll(fd, *bytes), "keep standard input"));
   return file_of_standard_input = "/proc/self/fd/" + std::to_string(fd);
 }
 
@@ -140,7 +140,7 @@ std::string HostName() {
 
 StatusOr<std::string> ReadFile(const std::string& file, size_t limit) {
   const int fd = open(file.c_str(), O_RDONLY | O_CLOEXEC);  // NOLINT
-  if (fd < 0) return Annotate(ErrnoStatus(errno), "read " + file);
+  if (fd < 0) return Annotate(files::ErrnoStatus(errno), "read " + file);
   auto bytes = ReadAll(fd, limit);
   close(fd);
   if (!bytes.ok()) return Annotate(bytes.status(), "read " + file);
@@ -149,10 +149,10 @@ StatusOr<std::string> ReadFile(const std::string& file, size_t limit) {
 
 Status WriteFile(const std::string& file, std::string_view bytes) {
   const int fd = open(file.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);  // NOLINT
-  if (fd < 0) return Annotate(ErrnoStatus(errno), "write " + file);
-  Status written = WriteAll(fd, bytes);
+  if (fd < 0) return Annotate(files::ErrnoStatus(errno), "write " + file);
+  Status written = files::WriteAll(fd, bytes);
   // Some file systems report a full disk only here.
-  if (close(fd) != 0 && written.ok()) written = ErrnoStatus(errno);
+  if (close(fd) != 0 && written.ok()) written = files::ErrnoStatus(errno);
   return Annotate(written, "write " + file);
 }
 

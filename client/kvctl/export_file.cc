@@ -34,7 +34,7 @@ Status ExportFile::Resume() {
     return refuse(fmt::format("{} is from another cluster ({}, not {})", partial_name(), cluster_id,
                               cluster_id_));
   }
-  if (SizeOfFile(partial_name()) < bytes_)
+  if (files::SizeOfFile(partial_name()) < bytes_)
     return refuse(partial_name() + " is missing or cut short");
   return OkStatus();
 }
@@ -50,7 +50,7 @@ Status ExportFile::Append(std::string_view lines, uint64_t keys, std::string pos
 
 Status ExportFile::Checkpoint() {
   KVD_RETURN_IF_ERROR(partial_.Sync());
-  File next;
+  files::File next;
   KVD_RETURN_IF_ERROR(
       next.Open(checkpoint_name() + ".new", O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW));
   KVD_RETURN_IF_ERROR(next.Write(

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <utility>
 
-#include "client/kvctl/file.h"
+#include "client/files/file.h"
 #include "common/status.h"
 
 namespace kvd::kvctl {
@@ -52,7 +52,7 @@ class ExportFile {
 
   const std::string name_;
   const std::string cluster_id_;
-  File partial_;
+  files::File partial_;
   uint64_t bytes_ = 0;
   uint64_t keys_ = 0;
   std::string position_;

@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
+#include "client/files/file.h"
 #include "client/kvctl/console.h"
-#include "client/kvctl/file.h"
 #include "common/status.h"
 
 namespace kvd::kvctl {
@@ -38,7 +38,7 @@ class InputLines {
 
   Console& console_;
   const std::string name_;
-  File file_;
+  files::File file_;
   std::string buffer_;
   size_t taken_ = 0;  // Of the buffer.
   bool at_end_ = false;

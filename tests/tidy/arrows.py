@@ -22,7 +22,7 @@ LAYERS = (
 )
 # Of the client's rooms, each beside what all of them may use.
 CLIENT_MAY_USE = {"common", "common/machine", "config", "client"}
-CLIENT_ROOMS = {"client/kvctl": {"client/load"}}
+CLIENT_ROOMS = {"client/kvctl": {"client/files", "client/load"}}
 
 
 class Room(NamedTuple):

@@ -1,16 +1,18 @@
-#include "client/kvctl/file.h"
+#include "client/files/file.h"
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cctype>
 #include <cerrno>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <system_error>
 
-namespace kvd::kvctl {
+namespace kvd::files {
 namespace {
 
 Status StatusOfCall(int result, std::string_view verb, const std::string& name) {
@@ -19,12 +21,18 @@ Status StatusOfCall(int result, std::string_view verb, const std::string& name) 
   return Annotate(error, std::string(verb) + " " + name);
 }
 
+StatusCode CodeOfErrno(int error) {
+  if (error == EPIPE) return StatusCode::kCancelled;
+  if (error == ENOSPC || error == EDQUOT) return StatusCode::kResourceExhausted;
+  return error == ENOENT ? StatusCode::kNotFound : StatusCode::kUnknown;
+}
+
 }  // namespace
 
 Status ErrnoStatus(int error) {
   std::string text = std::generic_category().message(error);
   text[0] = static_cast<char>(std::tolower(static_cast<unsigned char>(text[0])));
-  return MakeStatus(error == EPIPE ? StatusCode::kCancelled : StatusCode::kUnknown, text);
+  return MakeStatus(CodeOfErrno(error), text);
 }
 
 Status WriteAll(int fd, std::string_view bytes) {
@@ -52,12 +60,21 @@ File::~File() {
 Status File::Open(const std::string& name, int flags) {
   name_ = name;
   fd_ = open(name.c_str(), flags | O_CLOEXEC, 0600);
-  return StatusOfCall(fd_, flags == O_RDONLY ? "read" : "write", name);
+  return StatusOfCall(fd_, (flags & O_ACCMODE) == O_RDONLY ? "read" : "write", name);
 }
 
-Status File::Lock() {
+Status File::OpenTemporary() {
+  const char* folder = std::getenv("TMPDIR");
+  name_ = std::string(folder == nullptr || *folder == '\0' ? "/tmp" : folder) + "/kvctl-XXXXXX";
+  fd_ = mkostemp(name_.data(), O_CLOEXEC);
+  KVD_RETURN_IF_ERROR(StatusOfCall(fd_, "write", name_));
+  return StatusOfCall(unlink(name_.c_str()), "write", name_);
+}
+
+Status File::Lock(LockMode mode) {
+  const int operation = mode == LockMode::kShared ? LOCK_SH : LOCK_EX;
   // Some file systems have no locks.
-  if (flock(fd_, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) return OkStatus();
+  if (flock(fd_, operation | LOCK_NB) == 0 || errno != EWOULDBLOCK) return OkStatus();
   return MakeStatus(StatusCode::kUnavailable,
                     "another process writes " + name_ + "; wait for it, or name another file");
 }
@@ -70,6 +87,14 @@ Status File::Truncate(uint64_t bytes) {
   return StatusOfCall(ftruncate(fd_, static_cast<off_t>(bytes)), "write", name_);
 }
 
+Status File::Rewind() {
+  return StatusOfCall(static_cast<int>(lseek(fd_, 0, SEEK_SET)), "read", name_);
+}
+
+Status File::MakeWorldReadable() {
+  return StatusOfCall(fchmod(fd_, 0644), "write", name_);
+}
+
 Status File::Sync() {
   return StatusOfCall(fdatasync(fd_), "write", name_);
 }
@@ -79,10 +104,19 @@ Status File::CommitAs(const std::string& name) {
   return StatusOfCall(std::rename(name_.c_str(), name.c_str()), "write", name);
 }
 
+Status SyncFolder(const std::string& name) {
+  const int fd = open(name.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  KVD_RETURN_IF_ERROR(StatusOfCall(fd, "sync", name));
+  // Some file systems cannot sync a folder.
+  Status synced = StatusOfCall(fsync(fd) == 0 || errno == EINVAL ? 0 : -1, "sync", name);
+  close(fd);
+  return synced;
+}
+
 uint64_t SizeOfFile(const std::string& name) {
   std::error_code error;
   const uint64_t size = std::filesystem::file_size(name, error);
   return error ? 0 : size;
 }
 
-}  // namespace kvd::kvctl
+}  // namespace kvd::files

@@ -1,4 +1,4 @@
-// Local files that are too large to be read or written at once.
+// Local files of kvctl: exports, imports and backups.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -9,9 +9,10 @@
 
 #include "common/status.h"
 
-namespace kvd::kvctl {
+namespace kvd::files {
 
-// "no space left on device". A reader that went away is kCancelled.
+// "no space left on device". A reader that went away is kCancelled, a full disk is
+// kResourceExhausted, and a missing file is kNotFound.
 [[nodiscard]] Status ErrnoStatus(int error);
 
 [[nodiscard]] Status WriteAll(int fd, std::string_view bytes);
@@ -31,13 +32,20 @@ class File {
   [[nodiscard]] Status Open(const std::string& name, int flags);
   [[nodiscard]] bool is_open() const { return fd_ >= 0; }
 
-  // Fails if another process has locked the file. The lock ends with this object.
-  [[nodiscard]] Status Lock();
+  // Opens a new file without a name in $TMPDIR, for writing and reading.
+  [[nodiscard]] Status OpenTemporary();
+
+  // Fails with kUnavailable if another process has a lock that conflicts. The lock ends with this
+  // object.
+  enum class LockMode : uint8_t { kExclusive, kShared };
+  [[nodiscard]] Status Lock(LockMode mode = LockMode::kExclusive);
 
   [[nodiscard]] StatusOr<std::string> ReadSome() { return ReadChunk(fd_, name_); }
   [[nodiscard]] Status Write(std::string_view bytes);
   [[nodiscard]] Status Truncate(uint64_t bytes);
+  [[nodiscard]] Status Rewind();
   [[nodiscard]] Status Sync();
+  [[nodiscard]] Status MakeWorldReadable();
 
   // Makes the content durable, and then replaces the file `name` in one step.
   [[nodiscard]] Status CommitAs(const std::string& name);
@@ -47,7 +55,10 @@ class File {
   std::string name_;
 };
 
+// Makes the names in a folder durable.
+[[nodiscard]] Status SyncFolder(const std::string& name);
+
 // The size of a regular file; 0 for anything else.
 [[nodiscard]] uint64_t SizeOfFile(const std::string& name);
 
-}  // namespace kvd::kvctl
+}  // namespace kvd::files

@@ -1,0 +1,3 @@
+kvd_room(client/files
+  SOURCES file.cc
+  DEPS kvd::common)
