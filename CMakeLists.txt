@@ -48,6 +48,7 @@ if(KVD_PROGRAMS)
     find_package(${package} CONFIG REQUIRED)
   endforeach()
   pkg_check_modules(EDIT REQUIRED IMPORTED_TARGET libedit)
+  pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 endif()
 
 # What every target of ours is compiled with.

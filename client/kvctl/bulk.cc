@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/kvctl/layout.h"
+#include "common/bytes.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -34,6 +35,22 @@ std::optional<Duration> BulkTimeout(const Session& session) {
   return session.settings().timeout_given ? session.TimeLeft() : kBulkTimeout;
 }
 
+UnixMillis WallClockNow() {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return static_cast<UnixMillis>(
+      std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
+}
+
+Status CheckTimeLeft(const Session& session) {
+  if (!session.IsOutOfTime()) return OkStatus();
+  return MakeStatus(StatusCode::kDeadlineExceeded, NotDoneInTime().message);
+}
+
+ExitCode PrintSummary(Session& session, std::string_view summary) {
+  if (session.settings().quiet && !session.json()) return ExitCode::kDone;
+  return session.Print(summary, "the command is done");
+}
+
 Failure BulkFailure(const Session& session, const client::Error& error) {
   if (session.IsOutOfTime()) {
     Failure late = NotDoneInTime();
@@ -50,14 +67,19 @@ Failure BulkFailure(const Session& session, const client::Error& error) {
 BulkProgress::BulkProgress(Session& session, std::string_view title)
     : session_(session), title_(title), line_(session) {}
 
-void BulkProgress::Show(uint64_t keys, uint64_t done, uint64_t total) {
+void BulkProgress::Show(uint64_t keys, uint64_t done, uint64_t total,
+                        std::optional<uint64_t> bytes) {
   const Duration now = std::chrono::steady_clock::now() - started_at_;
   if (title_.empty() || now < next_look_) return;
   next_look_ = now + kBulkInterval;
   const uint64_t percent = total == 0 ? 0 : std::min(done, total) * 100 / total;
-  const std::string figures = fmt::format(
-      "{}{} keys   {}/s", total == 0 ? "" : fmt::format("{}%   ", percent), FormatCount(keys),
-      FormatCount(static_cast<uint64_t>(speedometer_.OnLook(keys, now))));
+  const auto rate = static_cast<uint64_t>(speedometer_.OnLook(bytes.value_or(keys), now));
+  std::string figures =
+      fmt::format("{}{} keys   {}/s", total == 0 ? "" : fmt::format("{}%   ", percent),
+                  FormatCount(keys), bytes ? FormatBytes(rate) : FormatCount(rate));
+  if (bytes && done > 0 && done < total) {
+    figures += fmt::format("   {} left", FormatAge(Duration(now.count() / done * (total - done))));
+  }
   const std::string plain = title_ + "  " + figures;
   const size_t columns = session_.console().err_columns();
   line_.Show(total == 0 ? plain : BarLine(title_ + "  ", percent, figures, columns), plain,

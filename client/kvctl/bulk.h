@@ -23,6 +23,14 @@ namespace kvd::kvctl {
 // For one page or one write: what is left of --timeout, or else time for several failovers.
 [[nodiscard]] std::optional<Duration> BulkTimeout(const Session& session);
 
+[[nodiscard]] UnixMillis WallClockNow();
+
+// kDeadlineExceeded once --timeout is over.
+[[nodiscard]] Status CheckTimeLeft(const Session& session);
+
+// Prints what a command has done. --quiet leaves out text, but not JSON.
+ExitCode PrintSummary(Session& session, std::string_view summary);
+
 // Why a command stops after this error of one page or one write.
 [[nodiscard]] Failure BulkFailure(const Session& session, const client::Error& error);
 
@@ -36,8 +44,12 @@ class BulkProgress {
   BulkProgress(const BulkProgress&) = delete;
   BulkProgress& operator=(const BulkProgress&) = delete;
 
-  // `done` of `total` is in any unit. A total of 0 is unknown.
-  void Show(uint64_t keys, uint64_t done, uint64_t total);
+  // `done` of `total` is in any unit. A total of 0 is unknown. With `bytes`, it shows their rate
+  // and the time left.
+  void Show(uint64_t keys, uint64_t done, uint64_t total, std::optional<uint64_t> bytes = {});
+
+  // Makes room for another line.
+  void Erase() { line_.Erase(); }
 
  private:
   Session& session_;

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <chrono>
 #include <functional>
 #include <optional>
 #include <string>
@@ -23,12 +22,6 @@ namespace kvd::kvctl {
 namespace {
 
 constexpr size_t kMaxBadLines = 10;
-
-UnixMillis WallClockNow() {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return static_cast<UnixMillis>(
-      std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
-}
 
 Failure BadLine(const InputLines& lines, std::string message) {
   return {.exit_code = ExitCode::kDamaged,

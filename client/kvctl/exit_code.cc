@@ -49,7 +49,7 @@ constexpr std::array<ExitCodeMeaning, 13> kMeanings = {{
     {ExitCode::kDone, "done"},
     {ExitCode::kError, "any other error"},
     {ExitCode::kUsage, "usage"},
-    {ExitCode::kNotFound, "no such key, node or job"},
+    {ExitCode::kNotFound, "no such key, node, job or backup"},
     {ExitCode::kNotWritten, "a condition failed or a lock is held, nothing was written"},
     {ExitCode::kUnreachable, "nobody reached, nothing was sent"},
     {ExitCode::kRefused, "refused for now, nothing was applied"},

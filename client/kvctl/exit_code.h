@@ -14,7 +14,7 @@ enum class ExitCode : int {
   kDone = 0,
   kError = 1,           // A server's fault, a local file.
   kUsage = 2,           //
-  kNotFound = 3,        // The key, node or job does not exist.
+  kNotFound = 3,        // The key, node, job or backup does not exist.
   kNotWritten = 4,      // A condition failed.
   kUnreachable = 5,     // Nobody answered; nothing was sent.
   kRefused = 6,         // For now; nothing was applied.

@@ -125,4 +125,9 @@ std::string FailureJson(const Failure& failure) {
   return ordered_json{{"error", error}}.dump() + "\n";
 }
 
+std::string WarningJson(std::string_view reason, std::string_view message) {
+  const ordered_json warning{{"reason", reason}, {"message", Visible(message)}};
+  return ordered_json{{"warning", warning}}.dump() + "\n";
+}
+
 }  // namespace kvd::kvctl

@@ -41,4 +41,7 @@ struct Failure {
 // numbers where they are numbers.
 [[nodiscard]] std::string FailureJson(const Failure& failure);
 
+// {"warning":{"reason":...,"message":...}} and a newline.
+[[nodiscard]] std::string WarningJson(std::string_view reason, std::string_view message);
+
 }  // namespace kvd::kvctl

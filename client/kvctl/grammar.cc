@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/kvctl/grammar_backup.h"
 #include "client/kvctl/grammar_data.h"
 
 namespace kvd::kvctl {
@@ -308,8 +309,8 @@ std::vector<CommandSpec> ToolCommands() {
 
 std::vector<CommandSpec> MakeCommands() {
   std::vector<CommandSpec> all = DataCommands();
-  for (auto* family :
-       {&CoordinationCommands, &RangeCommands, &ClusterCommands, &ChangeCommands, &ToolCommands}) {
+  for (auto* family : {&CoordinationCommands, &RangeCommands, &BackupCommands, &ClusterCommands,
+                       &ChangeCommands, &ToolCommands}) {
     for (CommandSpec& command : family()) all.push_back(std::move(command));
   }
   return all;

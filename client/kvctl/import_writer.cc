@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/kvctl/bulk.h"
+#include "client/kvctl/render_entry.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -51,6 +52,10 @@ void ImportWriter::AwaitOldest() {
   next_line_ = answer.ok() ? put.line + 1 : put.line;
   if (answer.ok()) return;
   failure_ = BulkFailure(session_, answer.error());
+  if (put.line == kNoLine) {
+    failure_->message = fmt::format("key {}: {}", ShowKey(put.key), failure_->message);
+    return;
+  }
   failure_->message = fmt::format("line {}: {}", put.line, failure_->message);
   failure_->metadata["line"] = std::to_string(put.line);
 }

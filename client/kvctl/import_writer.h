@@ -1,6 +1,6 @@
-// Sends the puts of an import, many at a time. A put waits for an earlier put of the same key, so
-// the last line wins. Answers are taken in the order of the lines, so one line number says where to
-// continue.
+// Sends the puts of an import or a restore, many at a time. A put waits for an earlier put of the
+// same key, so the last line wins. Answers are taken in the order of the lines, so one line number
+// says where to continue.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -19,6 +19,9 @@ namespace kvd::kvctl {
 
 class ImportWriter {
  public:
+  // For input without lines. A failure then names the key.
+  static constexpr uint64_t kNoLine = 0;
+
   ImportWriter(const Session& session, client::Pipeline& pipeline, bool if_absent,
                uint64_t first_line)
       : session_(session), pipeline_(pipeline), if_absent_(if_absent), next_line_(first_line) {}

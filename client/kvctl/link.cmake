@@ -2,7 +2,7 @@
 #
 # gRPC consists of 50 shared libraries, and to load them takes longer than a get. So gRPC, Protocol
 # Buffers, abseil and what only they need are linked statically. All other libraries are shared:
-# OpenSSL above all, which gets the system's security fixes.
+# OpenSSL and zstd above all, which get the system's security fixes.
 #
 # It is all or nothing: a program with a static and a shared copy of protobuf or abseil has their
 # globals twice. If an archive is missing, everything is shared. With sanitizers, too: they replace

@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "client/kvctl/command_line.h"
+#include "client/kvctl/commands_backup.h"
 #include "client/kvctl/commands_batch.h"
 #include "client/kvctl/commands_bench.h"
 #include "client/kvctl/commands_change.h"
@@ -22,6 +23,7 @@
 #include "client/kvctl/commands_lock.h"
 #include "client/kvctl/commands_node.h"
 #include "client/kvctl/commands_read.h"
+#include "client/kvctl/commands_restore.h"
 #include "client/kvctl/commands_scan.h"
 #include "client/kvctl/commands_shell.h"
 #include "client/kvctl/commands_tools.h"
@@ -51,6 +53,8 @@ constexpr std::array kRunners = std::to_array<std::pair<std::string_view, Comman
     {"count", CountKeys},
     {"export", Export},
     {"import", Import},
+    {"backup", RunBackup},
+    {"restore", Restore},
     {"status", ShowStatus},
     {"ring", ShowRing},
     {"nodes", ShowNodes},

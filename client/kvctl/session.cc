@@ -130,6 +130,12 @@ void Session::Note(std::string_view text) {
   if (!settings_.quiet && !json()) console_.WriteErr(fmt::format("kvctl: {}\n", Visible(text)));
 }
 
+void Session::Warn(std::string_view reason, std::string_view message) {
+  console_.WriteErr(json() ? WarningJson(reason, message)
+                           : fmt::format("{}kvctl: warning: {}\n",
+                                         settings_.animated ? "\r\x1b[K" : "", Visible(message)));
+}
+
 void Session::Trace(std::string_view operation, const client::Served& served) {
   if (!settings_.verbose) return;
   console_.WriteErr(

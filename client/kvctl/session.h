@@ -118,6 +118,9 @@ class Session {
   // What people may want to know meanwhile, on standard error; not with --quiet, nor for programs.
   void Note(std::string_view text);
 
+  // A risk that does not stop the command, on standard error; also with --quiet, and for programs.
+  void Warn(std::string_view reason, std::string_view message);
+
   // With --verbose: how an operation was served.
   void Trace(std::string_view operation, const client::Served& served);
 

@@ -85,6 +85,15 @@ const std::vector<Step>& ManyKeys() {
       {"kvctl import all.jsonl"},
       {"zcat all.jsonl.gz | kvctl import -"},
       {"kvctl del --prefix cache/"},
+      {"kvctl backup create backups"},
+      {"kvctl backup create - --prefix user: --rate 50MiB"},
+      {"kvctl backup list backups"},
+      {"kvctl backup verify backups"},
+      {"kvctl backup prune backups --keep 7"},
+      {"kvctl restore backups --plan"},
+      {"kvctl restore backups"},
+      {"kvctl restore backups --prefix user: --overwrite"},
+      {"cat all.kvd | kvctl restore -"},
   };
   return steps;
 }
@@ -217,7 +226,7 @@ TEST_F(ExamplesTest, OfManyKeys) {
   WriteWholeFile(folder_.path() / "order.txt", "put {u7}:state paid\n");
   const Finished prepared =
       Run("kvctl put user:1 a && kvctl put cache/1 b && kvctl export - | gzip >all.jsonl.gz && "
-          "ln -s /bin/true report.sh && ln -s /bin/true bin/make",
+          "kvctl backup create - >all.kvd && ln -s /bin/true report.sh && ln -s /bin/true bin/make",
           cluster.endpoints());
   ASSERT_EQ(prepared.code, 0) << prepared;
   Tell(ManyKeys(), cluster);

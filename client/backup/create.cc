@@ -1,0 +1,149 @@
+#include "client/backup/create.h"
+
+#include <algorithm>
+#include <limits>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace kvd::backup {
+namespace {
+
+constexpr UnixMillis kCheckpointEveryMillis = 1000;
+
+// So many partitions are a sample of what the others will add to the folder.
+constexpr uint32_t kSampledPartitions = 4;
+
+// Every backup adds small pieces. A partition with more than this many per key list is stored
+// anew. The limit differs between partitions, so that they do not all reach it in the same night.
+size_t MaxPiecesPerKeyList(uint32_t partition) {
+  return 48 + partition % 48;
+}
+
+class Creation {
+ public:
+  Creation(Folder& folder, Source& source, const Manifest& head, const PieceSizes& sizes)
+      : folder_(folder),
+        source_(source),
+        sizes_(sizes),
+        checkpoint_id_(ManifestId::OfCheckpoint(head.series)),
+        manifest_(head) {}
+
+  StatusOr<Created> Run() {
+    KVD_RETURN_IF_ERROR(FindBases());
+    if (Status copied = CopyAll(); !copied.ok()) {
+      if (!manifest_.partitions.empty()) Checkpoint().IgnoreError();
+      return copied;
+    }
+    manifest_.finished_at = source_.Now();
+    manifest_.written_bytes = folder_.written_bytes();
+    created_.backup = {folder_.NextId(manifest_.started_at), manifest_};
+    KVD_RETURN_IF_ERROR(folder_.WriteManifest(created_.backup.id, manifest_));
+    KVD_RETURN_IF_ERROR(folder_.RemoveManifest(checkpoint_id_));
+    return created_;
+  }
+
+ private:
+  Status FindBases() {
+    for (const ManifestId& id : folder_.backups()) KVD_RETURN_IF_ERROR(Consider(id, latest_));
+    for (const ManifestId& id : folder_.checkpoints()) {
+      KVD_RETURN_IF_ERROR(Consider(id, interrupted_));
+    }
+    return OkStatus();
+  }
+
+  Status Consider(const ManifestId& id, std::vector<PartitionRecord>& partitions) {
+    auto found = folder_.ReadManifest(id);
+    if (found.status().code() == StatusCode::kUnimplemented) return found.status();
+    created_.damage.Update(found.status());
+    if (found.ok() && found->series == manifest_.series &&
+        found->partition_count == manifest_.partition_count) {
+      partitions = std::move(found->partitions);
+    }
+    return OkStatus();
+  }
+
+  Status CopyAll() {
+    uint64_t least_added = std::numeric_limits<uint64_t>::max();
+    for (uint32_t partition = 0; partition < manifest_.partition_count; ++partition) {
+      if (partition == kSampledPartitions) {
+        KVD_RETURN_IF_ERROR(
+            folder_.RequireSpace(least_added * (manifest_.partition_count - partition)));
+      }
+      const uint64_t before = folder_.written_bytes();
+      KVD_ASSIGN_OR_RETURN(PartitionRecord record, Copy(partition));
+      manifest_.partitions.push_back(std::move(record));
+      least_added = std::min(least_added, folder_.written_bytes() - before);
+      if (source_.Now() >= next_checkpoint_) KVD_RETURN_IF_ERROR(Checkpoint());
+    }
+    return OkStatus();
+  }
+
+  StatusOr<PartitionRecord> Copy(uint32_t partition) {
+    Base base{BaseOf(partition), [this](const Digest& list) { return folder_.ReadKeyList(list); }};
+    const PieceSink sink = [this](const Piece& piece) { return folder_.WritePiece(piece); };
+    while (true) {
+      auto record = CopyPartition(source_, partition, base, sizes_, sink);
+      if (record.status().code() == StatusCode::kAborted) continue;
+      if (!IsDamage(record.status()) || base.partition.index == 0) return record;
+      ++created_.reread_partitions;
+      base.partition = {};
+    }
+  }
+
+  PartitionRecord BaseOf(uint32_t partition) {
+    const bool resumes = partition < interrupted_.size();
+    if (!resumes && latest_.empty()) return {};
+    const PartitionRecord& record = (resumes ? interrupted_ : latest_)[partition];
+    const auto pieces = CountIntactPieces(record);
+    if (!pieces.ok()) {
+      ++created_.reread_partitions;
+      created_.damage.Update(pieces.status());
+      return {};
+    }
+    if (*pieces > record.key_lists.size() * MaxPiecesPerKeyList(partition)) return {};
+    if (resumes) ++created_.resumed_partitions;
+    return record;
+  }
+
+  // Of values. Fails unless all are intact.
+  [[nodiscard]] StatusOr<size_t> CountIntactPieces(const PartitionRecord& record) const {
+    std::set<Digest> seen;
+    for (const Digest& digest : record.key_lists) {
+      KVD_ASSIGN_OR_RETURN(const KeyList list, folder_.ReadKeyList(digest));
+      for (const ValuePiece& piece : list.pieces) {
+        if (seen.insert(piece.digest).second) KVD_RETURN_IF_ERROR(folder_.CheckPiece(piece.digest));
+      }
+    }
+    return seen.size();
+  }
+
+  // An earlier run may have come further than this one.
+  Status Checkpoint() {
+    Manifest checkpoint = manifest_;
+    for (size_t i = checkpoint.partitions.size(); i < interrupted_.size(); ++i) {
+      checkpoint.partitions.push_back(interrupted_[i]);
+    }
+    next_checkpoint_ = source_.Now() + kCheckpointEveryMillis;
+    return folder_.WriteManifest(checkpoint_id_, checkpoint);
+  }
+
+  Folder& folder_;
+  Source& source_;
+  const PieceSizes& sizes_;
+  const ManifestId checkpoint_id_;
+  Manifest manifest_;
+  std::vector<PartitionRecord> latest_;
+  std::vector<PartitionRecord> interrupted_;
+  UnixMillis next_checkpoint_ = 0;
+  Created created_;
+};
+
+}  // namespace
+
+StatusOr<Created> Create(Folder& folder, Source& source, const Manifest& head,
+                         const PieceSizes& sizes) {
+  return Creation(folder, source, head, sizes).Run();
+}
+
+}  // namespace kvd::backup

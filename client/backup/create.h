@@ -1,0 +1,28 @@
+// Adds a backup to a folder. Every run lists all keys anew, so its backup has every write that was
+// acknowledged before this run. It reuses the values of the series' latest backup and of an
+// interrupted run, after it has checked their pieces.
+//
+// Threading: confined to one thread.
+#pragma once
+
+#include <cstdint>
+
+#include "client/backup/copy.h"
+#include "client/backup/folder.h"
+#include "client/backup/format.h"
+#include "common/status.h"
+
+namespace kvd::backup {
+
+struct Created {
+  Backup backup{};
+  uint32_t resumed_partitions = 0;  // Their values were there from an interrupted run.
+  uint32_t reread_partitions = 0;   // Their earlier copy could not be used.
+  Status damage{};                  // The first file that could not be used; OK: none.
+};
+
+// `head` is the manifest without partitions. REQUIRES: the folder is open for kCreate.
+[[nodiscard]] StatusOr<Created> Create(Folder& folder, Source& source, const Manifest& head,
+                                       const PieceSizes& sizes = {});
+
+}  // namespace kvd::backup

@@ -1,0 +1,263 @@
+#include "client/backup/folder.h"
+
+#include <fcntl.h>
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <charconv>
+#include <ctime>
+#include <filesystem>
+#include <system_error>
+
+#include "common/bytes.h"
+
+namespace kvd::backup {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::string_view kPiecesFolder = "pieces";
+constexpr std::string_view kTemporaryFile = "writing.tmp";
+constexpr std::string_view kBackupSuffix = ".manifest";
+constexpr std::string_view kCheckpointSuffix = ".unfinished";
+constexpr uint64_t kMinFreeBytes = uint64_t{1} << 20U;
+
+// 7 of "000007-20300131T020000Z"; 0 if that is not the form of the name.
+uint64_t NumberOf(std::string_view name) {
+  if (name.find_first_not_of("0123456789-TZ") != std::string_view::npos) return 0;
+  if (!name.ends_with('Z')) return 0;
+  uint64_t number = 0;
+  return *std::from_chars(name.data(), name.data() + name.size(), number).ptr == '-' ? number : 0;
+}
+
+StatusOr<std::vector<std::string>> NamesIn(const std::string& folder) {
+  std::vector<std::string> names;
+  std::error_code error;
+  for (fs::directory_iterator it(folder, error), end; !error && it != end; it.increment(error)) {
+    names.push_back(it->path().filename());
+  }
+  if (error) return Annotate(files::ErrnoStatus(error.value()), "read " + folder);
+  std::ranges::sort(names);
+  return names;
+}
+
+Status MakeFolders(const fs::path& folder) {
+  std::error_code ignored;
+  if (fs::exists(folder, ignored)) return OkStatus();
+  const fs::path parent = folder.has_parent_path() ? folder.parent_path() : ".";
+  if (parent != folder) KVD_RETURN_IF_ERROR(MakeFolders(parent));
+  if (mkdir(folder.c_str(), 0700) == 0 || errno == EEXIST) return files::SyncFolder(parent);
+  const Status error = files::ErrnoStatus(errno);
+  return Annotate(error, "create " + folder.string());
+}
+
+Status RemoveFile(const std::string& file) {
+  if (unlink(file.c_str()) == 0 || errno == ENOENT) return OkStatus();
+  const Status error = files::ErrnoStatus(errno);
+  return Annotate(error, "remove " + file);
+}
+
+StatusOr<std::string> ReadRegularFile(const std::string& name, size_t limit) {
+  std::error_code error;
+  const fs::file_type type = fs::symlink_status(name, error).type();
+  if (type == fs::file_type::not_found)
+    return MakeStatus(StatusCode::kDataLoss, name + ": missing");
+  if (!error && type != fs::file_type::regular) return Annotate(Damaged("no regular file"), name);
+  const uint64_t size = files::SizeOfFile(name);
+  files::File file;
+  KVD_RETURN_IF_ERROR(file.Open(name, O_RDONLY | O_NOFOLLOW));
+  std::string bytes;
+  if (size <= limit) bytes.reserve(size);
+  while (size <= limit && bytes.size() <= limit) {
+    KVD_ASSIGN_OR_RETURN(const std::string chunk, file.ReadSome());
+    if (chunk.empty()) return bytes;
+    bytes += chunk;
+  }
+  return Annotate(Damaged("too large"), name);
+}
+
+Status NoBackup(const std::string& message) {
+  return MakeStatus(StatusCode::kFailedPrecondition, message);
+}
+
+Status CheckIsFolder(const std::string& path) {
+  std::error_code error;
+  const fs::file_type type = fs::status(path, error).type();
+  if (type == fs::file_type::not_found) {
+    return NoBackup(path + " does not exist; name a folder that kvctl backup create wrote");
+  }
+  if (error || type == fs::file_type::directory) return OkStatus();  // Opening it tells the error.
+  return MakeStatus(StatusCode::kInvalidArgument,
+                    path + " is not a folder; for a backup in one file, name - and redirect it");
+}
+
+}  // namespace
+
+ManifestId ManifestId::OfCheckpoint(const Series& series) {
+  return {.name = DigestToHex(DigestOf(series.cluster_id.ToBytes() + series.prefix)),
+          .is_checkpoint = true};
+}
+
+Status Folder::Open(Access access) {
+  if (access == Access::kCreate) KVD_RETURN_IF_ERROR(MakeFolders(path_));
+  KVD_RETURN_IF_ERROR(CheckIsFolder(path_));
+  const Status locked = Lock(access);
+  if (locked.code() == StatusCode::kUnavailable) {
+    return MakeStatus(locked.code(), "another kvctl uses " + path_ + "; wait until it has ended");
+  }
+  KVD_RETURN_IF_ERROR(locked);
+  KVD_RETURN_IF_ERROR(FindManifests(access));
+  if (access == Access::kRead) return OkStatus();
+  KVD_RETURN_IF_ERROR(RemoveFile(PathOfFile(kTemporaryFile)));
+  if (access == Access::kCreate) KVD_RETURN_IF_ERROR(RequireSpace(kMinFreeBytes));
+  KVD_RETURN_IF_ERROR(MakeFolders(PathOfFile(kPiecesFolder)));
+  return files::SyncFolder(path_);  // A process that was killed may have left changes unsynced.
+}
+
+Status Folder::Lock(Access access) {
+  using Mode = files::File::LockMode;
+  KVD_RETURN_IF_ERROR(writer_lock_.Open(path_, O_RDONLY | O_DIRECTORY));
+  if (access != Access::kRead) KVD_RETURN_IF_ERROR(writer_lock_.Lock());
+  Status opened = reader_lock_.Open(PathOfFile(kPiecesFolder), O_RDONLY | O_DIRECTORY | O_NOFOLLOW);
+  if (opened.code() == StatusCode::kNotFound) return OkStatus();  // Some tools skip empty folders.
+  if (!opened.ok()) return opened;
+  return reader_lock_.Lock(access == Access::kPrune ? Mode::kExclusive : Mode::kShared);
+}
+
+Status Folder::FindManifests(Access access) {
+  KVD_ASSIGN_OR_RETURN(std::vector<std::string> names, NamesIn(path_));
+  std::erase(names, "lost+found");
+  for (const std::string& name : names) {
+    const std::string stem = name.substr(0, name.rfind('.'));
+    if (name.ends_with(kBackupSuffix) && NumberOf(stem) > 0) backups_.push_back({.name = stem});
+    if (name.ends_with(kCheckpointSuffix) && DigestFromHex(stem)) {
+      checkpoints_.push_back({.name = stem, .is_checkpoint = true});
+    }
+  }
+  std::ranges::stable_sort(backups_, {}, [](const ManifestId& id) { return NumberOf(id.name); });
+  if (!backups_.empty()) return OkStatus();
+  const bool is_begun = reader_lock_.is_open() || !checkpoints_.empty();
+  if (access != Access::kCreate) {
+    return NoBackup(path_ + (is_begun
+                                 ? " has only an unfinished backup; finish it with kvctl backup "
+                                   "create, or copy the folder again"
+                                 : " has no backup; name a folder that kvctl backup create wrote"));
+  }
+  if (is_begun || names.empty()) return OkStatus();
+  return MakeStatus(
+      StatusCode::kInvalidArgument,
+      fmt::format("{} has no backup but other files, such as {}; name a new or empty folder", path_,
+                  Quoted(names.front())));
+}
+
+std::string Folder::PathOfFile(std::string_view name) const {
+  return fs::path(path_) / name;
+}
+
+std::string Folder::PathOf(const ManifestId& id) const {
+  return PathOfFile(id.name).append(id.is_checkpoint ? kCheckpointSuffix : kBackupSuffix);
+}
+
+std::string Folder::PathOf(const Digest& digest) const {
+  return PathOfFile(kPiecesFolder) + "/" + DigestToHex(digest);
+}
+
+StatusOr<ManifestId> Folder::Find(std::string_view name) const {
+  if (name.ends_with(kBackupSuffix)) name.remove_suffix(kBackupSuffix.size());
+  for (const ManifestId& id : backups_) {
+    if (id.name == name) return id;
+  }
+  return NoBackup(
+      fmt::format("{0} has no backup {1}; see kvctl backup list {0}", path_, Quoted(name)));
+}
+
+ManifestId Folder::NextId(UnixMillis started_at) const {
+  const uint64_t last = backups_.empty() ? 0 : NumberOf(backups_.back().name);
+  const std::tm time = fmt::gmtime(static_cast<std::time_t>(started_at / 1000));
+  return {.name = fmt::format("{:06}-{:%Y%m%dT%H%M%S}Z", last + 1, time)};
+}
+
+StatusOr<Manifest> Folder::ReadManifest(const ManifestId& id) const {
+  KVD_ASSIGN_OR_RETURN(const std::string bytes, ReadRegularFile(PathOf(id), kMaxManifestBytes));
+  auto manifest = DecodeManifest(bytes);
+  if (!manifest.ok()) return Annotate(manifest.status(), PathOf(id));
+  if (id.is_checkpoint || manifest->is_complete()) return manifest;
+  return Annotate(Damaged("partitions are missing"), PathOf(id));
+}
+
+Status Folder::WriteManifest(const ManifestId& id, const Manifest& manifest) {
+  KVD_RETURN_IF_ERROR(files::SyncFolder(PathOfFile(kPiecesFolder)));
+  KVD_RETURN_IF_ERROR(Replace(PathOf(id), EncodeManifest(manifest)));
+  return files::SyncFolder(path_);
+}
+
+Status Folder::RemoveManifest(const ManifestId& id) {
+  KVD_RETURN_IF_ERROR(RemoveFile(PathOf(id)));
+  return files::SyncFolder(path_);
+}
+
+StatusOr<std::vector<Digest>> Folder::ListPieces() const {
+  std::vector<Digest> digests;
+  const auto names = NamesIn(PathOfFile(kPiecesFolder));
+  if (names.status().code() == StatusCode::kNotFound) return digests;
+  if (!names.ok()) return names.status();
+  for (const std::string& name : *names) {
+    if (auto digest = DigestFromHex(name)) digests.push_back(*std::move(digest));
+  }
+  return digests;
+}
+
+StatusOr<Piece> Folder::ReadPiece(const Digest& digest) const {
+  KVD_ASSIGN_OR_RETURN(std::string bytes, ReadRegularFile(PathOf(digest), kMaxPieceBytes));
+  return Piece{digest, std::move(bytes)};
+}
+
+Status Folder::CheckPiece(const Digest& digest) const {
+  KVD_ASSIGN_OR_RETURN(const Piece piece, ReadPiece(digest));
+  return Annotate(CheckDigest(piece), PathOf(digest));
+}
+
+StatusOr<KeyList> Folder::ReadKeyList(const Digest& digest) const {
+  KVD_ASSIGN_OR_RETURN(const Piece piece, ReadPiece(digest));
+  auto list = DecodeKeyList(piece);
+  if (!list.ok()) return Annotate(list.status(), PathOf(digest));
+  return list;
+}
+
+Status Folder::WritePiece(const Piece& piece) {
+  const auto existing = ReadPiece(piece.digest);
+  if (existing.ok() && existing->bytes == piece.bytes) return OkStatus();
+  KVD_RETURN_IF_ERROR(Replace(PathOf(piece.digest), piece.bytes));
+  written_bytes_ += piece.bytes.size();
+  return OkStatus();
+}
+
+Status Folder::RemovePiece(const Digest& digest) {
+  removed_bytes_ += files::SizeOfFile(PathOf(digest));
+  return RemoveFile(PathOf(digest));
+}
+
+Status Folder::RequireSpace(uint64_t bytes) const {
+  std::error_code error;
+  const fs::space_info space = fs::space(path_, error);
+  if (error || space.capacity == 0 || space.available >= bytes) return OkStatus();
+  return MakeStatus(StatusCode::kResourceExhausted,
+                    fmt::format("the disk of {} has {} free, and the backup needs {} or more",
+                                path_, FormatBytes(space.available), FormatBytes(bytes)));
+}
+
+Status Folder::Replace(const std::string& file, std::string_view bytes) {
+  const std::string temporary = PathOfFile(kTemporaryFile);
+  files::File next;
+  KVD_RETURN_IF_ERROR(next.Open(temporary, O_WRONLY | O_CREAT | O_EXCL));
+  Status written = next.Write(bytes);
+  if (written.ok()) written = next.CommitAs(file);
+  if (!written.ok()) RemoveFile(temporary).IgnoreError();
+  return written;
+}
+
+}  // namespace kvd::backup

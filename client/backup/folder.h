@@ -1,0 +1,103 @@
+// A folder of backups: its names, its locks, and the order in which its files become durable.
+//
+// Every path is made of a digest or a well-formed name, and no link within the folder is followed.
+// Damaged content therefore never leads outside. Files with other names are left alone.
+//
+// Errors name the file. Their codes, here and in the rest of the room:
+//   kDataLoss            a file is damaged or missing
+//   kUnimplemented       a newer format
+//   kFailedPrecondition  there is no such backup
+//   kInvalidArgument     the user has to name something else
+//   kUnavailable         another process uses the folder
+//   kResourceExhausted   the disk is full
+//
+// Threading: confined to one thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "client/backup/format.h"
+#include "client/backup/piece.h"
+#include "client/files/file.h"
+#include "common/status.h"
+
+namespace kvd::backup {
+
+// A manifest in a folder. A checkpoint has the partitions that an interrupted backup finished.
+struct ManifestId {
+  std::string name{};
+  bool is_checkpoint = false;
+
+  [[nodiscard]] static ManifestId OfCheckpoint(const Series& series);
+};
+
+struct Backup {
+  ManifestId id{};
+  Manifest manifest{};
+};
+
+class Folder {
+ public:
+  enum class Access : uint8_t {
+    kRead,    // Excludes kPrune.
+    kCreate,  // Excludes kCreate and kPrune. Makes the folder if it is absent or empty.
+    kPrune,   // Excludes all others.
+  };
+
+  explicit Folder(std::string path) : path_(std::move(path)) {}
+
+  // Call it once, and first. Except for kCreate, the folder must have a complete backup.
+  [[nodiscard]] Status Open(Access access);
+
+  [[nodiscard]] const std::string& path() const { return path_; }
+  [[nodiscard]] std::string PathOf(const ManifestId& id) const;
+  [[nodiscard]] std::string PathOf(const Digest& digest) const;
+
+  // As found by Open(). Backups are in the order in which they were made, whatever clocks said.
+  [[nodiscard]] const std::vector<ManifestId>& backups() const { return backups_; }
+  [[nodiscard]] const std::vector<ManifestId>& checkpoints() const { return checkpoints_; }
+  [[nodiscard]] StatusOr<ManifestId> Find(std::string_view name) const;
+  [[nodiscard]] ManifestId NextId(UnixMillis started_at) const;
+
+  [[nodiscard]] StatusOr<Manifest> ReadManifest(const ManifestId& id) const;
+
+  // Replaces the manifest in one step, after all pieces are durable.
+  [[nodiscard]] Status WriteManifest(const ManifestId& id, const Manifest& manifest);
+  [[nodiscard]] Status RemoveManifest(const ManifestId& id);
+
+  [[nodiscard]] StatusOr<std::vector<Digest>> ListPieces() const;
+  [[nodiscard]] StatusOr<Piece> ReadPiece(const Digest& digest) const;  // Does not check it.
+  [[nodiscard]] Status CheckPiece(const Digest& digest) const;
+  [[nodiscard]] StatusOr<KeyList> ReadKeyList(const Digest& digest) const;
+
+  // Writes nothing if the folder has the piece intact. A damaged one is replaced.
+  [[nodiscard]] Status WritePiece(const Piece& piece);
+  [[nodiscard]] Status RemovePiece(const Digest& digest);
+
+  // Of pieces, through this object.
+  [[nodiscard]] uint64_t written_bytes() const { return written_bytes_; }
+  [[nodiscard]] uint64_t removed_bytes() const { return removed_bytes_; }
+
+  // Fails if the disk is known to have less room.
+  [[nodiscard]] Status RequireSpace(uint64_t bytes) const;
+
+ private:
+  [[nodiscard]] std::string PathOfFile(std::string_view name) const;
+  [[nodiscard]] Status Lock(Access access);
+  [[nodiscard]] Status FindManifests(Access access);
+  [[nodiscard]] Status Replace(const std::string& file, std::string_view bytes);
+
+  const std::string path_;
+  files::File writer_lock_;  // The folder itself.
+  files::File reader_lock_;  // Its folder of pieces.
+  std::vector<ManifestId> backups_;
+  std::vector<ManifestId> checkpoints_;
+  uint64_t written_bytes_ = 0;
+  uint64_t removed_bytes_ = 0;
+};
+
+}  // namespace kvd::backup

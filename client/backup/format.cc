@@ -1,0 +1,180 @@
+#include "client/backup/format.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/bytes.h"
+
+namespace kvd::backup {
+namespace {
+
+constexpr std::string_view kMagic = "KVDBACK\n";
+constexpr uint32_t kMaxSlots = kMaxPieceBytes / sizeof(uint32_t);
+
+std::string Seal(std::string_view body) {
+  std::string bytes = ByteWriter().Raw(kMagic).U32(kFormat).Raw(body).Take();
+  return bytes + DigestOf(bytes);
+}
+
+// The checksum is tested first, so that a flipped bit is not taken for a newer format.
+StatusOr<ByteReader> Unseal(std::string_view bytes) {
+  if (bytes.size() < kDigestBytes) return Damaged("too short");
+  const std::string_view covered = bytes.substr(0, bytes.size() - kDigestBytes);
+  if (!bytes.ends_with(DigestOf(covered))) return Damaged("wrong SHA-256");
+  ByteReader in(covered);
+  const uint32_t format = in.Raw(kMagic.size()) == kMagic ? in.U32().value_or(0) : 0;
+  if (format == 0) return Damaged("bad header");
+  if (format == kFormat) return in;
+  return MakeStatus(
+      StatusCode::kUnimplemented,
+      fmt::format("the backup has format {}, and this kvctl reads format {}; use a newer kvctl",
+                  format, kFormat));
+}
+
+// Memory grows with the bytes that are there, whatever the count claims.
+template <typename T>
+std::vector<T> TakeList(ByteReader& in, T (*take)(ByteReader&)) {
+  std::vector<T> items;
+  for (uint32_t left = in.U32().value_or(0); left > 0 && in.ok(); --left) items.push_back(take(in));
+  return items;
+}
+
+std::string TakeString(ByteReader& in) {
+  return std::string(in.String().value_or(""));
+}
+
+Digest TakeDigest(ByteReader& in) {
+  return Digest(in.Raw(kDigestBytes).value_or(""));
+}
+
+void PutPartition(const PartitionRecord& partition, ByteWriter& out) {
+  out.Integers(partition.index, partition.keys, partition.bytes);
+  out.U32(static_cast<uint32_t>(partition.key_lists.size()));
+  for (const Digest& digest : partition.key_lists) out.Raw(digest);
+}
+
+PartitionRecord TakePartition(ByteReader& in) {
+  return {.index = in.U64().value_or(0),
+          .keys = in.U64().value_or(0),
+          .bytes = in.U64().value_or(0),
+          .key_lists = TakeList(in, TakeDigest)};
+}
+
+ValuePiece TakeValuePiece(ByteReader& in) {
+  return {.digest = TakeDigest(in), .value_bytes = in.U32().value_or(0)};
+}
+
+ListedKey TakeListedKey(ByteReader& in) {
+  return {.key = TakeString(in),
+          .version = in.U64().value_or(0),
+          .expires_at = in.U64().value_or(0),
+          .value_hash = in.U64().value_or(0),
+          .value_bytes = in.U32().value_or(0),
+          .piece = in.U32().value_or(0),
+          .slot = in.U32().value_or(0)};
+}
+
+}  // namespace
+
+uint64_t Manifest::keys() const {
+  uint64_t sum = 0;
+  for (const PartitionRecord& partition : partitions) sum += partition.keys;
+  return sum;
+}
+
+uint64_t Manifest::bytes() const {
+  uint64_t sum = 0;
+  for (const PartitionRecord& partition : partitions) sum += partition.bytes;
+  return sum;
+}
+
+Index Manifest::highest_index() const {
+  Index highest = 0;
+  for (const PartitionRecord& partition : partitions) highest = std::max(highest, partition.index);
+  return highest;
+}
+
+std::string EncodeManifest(const Manifest& manifest) {
+  ByteWriter out;
+  out.Raw(manifest.series.cluster_id.ToBytes()).String(manifest.series.prefix);
+  out.String(manifest.cluster);
+  out.Integers(manifest.started_at, manifest.finished_at, manifest.written_bytes,
+               manifest.partition_count);
+  out.U32(static_cast<uint32_t>(manifest.partitions.size()));
+  for (const PartitionRecord& partition : manifest.partitions) PutPartition(partition, out);
+  return Seal(out.bytes());
+}
+
+StatusOr<Manifest> DecodeManifest(std::string_view bytes) {
+  KVD_ASSIGN_OR_RETURN(ByteReader in, Unseal(bytes));
+  const auto cluster_id = Uuid::FromBytes(in.Raw(sizeof(Uuid::bytes)).value_or(""));
+  Manifest manifest{.series = {cluster_id.value_or(Uuid{}), TakeString(in)},
+                    .cluster = TakeString(in),
+                    .started_at = in.U64().value_or(0),
+                    .finished_at = in.U64().value_or(0),
+                    .written_bytes = in.U64().value_or(0),
+                    .partition_count = in.U32().value_or(0),
+                    .partitions = TakeList(in, TakePartition)};
+  if (!in.exhausted() || manifest.partitions.size() > manifest.partition_count) {
+    return Damaged("malformed manifest");
+  }
+  return manifest;
+}
+
+std::string EncodePartition(const PartitionRecord& partition) {
+  ByteWriter out;
+  PutPartition(partition, out);
+  return Seal(out.bytes());
+}
+
+StatusOr<PartitionRecord> DecodePartition(std::string_view bytes) {
+  KVD_ASSIGN_OR_RETURN(ByteReader in, Unseal(bytes));
+  PartitionRecord partition = TakePartition(in);
+  if (!in.exhausted()) return Damaged("malformed partition");
+  return partition;
+}
+
+Piece EncodeKeyList(const KeyList& list) {
+  ByteWriter out;
+  out.U32(static_cast<uint32_t>(list.pieces.size()));
+  for (const ValuePiece& piece : list.pieces) out.Raw(piece.digest).U32(piece.value_bytes);
+  out.U32(static_cast<uint32_t>(list.keys.size()));
+  for (const ListedKey& key : list.keys) {
+    out.String(key.key);
+    out.Integers(key.version, key.expires_at, key.value_hash, key.value_bytes, key.piece, key.slot);
+  }
+  return Pack(out.bytes());
+}
+
+StatusOr<KeyList> DecodeKeyList(const Piece& piece) {
+  KVD_ASSIGN_OR_RETURN(const std::string content, Unpack(piece));
+  ByteReader in(content);
+  KeyList list{.pieces = TakeList(in, TakeValuePiece), .keys = TakeList(in, TakeListedKey)};
+  const auto has_place = [&](const ListedKey& key) {
+    return key.piece < list.pieces.size() && key.slot < kMaxSlots;
+  };
+  if (!in.exhausted() || list.keys.empty() || !std::ranges::all_of(list.keys, has_place)) {
+    return Damaged("malformed key list");
+  }
+  return list;
+}
+
+Piece EncodeValues(const std::vector<std::string>& values) {
+  size_t size = sizeof(uint32_t);
+  for (const std::string& value : values) size += sizeof(uint32_t) + value.size();
+  ByteWriter out;
+  out.Reserve(size).U32(static_cast<uint32_t>(values.size()));
+  for (const std::string& value : values) out.String(value);
+  return Pack(out.bytes());
+}
+
+StatusOr<std::vector<std::string>> DecodeValues(const Piece& piece) {
+  KVD_ASSIGN_OR_RETURN(const std::string content, Unpack(piece));
+  ByteReader in(content);
+  std::vector<std::string> values = TakeList(in, TakeString);
+  if (!in.exhausted()) return Damaged("malformed values");
+  return values;
+}
+
+}  // namespace kvd::backup

@@ -1,0 +1,69 @@
+#include "client/backup/piece.h"
+
+#include <openssl/evp.h>
+#include <zstd.h>
+
+#include "absl/strings/escaping.h"
+#include "common/check.h"
+
+namespace kvd::backup {
+namespace {
+
+constexpr int kZstdLevel = 1;  // A backup often shares its processors with a node.
+
+}  // namespace
+
+Digest DigestOf(std::string_view bytes) {
+  Digest digest(kDigestBytes, '\0');
+  const int done =
+      EVP_Digest(bytes.data(), bytes.size(), reinterpret_cast<unsigned char*>(digest.data()),
+                 nullptr, EVP_sha256(), nullptr);
+  KVD_CHECK(done == 1, "OpenSSL computes SHA-256");
+  return digest;
+}
+
+std::string DigestToHex(const Digest& digest) {
+  return absl::BytesToHexString(digest);
+}
+
+std::optional<Digest> DigestFromHex(const std::string& hex) {
+  if (hex.size() != 2 * kDigestBytes) return std::nullopt;
+  if (hex.find_first_not_of("0123456789abcdef") != std::string::npos) return std::nullopt;
+  return absl::HexStringToBytes(hex);
+}
+
+Piece Pack(std::string_view content) {
+  Piece piece{.bytes = std::string(ZSTD_compressBound(content.size()), '\0')};
+  KVD_CHECK_OP(<=, piece.bytes.size(), kMaxPieceBytes);
+  const size_t size = ZSTD_compress(piece.bytes.data(), piece.bytes.size(), content.data(),
+                                    content.size(), kZstdLevel);
+  KVD_CHECK(ZSTD_isError(size) == 0, "zstd compresses within its own bound");
+  piece.bytes.resize(size);
+  piece.digest = DigestOf(piece.bytes);
+  return piece;
+}
+
+Status CheckDigest(const Piece& piece) {
+  return DigestOf(piece.bytes) == piece.digest ? OkStatus() : Damaged("wrong SHA-256");
+}
+
+StatusOr<std::string> Unpack(const Piece& piece) {
+  KVD_RETURN_IF_ERROR(CheckDigest(piece));
+  const auto size = ZSTD_getFrameContentSize(piece.bytes.data(), piece.bytes.size());
+  if (size > kMaxPieceBytes) return Damaged("bad zstd header");  // Error codes are larger, too.
+  std::string content(size, '\0');
+  if (ZSTD_decompress(content.data(), size, piece.bytes.data(), piece.bytes.size()) != size) {
+    return Damaged("bad zstd frame");
+  }
+  return content;
+}
+
+Status Damaged(std::string_view how) {
+  return MakeStatus(StatusCode::kDataLoss, "damaged (" + std::string(how) + ")");
+}
+
+bool IsDamage(const Status& status) {
+  return status.code() == StatusCode::kDataLoss;
+}
+
+}  // namespace kvd::backup

@@ -1,0 +1,43 @@
+// A piece is one zstd frame, named by the SHA-256 of its compressed bytes.
+//
+// Pure. Threading: values.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "common/status.h"
+
+namespace kvd::backup {
+
+// No piece is larger, compressed or not.
+inline constexpr size_t kMaxPieceBytes = size_t{16} << 20U;
+
+// The bytes of a SHA-256.
+using Digest = std::string;
+inline constexpr size_t kDigestBytes = 32;
+
+[[nodiscard]] Digest DigestOf(std::string_view bytes);
+
+// In lower case.
+[[nodiscard]] std::string DigestToHex(const Digest& digest);
+[[nodiscard]] std::optional<Digest> DigestFromHex(const std::string& hex);
+
+struct Piece {
+  Digest digest{};
+  std::string bytes{};  // Compressed.
+};
+
+[[nodiscard]] Piece Pack(std::string_view content);
+
+// Both fail with Damaged() unless the bytes match the digest.
+[[nodiscard]] Status CheckDigest(const Piece& piece);
+[[nodiscard]] StatusOr<std::string> Unpack(const Piece& piece);
+
+// kDataLoss. The caller puts the name of the file in front.
+[[nodiscard]] Status Damaged(std::string_view how);
+[[nodiscard]] bool IsDamage(const Status& status);
+
+}  // namespace kvd::backup

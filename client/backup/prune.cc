@@ -1,0 +1,227 @@
+#include "client/backup/prune.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/backup/verify.h"
+#include "common/check.h"
+
+namespace kvd::backup {
+namespace {
+
+// A checkpoint that is so much older than the latest backup is given up.
+constexpr UnixMillis kCheckpointLifeMillis = UnixMillis{7} * 24 * 3600 * 1000;
+
+constexpr uint64_t kMinDeadBytes = 4096;  // Less frees no block of the disk.
+
+// Which values of a piece some key still has.
+struct Liveness {
+  uint32_t all_bytes = 0;
+  uint64_t live_bytes = 0;
+  std::vector<bool> slots{};
+
+  [[nodiscard]] bool Has(size_t slot) const { return slot < slots.size() && slots[slot]; }
+  [[nodiscard]] bool is_mostly_dead() const {
+    return 2 * live_bytes < all_bytes && all_bytes - live_bytes >= kMinDeadBytes;
+  }
+};
+
+void MarkLive(const KeyList& list, std::map<Digest, Liveness>& pieces) {
+  for (const ListedKey& key : list.keys) {
+    Liveness& piece = pieces[list.pieces[key.piece].digest];
+    if (piece.Has(key.slot)) continue;
+    if (key.slot >= piece.slots.size()) piece.slots.resize(key.slot + 1);
+    piece.slots[key.slot] = true;
+    piece.live_bytes += key.value_bytes;
+    piece.all_bytes = list.pieces[key.piece].value_bytes;
+  }
+}
+
+Status RefuseToPrune(const Status& damage, const std::string& manifests) {
+  if (!IsDamage(damage)) return damage;
+  return MakeStatus(damage.code(),
+                    fmt::format("{}; nothing was removed. Replace it from a copy, or delete {}",
+                                Message(damage), manifests));
+}
+
+class Pruner {
+ public:
+  Pruner(Folder& folder, const Progress& progress) : folder_(folder), progress_(progress) {}
+
+  StatusOr<Pruned> Run(uint64_t keep) {
+    KVD_RETURN_IF_ERROR(ChooseBackups(keep));
+    KVD_RETURN_IF_ERROR(VerifyKept());
+    KVD_RETURN_IF_ERROR(ChooseCheckpoints());
+    for (const ManifestId& id : obsolete_) KVD_RETURN_IF_ERROR(folder_.RemoveManifest(id));
+    KVD_RETURN_IF_ERROR(RemoveUnusedPieces());  // First, because rewriting needs room.
+    KVD_RETURN_IF_ERROR(Compact());
+    if (result_.rewritten_pieces > 0) KVD_RETURN_IF_ERROR(RemoveUnusedPieces());
+    result_.freed_bytes =
+        std::max(folder_.removed_bytes(), folder_.written_bytes()) - folder_.written_bytes();
+    return result_;
+  }
+
+ private:
+  Status ChooseBackups(uint64_t keep) {
+    std::map<Series, uint64_t> counts;
+    for (auto id = folder_.backups().rbegin(); id != folder_.backups().rend(); ++id) {
+      auto manifest = folder_.ReadManifest(*id);
+      if (!manifest.ok()) return RefuseToPrune(manifest.status(), "it");
+      if (++counts[manifest->series] <= keep) {
+        kept_.push_back({*id, *std::move(manifest)});
+      } else {
+        obsolete_.push_back(*id);
+      }
+    }
+    result_.kept = kept_.size();
+    result_.removed = obsolete_.size();
+    return OkStatus();
+  }
+
+  Status VerifyKept() {
+    std::vector<ManifestId> ids;
+    for (const Backup& backup : kept_) ids.push_back(backup.id);
+    KVD_ASSIGN_OR_RETURN(const Verified verified, VerifyBackups(folder_, ids, progress_));
+    keys_ = verified.keys;
+    if (verified.faults.empty()) return OkStatus();
+    const Fault& fault = verified.faults.begin()->second;
+    return RefuseToPrune(fault.status,
+                         fmt::format("the manifest of {}", fmt::join(fault.backups, ", ")));
+  }
+
+  Status ChooseCheckpoints() {
+    const UnixMillis latest = kept_.front().manifest.started_at;
+    const Progress go_on = [this](uint64_t, uint64_t, uint64_t) { return progress_(keys_, 0, 0); };
+    for (const ManifestId& id : folder_.checkpoints()) {
+      auto manifest = folder_.ReadManifest(id);
+      if (!manifest.ok() && !IsDamage(manifest.status())) return manifest.status();
+      KVD_ASSIGN_OR_RETURN(const Verified verified, VerifyBackups(folder_, {id}, go_on));
+      if (manifest.ok() && verified.faults.empty() &&
+          manifest->started_at + kCheckpointLifeMillis > latest) {
+        kept_.push_back({id, *std::move(manifest)});
+      } else {
+        obsolete_.push_back(id);
+      }
+    }
+    return OkStatus();
+  }
+
+  [[nodiscard]] size_t MostPartitions() const {
+    size_t most = 0;
+    for (const Backup& backup : kept_) most = std::max(most, backup.manifest.partitions.size());
+    return most;
+  }
+
+  [[nodiscard]] std::set<Digest> KeyListsOf(size_t partition) const {
+    std::set<Digest> lists;
+    for (const Backup& backup : kept_) {
+      if (partition >= backup.manifest.partitions.size()) continue;
+      const std::vector<Digest>& own = backup.manifest.partitions[partition].key_lists;
+      lists.insert(own.begin(), own.end());
+    }
+    return lists;
+  }
+
+  Status RemoveUnusedPieces() {
+    std::set<Digest> used;
+    for (size_t partition = 0; partition < MostPartitions(); ++partition) {
+      for (const Digest& digest : KeyListsOf(partition)) {
+        KVD_ASSIGN_OR_RETURN(const KeyList list, folder_.ReadKeyList(digest));
+        used.insert(digest);
+        for (const ValuePiece& piece : list.pieces) used.insert(piece.digest);
+      }
+    }
+    KVD_ASSIGN_OR_RETURN(const std::vector<Digest> pieces, folder_.ListPieces());
+    for (const Digest& digest : pieces) {
+      KVD_RETURN_IF_ERROR(progress_(keys_, 0, 0));
+      if (!used.contains(digest)) KVD_RETURN_IF_ERROR(folder_.RemovePiece(digest));
+    }
+    return OkStatus();
+  }
+
+  Status Compact() {
+    std::map<Digest, Digest> new_lists;
+    for (size_t partition = 0; partition < MostPartitions(); ++partition) {
+      KVD_RETURN_IF_ERROR(progress_(keys_, 0, 0));
+      Status rewritten = RewritePartition(KeyListsOf(partition), new_lists);
+      if (rewritten.ok()) continue;
+      RemoveUnusedPieces().IgnoreError();  // The disk may be full of the new pieces.
+      return rewritten;
+    }
+    for (Backup& backup : kept_) KVD_RETURN_IF_ERROR(RewriteManifest(backup, new_lists));
+    return OkStatus();
+  }
+
+  Status RewritePartition(const std::set<Digest>& lists, std::map<Digest, Digest>& new_lists) {
+    KVD_ASSIGN_OR_RETURN(const auto new_pieces, RewriteValues(lists));
+    if (new_pieces.empty()) return OkStatus();
+    for (const Digest& digest : lists) {
+      KVD_ASSIGN_OR_RETURN(KeyList list, folder_.ReadKeyList(digest));
+      for (ValuePiece& piece : list.pieces) {
+        if (new_pieces.contains(piece.digest)) piece = new_pieces.at(piece.digest);
+      }
+      const Piece rewritten = EncodeKeyList(list);
+      KVD_RETURN_IF_ERROR(folder_.WritePiece(rewritten));
+      new_lists[digest] = rewritten.digest;
+    }
+    return OkStatus();
+  }
+
+  // Dead values become empty, so the live ones keep their slots.
+  StatusOr<std::map<Digest, ValuePiece>> RewriteValues(const std::set<Digest>& lists) {
+    std::map<Digest, Liveness> pieces;
+    for (const Digest& digest : lists) {
+      KVD_ASSIGN_OR_RETURN(const KeyList list, folder_.ReadKeyList(digest));
+      MarkLive(list, pieces);
+    }
+    std::map<Digest, ValuePiece> new_pieces;
+    for (const auto& [digest, liveness] : pieces) {
+      if (!liveness.is_mostly_dead()) continue;
+      KVD_ASSIGN_OR_RETURN(const Piece old, folder_.ReadPiece(digest));
+      auto values = DecodeValues(old);
+      if (!values.ok()) return Annotate(values.status(), folder_.PathOf(digest));
+      for (size_t slot = 0; slot < values->size(); ++slot) {
+        if (!liveness.Has(slot)) (*values)[slot].clear();
+      }
+      const Piece rewritten = EncodeValues(*values);
+      KVD_RETURN_IF_ERROR(folder_.WritePiece(rewritten));
+      new_pieces[digest] = {rewritten.digest, static_cast<uint32_t>(liveness.live_bytes)};
+      ++result_.rewritten_pieces;
+    }
+    return new_pieces;
+  }
+
+  Status RewriteManifest(Backup& backup, const std::map<Digest, Digest>& new_lists) {
+    KVD_RETURN_IF_ERROR(progress_(keys_, 0, 0));
+    const std::vector<PartitionRecord> before = backup.manifest.partitions;
+    for (PartitionRecord& partition : backup.manifest.partitions) {
+      for (Digest& digest : partition.key_lists) {
+        if (new_lists.contains(digest)) digest = new_lists.at(digest);
+      }
+    }
+    if (backup.manifest.partitions == before) return OkStatus();
+    return folder_.WriteManifest(backup.id, backup.manifest);
+  }
+
+  Folder& folder_;
+  const Progress& progress_;
+  std::vector<Backup> kept_;  // The latest first, checkpoints last.
+  std::vector<ManifestId> obsolete_;
+  uint64_t keys_ = 0;
+  Pruned result_;
+};
+
+}  // namespace
+
+StatusOr<Pruned> Prune(Folder& folder, uint64_t keep, const Progress& progress) {
+  KVD_CHECK_OP(>, keep, uint64_t{0});
+  return Pruner(folder, progress).Run(keep);
+}
+
+}  // namespace kvd::backup

@@ -1,0 +1,108 @@
+#include "client/backup/read.h"
+
+#include <fmt/format.h>
+
+#include <set>
+#include <utility>
+
+#include "common/hash.h"
+
+namespace kvd::backup {
+namespace {
+
+Status VisitKeyList(const Folder& folder, const KeyList& list, std::string_view prefix,
+                    const Position& position, const Visitor& visit) {
+  std::set<uint32_t> needed;
+  for (const ListedKey& key : list.keys) {
+    if (key.key.starts_with(prefix)) needed.insert(key.piece);
+  }
+  if (needed.empty()) return visit(position, {});
+  for (const uint32_t number : needed) {
+    std::vector<std::string> values;
+    KVD_ASSIGN_OR_RETURN(const auto records, ReadRecords(folder, list, number, values));
+    KVD_RETURN_IF_ERROR(visit(position, records));
+  }
+  return OkStatus();
+}
+
+Status RequireOneSeries(const Folder& folder, const Series& series) {
+  for (const ManifestId& id : folder.backups()) {
+    const auto other = folder.ReadManifest(id);
+    if (!other.ok() || other->series == series) continue;
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      fmt::format("{0} has backups of several clusters or prefixes; choose one "
+                                  "with --backup NAME, see kvctl backup list {0}",
+                                  folder.path()));
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+Status PartitionCheck::Add(const KeyList& list) {
+  for (const ListedKey& key : list.keys) {
+    if (key.key <= last_key_) return Damaged("keys out of order");
+    if (!key.key.starts_with(series_.prefix)) return Damaged("a key outside the prefix");
+    if (key.version > record_.index) return Damaged("a version above the partition's index");
+    last_key_ = key.key;
+    ++keys_;
+    bytes_ += key.key.size() + key.value_bytes;
+  }
+  return OkStatus();
+}
+
+Status PartitionCheck::Finish() const {
+  return keys_ == record_.keys && bytes_ == record_.bytes ? OkStatus() : Damaged("wrong counts");
+}
+
+StatusOr<std::vector<Record>> RecordsOf(const KeyList& list, uint32_t number, const Piece& piece,
+                                        std::vector<std::string>& values) {
+  KVD_ASSIGN_OR_RETURN(values, DecodeValues(piece));
+  const uint64_t all_bytes = uint64_t{list.pieces[number].value_bytes} + 1;
+  std::vector<Record> records;
+  for (const ListedKey& key : list.keys) {
+    if (key.piece != number) continue;
+    if (key.slot >= values.size()) return Damaged("a value is missing");
+    const std::string& value = values[key.slot];
+    if (value.size() != key.value_bytes || Hash64(value) != key.value_hash) {
+      return Damaged("a value differs from its key list");
+    }
+    records.push_back(
+        {key.key, value, key.expires_at, value.size() * piece.bytes.size() / all_bytes});
+  }
+  return records;
+}
+
+StatusOr<std::vector<Record>> ReadRecords(const Folder& folder, const KeyList& list,
+                                          uint32_t number, std::vector<std::string>& values) {
+  KVD_ASSIGN_OR_RETURN(const Piece piece, folder.ReadPiece(list.pieces[number].digest));
+  auto records = RecordsOf(list, number, piece, values);
+  if (!records.ok()) return Annotate(records.status(), folder.PathOf(piece.digest));
+  return records;
+}
+
+StatusOr<Backup> ChooseBackup(const Folder& folder, const std::optional<std::string>& name) {
+  KVD_ASSIGN_OR_RETURN(ManifestId id, folder.Find(name.value_or(folder.backups().back().name)));
+  KVD_ASSIGN_OR_RETURN(Manifest manifest, folder.ReadManifest(id));
+  if (!name) KVD_RETURN_IF_ERROR(RequireOneSeries(folder, manifest.series));
+  return Backup{std::move(id), std::move(manifest)};
+}
+
+Status ReadBackup(const Folder& folder, const Backup& backup, std::string_view prefix,
+                  const Visitor& visit) {
+  const Manifest& manifest = backup.manifest;
+  for (uint32_t partition = 0; partition < manifest.partitions.size(); ++partition) {
+    const PartitionRecord& record = manifest.partitions[partition];
+    const Position position{partition, manifest.partition_count, record.index};
+    PartitionCheck check(manifest.series, record);
+    for (const Digest& digest : record.key_lists) {
+      KVD_ASSIGN_OR_RETURN(const KeyList list, folder.ReadKeyList(digest));
+      KVD_RETURN_IF_ERROR(Annotate(check.Add(list), folder.PathOf(digest)));
+      KVD_RETURN_IF_ERROR(VisitKeyList(folder, list, prefix, position, visit));
+    }
+    KVD_RETURN_IF_ERROR(Annotate(check.Finish(), folder.PathOf(backup.id)));
+  }
+  return OkStatus();
+}
+
+}  // namespace kvd::backup

@@ -1,0 +1,75 @@
+// Reads the keys and values of a backup, one piece of values at a time. A visitor sees only what
+// has been checked.
+//
+// Threading: confined to one thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/backup/folder.h"
+#include "client/backup/format.h"
+#include "common/status.h"
+
+namespace kvd::backup {
+
+struct Record {
+  std::string_view key{};
+  std::string_view value{};
+  UnixMillis expires_at = 0;  // 0: never.
+  uint64_t stored_bytes = 0;  // Its share of the compressed piece.
+};
+
+struct Position {
+  uint32_t partition = 0;
+  uint32_t partition_count = 0;
+  Index index = 0;  // Of the partition.
+};
+
+// The records are valid during the call. An error ends the reading.
+using Visitor = std::function<Status(const Position&, const std::vector<Record>&)>;
+
+// Is told how far a long task is. An error ends the task.
+using Progress = std::function<Status(uint64_t keys, uint64_t done, uint64_t total)>;
+
+// Checks that the key lists of a partition are in order, and add up to its record.
+class PartitionCheck {
+ public:
+  PartitionCheck(const Series& series, const PartitionRecord& record)
+      : series_(series), record_(record) {}
+
+  [[nodiscard]] Status Add(const KeyList& list);
+  [[nodiscard]] Status Finish() const;
+
+ private:
+  const Series& series_;
+  const PartitionRecord& record_;
+  std::string last_key_;
+  uint64_t keys_ = 0;
+  uint64_t bytes_ = 0;
+};
+
+// The keys of `list` whose values are in list.pieces[number], which is `piece`. They point into
+// `list` and `values`.
+[[nodiscard]] StatusOr<std::vector<Record>> RecordsOf(const KeyList& list, uint32_t number,
+                                                      const Piece& piece,
+                                                      std::vector<std::string>& values);
+
+// The same, from the folder.
+[[nodiscard]] StatusOr<std::vector<Record>> ReadRecords(const Folder& folder, const KeyList& list,
+                                                        uint32_t number,
+                                                        std::vector<std::string>& values);
+
+// The backup of that name, or else the latest. A folder with several series needs a name.
+[[nodiscard]] StatusOr<Backup> ChooseBackup(const Folder& folder,
+                                            const std::optional<std::string>& name);
+
+// Visits every key that begins with `prefix` once, and perhaps other keys.
+[[nodiscard]] Status ReadBackup(const Folder& folder, const Backup& backup, std::string_view prefix,
+                                const Visitor& visit);
+
+}  // namespace kvd::backup

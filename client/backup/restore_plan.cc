@@ -1,0 +1,91 @@
+#include "client/backup/restore_plan.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/bytes.h"
+
+namespace kvd::backup {
+namespace {
+
+constexpr Index kIndexGap = Index{1} << 40U;
+constexpr uint64_t kLeastBytesPerKey = 8;
+
+// The keys that a node has may be those of an interrupted restore, which need no more room.
+std::optional<Misfit> FindSmallNode(uint64_t keys, uint64_t bytes,
+                                    const client::ClusterStatus& target) {
+  if (keys == 0 || target.partitions == 0) return std::nullopt;
+  for (const client::NodeStatus& node : target.nodes) {
+    if (!node.load || node.load->disk_capacity_bytes == 0) continue;
+    const uint64_t share = bytes * node.replicas / target.partitions;
+    const uint64_t present = std::min(node.load->disk_bytes, node.load->keys * (bytes / keys));
+    const uint64_t room = node.load->disk_full ? 0 : node.load->disk_free_bytes;
+    if (share <= present + room) continue;
+    return Misfit{
+        Misfit::Kind::kTooSmall,
+        fmt::format("the cluster is too small: node {} needs {} or more, and has room for {}; add "
+                    "nodes or disk space, or restore a part with --prefix",
+                    node.name, FormatBytesBeside(share - present, room), FormatBytes(room))};
+  }
+  return std::nullopt;
+}
+
+std::optional<Misfit> CheckLimit(Misfit::Kind kind, std::string_view what, uint64_t largest,
+                                 uint64_t limit) {
+  if (limit == 0 || largest <= limit) return std::nullopt;
+  return Misfit{
+      kind,
+      fmt::format(
+          "the backup has a {0} of {1}, and the cluster takes {2}; raise limits.max_{0}_bytes",
+          what, FormatBytesBeside(largest, limit), FormatBytes(limit))};
+}
+
+}  // namespace
+
+std::vector<Record> RestorePlan::Add(const std::vector<Record>& records, std::string_view prefix,
+                                     UnixMillis now) {
+  std::vector<Record> wanted;
+  for (const Record& record : records) {
+    if (!record.key.starts_with(prefix)) continue;
+    if (record.expires_at != 0 && record.expires_at <= now) {
+      ++expired;
+      continue;
+    }
+    ++keys;
+    if (record.expires_at != 0) ++expiring;
+    bytes += record.key.size() + record.value.size();
+    stored_bytes += kLeastBytesPerKey + record.stored_bytes;
+    largest_key = std::max<uint64_t>(largest_key, record.key.size());
+    largest_value = std::max<uint64_t>(largest_value, record.value.size());
+    wanted.push_back(record);
+  }
+  return wanted;
+}
+
+Index FirstIndexFor(const Manifest& manifest) {
+  return manifest.highest_index() + kIndexGap;
+}
+
+std::optional<Misfit> FindMisfit(const RestorePlan& plan, const client::ClusterStatus& target) {
+  using Kind = Misfit::Kind;
+  if (auto key = CheckLimit(Kind::kKeyTooLarge, "key", plan.largest_key, target.max_key_bytes)) {
+    return key;
+  }
+  if (auto value =
+          CheckLimit(Kind::kValueTooLarge, "value", plan.largest_value, target.max_value_bytes)) {
+    return value;
+  }
+  if (plan.expiring > 0 && target.clock == 0) {
+    return Misfit{Kind::kNoExpiry,
+                  "the backup has keys that expire, and the cluster's release has no expiry; "
+                  "upgrade every node"};
+  }
+  return FindSmallNode(plan.keys, plan.stored_bytes, target);
+}
+
+bool IsTight(const RestorePlan& plan, const client::ClusterStatus& target) {
+  return FindSmallNode(plan.keys, plan.bytes, target).has_value();
+}
+
+}  // namespace kvd::backup

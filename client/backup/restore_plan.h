@@ -1,0 +1,48 @@
+// What a restore will write, and whether a cluster can take it.
+//
+// Pure. Threading: values.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/answers.h"
+#include "client/backup/format.h"
+#include "client/backup/read.h"
+
+namespace kvd::backup {
+
+struct RestorePlan {
+  uint64_t keys = 0;
+  uint64_t expiring = 0;      // Among the keys.
+  uint64_t expired = 0;       // Left out.
+  uint64_t bytes = 0;         // Of keys and values.
+  uint64_t stored_bytes = 0;  // The least that they take on a node's disk.
+  uint64_t largest_key = 0;
+  uint64_t largest_value = 0;
+
+  // Counts the records of the prefix, and returns those that have not expired.
+  std::vector<Record> Add(const std::vector<Record>& records, std::string_view prefix,
+                          UnixMillis now);
+};
+
+// For cluster.first_index. It is also above the versions that were given after the backup.
+[[nodiscard]] Index FirstIndexFor(const Manifest& manifest);
+
+struct Misfit {
+  enum class Kind : uint8_t { kKeyTooLarge, kValueTooLarge, kNoExpiry, kTooSmall };
+  Kind kind = Kind::kTooSmall;
+  std::string message{};
+};
+
+// Why the restore cannot succeed. What the cluster does not tell is no obstacle.
+[[nodiscard]] std::optional<Misfit> FindMisfit(const RestorePlan& plan,
+                                               const client::ClusterStatus& target);
+
+// The data fits only if the nodes compress it.
+[[nodiscard]] bool IsTight(const RestorePlan& plan, const client::ClusterStatus& target);
+
+}  // namespace kvd::backup

@@ -1,0 +1,25 @@
+#include "client/backup/spool.h"
+
+namespace kvd::backup {
+
+Status Spool::Append(std::string_view bytes) {
+  if (!rest_.is_open() && memory_.size() + bytes.size() <= max_memory_) {
+    memory_ += bytes;
+    return OkStatus();
+  }
+  const Status opened = rest_.is_open() ? OkStatus() : rest_.OpenTemporary();
+  return Annotate(opened.ok() ? rest_.Write(bytes) : opened, "TMPDIR must hold one partition");
+}
+
+Status Spool::Drain(const ByteSink& sink) {
+  KVD_RETURN_IF_ERROR(sink(memory_));
+  if (!rest_.is_open()) return OkStatus();
+  KVD_RETURN_IF_ERROR(rest_.Rewind());
+  while (true) {
+    KVD_ASSIGN_OR_RETURN(const std::string chunk, rest_.ReadSome());
+    if (chunk.empty()) return OkStatus();
+    KVD_RETURN_IF_ERROR(sink(chunk));
+  }
+}
+
+}  // namespace kvd::backup

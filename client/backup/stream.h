@@ -1,0 +1,53 @@
+// One backup as a stream of bytes, for pipes. A reader needs one pass and no file. The writer holds
+// each partition back until it is complete, because a pipe cannot take back a lost snapshot.
+//
+// Threading: confined to one thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "client/backup/copy.h"
+#include "client/backup/format.h"
+#include "client/backup/read.h"
+#include "client/backup/spool.h"
+#include "common/status.h"
+
+namespace kvd::backup {
+
+// Takes the manifest without partitions, and returns it complete.
+[[nodiscard]] StatusOr<Manifest> WriteStream(Source& source, Manifest manifest,
+                                             const ByteSink& sink, PieceSizes sizes = {});
+
+// The next bytes; empty at the end.
+using ByteSource = std::function<StatusOr<std::string>()>;
+
+// Errors name the offset of the damaged frame.
+class StreamReader {
+ public:
+  StreamReader(std::string name, ByteSource input)
+      : name_(std::move(name)), input_(std::move(input)) {}
+
+  // Visits every key once. Succeeds only if the stream is complete and nothing follows it.
+  [[nodiscard]] StatusOr<Manifest> ReadAll(const Visitor& visit);
+
+  [[nodiscard]] uint64_t bytes_read() const { return offset_; }
+
+ private:
+  [[nodiscard]] Status ReadMagic();
+  [[nodiscard]] StatusOr<Manifest> ReadFrames(const Visitor& visit);
+  [[nodiscard]] StatusOr<PartitionRecord> ReadPartition(const Manifest& so_far,
+                                                        const Visitor& visit);
+  [[nodiscard]] StatusOr<std::string> ReadFrame(size_t limit);
+  [[nodiscard]] StatusOr<std::string> ReadUpTo(size_t size);
+
+  const std::string name_;
+  const ByteSource input_;
+  std::string ahead_;
+  uint64_t offset_ = 0;
+  uint64_t frame_offset_ = 0;
+};
+
+}  // namespace kvd::backup

@@ -1,0 +1,39 @@
+// Checks the files of a folder, and goes on after a bad one. A piece of values that several backups
+// share is read once.
+//
+// Threading: confined to one thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "client/backup/folder.h"
+#include "client/backup/read.h"
+#include "common/status.h"
+
+namespace kvd::backup {
+
+struct Fault {
+  Status status{};
+  std::vector<std::string> backups{};  // The names of those that need the file.
+};
+
+struct Verified {
+  uint64_t backups = 0;
+  uint64_t keys = 0;  // Of all backups together.
+  uint64_t files = 0;
+  uint64_t bytes = 0;                     // Of the files.
+  std::map<std::string, Fault> faults{};  // By path.
+};
+
+// The files that these backups need.
+[[nodiscard]] StatusOr<Verified> VerifyBackups(const Folder& folder,
+                                               const std::vector<ManifestId>& ids,
+                                               const Progress& progress);
+
+// All backups, and also checkpoints and unused pieces.
+[[nodiscard]] StatusOr<Verified> VerifyFolder(const Folder& folder, const Progress& progress);
+
+}  // namespace kvd::backup
