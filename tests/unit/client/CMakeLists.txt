@@ -9,6 +9,13 @@ kvd_test(client_test
           translate_test.cc write_ids_test.cc
   DEPS kvd::client kvd_fake_cluster kvd_proto kvd_test_support)
 
+kvd_test(backup_files_test
+  SOURCES backup/create_test.cc backup/folder_test.cc backup/prune_test.cc
+          backup/restore_plan_test.cc backup/stream_test.cc backup/verify_test.cc
+  DEPS kvd::backup kvd_test_support)
+target_compile_definitions(backup_files_test
+  PRIVATE KVD_FORMAT1="${CMAKE_CURRENT_SOURCE_DIR}/backup/format1")
+
 kvd_test(load_test
   SOURCES load/histogram_test.cc load/key_choice_test.cc load/mix_test.cc load/pace_test.cc
           load/record_scan_test.cc load/records_test.cc load/run_test.cc load/schedule_test.cc
@@ -23,7 +30,7 @@ kvd_test(kvctl_test
           kvctl/render_bench_test.cc kvctl/render_jobs_test.cc kvctl/render_plan_test.cc
           kvctl/render_ring_test.cc kvctl/render_status_test.cc kvctl/render_top_test.cc
           kvctl/run_bench_test.cc kvctl/run_change_test.cc kvctl/run_context_test.cc
-          kvctl/run_jobs_test.cc kvctl/run_shell_test.cc kvctl/run_test.cc
+          kvctl/run_backup_test.cc kvctl/run_jobs_test.cc kvctl/run_shell_test.cc kvctl/run_test.cc
           kvctl/run_range_test.cc kvctl/run_transfer_test.cc kvctl/run_write_test.cc
           kvctl/settings_test.cc kvctl/ttl_test.cc
   DEPS kvd::kvctl kvd_fake_cluster kvd_test_support nlohmann_json::nlohmann_json)

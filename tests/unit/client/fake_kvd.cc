@@ -149,6 +149,15 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     return StatusOf(store_->Scan(*request, placement(), page_keys_, *response));
   }
 
+  grpc::Status ReadPartition(grpc::ServerContext* context, const v1::ReadPartitionRequest* request,
+                             v1::ReadPartitionResponse* response) override {
+    if (is_old_) return {grpc::StatusCode::UNIMPLEMENTED, ""};
+    if (auto scripted = Scripted(context)) return *scripted;
+    const std::lock_guard lock(store_->mu);
+    store_->ReadPartition(*request, placement(), *response);
+    return grpc::Status::OK;
+  }
+
   grpc::Status Pipeline(
       grpc::ServerContext* context,
       grpc::ServerReaderWriter<v1::PipelineResponse, v1::PipelineRequest>* stream) override {
@@ -180,6 +189,12 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
 
   grpc::Status GetStatus(grpc::ServerContext* /*context*/, const v1::GetStatusRequest* /*request*/,
                          v1::GetStatusResponse* response) override {
+    {
+      const std::lock_guard lock(store_->mu);
+      response->set_clock_ms(store_->now());
+    }
+    response->set_first_index(options_.first_index);
+    response->set_max_value_bytes(options_.max_value_bytes);
     const std::lock_guard lock(mu_);
     response->set_cluster("demo");
     response->set_epoch(waiting_for_.empty() ? 1 : 0);

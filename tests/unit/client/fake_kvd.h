@@ -28,6 +28,10 @@ class FakeKvd {
     std::vector<std::string> nodes = {"n1"};  // Of the cluster, all up.
     std::shared_ptr<Store> store = nullptr;   // Null: one of its own.
     bool key_tags = false;
+
+    // These are only reported in the status.
+    uint64_t first_index = 0;
+    uint64_t max_value_bytes = 0;
   };
 
   // A request id as it arrived.

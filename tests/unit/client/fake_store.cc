@@ -158,6 +158,21 @@ void FakeKvd::Store::AddToPage(const std::string& key, v1::ScanRequest::Want wan
   if (want != v1::ScanRequest::WANT_HEADS) told.set_value(entry.value);
 }
 
+void FakeKvd::Store::ReadPartition(const v1::ReadPartitionRequest& request,
+                                   const KeyPlacement& placement,
+                                   v1::ReadPartitionResponse& response) const {
+  v1::ScanResponse page;
+  for (const auto& [key, entry] : entries) {
+    if (!key.starts_with(request.prefix())) continue;
+    if (placement.PartitionOf(key).value != request.partition()) continue;
+    const bool is_known = entry.version <= request.known();
+    AddToPage(key, is_known ? v1::ScanRequest::WANT_HEADS : v1::ScanRequest::WANT_VALUES, page);
+    if (is_known) page.mutable_entries()->rbegin()->set_value_hash(Hash64(entry.value));
+  }
+  *response.mutable_entries() = page.entries();
+  response.set_index(version);
+}
+
 void FakeKvd::Store::AdvanceClock(Duration time) {
   now_ += static_cast<UnixMillis>(time / std::chrono::milliseconds(1));
   std::erase_if(entries, [this](const auto& stored) {

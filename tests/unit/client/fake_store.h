@@ -55,6 +55,11 @@ class FakeKvd::Store {
   std::optional<Refusal> Scan(const v1::ScanRequest& request, const KeyPlacement& placement,
                               size_t most_keys, v1::ScanResponse& response) const;
 
+  // All in one page.
+  void ReadPartition(const v1::ReadPartitionRequest& request, const KeyPlacement& placement,
+                     v1::ReadPartitionResponse& response) const;
+
+  [[nodiscard]] UnixMillis now() const { return now_; }
   void AdvanceClock(Duration time);
 
  private:

@@ -1,0 +1,104 @@
+#include "client/backup/create.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <string>
+
+#include "backup_world.h"
+
+namespace kvd::backup {
+namespace {
+
+using BackupCreateTest = BackupWorld;
+
+TEST_F(BackupCreateTest, AnEmptyClusterHasABackup) {
+  EXPECT_EQ(BackUp().backup.id.name, "000001-20270115T080000Z");
+  std::filesystem::remove(path_ + "/pieces");  // As after a copy that skips empty folders.
+  EXPECT_EQ(Read().value(), Contents());
+  EXPECT_TRUE(BadFiles().empty());
+}
+
+TEST_F(BackupCreateTest, AFurtherBackupCostsItsKeysAndWhatChanged) {
+  Fill(500);
+  const Created first = BackUp();
+  EXPECT_EQ(BackUp().backup.manifest.written_bytes, 0U);
+  Fill(5);
+  EXPECT_LT(BackUp().backup.manifest.written_bytes, first.backup.manifest.written_bytes / 10);
+  EXPECT_EQ(source_.values_sent, 5U);
+  EXPECT_EQ(Read().value(), source_.contents());
+}
+
+TEST_F(BackupCreateTest, NoFileGrowsWithThePartition) {
+  sizes_ = {.values = 3000, .key_list = 400};
+  Fill(40);
+  BackUp();
+  for (const auto& [path, bytes] : Files()) EXPECT_LT(bytes.size(), 3100U);
+  EXPECT_EQ(Read().value(), source_.contents());
+}
+
+TEST_F(BackupCreateTest, DoesNotBuildOnAMissingOrDamagedPiece) {
+  Fill(10);
+  BackUp();
+  for (const auto& [path, bytes] : Files()) {
+    if (path.ends_with(".manifest")) continue;
+    std::filesystem::remove(path);
+    EXPECT_EQ(BackUp().reread_partitions, 1U);
+    testing::WriteWholeFile(path, WithFlippedBit(bytes, 99));
+    EXPECT_TRUE(Message(BackUp().damage).starts_with(path));
+    EXPECT_TRUE(BadFiles().empty());
+  }
+}
+
+TEST_F(BackupCreateTest, DoesNotBuildOnAnotherClusterOrPrefix) {
+  Fill(10);
+  BackUp();
+  source_.head.series.prefix = "k";
+  BackUp();
+  EXPECT_EQ(source_.values_sent, 10U);
+  source_.head.series.cluster_id = Uuid::Draw(random_);
+  BackUp();
+  EXPECT_EQ(source_.values_sent, 10U);
+  EXPECT_EQ(Read().status().code(), StatusCode::kInvalidArgument);  // "The latest" is ambiguous.
+}
+
+TEST_F(BackupCreateTest, NoticesAVersionThatWasGivenTwice) {
+  source_.Put("k", "old");
+  BackUp();
+  source_.index = 0;
+  source_.Put("k", "new");
+  EXPECT_EQ(BackUp().reread_partitions, 1U);
+  EXPECT_EQ(Read().value(), source_.contents());
+}
+
+TEST_F(BackupCreateTest, AResumedBackupReusesValuesAndIsAsFreshAsItsOwnStart) {
+  source_.head.partition_count = 4;
+  Fill(100);
+  InterruptBackupAt(3);
+  InterruptBackupAt(1);
+  EXPECT_THAT(Message(Read().status()), ::testing::HasSubstr("only an unfinished backup"));
+  Fill(10);
+  source_.head.started_at += 86'400'000;
+  const Created created = BackUp();
+  EXPECT_EQ(created.resumed_partitions, 3U);
+  EXPECT_LT(source_.values_sent, 50U);
+  EXPECT_EQ(created.backup.id.name, "000001-20270116T080000Z");
+  EXPECT_EQ(Read().value(), source_.contents());
+  EXPECT_EQ(BackUp().resumed_partitions, 0U);
+}
+
+TEST_F(BackupCreateTest, AScatteredPartitionIsStoredAnew) {
+  source_.head.partition_count = 1;
+  sizes_.values = 1;
+  Fill(49, 10);
+  BackUp();
+  sizes_ = {};
+  BackUp();
+  EXPECT_EQ(source_.values_sent, 49U);
+  BackUp();
+  EXPECT_EQ(source_.values_sent, 0U);
+}
+
+}  // namespace
+}  // namespace kvd::backup

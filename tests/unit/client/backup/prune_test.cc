@@ -1,0 +1,111 @@
+#include "client/backup/prune.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <map>
+#include <string>
+
+#include "backup_world.h"
+
+namespace kvd::backup {
+namespace {
+
+using BackupPruneTest = BackupWorld;
+
+TEST_F(BackupPruneTest, KeepsTheLatestOfEverySeriesEvenIfTheClockWentBack) {
+  Fill(4);
+  const std::string whole = BackUp().backup.id.name;
+  source_.head.series.prefix = "k1";
+  BackUp();
+  source_.head.started_at -= 60'000;
+  const std::string latest = BackUp().backup.id.name;
+  EXPECT_EQ(PruneTo(1).value().removed, 1U);
+  EXPECT_EQ(Read(whole).value().size(), 4U);
+  EXPECT_EQ(Read(latest).value().size(), 1U);
+}
+
+TEST_F(BackupPruneTest, RewritesMostlyDeadPieces) {
+  Fill(100);
+  BackUp();
+  Fill(80);
+  BackUp();
+  EXPECT_EQ(PruneTo(2).value().freed_bytes, 0U);
+  EXPECT_GT(PruneTo(1).value().freed_bytes, 79'000U);
+  EXPECT_EQ(PruneTo(1).value().rewritten_pieces, 0U);
+  EXPECT_EQ(BackUp().backup.manifest.written_bytes, 0U);
+  EXPECT_EQ(Read().value(), source_.contents());
+}
+
+TEST_F(BackupPruneTest, RemovesNothingIfAKeptBackupIsDamaged) {
+  Fill(10);
+  BackUp();
+  const auto of_first = Files();
+  Fill(10);
+  BackUp();
+  const auto before = Files();
+  for (const auto& [path, bytes] : before) {
+    if (of_first.contains(path)) continue;
+    testing::WriteWholeFile(path, "");
+    EXPECT_TRUE(IsDamage(PruneTo(1).status()));
+    testing::WriteWholeFile(path, bytes);
+    EXPECT_EQ(Files(), before);
+  }
+}
+
+TEST_F(BackupPruneTest, KeepsACheckpointForAWeek) {
+  BackUp();
+  Fill(10);
+  InterruptBackupAt(1);
+  EXPECT_EQ(PruneTo(1).value().freed_bytes, 0U);
+  source_.head.series.prefix = "other";
+  source_.head.started_at += UnixMillis{8} * 86'400'000;
+  BackUp();
+  EXPECT_GT(PruneTo(1).value().freed_bytes, 0U);
+  EXPECT_EQ(Files().size(), 2U);
+}
+
+TEST_F(BackupPruneTest, EveryBackupIsWholeAtEveryStep) {
+  for (const uint64_t changed : {60, 50, 5}) {
+    Fill(changed);
+    BackUp();
+  }
+  const auto check_a_copy = [&](uint64_t, uint64_t, uint64_t) {
+    const testing::TempFolder copy;
+    std::filesystem::copy(path_, copy.path(), std::filesystem::copy_options::recursive);
+    Folder folder(copy.path());
+    KVD_RETURN_IF_ERROR(folder.Open(Folder::Access::kRead));
+    EXPECT_GE(folder.backups().size(), 2U);
+    EXPECT_TRUE(VerifyFolder(folder, GoOn).value().faults.empty());
+    return OkStatus();
+  };
+  EXPECT_EQ(PruneTo(2, check_a_copy).value().rewritten_pieces, 2U);
+}
+
+TEST_F(BackupPruneTest, KeptBackupsStayExactThroughARandomHistory) {
+  sizes_ = {.values = 12'000, .key_list = 900};
+  std::map<std::string, Contents> kept;
+  uint64_t rewritten = 0;
+  for (int night = 0; night < 12; ++night) {
+    for (int i = 0; i < 40; ++i) PutRandom(random_.Below(90), random_.Below(4) * 600);
+    for (int i = 0; i < 10; ++i) source_.entries.erase("k" + std::to_string(random_.Below(90)));
+    if (night % 4 == 3) {
+      InterruptBackupAt(1);
+    } else {
+      source_.before_page = [&](uint32_t) {
+        return random_.Chance(20'000) ? MakeStatus(StatusCode::kAborted, "lost") : OkStatus();
+      };
+      const Created created = BackUp();
+      EXPECT_EQ(created.reread_partitions, 0U);
+      kept[created.backup.id.name] = source_.contents();
+    }
+    if (kept.size() > 2) kept.erase(kept.begin());
+    rewritten += PruneTo(2).value().rewritten_pieces;
+    for (const auto& [name, contents] : kept) ASSERT_EQ(Read(name).value(), contents) << night;
+  }
+  EXPECT_GT(rewritten, 0U);
+}
+
+}  // namespace
+}  // namespace kvd::backup

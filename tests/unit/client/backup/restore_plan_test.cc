@@ -1,0 +1,56 @@
+#include "client/backup/restore_plan.h"
+
+#include <gtest/gtest.h>
+
+namespace kvd::backup {
+namespace {
+
+// A node that has half of the partitions, and 1000 bytes free.
+client::ClusterStatus SmallTarget() {
+  client::ClusterStatus target;
+  target.partitions = 16;
+  client::NodeStatus& node = target.nodes.emplace_back();
+  node.replicas = 8;
+  node.load.emplace().disk_capacity_bytes = 5000;
+  node.load->disk_free_bytes = 1000;
+  node.load->disk_bytes = 4000;
+  return target;
+}
+
+TEST(RestorePlanTest, CountsOnlyThePrefixAndLeavesOutWhatHasEnded) {
+  RestorePlan plan;
+  EXPECT_EQ(plan.Add({{"a1", "v"}, {"a2", "long", 100}, {"a3", "v", 101}, {"b", "v", 1}}, "a", 100)
+                .size(),
+            2U);
+  EXPECT_EQ(plan.expired, 1U);
+  EXPECT_EQ(plan.largest_value, 1U);
+}
+
+TEST(RestorePlanTest, EveryNodeNeedsRoomForItsShare) {
+  const RestorePlan compressible{.keys = 10, .bytes = 9000, .stored_bytes = 2000};
+  client::ClusterStatus target = SmallTarget();
+  EXPECT_FALSE(FindMisfit(compressible, target));
+  EXPECT_TRUE(IsTight(compressible, target));
+  EXPECT_TRUE(FindMisfit({.keys = 10, .stored_bytes = 2002}, target));
+  target.nodes[0].load->disk_full = true;
+  EXPECT_TRUE(FindMisfit(compressible, target));
+}
+
+TEST(RestorePlanTest, WhatAnInterruptedRestoreWroteNeedsNoMoreRoom) {
+  client::ClusterStatus target = SmallTarget();
+  target.nodes[0].load->keys = 3;
+  EXPECT_FALSE(FindMisfit({.keys = 10, .stored_bytes = 4000}, target));
+}
+
+TEST(RestorePlanTest, TheTargetMustTakeEveryKey) {
+  client::ClusterStatus target;
+  target.max_key_bytes = 10;
+  target.max_value_bytes = 20;
+  EXPECT_FALSE(FindMisfit({.largest_key = 10, .largest_value = 20}, target));
+  EXPECT_EQ(FindMisfit({.largest_key = 11}, target).value().kind, Misfit::Kind::kKeyTooLarge);
+  EXPECT_EQ(FindMisfit({.largest_value = 21}, target).value().kind, Misfit::Kind::kValueTooLarge);
+  EXPECT_EQ(FindMisfit({.expiring = 1}, target).value().kind, Misfit::Kind::kNoExpiry);
+}
+
+}  // namespace
+}  // namespace kvd::backup

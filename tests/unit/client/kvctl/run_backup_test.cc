@@ -1,0 +1,149 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "run_world.h"
+#include "tests/support/files.h"
+#include "tests/support/reserved_port.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+
+class RunBackupTest : public RunWorld {
+ protected:
+  RunBackupTest() {
+    Out({"put", "a", "1"});
+    Out({"put", "b", "22", "--ttl", "1h"});
+    Out({"put", "c", "333", "--ttl", "3h"});
+  }
+
+  void BackUpAndTurnTo(const client::FakeKvd& target) {
+    Out({"backup", "create", dir_});
+    endpoints_ = target.address();
+  }
+
+  const testing::TempFolder temp_;
+  const std::string dir_ = temp_.path() / "backups";
+  client::FakeKvd target_{{.first_index = 1000}};
+};
+
+TEST_F(RunBackupTest, RestoreKeepsWhatExistsAndLeavesOutWhatEndedByTheClustersTime) {
+  BackUpAndTurnTo(target_);
+  target_.AdvanceClock(std::chrono::hours(2));
+  Out({"put", "a", "mine"});
+  EXPECT_THAT(Out({"restore", dir_, "-o", "json"}),
+              HasSubstr(R"("restored":1,"existing":1,"expired":1,)"));
+  EXPECT_EQ(console_.err, "");
+  EXPECT_EQ(Out({"scan"}), "a\tmine\nc\t333\n");
+  EXPECT_THAT(Out({"ttl", "c", "-o", "json"}), HasSubstr(R"("expires_in_ms":3600000)"));
+  EXPECT_THAT(Out({"restore", dir_, "--overwrite", "--prefix", "a"}), HasSubstr("restored 1 key "));
+  EXPECT_EQ(Out({"get", "a"}), "1");
+}
+
+TEST_F(RunBackupTest, RestoreWarnsOfOldVersionsBeforeItWrites) {
+  const client::FakeKvd plain;
+  BackUpAndTurnTo(plain);
+  console_.on_err = [&] { EXPECT_TRUE(plain.ids().empty()); };
+  EXPECT_EQ(Out({"restore", dir_, "-q"}), "");
+  EXPECT_THAT(console_.err, HasSubstr("warning: cluster.first_index"));
+}
+
+TEST_F(RunBackupTest, APlanWritesNothingAndNeedsNoCluster) {
+  BackUpAndTurnTo(target_);
+  EXPECT_THAT(Out({"restore", dir_, "--plan"}), HasSubstr("can take it"));
+  EXPECT_TRUE(target_.ids().empty());
+  const testing::ReservedPort nobody;
+  endpoints_ = nobody.address();
+  EXPECT_THAT(Out({"restore", dir_, "--plan"}),
+              HasSubstr("\ncluster.first_index: 1099511627779\n"));
+}
+
+TEST_F(RunBackupTest, DamageAnywhereIsRefusedBeforeTheFirstWrite) {
+  BackUpAndTurnTo(target_);
+  for (const auto& file : std::filesystem::directory_iterator(dir_ + "/pieces")) {
+    const std::string path = file.path();
+    const std::string bytes = testing::ReadWholeFile(path);
+    testing::WriteWholeFile(path, bytes.substr(1));
+    EXPECT_THAT(Err(ExitCode::kDamaged, {"backup", "verify", dir_, "-q"}), HasSubstr(path));
+    EXPECT_THAT(Err(ExitCode::kDamaged, {"restore", dir_, "-q"}), HasSubstr(path));
+    testing::WriteWholeFile(path, bytes);
+  }
+  EXPECT_TRUE(target_.ids().empty());
+}
+
+TEST_F(RunBackupTest, ALowValueLimitIsRefusedBeforeTheFirstWrite) {
+  const client::FakeKvd strict({.max_value_bytes = 2});
+  BackUpAndTurnTo(strict);
+  EXPECT_THAT(Err(ExitCode::kLimit, {"restore", dir_, "-q"}), HasSubstr("limits.max_value_bytes"));
+  EXPECT_TRUE(strict.ids().empty());
+}
+
+TEST_F(RunBackupTest, APipeIsRestoredAndATruncatedOneIsAnError) {
+  const std::string keys = Out({"scan"});
+  const std::string stream = Out({"backup", "create", "-"});
+  endpoints_ = target_.address();
+  console_.in = stream.substr(0, stream.size() / 3);
+  EXPECT_THAT(Err(ExitCode::kDamaged, {"restore", "-", "-q"}), HasSubstr("truncated"));
+  console_.in = stream;
+  Out({"restore", "-"});
+  EXPECT_EQ(Out({"scan"}), keys);
+}
+
+TEST_F(RunBackupTest, ALostSnapshotCostsOnlyTime) {
+  node_.RefuseNext(2, {.reason = Reason::kNotFound, .message = "the snapshot is lost"});
+  EXPECT_THAT(Out({"backup", "create", dir_}), HasSubstr("backed up 3 keys"));
+}
+
+TEST_F(RunBackupTest, TheRateHoldsABackupUpUntilItsTimeout) {
+  Out({"put", "large", std::string(500'000, 'x')});
+  EXPECT_THAT(Err(ExitCode::kDegraded, {"backup", "create", dir_, "--rate", "1KiB", "-qt", "2s"}),
+              HasSubstr("run it again to resume"));
+  Err(ExitCode::kNotFound, {"restore", dir_});
+}
+
+TEST_F(RunBackupTest, OnlyASuccessReplacesTheMetrics) {
+  const std::string file = temp_.path() / "kvd.prom";
+  Out({"backup", "create", dir_, "--prefix", "a", "--metrics-file", file});
+  node_.Refuse({.reason = Reason::kPermissionDenied, .message = "no"});
+  Err(ExitCode::kNotPermitted, {"backup", "create", dir_, "-q", "--metrics-file", file});
+  EXPECT_THAT(testing::ReadWholeFile(file), HasSubstr("\nkvd_backup_keys 1\n"));
+  EXPECT_EQ(static_cast<int>(std::filesystem::status(file).permissions()), 0644);
+}
+
+TEST_F(RunBackupTest, ListsAndPrunes) {
+  Out({"backup", "create", dir_});
+  Out({"backup", "create", dir_});
+  EXPECT_THAT(Out({"backup", "list", dir_}), AllOf(HasSubstr("\n000001-"), HasSubstr("\n000002-")));
+  EXPECT_EQ(Out({"backup", "prune", dir_, "--keep", "1"}),
+            "kept 1 backup, removed 1, freed 0 bytes\n");
+  EXPECT_TRUE(Out({"backup", "list", dir_, "-o", "json"}).starts_with(R"({"name":"000002-)"));
+}
+
+TEST_F(RunBackupTest, WrongUsageCreatesNothing) {
+  const std::vector<std::vector<std::string>> lines = {
+      {"backup", "make", dir_},
+      {"backup", "create", ""},
+      {"backup", "create", dir_, "--keep", "1"},
+      {"backup", "create", dir_, "--rate", "50"},
+      {"backup", "create", dir_, "--metrics-file", temp_.path()},
+      {"backup", "list", "-"},
+      {"backup", "prune", dir_},
+      {"backup", "prune", dir_, "--keep", "0"},
+      {"restore", "-", "--backup", "x"},
+  };
+  for (const auto& words : lines) Err(ExitCode::kUsage, words);
+  console_.terminal = true;
+  Err(ExitCode::kUsage, {"backup", "create", "-"});
+  Err(ExitCode::kUsage, {"restore", "-"});
+  EXPECT_FALSE(std::filesystem::exists(dir_));
+}
+
+}  // namespace
+}  // namespace kvd::kvctl
