@@ -32,13 +32,19 @@ std::optional<Digest> DigestFromHex(const std::string& hex) {
   return absl::HexStringToBytes(hex);
 }
 
-Piece Pack(std::string_view content) {
-  Piece piece{.bytes = std::string(ZSTD_compressBound(content.size()), '\0')};
-  KVD_CHECK_OP(<=, piece.bytes.size(), kMaxPieceBytes);
-  const size_t size = ZSTD_compress(piece.bytes.data(), piece.bytes.size(), content.data(),
-                                    content.size(), kZstdLevel);
+std::string Compress(std::string_view content) {
+  std::string bytes(ZSTD_compressBound(content.size()), char{});
+  const size_t size =
+      ZSTD_compress(bytes.data(), bytes.size(), content.data(), content.size(), kZstdLevel);
   KVD_CHECK(ZSTD_isError(size) == 0, "zstd compresses within its own bound");
-  piece.bytes.resize(size);
+  bytes.resize(size);
+  return bytes;
+}
+
+Piece Pack(std::string_view content) {
+  Piece piece{.bytes = Compress(content)};
+  KVD_CHECK(content.size() <= kMaxPieceBytes && piece.bytes.size() <= kMaxPieceBytes,
+            "a piece is never too large to be read");
   piece.digest = DigestOf(piece.bytes);
   return piece;
 }

@@ -30,6 +30,7 @@ struct Piece {
   std::string bytes{};  // Compressed.
 };
 
+[[nodiscard]] std::string Compress(std::string_view content);
 [[nodiscard]] Piece Pack(std::string_view content);
 
 // Both fail with Damaged() unless the bytes match the digest.

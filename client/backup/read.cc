@@ -58,7 +58,6 @@ Status PartitionCheck::Finish() const {
 StatusOr<std::vector<Record>> RecordsOf(const KeyList& list, uint32_t number, const Piece& piece,
                                         std::vector<std::string>& values) {
   KVD_ASSIGN_OR_RETURN(values, DecodeValues(piece));
-  const uint64_t all_bytes = uint64_t{list.pieces[number].value_bytes} + 1;
   std::vector<Record> records;
   for (const ListedKey& key : list.keys) {
     if (key.piece != number) continue;
@@ -67,8 +66,7 @@ StatusOr<std::vector<Record>> RecordsOf(const KeyList& list, uint32_t number, co
     if (value.size() != key.value_bytes || Hash64(value) != key.value_hash) {
       return Damaged("a value differs from its key list");
     }
-    records.push_back(
-        {key.key, value, key.expires_at, value.size() * piece.bytes.size() / all_bytes});
+    records.push_back({key.key, value, key.expires_at});
   }
   return records;
 }

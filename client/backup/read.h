@@ -21,7 +21,6 @@ struct Record {
   std::string_view key{};
   std::string_view value{};
   UnixMillis expires_at = 0;  // 0: never.
-  uint64_t stored_bytes = 0;  // Its share of the compressed piece.
 };
 
 struct Position {

@@ -10,7 +10,12 @@ namespace kvd::backup {
 namespace {
 
 constexpr Index kIndexGap = Index{1} << 40U;
-constexpr uint64_t kLeastBytesPerKey = 8;
+constexpr size_t kBlockBytes = 4096;
+
+// The first blocks and large blocks are all measured. Of the others, one stands for several.
+constexpr uint64_t kFirstBlocks = 256;
+constexpr size_t kLargeBlockBytes = 64 * kBlockBytes;
+constexpr uint64_t kBlocksPerSample = 17;
 
 // The keys that a node has may be those of an interrupted restore, which need no more room.
 std::optional<Misfit> FindSmallNode(uint64_t keys, uint64_t bytes,
@@ -43,6 +48,16 @@ std::optional<Misfit> CheckLimit(Misfit::Kind kind, std::string_view what, uint6
 
 }  // namespace
 
+uint64_t SizeSampler::Add(const Record& record) {
+  block_.append(record.key).append(record.value);
+  if (block_.size() < kBlockBytes) return 0;
+  const bool is_exact = ++blocks_ <= kFirstBlocks || block_.size() >= kLargeBlockBytes;
+  const uint64_t weight = is_exact ? 1 : kBlocksPerSample;
+  const uint64_t bytes = blocks_ % weight == 0 ? weight * Compress(block_).size() : 0;
+  block_.clear();
+  return bytes;
+}
+
 std::vector<Record> RestorePlan::Add(const std::vector<Record>& records, std::string_view prefix,
                                      UnixMillis now) {
   std::vector<Record> wanted;
@@ -55,7 +70,7 @@ std::vector<Record> RestorePlan::Add(const std::vector<Record>& records, std::st
     ++keys;
     if (record.expires_at != 0) ++expiring;
     bytes += record.key.size() + record.value.size();
-    stored_bytes += kLeastBytesPerKey + record.stored_bytes;
+    stored_bytes += sampler.Add(record);
     largest_key = std::max<uint64_t>(largest_key, record.key.size());
     largest_value = std::max<uint64_t>(largest_value, record.value.size());
     wanted.push_back(record);

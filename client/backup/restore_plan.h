@@ -15,6 +15,18 @@
 
 namespace kvd::backup {
 
+// Estimates the least room that records take on a node. Nodes compress small blocks, which can
+// gain far less than compressing a whole piece. So this compresses a sample of such blocks.
+class SizeSampler {
+ public:
+  // Returns by how much the estimate grows.
+  [[nodiscard]] uint64_t Add(const Record& record);
+
+ private:
+  std::string block_;
+  uint64_t blocks_ = 0;
+};
+
 struct RestorePlan {
   uint64_t keys = 0;
   uint64_t expiring = 0;      // Among the keys.
@@ -23,6 +35,7 @@ struct RestorePlan {
   uint64_t stored_bytes = 0;  // The least that they take on a node's disk.
   uint64_t largest_key = 0;
   uint64_t largest_value = 0;
+  SizeSampler sampler{};
 
   // Counts the records of the prefix, and returns those that have not expired.
   std::vector<Record> Add(const std::vector<Record>& records, std::string_view prefix,

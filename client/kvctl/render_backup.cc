@@ -62,7 +62,7 @@ Failure BackupFailure(const Status& status) {
       return {ExitCode::kRefused, "FOLDER_BUSY", Message(status)};
     case StatusCode::kResourceExhausted:
       return {ExitCode::kLimit, "DISK_FULL",
-              Message(status) + "; free some space or prune backups, and run it again"};
+              Message(status) + "; free some space, and run it again"};
     case StatusCode::kInvalidArgument:
       return UsageFailure(Message(status));
     case StatusCode::kDeadlineExceeded:

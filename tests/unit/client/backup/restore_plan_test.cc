@@ -2,6 +2,11 @@
 
 #include <gtest/gtest.h>
 
+#include <string>
+#include <vector>
+
+#include "common/random.h"
+
 namespace kvd::backup {
 namespace {
 
@@ -24,6 +29,21 @@ TEST(RestorePlanTest, CountsOnlyThePrefixAndLeavesOutWhatHasEnded) {
             2U);
   EXPECT_EQ(plan.expired, 1U);
   EXPECT_EQ(plan.largest_value, 1U);
+}
+
+TEST(RestorePlanTest, OnlyRepetitionWithinABlockSavesRoom) {
+  Random random(1);
+  std::string noise(5000, ' ');
+  for (char& c : noise) c = static_cast<char>(random.Next());
+  RestorePlan noisy;
+  noisy.Add(std::vector<Record>(1000, {"k", noise}), "", 0);
+  EXPECT_GT(noisy.stored_bytes, 4'800'000U);
+  EXPECT_LT(noisy.stored_bytes, 5'200'000U);
+
+  const std::string blanks(5000, ' ');
+  RestorePlan blank;
+  blank.Add(std::vector<Record>(1000, {"k", blanks}), "", 0);
+  EXPECT_LT(blank.stored_bytes, 100'000U);
 }
 
 TEST(RestorePlanTest, EveryNodeNeedsRoomForItsShare) {
