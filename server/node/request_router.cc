@@ -188,7 +188,8 @@ bool RequestRouter::TryAgain(Ticket ticket, const ForwardReply& reply, Instant n
     std::get<Command>(request.operation).id->base =
         std::strtoull(base->second.c_str(), nullptr, 10);
   } else if (!MayBeTriedAgain(request, refusal->reason) ||
-             refusal->metadata.contains(kClocksApart)) {
+             refusal->metadata.contains(kClocksApart) ||
+             refusal->metadata.contains(kHeldSnapshots)) {
     return false;
   }
   const NodeId before = request.owner;

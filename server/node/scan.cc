@@ -18,8 +18,9 @@ constexpr uint32_t kDefaultScanBytes = 1U << 20U;
 // The longest key of any cluster, and one byte more to begin behind it.
 constexpr size_t kMaxBoundBytes = 4096 + 1;
 
-// A token is: format u8 | checksum u64 | key.
+// A token is: format u8 | checksum u64 | key. That of a snapshot has its index u64 before the key.
 constexpr uint8_t kTokenFormat = 1;
+constexpr uint8_t kSnapshotTokenFormat = 2;
 constexpr size_t kTokenHeaderBytes = 9;
 
 Refusal BadScan(std::string_view field, std::string message) {
@@ -62,11 +63,16 @@ uint64_t FingerprintOf(const Scan& scan) {
   return Hash64(fields.bytes());
 }
 
-std::optional<std::string_view> KeyInToken(const Scan& scan, std::string_view token) {
-  if (token.size() <= kTokenHeaderBytes) return std::nullopt;
-  const std::string_view key = token.substr(kTokenHeaderBytes);
-  if (key.size() > kMaxBoundBytes || !scan.query.range.Contains(key)) return std::nullopt;
-  return token == ScanToken(scan, key) ? std::optional(key) : std::nullopt;
+// Moves the scan to where the token says. False: it is no token of this scan.
+bool ResumeAt(Scan& scan, std::string_view token) {
+  const size_t header = kTokenHeaderBytes + (scan.query.snapshot ? sizeof(Index) : 0);
+  if (token.size() <= header) return false;
+  const std::string_view key = token.substr(header);
+  if (key.size() > kMaxBoundBytes || !scan.query.range.Contains(key)) return false;
+  if (scan.query.snapshot)
+    scan.query.snapshot->index = ByteReader(token.substr(kTokenHeaderBytes)).U64();
+  scan.query.range.start = key;
+  return token == ScanToken(scan, key);
 }
 
 bool Ascend(const std::vector<PartitionId>& partitions) {
@@ -81,7 +87,8 @@ std::variant<Scan, Refusal> MakeScan(const ScanRequest& request) {
       .query = {.range = KeyRange::OfPrefix(request.prefix).Intersect({request.start, request.end}),
                 .limit = request.limit != 0 ? request.limit : kDefaultScanLimit,
                 .max_bytes = request.max_bytes != 0 ? request.max_bytes : kDefaultScanBytes,
-                .want = request.want},
+                .want = request.want,
+                .snapshot = request.snapshot},
       .stale = request.stale,
       .partition = request.partition};
   if (request.want == ScanWant::kCount) {
@@ -89,27 +96,28 @@ std::variant<Scan, Refusal> MakeScan(const ScanRequest& request) {
     scan.query.max_bytes = kDefaultScanBytes;
   }
   scan.fingerprint = FingerprintOf(scan);
-  if (request.after.empty()) return scan;
-  const auto key = KeyInToken(scan, request.after);
-  if (!key) {
-    return BadScan("after",
-                   "the token is of another scan, or damaged; repeat the prefix, start, end and "
-                   "partition that it came from, or begin without a token");
-  }
-  scan.query.range.start = *key;
-  return scan;
+  if (request.after.empty() || ResumeAt(scan, request.after)) return scan;
+  return BadScan("after",
+                 "the token is of another scan, or damaged; repeat the prefix, start, end and "
+                 "partition that it came from, or begin without a token");
 }
 
 std::string ScanToken(const Scan& scan, std::string_view key) {
-  return ByteWriter().U8(kTokenFormat).U64(scan.fingerprint ^ Hash64(key)).Raw(key).Take();
+  ByteWriter place;
+  if (scan.query.snapshot) place.U64(*scan.query.snapshot->index);
+  place.Raw(key);
+  ByteWriter token;
+  token.U8(scan.query.snapshot ? kSnapshotTokenFormat : kTokenFormat);
+  return token.U64(scan.fingerprint ^ Hash64(place.bytes())).Raw(place.bytes()).Take();
 }
 
 std::optional<Refusal> RefuseScan(const Scan& scan, const topology::Topology& cluster) {
   if (!cluster.Permits(Feature::kScan)) {
-    return Refusal{.reason = Reason::kNodeTooOld,
-                   .message =
-                       "scans are refused until every node runs a release that has them; "
-                       "finish the upgrade"};
+    return Refusal{
+        .reason = Reason::kNodeTooOld,
+        .message = fmt::format(
+            "{} are refused until every node runs a release that has them; finish the upgrade",
+            scan.query.snapshot ? "backups" : "scans")};
   }
   if (!scan.partition || scan.partition->value < cluster.partitions()) return std::nullopt;
   return BadScan("partition", fmt::format("there is no partition {}; the cluster has 0 to {}",
@@ -122,12 +130,17 @@ std::optional<Refusal> RefuseScan(const ScanPart& part, const topology::Topology
   const bool has_partitions = !part.partitions.empty() && Ascend(part.partitions) &&
                               part.partitions.back().value < cluster.partitions();
   const bool is_bounded = query.limit <= kMaxScanLimit && query.max_bytes <= kMaxScanBytes;
-  const bool can_be_cut = query.want != ScanWant::kCount || part.partitions.size() == 1;
+  const bool needs_one = query.want == ScanWant::kCount || query.snapshot;
+  const bool can_be_cut = !needs_one || part.partitions.size() == 1;
   if (has_partitions && is_bounded && can_be_cut && !query.range.empty()) return std::nullopt;
   return BadScan("scan", "a node asked for a malformed part of a scan; not read");
 }
 
 bool IsPageOf(const ScanPart& part, const ScanPage& page) {
+  const auto& snapshot = part.query.snapshot;
+  if (snapshot && snapshot->index && !page.partitions.empty() && page.index != *snapshot->index) {
+    return false;
+  }
   const KeyRange& range = part.query.range;
   const auto is_in_range = [&](const ScanEntry& entry) { return range.Contains(entry.key); };
   const bool moves_on = page.next.empty() || (page.next > range.start && range.Contains(page.next));

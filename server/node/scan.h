@@ -22,12 +22,16 @@ namespace kvd::node {
 using partition::ScanEntry;
 using partition::ScanPage;
 using partition::ScanQuery;
+using partition::ScanSnapshot;
 using partition::ScanWant;
 
 inline constexpr uint32_t kMaxScanLimit = 10'000;
 inline constexpr uint32_t kMaxScanBytes = 3U << 20U;
 
-// As kvd.v1.ScanRequest, not checked yet.
+// In the metadata of OVERLOADED: how many snapshots the owner holds, which is all that it may.
+inline constexpr const char* kHeldSnapshots = "snapshots";
+
+// As kvd.v1.ScanRequest or ReadPartitionRequest, not checked yet.
 struct ScanRequest {
   std::string prefix = {};
   std::string start = {};
@@ -38,6 +42,7 @@ struct ScanRequest {
   ScanWant want = ScanWant::kValues;
   bool stale = false;
   std::optional<PartitionId> partition = {};
+  std::optional<ScanSnapshot> snapshot = {};  // Only with `partition`. Its index is in `after`.
 };
 
 // One page for a client. In the answer `next` is a token, see ScanToken().
@@ -68,6 +73,7 @@ struct ScanPart {
 
 // The `after` with which the scan goes on at `key`. Its checksum tells it from the tokens of other
 // scans. It is no secret and grants nothing: rights are checked for every page.
+// REQUIRES: a scan of a snapshot has its index.
 [[nodiscard]] std::string ScanToken(const Scan& scan, std::string_view key);
 
 // Why this cluster does not serve it; nullopt: it does.

@@ -3,11 +3,37 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
+#include <string>
 #include <utility>
 #include <variant>
 
+#include "server/partition/scan_snapshots.h"
+
 namespace kvd::node {
+namespace {
+
+Refusal SnapshotRefusal(partition::ScanRead::Obstacle obstacle, PartitionId of,
+                        const std::string& self) {
+  if (obstacle == partition::ScanRead::Obstacle::kSnapshotLost) {
+    return {.reason = Reason::kNotFound,
+            .message =
+                fmt::format("{} does not hold this snapshot of partition {}: the owner changed, or "
+                            "the reader was too slow; read the partition again from its start",
+                            self, of.value),
+            .metadata = {{"node", self}, {"partition", fmt::to_string(of.value)}}};
+  }
+  const std::string held = fmt::to_string(partition::ScanSnapshots::kMaxHeld);
+  return {.reason = Reason::kOverloaded,
+          .message = fmt::format("{} holds {} snapshots for other readers; partition {} is not "
+                                 "read; run fewer backups at a time, or wait a minute",
+                                 self, held, of.value),
+          .metadata = {{"node", self}, {kHeldSnapshots, held}},
+          .retry_after = std::chrono::milliseconds(500)};
+}
+
+}  // namespace
 
 void ScanExecutor::OnPart(Ticket ticket) {
   const auto& asked = std::get<ScanPart>(router_.accepted().Find(ticket)->operation);
@@ -105,6 +131,10 @@ void ScanExecutor::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read) 
         ticket, Refusal{.reason = Reason::kDataDamaged,
                         .message = fmt::format("the disk of {0}: {1}; replace the data of {0}",
                                                context_.card.name, Message(read.status()))});
+  }
+  if (read->obstacle != partition::ScanRead::Obstacle::kNone) {
+    return router_.Finish(ticket, SnapshotRefusal(read->obstacle, part.sources.front().partition,
+                                                  context_.card.name));
   }
   records_ += read->records;
   if (AwaitOverdue(part, *read)) return Wait(std::move(part));

@@ -37,7 +37,8 @@ ScanQuery ShareOfQuery(ScanQuery query, uint64_t some, uint64_t all) {
   return query;
 }
 
-void PrepareForClient(const Scan& scan, ScanPage& page) {
+void PrepareForClient(Scan scan, ScanPage& page) {
+  if (scan.query.snapshot) scan.query.snapshot->index = page.index;
   if (!page.next.empty()) page.next = ScanToken(scan, page.next);
   if (scan.query.want == ScanWant::kCount) page.count += std::exchange(page.entries, {}).size();
 }

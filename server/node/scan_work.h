@@ -36,7 +36,7 @@ struct ScanInbox {
   [[nodiscard]] bool empty() const { return scans.empty() && parts.empty() && results.empty(); }
 };
 
-// Call partition::ReadPage(), then OnScanned(). After the deadline an empty ScanRead will do.
+// Call ScanSnapshots::Read(), then OnScanned(). After the deadline an empty ScanRead will do.
 struct ScanJob {
   Ticket ticket;
   ScanQuery query;

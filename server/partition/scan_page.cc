@@ -37,11 +37,12 @@ void PageBuilder::CutAt(std::string_view key) {
 void PageBuilder::Merge(ScanPage page) {
   CutAt(page.next);
   count_ += page.count;
+  if (page.index != 0) index_ = page.index;
   for (ScanEntry& entry : page.entries) Add(std::move(entry));
 }
 
 ScanPage PageBuilder::Build() && {
-  ScanPage page{.count = count_, .next = std::move(next_)};
+  ScanPage page{.count = count_, .next = std::move(next_), .index = index_};
   page.entries.reserve(entries_.size());
   while (!entries_.empty()) {
     page.entries.push_back(std::move(entries_.extract(entries_.begin()).value()));

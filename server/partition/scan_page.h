@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -17,11 +18,20 @@ namespace kvd::partition {
 
 enum class ScanWant : uint8_t { kKeys, kHeads, kValues, kCount };
 
+// Makes all pages of a scan of one partition come from one snapshot, see scan_snapshots.h.
+struct ScanSnapshot {
+  std::optional<Index> index = {};  // nullopt: open one.
+  Index known = 0;                  // Values up to this version are replaced by their hash.
+
+  friend bool operator==(const ScanSnapshot&, const ScanSnapshot&) = default;
+};
+
 struct ScanQuery {
   KeyRange range = {};
   uint32_t limit = 0;      // Entries, at least 1.
   uint32_t max_bytes = 0;  // Of their keys and values. The first entry may be larger.
   ScanWant want = ScanWant::kValues;
+  std::optional<ScanSnapshot> snapshot = {};  // Only with kValues.
 
   friend bool operator==(const ScanQuery&, const ScanQuery&) = default;
 };
@@ -33,7 +43,8 @@ struct ScanEntry {
   Version version = 0;
   uint64_t value_bytes = 0;
   UnixMillis expires_at = 0;   // 0: never.
-  uint64_t expires_in_ms = 0;  // At least 1 if it expires.
+  uint64_t expires_in_ms = 0;  // At least 1 if it expires, but 0 in a snapshot.
+  std::optional<uint64_t> value_hash = {};
 
   friend bool operator==(const ScanEntry&, const ScanEntry&) = default;
 };
@@ -44,6 +55,7 @@ struct ScanPage {
   uint64_t count = 0;                        // Keys that were only counted.
   std::string next = {};                     // Exclusive. Empty: the end of the range.
   std::vector<PartitionId> partitions = {};  // Ascending.
+  Index index = 0;                           // Of the snapshot, if one was read.
 
   // In memory or in a message, about.
   [[nodiscard]] uint64_t bytes() const;
@@ -87,6 +99,7 @@ class PageBuilder {
   std::set<ScanEntry, ByKey> entries_;
   uint64_t bytes_ = 0;
   uint64_t count_ = 0;
+  Index index_ = 0;
   std::string next_;
 };
 

@@ -5,12 +5,17 @@
 #include <utility>
 #include <vector>
 
+#include "common/hash.h"
 #include "server/storage/range_reader.h"
 
 namespace kvd::partition {
 namespace {
 
 constexpr uint64_t kValueBytesPerStep = 16U << 10U;
+
+// A page stands for so many times its size in hashed values. A client that paces its calls thereby
+// limits the reads from the disk, too.
+constexpr uint64_t kHashedPerPageByte = 16;
 
 ScanEntry ScanEntryOf(const storage::RangeRecord& record, ScanWant want, UnixMillis time) {
   ScanEntry entry{.key = std::string(record.key)};
@@ -28,18 +33,21 @@ class PageReader {
   PageReader(const ScanQuery& query, const ScanPace& pace)
       : query_(query), pace_(pace), page_(query) {}
 
-  Status Read(const storage::Store& store, const ScanSource& source) {
-    const auto reader =
-        store.OpenRange(source.partition, {.range = query_.range.Intersect({.end = page_.next()}),
-                                           .values = query_.want == ScanWant::kValues,
-                                           .max_keys = query_.limit,
-                                           .max_bytes = query_.max_bytes});
-    KVD_ASSIGN_OR_RETURN(const storage::AppliedRecord applied, reader->Applied());
+  // What the page may still need of a partition.
+  [[nodiscard]] storage::RangeOptions Wanted() const {
+    return {.range = query_.range.Intersect({.end = page_.next()}),
+            .values = query_.want == ScanWant::kValues,
+            .max_keys = query_.limit,
+            .max_bytes = query_.max_bytes};
+  }
+
+  Status Read(const storage::RangeReader& reader, const ScanSource& source) {
+    KVD_ASSIGN_OR_RETURN(const storage::AppliedRecord applied, reader.Applied());
     if (applied.index < source.applied) return OkStatus();
     partitions_.push_back(source.partition);
-    page_.CutAt(reader->cut());
+    page_.CutAt(reader.cut());
     steps_ = 0;
-    return reader->Visit(applied.generation, [&](const storage::RangeRecord& record) {
+    return reader.Visit(applied.generation, [&](const storage::RangeRecord& record) {
       Step(record);
       if (record.head && page_.Reaches(record.key)) Take(source.partition, applied.time, record);
       return page_.Reaches(record.key);
@@ -66,6 +74,7 @@ class PageReader {
     ++read_.records;
     const UnixMillis end = record.head->expires_at;
     if (storage::HasExpired(end, time)) return;
+    if (query_.snapshot) return TakeOfSnapshot(record);
     if (end != 0) {
       UnixMillis& earliest = read_.earliest_ends.try_emplace(partition, end).first->second;
       earliest = std::min(earliest, end);
@@ -74,11 +83,27 @@ class PageReader {
     page_.Add(ScanEntryOf(record, query_.want, time));
   }
 
+  void TakeOfSnapshot(const storage::RangeRecord& record) {
+    if (hashed_bytes_ > kHashedPerPageByte * query_.max_bytes) return page_.CutAt(record.key);
+    ScanEntry entry{.key = std::string(record.key),
+                    .version = record.head->version,
+                    .value_bytes = record.head->bytes,
+                    .expires_at = record.head->expires_at};
+    if (entry.version > query_.snapshot->known) {
+      entry.value = record.value;
+    } else {
+      entry.value_hash = Hash64(record.value);
+      hashed_bytes_ += entry.value_bytes;
+    }
+    page_.Add(std::move(entry));
+  }
+
   const ScanQuery& query_;
   const ScanPace& pace_;
   PageBuilder page_;
   std::vector<PartitionId> partitions_;
   uint64_t steps_ = 0;  // In this partition, since the time was looked at.
+  uint64_t hashed_bytes_ = 0;
   ScanRead read_;
 };
 
@@ -87,8 +112,19 @@ class PageReader {
 StatusOr<ScanRead> ReadPage(const storage::Store& store, const ScanQuery& query,
                             std::span<const ScanSource> sources, const ScanPace& pace) {
   PageReader reader(query, pace);
-  for (const ScanSource& source : sources) KVD_RETURN_IF_ERROR(reader.Read(store, source));
+  for (const ScanSource& source : sources) {
+    KVD_RETURN_IF_ERROR(reader.Read(*store.OpenRange(source.partition, reader.Wanted()), source));
+  }
   return std::move(reader).Finish();
+}
+
+StatusOr<ScanRead> ReadPage(const storage::PartitionSnapshot& snapshot, PartitionId partition,
+                            const ScanQuery& query, const ScanPace& pace) {
+  PageReader reader(query, pace);
+  KVD_RETURN_IF_ERROR(reader.Read(*snapshot.OpenRange(reader.Wanted()), {partition}));
+  ScanRead read = std::move(reader).Finish();
+  read.page.index = snapshot.applied().index;
+  return read;
 }
 
 }  // namespace kvd::partition

@@ -36,16 +36,25 @@ struct ScanPace {
 };
 
 struct ScanRead {
+  enum class Obstacle : uint8_t { kNone, kSnapshotLost, kTooManySnapshots };
+
   ScanPage page = {};
 
   // Of partitions in which the read met keys that will expire: the earliest of their ends.
   std::map<PartitionId, UnixMillis> earliest_ends = {};
-  uint64_t records = 0;  // That were looked at.
+  uint64_t records = 0;                 // That were looked at.
+  Obstacle obstacle = Obstacle::kNone;  // Why nothing was read.
 };
 
 // REQUIRES: the range is not empty, `sources` ascend, and a count has at most one.
 [[nodiscard]] StatusOr<ScanRead> ReadPage(const storage::Store& store, const ScanQuery& query,
                                           std::span<const ScanSource> sources,
+                                          const ScanPace& pace);
+
+// The same from a snapshot of `partition`. It has no `earliest_ends`, because a snapshot cannot
+// catch up with the clock. REQUIRES: query.snapshot.
+[[nodiscard]] StatusOr<ScanRead> ReadPage(const storage::PartitionSnapshot& snapshot,
+                                          PartitionId partition, const ScanQuery& query,
                                           const ScanPace& pace);
 
 }  // namespace kvd::partition

@@ -65,6 +65,7 @@ void Write(node::Frame frame, peer_pb::Frame& out);
 using Asked = std::variant<node::Operation, Refusal>;
 [[nodiscard]] Asked FromProto(pb::GetRequest& in);
 [[nodiscard]] Asked FromProto(pb::ScanRequest& in);
+[[nodiscard]] Asked FromProto(pb::ReadPartitionRequest& in);
 [[nodiscard]] Asked FromProto(pb::PutRequest& in);
 [[nodiscard]] Asked FromProto(pb::DeleteRequest& in);
 [[nodiscard]] Asked FromProto(pb::IncrementRequest& in);
@@ -80,6 +81,7 @@ using Asked = std::variant<node::Operation, Refusal>;
 // REQUIRES: `answer` is no refusal, and fits the operation.
 void ToProto(node::Answer answer, pb::GetResponse& out);
 void ToProto(node::Answer answer, pb::ScanResponse& out);
+void ToProto(node::Answer answer, pb::ReadPartitionResponse& out);
 void ToProto(node::Answer answer, pb::PutResponse& out);
 void ToProto(node::Answer answer, pb::DeleteResponse& out);
 void ToProto(node::Answer answer, pb::IncrementResponse& out);

@@ -50,10 +50,14 @@ void MoveScanEntries(node::ScanPage& page, ProtoScanEntries& out) {
     if (!entry.value.empty()) written.set_value(std::move(entry.value));
     written.set_version(entry.version);
     written.set_value_bytes(entry.value_bytes);
-    if (entry.expires_at == 0) continue;
-    written.set_expires_at_ms(entry.expires_at);
-    written.set_expires_in_ms(entry.expires_in_ms);
+    if (entry.value_hash) written.set_value_hash(*entry.value_hash);
+    if (entry.expires_at != 0) written.set_expires_at_ms(entry.expires_at);
+    if (entry.expires_in_ms != 0) written.set_expires_in_ms(entry.expires_in_ms);
   }
+}
+
+Asked AskedScan(const node::ScanRequest& request) {
+  return std::visit([](auto made) { return Asked(std::move(made)); }, node::MakeScan(request));
 }
 
 }  // namespace
@@ -73,13 +77,29 @@ Asked FromProto(pb::ScanRequest& in) {
                             .want = *want,
                             .stale = in.consistency() == pb::CONSISTENCY_STALE};
   if (in.has_partition()) request.partition = PartitionId{in.partition()};
-  return std::visit([](auto made) { return Asked(std::move(made)); }, node::MakeScan(request));
+  return AskedScan(request);
 }
 
 void ToProto(node::Answer answer, pb::ScanResponse& out) {
   auto& page = std::get<node::ScanPage>(answer.result);
   MoveScanEntries(page, *out.mutable_entries());
   out.set_count(page.count + page.entries.size());
+  out.set_next(std::move(page.next));
+}
+
+Asked FromProto(pb::ReadPartitionRequest& in) {
+  return AskedScan({.prefix = std::move(*in.mutable_prefix()),
+                    .after = std::move(*in.mutable_after()),
+                    .limit = node::kMaxScanLimit,
+                    .max_bytes = in.max_bytes(),
+                    .partition = PartitionId{in.partition()},
+                    .snapshot = node::ScanSnapshot{.known = in.known()}});
+}
+
+void ToProto(node::Answer answer, pb::ReadPartitionResponse& out) {
+  auto& page = std::get<node::ScanPage>(answer.result);
+  MoveScanEntries(page, *out.mutable_entries());
+  out.set_index(page.index);
   out.set_next(std::move(page.next));
 }
 
@@ -92,6 +112,9 @@ std::optional<node::ScanPart> ReadScan(const peer_pb::ScanPart& in) {
                                 .want = *want},
                       .stale = in.stale()};
   for (const uint32_t number : in.partitions()) part.partitions.push_back(PartitionId{number});
+  if (!in.has_snapshot()) return part;
+  part.query.snapshot = {.known = in.snapshot().known()};
+  if (in.snapshot().has_index()) part.query.snapshot->index = in.snapshot().index();
   return part;
 }
 
@@ -103,10 +126,14 @@ void WriteScan(const node::ScanPart& in, peer_pb::ScanPart& out) {
   out.set_want(WantToProto(in.query.want));
   out.set_stale(in.stale);
   for (const PartitionId each : in.partitions) out.add_partitions(each.value);
+  const auto& snapshot = in.query.snapshot;
+  if (!snapshot) return;
+  out.mutable_snapshot()->set_known(snapshot->known);
+  if (snapshot->index) out.mutable_snapshot()->set_index(*snapshot->index);
 }
 
 node::ScanPage ReadScan(peer_pb::ScanPage& in) {
-  node::ScanPage page{.count = in.count(), .next = in.next()};
+  node::ScanPage page{.count = in.count(), .next = in.next(), .index = in.index()};
   page.entries.reserve(static_cast<size_t>(in.entries_size()));
   for (pb::ScanResponse::Entry& entry : *in.mutable_entries()) {
     page.entries.push_back({.key = std::move(*entry.mutable_key()),
@@ -115,6 +142,7 @@ node::ScanPage ReadScan(peer_pb::ScanPage& in) {
                             .value_bytes = entry.value_bytes(),
                             .expires_at = entry.expires_at_ms(),
                             .expires_in_ms = entry.expires_in_ms()});
+    if (entry.has_value_hash()) page.entries.back().value_hash = entry.value_hash();
   }
   for (const uint32_t number : in.partitions()) page.partitions.push_back(PartitionId{number});
   return page;
@@ -123,6 +151,7 @@ node::ScanPage ReadScan(peer_pb::ScanPage& in) {
 void WriteScan(node::ScanPage in, peer_pb::ScanPage& out) {
   MoveScanEntries(in, *out.mutable_entries());
   out.set_count(in.count);
+  out.set_index(in.index);
   out.set_next(std::move(in.next));
   for (const PartitionId each : in.partitions) out.add_partitions(each.value);
 }

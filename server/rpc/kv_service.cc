@@ -21,6 +21,8 @@ void KvService::Start() {
                                                  &FromProto, calls_);
     KvCall<pb::ScanRequest, pb::ScanResponse>::New({service_, service_.IndexOf("Scan"), loop_},
                                                    &FromProto, calls_);
+    KvCall<pb::ReadPartitionRequest, pb::ReadPartitionResponse>::New(
+        {service_, service_.IndexOf("ReadPartition"), loop_}, &FromProto, calls_);
     KvCall<pb::PutRequest, pb::PutResponse>::New({service_, service_.IndexOf("Put"), loop_},
                                                  &FromProto, calls_);
     KvCall<pb::DeleteRequest, pb::DeleteResponse>::New(

@@ -7,7 +7,7 @@
 namespace kvd::runtime {
 
 ScanThread::ScanThread(const storage::Store& store, const Clock& clock, OnDone on_done)
-    : store_(store), clock_(clock), on_done_(std::move(on_done)), thread_([this] { Run(); }) {}
+    : snapshots_(store), clock_(clock), on_done_(std::move(on_done)), thread_([this] { Run(); }) {}
 
 ScanThread::~ScanThread() {
   stopping_ = true;
@@ -18,19 +18,20 @@ ScanThread::~ScanThread() {
 void ScanThread::Run() {
   NameThread("kvd-scan");
   while (!stopping_) {
-    for (const node::ScanJob& job : jobs_.TakeAll(Instant::max())) {
+    snapshots_.Advance(clock_.Now());
+    for (const node::ScanJob& job : jobs_.TakeAll(snapshots_.NextWakeAt())) {
       if (!stopping_) on_done_(job.ticket, Read(job));
     }
   }
 }
 
 // A caller with little time gets a short page instead of none.
-StatusOr<partition::ScanRead> ScanThread::Read(const node::ScanJob& job) const {
+StatusOr<partition::ScanRead> ScanThread::Read(const node::ScanJob& job) {
   const Instant begun = clock_.Now();
   if (begun >= job.deadline) return partition::ScanRead();
   const Instant late = begun + std::min(kTimePerPage, (job.deadline - begun) / 2);
-  return partition::ReadPage(store_, job.query, job.sources,
-                             {.is_late = [&] { return clock_.Now() >= late; }});
+  return snapshots_.Read(job.query, job.sources, {.is_late = [&] { return clock_.Now() >= late; }},
+                         begun);
 }
 
 }  // namespace kvd::runtime

@@ -14,6 +14,7 @@
 #include "common/status.h"
 #include "server/node/scan_work.h"
 #include "server/partition/scan_read.h"
+#include "server/partition/scan_snapshots.h"
 #include "server/runtime/queue.h"
 #include "server/storage/store.h"
 
@@ -37,9 +38,9 @@ class ScanThread {
 
  private:
   void Run();
-  [[nodiscard]] StatusOr<partition::ScanRead> Read(const node::ScanJob& job) const;
+  [[nodiscard]] StatusOr<partition::ScanRead> Read(const node::ScanJob& job);
 
-  const storage::Store& store_;
+  partition::ScanSnapshots snapshots_;  // Confined to the thread.
   const Clock& clock_;
   const OnDone on_done_;
   Queue<node::ScanJob> jobs_;

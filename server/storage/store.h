@@ -165,6 +165,10 @@ class StoreBatch {
   std::vector<Change> changes_;
 };
 
+// See range_reader.h.
+class RangeReader;
+struct RangeOptions;
+
 // One partition as it stood at one moment, whatever is written meanwhile. Does not outlive its
 // store.
 //
@@ -182,11 +186,11 @@ class PartitionSnapshot {
                                                               size_t max_keys) const = 0;
   [[nodiscard]] virtual StatusOr<std::vector<StoredSession>> ScanSessions(
       uint64_t from, size_t max_sessions) const = 0;
-};
 
-// See range_reader.h.
-class RangeReader;
-struct RangeOptions;
+  // The reader does not outlive the snapshot.
+  [[nodiscard]] virtual std::unique_ptr<RangeReader> OpenRange(
+      const RangeOptions& options) const = 0;
+};
 
 class Store {
  public:

@@ -17,7 +17,7 @@ constexpr uint64_t kSkipsPerMark = 256;
 }  // namespace
 
 StatusOr<AppliedRecord> RocksRange::Applied() const {
-  KVD_ASSIGN_OR_RETURN(const auto bytes, db_.Get(moment_.options(), AppliedKey(partition_)));
+  KVD_ASSIGN_OR_RETURN(const auto bytes, db_.Get(moment_->options(), AppliedKey(partition_)));
   if (!bytes) return AppliedRecord();
   return DecodeApplied(partition_, *bytes);
 }
@@ -36,7 +36,7 @@ Status RocksRange::Visit(Generation generation, const Visitor& visit) const {
   while (unseen < end) {
     const std::string from = unseen;
     KVD_ASSIGN_OR_RETURN(const auto stopped,
-                         db_.VisitUncached(moment_, from, end, max_skips, show));
+                         db_.VisitUncached(*moment_, from, end, max_skips, show));
     if (!stopped) break;
     if (*stopped <= unseen) {
       max_skips *= 2;  // All were versions of one key.

@@ -3,6 +3,7 @@
 // Threading: as RangeReader.
 #pragma once
 
+#include <memory>
 #include <utility>
 
 #include "server/storage/range_reader.h"
@@ -12,15 +13,16 @@ namespace kvd::storage {
 
 class RocksRange final : public RangeReader {
  public:
-  RocksRange(const Database& db, PartitionId partition, KeyRange range)
-      : db_(db), moment_(db), partition_(partition), range_(std::move(range)) {}
+  RocksRange(const Database& db, std::shared_ptr<const Database::Moment> moment,
+             PartitionId partition, KeyRange range)
+      : db_(db), moment_(std::move(moment)), partition_(partition), range_(std::move(range)) {}
 
   [[nodiscard]] StatusOr<AppliedRecord> Applied() const override;
   [[nodiscard]] Status Visit(Generation generation, const Visitor& visit) const override;
 
  private:
   const Database& db_;
-  const Database::Moment moment_;
+  const std::shared_ptr<const Database::Moment> moment_;
   const PartitionId partition_;
   const KeyRange range_;
 };

@@ -134,10 +134,13 @@ class RocksSnapshot : public PartitionSnapshot {
     return ScanSessionsOf(db_, moment_.get(), {partition_, applied_.generation}, from,
                           max_sessions);
   }
+  [[nodiscard]] std::unique_ptr<RangeReader> OpenRange(const RangeOptions& options) const override {
+    return std::make_unique<RocksRange>(db_, moment_, partition_, options.range);
+  }
 
  private:
   const Database& db_;
-  const std::unique_ptr<Database::Moment> moment_;
+  const std::shared_ptr<const Database::Moment> moment_;
   const PartitionId partition_;
   const AppliedRecord applied_;
 };
@@ -173,7 +176,8 @@ class RocksStore : public StoreOnDisk {
                                                       size_t max_entries) const override;
   [[nodiscard]] std::unique_ptr<RangeReader> OpenRange(PartitionId partition,
                                                        const RangeOptions& options) const override {
-    return std::make_unique<RocksRange>(*db_, partition, options.range);
+    return std::make_unique<RocksRange>(*db_, std::make_shared<Database::Moment>(*db_), partition,
+                                        options.range);
   }
   [[nodiscard]] StatusOr<std::vector<PartitionId>> Partitions() const override;
   [[nodiscard]] StatusOr<std::optional<AppliedRecord>> Applied(PartitionId partition,

@@ -55,6 +55,7 @@ class MemoryStore::Snapshot : public PartitionSnapshot {
       : partition_(partition), applied_(std::move(applied)) {
     const absl::MutexLock lock(&store_.mu_);
     store_.latest_ = std::move(state);
+    store_.latest_.applied.emplace(partition_, applied_);
     store_.damaged_ = std::move(damaged);
   }
 
@@ -66,6 +67,9 @@ class MemoryStore::Snapshot : public PartitionSnapshot {
   [[nodiscard]] StatusOr<std::vector<StoredSession>> ScanSessions(
       uint64_t from, size_t max_sessions) const override {
     return store_.ScanSessions(partition_, applied_.generation, from, max_sessions);
+  }
+  [[nodiscard]] std::unique_ptr<RangeReader> OpenRange(const RangeOptions& options) const override {
+    return store_.OpenRange(partition_, options);
   }
 
  private:

@@ -1,0 +1,67 @@
+// The snapshots that a node holds between the pages of ReadPartition.
+//
+// A snapshot is named by its partition and its applied index, because all replicas show the same
+// keys at one index. Readers of one index share it. It keeps overwritten data on the disk, so the
+// number of snapshots and their lifetime are bounded. It stays readable when its replica is
+// replaced or deleted.
+//
+// Pure. Threading: confined to one thread, which may wait for the disk.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <span>
+#include <utility>
+
+#include "common/clock.h"
+#include "common/status.h"
+#include "common/types.h"
+#include "server/partition/scan_read.h"
+#include "server/storage/store.h"
+
+namespace kvd::partition {
+
+class ScanSnapshots {
+ public:
+  static constexpr size_t kMaxHeld = 64;
+  static constexpr Duration kMaxIdle = std::chrono::minutes(1);
+  static constexpr Duration kMaxAge = std::chrono::hours(24);
+
+  // `store` must outlive this.
+  explicit ScanSnapshots(const storage::Store& store) : store_(store) {}
+
+  // As ReadPage(), and from a snapshot if the query asks for one.
+  // REQUIRES: such a query has at most one source.
+  [[nodiscard]] StatusOr<ScanRead> Read(const ScanQuery& query, std::span<const ScanSource> sources,
+                                        const ScanPace& pace, Instant now);
+
+  // Releases the snapshots whose time is over.
+  void Advance(Instant now);
+  [[nodiscard]] Instant NextWakeAt() const;
+
+  [[nodiscard]] size_t size() const { return held_.size(); }
+
+ private:
+  struct Held {
+    std::unique_ptr<storage::PartitionSnapshot> snapshot;
+    Instant opened;
+    Instant until = {};
+
+    // Its last page was read. That answer may get lost, so it stays unless its place is needed.
+    bool finished = false;
+  };
+
+  [[nodiscard]] StatusOr<ScanRead> OpenAndRead(const ScanQuery& query, const ScanSource& source,
+                                               const ScanPace& pace, Instant now);
+  static void NoteRead(Held& held, const ScanPage& page, Instant now);
+
+  // False: all places are taken by unfinished reads.
+  [[nodiscard]] bool MakeRoom();
+
+  const storage::Store& store_;
+  std::map<std::pair<PartitionId, Index>, Held> held_;
+};
+
+}  // namespace kvd::partition
