@@ -8,7 +8,7 @@ kvd_test(integration_test SEPARATE
           kvctl_shell_test.cc names_test.cc observation_test.cc pipeline_test.cc reasons_test.cc
           recover_test.cc refusal_test.cc reshaping_test.cc rolled_back_test.cc sample_test.cc
           scan_test.cc security_page_test.cc service_test.cc signals_test.cc snapshot_test.cc
-          tls_test.cc traffic.cc
+          partition_reader_test.cc tls_test.cc traffic.cc
   DEPS kvd_test_support kvd::client kvd::common kvd_proto kvd::storage fmt::fmt nlohmann_json::nlohmann_json)
 
 find_file(KVD_FAKETIME libfaketimeMT.so.1

@@ -480,7 +480,7 @@ void Process::Dispatch(node::Effects effects) {
 void Process::ScanLater(const node::ScanJob& job) {
   life_.After(around_.DrawWriteTime(), [this, job] {
     Post(node::ShardOfNumber(job.ticket.value, shards()),
-         [ticket = job.ticket, read = ReadScanJob(around_, disk_.store(), job)](
+         [ticket = job.ticket, read = ReadScanJob(around_, disk_.store(), scan_snapshots_, job)](
              node::Node& node, Instant now) { node.OnScanned(ticket, read, now); });
   });
 }

@@ -15,6 +15,7 @@
 
 #include "server/node/node.h"
 #include "server/node/recovery.h"
+#include "server/partition/scan_snapshots.h"
 #include "tests/simulation/applier.h"
 #include "tests/simulation/disk.h"
 #include "tests/simulation/life.h"
@@ -159,6 +160,7 @@ class Process final : public LinkUser {
   const std::string name_;
   Disk& disk_;
   partition::StateMachines machines_;
+  partition::ScanSnapshots scan_snapshots_{machines_.store()};
   node::Recovery recovery_;
   std::optional<topology::IncarnationTable> incarnations_;
   std::vector<Shard> shards_;

@@ -6,6 +6,7 @@
 #include "common/status.h"
 #include "server/node/scan_work.h"
 #include "server/partition/scan_read.h"
+#include "server/partition/scan_snapshots.h"
 #include "server/storage/store.h"
 #include "tests/simulation/surroundings.h"
 
@@ -13,10 +14,17 @@ namespace kvd::simulation {
 
 [[nodiscard]] inline StatusOr<partition::ScanRead> ReadScanJob(const Surroundings& around,
                                                                const storage::Store& store,
+                                                               partition::ScanSnapshots& snapshots,
                                                                const node::ScanJob& job) {
   const partition::ScanPace pace{.is_late = [&] { return around.world.random().Chance(100'000); },
                                  .min_steps = 1};
-  auto read = partition::ReadPage(store, job.query, job.sources, pace);
+  const auto& snapshot = job.query.snapshot;
+  if (around.sabotage == Sabotage::kReadPastSnapshot && snapshot && snapshot->index) {
+    auto latest = partition::ReadPage(store, job.query, job.sources, pace);
+    if (latest.ok()) latest->page.index = *snapshot->index;
+    return latest;
+  }
+  auto read = snapshots.Read(job.query, job.sources, pace, Instant(around.world.now()));
   if (read.ok() && around.sabotage == Sabotage::kScanPastShortPart) read->page.next.clear();
   return read;
 }

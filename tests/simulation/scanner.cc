@@ -34,6 +34,9 @@ ScanEntries EntriesAt(const Truth& truth, PartitionId partition, Index index,
       node::ScanEntry entry{key, state.value, state.version, state.value.size(), state.end};
       if (query.want == ScanWant::kHeads) entry.value.clear();
       if (query.want == ScanWant::kKeys) entry = {key};
+      if (query.snapshot && state.version <= query.snapshot->known) {
+        entry.value_hash = Hash64(std::exchange(entry.value, {}));
+      }
       if (state.version != 0) entries.push_back(std::move(entry));
       return true;
     });
@@ -48,10 +51,22 @@ bool IsOrderedAndBounded(const node::ScanQuery& query, const ScanEntries& entrie
          entries.size() <= query.limit && (bytes <= query.max_bytes || entries.size() == 1);
 }
 
+std::string WhatIsWrongWithSnapshot(const Truth& truth, const node::Scan& scan,
+                                    const std::vector<Index>& arrival, const node::ScanPage& page) {
+  const PartitionId partition = *scan.partition;
+  const std::optional<Index> asked = scan.query.snapshot->index;
+  if (asked ? page.index != *asked : page.index < arrival[partition.value]) {
+    return fmt::format("is of the wrong index {}", page.index);
+  }
+  if (page.entries == EntriesAt(truth, partition, page.index, scan.query)) return "";
+  return fmt::format("is not partition {} at index {}", partition.value, page.index);
+}
+
 // `scan` has the range that the page covers. Empty: the page is right.
 std::string WhatIsWrongWithPage(const Surroundings& around, const node::Scan& scan,
                                 const std::vector<Index>& arrival, const node::ScanPage& page) {
   if (!IsOrderedAndBounded(scan.query, page.entries)) return "is out of order, or too large";
+  if (scan.query.snapshot) return WhatIsWrongWithSnapshot(around.truth, scan, arrival, page);
   std::map<PartitionId, ScanEntries> shown;
   for (node::ScanEntry entry : page.entries) {
     entry.expires_in_ms = 0;
@@ -87,10 +102,14 @@ std::string WhatIsWrongWithPage(const Surroundings& around, const node::Scan& sc
 }  // namespace
 
 Scanner::Scanner(const Surroundings& around, Machines& machines, uint64_t seed)
-    : around_(around), machines_(machines), random_(seed ^ Hash64("scans")) {}
+    : around_(around),
+      machines_(machines),
+      random_(seed ^ Hash64("scans")),
+      reads_snapshots_(seed >= kFirstSnapshotSeed ||
+                       around.sabotage == Sabotage::kReadPastSnapshot) {}
 
 void Scanner::Start() {
-  if (random_.Below(2) == 0) return;
+  if (random_.Below(2) == 0 && !reads_snapshots_) return;
   for (uint64_t walks = random_.Between(1, 6); walks > 0; --walks) GoOnLater(DrawWalk());
 }
 
@@ -105,6 +124,11 @@ std::string Scanner::DrawBound() {
 
 Scanner::WalkPtr Scanner::DrawWalk() {
   const auto below = [this](uint32_t bound) { return static_cast<uint32_t>(random_.Below(bound)); };
+  if (reads_snapshots_) {
+    const PartitionId partition{below(around_.swarm.partitions)};
+    const node::ScanSnapshot snapshot{.known = random_.Below(around_.truth.applied(partition) + 1)};
+    return std::make_shared<Walk>(Walk{{.limit = 1, .partition = partition, .snapshot = snapshot}});
+  }
   node::ScanRequest request{.prefix = DrawBound(),
                             .start = DrawBound(),
                             .end = DrawBound(),
@@ -148,6 +172,7 @@ void Scanner::OnAnswer(Walk& walk, const std::vector<Index>& arrival, const node
     walk.refusal = *refusal;
     world.Trace("scanner", refusal->message);
     const Reason why = refusal->reason;
+    walk.is_done = why == Reason::kNotFound;  // Its snapshot is lost.
     if (why == Reason::kInternal || why == Reason::kBadRequest || why == Reason::kNotOwner) {
       world.Fail(FailureKind::kWrong, "a scan is refused: " + refusal->message);
     }

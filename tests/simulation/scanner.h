@@ -1,6 +1,7 @@
 // A client that scans, and judges every page by the committed logs. Between the page's start and
 // its token, the page must hold exactly what each partition held at one moment of the call. Pages
 // adjoin, so a key that is there throughout a scan comes exactly once.
+// All pages of a snapshot must hold what the partition held at one moment of the first call.
 //
 // Threading: one world, one thread.
 #pragma once
@@ -21,6 +22,9 @@ namespace kvd::simulation {
 class Scanner {
  public:
   using Machines = std::vector<std::unique_ptr<Machine>>;
+
+  // From this seed on, and under Sabotage::kReadPastSnapshot, every scan reads a snapshot.
+  static constexpr uint64_t kFirstSnapshotSeed = 1'000'000'000'000;
 
   Scanner(const Surroundings& around, Machines& machines, uint64_t seed);
 
@@ -52,6 +56,7 @@ class Scanner {
   const Surroundings& around_;
   Machines& machines_;
   Random random_;
+  const bool reads_snapshots_;
   bool stopped_ = false;
 };
 

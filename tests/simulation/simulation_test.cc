@@ -8,6 +8,7 @@
 
 #include <string>
 
+#include "tests/simulation/scanner.h"
 #include "tests/simulation/sweep.h"
 
 namespace kvd::simulation {
@@ -41,6 +42,15 @@ TEST(SimulationTest, TheFirstSeedsAreCleanWhileNodesComeAndGo) {
   EXPECT_EQ(report.runs, kSeedsWithMembers);
   EXPECT_GT(report.done, report.runs * 20);
   EXPECT_GT(report.steps, report.runs * 3);
+}
+
+TEST(SimulationTest, SnapshotsOfPartitionsAreOneMomentWhileReplicasMove) {
+  const SweepOptions options{.from = Scanner::kFirstSnapshotSeed,
+                             .to = Scanner::kFirstSnapshotSeed + 19,
+                             .nemesis = NemesisKind::kReconfigure};
+  const SweepReport report = Sweep(options);
+  for (const SeedFailure& failure : report.failures) ADD_FAILURE() << Line(failure, options);
+  EXPECT_EQ(report.runs, 20U);
 }
 
 TEST(SimulationTest, ASeedDecidesEverything) {

@@ -258,6 +258,7 @@ constexpr std::array kNames = {
     Named{Sabotage::kOverstateLevel, "overstate-level"},
     Named{Sabotage::kVoteWhenWiped, "vote-when-wiped", kMembers},
     Named{Sabotage::kScanPastShortPart, "scan-past-short-part"},
+    Named{Sabotage::kReadPastSnapshot, "read-past-snapshot"},
     Named{Sabotage::kCountLearners, "count-learners", kMembers},
     Named{Sabotage::kExpireWithoutLog, "expire-without-log"},
     Named{Sabotage::kExpireByCompaction, "expire-by-compaction"},

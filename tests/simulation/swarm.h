@@ -157,6 +157,7 @@ enum class Sabotage : uint8_t {
   kOverstateLevel,      // Who runs the first release says that it knows what this one does.
   kVoteWhenWiped,       // Who lost its disk goes on under its old name, with its replicas blank.
   kScanPastShortPart,   // A page of a scan goes on behind the key at which a part stopped.
+  kReadPastSnapshot,    // Later pages of a snapshot show the latest data.
   kCountLearners,       // The operator takes a node for whole whose replicas do not vote yet.
 
   // Rules of expiry.

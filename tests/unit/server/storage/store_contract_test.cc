@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "server/storage/range_reader.h"
 #include "server/storage/store.h"
 #include "tests/unit/server/storage/ids.h"
 #include "tests/unit/server/storage/worlds.h"
@@ -313,6 +314,13 @@ TYPED_TEST(StoreContractTest, AViewStaysAtItsMoment) {
               ElementsAre(StoredKey{"a", {1, "old"}}, StoredKey{"b", {2, "old"}}));
   EXPECT_THAT(view->Scan("a\0"s, 9).value(), ElementsAre(StoredKey{"b", {2, "old"}}));
   EXPECT_THAT(view->ScanSessions(0, 9).value(), ElementsAre(StoredSession{1, "old"}));
+  std::string shown;
+  const auto show = [&](const RangeRecord& record) {
+    shown.append(record.key).append(record.value);
+    return true;
+  };
+  EXPECT_TRUE(view->OpenRange({.range = {.start = "b"}})->Visit(1, show).ok());
+  EXPECT_EQ(shown, "bold");
 }
 
 TYPED_TEST(StoreContractTest, AViewIsOfTheGenerationOfItsRecord) {
