@@ -36,6 +36,7 @@ enum class Feature : uint32_t {
   kKeyTags = 3,            // Topologies say whether keys are placed by their tags.
   kExpiry = 3,             // Entries have a time, values an end, writes further conditions.
   kScan = 3,               // Nodes read ranges of keys for each other.
+  kFirstIndex = 3,         // The logs of partitions may begin above 0.
 };
 
 // Whether whoever knows `level` can read `feature`.

@@ -29,12 +29,16 @@ inline constexpr uint32_t kMinPartitions = 16;
 inline constexpr uint32_t kMaxPartitions = 16384;
 inline constexpr size_t kMaxNodes = 1000;
 
+// Leaves as many versions again below 2^53, up to which readers of JSON keep integers exact.
+inline constexpr uint64_t kMaxFirstIndex = uint64_t{1} << 52U;
+
 // `cluster:`, the same on all nodes, fixed when the cluster is founded.
 struct ClusterSettings {
   std::string name;
   std::optional<Uuid> id;  // Given: this node joins and never founds.
   uint32_t partitions = 256;
   std::optional<uint32_t> replication;  // Not given: kDefaultReplication as soon as nodes suffice.
+  uint64_t first_index = 0;             // Every version is above it.
 
   [[nodiscard]] uint32_t copies() const { return replication.value_or(kDefaultReplication); }
 

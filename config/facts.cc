@@ -76,6 +76,9 @@ void AddCluster(std::vector<Fact>& out, const ClusterSettings& cluster) {
   if (cluster.id) out.push_back({"cluster.id", Text(cluster.id->ToString())});
   out.push_back({"cluster.partitions", fmt::format("{}", cluster.partitions)});
   AddGiven(out, "cluster.replication", cluster.replication);
+  if (cluster.first_index != 0) {
+    out.push_back({"cluster.first_index", fmt::format("{}", cluster.first_index)});
+  }
 }
 
 void AddTopology(std::vector<Fact>& out, const TopologySettings& topology) {

@@ -117,6 +117,7 @@ void ReadCluster(Section in, ClusterSettings& out) {
   Set(out.id, in.Parsed<Uuid>("id", KeyKind::kText, ParseUuid));
   Set(out.partitions, in.Number("partitions", {kMinPartitions, kMaxPartitions}));
   Set(out.replication, in.Number("replication", {1, kMaxReplication}));
+  Set(out.first_index, in.LargeNumber("first_index", 0, kMaxFirstIndex));
   in.End();
 }
 
@@ -132,7 +133,7 @@ void ReadTopology(Section in, TopologySettings& out) {
 
 // A node that could override these would run another cluster.
 void RefuseClusterWideKeys(Section& in) {
-  for (const char* key : {"cluster", "id", "partitions", "replication"}) {
+  for (const char* key : {"cluster", "id", "partitions", "replication", "first_index"}) {
     in.Refuse(key, "is cluster-wide: it belongs under 'cluster' and cannot be set per node");
   }
   for (const char* key : {"topology", "heartbeat_interval", "remove_after", "handback_after"}) {

@@ -20,6 +20,8 @@ cluster:                         # the same on all nodes, fixed when the cluster
   partitions: 256                # power of two, 16..16384; about 100 x the nodes there will ever be
   replication: 3                 # replicas of each key, 1..7, at most the nodes listed; not given: 3
                                  #   as soon as there are 3 nodes
+  # first_index: 1099511627776   # versions begin above it, 0..2^52; for a cluster to restore into:
+                                 #   kvctl restore --plan prints it; not needed after the founding
 
 topology:                        # each node goes by its own file: write the same in all of them
   heartbeat_interval: 100ms      # between nodes that share a partition; 20ms..200ms

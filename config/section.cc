@@ -180,6 +180,12 @@ void Section::ReportDuplicates() {
 }
 
 std::optional<uint32_t> Section::Number(std::string_view key, NumberRange range) {
+  const auto value = LargeNumber(key, range.low, range.high);
+  if (!value) return std::nullopt;
+  return static_cast<uint32_t>(*value);
+}
+
+std::optional<uint64_t> Section::LargeNumber(std::string_view key, uint64_t low, uint64_t high) {
   const YamlNode* node = TakeScalar(key, KeyKind::kNumber);
   if (node == nullptr) return std::nullopt;
   if (node->quoted) {
@@ -191,12 +197,11 @@ std::optional<uint32_t> Section::Number(std::string_view key, NumberRange range)
     Wrong(*node, fmt::format("{} {}", key, Message(value.status())));
     return std::nullopt;
   }
-  if (*value < range.low || *value > range.high) {
-    Wrong(*node,
-          fmt::format("{} is {}, must be {}..{}", PathTo(key), *value, range.low, range.high));
+  if (*value < low || *value > high) {
+    Wrong(*node, fmt::format("{} is {}, must be {}..{}", PathTo(key), *value, low, high));
     return std::nullopt;
   }
-  return static_cast<uint32_t>(*value);
+  return *value;
 }
 
 std::optional<uint64_t> Section::Size(std::string_view key, NumberRange range) {

@@ -86,6 +86,8 @@ class Section {
   Section(Reading& reading, const YamlNode* node, std::string path);
 
   std::optional<uint32_t> Number(std::string_view key, NumberRange range);
+  [[nodiscard]] std::optional<uint64_t> LargeNumber(std::string_view key, uint64_t low,
+                                                    uint64_t high);
   std::optional<uint64_t> Size(std::string_view key, NumberRange range);
   std::optional<Duration> Interval(std::string_view key, DurationRange range);
   std::optional<bool> Boolean(std::string_view key);

@@ -34,7 +34,7 @@ ExitError NodeData::FailureOf(const Status& status) const {
   return StorageFailure(status);
 }
 
-// With what helps. A backup does not, beside nodes that have heard this one since.
+// With what helps. An old copy does not, beside nodes that have heard this one since.
 Status NodeData::Explain(const Status& status) const {
   if (status.code() != StatusCode::kDataLoss) return disk_ ? disk_->Explain(status) : status;
   constexpr uint32_t kSpareOne = 3;
@@ -44,7 +44,7 @@ Status NodeData::Explain(const Status& status) const {
       setup_.node.data_dir, setup_.node.name);
   const std::string recover =
       "the other nodes are no majority without this one: kvd recover --help says how to go on from "
-      "what is left, and from backups";
+      "what is left, and from copies of data directories";
   // What is damaged may be the topology, and a file may list fewer nodes than there are.
   const auto topology = ReadTopology();
   const std::string remedy =

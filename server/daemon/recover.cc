@@ -28,9 +28,10 @@ using Survivors = std::vector<std::unique_ptr<Survivor>>;
 
 constexpr std::string_view kRecoverFooter =
     R"(Stop every kvd of the cluster first and bring the data directories of all nodes
-that survived to one machine, and backups of the others: the more are given, the
-less is lost. Without --accept-data-loss it reads them, says what would be lost,
-and ends with 10. With it, it also says what to do before kvd is started again.
+that survived to one machine, and copies of the others' directories: the more
+are given, the less is lost. Without --accept-data-loss it reads them, says what
+would be lost, and ends with 10. With it, it also says what to do before kvd is
+started again.
 
 Example: of n1, n2 and n3 only n1 is left.
   kvd recover --data-dir /var/lib/kvd/n1
@@ -142,7 +143,7 @@ topology::Salvage Plan(const Gathered& gathered) {
       replicas.push_back(std::move(replica));
     }
   }
-  // By chance: what is recovered from one backup twice is two clusters, and a run that died may be
+  // By chance: what is recovered from one copy twice is two clusters, and a run that died may be
   // taken up with fewer directories than it had.
   Random random = SystemRandom();
   return topology::PlanSalvage(*gathered.newest, nodes, replicas, Uuid::Draw(random));

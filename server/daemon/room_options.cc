@@ -12,7 +12,8 @@ topology::ClusterTerms TermsOf(const config::ClusterFile& file) {
   topology::ClusterTerms terms{.name = file.cluster.name,
                                .partitions = file.cluster.partitions,
                                .replication = file.cluster.copies(),
-                               .node_names = {}};
+                               .node_names = {},
+                               .first_index = file.cluster.first_index};
   for (const auto& node : file.nodes) terms.node_names.push_back(node.name);
   std::ranges::sort(terms.node_names);
   return terms;

@@ -47,7 +47,8 @@ std::optional<ExitError> WhatIsInTheWay(const std::string& path) {
 ExitError FailureOf(const Status& status, const std::string& path) {
   if (const auto why = WhatIsAnothers(path)) return {kNoPermission, *why};
   ExitError failure = StorageFailure(status);
-  if (failure.code == kDataDamaged) failure.message += "; leave it out, or give a backup of it";
+  if (failure.code == kDataDamaged)
+    failure.message += "; leave it out, or give an earlier copy of it";
   return failure;
 }
 
@@ -221,7 +222,8 @@ const node::RecoveredReplica* Survivor::Find(GroupId group) const {
 // All that the log holds is committed now; of the system group also `record`, behind it.
 Status Survivor::Apply(const GroupSalvage& group, const std::string& record) {
   const PartitionId partition = PartitionOf(group.group);
-  partition::ApplyJob job{.partition = partition, .entries = {}};
+  partition::ApplyJob job{
+      .partition = partition, .entries = {}, .first_index = topology().FirstIndexOf(group.group)};
   if (group.best) job.entries = Find(group.group)->restored.tail;
   if (group.group == kSystemGroup) {
     const Index last = group.best ? group.best->last_index : 0;

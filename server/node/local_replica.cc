@@ -9,6 +9,7 @@ namespace kvd::node {
 LocalReplica::LocalReplica(const raft::Replica::Options& options, const RecoveredReplica& found,
                            std::vector<NodeId> order, Instant now)
     : partition_(found.partition),
+      first_index_(found.first_index),
       raft_(options, found.restored, now),
       order_(std::move(order)),
       initial_(found.initial),
@@ -161,7 +162,7 @@ bool LocalReplica::HasAllVoters() const {
     const auto progress = raft_.ProgressOf(voter.id);
     if (!progress) return false;
     // Nothing matches yet: a new leader has yet to find out.
-    const bool lags = progress->match != 0 && progress->match + kUnderway < raft_.last();
+    const bool lags = progress->match != first_index_ && progress->match + kUnderway < raft_.last();
     return progress->snapshot || lags;
   });
 }

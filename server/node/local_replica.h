@@ -38,6 +38,7 @@ class LocalReplica {
                std::vector<NodeId> order, Instant now);
 
   [[nodiscard]] PartitionId partition() const { return partition_; }
+  [[nodiscard]] Index first_index() const { return first_index_; }
   [[nodiscard]] const raft::Replica& raft() const { return raft_; }
   [[nodiscard]] raft::Replica& raft() { return raft_; }
 
@@ -136,6 +137,7 @@ class LocalReplica {
   };
 
   const PartitionId partition_;
+  const Index first_index_;
   raft::Replica raft_;
   std::vector<NodeId> order_;
   const raft::Configuration initial_;

@@ -41,7 +41,11 @@ StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines
       recovery.tombstones.emplace(partition, extent.removed);
       if (extent.replica == ReplicaId{}) continue;
     }
-    const storage::AppliedRecord& applied = machines.applied(partition);
+    storage::AppliedRecord applied = machines.applied(partition);
+    // The store has no record of a blank replica, whose log begins behind the first index.
+    if (applied.index == 0 && extent.first > 1) {
+      applied.index = recovery.topology->FirstIndexOf(extent.group);
+    }
     KVD_ASSIGN_OR_RETURN(const raft::Configuration initial, ReadInitial(extent));
     auto loaded = partition::LoadReplica(log, extent, applied, initial);
     if (!loaded.ok()) {

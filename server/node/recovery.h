@@ -27,6 +27,7 @@ struct RecoveredReplica {
   raft::Restored restored;
   uint64_t keys = 0;
   UnixMillis time = 0;
+  Index first_index = 0;  // Of its group, see Topology. Set when it is started.
 };
 
 struct Recovery {

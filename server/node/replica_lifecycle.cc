@@ -18,6 +18,19 @@ bool IsRequest(const raft::Message& message) {
          std::holds_alternative<raft::TimeoutNow>(message.body);
 }
 
+// Makes the log of a blank replica begin behind Topology::first_index: on the disk, and for Raft.
+void BeginBehind(Index first_index, storage::GroupWrite& creation) {
+  if (first_index != 0) creation.reset = {.index = first_index, .term = 0};
+}
+
+void BeginBehind(Index first_index, raft::Restored& blank) {
+  if (first_index == 0) return;
+  blank.applied = first_index;
+  blank.first = first_index + 1;
+  blank.last = first_index;
+  blank.terms = {{.from = first_index, .term = 0}};
+}
+
 }  // namespace
 
 // Founding gives names to the replicas of epoch 1. All later ones are made by their groups'
@@ -38,7 +51,7 @@ void ReplicaLifecycle::Start(std::vector<RecoveredReplica> recovered,
     if (!context_.shard.Holds(partition)) continue;
     const auto found = found_here.find(partition);
     if (found != found_here.end() && found->second.id != ReplicaId{}) {
-      StartReplica(found->second, now);
+      StartReplica(std::move(found->second), now);
     } else if (context_.topology->epoch == topology::kFoundingEpoch &&
                !tombstones.contains(partition)) {
       StartFounding(partition, found == found_here.end() ? RecoveredReplica{} : found->second, now);
@@ -59,11 +72,15 @@ void ReplicaLifecycle::StartFounding(PartitionId partition, RecoveredReplica fou
   if (found.restored.configuration.voters.empty()) found.restored.configuration = found.initial;
   storage::GroupWrite name{.group = GroupOf(partition)};
   name.create = {.id = found.id, .initial = raft::EncodeConfiguration(found.initial)};
+  const Index first_index = context_.topology->FirstIndexOf(name.group);
+  BeginBehind(first_index, name);
+  BeginBehind(first_index, found.restored);
   effects_.appends.push_back({.number = 0, .write = std::move(name)});
-  StartReplica(found, now);
+  StartReplica(std::move(found), now);
 }
 
-void ReplicaLifecycle::StartReplica(const RecoveredReplica& found, Instant now) {
+void ReplicaLifecycle::StartReplica(RecoveredReplica found, Instant now) {
+  found.first_index = context_.topology->FirstIndexOf(GroupOf(found.partition));
   requests_.AddPartition(found.partition, found.restored.applied, found.time);
   registry_.Found(found.partition, found.id);
   replicas_->Add(found, context_.DesiredNodes(found.partition), now);
@@ -87,7 +104,10 @@ void ReplicaLifecycle::OnMembership(NodeId peer, const Membership& membership, I
   }
   for (const Create& create : membership.creates) {
     if (!context_.HasGroup(create.group) || create.replica == ReplicaId{}) continue;
-    if (auto write = registry_.Begin(create)) effects_.appends.push_back(*std::move(write));
+    auto write = registry_.Begin(create);
+    if (!write) continue;
+    BeginBehind(context_.topology->FirstIndexOf(create.group), write->write);
+    effects_.appends.push_back(*std::move(write));
   }
   for (const Inquiry& inquiry : membership.inquiries) {
     if (const auto removal = AnswerTo(*replicas_, inquiry)) {
@@ -179,7 +199,8 @@ void ReplicaLifecycle::OnDurable(GroupId group, uint64_t number, Instant now) {
   blank.id = created->replica;
   blank.initial = std::move(created->initial);
   blank.restored.configuration = blank.initial;
-  StartReplica(blank, now);
+  BeginBehind(context_.topology->FirstIndexOf(group), blank.restored);
+  StartReplica(std::move(blank), now);
 }
 
 StepResult ReplicaLifecycle::OnStep(const Step& step, Instant now) {

@@ -78,7 +78,7 @@ class ReplicaLifecycle {
 
  private:
   void StartFounding(PartitionId partition, RecoveredReplica found, Instant now);
-  void StartReplica(const RecoveredReplica& found, Instant now);
+  void StartReplica(RecoveredReplica found, Instant now);
   void OnRemoval(const Removal& removal, Instant now);
   [[nodiscard]] bool IsDesired(const Removal& removal) const;
 

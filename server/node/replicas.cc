@@ -23,7 +23,8 @@ void Replicas::Add(const RecoveredReplica& found, std::vector<NodeId> order, Ins
       .max_uncommitted_bytes = options_.max_uncommitted_bytes,
       .cache_bytes = options_.cache_bytes,
       .applied_together = options_.applied_together,
-      .seed = options_.seed ^ Hash64(std::to_string(partition.value))};
+      .seed = options_.seed ^ Hash64(std::to_string(partition.value)),
+      .first_index = found.first_index};
   const auto [it, fresh] = replicas_.try_emplace(partition, options, found, std::move(order), now);
   KVD_CHECK(fresh, "a node holds one replica of a partition");
   LocalReplica& replica = it->second;
@@ -204,7 +205,7 @@ void Replicas::CollectOne(Slot& slot, Effects& effects,
     frame_to(out.node).raft.push_back({GroupOf(partition), std::move(out.message)});
   }
   if (!wanted.committed.empty()) {
-    effects.applies.push_back({partition, std::move(wanted.committed)});
+    effects.applies.push_back({partition, std::move(wanted.committed), replica.first_index()});
   }
   for (const raft::Fetch& fetch : wanted.fetches) effects.fetches.push_back({partition, fetch});
   for (const raft::SnapshotWanted& wanted_snapshot : wanted.snapshots) {

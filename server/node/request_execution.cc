@@ -311,7 +311,8 @@ void RequestRouter::RemovePartition(PartitionId partition, Instant now) {
 
 Index RequestRouter::AppliedOf(PartitionId partition) const {
   const auto waiters = waiters_.find(partition);
-  return waiters == waiters_.end() ? 0 : waiters->second.applied;
+  if (waiters != waiters_.end()) return waiters->second.applied;
+  return context_.topology->FirstIndexOf(GroupOf(partition));
 }
 
 }  // namespace kvd::node

@@ -121,6 +121,10 @@ ClusterView Node::ViewCluster(Instant now) const {
   view.replication = topology->replication;
   view.halted = system_client_.halted();
   view.settling = leadership_.IsSettling(now);
+  view.first_index = topology->first_index;
+  view.clock = clocks_.Of(context_.self).value_or(0);
+  view.max_key_bytes = admission_.limits().max_key_bytes;
+  view.max_value_bytes = admission_.limits().max_value_bytes;
   for (const topology::Member& member : topology->members) {
     NodeView node{.card = member.card};
     if (member.id == context_.self) {

@@ -62,6 +62,12 @@ struct ClusterView {
 
   // Of the whole cluster, as far as this node was told.
   Weakened weakened = {};
+
+  // What a restore has to know of its target. 0 before founding.
+  Index first_index = 0;
+  UnixMillis clock = 0;
+  uint64_t max_key_bytes = 0;
+  uint64_t max_value_bytes = 0;
 };
 
 struct PartitionView {

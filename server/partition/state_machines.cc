@@ -114,10 +114,12 @@ uint64_t StateMachines::session_bytes() const {
   return bytes;
 }
 
-Applier& StateMachines::ApplierOf(PartitionId partition) {
-  const auto it = appliers_.find(partition);
+Applier& StateMachines::ApplierOf(const ApplyJob& job) {
+  const auto it = appliers_.find(job.partition);
   if (it != appliers_.end()) return it->second;
-  return appliers_.emplace(partition, Applier(partition, {})).first->second;
+  Applier blank(job.partition, {.index = job.first_index, .floor = job.first_index},
+                Sessions(job.first_index));
+  return appliers_.emplace(job.partition, std::move(blank)).first->second;
 }
 
 StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jobs) {
@@ -144,7 +146,8 @@ StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jo
     std::vector<storage::LogEntry> joined;
     if (of_one.size() > 1) entries = joined = Join(of_one);
     done.push_back({.partition = partition, .outcomes = {}});
-    KVD_RETURN_IF_ERROR(ApplyAll(entries, ApplierOf(partition), store_, pending, done.back()));
+    KVD_RETURN_IF_ERROR(
+        ApplyAll(entries, ApplierOf(*of_one.front()), store_, pending, done.back()));
   }
   KVD_RETURN_IF_ERROR(store_.Write(std::move(pending.batch)));
   return done;

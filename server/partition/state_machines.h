@@ -26,6 +26,7 @@ namespace kvd::partition {
 struct ApplyJob {
   PartitionId partition;
   std::vector<storage::LogEntry> entries;
+  Index first_index = 0;  // Where a partition stands that was never applied, and its floor.
 };
 
 // What a job did.
@@ -122,7 +123,7 @@ class StateMachines {
   [[nodiscard]] StatusOr<std::vector<Truncation>> Flush();
 
  private:
-  [[nodiscard]] Applier& ApplierOf(PartitionId partition);
+  [[nodiscard]] Applier& ApplierOf(const ApplyJob& job);
 
   storage::Store& store_;
   std::map<PartitionId, Applier> appliers_;

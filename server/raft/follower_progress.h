@@ -32,7 +32,7 @@ class Progress {
     kInstallAgain  // The same for the request to install.
   };
 
-  Progress(Index next, Instant now) : next_(next), heard_at_(now) {}
+  Progress(Index next, Instant now, Index match = 0) : match_(match), next_(next), heard_at_(now) {}
 
   [[nodiscard]] Mode mode() const { return mode_; }
   [[nodiscard]] Index match() const { return match_; }

@@ -13,7 +13,7 @@ void Followers::Follow(Instant now) {
   std::erase_if(fed_, [&](const auto& entry) { return !configuration.Contains(entry.first); });
   for (const ReplicaDescriptor& member : configuration.All()) {
     if (member.id == options_.self.id) continue;
-    fed_.try_emplace(member.id, Fed{member, Progress(log_.last() + 1, now)});
+    fed_.try_emplace(member.id, Fed{member, Progress(log_.last() + 1, now, options_.first_index)});
   }
 }
 

@@ -144,6 +144,9 @@ class Replica {
     Index applied_together;
 
     uint64_t seed = 0;  // Of election timeouts.
+
+    // Where the blank log of every member ends, in term 0. All logs agree up to here.
+    Index first_index = 0;
   };
 
   Replica(Options options, const Restored& restored, Instant now);

@@ -339,6 +339,10 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
   out.set_leaderless(view.leaderless);
   out.set_halted(view.halted);
   out.set_settling(view.settling);
+  out.set_first_index(view.first_index);
+  out.set_clock_ms(view.clock);
+  out.set_max_key_bytes(view.max_key_bytes);
+  out.set_max_value_bytes(view.max_value_bytes);
   out.set_weakened_partitions(view.weakened.partitions);
   out.set_weakened_system_group(view.weakened.system_group);
   for (const node::NodeView& node : view.nodes) {

@@ -40,7 +40,8 @@ topology::ClusterTerms Read(const peer_pb::ClusterTerms& in) {
   return {.name = in.name(),
           .partitions = in.partitions(),
           .replication = in.replication(),
-          .node_names = {in.node_names().begin(), in.node_names().end()}};
+          .node_names = {in.node_names().begin(), in.node_names().end()},
+          .first_index = in.first_index()};
 }
 
 std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
@@ -213,6 +214,7 @@ peer_pb::HelloRequest ToProto(const topology::HelloRequest& request) {
   out.mutable_terms()->set_name(request.terms.name);
   out.mutable_terms()->set_partitions(request.terms.partitions);
   out.mutable_terms()->set_replication(request.terms.replication);
+  out.mutable_terms()->set_first_index(request.terms.first_index);
   for (const auto& name : request.terms.node_names) out.mutable_terms()->add_node_names(name);
   out.set_found(request.found);
   out.set_topology(request.topology);

@@ -112,6 +112,7 @@ void Founding::OnHelloAnswer(const std::string& name, const HelloResponse& respo
   // Whatever it said before: a node that was wiped meanwhile must not be founded with its old UUID.
   bound_.erase(name);
   if (response.refused) return SetObstacle(name, response.refused->message);
+  if (const auto old = RefuseOldFounder(response.from)) return SetObstacle(name, old->message);
   if (!IsFounder()) return (void)obstacles_.erase(name);
   if (response.bound != binding_) {
     SetObstacle(

@@ -145,6 +145,7 @@ class Founding {
   [[nodiscard]] std::optional<Refusal> Refuse(const HelloRequest& request) const;
   [[nodiscard]] std::optional<Refusal> RefuseFounder(const HelloRequest& request) const;
   [[nodiscard]] std::optional<Refusal> RefuseTerms(const HelloRequest& request) const;
+  [[nodiscard]] std::optional<Refusal> RefuseOldFounder(const NodeCard& card) const;
   [[nodiscard]] std::optional<Refusal> RefuseRemoved(const HelloRequest& request) const;
   void Announce(const HelloRequest& request);
 

@@ -133,7 +133,23 @@ std::optional<Refusal> Founding::RefuseTerms(const HelloRequest& request) const 
     return disagree("nodes", fmt::format("{}", fmt::join(ours.node_names, ", ")),
                     fmt::format("{}", fmt::join(theirs.node_names, ", ")));
   }
-  return std::nullopt;
+  if (!founding || ours.first_index == theirs.first_index) return std::nullopt;
+  if (auto refusal = RefuseOldFounder(request.from)) return refusal;
+  return disagree("cluster.first_index", fmt::to_string(ours.first_index),
+                  fmt::to_string(theirs.first_index));
+}
+
+// An older release does not see the first index in a Hello, and would agree to any.
+std::optional<Refusal> Founding::RefuseOldFounder(const NodeCard& card) const {
+  if (options_.terms.first_index == 0 || Includes(card.feature_level, Feature::kFirstIndex)) {
+    return std::nullopt;
+  }
+  return Refusal{
+      .reason = Reason::kNodeTooOld,
+      .message = fmt::format(
+          "{0} runs a release that does not know cluster.first_index; upgrade kvd on {0}",
+          card.name),
+      .metadata = {{"node", card.name}}};
 }
 
 }  // namespace kvd::topology

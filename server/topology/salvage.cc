@@ -36,7 +36,7 @@ bool IsGiven(const FoundReplicas& replicas, ReplicaId id) {
 // may be a blank one, or there may be none; but each earlier recovery took every group, and the
 // epoch, one leap further.
 Index IndexBeyond(const Topology& newest, const FoundReplicas& replicas) {
-  Index highest = newest.epoch.value / kEpochsBeyond * kIndexesBeyond;
+  Index highest = newest.first_index + newest.epoch.value / kEpochsBeyond * kIndexesBeyond;
   for (const FoundReplica& found : replicas) highest = std::max(highest, found.last_index);
   return highest + kIndexesBeyond;
 }

@@ -72,6 +72,7 @@ Topology FoundTopology(const Uuid& cluster_id, const ClusterTerms& terms,
   topology.epoch = kFoundingEpoch;
   topology.feature_level = std::ranges::min(cards, {}, &NodeCard::feature_level).feature_level;
   topology.key_tags = topology.Permits(Feature::kKeyTags);
+  topology.first_index = terms.first_index;
   topology.desired_replication = terms.replication;
   for (NodeCard& card : cards) {
     topology.members.push_back({topology.next_node, topology.AsKept(std::move(card))});
@@ -97,6 +98,9 @@ Status CheckTerms(const ClusterTerms& terms, const Topology& topology) {
   }
   if (terms.replication != topology.desired_replication) {
     return differs("replication", terms.replication, topology.desired_replication);
+  }
+  if (terms.first_index != 0 && terms.first_index != topology.first_index) {
+    return differs("first_index", terms.first_index, topology.first_index);
   }
   return OkStatus();
 }

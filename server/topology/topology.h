@@ -30,6 +30,7 @@ struct ClusterTerms {
   uint32_t partitions = 0;
   uint32_t replication = 0;             // As the file asks; see Topology::replication.
   std::vector<std::string> node_names;  // All nodes listed, in order of name.
+  Index first_index = 0;
 
   friend bool operator==(const ClusterTerms&, const ClusterTerms&) = default;
 };
@@ -122,6 +123,11 @@ struct Topology {
   // Whether keys are placed by their tags: all founders knew them. It never changes.
   bool key_tags = false;
 
+  // A blank replica of a partition stands at this index, in term 0, and has forgotten all requests
+  // up to it. So no version and no request id of an earlier cluster is valid here. It never
+  // changes.
+  Index first_index = 0;
+
   std::vector<Member> members;  // In order of id.
 
   // Per partition, in ring order: the first one is the preferred owner's. An id is never reused.
@@ -142,6 +148,9 @@ struct Topology {
 
   [[nodiscard]] uint32_t partitions() const { return static_cast<uint32_t>(ring.size()); }
   [[nodiscard]] KeyPlacement key_placement() const { return {partitions(), key_tags}; }
+  [[nodiscard]] Index FirstIndexOf(GroupId group) const {
+    return group == kSystemGroup ? 0 : first_index;
+  }
 
   // Whether nodes of this cluster may write, propose and send `feature`: every member can read it.
   [[nodiscard]] bool Permits(Feature feature) const { return Includes(feature_level, feature); }
@@ -176,7 +185,8 @@ struct Topology {
 
 // Epoch 1: numbers `cards` in order of name, allots replica ids, places the ring and chooses the
 // voters of the system group. Its feature level is the lowest of the cards.
-// REQUIRES: names are unique, `terms.partitions` is a power of two.
+// REQUIRES: names are unique, `terms.partitions` is a power of two, and all cards know a first
+// index if there is one.
 [[nodiscard]] Topology FoundTopology(const Uuid& cluster_id, const ClusterTerms& terms,
                                      std::vector<NodeCard> cards);
 
@@ -185,12 +195,13 @@ struct Topology {
 // that this build does not know with FAILED_PRECONDITION. A record of format 1, which knew members
 // and ring alone, is read as what FoundTopology() would make of it today. Format 3 adds the cards'
 // feature levels: until all members can read it, format 2 is written. Format 4 has the same
-// fields, and says that the cluster has key tags.
+// fields, and says that the cluster has key tags. Format 5 adds a first index that is not 0.
 [[nodiscard]] std::string EncodeTopology(const Topology& topology);
 [[nodiscard]] StatusOr<Topology> DecodeTopology(std::string_view bytes);
 
 // FAILED_PRECONDITION, naming both values, unless `terms` (a cluster file's) agree with `topology`
-// in what is fixed at founding: name, partitions, replication.
+// in what is fixed at founding: name, partitions, replication, and the first index if they have
+// one.
 [[nodiscard]] Status CheckTerms(const ClusterTerms& terms, const Topology& topology);
 
 }  // namespace kvd::topology

@@ -15,7 +15,8 @@
 namespace kvd::topology {
 namespace {
 
-constexpr uint8_t kTopologyFormat = 4;
+constexpr uint8_t kTopologyFormat = 5;
+constexpr uint8_t kFormatWithoutFirstIndex = 4;
 constexpr uint8_t kFormatWithoutTags = 3;
 constexpr uint8_t kFormatWithoutLevels = 2;  // Of the cards: the first release writes it.
 
@@ -144,6 +145,10 @@ std::optional<Topology> ReadFields(ByteReader& in, uint8_t format) {
   topology.members = *std::move(members);
   topology.ring = *std::move(ring);
   if (!ReadChanges(in, topology)) return std::nullopt;
+  if (format <= kFormatWithoutFirstIndex) return topology;
+  const auto first_index = in.U64();
+  if (!first_index) return std::nullopt;
+  topology.first_index = *first_index;
   return topology;
 }
 
@@ -193,7 +198,8 @@ bool IsConsistent(const Topology& topology) {
 }
 
 uint8_t FormatOf(const Topology& topology) {
-  if (topology.key_tags && topology.Permits(Feature::kKeyTags)) return kTopologyFormat;
+  if (topology.first_index != 0 && topology.Permits(Feature::kFirstIndex)) return kTopologyFormat;
+  if (topology.key_tags && topology.Permits(Feature::kKeyTags)) return kFormatWithoutFirstIndex;
   return topology.Permits(Feature::kLevelInCards) ? kFormatWithoutTags : kFormatWithoutLevels;
 }
 
@@ -216,6 +222,7 @@ std::string EncodeTopology(const Topology& topology) {
   write_each(topology.removed, WriteRemoved);
   write_each(topology.jobs, WriteJob);
   out.U32(topology.next_node.value).U64(topology.next_replica.value).U64(topology.next_job.value);
+  if (format > kFormatWithoutFirstIndex) out.U64(topology.first_index);
   out.U32(Checksum32(out.bytes()));
   return out.Take();
 }

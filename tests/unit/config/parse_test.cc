@@ -202,6 +202,17 @@ TEST(ParseTest, KeysAreWords) {
   EXPECT_THAT(Said(MinimalAnd("~: 1\n")), ElementsAre(HasSubstr("a key must be a word")));
 }
 
+TEST(ParseTest, TheFirstIndexIsAWholeNumberThatJsonKeepsExact) {
+  const auto with = [](const std::string& index) {
+    return "version: 1\ncluster: { name: demo, first_index: " + index +
+           " }\nnodes: [{ name: n1, address: 'localhost:7400' }]\n";
+  };
+  EXPECT_EQ(Accepted(with("4503599627370496")).cluster.first_index, kMaxFirstIndex);
+  EXPECT_THAT(Said(with("4503599627370497")),
+              ElementsAre(HasSubstr("must be 0..4503599627370496")));
+  EXPECT_THAT(Said(with("1.0995e+12")), ElementsAre(HasSubstr("is not a whole number")));
+}
+
 TEST(ParseTest, ClusterWideKeysCannotBeSetPerNode) {
   EXPECT_THAT(
       Said(FileOf({"name: n1, address: 'localhost:7400', replication: 1"})),

@@ -6,5 +6,5 @@ kvd_test(node_test
           recovery_test.cc relay_test.cc replica_registry_test.cc replicas_test.cc
           replication_test.cc requests_test.cc routing_test.cc scan_test.cc shard_test.cc
           slow_log_test.cc snapshot_transfer_test.cc system_changes_test.cc system_group_test.cc
-          view_test.cc world.cc writes_test.cc
+          first_index_test.cc read_partition_test.cc view_test.cc world.cc writes_test.cc
   DEPS kvd::node kvd::partition kvd::storage kvd::topology kvd_memory_storage)

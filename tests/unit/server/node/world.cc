@@ -19,6 +19,7 @@ void Append(std::vector<T>& to, std::vector<T>& from) {
 topology::ClusterTerms TermsFor(const World::Options& options) {
   topology::ClusterTerms terms = topology::TermsOf(options.nodes);
   terms.partitions = options.partitions;
+  terms.first_index = options.first_index;
   return terms;
 }
 
@@ -78,6 +79,7 @@ World::World(const Options& options)
   for (uint8_t n = 0; n < options.old_nodes; ++n)
     old_.insert(topology_.members[options.nodes - 1U - n].id);
   for (const auto& member : topology_.members) Start(member.id);
+  if (!options.linked) return;
   for (const auto& a : topology_.members) {
     for (const auto& b : topology_.members) {
       if (a.id < b.id) Link(a.id, b.id);
@@ -123,6 +125,7 @@ void World::Start(NodeId node) {
   ++machine.starts;
   machine.state = std::make_unique<partition::StateMachines>(*machine.store);
   machine.transfers = std::make_unique<partition::Transfers>(*machine.state);
+  machine.scan_snapshots = std::make_unique<partition::ScanSnapshots>(*machine.store);
   Node::Options options = OptionsOf(node);
   options.founding.incarnation = IncarnationOf(node);
   Recovery recovery =
@@ -485,7 +488,8 @@ bool World::WorkApplier(Machine& machine) {
     moved = true;
   }
   for (const ScanJob& job : std::exchange(machine.scans, {})) {
-    machine.node->OnScanned(job.ticket, ReadPage(*machine.store, job.query, job.sources, {}), now_);
+    machine.node->OnScanned(job.ticket,
+                            machine.scan_snapshots->Read(job.query, job.sources, {}, now_), now_);
     moved = true;
   }
   for (const FetchJob& job : std::exchange(machine.fetches, {})) {

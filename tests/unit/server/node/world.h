@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "server/node/node.h"
+#include "server/partition/scan_snapshots.h"
 #include "server/partition/state_machines.h"
 #include "server/partition/transfers.h"
 #include "tests/support/storage/memory_log.h"
@@ -49,6 +50,8 @@ class World {
     bool reconciles = false;  // Tests say themselves what moves.
     Duration remove_after = std::chrono::minutes(5);
     uint8_t old_nodes = 0;  // The last ones run the first release, until Upgrade().
+    Index first_index = 0;
+    bool linked = true;  // False: it begins before any node has heard another.
   };
 
   explicit World(const Options& options);
@@ -223,6 +226,7 @@ class World {
     std::unique_ptr<storage::MemoryStore> store = std::make_unique<storage::MemoryStore>();
     std::unique_ptr<partition::StateMachines> state;
     std::unique_ptr<partition::Transfers> transfers;
+    std::unique_ptr<partition::ScanSnapshots> scan_snapshots;
     std::unique_ptr<Node> node;
     bool log_held = false;
     bool applier_held = false;

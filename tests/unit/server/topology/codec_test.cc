@@ -176,10 +176,10 @@ TEST(TopologyCodecTest, FieldsThatAreMissingOrTooManyAreRefused) {
 
 TEST(TopologyCodecTest, NewerFormatIsRefusedNamingBoth) {
   std::string body = BodyOf(Small());
-  body[0] = 5;
+  body[0] = 6;
   const Status status = DecodeTopology(Sealed(body)).status();
   EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition);
-  EXPECT_EQ(Message(status), "topology record has format 5, this kvd reads 4; run a newer kvd");
+  EXPECT_EQ(Message(status), "topology record has format 6, this kvd reads 5; run a newer kvd");
 }
 
 // Its directory may hold anything that this build cannot read.

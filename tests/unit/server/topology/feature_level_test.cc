@@ -91,6 +91,19 @@ TEST(FeatureLevelTest, RecoveredClusterKeepsIt) {
   EXPECT_TRUE(DecodeTopology(EncodeTopology(old)).ok());
 }
 
+TEST(FeatureLevelTest, TheFirstIndexIsFixedAtFoundingAndARecoveryGoesBeyondIt) {
+  ClusterTerms terms = TermsOf(3);
+  terms.first_index = Index{1} << 52U;
+  const Topology stored =
+      DecodeTopology(EncodeTopology(FoundTopology(kCluster, terms, CardsOf(3)))).value();
+  EXPECT_TRUE(CheckTerms(terms, stored).ok());
+  EXPECT_TRUE(CheckTerms(TermsOf(3), stored).ok()) << "later files may leave it out";
+  EXPECT_THAT(Message(CheckTerms(terms, FoundedBy(3))), HasSubstr("cluster.first_index"));
+  const Salvage salvage = PlanSalvage(stored, {NodeId{1}}, {}, UuidOf(0xdd));
+  EXPECT_EQ(salvage.topology.first_index, terms.first_index);
+  EXPECT_GT(salvage.groups.back().index, terms.first_index);
+}
+
 TEST(FeatureLevelTest, KeyTagsAreFixedAtFounding) {
   const auto has_tags_after_recovery = [](const Topology& topology) {
     const Topology stored = DecodeTopology(EncodeTopology(topology)).value();
