@@ -17,10 +17,12 @@ endforeach()
 
 # The rest belongs to the system and names absolute paths: only the package brings it.
 set(service COMPONENT service EXCLUDE_FROM_ALL)
-install(FILES systemd/kvd@.service DESTINATION /lib/systemd/system ${service})
+install(FILES systemd/kvd@.service systemd/kvd-backup.service systemd/kvd-backup.timer
+  DESTINATION /lib/systemd/system ${service})
 install(FILES systemd/kvd.sysusers RENAME kvd.conf DESTINATION /usr/lib/sysusers.d ${service})
 install(FILES systemd/kvd.tmpfiles RENAME kvd.conf DESTINATION /usr/lib/tmpfiles.d ${service})
 install(FILES systemd/kvd.default RENAME kvd DESTINATION /etc/default ${service})
+install(FILES systemd/kvd-backup.default RENAME kvd-backup DESTINATION /etc/default ${service})
 install(FILES systemd/cluster.yaml DESTINATION /etc/kvd ${service})
 install(FILES debian/copyright operations.md metrics.md errors.md
   ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/SECURITY.md

@@ -57,3 +57,14 @@ spec:
   usages: [digital signature, client auth]
   privateKey: { algorithm: ECDSA }
   issuerRef: { name: kvd }
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  name: kvd-backup
+spec:
+  secretName: kvd-backup
+  uris: ["kvd://main/client/backup"]
+  usages: [digital signature, client auth]
+  privateKey: { algorithm: ECDSA }
+  issuerRef: { name: kvd }

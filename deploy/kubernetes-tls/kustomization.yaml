@@ -15,6 +15,7 @@ replacements:
         fieldPaths: [spec.containers.0.image]
 patches:
   - path: statefulset.yaml
+  - path: backup.yaml
 configMapGenerator:
   - name: kvd
     namespace: kvd

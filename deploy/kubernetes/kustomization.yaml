@@ -1,5 +1,5 @@
-# Three nodes: kubectl apply -k deploy/kubernetes
-# What to change before: the image, cluster.yaml (also the namespace in its addresses), the disk.
+# Three nodes and their nightly backup: kubectl apply -k deploy/kubernetes
+# What to change before: the image, cluster.yaml (also the namespace in its addresses), the disks.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: kvd
@@ -8,6 +8,7 @@ resources:
   - services.yaml
   - statefulset.yaml
   - disruption.yaml
+  - backup.yaml
 images:
   - name: kvd
     newTag: latest

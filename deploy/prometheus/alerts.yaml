@@ -131,6 +131,33 @@ groups:
           next: >-
             Put a new certificate in the place of the old one (tls.cert_file, tls.key_file): kvd uses it within
             5 s, without a restart, and says in its log why if it does not.
+      - alert: KvdBackupTooOld
+        expr: >-
+          time() - max by (cluster) (kvd_backup_last_success_timestamp_seconds
+          or kube_cronjob_status_last_successful_time{cronjob="kvd-backup"}) > 30 * 3600
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "the last backup succeeded {{ $value | humanizeDuration }} ago"
+          description: >-
+            A restore would lose everything that was written since.
+          next: >-
+            journalctl -u kvd-backup says why it failed, and systemctl start kvd-backup tries again. On
+            Kubernetes: kubectl -n kvd logs -l app.kubernetes.io/name=kvd-backup.
+      - alert: KvdBackupMissing
+        expr: >-
+          count by (cluster) (up{job="kvd"}) unless on (cluster) (kvd_backup_last_success_timestamp_seconds
+          or kube_cronjob_status_last_successful_time{cronjob="kvd-backup"})
+        for: 30h
+        labels: { severity: warning }
+        annotations:
+          summary: "no successful backup is known"
+          description: >-
+            No backup has ever succeeded, or Prometheus is not told of it. Without a backup, deleted keys
+            cannot be brought back.
+          next: >-
+            Set up the nightly backup of deploy/operations.md, or look why it fails: journalctl -u kvd-backup.
+            If it succeeds, give node_exporter or kube-state-metrics the same label "cluster" as the nodes.
 
       # Slower than it should be.
       - alert: KvdRequestsSlow

@@ -71,6 +71,25 @@ class ServiceTest(DeployTest):
         self.succeeds("systemd-analyze", "security", "--offline=true", "--threshold=20", self.unit)
 
 
+class BackupServiceTest(DeployTest):
+    """operations_test.py runs its commands."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.service, self.timer = self.root / "kvd-backup.service", self.root / "kvd-backup.timer"
+        for unit in (self.service, self.timer):
+            text = (DEPLOY / "systemd" / unit.name).read_text()
+            unit.write_text(text.replace("/usr/bin/kvctl", KVD))  # Any program that exists.
+
+    def test_systemd_has_nothing_to_say_about_the_units(self) -> None:
+        said = self.succeeds("systemd-analyze", "verify", "--man=no", self.service, self.timer)
+        self.assertNotIn("kvd-backup", said)
+
+    def test_a_backup_can_do_little_but_its_work(self) -> None:
+        self.succeeds("systemd-analyze", "security", "--offline=true", "--threshold=20",
+                      self.service)
+
+
 class UserTest(DeployTest):
     @unittest.skipUnless(os.geteuid() == 0, "only root gives files to others")
     def test_the_data_is_of_a_user_who_cannot_log_in(self):
@@ -178,6 +197,14 @@ class KubernetesTest(DeployTest):
         self.succeeds(KVD, "--config", DEPLOY / "kubernetes/cluster.yaml", "--check-config",
                       *container["args"])
 
+    def test_a_backup_has_its_volume_and_is_not_taken_for_a_node(self) -> None:
+        pod = self.objects["CronJob", "kvd-backup"]["spec"]["jobTemplate"]["spec"]["template"]
+        (claim,) = (volume["persistentVolumeClaim"]["claimName"]
+                    for volume in pod["spec"]["volumes"] if "persistentVolumeClaim" in volume)
+        self.assertIn(("PersistentVolumeClaim", claim), self.objects)
+        selector = self.objects["Service", "kvd"]["spec"]["selector"]
+        self.assertFalse(selector.items() <= pod["metadata"]["labels"].items())
+
     def test_probes_ask_a_port_that_the_container_has(self):
         (container,) = self.set["template"]["spec"]["containers"]
         ports = {port["name"]: port["containerPort"] for port in container["ports"]}
@@ -221,6 +248,16 @@ class SecuredKubernetesTest(SecuredTest):
                   "mv ca.pem ca.crt")
         self.assertEqual(certificate["usages"], ["digital signature", "server auth", "client auth"])
         self.assert_starts_every_node("kubernetes-tls")
+
+    def test_a_backup_is_made_by_a_client_that_cannot_change_the_cluster(self) -> None:
+        file = yaml.safe_load((DEPLOY / "kubernetes-tls/cluster.yaml").read_text())
+        patch = yaml.safe_load((DEPLOY / "kubernetes-tls/backup.yaml").read_text())
+        pod = patch["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+        (uri,) = self.certificate_of(pod)["uris"]
+        self.assertTrue(uri.startswith(f"kvd://{file['cluster']['name']}/client/"))
+        variables = {each["name"]: each["value"] for each in pod["containers"][0]["env"]}
+        self.assertEqual(variables, {"KVCTL_CERT": file["tls"]["cert_file"],
+                                     "KVCTL_KEY": file["tls"]["key_file"]})
 
     def test_a_client_is_somebody_of_the_cluster_and_dials_a_name_that_nodes_can_prove(self):
         file = yaml.safe_load((DEPLOY / "kubernetes-tls/cluster.yaml").read_text())

@@ -253,3 +253,43 @@ tests:
           - labels: 'ALERTS{alertname="KvdElections", alertstate="firing", severity="warning", cluster="c"}'
             value: 1
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 50m, exp_samples: [] }
+
+  - name: a night without a backup, by timer or by CronJob; the newest backup of a cluster counts
+    interval: 5m
+    input_series:
+      - { series: 'kvd_backup_last_success_timestamp_seconds{cluster="c", instance="m1"}', values: "0x400 120000x20" }
+      - { series: 'kvd_backup_last_success_timestamp_seconds{cluster="d", instance="m1"}', values: "0x420" }
+      - { series: 'kvd_backup_last_success_timestamp_seconds{cluster="d", instance="m2"}', values: "0x287 86400x132" }
+      - { series: 'kube_cronjob_status_last_successful_time{cluster="e", cronjob="kvd-backup"}', values: "0x400 120000x20" }
+      - { series: 'kube_cronjob_status_last_successful_time{cluster="f", cronjob="other"}', values: "0x420" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 29h, exp_samples: [] }
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 31h
+        exp_samples:
+          - labels: 'ALERTS{alertname="KvdBackupTooOld", alertstate="firing", severity="warning", cluster="c"}'
+            value: 1
+          - labels: 'ALERTS{alertname="KvdBackupTooOld", alertstate="firing", severity="warning", cluster="e"}'
+            value: 1
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 34h, exp_samples: [] }
+
+  - name: a cluster whose backup never succeeded, or is not reported any more; a new one has a night's time
+    interval: 5m
+    input_series:
+      - { series: 'up{job="kvd", cluster="never", instance="n1"}', values: "1x400" }
+      - { series: 'kube_cronjob_status_last_successful_time{cluster="never", cronjob="other"}', values: "0+300x400" }
+      - { series: 'up{job="kvd", cluster="lost", instance="n1"}', values: "1x400" }
+      - { series: 'kvd_backup_last_success_timestamp_seconds{cluster="lost", instance="m1"}', values: "0 0" }
+      - { series: 'up{job="kvd", cluster="timer", instance="n1"}', values: "1x400" }
+      - { series: 'kvd_backup_last_success_timestamp_seconds{cluster="timer", instance="m1"}', values: "_x288 86400x112" }
+      - { series: 'up{job="kvd", instance="kvd-0"}', values: "1x400" }
+      - { series: 'kube_cronjob_status_last_successful_time{cronjob="kvd-backup"}', values: "_x288 86400x112" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 29h, exp_samples: [] }
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 31h
+        exp_samples:
+          - labels: 'ALERTS{alertname="KvdBackupMissing", alertstate="firing", severity="warning", cluster="never"}'
+            value: 1
+          - labels: 'ALERTS{alertname="KvdBackupMissing", alertstate="firing", severity="warning", cluster="lost"}'
+            value: 1

@@ -1,0 +1,21 @@
+# Where the nightly backup finds its certificate.
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: kvd-backup
+  namespace: kvd
+spec:
+  jobTemplate:
+    spec:
+      template:
+        spec:
+          containers:
+            - name: kvctl
+              env:
+                - { name: KVCTL_CERT, value: /etc/kvd-tls/tls.crt }
+                - { name: KVCTL_KEY, value: /etc/kvd-tls/tls.key }
+              volumeMounts:
+                - { name: tls, mountPath: /etc/kvd-tls, readOnly: true }
+          volumes:
+            - name: tls
+              secret: { secretName: kvd-backup, defaultMode: 288 }
