@@ -33,6 +33,16 @@ void WriteWholeFile(const std::filesystem::path& path, std::string_view bytes) {
   KVD_CHECK(file.flush().good(), "write " + path.string());
 }
 
+uint64_t BytesBelow(const std::filesystem::path& folder) {
+  uint64_t sum = 0;
+  std::error_code error;
+  for (const auto& file : std::filesystem::recursive_directory_iterator(folder, error)) {
+    const uint64_t bytes = file.file_size(error);
+    if (!error) sum += bytes;
+  }
+  return sum;
+}
+
 std::string WhyOneUser() {
   return geteuid() == 0 ? "" : "this is not root, who alone makes files for others";
 }
