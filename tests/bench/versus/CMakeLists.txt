@@ -20,8 +20,8 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 
 add_executable(versus
-  main.cc comparison.cc echo.cc etcd.cc expiry.cc figure.cc findings.cc itself.cc kvd_trio.cc load.cc
-  plot.cc redis.cc redis_cluster.cc redis_load.cc redis_server.cc scans.cc)
+  main.cc backup.cc comparison.cc echo.cc etcd.cc expiry.cc figure.cc filled_stores.cc findings.cc
+  itself.cc kvd_trio.cc load.cc plot.cc redis.cc redis_cluster.cc redis_load.cc redis_server.cc scans.cc)
 target_link_libraries(versus PRIVATE
   kvd_etcd_proto kvd_proto kvd_test_support kvd::client kvd::common kvd::load CLI11::CLI11 fmt::fmt
   GTest::gtest nlohmann_json::nlohmann_json PkgConfig::HIREDIS absl::synchronization kvd_options)
@@ -30,4 +30,4 @@ if(NOT KVD_SANITIZE)
   find_library(KVD_TCMALLOC tcmalloc_minimal REQUIRED)
   target_link_libraries(versus PRIVATE ${KVD_TCMALLOC})
 endif()
-add_dependencies(versus kvd)
+add_dependencies(versus kvd kvctl)

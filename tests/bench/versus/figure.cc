@@ -50,6 +50,10 @@ Standing Typical(std::vector<Standing> rounds) {
 
 }  // namespace
 
+double SecondsSince(std::chrono::steady_clock::time_point time) {
+  return std::chrono::duration<double>(std::chrono::steady_clock::now() - time).count();
+}
+
 double CpuSeconds(const std::vector<pid_t>& pids) {
   double all = 0;
   for (const pid_t pid : pids) all += SecondsOf(pid);

@@ -4,6 +4,7 @@
 
 #include <sys/types.h>
 
+#include <chrono>
 #include <functional>
 #include <string>
 #include <vector>
@@ -17,6 +18,8 @@ struct Contestant {
   std::function<LoadResult()> run;
   std::vector<pid_t> servers;  // Whose CPU is counted.
 };
+
+[[nodiscard]] double SecondsSince(std::chrono::steady_clock::time_point time);
 
 // Seconds of CPU that these processes have used.
 [[nodiscard]] double CpuSeconds(const std::vector<pid_t>& pids);

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
+#include "tests/bench/versus/backup.h"
 #include "tests/bench/versus/comparison.h"
 #include "tests/bench/versus/echo.h"
 #include "tests/bench/versus/expiry.h"
@@ -37,6 +38,7 @@ struct Options {
   std::vector<uint64_t> expiring;
   std::vector<uint64_t> tombstones;
   std::vector<uint64_t> scans;
+  std::vector<uint64_t> backup;
 
   std::string from;
   std::string json;
@@ -59,6 +61,7 @@ void AddTo(CLI::App& app, Options& options) {
   add_sizes("--expiring", options.expiring, "Only gets while so many keys expire in one second");
   add_sizes("--tombstones", options.tombstones, "Only gets while so many deleted keys are scanned");
   add_sizes("--scans", options.scans, "Only scans beside etcd and Redis, over so many keys");
+  add_sizes("--backup", options.backup, "Only backup and restore of so many keys of 1 KB");
   app.add_option("--json", options.json, "Write figures and ratios to this file");
   app.add_option("--table", options.table, "Write the main figures to this file, in Markdown");
   app.add_option("--plot", options.plot, "Draw throughput and p99 to this file, a PNG");
@@ -87,6 +90,7 @@ Findings MeasureAll(const Options& options) {
   for (const uint64_t keys : options.tombstones)
     MeasureTombstoneScans(options.plan, keys, findings);
   for (const uint64_t keys : options.scans) CompareScans(options.plan, keys, findings);
+  for (const uint64_t keys : options.backup) CompareBackups(options.plan, keys, findings);
   const bool all = !options.shards && !options.keys && findings.itself.empty();
   if (all) findings = Compare(options.plan);
   if (options.shards || (all && !options.quick)) CompareShards(options.plan, findings);
