@@ -10,6 +10,7 @@ tests/package/newcomer.py does what needs the package and systemd.
 import contextlib
 import os
 import re
+import shlex
 import shutil
 import signal
 import subprocess
@@ -19,16 +20,21 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import yaml
 from manual import procedures
 
+DEPLOY = Path(__file__).resolve().parents[2] / "deploy"
 KVCTL, KVD = Path(sys.argv.pop()).resolve(), Path(sys.argv.pop()).resolve()
 PORTS = {"n1": 7400, "n2": 7410, "n3": 7420, "n4": 7430, "n5": 7440}
 MOVED = 7450
+TEXTFILES = "var/lib/prometheus/node-exporter"
 
 # Who waits for the lock of a data directory waits for the end of its kvd.
 SYSTEMCTL = """\
 #!/bin/bash
 set -euo pipefail
+[[ $* != "start kvd-backup" ]] || exec bash -eu "$ROOT/kvd-backup"
+[[ $* != "enable --now kvd-backup.timer" ]] || exit 0
 node="${*: -1}" && node="${node#kvd@}" && data="$ROOT/var/lib/kvd/$node"
 if [[ $* =~ ^(stop|restart|disable --now)" " && -e "$ROOT/run/$node" ]]; then
   kill "$(<"$ROOT/run/$node")" && flock "$data/LOCK" rm "$ROOT/run/$node"
@@ -41,18 +47,35 @@ fi
 """
 
 
+def backup_service() -> str:
+    """The settings and commands of kvd-backup.service, as a script."""
+    unit = (DEPLOY / "systemd/kvd-backup.service").read_text()
+    commands = re.findall(r"^ExecStart(?:Pre)?=\S*/bin/(.*)$", unit, re.MULTILINE)
+    return "\n".join(("set -a", (DEPLOY / "systemd/kvd-backup.default").read_text(), *commands))
+
+
+def backup_cron_job() -> str:
+    """Those of the CronJob."""
+    _, job = yaml.safe_load_all((DEPLOY / "kubernetes/backup.yaml").read_text())
+    (container,) = job["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"]
+    variables = [f"{each['name']}={each['value']}" for each in container["env"]]
+    return shlex.join(["env", *variables, *container["command"], *container["args"]])
+
+
 class OperationsTest(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.addCleanup(self.kill_all)
         self.root = Path(folder.name)
-        for name in ("bin", "run", "etc/kvd", "var/lib/kvd", "backup", "restore"):
+        for name in ("bin", "run", "etc/kvd", "var/lib/kvd", "var/lib/kvd-backup", TEXTFILES,
+                     "backup", "restore"):
             (self.root / name).mkdir(parents=True)
         (self.root / "bin/kvd").symlink_to(KVD)
         (self.root / "bin/kvctl").symlink_to(KVCTL)
         (self.root / "bin/systemctl").write_text(SYSTEMCTL)
         (self.root / "bin/systemctl").chmod(0o755)
+        (self.root / "kvd-backup").write_text(self.below_root(backup_service()))
         # An address of loopback that is nobody else's, so that ports are as usual.
         self.host = f"127.{os.getpid() // 250 % 250 + 1}.{os.getpid() % 250 + 1}.1"
         self.file = self.root / "etc/kvd/cluster.yaml"
@@ -72,10 +95,14 @@ class OperationsTest(unittest.TestCase):
             file.write(f'  - {{ name: {node}, address: "{self.host}:{port}",'
                        f' http_listen: "{self.host}:{port + 80}" }}\n')
 
+    def below_root(self, words: str) -> str:
+        return re.sub(r"(?<=[\s=])/(?=(var/lib|var/backups|etc/kvd|backup|restore)/)",
+                      f"{self.root}/", words)
+
     def type(self, words: str, node: str = "n1", code: int = 0) -> str:
         """As on the machine of `node`; ends with `code`."""
         words = re.sub(r"\bn1\b", node, words) if node != "n1" else words
-        words = re.sub(r"(?<=\s)/(?=(var/lib/kvd|etc/kvd|backup|restore)/)", f"{self.root}/", words)
+        words = self.below_root(words)
         environment = {"PATH": f"{self.root}/bin:{os.environ['PATH']}", "ROOT": str(self.root),
                        "HOME": str(self.root)}
         ran = subprocess.run(["bash", "-euc", words], env=environment, check=False, text=True,
@@ -90,9 +117,7 @@ class OperationsTest(unittest.TestCase):
     def await_end_of(self, node: str) -> None:
         self.type(f"timeout 60 flock {self.root}/var/lib/kvd/{node}/LOCK true")
 
-    def test_each_procedure_does_what_the_page_says(self):
-        page = procedures("deploy/operations.md")
-        founders = ["n1", "n2", "n3"]
+    def found(self, page: dict[str, list[str]], founders: list[str]) -> None:
         for node in founders:
             self.list_in_file(node)
         _, start, save_addresses, await_cluster = page["Found a cluster"]
@@ -100,7 +125,57 @@ class OperationsTest(unittest.TestCase):
             self.type(start, node)
         addresses = ",".join(f"{self.host}:{port}" for port in (*PORTS.values(), MOVED))
         self.type(re.sub(r"(?<=-e )\S+", addresses, save_addresses))
-        self.type(await_cluster)
+        self.type(await_cluster.replace("--nodes 3", f"--nodes {len(founders)}"))
+
+    def test_the_nightly_backup_is_restored_as_the_page_says(self) -> None:
+        page = procedures("deploy/operations.md")
+        without_nodes = self.file.read_text()
+        self.found(page, ["n1"])
+        self.type("kvctl put user:7 alice; kvctl put greeting hello")
+        self.type(page["Back up"][0].replace("-o kvd -g kvd", ""))
+        self.assert_reports_a_backup(keys=2)
+
+        check, restore, restore_some = page["Restore"]
+        self.type("kvctl put user:7 wrong; kvctl put greeting newer")
+        self.type(restore_some)
+        self.assertEqual(self.type("kvctl get user:7; kvctl get greeting"), "alicenewer")
+
+        self.type(page["Found a cluster"][0])
+        (setting,) = re.findall(r"cluster\.(first_index: \d+)", self.type(check))
+        self.file.write_text(without_nodes.replace("partitions: 16", f"partitions: 32, {setting}"))
+        self.found(page, ["n1", "n2", "n3"])
+        self.assertNotIn("first_index", self.type(restore))
+        self.assertEqual(self.type("kvctl get user:7; kvctl get greeting"), "alicehello")
+
+    def assert_reports_a_backup(self, keys: int) -> None:
+        (file,) = (self.root / TEXTFILES).glob("*.prom")
+        self.assertTrue(file.stat().st_mode & 0o004, "node_exporter is another user")
+        reported = dict(re.findall(r"^(\w+) (\S+)$", file.read_text(), re.MULTILINE))
+        explained = re.findall(r"\| `(kvd_backup_\w+)`", (DEPLOY / "metrics.md").read_text())
+        self.assertCountEqual(reported, explained)
+        self.assertEqual(float(reported["kvd_backup_keys"]), keys)
+        self.assertAlmostEqual(float(reported["kvd_backup_last_success_timestamp_seconds"]),
+                               file.stat().st_mtime, delta=3600)
+
+    def test_the_service_reports_no_success_while_a_backup_is_damaged(self) -> None:
+        self.found(procedures("deploy/operations.md"), ["n1"])
+        self.type("kvctl put greeting hello; systemctl start kvd-backup")
+        metrics = self.root / "var/lib/kvd-backup/kvd-backup.prom"
+        reported = metrics.read_text()
+        self.type("truncate -s 9 /var/backups/kvd/pieces/*; kvctl del greeting")
+        self.type("systemctl start kvd-backup", code=11)
+        self.assertEqual(metrics.read_text(), reported)
+
+    def test_the_cron_job_keeps_the_backups_of_a_week(self) -> None:
+        self.found(procedures("deploy/operations.md"), ["n1"])
+        for _ in range(8):
+            self.type(backup_cron_job())
+        self.assertEqual(self.type("kvctl backup list /backup/kvd -o json").count("\n"), 7)
+
+    def test_each_other_procedure_does_what_the_page_says(self) -> None:
+        page = procedures("deploy/operations.md")
+        founders = ["n1", "n2", "n3"]
+        self.found(page, founders)
         self.type("kvctl put greeting old")
 
         self.list_in_file("n4")
@@ -109,7 +184,7 @@ class OperationsTest(unittest.TestCase):
         self.type(page["Restart"][0])
 
         nodes = [*founders, "n4"]
-        self.restore_a_backup(page, nodes)
+        self.recover_from_copies(page, nodes)
 
         file = self.file.read_text()
         self.assertIn("id:", file)
@@ -127,11 +202,12 @@ class OperationsTest(unittest.TestCase):
         self.assertCountEqual(left, ["n2", "n3", "n5"])
         self.assertEqual(self.type("kvctl get greeting"), "hello")
 
-    def restore_a_backup(self, page: dict[str, list[str]], nodes: list[str]) -> None:
-        self.type(page["Back up"][0])  # Last week's.
+    def recover_from_copies(self, page: dict[str, list[str]], nodes: list[str]) -> None:
+        (copy,) = page["Copy the data directories"]
+        self.type(copy)  # Last week's.
         self.type("kvctl put greeting hello")
         for node in nodes:
-            self.type(page["Back up"][0], node)
+            self.type(copy, node)
         self.type("kvctl put greeting 'written since'")
 
         for node in nodes:

@@ -4,8 +4,9 @@
   PYTHONPATH=tests/support tests/package/newcomer.py PACKAGE.deb LIBRARY.deb [--tls]
 
 By the commands of deploy/operations.md: installs it, tries one node, founds a cluster of three,
-lets a fourth node join and leave, and restarts one. Then removes and purges the package. Then, on
-another fresh Debian, installs the library, and builds and runs the program of client/README.md.
+lets a fourth node join and leave, restarts one, and sets up the nightly backup. Then removes and
+purges the package. Then, on another fresh Debian, installs the library, and builds and runs the
+program of client/README.md.
 
 Needs root, debootstrap, systemd-nspawn and apt's mirror. The Debian is made below build/newcomer
 the first time, and copied from there. It boots with a network of its own: no port is anybody
@@ -143,7 +144,7 @@ class Machine:
         print(ran.stdout, end="", flush=True)
         if ran.returncode != 0:
             subprocess.run(["nsenter", "-at", self.init, "journalctl", "--no-pager", "-n", "100",
-                            "-u", "kvd@*"], check=False)
+                            "-u", "kvd*"], check=False)
             sys.exit(f"newcomer: {line}: ended with {ran.returncode}")
         return ran.stdout
 
@@ -168,7 +169,8 @@ def make_certificates(machine: Machine) -> None:
     nodes = "".join(f"issue node n{i} IP:127.0.0.1\n" for i in range(1, 5))
     folder = ROOT / "etc/kvd/tls"
     folder.mkdir()
-    run("sh", "-euc", f"{commands}\n{nodes}issue admin alice", cwd=folder, stderr=subprocess.STDOUT)
+    run("sh", "-euc", f"{commands}\n{nodes}issue admin alice\nissue client backup", cwd=folder,
+        stderr=subprocess.STDOUT)
     machine.type("chgrp kvd /etc/kvd/tls/*.key && chmod 640 /etc/kvd/tls/*.key")
     machine.environment = [f"KVCTL_{name}=/etc/kvd/tls/{file}" for name, file in
                            (("CACERT", "ca.pem"), ("CERT", "alice.pem"), ("KEY", "alice.key"))]
@@ -204,6 +206,22 @@ def use(machine: Machine, page: dict[str, list[str]], tls: bool) -> None:
     say("kvctl status")
 
 
+def back_up(machine: Machine, page: dict[str, list[str]], tls: bool) -> None:
+    say = machine.type
+    check(say("systemctl show -P UnitFileState kvd-backup.timer") == "disabled\n",
+          "the package enables no backup")
+    if tls:
+        say("sed -i 's/^# KVCTL_/KVCTL_/' /etc/default/kvd-backup")
+    textfiles = "/var/lib/prometheus/node-exporter"
+    say(f"mkdir -p {textfiles} && kvctl put user:7 alice")
+    say(page["Back up"][0])
+    check("kvd_backup_keys 2" in say(f"setpriv --reuid nobody cat {textfiles}/*.prom"),
+          "another user reads the metrics of the backup")
+    say("kvctl del user:7")
+    say(page["Restore"][2])
+    check(say("kvctl get user:7") == "alice", "what was deleted is back")
+
+
 def remove(machine: Machine) -> None:
     machine.type("apt-get -qqy remove kvd")
     check((ROOT / "etc/kvd/cluster.yaml").exists(), "removing keeps the configuration")
@@ -211,7 +229,8 @@ def remove(machine: Machine) -> None:
     check(not (ROOT / "etc/kvd/cluster.yaml").exists(), "purging removes the configuration")
     check("/var/lib/kvd still has the data" in said, "purging says which data it leaves")
     check((ROOT / "var/lib/kvd/n2").exists(), "purging leaves the data")
-    check(not list(ROOT.glob("etc/systemd/system/*/kvd@*")), "no unit is enabled any more")
+    check("/var/backups/kvd still has backups" in said, "purging leaves the backups")
+    check(not list(ROOT.glob("etc/systemd/system/*/kvd*")), "no unit is enabled any more")
 
 
 # ---- A program of theirs
@@ -256,6 +275,7 @@ def main() -> None:
     machine = Machine()
     try:
         use(machine, page, arguments.tls)
+        back_up(machine, page, arguments.tls)
         remove(machine)
     finally:
         machine.stop()
