@@ -14,6 +14,10 @@ namespace {
 // What a record in memory costs beside its bytes, about.
 constexpr uint64_t kOverhead = 128;
 
+// A partition is handed on after so many removals from its expiry index. Expired keys are rarely
+// written again, so keeping their deletions saves nothing and makes one long pause of many short.
+constexpr uint64_t kMaxRemovedDue = 64;
+
 uint64_t SizeOf(const std::optional<StoredValue>& value) {
   return kOverhead + (value ? value->value.size() : 0);
 }
@@ -68,6 +72,9 @@ class WriteBackStore::ChangeBuffer {
   }
   void operator()(StoreBatch::SetDue& set) {
     Keep(Of(set.partition), &Kept::due, {set.generation, std::move(set.entry)}, set.present);
+    if (!set.present && ++Of(set.partition).removed_due == kMaxRemovedDue) {
+      clearing_.push_back(set.partition);
+    }
   }
   void operator()(StoreBatch::SetApplied& applied) {
     Of(applied.partition).applied = std::move(applied.record);
@@ -78,6 +85,8 @@ class WriteBackStore::ChangeBuffer {
   void operator()(const StoreBatch::DropPartition& /*drop*/) const {
     KVD_CHECK(false, "is for the store behind");
   }
+
+  [[nodiscard]] const std::vector<PartitionId>& clearing() const { return clearing_; }
 
  private:
   // A batch names one partition after the other.
@@ -102,6 +111,7 @@ class WriteBackStore::ChangeBuffer {
   std::map<PartitionId, Kept>& kept_;
   uint64_t& bytes_;
   std::pair<const PartitionId, Kept>* last_ = nullptr;
+  std::vector<PartitionId> clearing_;  // That have reached kMaxRemovedDue.
 };
 
 void WriteBackStore::CountPuts(const StoreBatch& batch) {
@@ -125,7 +135,11 @@ Status WriteBackStore::Write(StoreBatch batch) {
     return behind_.Write(std::move(batch));
   }
   ChangeBuffer buffer(kept_, bytes_);
-  for (StoreBatch::Change& change : batch.changes()) std::visit(buffer, change);
+  {
+    const absl::MutexLock no_peeks(&peek_mu_);
+    for (StoreBatch::Change& change : batch.changes()) std::visit(buffer, change);
+  }
+  for (const PartitionId partition : buffer.clearing()) KVD_RETURN_IF_ERROR(HandOn(partition));
   return MakeRoom();
 }
 
@@ -143,9 +157,21 @@ Status WriteBackStore::MakeRoom() {
 Status WriteBackStore::HandOn(PartitionId partition) const {
   const auto found = kept_.find(partition);
   if (found == kept_.end()) return OkStatus();
-  Kept kept = std::move(found->second);
-  kept_.erase(found);
+  Kept kept;
+  {
+    const absl::MutexLock no_peeks(&peek_mu_);
+    kept = std::move(found->second);
+    kept_.erase(found);
+    handing_on_ = partition;
+  }
   bytes_ -= kept.bytes;
+  KVD_RETURN_IF_ERROR(behind_.Write(BatchOf(partition, std::move(kept))));
+  const absl::MutexLock no_peeks(&peek_mu_);
+  handing_on_.reset();
+  return OkStatus();
+}
+
+StoreBatch WriteBackStore::BatchOf(PartitionId partition, Kept kept) {
   StoreBatch batch;
   // In order: the store behind then finds each place from the one before.
   std::vector<decltype(kept.values)::value_type*> values;
@@ -172,7 +198,7 @@ Status WriteBackStore::HandOn(PartitionId partition) const {
     batch.Add(StoreBatch::SetDue{partition, entry.first, entry.second, present});
   }
   if (kept.applied) batch.Add(StoreBatch::SetApplied{partition, *std::move(kept.applied)});
-  return behind_.Write(std::move(batch));
+  return batch;
 }
 
 Status WriteBackStore::HandOnAll() const {
@@ -217,14 +243,14 @@ StatusOr<std::optional<StoredHead>> WriteBackStore::Head(PartitionId partition,
   return behind_.Head(partition, generation, key);
 }
 
-// Whoever has the lock may be handing on, and wait for the disk.
 std::optional<KnownValue> WriteBackStore::Peek(PartitionId partition, Generation generation,
                                                std::string_view key) const {
-  if (!mu_.ReaderTryLock()) return std::nullopt;
+  if (!peek_mu_.ReaderTryLock()) return std::nullopt;
+  const bool is_in_neither = handing_on_ == partition;
   std::optional<KnownValue> known;
   if (const auto* kept = FindKept(partition, generation, key)) known = KnownValue{*kept};
-  mu_.ReaderUnlock();
-  if (known) return known;
+  peek_mu_.ReaderUnlock();
+  if (known || is_in_neither) return known;
   return behind_.Peek(partition, generation, key);
 }
 

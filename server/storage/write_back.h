@@ -90,14 +90,15 @@ class WriteBackStore final : public Store {
     std::map<std::pair<Generation, DueKey>, bool> due;  // Whether the entry is present.
     std::optional<AppliedRecord> applied;
     uint64_t bytes = 0;
+    uint64_t removed_due = 0;  // Removals from the index.
   };
   class ChangeBuffer;
 
-  // nullptr: nothing of the key is kept here.
+  // nullptr: nothing of the key is kept here. REQUIRES: one of the two locks is held.
   [[nodiscard]] const std::optional<StoredValue>* FindKept(PartitionId partition,
                                                            Generation generation,
-                                                           std::string_view key) const
-      ABSL_SHARED_LOCKS_REQUIRED(mu_);
+                                                           std::string_view key) const;
+  [[nodiscard]] static StoreBatch BatchOf(PartitionId partition, Kept kept);
   [[nodiscard]] Status HandOn(PartitionId partition) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   [[nodiscard]] Status HandOnAll() const ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] Status MakeRoom() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -106,8 +107,10 @@ class WriteBackStore final : public Store {
   Store& behind_;
   const uint64_t max_bytes_;
   std::atomic<uint64_t> put_bytes_ = 0;
-  mutable absl::Mutex mu_;
-  mutable std::map<PartitionId, Kept> kept_ ABSL_GUARDED_BY(mu_);
+  mutable absl::Mutex mu_;  // Held while a partition is handed on, which may wait for the disk.
+  mutable absl::Mutex peek_mu_ ABSL_ACQUIRED_AFTER(mu_);  // Never held that long.
+  mutable std::map<PartitionId, Kept> kept_;  // Changed under both locks, read under either.
+  mutable std::optional<PartitionId> handing_on_ ABSL_GUARDED_BY(peek_mu_);
   mutable uint64_t bytes_ ABSL_GUARDED_BY(mu_) = 0;
   PartitionId last_ ABSL_GUARDED_BY(mu_);  // Who made room last: the next one is next.
 };

@@ -25,6 +25,7 @@ namespace kvd::storage {
 namespace {
 
 constexpr double kFilterBitsPerKey = 10;
+constexpr double kMemtableFilterShare = 0.02;
 
 // Adds each kind of change to a batch.
 class BatchBuilder {
@@ -309,6 +310,9 @@ rocksdb::Options StoreOptions(const RocksStoreOptions& options) {
   rocks.level0_stop_writes_trigger = std::numeric_limits<int>::max();
   rocks.max_bytes_for_level_base = options.sizing.level_bytes;
   rocks.target_file_size_base = options.sizing.file_bytes;
+  // Most lookups miss the memtable. A filter spares them the search.
+  rocks.memtable_whole_key_filtering = true;
+  rocks.memtable_prefix_bloom_size_ratio = kMemtableFilterShare;
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = rocksdb::NewLRUCache(options.block_cache_bytes);
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kFilterBitsPerKey));

@@ -6,6 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -30,6 +31,16 @@ StoreBatch PutOf(PartitionId partition, const std::string& key, Index index, siz
   return batch;
 }
 
+class WatchedStore : public MemoryStore {
+ public:
+  [[nodiscard]] Status Write(StoreBatch batch) override {
+    if (before_write) std::exchange(before_write, nullptr)();
+    return MemoryStore::Write(std::move(batch));
+  }
+
+  std::function<void()> before_write;
+};
+
 class WriteBackTest : public ::testing::Test {
  protected:
   // How far the store behind has a partition; 0: not at all.
@@ -44,7 +55,7 @@ class WriteBackTest : public ::testing::Test {
     ASSERT_TRUE(store_.Write(PutOf(PartitionId{partition}, key, index, bytes)).ok());
   }
 
-  MemoryStore behind_;
+  WatchedStore behind_;
   WriteBackStore store_{behind_, 4000};
 };
 
@@ -102,6 +113,29 @@ TEST_F(WriteBackTest, RoomIsMadeByOnePartitionAfterTheOther) {
   Put(1, "b", 2, 1000);
   EXPECT_EQ(Behind(2), 1U);
   EXPECT_EQ(Behind(1), 1U) << "its turn comes last";
+}
+
+TEST_F(WriteBackTest, OnlyThePartitionThatIsHandedOnCannotBePeekedAt) {
+  Put(1, "a", 1);
+  Put(2, "a", 1);
+  const auto is_known = [this](uint32_t partition) {
+    return store_.Peek(PartitionId{partition}, 1, "a").has_value();
+  };
+  std::pair<bool, bool> meanwhile;
+  behind_.before_write = [&] { meanwhile = {is_known(1), is_known(2)}; };
+  ASSERT_TRUE(store_.Flush().ok());
+  EXPECT_EQ(meanwhile, std::pair(false, true));
+  EXPECT_TRUE(is_known(1) && is_known(2));
+}
+
+TEST_F(WriteBackTest, DeletionsOfExpiredKeysDoNotPileUp) {
+  WriteBackStore roomy(behind_, 1U << 20U);
+  for (Index index = 1; index <= 100; ++index) {
+    StoreBatch batch = PutOf(PartitionId{1}, "a", index);
+    batch.Add(StoreBatch::SetDue{PartitionId{1}, 1, {.due = index, .key = "b"}, false});
+    ASSERT_TRUE(roomy.Write(std::move(batch)).ok());
+  }
+  EXPECT_EQ(Behind(1), 64U);
 }
 
 TEST_F(WriteBackTest, WhatIsWrittenAgainTakesNoMoreRoom) {
