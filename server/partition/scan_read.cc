@@ -42,6 +42,7 @@ class PageReader {
   }
 
   Status Read(const storage::RangeReader& reader, const ScanSource& source) {
+    pace_.between_steps();
     KVD_ASSIGN_OR_RETURN(const storage::AppliedRecord applied, reader.Applied());
     if (applied.index < source.applied) return OkStatus();
     partitions_.push_back(source.partition);
@@ -63,6 +64,7 @@ class PageReader {
  private:
   // Ends the page before the record if the time is up.
   void Step(const storage::RangeRecord& record) {
+    pace_.between_steps();
     if (steps_ >= pace_.min_steps) {
       steps_ = 0;
       if (pace_.is_late()) page_.CutAt(record.key);

@@ -32,7 +32,8 @@ struct ScanSource {
 // on. A step is a record, 16 KiB of a value, or a run of deleted keys.
 struct ScanPace {
   std::function<bool()> is_late = [] { return false; };
-  uint64_t min_steps = 16;  // At least 1.
+  uint64_t min_steps = 16;                      // At least 1.
+  std::function<void()> between_steps = [] {};  // Called with no lock held.
 };
 
 struct ScanRead {

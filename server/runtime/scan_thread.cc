@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "server/runtime/thread_name.h"
+#include "server/runtime/yielder.h"
 
 namespace kvd::runtime {
 
@@ -30,8 +31,10 @@ StatusOr<partition::ScanRead> ScanThread::Read(const node::ScanJob& job) {
   const Instant begun = clock_.Now();
   if (begun >= job.deadline) return partition::ScanRead();
   const Instant late = begun + std::min(kTimePerPage, (job.deadline - begun) / 2);
-  return snapshots_.Read(job.query, job.sources, {.is_late = [&] { return clock_.Now() >= late; }},
-                         begun);
+  Yielder yielder(clock_);
+  const partition::ScanPace pace{.is_late = [&] { return clock_.Now() >= late; },
+                                 .between_steps = [&] { yielder.YieldIfDue(); }};
+  return snapshots_.Read(job.query, job.sources, pace, begun);
 }
 
 }  // namespace kvd::runtime

@@ -1,0 +1,45 @@
+// Lets long work in the background offer its core to other threads.
+//
+// Under SCHED_BATCH a thread that is woken waits until the running one sleeps or its time slice
+// ends, which takes milliseconds. A request passes several threads, and would wait that long for
+// each. A lower priority does not shorten the slice, and SCHED_IDLE would starve the work.
+//
+// Threading: confined to the thread that works.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <thread>
+#include <utility>
+
+#include "common/clock.h"
+
+namespace kvd::runtime {
+
+class Yielder {
+ public:
+  static constexpr Duration kMinSlice = std::chrono::microseconds(50);
+
+  // On a busy machine the work gives away at most so many times the time that it uses.
+  static constexpr int kMaxGiven = 3;
+
+  explicit Yielder(const Clock& clock, std::function<void()> yield = std::this_thread::yield)
+      : clock_(clock), yield_(std::move(yield)), yield_at_(clock.Now() + kMinSlice) {}
+
+  // Call it between small steps, with no lock held.
+  void YieldIfDue() {
+    const Instant before = clock_.Now();
+    if (before < yield_at_) return;
+    yield_();
+    const Instant after = clock_.Now();
+    yield_at_ = after + std::max(kMinSlice, (after - before) / kMaxGiven);
+  }
+
+ private:
+  const Clock& clock_;
+  const std::function<void()> yield_;
+  Instant yield_at_;
+};
+
+}  // namespace kvd::runtime
