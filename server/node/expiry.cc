@@ -21,11 +21,14 @@ using partition::Lifetime;
 constexpr Duration kSweepEvery = std::chrono::milliseconds(500);
 constexpr Duration kSweepAfterError = std::chrono::minutes(1);
 
+// A partition with a backlog gets so many sweeps in a row, because its blocks are then cached.
+constexpr int kSweepsPerTurn = 64;
+
 // Followers sweep so much later, when the owner has left little for them to look at.
 constexpr uint64_t kFollowerLagMs = 2000;
 
-// Clearing up takes one part in so many of the applier's time.
-constexpr int kShareOfApplier = 4;
+// Entries that wait longer than this for their sweep are a backlog.
+constexpr uint64_t kBacklogMs = 1000;
 
 // Clocks that are closer than this agree well enough for a TTL. The least allows for the time that
 // a heartbeat takes.
@@ -161,13 +164,14 @@ bool Expiry::OnApplied(const partition::Applied& applied) {
     state.anchored = context_.now;
   }
   expired_ += applied.expired;
+  pace_.OnFiled(applied.filed);
   SetDue(state, applied.next_due);
   const auto ends = [&](Proposal& proposal) {
     if (proposal.term == 0 || proposal.index > applied.outcomes.back().index) return false;
     proposal = {};
     return true;
   };
-  if (ends(state.clearing)) find_at_ = std::min(find_at_, state.sweep_from);
+  if (ends(state.clearing)) GoOn(applied.partition, state);
   return ends(state.catching_up);
 }
 
@@ -181,15 +185,27 @@ void Expiry::SetDue(State& state, UnixMillis due) {
   if (due != kNothingDue) find_at_ = std::min(find_at_, context_.now + kSweepEvery);
 }
 
+// After a sweep, and after the entry that it has led to.
+void Expiry::GoOn(PartitionId partition, const State& state) {
+  if (state.sweeps_left > 0) due_.push_back(partition);
+  find_at_ = std::min(find_at_, state.sweep_from);
+}
+
 void Expiry::FindDue() {
   find_at_ = Instant::max();
-  for (const auto& [partition, state] : partitions_) {
+  bool has_backlog = false;
+  for (auto& [partition, state] : partitions_) {
     if (state.next_due == kNothingDue) continue;
     find_at_ = context_.now + kSweepEvery;
+    const UnixMillis due = state.next_due + (Owns(partition) ? 0 : kFollowerLagMs);
+    const UnixMillis now = Now(partition);
+    if (state.next_due != 0 && due > now) continue;
+    has_backlog = has_backlog || due + kBacklogMs < now;
     if (context_.now < state.sweep_from || IsUnderway(partition, state.clearing)) continue;
-    const uint64_t lag = Owns(partition) ? 0 : kFollowerLagMs;
-    if (state.next_due == 0 || state.next_due + lag <= Now(partition)) due_.push_back(partition);
+    state.sweeps_left = kSweepsPerTurn;
+    due_.push_back(partition);
   }
+  if (!has_backlog) pace_.OnNoBacklog();
   std::ranges::stable_sort(due_, std::greater(),
                            [this](PartitionId one) { return partitions_.at(one).next_due; });
 }
@@ -215,10 +231,12 @@ Instant Expiry::NextWakeAt() const {
 void Expiry::OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took) {
   // Deleting keys costs a little less than finding them, and for each entry that a node proposes it
   // applies those of as many owners as there are replicas. All shards share one applier.
-  if (swept.ok() && !swept->expired.empty()) took *= context_.topology->replication;
+  const uint32_t sweeps =
+      swept.ok() && !swept->expired.empty() ? context_.topology->replication : 1;
+  const Duration period =
+      pace_.OnSwept(took, swept.ok() ? swept->visited : 0, sweeps, context_.now);
   const Instant began = std::exchange(sweeping_since_, std::nullopt).value_or(context_.now);
-  rest_until_ =
-      began + std::min<Duration>(took * kShareOfApplier * context_.shard.count, kSweepEvery);
+  rest_until_ = began + std::min<Duration>(period * context_.shard.count, kSweepEvery);
 
   const auto found = partitions_.find(partition);
   if (found == partitions_.end()) return;
@@ -235,10 +253,11 @@ void Expiry::OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Du
   }
   SetDue(state, swept->next_due);
   state.sweep_from = context_.now + (swept->has_more ? Duration::zero() : kSweepEvery / 2);
+  state.sweeps_left = swept->has_more ? state.sweeps_left - 1 : 0;
   if (!swept->expired.empty()) {
     state.clearing = Propose(partition, std::move(swept->expired));
   } else if (swept->has_more) {
-    find_at_ = context_.now;
+    GoOn(partition, state);
   }
 }
 

@@ -20,6 +20,7 @@
 #include "server/node/counts.h"
 #include "server/node/effects.h"
 #include "server/node/replicas.h"
+#include "server/node/sweep_pace.h"
 #include "server/partition/expiry_index.h"
 #include "server/partition/state_machines.h"
 
@@ -59,6 +60,9 @@ class Expiry {
   void OnInstalled(PartitionId partition);
   void OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took);
 
+  // An operation is executed here. Sweeps then leave more time to the next ones.
+  void OnRequest() { pace_.OnRequest(context_.now); }
+
   // Begins the next sweep, if it is time to.
   void Advance();
   [[nodiscard]] Instant NextWakeAt() const;
@@ -79,6 +83,7 @@ class Expiry {
     Instant anchored = {};  // and when it was applied.
     UnixMillis next_due = partition::kNothingDue;
     Instant sweep_from = Instant::min();
+    int sweeps_left = 0;  // Of its turn.
     Proposal catching_up = {};
     Proposal clearing = {};
   };
@@ -90,6 +95,7 @@ class Expiry {
   [[nodiscard]] Proposal Propose(PartitionId partition, std::vector<std::string> expired);
   void SetDue(State& state, UnixMillis due);
   void FindDue();
+  void GoOn(PartitionId partition, const State& state);
 
   const Context& context_;
   Effects& effects_;
@@ -99,6 +105,7 @@ class Expiry {
   std::vector<PartitionId> due_;             // To be swept, the oldest last.
   Instant find_at_ = Instant::max();         // More of them, once these are done.
   std::optional<Instant> sweeping_since_;    // One at a time.
+  SweepPace pace_;
   Instant rest_until_ = {};
   uint64_t expired_ = 0;
 };

@@ -72,6 +72,7 @@ struct ToResult {
 void RequestRouter::Execute(Ticket ticket, Instant now) {
   Request& request = *requests_.Find(ticket);
   request.owner = context_.self;
+  expiry_.OnRequest();
   if (request.is_write()) return ExecuteWrite(ticket, now);
   if (request.is_scan_part()) return LeaveToScans(ticket);
   if (const auto* asked = std::get_if<Administer>(&request.operation)) {

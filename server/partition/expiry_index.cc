@@ -77,6 +77,7 @@ StatusOr<Swept> ExpiryIndex::Sweep(const SweepJob& job, const storage::Store& st
   }
   first_ = seen < entries.size() ? std::min(first_left, entries[seen]) : first_left;
   swept.next_due = next_due();
+  swept.visited = seen;
   return swept;
 }
 

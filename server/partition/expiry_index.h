@@ -39,6 +39,7 @@ struct Swept {
   std::vector<std::string> expired = {};  // As many as one log entry should delete.
   bool has_more = false;                  // A limit ended the sweep.
   UnixMillis next_due = kNothingDue;      // See ExpiryIndex.
+  uint64_t visited = 0;                   // Entries.
 };
 
 // Where to file a key that ends at `end`, at the partition's time `time`. REQUIRES: time < end.

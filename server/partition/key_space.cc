@@ -49,6 +49,7 @@ void KeySpace::Refile(const std::string& key, const Before& before, UnixMillis e
   if (end == old_end) return;
   if (end != 0) {
     const bool is_exact = before.is_known && before.end() == 0 && end - time() <= kShortTtlMs;
+    ++counts_.filed;
     return index_.Add({.due = is_exact ? end : RoundedDue(end, time()), .key = key},
                       index_changes_);
   }

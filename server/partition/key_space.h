@@ -21,6 +21,7 @@ namespace kvd::partition {
 struct RunCounts {
   uint64_t expired = 0;        // Keys that were cleared up.
   uint64_t touched_bytes = 0;  // Of values that were written anew, and are not in the log.
+  uint64_t filed = 0;          // Entries added to the expiry index.
 };
 
 class KeySpace {

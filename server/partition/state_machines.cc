@@ -48,6 +48,7 @@ Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, st
     if (done.outcomes.empty()) done.outcomes.swap(outcomes);
     std::ranges::move(outcomes, std::back_inserter(done.outcomes));
     done.expired += applier.counts().expired;
+    done.filed += applier.counts().filed;
     done.touched_bytes += applier.counts().touched_bytes;
     pending.touched_bytes += applier.counts().touched_bytes;
     if (pending.touched_bytes >= Applier::kEnoughTouchedBytes) {

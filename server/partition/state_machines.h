@@ -39,6 +39,7 @@ struct Applied {
   UnixMillis next_due = kNothingDue;  // See ExpiryIndex.
   uint64_t expired = 0;               // See RunCounts.
   uint64_t touched_bytes = 0;
+  uint64_t filed = 0;
 };
 
 class StateMachines {

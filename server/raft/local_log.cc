@@ -9,8 +9,9 @@
 namespace kvd::raft {
 namespace {
 
-// An entry that costs more than what is saved by applying it with others.
-constexpr size_t kLargePayload = 1024;
+// An entry that costs more than what is saved by applying it with others. One that deletes many
+// short keys is such an entry.
+constexpr size_t kLargePayload = 512;
 
 Configuration DecodeOwn(const storage::LogEntry& entry) {
   StatusOr<Configuration> configuration = DecodeConfiguration(entry.payload);
