@@ -43,6 +43,14 @@ sigset_t WatchedSignals() {
   return signals;
 }
 
+// SIGCHLD then means that a node has ended, not that somebody tries a fault with SIGSTOP.
+void IgnorePausedChildren() {
+  struct sigaction action = {};
+  action.sa_handler = SIG_DFL;
+  action.sa_flags = SA_NOCLDSTOP;
+  sigaction(SIGCHLD, &action, nullptr);
+}
+
 // Where clients reach each node; --listen moves the first port.
 std::vector<std::string> Addresses(const NodeCommandLine& line) {
   const int first = line.overrides.listen ? line.overrides.listen->port : kFirstPort;
@@ -156,6 +164,7 @@ int RunDev(const NodeCommandLine& line, RunNode run) {
   }
   const std::vector<std::string> addresses = Addresses(line);
   WriteClusterFile(dir, addresses);
+  IgnorePausedChildren();
   const sigset_t watched = WatchedSignals();
   sigprocmask(SIG_BLOCK, &watched, nullptr);
   const std::vector<Node> nodes = SpawnAll(line, dir, run);

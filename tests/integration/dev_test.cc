@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <csignal>
+#include <cstring>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -14,6 +15,7 @@
 #include "tests/support/binaries.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
+#include "tests/support/files.h"
 
 namespace kvd::testing {
 namespace {
@@ -46,6 +48,28 @@ TEST_P(DevTest, ServesUntilInterruptedAndLeavesNothingBehind) {
 
 INSTANTIATE_TEST_SUITE_P(Nodes, DevTest, ::testing::Values(1, 3),
                          [](const auto& nodes) { return std::to_string(nodes.param); });
+
+TEST(DevTest, APausedNodeDoesNotEndTheOthers) {
+  const PortBlock ports(3);
+  const TempFolder tmp;
+  Process dev({.command = {KvdBinary(), "--dev", "--nodes", "3", "--listen", ports.first()},
+               .environment = {"TMPDIR=" + tmp.path().string()}});
+  ASSERT_TRUE(Eventually([&] {
+    return RunToEnd(KvctlCommand({"-e", ports.first(), "wait", "--ready", "--nodes", "3"})).code ==
+           0;
+  })) << dev.err();
+  const auto folder = std::filesystem::directory_iterator(tmp.path())->path();
+  const pid_t last = std::stoi(ReadWholeFile(folder / "n3/LOCK").substr(std::strlen("pid ")));
+  ASSERT_EQ(kill(last, SIGSTOP), 0);
+  const client::Client client = ClientAt(ports.first());
+  // Some of these keys need a new owner first.
+  for (int key = 0; key < 10 && !HasFailure(); ++key) {
+    EXPECT_TRUE(Eventually([&] { return client.Put(std::to_string(key), "v").ok(); }));
+  }
+  ASSERT_EQ(kill(last, SIGCONT), 0);
+  dev.Signal(SIGINT);
+  EXPECT_EQ(dev.Wait(kTimeout), 0) << dev.err();
+}
 
 TEST(DevTest, ATakenPortEndsItAndLeavesNothingBehind) {
   const PortBlock ports(1);
