@@ -92,6 +92,7 @@ class ScanClusterTest : public ::testing::Test {
   // Asks n1 and n3 in turn for pages, until `untouched_` has reached `goal` or the scan ends.
   void CheckPagesUpTo(int goal) {
     do {
+      ASSERT_TRUE(Eventually(2 * kTimeout, [this] { return churned_ >= untouched_; }));
       const v1::ScanResponse page = NextPage(++pages_ % 2 == 0 ? *n1_ : *n3_, request_);
       for (const auto& entry : page.entries()) {
         ASSERT_GT(entry.key(), last_key_);
@@ -110,19 +111,21 @@ class ScanClusterTest : public ::testing::Test {
   int pages_ = 0;
   std::string last_key_;
   std::atomic<int> untouched_ = 0;  // That the scan has returned.
+  std::atomic<int> churned_ = 0;    // The scan does not run ahead of this.
 };
 
 TEST_F(ScanClusterTest, UntouchedKeysComeOnceAndInOrderThroughAKillAndAJoin) {
   for (int first = 0; first < kKeys; first += kKeysPerWrite) {
     ASSERT_NO_FATAL_FAILURE(WriteKeys(first, kKeysPerWrite, "", /*deletes=*/false));
   }
-  // Other keys come and go just ahead of the scan, and at its pace.
+  // As many other keys come and go just ahead of the scan, and at its pace.
   const std::jthread churn([this](const std::stop_token& stop) {
-    while (!stop.stop_requested()) {
-      const int first = untouched_ + 2000;
-      WriteKeys(first, 200, "+", /*deletes=*/false);
-      WriteKeys(first, 100, "+", /*deletes=*/true);
+    for (int first = 0; first < kKeys && !stop.stop_requested(); first += 2000) {
+      WriteKeys(first, 2000, "+", /*deletes=*/false);
+      WriteKeys(first, 1000, "+", /*deletes=*/true);
+      churned_ = first + 2000;
       (void)Eventually([&] { return stop.stop_requested() || untouched_ >= first; });
+      WriteKeys(first + 1000, 1000, "+", /*deletes=*/true);
     }
   });
   ASSERT_NO_FATAL_FAILURE(CheckPagesUpTo(kKeys / 5));
