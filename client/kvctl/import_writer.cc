@@ -14,18 +14,28 @@ namespace {
 constexpr size_t kMaxPendingPuts = 4000;
 constexpr size_t kMaxPendingBytes = size_t{16} << 20U;
 
+// The first puts of a pipeline have ids that may be too old for the cluster to remember. If one of
+// them is tried twice, its outcome is unknown. It can no longer be applied, so it is sent anew.
+bool HasForgottenId(const client::Error& error) {
+  return error.kind == client::ErrorKind::kOutcomeUnknown && error.metadata.contains("base");
+}
+
 }  // namespace
 
 void ImportWriter::Put(ImportRecord record, uint64_t line) {
   while (!pending_.empty() && (!HasRoomFor(record.key) || IsOldestAnswered())) AwaitOldest();
   if (failure_) return;
-  client::WriteOptions options{.timeout = BulkTimeout(session_), .expiry = record.expiry};
-  if (if_absent_) options.if_version = 0;
-  auto answer = pipeline_.Put(record.key, record.value, options);
+  auto answer = Send(record);
   const size_t bytes = record.key.size() + record.value.size();
   pending_bytes_ += bytes;
   pending_keys_.insert(record.key);
-  pending_.push_back({line, std::move(record.key), bytes, std::move(answer)});
+  pending_.push_back({line, std::move(record), bytes, std::move(answer)});
+}
+
+std::future<client::Result<client::PutAnswer>> ImportWriter::Send(const ImportRecord& record) {
+  client::WriteOptions options{.timeout = BulkTimeout(session_), .expiry = record.expiry};
+  if (if_absent_) options.if_version = 0;
+  return pipeline_.Put(record.key, record.value, options);
 }
 
 void ImportWriter::AwaitAll() {
@@ -44,16 +54,17 @@ bool ImportWriter::IsOldestAnswered() const {
 void ImportWriter::AwaitOldest() {
   Pending put = std::move(pending_.front());
   pending_.pop_front();
-  pending_keys_.erase(put.key);
+  pending_keys_.erase(put.record.key);
   pending_bytes_ -= put.bytes;
-  const auto answer = put.answer.get();
+  auto answer = put.answer.get();
+  if (!failure_ && !answer.ok() && HasForgottenId(answer.error())) answer = Send(put.record).get();
   if (answer.ok()) ++(answer->written() ? written_ : existing_);
   if (failure_) return;
   next_line_ = answer.ok() ? put.line + 1 : put.line;
   if (answer.ok()) return;
   failure_ = BulkFailure(session_, answer.error());
   if (put.line == kNoLine) {
-    failure_->message = fmt::format("key {}: {}", ShowKey(put.key), failure_->message);
+    failure_->message = fmt::format("key {}: {}", ShowKey(put.record.key), failure_->message);
     return;
   }
   failure_->message = fmt::format("line {}: {}", put.line, failure_->message);

@@ -42,11 +42,12 @@ class ImportWriter {
  private:
   struct Pending {
     uint64_t line = 0;
-    std::string key;
+    ImportRecord record;
     size_t bytes = 0;
     std::future<client::Result<client::PutAnswer>> answer;
   };
 
+  [[nodiscard]] std::future<client::Result<client::PutAnswer>> Send(const ImportRecord& record);
   [[nodiscard]] bool HasRoomFor(const std::string& key) const;
   [[nodiscard]] bool IsOldestAnswered() const;
   void AwaitOldest();
