@@ -66,14 +66,16 @@ class Creation {
   Status CopyAll() {
     uint64_t least_added = std::numeric_limits<uint64_t>::max();
     for (uint32_t partition = 0; partition < manifest_.partition_count; ++partition) {
-      if (partition == kSampledPartitions) {
+      if (partition == interrupted_.size() + kSampledPartitions) {
         KVD_RETURN_IF_ERROR(
             folder_.RequireSpace(least_added * (manifest_.partition_count - partition)));
       }
       const uint64_t before = folder_.written_bytes();
       KVD_ASSIGN_OR_RETURN(PartitionRecord record, Copy(partition));
       manifest_.partitions.push_back(std::move(record));
-      least_added = std::min(least_added, folder_.written_bytes() - before);
+      if (partition >= interrupted_.size()) {
+        least_added = std::min(least_added, folder_.written_bytes() - before);
+      }
       if (source_.Now() >= next_checkpoint_) KVD_RETURN_IF_ERROR(Checkpoint());
     }
     return OkStatus();
@@ -81,7 +83,10 @@ class Creation {
 
   StatusOr<PartitionRecord> Copy(uint32_t partition) {
     Base base{BaseOf(partition), [this](const Digest& list) { return folder_.ReadKeyList(list); }};
-    const PieceSink sink = [this](const Piece& piece) { return folder_.WritePiece(piece); };
+    const PieceSink sink = [this](const Piece& piece) {
+      KVD_RETURN_IF_ERROR(folder_.RequireSpace(piece.bytes.size()));
+      return folder_.WritePiece(piece);
+    };
     while (true) {
       auto record = CopyPartition(source_, partition, base, sizes_, sink);
       if (record.status().code() == StatusCode::kAborted) continue;

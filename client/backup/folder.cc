@@ -25,6 +25,7 @@ constexpr std::string_view kTemporaryFile = "writing.tmp";
 constexpr std::string_view kBackupSuffix = ".manifest";
 constexpr std::string_view kCheckpointSuffix = ".unfinished";
 constexpr uint64_t kMinFreeBytes = uint64_t{1} << 20U;
+constexpr uint64_t kMaxReserveBytes = uint64_t{1} << 30U;
 
 // 7 of "000007-20300131T020000Z"; 0 if that is not the form of the name.
 uint64_t NumberOf(std::string_view name) {
@@ -43,6 +44,12 @@ StatusOr<std::vector<std::string>> NamesIn(const std::string& folder) {
   if (error) return Annotate(files::ErrnoStatus(error.value()), "read " + folder);
   std::ranges::sort(names);
   return names;
+}
+
+bool HasOnlyPieces(const std::string& folder) {
+  const auto names = NamesIn(folder);
+  const auto is_piece = [](const std::string& name) { return DigestFromHex(name).has_value(); };
+  return names.ok() && std::ranges::all_of(*names, is_piece);
 }
 
 Status MakeFolders(const fs::path& folder) {
@@ -91,6 +98,11 @@ Status CheckIsFolder(const std::string& path) {
     return NoBackup(path + " does not exist; name a folder that kvctl backup create wrote");
   }
   if (error || type == fs::file_type::directory) return OkStatus();  // Opening it tells the error.
+  if (path.ends_with(kBackupSuffix)) {
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      fmt::format("{} is a manifest; name its folder, and --backup {}", path,
+                                  fs::path(path).stem().string()));
+  }
   return MakeStatus(StatusCode::kInvalidArgument,
                     path + " is not a folder; for a backup in one file, name - and redirect it");
 }
@@ -140,7 +152,11 @@ Status Folder::FindManifests(Access access) {
   }
   std::ranges::stable_sort(backups_, {}, [](const ManifestId& id) { return NumberOf(id.name); });
   if (!backups_.empty()) return OkStatus();
-  const bool is_begun = reader_lock_.is_open() || !checkpoints_.empty();
+  if (HasOnlyPieces(PathOfFile(kPiecesFolder))) {
+    std::erase(names, kPiecesFolder);
+    std::erase(names, kTemporaryFile);
+  }
+  const bool is_begun = (reader_lock_.is_open() && names.empty()) || !checkpoints_.empty();
   if (access != Access::kCreate) {
     return NoBackup(path_ + (is_begun
                                  ? " has only an unfinished backup; finish it with kvctl backup "
@@ -244,6 +260,7 @@ Status Folder::RemovePiece(const Digest& digest) {
 Status Folder::RequireSpace(uint64_t bytes) const {
   std::error_code error;
   const fs::space_info space = fs::space(path_, error);
+  bytes += std::min<uint64_t>(space.capacity / 20, kMaxReserveBytes);
   if (error || space.capacity == 0 || space.available >= bytes) return OkStatus();
   return MakeStatus(StatusCode::kResourceExhausted,
                     fmt::format("the disk of {} has {} free, and the backup needs {} or more",

@@ -82,7 +82,7 @@ class Folder {
   [[nodiscard]] uint64_t written_bytes() const { return written_bytes_; }
   [[nodiscard]] uint64_t removed_bytes() const { return removed_bytes_; }
 
-  // Fails if the disk is known to have less room.
+  // Fails if the disk is known to have less room, beside a reserve for pruning and other programs.
   [[nodiscard]] Status RequireSpace(uint64_t bytes) const;
 
  private:

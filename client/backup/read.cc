@@ -91,7 +91,7 @@ Status ReadBackup(const Folder& folder, const Backup& backup, std::string_view p
   const Manifest& manifest = backup.manifest;
   for (uint32_t partition = 0; partition < manifest.partitions.size(); ++partition) {
     const PartitionRecord& record = manifest.partitions[partition];
-    const Position position{partition, manifest.partition_count, record.index};
+    const Position position{partition, manifest.partition_count, record.index, manifest.series};
     PartitionCheck check(manifest.series, record);
     for (const Digest& digest : record.key_lists) {
       KVD_ASSIGN_OR_RETURN(const KeyList list, folder.ReadKeyList(digest));

@@ -27,6 +27,7 @@ struct Position {
   uint32_t partition = 0;
   uint32_t partition_count = 0;
   Index index = 0;  // Of the partition.
+  const Series& series;
 };
 
 // The records are valid during the call. An error ends the reading.

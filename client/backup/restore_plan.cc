@@ -10,12 +10,26 @@ namespace kvd::backup {
 namespace {
 
 constexpr Index kIndexGap = Index{1} << 40U;
+
+// An index that follows the clock, faster than any log grows.
+constexpr UnixMillis kIndexEpoch = 1'767'225'600'000;  // 2026-01-01.
+constexpr Index kIndexesPerMilli = 1024;
+constexpr Index kMaxClockIndex = Index{1} << 51U;
+
+constexpr uint64_t kLeastKeptFree = uint64_t{128} << 20U;
 constexpr size_t kBlockBytes = 4096;
 
 // The first blocks and large blocks are all measured. Of the others, one stands for several.
 constexpr uint64_t kFirstBlocks = 256;
 constexpr size_t kLargeBlockBytes = 64 * kBlockBytes;
 constexpr uint64_t kBlocksPerSample = 17;
+
+// Nodes do not tell how much they keep free. This is about the least, whatever their settings.
+uint64_t RoomOf(const client::NodeLoad& load) {
+  const uint64_t kept =
+      std::clamp(load.disk_capacity_bytes / 16, kLeastKeptFree, 8 * kLeastKeptFree);
+  return load.disk_full ? 0 : std::max(load.disk_free_bytes, kept) - kept;
+}
 
 // The keys that a node has may be those of an interrupted restore, which need no more room.
 std::optional<Misfit> FindSmallNode(uint64_t keys, uint64_t bytes,
@@ -25,7 +39,7 @@ std::optional<Misfit> FindSmallNode(uint64_t keys, uint64_t bytes,
     if (!node.load || node.load->disk_capacity_bytes == 0) continue;
     const uint64_t share = bytes * node.replicas / target.partitions;
     const uint64_t present = std::min(node.load->disk_bytes, node.load->keys * (bytes / keys));
-    const uint64_t room = node.load->disk_full ? 0 : node.load->disk_free_bytes;
+    const uint64_t room = RoomOf(*node.load);
     if (share <= present + room) continue;
     return Misfit{
         Misfit::Kind::kTooSmall,
@@ -78,8 +92,9 @@ std::vector<Record> RestorePlan::Add(const std::vector<Record>& records, std::st
   return wanted;
 }
 
-Index FirstIndexFor(const Manifest& manifest) {
-  return manifest.highest_index() + kIndexGap;
+Index FirstIndexFor(const Manifest& manifest, UnixMillis now) {
+  const Index by_clock = (std::max(now, kIndexEpoch) - kIndexEpoch) * kIndexesPerMilli;
+  return std::max(manifest.highest_index() + kIndexGap, std::min(by_clock, kMaxClockIndex));
 }
 
 std::optional<Misfit> FindMisfit(const RestorePlan& plan, const client::ClusterStatus& target) {
@@ -100,7 +115,10 @@ std::optional<Misfit> FindMisfit(const RestorePlan& plan, const client::ClusterS
 }
 
 bool IsTight(const RestorePlan& plan, const client::ClusterStatus& target) {
-  return FindSmallNode(plan.keys, plan.bytes, target).has_value();
+  return std::ranges::any_of(target.nodes, [&](const client::NodeStatus& node) {
+    return node.load && node.load->disk_capacity_bytes > 0 &&
+           plan.bytes * node.replicas > RoomOf(*node.load) * target.partitions;
+  });
 }
 
 }  // namespace kvd::backup

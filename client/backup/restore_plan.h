@@ -42,8 +42,9 @@ struct RestorePlan {
                           UnixMillis now);
 };
 
-// For cluster.first_index. It is also above the versions that were given after the backup.
-[[nodiscard]] Index FirstIndexFor(const Manifest& manifest);
+// For cluster.first_index. It is also above the versions that were given after the backup. It grows
+// with the time, so that a second cluster from the same backup begins above the first.
+[[nodiscard]] Index FirstIndexFor(const Manifest& manifest, UnixMillis now);
 
 struct Misfit {
   enum class Kind : uint8_t { kKeyTooLarge, kValueTooLarge, kNoExpiry, kTooSmall };
@@ -55,7 +56,7 @@ struct Misfit {
 [[nodiscard]] std::optional<Misfit> FindMisfit(const RestorePlan& plan,
                                                const client::ClusterStatus& target);
 
-// The data fits only if the nodes compress it.
+// The data fits only if the nodes compress it, or have a part of it already.
 [[nodiscard]] bool IsTight(const RestorePlan& plan, const client::ClusterStatus& target);
 
 }  // namespace kvd::backup

@@ -66,9 +66,9 @@ class Verifier {
   void CheckValues(const KeyList& list) {
     for (uint32_t number = 0; number < list.pieces.size(); ++number) {
       const std::string path = folder_.PathOf(list.pieces[number].digest);
+      const bool is_done = result_.backups > 0 && seen_.contains(path);
       std::vector<std::string> values;
-      Note(path,
-           seen_.contains(path) ? OkStatus() : ReadRecords(folder_, list, number, values).status());
+      Note(path, is_done ? OkStatus() : ReadRecords(folder_, list, number, values).status());
     }
   }
 
@@ -103,7 +103,7 @@ StatusOr<Verified> VerifyBackups(const Folder& folder, const std::vector<Manifes
 
 StatusOr<Verified> VerifyFolder(const Folder& folder, const Progress& progress) {
   Verifier verifier(folder, progress);
-  KVD_RETURN_IF_ERROR(verifier.CheckBackups(folder.backups()));
+  KVD_RETURN_IF_ERROR(verifier.CheckBackups({folder.backups().rbegin(), folder.backups().rend()}));
   KVD_RETURN_IF_ERROR(verifier.CheckOtherFiles());
   return verifier.result();
 }

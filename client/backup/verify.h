@@ -1,5 +1,5 @@
-// Checks the files of a folder, and goes on after a bad one. A piece of values that several backups
-// share is read once.
+// Checks the files of a folder, and goes on after a bad one. The latest backup is checked as a
+// restore reads it. For the others, a piece of values that was already checked is not read again.
 //
 // Threading: confined to one thread.
 #pragma once
@@ -28,7 +28,7 @@ struct Verified {
   std::map<std::string, Fault> faults{};  // By path.
 };
 
-// The files that these backups need.
+// The files that these backups need. The latest comes first.
 [[nodiscard]] StatusOr<Verified> VerifyBackups(const Folder& folder,
                                                const std::vector<ManifestId>& ids,
                                                const Progress& progress);

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -21,6 +22,7 @@
 #include "client/kvctl/grammar_backup.h"
 #include "client/kvctl/interrupt.h"
 #include "client/kvctl/render_backup.h"
+#include "client/kvctl/render_entry.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -48,9 +50,13 @@ std::optional<Failure> CheckBackupOutputs(Session& session, const CommandLine& l
   const auto status = std::filesystem::symlink_status(*metrics, ignored);
   const bool is_special =
       std::filesystem::exists(status) && !std::filesystem::is_regular_file(status);
-  if (!is_special && !metrics->empty() && *metrics != "-") return std::nullopt;
-  return UsageFailure(fmt::format("--metrics-file: {} cannot be replaced; name a regular file",
-                                  config::InQuotes(*metrics)));
+  const auto folder = std::filesystem::absolute(*metrics, ignored).parent_path() / "";
+  const bool will_be_made = folder == std::filesystem::absolute(line.arguments[1], ignored) / "";
+  const bool is_writable = will_be_made || access(folder.c_str(), W_OK) == 0;
+  if (is_writable && !is_special && !metrics->empty() && *metrics != "-") return std::nullopt;
+  return UsageFailure(
+      fmt::format("--metrics-file: {} cannot be replaced; name a regular file in a writable folder",
+                  config::InQuotes(*metrics)));
 }
 
 // The collector runs as another user, and must never see half a file.
@@ -102,8 +108,10 @@ ExitCode ReportCreated(Session& session, const CommandLine& line, const backup::
                  Message(created.damage) +
                      "; the new backup is whole, check the others with kvctl backup verify");
   }
-  if (created.backup.manifest.keys() == 0) {
-    NoteIfPattern(session, {.prefix = created.backup.manifest.series.prefix});
+  const std::string& prefix = created.backup.manifest.series.prefix;
+  if (created.backup.manifest.keys() == 0 && !prefix.empty()) {
+    session.Note("the backup is empty: no key begins with " + ShowKey(prefix));
+    NoteIfPattern(session, {.prefix = prefix});
   }
   if (const std::string* file = line.Value("metrics-file")) {
     const Status written = WriteBackupMetrics(*file, created.backup.manifest);
@@ -281,7 +289,7 @@ backup::StreamReader StreamOfInput(Session& session) {
 std::variant<client::ClusterStatus, Failure> ReachAllNodes(Session& session) {
   auto status = session.Cluster()->GetStatus(
       {.timeout = std::min(session.TimeLeft().value_or(kReachTimeout), kReachTimeout)});
-  if (!status.ok()) return FromError(status.error());
+  if (!status.ok()) return BulkFailure(session, status.error());
   if (status->epoch.value == 0 || status->partitions == 0) {
     return Failure{ExitCode::kRefused, "NODE_JOINING",
                    "the cluster is not founded yet; wait with kvctl wait --ready"};

@@ -17,9 +17,22 @@
 #include "client/kvctl/import_writer.h"
 #include "client/kvctl/interrupt.h"
 #include "client/kvctl/render_backup.h"
+#include "client/kvctl/render_entry.h"
 
 namespace kvd::kvctl {
 namespace {
+
+std::string VersionWarning(bool is_own_cluster) {
+  const std::string fact = "cluster.first_index is not above the backup's versions";
+  if (is_own_cluster) {
+    return fact +
+           ", which is harmless in the backup's own cluster unless it was started from old copies "
+           "of its data directories";
+  }
+  return fact +
+         ", so an old version may match by accident; restart clients that hold versions or locks, "
+         "or see restore --plan";
+}
 
 class Restoration {
  public:
@@ -37,7 +50,7 @@ class Restoration {
       if (!plan.ok()) return FailAfter(0, FaultFailure({plan.status()}));
       if (const auto misfit = FindMisfit(*plan, target_))
         return FailAfter(0, MisfitFailure(*misfit));
-      WarnOf(*plan, backup_.manifest.highest_index());
+      WarnOf(*plan, backup_.manifest.series, backup_.manifest.highest_index());
     }
     return WriteKeys();
   }
@@ -91,23 +104,24 @@ class Restoration {
     const auto misfit = unreached ? std::nullopt : FindMisfit(*plan, target_);
     std::string verdict =
         fmt::format("cluster {} {} take it", target_.cluster, misfit ? "cannot" : "can");
-    if (!misfit && IsTight(*plan, target_)) verdict += ", but only compressed";
-    if (unreached) verdict = fmt::format("not checked ({})", unreached->reason);
-    const ExitCode printed =
-        session_.Print(RenderRestorePlan({backup_, *plan, !unreached, verdict}, session_.json()));
+    if (!misfit && IsTight(*plan, target_))
+      verdict += ", if the data compresses or is partly there";
+    if (unreached) verdict = "not checked, because no founded cluster told its status";
+    const ExitCode printed = session_.Print(RenderRestorePlan(
+        {backup_, *plan, FirstIndexFor(backup_.manifest, WallClockNow()), !unreached, verdict},
+        session_.json()));
     return misfit ? session_.Fail(MisfitFailure(*misfit)) : printed;
   }
 
-  void WarnOf(const backup::RestorePlan& plan, Index index) {
+  void WarnOf(const backup::RestorePlan& plan, const backup::Series& series, Index index) {
+    if (plan.keys == 0) return;
     if (target_.first_index <= index && !std::exchange(versions_may_repeat_, true)) {
-      session_.Warn(
-          "VERSIONS_MAY_REPEAT",
-          "cluster.first_index is not above the backup's versions, so an old version may match by "
-          "accident; restart clients that hold versions or locks, or see restore --plan");
+      session_.Warn("VERSIONS_MAY_REPEAT", VersionWarning(target_.cluster_id == series.cluster_id));
     }
     if (IsTight(plan, target_) && !std::exchange(is_tight_, true)) {
-      session_.Warn("TARGET_TIGHT",
-                    "the data fits on the cluster's disks only compressed; watch kvctl status");
+      session_.Warn(
+          "TARGET_TIGHT",
+          "uncompressed, the data is larger than the cluster's free space; watch kvctl status");
     }
   }
 
@@ -131,8 +145,9 @@ class Restoration {
     }
     if (misfit_) return FailAfter(writer.written(), MisfitFailure(*misfit_));
     if (!read.ok()) return FailAfter(writer.written(), FaultFailure({read}));
-    WarnOf(sent_, backup_.manifest.highest_index());  // A pipe tells it last.
-    if (sent_.keys == 0) NoteIfPattern(session_, {.prefix = prefix_});
+    // A pipe tells its highest index last.
+    WarnOf(sent_, backup_.manifest.series, backup_.manifest.highest_index());
+    NoteWhatIsAbsent();
     const RestoreTotals totals{backup_.id.name, writer.written(), writer.existing(), sent_.expired,
                                versions_may_repeat_};
     return PrintSummary(session_, RenderRestored(totals, session_.json()));
@@ -143,7 +158,7 @@ class Restoration {
     if (!folder_) {
       misfit_ = FindMisfit(sent_, target_);
       if (misfit_) return MakeStatus(StatusCode::kCancelled, misfit_->message);
-      WarnOf(sent_, at.index);
+      WarnOf(sent_, at.series, at.index);
     }
     for (const backup::Record& record : wanted) {
       ImportRecord put{.key = std::string(record.key), .value = std::string(record.value)};
@@ -152,6 +167,16 @@ class Restoration {
       if (writer.failure()) return MakeStatus(StatusCode::kCancelled, writer.failure()->message);
     }
     return CheckTimeLeft(session_);
+  }
+
+  void NoteWhatIsAbsent() {
+    const std::string& covered = backup_.manifest.series.prefix;
+    if (!prefix_.starts_with(covered)) {
+      session_.Note("the backup has only the keys that begin with " + ShowKey(covered));
+    } else if (sent_.keys + sent_.expired == 0 && !prefix_.empty()) {
+      session_.Note("no key of the backup begins with " + ShowKey(prefix_));
+      NoteIfPattern(session_, {.prefix = prefix_});
+    }
   }
 
   ExitCode FailAfter(uint64_t written, Failure failure) {

@@ -40,7 +40,7 @@ ordered_json BackupObject(const backup::Backup& backup) {
           {"keys", manifest.keys()},
           {"bytes", manifest.bytes()},
           {"written_bytes", manifest.written_bytes},
-          {"first_index", backup::FirstIndexFor(manifest)}};
+          {"highest_index", manifest.highest_index()}};
 }
 
 template <typename Number>
@@ -175,7 +175,7 @@ std::string RenderRestorePlan(const RestorePlanView& view, bool json) {
                        {"keys", view.plan.keys},
                        {"expired", view.plan.expired},
                        {"bytes", view.plan.bytes},
-                       {"first_index", backup::FirstIndexFor(manifest)},
+                       {"first_index", view.first_index},
                        {"target_checked", view.target_checked}});
   }
   const std::string& prefix = manifest.series.prefix;
@@ -189,7 +189,7 @@ std::string RenderRestorePlan(const RestorePlanView& view, bool json) {
       id.name, Visible(manifest.cluster), prefix.empty() ? "" : ", prefix " + ShowKey(prefix),
       FormatTimestamp(manifest.started_at), Plural(view.plan.keys, "key"),
       FormatBytes(view.plan.bytes), view.plan.expired, Visible(view.target),
-      FormatAge(TimeTaken(manifest)), backup::FirstIndexFor(manifest));
+      FormatAge(TimeTaken(manifest)), view.first_index);
 }
 
 std::string RenderRestored(const RestoreTotals& totals, bool json) {

@@ -36,6 +36,7 @@ namespace kvd::kvctl {
 struct RestorePlanView {
   const backup::Backup& source;
   const backup::RestorePlan& plan;
+  Index first_index = 0;
   bool target_checked = false;
   std::string target{};
 };

@@ -38,11 +38,17 @@ TEST_F(BackupFolderTest, HasOneWriterAndIsPrunedAlone) {
 }
 
 TEST_F(BackupFolderTest, AFolderOfOtherFilesIsLeftAlone) {
-  std::filesystem::create_directory(path_);
+  std::filesystem::create_directories(path_ + "/pieces");
   testing::WriteWholeFile(path_ + "/notes.manifest", "mine");
   EXPECT_EQ(TryBackUp().status().code(), StatusCode::kInvalidArgument);
   EXPECT_EQ(PruneTo(1).status().code(), StatusCode::kFailedPrecondition);
-  EXPECT_EQ(std::filesystem::remove_all(path_), 2U);
+  EXPECT_EQ(std::filesystem::remove_all(path_), 3U);
+}
+
+TEST_F(BackupFolderTest, ABackupThatStoppedBeforeItsFirstCheckpointCanRunAgain) {
+  InterruptBackupAt(0);
+  testing::WriteWholeFile(path_ + "/writing.tmp", "half");
+  EXPECT_EQ(TryBackUp().status(), OkStatus());
 }
 
 TEST_F(BackupFolderTest, NoNameOrLinkLeadsOutside) {

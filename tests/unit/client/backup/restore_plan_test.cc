@@ -10,14 +10,14 @@
 namespace kvd::backup {
 namespace {
 
-// A node that has half of the partitions, and 1000 bytes free.
+// A node that has half of the partitions, and 1000 bytes more than it keeps free.
 client::ClusterStatus SmallTarget() {
   client::ClusterStatus target;
   target.partitions = 16;
   client::NodeStatus& node = target.nodes.emplace_back();
   node.replicas = 8;
-  node.load.emplace().disk_capacity_bytes = 5000;
-  node.load->disk_free_bytes = 1000;
+  node.load.emplace().disk_capacity_bytes = 200 << 20;
+  node.load->disk_free_bytes = (128 << 20) + 1000;
   node.load->disk_bytes = 4000;
   return target;
 }
@@ -46,6 +46,13 @@ TEST(RestorePlanTest, OnlyRepetitionWithinABlockSavesRoom) {
   EXPECT_LT(blank.stored_bytes, 100'000U);
 }
 
+TEST(RestorePlanTest, TheFirstIndexIsFarAboveTheBackupAndGrowsWithTheTime) {
+  const Manifest manifest{.partitions = {{.index = 7}, {.index = 3}}};
+  EXPECT_EQ(FirstIndexFor(manifest, 0), (Index{1} << 40U) + 7);
+  EXPECT_GT(FirstIndexFor(manifest, 1'800'000'001'000),
+            FirstIndexFor(manifest, 1'800'000'000'000) + 1'000'000);
+}
+
 TEST(RestorePlanTest, EveryNodeNeedsRoomForItsShare) {
   const RestorePlan compressible{.keys = 10, .bytes = 9000, .stored_bytes = 2000};
   client::ClusterStatus target = SmallTarget();
@@ -60,6 +67,7 @@ TEST(RestorePlanTest, WhatAnInterruptedRestoreWroteNeedsNoMoreRoom) {
   client::ClusterStatus target = SmallTarget();
   target.nodes[0].load->keys = 3;
   EXPECT_FALSE(FindMisfit({.keys = 10, .stored_bytes = 4000}, target));
+  EXPECT_TRUE(IsTight({.keys = 10, .bytes = 4000}, target));  // They may be other keys.
 }
 
 TEST(RestorePlanTest, TheTargetMustTakeEveryKey) {

@@ -40,6 +40,7 @@ TEST_F(BackupVerifyTest, EveryBadFileIsNamedAtOnce) {
 TEST_F(BackupVerifyTest, WrongContentUnderRightChecksumsIsFound) {
   source_.head.partition_count = 1;
   Fill(2);
+  BackUp();
   const Backup good = BackUp().backup;
   Folder folder(path_);
   ASSERT_EQ(folder.Open(Folder::Access::kCreate), OkStatus());

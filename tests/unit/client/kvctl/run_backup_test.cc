@@ -61,8 +61,7 @@ TEST_F(RunBackupTest, APlanWritesNothingAndNeedsNoCluster) {
   EXPECT_TRUE(target_.ids().empty());
   const testing::ReservedPort nobody;
   endpoints_ = nobody.address();
-  EXPECT_THAT(Out({"restore", dir_, "--plan"}),
-              HasSubstr("\ncluster.first_index: 1099511627779\n"));
+  EXPECT_THAT(Out({"restore", dir_, "--plan"}), HasSubstr("\ncluster.first_index: "));
 }
 
 TEST_F(RunBackupTest, DamageAnywhereIsRefusedBeforeTheFirstWrite) {
@@ -96,6 +95,14 @@ TEST_F(RunBackupTest, APipeIsRestoredAndATruncatedOneIsAnError) {
   EXPECT_EQ(Out({"scan"}), keys);
 }
 
+TEST_F(RunBackupTest, RestoreSaysWhatTheBackupLacks) {
+  Out({"backup", "create", dir_, "--prefix", "a"});
+  Out({"restore", dir_});
+  EXPECT_THAT(console_.err, HasSubstr("has only the keys that begin with"));
+  Out({"restore", dir_, "--prefix", "ab"});
+  EXPECT_THAT(console_.err, HasSubstr("no key of the backup begins with"));
+}
+
 TEST_F(RunBackupTest, ALostSnapshotCostsOnlyTime) {
   node_.RefuseNext(2, {.reason = Reason::kNotFound, .message = "the snapshot is lost"});
   EXPECT_THAT(Out({"backup", "create", dir_}), HasSubstr("backed up 3 keys"));
@@ -104,7 +111,7 @@ TEST_F(RunBackupTest, ALostSnapshotCostsOnlyTime) {
 TEST_F(RunBackupTest, TheRateHoldsABackupUpUntilItsTimeout) {
   Out({"put", "large", std::string(500'000, 'x')});
   EXPECT_THAT(Err(ExitCode::kDegraded, {"backup", "create", dir_, "--rate", "1KiB", "-qt", "2s"}),
-              HasSubstr("run it again to resume"));
+              HasSubstr("not done within --timeout"));
   Err(ExitCode::kNotFound, {"restore", dir_});
 }
 
@@ -133,6 +140,7 @@ TEST_F(RunBackupTest, WrongUsageCreatesNothing) {
       {"backup", "create", dir_, "--keep", "1"},
       {"backup", "create", dir_, "--rate", "50"},
       {"backup", "create", dir_, "--metrics-file", temp_.path()},
+      {"backup", "create", dir_, "--metrics-file", temp_.path() / "absent" / "file"},
       {"backup", "list", "-"},
       {"backup", "prune", dir_},
       {"backup", "prune", dir_, "--keep", "0"},
