@@ -8,6 +8,8 @@
 #include <atomic>
 #include <chrono>
 #include <csignal>
+#include <filesystem>
+#include <memory>
 #include <string>
 #include <thread>
 #include <vector>
@@ -115,16 +117,25 @@ class BackupFaultsTest : public ::testing::Test {
     BackupChecker::Moment ended{};
   };
 
+  // Null if this thread was stalled until the backup was done.
+  std::unique_ptr<Process> SuspendedBackup(const Cluster& cluster) {
+    std::filesystem::remove_all(folder_.path());
+    auto kvctl = std::make_unique<Process>(
+        KvctlCommand({"-e", cluster.endpoints(), "backup", "create", folder_.path(), "--rate",
+                      "768KiB", "-o", "json", "--timeout", "0"}));
+    EXPECT_TRUE(Eventually([&] { return BytesBelow(folder_.path()) > 0; })) << kvctl->err();
+    kvctl->Wait(std::chrono::milliseconds(random_.Between(100, 500)));
+    kvctl->Signal(SIGSTOP);
+    if (!kvctl->out().empty()) return nullptr;
+    return kvctl;
+  }
+
   // The owner of the large partition dies while it is being read. kvctl is suspended until the join
   // has begun, however long that takes.
   void BackUpUnderFaults(Cluster& cluster, Backup& backup) {
     backup.began = checker_.Now();
-    Process kvctl(KvctlCommand({"-e", cluster.endpoints(), "backup", "create", folder_.path(),
-                                "--rate", "768KiB", "-o", "json", "--timeout", "0"}));
-    ASSERT_TRUE(Eventually([&] { return BytesBelow(folder_.path()) > 0; })) << kvctl.err();
-    kvctl.Wait(std::chrono::milliseconds(random_.Between(100, 500)));
-    kvctl.Signal(SIGSTOP);
-    ASSERT_EQ(kvctl.out(), "") << "the backup was done before the faults";
+    std::unique_ptr<Process> kvctl;
+    ASSERT_TRUE(Eventually([&] { return (kvctl = SuspendedBackup(cluster)) != nullptr; }));
 
     const client::Client asker = cluster.ClientOf(1);
     const client::Ring ring = *asker.GetRing();
@@ -135,12 +146,12 @@ class BackupFaultsTest : public ::testing::Test {
       return jobs.ok() && !jobs->empty();
     })) << "n4 does not join";
     cluster.Kill(victim);
-    kvctl.Signal(SIGCONT);
+    kvctl->Signal(SIGCONT);
     if (random_.Below(2) == 0) cluster.Start(victim);
 
-    ASSERT_EQ(kvctl.Wait(2 * kTimeout), 0) << kvctl.err();
+    ASSERT_EQ(kvctl->Wait(2 * kTimeout), 0) << kvctl->err();
     backup.ended = checker_.Now();
-    backup.name = nlohmann::json::parse(kvctl.out()).at("name");
+    backup.name = nlohmann::json::parse(kvctl->out()).at("name");
   }
 
   void ExpectCorrectOn(int nodes, int partitions, const Backup& backup) const {

@@ -79,8 +79,8 @@ TEST_F(BackupTest, AfterAHundredthChangedABackupCostsLessThanATenthAndNeedsNoOth
 
 TEST_F(BackupTest, AKilledBackupIsResumedAndThenHasWhatWasWrittenSince) {
   Change(1);
-  Process kvctl(
-      KvctlCommand({"-e", source_.endpoints(), "backup", "create", backups_, "--rate", "100KiB"}));
+  Process kvctl(KvctlCommand({"-e", source_.endpoints(), "backup", "create", backups_, "--rate",
+                              "20KiB", "--timeout", "0"}));
   ASSERT_TRUE(Eventually([&] { return HasCheckpoint(); })) << kvctl.err();
   kvctl.Signal(SIGKILL);
   ASSERT_EQ(kvctl.Wait(kTimeout), 128 + SIGKILL);
@@ -147,16 +147,19 @@ TEST_F(BackupTest, NoOldVersionReturnsInAClusterFoundedWithTheFirstIndexOfThePla
   }
 }
 
-TEST_F(BackupTest, AFullDiskCostsNoEarlierBackup) {
+TEST_F(BackupTest, ADiskThatFillsHalfwayCostsNoEarlierBackup) {
   if (const std::string why = SmallDisk::WhyNone(); !why.empty()) GTEST_SKIP() << why;
-  const SmallDisk disk(backups_, 1'600'000);
-  Change(1);
+  const SmallDisk disk(backups_, 7'500'000);
+  Change(10);
   BackUp();
-  const KeyValues backed_up = contents_;
-  Change(1);
-  const Finished refused = source_.Kvctl({"backup", "create", backups_});
+  const uint64_t before = BytesBelow(backups_);
+  // All in one partition, so that no estimate from the others foresees them.
+  for (uint64_t i = 0; i < 8; ++i) {
+    ASSERT_TRUE(source_.ClientOf(1).Put(fmt::format("{{large}}{}", i), NoiseOf(i, 1'000'000)).ok());
+  }
+  const Finished refused = source_.Kvctl({"backup", "create", backups_, "--timeout", "0"});
   EXPECT_EQ(refused.code, 9) << refused;
-  contents_ = backed_up;
+  EXPECT_GT(BytesBelow(backups_), before + 1'000'000);
   ExpectRestorable();
 }
 
