@@ -32,8 +32,8 @@ client::BatchItem NoisePut(uint64_t number, uint64_t seed) {
   return {KeyOf(static_cast<int64_t>(number)), testing::NoiseOf(seed, kBackupValueBytes)};
 }
 
-std::vector<std::string> KvctlFor(const KvdTrio& trio, std::vector<std::string> words) {
-  const std::string endpoints = fmt::to_string(fmt::join(trio.access().endpoints, ","));
+std::vector<std::string> KvctlFor(const KvdNodes& nodes, std::vector<std::string> words) {
+  const std::string endpoints = fmt::to_string(fmt::join(nodes.access().endpoints, ","));
   words.insert(words.begin(), {testing::KvctlBinary(), "-e", endpoints});
   return words;
 }
@@ -53,11 +53,11 @@ struct RoundTrip {
   double restore_seconds = 0;
 };
 
-RoundTrip RoundTripOfKvd(const KvdTrio& source, uint64_t keys, const std::string& folder) {
+RoundTrip RoundTripOfKvd(const KvdNodes& source, uint64_t keys, const std::string& folder) {
   RoundTrip trip;
   trip.backup_seconds = TimeCommand(KvctlFor(source, {"backup", "create", folder, "--rate", "0"}));
   trip.bytes = testing::BytesBelow(folder);
-  const KvdTrio target;
+  const KvdNodes target;
   trip.restore_seconds = TimeCommand(KvctlFor(target, {"restore", folder}));
   const uint64_t restored = *target.client().Count();
   KVD_CHECK_OP(==, restored, keys);
@@ -129,19 +129,19 @@ void CompareRoundTrips(const FilledStores& stores, uint64_t keys, Findings& find
 // The latencies of all windows are pooled. An operation that fails aborts.
 class PacedWindows {
  public:
-  PacedWindows(std::string name, const KvdTrio& trio, uint64_t keys, uint64_t seed)
+  PacedWindows(std::string name, const KvdNodes& nodes, uint64_t keys, uint64_t seed)
       : name_(std::move(name)),
-        trio_(trio),
+        nodes_(nodes),
         keys_(keys),
         random_(seed),
-        pipeline_(*client::Pipeline::Open(trio.access())) {
+        pipeline_(*client::Pipeline::Open(nodes.access())) {
     // Connects to all nodes before anything is measured.
     for (int i = 0; i < 100; ++i) KVD_CHECK(pipeline_.Get(KeyOf(i)).get().ok(), "get a key");
   }
 
   // One window of at most `seconds`, which ends early when `is_over`. Returns its length.
   double Run(double seconds, const std::function<bool()>& is_over) {
-    const double cpu_before = CpuSeconds(trio_.pids());
+    const double cpu_before = CpuSeconds(nodes_.pids());
     const auto began = std::chrono::steady_clock::now();
     for (auto due = began; SecondsSince(began) < seconds && !is_over(); due += kInterval) {
       std::this_thread::sleep_until(due);
@@ -150,7 +150,7 @@ class PacedWindows {
     pipeline_.AwaitAll();
     const double length = SecondsSince(began);
     seconds_ += length;
-    cpu_seconds_ += CpuSeconds(trio_.pids()) - cpu_before;
+    cpu_seconds_ += CpuSeconds(nodes_.pids()) - cpu_before;
     return length;
   }
 
@@ -176,7 +176,7 @@ class PacedWindows {
   }
 
   const std::string name_;
-  const KvdTrio& trio_;
+  const KvdNodes& nodes_;
   const uint64_t keys_;
   Random random_;
   uint64_t sent_ = 0;
@@ -188,9 +188,9 @@ class PacedWindows {
 };
 
 // Returns the length of the window. A backup that outlasts it is killed.
-double RunBesideBackup(PacedWindows& clients, const KvdTrio& trio, double seconds) {
+double RunBesideBackup(PacedWindows& clients, const KvdNodes& nodes, double seconds) {
   const testing::TempFolder folder;
-  testing::Process kvctl({.command = KvctlFor(trio, {"backup", "create", folder.path()})});
+  testing::Process kvctl({.command = KvctlFor(nodes, {"backup", "create", folder.path()})});
   const double length = clients.Run(seconds, [&] { return kvctl.Wait(0s).has_value(); });
   KVD_CHECK(kvctl.Wait(0s).value_or(0) == 0, kvctl.err());
   fmt::print("kvd    at the default rate, beside clients: {:.0f} MB/s for {:.1f} s\n",
@@ -198,14 +198,14 @@ double RunBesideBackup(PacedWindows& clients, const KvdTrio& trio, double second
   return length;
 }
 
-void MeasureClientsBesideBackup(const Plan& plan, const KvdTrio& trio, uint64_t keys,
+void MeasureClientsBesideBackup(const Plan& plan, const KvdNodes& nodes, uint64_t keys,
                                 Findings& findings) {
-  PacedWindows alone("alone", trio, keys, /*seed=*/1);
-  PacedWindows beside("during a backup", trio, keys, /*seed=*/2);
+  PacedWindows alone("alone", nodes, keys, /*seed=*/1);
+  PacedWindows beside("during a backup", nodes, keys, /*seed=*/2);
   sync();
-  AwaitRest(trio.pids());
+  AwaitRest(nodes.pids());
   for (int round = 0; round < plan.rounds; ++round) {
-    const double length = RunBesideBackup(beside, trio, 5 * plan.seconds);
+    const double length = RunBesideBackup(beside, nodes, 5 * plan.seconds);
     sync();  // The removal of the backup is part of neither window.
     alone.Run(length, [] { return false; });
   }

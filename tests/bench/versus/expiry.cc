@@ -12,7 +12,7 @@
 #include "client/scan.h"
 #include "common/check.h"
 #include "tests/bench/versus/figure.h"
-#include "tests/bench/versus/kvd_trio.h"
+#include "tests/bench/versus/kvd_nodes.h"
 #include "tests/support/eventually.h"
 
 namespace kvd::bench {
@@ -51,12 +51,12 @@ LoadResult ResultOf(const load::Figures& figures) {
 }
 
 // A pipelined load over `keys` records, which lasts until `meanwhile` returns.
-LoadResult RunDuring(const KvdTrio& trio, load::RunOptions options, uint64_t keys,
+LoadResult RunDuring(const KvdNodes& nodes, load::RunOptions options, uint64_t keys,
                      const std::function<void()>& meanwhile) {
   options.length = 24h;
   load::RecordCount records(keys);
   const std::unique_ptr<load::Run> run =
-      *load::StartPipelined(trio.access(), {Records(), records}, options);
+      *load::StartPipelined(nodes.access(), {Records(), records}, options);
   meanwhile();
   run->Stop();
   KVD_CHECK(run->Await(2 * testing::kTimeout), "operations end with their timeout");
@@ -64,21 +64,21 @@ LoadResult RunDuring(const KvdTrio& trio, load::RunOptions options, uint64_t key
 }
 
 // Gets are due at a fixed rate, so that a stall counts for every get that it delays.
-Contestant GetsDuring(const std::string& name, const KvdTrio& trio,
+Contestant GetsDuring(const std::string& name, const KvdNodes& nodes,
                       const std::function<void()>& meanwhile) {
   const load::RunOptions gets{.workload = Uniformly("read=100"),
                               .callers = load::kMaxCallers,
                               .per_second = kGetsPerSecond};
-  return {name, [&trio, gets, meanwhile] { return RunDuring(trio, gets, kKeys, meanwhile); },
-          trio.pids()};
+  return {name, [&nodes, gets, meanwhile] { return RunDuring(nodes, gets, kKeys, meanwhile); },
+          nodes.pids()};
 }
 
 std::function<void()> OneRound(const Plan& plan) {
   return [seconds = plan.seconds] { std::this_thread::sleep_for(Seconds(seconds)); };
 }
 
-void PutRecords(const KvdTrio& trio, uint64_t count) {
-  trio.Write(count, [](uint64_t number) {
+void PutRecords(const KvdNodes& nodes, uint64_t count) {
+  nodes.Write(count, [](uint64_t number) {
     return client::BatchItem{Records().Key(number), std::string(kValueBytes, 'v')};
   });
 }
@@ -92,21 +92,51 @@ double P99Ratio(const Figure& figure) {
   return figure.standings[1].typical.p99_ms / figure.standings[0].typical.p99_ms;
 }
 
+void ScanTombstones(const Plan& plan, int size, uint64_t keys, Findings& findings) {
+  const KvdNodes nodes(size);
+  PutRecords(nodes, kKeys);
+  nodes.Write(keys, OtherPut);
+  nodes.Write(keys, [](uint64_t number) { return client::BatchItem{OtherPut(number).key}; });
+
+  double scans = 0;
+  double pages = 0;
+  Seconds scanning{};
+  const auto scan = [&] {
+    const auto began = WallClock::now();
+    for (; WallClock::now() - began < Seconds(plan.seconds); ++scans) {
+      client::ScanIterator iterator(nodes.client(), {.start = KeyOf(0)});
+      while (const auto page = *iterator.NextPage()) {
+        KVD_CHECK(page->entries.empty(), "a deleted key is not listed");
+        ++pages;
+      }
+    }
+    scanning += WallClock::now() - began;
+  };
+  PrintHeader();
+  findings.ratios[fmt::format("tombstones_get_p99_{}", size)] =
+      P99Ratio(AddFigure(findings, Measure(fmt::format("get, nodes: {}", size),
+                                           {GetsDuring("alone", nodes, OneRound(plan)),
+                                            GetsDuring("beside the scans", nodes, scan)},
+                                           plan.rounds)));
+  fmt::print("a scan over {} deleted keys took {:.3f} s and {:.1f} pages\n", keys,
+             scanning.count() / scans, pages / scans);
+}
+
 }  // namespace
 
 void CompareTtl(const Plan& plan, uint64_t keys, Findings& findings) {
-  const KvdTrio without;
-  const KvdTrio with;
+  const KvdNodes without;
+  const KvdNodes with;
   PutRecords(without, keys);
   PutRecords(with, keys);
   PrintHeader();
   for (const size_t callers : {size_t{1}, size_t{64}, size_t{2000}}) {
-    const auto puts = [&](const std::string& name, const KvdTrio& trio, client::Expiry expiry) {
+    const auto puts = [&](const std::string& name, const KvdNodes& nodes, client::Expiry expiry) {
       const load::RunOptions options{
           .workload = Uniformly("update=100"), .callers = callers, .expiry = expiry};
       return Contestant{name,
-                        [&, options] { return RunDuring(trio, options, keys, OneRound(plan)); },
-                        trio.pids()};
+                        [&, options] { return RunDuring(nodes, options, keys, OneRound(plan)); },
+                        nodes.pids()};
     };
     const Figure& figure = AddFigure(
         findings,
@@ -119,15 +149,15 @@ void CompareTtl(const Plan& plan, uint64_t keys, Findings& findings) {
 }
 
 void MeasureMassExpiry(const Plan& plan, uint64_t keys, Findings& findings) {
-  const KvdTrio trio;
-  PutRecords(trio, kKeys);
+  const KvdNodes nodes;
+  PutRecords(nodes, kKeys);
 
   // The end must lie after the last put. A first pass shows how long the puts take.
   const auto began = WallClock::now();
-  trio.Write(keys, OtherPut);
+  nodes.Write(keys, OtherPut);
   const auto quiet_at = WallClock::now() + 4 * (WallClock::now() - began) + 10s;
   const auto end = quiet_at + std::chrono::ceil<Duration>(Seconds(plan.seconds * plan.rounds));
-  trio.Write(keys, [&](uint64_t number) {
+  nodes.Write(keys, [&](uint64_t number) {
     client::BatchItem item = OtherPut(number);
     item.expiry =
         client::Expiry::At(static_cast<UnixMillis>(end.time_since_epoch() / 1ms) + number % 1000);
@@ -139,8 +169,8 @@ void MeasureMassExpiry(const Plan& plan, uint64_t keys, Findings& findings) {
   Seconds clearing{};
   const auto await_end = [&] { std::this_thread::sleep_until(end); };
   const auto await_clearing = [&] {
-    const auto copies = static_cast<double>(keys * trio.pids().size());
-    while (trio.SumOf("kvd_partition_expired_keys_total") < copies) {
+    const auto copies = static_cast<double>(keys * nodes.pids().size());
+    while (nodes.SumOf("kvd_partition_expired_keys_total") < copies) {
       KVD_CHECK(WallClock::now() < end + 10min, "the expired keys are not deleted");
       std::this_thread::sleep_for(1s);
     }
@@ -149,41 +179,17 @@ void MeasureMassExpiry(const Plan& plan, uint64_t keys, Findings& findings) {
   PrintHeader();
   findings.ratios["expiring_get_p99"] =
       P99Ratio(AddFigure(findings, Measure("get",
-                                           {GetsDuring("before", trio, await_end),
-                                            GetsDuring("while keys expire", trio, await_clearing)},
+                                           {GetsDuring("before", nodes, await_end),
+                                            GetsDuring("while keys expire", nodes, await_clearing)},
                                            /*rounds=*/1)));
   fmt::print("{} keys were deleted on all replicas {:.0f} s after the first one ended\n", keys,
              clearing.count());
 }
 
+// A single node has a core to spare even on a small machine. It shows what gets wait for in kvd,
+// apart from the CPU.
 void MeasureTombstoneScans(const Plan& plan, uint64_t keys, Findings& findings) {
-  const KvdTrio trio;
-  PutRecords(trio, kKeys);
-  trio.Write(keys, OtherPut);
-  trio.Write(keys, [](uint64_t number) { return client::BatchItem{OtherPut(number).key}; });
-
-  double scans = 0;
-  double pages = 0;
-  Seconds scanning{};
-  const auto scan = [&] {
-    const auto began = WallClock::now();
-    for (; WallClock::now() - began < Seconds(plan.seconds); ++scans) {
-      client::ScanIterator iterator(trio.client(), {.start = KeyOf(0)});
-      while (const auto page = *iterator.NextPage()) {
-        KVD_CHECK(page->entries.empty(), "a deleted key is not listed");
-        ++pages;
-      }
-    }
-    scanning += WallClock::now() - began;
-  };
-  PrintHeader();
-  findings.ratios["tombstones_get_p99"] =
-      P99Ratio(AddFigure(findings, Measure("get",
-                                           {GetsDuring("alone", trio, OneRound(plan)),
-                                            GetsDuring("beside the scans", trio, scan)},
-                                           plan.rounds)));
-  fmt::print("a scan over {} deleted keys took {:.3f} s and {:.1f} pages\n", keys,
-             scanning.count() / scans, pages / scans);
+  for (const int size : {1, 3}) ScanTombstones(plan, size, keys, findings);
 }
 
 }  // namespace kvd::bench

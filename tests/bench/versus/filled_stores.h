@@ -11,7 +11,7 @@
 #include "client/client.h"
 #include "etcd.grpc.pb.h"
 #include "tests/bench/versus/etcd.h"
-#include "tests/bench/versus/kvd_trio.h"
+#include "tests/bench/versus/kvd_nodes.h"
 #include "tests/bench/versus/redis_server.h"
 #include "tests/support/files.h"
 
@@ -28,7 +28,7 @@ struct FilledStores {
   const std::unique_ptr<etcdserverpb::KV::Stub> etcd_stub;
   const testing::TempFolder redis_folder;
   const RedisServer redis;
-  const KvdTrio kvd;
+  const KvdNodes kvd;
 };
 
 }  // namespace kvd::bench

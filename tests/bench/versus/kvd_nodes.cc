@@ -1,4 +1,4 @@
-#include "tests/bench/versus/kvd_trio.h"
+#include "tests/bench/versus/kvd_nodes.h"
 
 #include <utility>
 
@@ -8,17 +8,25 @@
 #include "tests/support/http.h"
 
 namespace kvd::bench {
+namespace {
 
-KvdTrio::KvdTrio()
-    : cluster_({.http = true}),
-      access_{.endpoints = {cluster_.address(1), cluster_.address(2), cluster_.address(3)},
-              .timeout = testing::kTimeout},
+std::vector<std::string> EndpointsOf(const testing::Cluster& cluster) {
+  std::vector<std::string> endpoints;
+  for (int node = 1; node <= cluster.size(); ++node) endpoints.push_back(cluster.address(node));
+  return endpoints;
+}
+
+}  // namespace
+
+KvdNodes::KvdNodes(int count)
+    : cluster_({.nodes = count, .http = true}),
+      access_{.endpoints = EndpointsOf(cluster_), .timeout = testing::kTimeout},
       client_(*client::Client::Open(access_)) {
   for (int node = 1; node <= cluster_.size(); ++node) pids_.push_back(cluster_.process(node).pid());
 }
 
-void KvdTrio::Write(uint64_t count,
-                    const std::function<client::BatchItem(uint64_t)>& item_of) const {
+void KvdNodes::Write(uint64_t count,
+                     const std::function<client::BatchItem(uint64_t)>& item_of) const {
   constexpr size_t kBatchItems = 200;
   const KeyPlacement placement = client_.GetRing()->key_placement();
   auto pipeline = client::Pipeline::Open(access_, {.max_underway = 32});
@@ -41,7 +49,7 @@ void KvdTrio::Write(uint64_t count,
   pipeline->AwaitAll();
 }
 
-double KvdTrio::SumOf(const std::string& metric) const {
+double KvdNodes::SumOf(const std::string& metric) const {
   const std::string line = "\n" + metric + " ";
   double sum = 0;
   for (int node = 1; node <= cluster_.size(); ++node) {

@@ -1,4 +1,4 @@
-// Three kvd nodes with default settings, and a quick way to write millions of keys to them.
+// A kvd cluster with default settings, and a quick way to write millions of keys to it.
 //
 // Threading: confined to the program's main thread; client() is thread-safe.
 #pragma once
@@ -15,9 +15,9 @@
 
 namespace kvd::bench {
 
-class KvdTrio {
+class KvdNodes {
  public:
-  KvdTrio();
+  explicit KvdNodes(int count = 3);
 
   // Writes the items 0 to `count` - 1, in batches by partition. Aborts if one fails.
   void Write(uint64_t count, const std::function<client::BatchItem(uint64_t)>& item_of) const;
