@@ -29,7 +29,7 @@ class SweepPace {
   // The time from the start of a sweep to the start of the next. This sweep stands for the work of
   // `sweeps` like it.
   [[nodiscard]] Duration OnSwept(Duration took, uint64_t entries, uint32_t sweeps, Instant now) {
-    owed_ -= std::min(owed_, entries * sweeps);
+    owed_ -= std::min(owed_, entries);
     return took * sweeps * (now < has_clients_until_ && owed_ == 0 ? kShareBesideClients : kShare);
   }
 

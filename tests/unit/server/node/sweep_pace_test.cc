@@ -28,7 +28,7 @@ TEST_F(SweepPaceTest, SweepsRestLongerWhileClientsAreServed) {
 
 TEST_F(SweepPaceTest, SweepsKeepAheadOfTheWritesThatAddToABacklog) {
   pace_.OnRequest(now_);
-  pace_.OnFiled(45);
+  pace_.OnFiled(15);
   EXPECT_EQ(Share(), SweepPace::kShare);
   EXPECT_EQ(Share(), SweepPace::kShare);
   EXPECT_EQ(Share(), SweepPace::kShareBesideClients);
