@@ -353,6 +353,16 @@ void Database::SetRoomToMerge(uint64_t bytes) {
   files_->SetMaxAllowedSpaceUsage(files_->GetTotalSize() + bytes + kBeyondAnyDisk);
 }
 
+uint64_t Database::sequence() const {
+  return db_->GetLatestSequenceNumber();
+}
+
+bool Database::HasMomentBefore(uint64_t write) const {
+  uint64_t oldest = 0;  // 0: there is none.
+  db_->GetIntProperty(rocksdb::DB::Properties::kOldestSnapshotSequence, &oldest);
+  return oldest != 0 && oldest < write;
+}
+
 void Database::StopMerging() {
   db_->DisableManualCompaction();
 }

@@ -130,6 +130,12 @@ class Database {
   // not enough is put off: without room for what it writes the database would fail.
   void SetRoomToMerge(uint64_t bytes);
 
+  // The number of the latest write.
+  [[nodiscard]] uint64_t sequence() const;
+
+  // Whether a Moment from before that write exists. A merge keeps all that it can see.
+  [[nodiscard]] bool HasMomentBefore(uint64_t write) const;
+
   // Ends every Merge(), and lets none begin any more.
   void StopMerging();
 

@@ -36,6 +36,7 @@ Reclaimer::~Reclaimer() {
 }
 
 void Reclaimer::OnFlushed() {
+  flushed_sequence_ = db_.sequence();
   const uint64_t flushed = db_.flushed_bytes();
   const absl::MutexLock lock(&mu_);
   const uint64_t since = flushed - std::exchange(flushed_bytes_, flushed);
@@ -54,7 +55,7 @@ void Reclaimer::Run() {
     }
     if (Reclaim().ok()) continue;
     // Damage is met, and told, by whoever reads it; other errors are fatal, and were told. Where
-    // there was no room to merge there may be some soon.
+    // room was missing or a snapshot was in the way, that may soon be over.
     const absl::MutexLock lock(&mu_);
     changed_ = true;
     mu_.AwaitWithTimeout(absl::Condition(&wanted), kTryAgainAfter);
@@ -66,6 +67,9 @@ Status Reclaimer::Reclaim() {
   while (true) {
     KVD_ASSIGN_OR_RETURN(const auto worst, WorstStretch());
     if (!worst) return OkStatus();
+    if (db_.HasMomentBefore(flushed_sequence_)) {
+      return MakeStatus(StatusCode::kUnavailable, "a snapshot still needs the garbage");
+    }
     KVD_RETURN_IF_ERROR(db_.Merge(worst->from, worst->to));
     KVD_ASSIGN_OR_RETURN(stays_[worst->partition], GarbageIn(*worst, db_.BytesOnDisk()));
   }

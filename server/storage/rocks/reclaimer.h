@@ -7,11 +7,12 @@
 // will merge soon by itself. If more than a quarter is garbage, and more than a few MiB in all, the
 // partition with the most garbage is merged, and all are looked at again. Freeing a byte thus costs
 // the rewriting of at most three others, and data that turns out to be no garbage is rewritten
-// once.
+// once. Merges wait for snapshots that still see the garbage, such as those of a backup.
 //
 // Owns: a thread, because merging takes as long as writing the data does. Threading: thread-safe.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -65,6 +66,8 @@ class Reclaimer {
 
   // The thread's alone: what was taken for garbage and is still there after a merge.
   std::map<PartitionId, uint64_t> stays_;
+
+  std::atomic<uint64_t> flushed_sequence_ = 0;
 
   absl::Mutex mu_;
   uint64_t flushed_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // When it was looked at last.

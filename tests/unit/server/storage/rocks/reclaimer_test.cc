@@ -103,6 +103,17 @@ TEST_F(ReclaimTest, WithoutRoomItWaitsForSome) {
   AwaitKeysOnDisk(50);
 }
 
+TEST_F(ReclaimTest, WhatASnapshotHeldLeavesTheDiskAfterIt) {
+  Put(kPartition, 200);
+  auto snapshot = store_->OpenSnapshot(kPartition).value();
+  Delete(kPartition, 0, 150);
+  for (int i = 0; i < 20; ++i) EXPECT_EQ(snapshot->Scan("", 1000).value().size(), 200U);
+  ASSERT_EQ(store_->figures().compaction_written_bytes, 0U) << "it was written in vain";
+  snapshot.reset();
+  Delete(kPartition, 150, 151);
+  AwaitKeysOnDisk(49);
+}
+
 // What looks like garbage and is none costs one rewriting, not one after each flush.
 TEST_F(ReclaimTest, WhatCannotBeReclaimedIsTriedOnce) {
   Put(kPartition, 200);
