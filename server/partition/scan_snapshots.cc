@@ -21,7 +21,6 @@ StatusOr<ScanRead> ScanSnapshots::Read(const ScanQuery& query, std::span<const S
 // A snapshot that was released is opened again if nothing was applied since.
 StatusOr<ScanRead> ScanSnapshots::OpenAndRead(const ScanQuery& query, const ScanSource& source,
                                               const ScanPace& pace, Instant now) {
-  if (!MakeRoom()) return ScanRead{.obstacle = ScanRead::Obstacle::kTooManySnapshots};
   KVD_ASSIGN_OR_RETURN(auto snapshot, store_.OpenSnapshot(source.partition));
   const Index index = snapshot->applied().index;
   if (index < source.applied) return ScanRead();
@@ -31,6 +30,9 @@ StatusOr<ScanRead> ScanSnapshots::OpenAndRead(const ScanQuery& query, const Scan
   KVD_ASSIGN_OR_RETURN(ScanRead read, ReadPage(*snapshot, source.partition, query, pace));
   const bool is_only_page = !query.snapshot->index && read.page.next.empty();
   if (is_only_page) return read;
+  if (!held_.contains({source.partition, index}) && !MakeRoom()) {
+    return ScanRead{.obstacle = ScanRead::Obstacle::kTooManySnapshots};
+  }
   Held held{.snapshot = std::move(snapshot), .opened = now};
   NoteRead(held, read.page, now);
   held_.insert_or_assign({source.partition, index}, std::move(held));
@@ -38,8 +40,8 @@ StatusOr<ScanRead> ScanSnapshots::OpenAndRead(const ScanQuery& query, const Scan
 }
 
 void ScanSnapshots::NoteRead(Held& held, const ScanPage& page, Instant now) {
-  held.until = std::min(now + kMaxIdle, held.opened + kMaxAge);
   held.finished = page.next.empty();
+  held.until = std::min(now + (held.finished ? kMaxIdleFinished : kMaxIdle), held.opened + kMaxAge);
 }
 
 bool ScanSnapshots::MakeRoom() {
@@ -52,8 +54,11 @@ bool ScanSnapshots::MakeRoom() {
   return true;
 }
 
-void ScanSnapshots::Advance(Instant now) {
-  std::erase_if(held_, [now](const auto& each) { return each.second.until <= now; });
+void ScanSnapshots::Advance(Instant now, bool disk_full) {
+  std::erase_if(held_, [&](const auto& each) {
+    const Held& held = each.second;
+    return held.until <= now || (disk_full && held.opened + kMaxAgeOnFullDisk <= now);
+  });
 }
 
 Instant ScanSnapshots::NextWakeAt() const {

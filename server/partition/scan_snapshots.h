@@ -27,6 +27,8 @@ class ScanSnapshots {
  public:
   static constexpr size_t kMaxHeld = 64;
   static constexpr Duration kMaxIdle = std::chrono::minutes(1);
+  static constexpr Duration kMaxIdleFinished = std::chrono::seconds(10);
+  static constexpr Duration kMaxAgeOnFullDisk = std::chrono::minutes(1);
   static constexpr Duration kMaxAge = std::chrono::hours(24);
 
   // `store` must outlive this.
@@ -38,7 +40,7 @@ class ScanSnapshots {
                                         const ScanPace& pace, Instant now);
 
   // Releases the snapshots whose time is over.
-  void Advance(Instant now);
+  void Advance(Instant now, bool disk_full = false);
   [[nodiscard]] Instant NextWakeAt() const;
 
   [[nodiscard]] size_t size() const { return held_.size(); }

@@ -103,7 +103,7 @@ void Runtime::Start(Transport& transport) {
   writer_ = std::make_unique<LogWriter>(log_, data_dir_, WriterCallbacks());
   applier_ = std::make_unique<ApplierThread>(machines_, log_, clock_, options_.flush_every,
                                              ApplierCallbacks());
-  scanner_ = std::make_unique<ScanThread>(machines_.store(), clock_,
+  scanner_ = std::make_unique<ScanThread>(machines_.store(), clock_, disk_full_,
                                           std::bind_front(&Runtime::OnScanned, this));
   auto divided = node::Divide(std::move(options_.node), shards());
   // All nodes before any thread: one shard posts to another.
@@ -379,6 +379,7 @@ ApplierThread::Callbacks Runtime::ApplierCallbacks() {
               },
           .on_disk =
               [this](const DiskUsage& disk) {
+                disk_full_ = disk.room.full;
                 PostToAll([disk](node::Node& node, Instant now) {
                   node.OnDisk(disk.used_bytes, disk.disk, disk.room, now);
                 });

@@ -186,6 +186,7 @@ class Runtime final : public Watch {
   std::vector<std::unique_ptr<Shard>> shards_;
   std::atomic<bool> fatal_ = false;
   std::unique_ptr<LogWriter> writer_;
+  std::atomic<bool> disk_full_ = false;  // From the applier to the scan thread.
   std::unique_ptr<ApplierThread> applier_;
   std::unique_ptr<ScanThread> scanner_;
 };

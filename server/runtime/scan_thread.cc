@@ -7,8 +7,13 @@
 
 namespace kvd::runtime {
 
-ScanThread::ScanThread(const storage::Store& store, const Clock& clock, OnDone on_done)
-    : snapshots_(store), clock_(clock), on_done_(std::move(on_done)), thread_([this] { Run(); }) {}
+ScanThread::ScanThread(const storage::Store& store, const Clock& clock,
+                       const std::atomic<bool>& disk_full, OnDone on_done)
+    : snapshots_(store),
+      clock_(clock),
+      disk_full_(disk_full),
+      on_done_(std::move(on_done)),
+      thread_([this] { Run(); }) {}
 
 ScanThread::~ScanThread() {
   stopping_ = true;
@@ -19,7 +24,7 @@ ScanThread::~ScanThread() {
 void ScanThread::Run() {
   NameThread("kvd-scan");
   while (!stopping_) {
-    snapshots_.Advance(clock_.Now());
+    snapshots_.Advance(clock_.Now(), disk_full_);
     for (const node::ScanJob& job : jobs_.TakeAll(snapshots_.NextWakeAt())) {
       if (!stopping_) on_done_(job.ticket, Read(job));
     }

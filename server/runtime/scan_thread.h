@@ -29,7 +29,8 @@ class ScanThread {
   using OnDone = std::function<void(node::Ticket, StatusOr<partition::ScanRead>)>;
 
   // Everything referred to must outlive the thread.
-  ScanThread(const storage::Store& store, const Clock& clock, OnDone on_done);
+  ScanThread(const storage::Store& store, const Clock& clock, const std::atomic<bool>& disk_full,
+             OnDone on_done);
 
   // Drops what is queued, and ends the thread.
   ~ScanThread();
@@ -42,6 +43,7 @@ class ScanThread {
 
   partition::ScanSnapshots snapshots_;  // Confined to the thread.
   const Clock& clock_;
+  const std::atomic<bool>& disk_full_;
   const OnDone on_done_;
   Queue<node::ScanJob> jobs_;
   std::atomic<bool> stopping_ = false;

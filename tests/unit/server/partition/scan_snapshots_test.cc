@@ -89,6 +89,15 @@ TEST_F(ScanSnapshotsTest, ReadingKeepsASnapshotButNotForEver) {
   EXPECT_EQ(Read(3, "b").obstacle, ScanRead::Obstacle::kSnapshotLost);
 }
 
+TEST_F(ScanSnapshotsTest, AFullDiskEndsOldSnapshotsEvenIfTheyAreRead) {
+  (void)Read();
+  Set("c", "new");
+  snapshots_.Advance(now_ += ScanSnapshots::kMaxAgeOnFullDisk / 2, /*disk_full=*/true);
+  EXPECT_EQ(Read(3, "b").page.index, 3U);
+  snapshots_.Advance(now_ += ScanSnapshots::kMaxAgeOnFullDisk / 2, /*disk_full=*/true);
+  EXPECT_EQ(Read(3, "c").obstacle, ScanRead::Obstacle::kSnapshotLost);
+}
+
 TEST_F(ScanSnapshotsTest, OnlyFinishedSnapshotsMakeRoomForOthers) {
   for (size_t i = 0; i < ScanSnapshots::kMaxHeld; ++i) {
     (void)Read();

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <future>
 #include <string>
 
@@ -31,9 +32,11 @@ partition::ScanPage ScanHundredKeys(Duration step, Instant deadline) {
   const SteppingClock clock(step);
   std::promise<partition::ScanPage> page;
   auto result = page.get_future();
-  ScanThread thread(store, clock, [&](node::Ticket, const StatusOr<partition::ScanRead>& done) {
-    page.set_value(done.value().page);
-  });
+  const std::atomic<bool> disk_full = false;
+  ScanThread thread(store, clock, disk_full,
+                    [&](node::Ticket, const StatusOr<partition::ScanRead>& done) {
+                      page.set_value(done.value().page);
+                    });
   thread.Do({node::Ticket{1}, {.limit = 1000, .max_bytes = 1000}, {{PartitionId{0}, 0}}, deadline});
   return result.get();
 }
