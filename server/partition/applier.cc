@@ -55,11 +55,11 @@ void Explain(const Decision& decision, Index index, const Mutation& mutation, Ou
 class Run {
  public:
   Run(PartitionId partition, storage::AppliedRecord applied, Sessions& sessions, ExpiryIndex& index,
-      const storage::Store& store)
+      const storage::Store& store, const AfterExpiredKey& after_key)
       : partition_(partition),
         applied_(std::move(applied)),
         sessions_(sessions),
-        keys_(partition, applied_, index, store) {}
+        keys_(partition, applied_, index, store, after_key) {}
 
   StatusOr<Outcome> Step(const storage::LogEntry& entry) {
     KVD_CHECK_OP(==, entry.index, applied_.index + 1);
@@ -135,8 +135,9 @@ Applier::Applier(PartitionId partition, storage::AppliedRecord applied, Sessions
 
 StatusOr<std::vector<Outcome>> Applier::Apply(std::span<const storage::LogEntry> entries,
                                               const storage::Store& store,
-                                              storage::StoreBatch& batch) {
-  Run run(partition_, applied_, sessions_, index_, store);
+                                              storage::StoreBatch& batch,
+                                              const AfterExpiredKey& after_key) {
+  Run run(partition_, applied_, sessions_, index_, store, after_key);
   std::vector<Outcome> outcomes;
   outcomes.reserve(entries.size());
   for (const storage::LogEntry& entry : entries) {

@@ -38,7 +38,8 @@ class Applier {
   // Stops early, with fewer outcomes, once it has touched kEnoughTouchedBytes.
   [[nodiscard]] StatusOr<std::vector<Outcome>> Apply(std::span<const storage::LogEntry> entries,
                                                      const storage::Store& store,
-                                                     storage::StoreBatch& batch);
+                                                     storage::StoreBatch& batch,
+                                                     const AfterExpiredKey& after_key = {});
 
   // Behind the last Apply().
   [[nodiscard]] const storage::AppliedRecord& applied() const { return applied_; }

@@ -46,7 +46,7 @@ void ExpiryIndex::Remove(storage::DueKey entry, storage::StoreBatch& batch) cons
 }
 
 StatusOr<Swept> ExpiryIndex::Sweep(const SweepJob& job, const storage::Store& store,
-                                   storage::StoreBatch& batch) {
+                                   storage::StoreBatch& batch, const AfterExpiredKey& after_key) {
   KVD_ASSIGN_OR_RETURN(const auto entries,
                        store.ScanDue(partition_, generation_, first_, job.now, kMaxEntries + 1));
   Swept swept;
@@ -60,6 +60,7 @@ StatusOr<Swept> ExpiryIndex::Sweep(const SweepJob& job, const storage::Store& st
     if (swept.has_more) break;
     const storage::DueKey& entry = entries[seen];
     KVD_ASSIGN_OR_RETURN(const auto head, store.Head(partition_, generation_, entry.key));
+    if (after_key) after_key();
     key_bytes += entry.key.size();
     value_bytes += head ? head->bytes : 0;
     if (!head || !IsDueOf(entry.due, head->expires_at)) {

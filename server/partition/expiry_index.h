@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <limits>
 #include <string>
 #include <vector>
@@ -25,6 +26,10 @@
 namespace kvd::partition {
 
 inline constexpr UnixMillis kNothingDue = std::numeric_limits<UnixMillis>::max();
+
+// Called after each key that is swept or cleared up, with no lock held: nobody waits for this work,
+// so its thread may let others run. May be empty.
+using AfterExpiredKey = std::function<void()>;
 
 // Look at the entries that are due at `now`.
 struct SweepJob {
@@ -55,7 +60,7 @@ class ExpiryIndex {
   // The entries of expired keys stay until the keys are deleted. The caller writes `batch`, unless
   // this fails.
   [[nodiscard]] StatusOr<Swept> Sweep(const SweepJob& job, const storage::Store& store,
-                                      storage::StoreBatch& batch);
+                                      storage::StoreBatch& batch, const AfterExpiredKey& after_key);
 
   // No entry is due earlier.
   [[nodiscard]] UnixMillis next_due() const { return first_.due; }

@@ -39,6 +39,7 @@ void KeySpace::Expire(const std::string& key, const Before& before) {
   if (!before.stored || before.exists) return;
   Erase(key, before);
   ++counts_.expired;
+  if (after_key_) after_key_();
 }
 
 // Most keys keep their first end. Filed under exactly that, they cost a sweep one visit. If they

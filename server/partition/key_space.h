@@ -42,8 +42,12 @@ class KeySpace {
 
   // Everything referred to must outlive this.
   KeySpace(PartitionId partition, storage::AppliedRecord& applied, ExpiryIndex& index,
-           const storage::Store& store)
-      : partition_(partition), applied_(applied), index_(index), store_(store) {}
+           const storage::Store& store, const AfterExpiredKey& after_key)
+      : partition_(partition),
+        applied_(applied),
+        index_(index),
+        store_(store),
+        after_key_(after_key) {}
 
   [[nodiscard]] UnixMillis time() const { return applied_.time; }
 
@@ -68,6 +72,7 @@ class KeySpace {
   storage::AppliedRecord& applied_;
   ExpiryIndex& index_;
   const storage::Store& store_;
+  const AfterExpiredKey& after_key_;
   std::map<std::string, std::optional<storage::StoredValue>> changed_;
   storage::StoreBatch index_changes_;
   RunCounts counts_;

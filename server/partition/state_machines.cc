@@ -41,9 +41,9 @@ struct Unwritten {
 };
 
 Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, storage::Store& store,
-                Unwritten& pending, Applied& done) {
+                const AfterExpiredKey& after_key, Unwritten& pending, Applied& done) {
   do {
-    KVD_ASSIGN_OR_RETURN(auto outcomes, applier.Apply(entries, store, pending.batch));
+    KVD_ASSIGN_OR_RETURN(auto outcomes, applier.Apply(entries, store, pending.batch, after_key));
     entries = entries.subspan(outcomes.size());
     if (done.outcomes.empty()) done.outcomes.swap(outcomes);
     std::ranges::move(outcomes, std::back_inserter(done.outcomes));
@@ -123,7 +123,8 @@ Applier& StateMachines::ApplierOf(const ApplyJob& job) {
   return appliers_.emplace(job.partition, std::move(blank)).first->second;
 }
 
-StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jobs) {
+StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jobs,
+                                                    const AfterExpiredKey& after_key) {
   Unwritten pending;
   size_t changes =
       0;  // About: one for each entry, and an applied record and a session for each job.
@@ -148,17 +149,17 @@ StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jo
     if (of_one.size() > 1) entries = joined = Join(of_one);
     done.push_back({.partition = partition, .outcomes = {}});
     KVD_RETURN_IF_ERROR(
-        ApplyAll(entries, ApplierOf(*of_one.front()), store_, pending, done.back()));
+        ApplyAll(entries, ApplierOf(*of_one.front()), store_, after_key, pending, done.back()));
   }
   KVD_RETURN_IF_ERROR(store_.Write(std::move(pending.batch)));
   return done;
 }
 
-StatusOr<Swept> StateMachines::Sweep(const SweepJob& job) {
+StatusOr<Swept> StateMachines::Sweep(const SweepJob& job, const AfterExpiredKey& after_key) {
   const auto it = appliers_.find(job.partition);
   if (it == appliers_.end()) return Swept{};
   storage::StoreBatch batch;
-  KVD_ASSIGN_OR_RETURN(Swept swept, it->second.expiry_index().Sweep(job, store_, batch));
+  KVD_ASSIGN_OR_RETURN(Swept swept, it->second.expiry_index().Sweep(job, store_, batch, after_key));
   if (!batch.empty()) KVD_RETURN_IF_ERROR(store_.Write(std::move(batch)));
   return swept;
 }

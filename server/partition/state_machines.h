@@ -58,10 +58,11 @@ class StateMachines {
 
   // Applies all jobs in one batch of the store, or in several if they touch large values. After an
   // error the node must stop.
-  [[nodiscard]] StatusOr<std::vector<Applied>> Apply(std::span<const ApplyJob> jobs);
+  [[nodiscard]] StatusOr<std::vector<Applied>> Apply(std::span<const ApplyJob> jobs,
+                                                     const AfterExpiredKey& after_key = {});
 
   // See ExpiryIndex::Sweep(). Changes nothing but the index.
-  [[nodiscard]] StatusOr<Swept> Sweep(const SweepJob& job);
+  [[nodiscard]] StatusOr<Swept> Sweep(const SweepJob& job, const AfterExpiredKey& after_key = {});
 
   // The value of `key` as applied so far, expired or not; nullopt if none is stored.
   [[nodiscard]] StatusOr<std::optional<storage::StoredValue>> Read(PartitionId partition,

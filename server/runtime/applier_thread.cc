@@ -114,17 +114,27 @@ Status ApplierThread::Work(std::vector<Jobs> pending) {
   return OkStatus();
 }
 
+// Not while further jobs wait: they may be those of clients.
+partition::AfterExpiredKey ApplierThread::YieldWhileIdle(Yielder& yielder) {
+  return [this, &yielder] {
+    if (jobs_.IsEmpty()) yielder.YieldIfDue();
+  };
+}
+
 void ApplierThread::DoSweep(const partition::SweepJob& job) {
   const Instant begun = clock_.Now();
-  auto swept = machines_.Sweep(job);
+  Yielder yielder(clock_, begun);
+  auto swept = machines_.Sweep(job, YieldWhileIdle(yielder));
+  const Duration took = clock_.Now() - begun - yielder.given();
   Done done;
-  done.emplace_back(SweepResult{job.partition, std::move(swept), clock_.Now() - begun});
+  done.emplace_back(SweepResult{job.partition, std::move(swept), took});
   callbacks_.on_done(std::move(done));
 }
 
 Status ApplierThread::DoApplies(const std::vector<partition::ApplyJob>& jobs, Done& done) {
   const Instant begun = clock_.Now();
-  KVD_ASSIGN_OR_RETURN(auto applied, machines_.Apply(jobs));
+  Yielder yielder(clock_, begun);
+  KVD_ASSIGN_OR_RETURN(auto applied, machines_.Apply(jobs, YieldWhileIdle(yielder)));
   if (callbacks_.on_applied) callbacks_.on_applied(clock_.Now() - begun);
   uint64_t bytes = BytesOf(jobs);
   for (partition::Applied& one : applied) {

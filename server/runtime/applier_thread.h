@@ -27,6 +27,7 @@
 #include "server/partition/transfers.h"
 #include "server/runtime/queue.h"
 #include "server/runtime/read_gate.h"
+#include "server/runtime/yielder.h"
 
 namespace kvd::runtime {
 
@@ -137,6 +138,7 @@ class ApplierThread {
   [[nodiscard]] Status DoTransfers(const Jobs& jobs, Done& done);
   [[nodiscard]] ReadResult DoRead(const node::ReadJob& job);
   [[nodiscard]] StatusOr<FetchResult> DoFetch(const node::FetchJob& job) const;
+  [[nodiscard]] partition::AfterExpiredKey YieldWhileIdle(Yielder& yielder);
   void DoSweep(const partition::SweepJob& job);
   [[nodiscard]] Status DoDrops(const std::vector<PartitionId>& partitions);
   [[nodiscard]] Instant NextFlush() const;

@@ -48,6 +48,11 @@ class Queue {
     changed_.notify_one();
   }
 
+  [[nodiscard]] bool IsEmpty() {
+    const std::lock_guard lock(mu_);
+    return items_.empty();
+  }
+
   // True if nothing is queued and nothing ever will be.
   [[nodiscard]] bool IsFinished() {
     const std::lock_guard lock(mu_);

@@ -36,7 +36,7 @@ StatusOr<partition::ScanRead> ScanThread::Read(const node::ScanJob& job) {
   const Instant begun = clock_.Now();
   if (begun >= job.deadline) return partition::ScanRead();
   const Instant late = begun + std::min(kTimePerPage, (job.deadline - begun) / 2);
-  Yielder yielder(clock_);
+  Yielder yielder(clock_, begun);
   const partition::ScanPace pace{.is_late = [&] { return clock_.Now() >= late; },
                                  .between_steps = [&] { yielder.YieldIfDue(); }};
   return snapshots_.Read(job.query, job.sources, pace, begun);

@@ -24,8 +24,8 @@ class Yielder {
   // On a busy machine the work gives away at most so many times the time that it uses.
   static constexpr int kMaxGiven = 3;
 
-  explicit Yielder(const Clock& clock, std::function<void()> yield = std::this_thread::yield)
-      : clock_(clock), yield_(std::move(yield)), yield_at_(clock.Now() + kMinSlice) {}
+  Yielder(const Clock& clock, Instant begun, std::function<void()> yield = std::this_thread::yield)
+      : clock_(clock), yield_(std::move(yield)), yield_at_(begun + kMinSlice) {}
 
   // Call it between small steps, with no lock held.
   void YieldIfDue() {
@@ -33,13 +33,18 @@ class Yielder {
     if (before < yield_at_) return;
     yield_();
     const Instant after = clock_.Now();
+    given_ += after - before;
     yield_at_ = after + std::max(kMinSlice, (after - before) / kMaxGiven);
   }
+
+  // How long other threads have run in its place.
+  [[nodiscard]] Duration given() const { return given_; }
 
  private:
   const Clock& clock_;
   const std::function<void()> yield_;
   Instant yield_at_;
+  Duration given_ = {};
 };
 
 }  // namespace kvd::runtime

@@ -35,7 +35,7 @@ class PartitionExpiryTest : public ::testing::Test {
   What Do(Mutation mutation, std::optional<RequestId> id = std::nullopt) {
     const Command command{.id = id, .mutation = std::move(mutation), .now = now_};
     const ApplyJob job{kP3, {{++last_, 1, EncodeCommand(command)}}};
-    return machines_->Apply({&job, 1}).value().front().outcomes.front().what;
+    return machines_->Apply({&job, 1}, pause_).value().front().outcomes.front().what;
   }
   bool Writes(Mutation mutation) {
     return std::holds_alternative<Written>(Do(std::move(mutation)));
@@ -58,7 +58,9 @@ class PartitionExpiryTest : public ::testing::Test {
     return store_.ScanDue(kP3, 1, {}, kNothingDue, 100'000).value();
   }
 
-  Swept Sweep(bool is_owner = true) { return machines_->Sweep({kP3, now_, is_owner}).value(); }
+  Swept Sweep(bool is_owner = true) {
+    return machines_->Sweep({kP3, now_, is_owner}, pause_).value();
+  }
   void Clear(const std::vector<std::string>& keys) {
     Batch batch;
     for (const std::string& key : keys) {
@@ -78,6 +80,8 @@ class PartitionExpiryTest : public ::testing::Test {
   std::unique_ptr<StateMachines> machines_ = std::make_unique<StateMachines>(store_);
   UnixMillis now_ = kStart;
   Index last_ = 0;
+  int pauses_ = 0;
+  const AfterExpiredKey pause_ = [this] { ++pauses_; };
 };
 
 TEST_F(PartitionExpiryTest, AKeyIsAbsentFromItsEndOnAndAnEarlierTimeDoesNotBringItBack) {
@@ -199,7 +203,7 @@ TEST_F(PartitionExpiryTest, TouchesOfLargeValuesAreWrittenInSeveralBatches) {
   for (const char* key : {"a", "b"}) {
     job.entries.push_back({++last_, 1, EncodeCommand({.mutation = Touch(key, Ttl(5))})});
   }
-  const Applied applied = machines_->Apply({&job, 1}).value().front();
+  const Applied applied = machines_->Apply({&job, 1}, pause_).value().front();
   EXPECT_THAT(applied.outcomes, SizeIs(2));
   EXPECT_EQ(applied.touched_bytes, 2 * large.size());
   store_.Crash(/*surviving_batches=*/1);
@@ -229,6 +233,14 @@ TEST_F(PartitionExpiryTest, ClearingSparesAKeyThatWasWrittenAgainSinceTheSweep) 
   Clear(swept.expired);
   EXPECT_TRUE(Exists("a"));
   EXPECT_EQ(Stored("b"), std::nullopt);
+}
+
+TEST_F(PartitionExpiryTest, OnlyClearingUpLetsOtherThreadsRun) {
+  for (const char* key : {"a", "b"}) Set(key, Ttl(10));
+  EXPECT_EQ(pauses_, 0);
+  now_ += 10;
+  Clear(Sweep().expired);
+  EXPECT_EQ(pauses_, 4);
 }
 
 TEST_F(PartitionExpiryTest, ASweepIsBoundedInKeysAndInBytes) {

@@ -16,7 +16,7 @@ class YielderTest : public ::testing::Test, public Clock {
   // How often 100 ms of work yield, if other threads then run for `others`.
   int YieldsBeside(Duration others) {
     int yields = 0;
-    Yielder yielder(*this, [&] {
+    Yielder yielder(*this, now_, [&] {
       ++yields;
       now_ += others;
     });
@@ -24,6 +24,7 @@ class YielderTest : public ::testing::Test, public Clock {
       now_ += 10us;
       yielder.YieldIfDue();
     }
+    EXPECT_EQ(yielder.given(), yields * others);
     return yields;
   }
 
