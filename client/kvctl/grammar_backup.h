@@ -11,7 +11,7 @@
 namespace kvd::kvctl {
 
 // Per second. It keeps the p99 of other clients within 1.5 times their usual one.
-inline constexpr std::string_view kDefaultBackupRate = "8MiB";
+inline constexpr std::string_view kDefaultBackupRate = "4MiB";
 
 [[nodiscard]] std::vector<CommandSpec> BackupCommands();
 
