@@ -41,6 +41,8 @@ void Reclaimer::OnFlushed() {
   const absl::MutexLock lock(&mu_);
   const uint64_t since = flushed - std::exchange(flushed_bytes_, flushed);
   changed_ = changed_ || since > 0;
+  if (removed_due_.exchange(0) >= kMassExpiry && ++postponed_ <= kMaxPostponed) return;
+  postponed_ = 0;
   asked_ = asked_ || (changed_ && since < busy_bytes_);
 }
 

@@ -40,6 +40,14 @@ class Reclaimer {
   Reclaimer(const Reclaimer&) = delete;
   Reclaimer& operator=(const Reclaimer&) = delete;
 
+  // A mass expiry takes minutes. Its garbage is merged once at the end instead of after each flush,
+  // unless it lasts for more flushes than this.
+  static constexpr uint64_t kMassExpiry = 50'000;  // Removals between two flushes.
+  static constexpr int kMaxPostponed = 10;
+
+  // So many entries were removed from expiry indexes.
+  void OnRemovedDue(uint64_t entries) { removed_due_ += entries; }
+
   // Everything written so far is in files.
   void OnFlushed() ABSL_LOCKS_EXCLUDED(mu_);
 
@@ -68,10 +76,12 @@ class Reclaimer {
   std::map<PartitionId, uint64_t> stays_;
 
   std::atomic<uint64_t> flushed_sequence_ = 0;
+  std::atomic<uint64_t> removed_due_ = 0;  // Since the last flush.
 
   absl::Mutex mu_;
   uint64_t flushed_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // When it was looked at last.
   bool changed_ ABSL_GUARDED_BY(mu_) = true;         // Since all garbage was gone.
+  int postponed_ ABSL_GUARDED_BY(mu_) = 0;
   bool asked_ ABSL_GUARDED_BY(mu_) = false;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
 

@@ -64,15 +64,18 @@ class BatchBuilder {
   void operator()(const StoreBatch::SetDue& set) {
     const std::string key = IndexKey(set.partition, set.generation, set.entry);
     Expect(set.present ? batch_.Put(key, "") : batch_.Delete(key));
+    if (!set.present) ++removed_due_;
   }
 
   [[nodiscard]] rocksdb::WriteBatch& batch() { return batch_; }
+  [[nodiscard]] uint64_t removed_due() const { return removed_due_; }
 
  private:
   // Building a batch in memory cannot fail for reasons of the world.
   static void Expect(const rocksdb::Status& status) { KVD_CHECK(status.ok(), status.ToString()); }
 
   rocksdb::WriteBatch batch_;
+  uint64_t removed_due_ = 0;
 };
 
 // The data of one partition.
@@ -154,6 +157,7 @@ class RocksStore : public StoreOnDisk {
   [[nodiscard]] Status Write(StoreBatch batch) override {
     BatchBuilder builder;
     for (const StoreBatch::Change& change : batch.changes()) std::visit(builder, change);
+    reclaimer_.OnRemovedDue(builder.removed_due());
     rocksdb::WriteOptions options;
     options.disableWAL = true;
     return db_->Write(options, builder.batch());

@@ -114,6 +114,26 @@ TEST_F(ReclaimTest, WhatASnapshotHeldLeavesTheDiskAfterIt) {
   AwaitKeysOnDisk(49);
 }
 
+TEST_F(ReclaimTest, AMassExpiryIsMergedOnceAtItsEnd) {
+  // Always the same entry: many tombstones would make RocksDB merge by itself.
+  const auto expire = [this] {
+    StoreBatch batch;
+    for (uint64_t i = 0; i < Reclaimer::kMassExpiry; ++i) {
+      batch.Add(StoreBatch::SetDue{kPartition, 1, {.due = 1, .key = "k"}, false});
+    }
+    ASSERT_TRUE(store_->Write(std::move(batch)).ok());
+  };
+  expire();
+  Put(kPartition, 250);
+  for (const int from : {0, 100}) {
+    expire();
+    Delete(kPartition, from, from + 100);
+  }
+  ASSERT_TRUE(store_->Flush().ok());
+  AwaitKeysOnDisk(50);
+  EXPECT_LT(store_->figures().compaction_written_bytes, 60 * kBytes);
+}
+
 // What looks like garbage and is none costs one rewriting, not one after each flush.
 TEST_F(ReclaimTest, WhatCannotBeReclaimedIsTriedOnce) {
   Put(kPartition, 200);
