@@ -56,8 +56,9 @@ void ImportWriter::AwaitOldest() {
   pending_.pop_front();
   pending_keys_.erase(put.record.key);
   pending_bytes_ -= put.bytes;
-  auto answer = put.answer.get();
-  if (!failure_ && !answer.ok() && HasForgottenId(answer.error())) answer = Send(put.record).get();
+  auto first = put.answer.get();
+  const bool sends_again = !failure_ && !first.ok() && HasForgottenId(first.error());
+  const auto answer = sends_again ? Send(put.record).get() : std::move(first);
   if (answer.ok()) ++(answer->written() ? written_ : existing_);
   if (failure_) return;
   next_line_ = answer.ok() ? put.line + 1 : put.line;
