@@ -11,6 +11,7 @@
 
 namespace kvd::node {
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): try_emplace moves `order`.
 void Replicas::Add(const RecoveredReplica& found, std::vector<NodeId> order, Instant now) {
   const PartitionId partition = found.partition;
   KVD_CHECK(found.id != ReplicaId{}, "a replica has an id");

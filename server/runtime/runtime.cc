@@ -144,9 +144,9 @@ bool Runtime::Post(uint32_t shard, Event event, bool always, size_t work) {
 void Runtime::PostEach(std::vector<Addressed> events) {
   EffectLock::CheckNoneHeld();
   std::vector<Shard*> mine;
-  for (auto& [shard, event, work] : events) {
-    Shard& one = *shards_[shard];
-    const auto put = one.mailbox.Add(std::move(event), /*always=*/true, work);
+  for (Addressed& each : events) {
+    Shard& one = *shards_[each.shard];
+    const auto put = one.mailbox.Add(std::move(each.event), /*always=*/true, each.work);
     if (put == Mailbox<Event>::Put::kRunRound) mine.push_back(&one);
   }
   Round(mine);
