@@ -250,6 +250,7 @@ def use_library(package: Path) -> None:
         stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
     try:
         check(any("try: " in line for line in node.stdout), "a node starts")
+        run(CHECKOUT / "build/release/bin/kvctl", "-e", "127.0.0.1:7600", "wait", "--ready")
         check(in_debian("/tmp/hello") == "hello world\n", "what the program put is there")
     finally:
         node.terminate()
