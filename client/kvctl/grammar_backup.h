@@ -10,7 +10,7 @@
 
 namespace kvd::kvctl {
 
-// Per second. It keeps the p99 of other clients within 1.5 times their usual one.
+// Per second. tests/bench/README.md shows what it costs other clients.
 inline constexpr std::string_view kDefaultBackupRate = "4MiB";
 
 [[nodiscard]] std::vector<CommandSpec> BackupCommands();
