@@ -23,7 +23,7 @@
 namespace kvd {
 
 // What this build knows. Adjacent releases differ by one at most.
-inline constexpr uint32_t kFeatureLevel = 3;
+inline constexpr uint32_t kFeatureLevel = 4;
 
 // Of the first release, which tells it and never looks at it.
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -36,7 +36,8 @@ enum class Feature : uint32_t {
   kKeyTags = 3,            // Topologies say whether keys are placed by their tags.
   kExpiry = 3,             // Entries have a time, values an end, writes further conditions.
   kScan = 3,               // Nodes read ranges of keys for each other.
-  kFirstIndex = 3,         // The logs of partitions may begin above 0.
+  kFirstIndex = 4,         // The logs of partitions may begin above 0.
+  kReadPartition = 4,      // Nodes keep a snapshot of a partition between the pages of a reader.
 };
 
 // Whether whoever knows `level` can read `feature`.
