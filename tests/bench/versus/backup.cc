@@ -15,6 +15,7 @@
 #include "client/pipeline.h"
 #include "common/check.h"
 #include "common/random.h"
+#include "tests/bench/versus/cpu.h"
 #include "tests/bench/versus/figure.h"
 #include "tests/bench/versus/filled_stores.h"
 #include "tests/support/binaries.h"

@@ -4,16 +4,11 @@
 
 #include <algorithm>
 #include <chrono>
-#include <optional>
-#include <thread>
 
-#include "common/check.h"
-#include "tests/bench/versus/etcd.h"
+#include "tests/bench/versus/contestants.h"
 #include "tests/bench/versus/figure.h"
 #include "tests/bench/versus/load.h"
-#include "tests/bench/versus/redis.h"
 #include "tests/bench/versus/redis_cluster.h"
-#include "tests/support/cluster.h"
 
 namespace kvd::bench {
 namespace {
@@ -22,15 +17,7 @@ constexpr int kEchoCallers = 64;
 
 class Comparison {
  public:
-  explicit Comparison(const Plan& plan) : plan_(plan) {
-    echo_.emplace(testing::Process::Options{
-        .command = {"/proc/self/exe", "--serve-echo", echo_port_.address()}});
-    for (int node = 1; node <= kvd_.size(); ++node) kvd_pids_.push_back(kvd_.process(node).pid());
-    Await("kvd", Load(Api::kKvd, Operation::kPut, 3, 0.5));
-    Await("etcd", Load(Api::kEtcd, Operation::kPut, 3, 0.5));
-    KVD_CHECK(redis_.AwaitReady(), "Redis and its followers answer");
-    KVD_CHECK(redis_cluster_.AwaitReady(), "Redis Cluster answers");
-  }
+  explicit Comparison(const Plan& plan) : plan_(plan) { redis_cluster_.Fill(plan.records); }
 
   Findings Run() {
     PrintHeader();
@@ -38,74 +25,40 @@ class Comparison {
       for (const int outstanding : plan_.callers) Unary(operation, outstanding);
       Pipelined(operation);
     }
+    AddTargets();
     return std::move(findings_);
   }
 
  private:
-  using Run_ = std::function<LoadResult()>;
+  using Route = LoadedEtcd::Route;
 
-  [[nodiscard]] Run_ Load(Api api, Operation operation, int outstanding, double seconds) const {
-    LoadOptions load{
-        .api = api, .operation = operation, .outstanding = outstanding, .seconds = seconds};
-    if (api == Api::kEtcd) {
-      load.endpoints = etcd_.endpoints();
-    } else {
-      for (int node = 1; node <= kvd_.size(); ++node) load.endpoints.push_back(kvd_.address(node));
-    }
-    return [load] { return RunLoad(load); };
+  [[nodiscard]] Work WorkOf(Operation operation) {
+    return {UniformWorkload(operation), records_, plan_.seconds};
   }
 
-  static void Await(const char* name, const Run_& run) {
-    const auto give_up = std::chrono::steady_clock::now() + std::chrono::seconds(30);
-    while (std::chrono::steady_clock::now() < give_up) {
-      const LoadResult result = run();
-      if (result.failed == 0 && result.per_second > 0) return;
-      std::this_thread::sleep_for(std::chrono::milliseconds(200));
-    }
-    KVD_CHECK(false, fmt::format("{} does not answer", name));
-  }
-
-  // The analyser loses sight of what a std::function owns.
-  // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks)
-  [[nodiscard]] Contestant Kvd(Operation operation, int outstanding) const {
-    return {"kvd", Load(Api::kKvd, operation, outstanding, plan_.seconds), kvd_pids_};
-  }
-  [[nodiscard]] Contestant Pipeline(Operation operation) const {
-    constexpr int kOutstanding = 2000;
-    return {"kvd, pipelined", Load(Api::kKvdPipeline, operation, kOutstanding, plan_.seconds),
-            kvd_pids_};
-  }
-  [[nodiscard]] Contestant Etcd(Operation operation, int outstanding) const {
-    return {fmt::format("etcd, {}", outstanding),
-            Load(Api::kEtcd, operation, outstanding, plan_.seconds), etcd_.pids()};
-  }
-  // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
-  [[nodiscard]] Contestant Waited() const {
-    return {"Redis, WAIT 1", [this] { return redis_.RunWaitedPuts(plan_.seconds); }, redis_.pids()};
-  }
-  [[nodiscard]] Contestant Clustered(RedisCluster::Fsync fsync, Operation operation) const {
-    const bool always = fsync == RedisCluster::Fsync::kAlways;
-    return {always ? "Redis Cluster, always" : "Redis Cluster, everysec",
-            [=, this] { return redis_cluster_.Run(fsync, operation, plan_.seconds); },
+  [[nodiscard]] Contestant Clustered(Fsync fsync, Operation operation) {
+    return {fsync == Fsync::kAlways ? "Redis Cluster, always" : "Redis Cluster, everysec",
+            [=, this] {
+              return redis_cluster_.Run(fsync, WorkOf(operation), kPipelined / kRedisConnections);
+            },
             redis_cluster_.pids()};
   }
+
   // kvd's service with nothing behind it.
-  [[nodiscard]] Contestant Echo() const {
+  [[nodiscard]] Contestant Echo() {
     return {"bare gRPC",
             [this] {
               return RunLoad({.api = Api::kKvd,
-                              .operation = Operation::kGet,
+                              .work = WorkOf(Operation::kGet),
                               .endpoints = {echo_port_.address()},
-                              .outstanding = kEchoCallers,
-                              .seconds = plan_.seconds});
+                              .outstanding = kEchoCallers});
             },
-            {echo_->pid()}};
+            {echo_.pid()}};
   }
 
-  const Figure& Add(const std::string& name, const std::vector<Contestant>& contestants) {
-    findings_.figures.push_back(Measure(name, contestants, plan_.rounds));
-    Print(findings_.figures.back());
-    return findings_.figures.back();
+  const Figure& Add(Figure figure) {
+    Print(figure);
+    return findings_.figures.emplace_back(std::move(figure));
   }
 
   static std::string_view NameOf(Operation operation) {
@@ -114,60 +67,121 @@ class Comparison {
 
   void Unary(Operation operation, int outstanding) {
     const std::string_view verb = NameOf(operation);
-    std::vector<Contestant> all = {Kvd(operation, outstanding), Etcd(operation, outstanding)};
+    const load::Workload workload = UniformWorkload(operation);
+    std::vector<Contestant> all = {kvd_.Under("kvd", Api::kKvd, workload, outstanding),
+                                   etcd_.Under(workload, outstanding, Route::kInTurn),
+                                   etcd_.Under(workload, outstanding, Route::kLeader)};
     const bool has_echo = operation == Operation::kGet && outstanding == kEchoCallers;
     if (has_echo) all.push_back(Echo());
-    const Figure& figure = Add(fmt::format("{}, unary, {}", verb, outstanding), all);
+    const Figure& figure =
+        Add(Measure(fmt::format("{}, unary, {}", verb, outstanding), all, plan_.rounds));
     const LoadResult& ours = figure.standings[0].typical;
-    const LoadResult& theirs = figure.standings[1].typical;
+    const LoadResult& theirs = figure.Fastest("etcd")->typical;
     const std::string suffix = fmt::format("{}_unary_{}", verb, outstanding);
     auto& ratios = findings_.ratios;
-    ratios["etcd_" + suffix] = ours.per_second / theirs.per_second;
+    ratios["etcd_" + suffix] = figure.RatioTo("etcd");
     ratios["etcd_p50_" + suffix] = ours.p50_ms / theirs.p50_ms;
     ratios["etcd_p99_" + suffix] = ours.p99_ms / theirs.p99_ms;
-    if (has_echo) {
-      ratios["echo_get_unary"] = ours.per_second / figure.standings[2].typical.per_second;
-    }
+    if (has_echo) ratios["echo_get_unary"] = figure.RatioTo("bare gRPC");
   }
 
-  // Against etcd's best of any concurrency.
   void Pipelined(Operation operation) {
     const std::string_view verb = NameOf(operation);
-    std::vector<Contestant> all = {Pipeline(operation), Etcd(operation, 256),
-                                   Etcd(operation, 1000)};
-    if (operation == Operation::kPut) all.push_back(Waited());
-    all.push_back(Clustered(RedisCluster::Fsync::kAlways, operation));
-    all.push_back(Clustered(RedisCluster::Fsync::kEverySecond, operation));
-    const Figure& figure = Add(fmt::format("{}, pipelined", verb), all);
-    const auto per_second = [&](const char* name) { return figure.Of(name).typical.per_second; };
-    const double ours = per_second("kvd, pipelined");
+    const load::Workload workload = UniformWorkload(operation);
+    const std::vector<Contestant> all = {
+        kvd_.Under("kvd, pipelined", Api::kKvdPipeline, workload, kPipelined),
+        etcd_.Under(workload, 256, Route::kInTurn),
+        etcd_.Under(workload, 1000, Route::kInTurn),
+        etcd_.Under(workload, 1000, Route::kLeader),
+        Clustered(Fsync::kAlways, operation),
+        Clustered(Fsync::kEverySecond, operation)};
+    const Figure& figure = operation == Operation::kPut
+                               ? AddPipelinedPuts(all)
+                               : Add(Measure("get, pipelined", all, plan_.rounds));
     auto& ratios = findings_.ratios;
     ratios[fmt::format("etcd_{}_pipelined", verb)] =
-        ours / std::max(per_second("etcd, 256"), per_second("etcd, 1000"));
+        figure.standings[0].typical.per_second / BestOfEtcd(verb);
     ratios[fmt::format("redis_cluster_always_{}_pipelined", verb)] =
-        ours / per_second("Redis Cluster, always");
+        figure.RatioTo("Redis Cluster, always");
     ratios[fmt::format("redis_cluster_everysec_{}_pipelined", verb)] =
-        ours / per_second("Redis Cluster, everysec");
-    if (operation == Operation::kPut) {
-      ratios["redis_wait_put_pipelined"] = ours / per_second("Redis, WAIT 1");
+        figure.RatioTo("Redis Cluster, everysec");
+  }
+
+  // Redis with WAIT and two kvds with fewer keys take part in the same rounds as `all`.
+  const Figure& AddPipelinedPuts(std::vector<Contestant> all) {
+    const load::Workload puts = UniformWorkload(Operation::kPut);
+    LoadedKvd small(10'000, plan_.seconds);
+    LoadedKvd medium(100'000, plan_.seconds);
+    all.push_back(redis_.Under("Redis, WAIT 1", puts, kRedisConnections, 16));
+    all.push_back(redis_.Under("Redis, WAIT 1, 2000", puts, kRedisConnections,
+                               kPipelined / kRedisConnections));
+    all.push_back(medium.Under("100 k keys", Api::kKvdPipeline, puts, kPipelined));
+    all.push_back(small.Under("10 k keys", Api::kKvdPipeline, puts, kPipelined));
+    Figure figure = Measure("put, pipelined", all, plan_.rounds);
+    Print(figure);
+    findings_.ratios["redis_wait_put_pipelined"] = figure.RatioTo("Redis, WAIT");
+    findings_.ratios["keys_10k_put_pipelined"] = figure.RatioTo("10 k keys");
+    findings_.itself.push_back(
+        {"put, by keys", {figure.standings[0], figure.Of("100 k keys"), figure.Of("10 k keys")}});
+    figure.standings.resize(all.size() - 2);
+    return findings_.figures.emplace_back(std::move(figure));
+  }
+
+  // Per second, of any number of callers.
+  [[nodiscard]] double BestOfEtcd(std::string_view verb) const {
+    double best = 0;
+    for (const Figure& figure : findings_.figures) {
+      if (!figure.name.starts_with(verb)) continue;
+      best = std::max(best, figure.Fastest("etcd")->typical.per_second);
     }
+    return best;
+  }
+
+  void AddTargets() {
+    const auto ratio = [this](const char* name) { return findings_.ratios.at(name); };
+    findings_.targets = {
+        {"puts / gets, unary, 64 callers, against etcd",
+         {ratio("etcd_put_unary_64"), ratio("etcd_get_unary_64")},
+         {2, 5},
+         {3, 6}},
+        {"puts / gets, pipelined, against etcd's best of any concurrency",
+         {ratio("etcd_put_pipelined"), ratio("etcd_get_pipelined")},
+         {7, 30},
+         {12, 40}},
+        {"puts, pipelined, against Redis with AOF always and WAIT 1",
+         {ratio("redis_wait_put_pipelined")},
+         {0.9},
+         {1.2}},
+        {"gets, unary, against a bare gRPC echo", {ratio("echo_get_unary")}, {0.6}, {0.75}},
+        {fmt::format("pipelined puts with {} keys against 10 thousand", plan_.records),
+         {ratio("keys_10k_put_pipelined")},
+         {0.8},
+         {0.95}},
+        {"p99.9 of pipelined puts, 100 thousand keys, in ms, at most",
+         {findings_.itself.front().Of("100 k keys").typical.p999_ms},
+         {100},
+         {50}},
+    };
   }
 
   const Plan plan_;
-  testing::Cluster kvd_;
-  EtcdCluster etcd_;
-  RedisTrio redis_;
-  RedisCluster redis_cluster_;
+  load::RecordCount records_{plan_.records};  // Of Redis Cluster and the echo.
   testing::ReservedPort echo_port_;
-  std::optional<testing::Process> echo_;
-  std::vector<pid_t> kvd_pids_;
-  Findings findings_{.seconds = plan_.seconds, .rounds = plan_.rounds};
+  testing::Process echo_{{.command = {"/proc/self/exe", "--serve-echo", echo_port_.address()}}};
+  LoadedKvd kvd_{plan_.records, plan_.seconds};
+  LoadedEtcd etcd_{plan_};
+  LoadedRedis redis_{plan_, RedisTrio::Indexed::kNo};
+  RedisCluster redis_cluster_;
+  Findings findings_{.seconds = plan_.seconds, .rounds = plan_.rounds, .records = plan_.records};
 };
 
 }  // namespace
 
 Findings Compare(const Plan& plan) {
-  return Comparison(plan).Run();
+  const auto began = std::chrono::steady_clock::now();
+  Comparison comparison(plan);
+  fmt::print("{} keys in each store, loaded in {:.0f} s\n", plan.records, SecondsSince(began));
+  return comparison.Run();
 }
 
 }  // namespace kvd::bench

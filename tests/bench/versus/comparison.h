@@ -5,6 +5,7 @@
 // Threading: confined to the program's main thread.
 #pragma once
 
+#include <cstdint>
 #include <vector>
 
 #include "tests/bench/versus/findings.h"
@@ -15,6 +16,7 @@ struct Plan {
   double seconds = 5;  // Of each contestant and round.
   int rounds = 5;
   std::vector<int> callers = {1, 16, 64, 256};  // Of the unary figures; 64 is among them.
+  uint64_t records = 1'000'000;                 // In each store.
 };
 
 // Starts everybody, measures and stops them; takes minutes. Prints each figure once it is there.

@@ -1,11 +1,66 @@
 #include "tests/bench/versus/etcd.h"
 
 #include <fmt/format.h>
+#include <grpcpp/create_channel.h>
+
+#include <algorithm>
+
+#include "common/check.h"
+#include "etcd.grpc.pb.h"
+#include "tests/support/eventually.h"
 
 namespace kvd::bench {
+namespace {
 
-EtcdCluster::EtcdCluster(size_t members, const std::vector<std::string>& more) : nodes_(members) {
-  for (size_t node = 0; node < nodes_.size(); ++node) Start(node, more);
+constexpr uint64_t kKeysPerFill = 1000;
+
+bool IsEtcdLeader(const std::string& endpoint) {
+  const auto stub = etcdserverpb::Maintenance::NewStub(
+      grpc::CreateChannel(endpoint, grpc::InsecureChannelCredentials()));
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(5));
+  etcdserverpb::StatusResponse status;
+  return stub->Status(&context, {}, &status).ok() && status.leader() == status.header().member_id();
+}
+
+}  // namespace
+
+EtcdCluster::EtcdCluster(size_t members) : nodes_(members) {
+  for (size_t node = 0; node < nodes_.size(); ++node) Start(node);
+}
+
+void EtcdCluster::Fill(uint64_t keys,
+                       const std::function<client::BatchItem(uint64_t)>& put_of) const {
+  const auto stub = etcdserverpb::KV::NewStub(
+      grpc::CreateChannel(AwaitLeader(), grpc::InsecureChannelCredentials()));
+  for (uint64_t first = 0; first < keys; first += kKeysPerFill) {
+    etcdserverpb::TxnRequest request;
+    for (uint64_t number = first; number < std::min(first + kKeysPerFill, keys); ++number) {
+      const client::BatchItem item = put_of(number);
+      etcdserverpb::PutRequest& put = *request.add_success()->mutable_request_put();
+      put.set_key(item.key);
+      put.set_value(*item.value);
+    }
+    grpc::Status status;
+    const bool written = testing::Eventually([&] {
+      grpc::ClientContext context;
+      etcdserverpb::TxnResponse response;
+      status = stub->Txn(&context, request, &response);
+      return status.ok();
+    });
+    KVD_CHECK(written, "fill etcd: " + status.error_message());
+  }
+}
+
+std::string EtcdCluster::AwaitLeader() const {
+  const std::vector<std::string> all = endpoints();
+  auto leader = all.end();
+  const bool elected = testing::Eventually([&] {
+    leader = std::ranges::find_if(all, IsEtcdLeader);
+    return leader != all.end();
+  });
+  KVD_CHECK(elected, "etcd has no leader: " + log(0));
+  return *leader;
 }
 
 std::vector<std::string> EtcdCluster::endpoints() const {
@@ -28,7 +83,7 @@ std::string EtcdCluster::log(size_t node) const {
   return testing::ReadWholeFile(log_file(node));
 }
 
-void EtcdCluster::Start(size_t number, const std::vector<std::string>& more) {
+void EtcdCluster::Start(size_t number) {
   std::string members;
   for (size_t i = 0; i < nodes_.size(); ++i) {
     members += fmt::format("{}e{}=http://{}", i == 0 ? "" : ",", i, nodes_[i].peer_port.address());
@@ -43,7 +98,9 @@ void EtcdCluster::Start(size_t number, const std::vector<std::string>& more) {
                   "--initial-advertise-peer-urls", peer, "--initial-cluster", members,
                   "--initial-cluster-state", "new", "--log-level", "error"},
       .log_file = log_file(number)};
-  options.command.insert(options.command.end(), more.begin(), more.end());
+  options.command.insert(options.command.end(),
+                         {"--max-txn-ops", std::to_string(kKeysPerFill), "--quota-backend-bytes",
+                          std::to_string(uint64_t{8} << 30U)});
   node.process = std::make_unique<testing::Process>(options);
 }
 

@@ -23,6 +23,7 @@ using WallClock = std::chrono::system_clock;
 using Seconds = std::chrono::duration<double>;
 
 constexpr uint64_t kGetsPerSecond = 2000;
+constexpr uint64_t kKeys = 10'000;
 
 const load::RecordFormat& Records() {
   static const load::RecordFormat format({.value_bytes = kValueBytes});

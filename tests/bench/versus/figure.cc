@@ -6,46 +6,63 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
-#include <fstream>
-#include <sstream>
-#include <thread>
 
 #include "common/check.h"
+#include "tests/bench/versus/cpu.h"
 
 namespace kvd::bench {
 namespace {
 
-// Seconds of CPU that a process has used: fields 14 and 15 of its stat.
-double SecondsOf(pid_t pid) {
-  std::ifstream file(fmt::format("/proc/{}/stat", pid));
-  std::string all((std::istreambuf_iterator<char>(file)), std::istreambuf_iterator<char>());
-  const size_t end_of_name = all.rfind(')');
-  if (end_of_name == std::string::npos) return 0;
-  std::istringstream fields(all.substr(end_of_name + 1));
-  std::string skipped;
-  for (int field = 3; field < 14; ++field) fields >> skipped;
-  double user = 0;
-  double system = 0;
-  fields >> user >> system;
-  return (user + system) / static_cast<double>(sysconf(_SC_CLK_TCK));
-}
+constexpr std::chrono::seconds kRestLimit(20);
 
-Standing Run(const Contestant& contestant) {
-  const double before = CpuSeconds(contestant.servers);
+struct TakenTurn {
+  Standing standing;
+  bool disturbed = false;
+};
+
+TakenTurn TakeTurn(const Contestant& contestant, const std::vector<pid_t>& everybody) {
+  std::vector<pid_t> others = everybody;
+  for (const pid_t pid : contestant.servers) std::erase(others, pid);
+  const double servers_before = CpuSeconds(contestant.servers);
+  const double others_before = CpuSeconds(others);
+  const double load_before = CpuSeconds({getpid()});
+  const auto began = std::chrono::steady_clock::now();
   Standing standing{.name = contestant.name, .typical = contestant.run()};
-  const double used = CpuSeconds(contestant.servers) - before;
-  standing.cpu_us = used * 1e6 / std::max(1.0, standing.typical.operations);
-  return standing;
+  const double millions = std::max(1.0, standing.typical.operations) / 1e6;
+  standing.load_cpu_us = (CpuSeconds({getpid()}) - load_before) / millions;
+  const double others_cores = (CpuSeconds(others) - others_before) / SecondsSince(began);
+  AwaitRest(everybody, kRestLimit);
+  standing.cpu_us = (CpuSeconds(contestant.servers) - servers_before) / millions;
+  return {standing, others_cores > IdleCores(others.size())};
 }
 
-// Throughput and CPU vary with what else the machine does, each in its own way: of each the middle.
+// Some background work begins by the clock, such as a garbage collection of an idle etcd.
+Standing TakeUndisturbedTurn(const Contestant& contestant, const std::vector<pid_t>& everybody) {
+  TakenTurn turn = TakeTurn(contestant, everybody);
+  if (turn.disturbed && turn.standing.typical.failed == 0) turn = TakeTurn(contestant, everybody);
+  if (turn.disturbed) fmt::print("  other servers worked during a turn of {}\n", contestant.name);
+  return turn.standing;
+}
+
+// The numbers vary with what else the machine does, each in its own way: of each the median.
+// Failures count in every round.
 Standing Typical(std::vector<Standing> rounds) {
-  const size_t middle = rounds.size() / 2;
-  std::ranges::sort(rounds, {}, &Standing::cpu_us);
-  const double cpu_us = rounds[middle].cpu_us;
-  std::ranges::sort(rounds, {}, [](const Standing& one) { return one.typical.per_second; });
-  rounds[middle].cpu_us = cpu_us;
-  return rounds[middle];
+  const auto middle = [&](const auto& by) -> const Standing& {
+    std::ranges::sort(rounds, {}, by);
+    return rounds[rounds.size() / 2];
+  };
+  Standing all{.name = rounds.front().name, .typical = {}};
+  for (const auto cpu : {&Standing::cpu_us, &Standing::load_cpu_us}) all.*cpu = middle(cpu).*cpu;
+  for (const auto field : {&LoadResult::operations, &LoadResult::per_second, &LoadResult::p50_ms,
+                           &LoadResult::p99_ms, &LoadResult::p999_ms}) {
+    const auto of = [field](const Standing& one) { return one.typical.*field; };
+    all.typical.*field = of(middle(of));
+  }
+  for (const Standing& one : rounds) {
+    if (all.typical.failed == 0) all.typical.first_failure = one.typical.first_failure;
+    all.typical.failed += one.typical.failed;
+  }
+  return all;
 }
 
 }  // namespace
@@ -54,35 +71,35 @@ double SecondsSince(std::chrono::steady_clock::time_point time) {
   return std::chrono::duration<double>(std::chrono::steady_clock::now() - time).count();
 }
 
-double CpuSeconds(const std::vector<pid_t>& pids) {
-  double all = 0;
-  for (const pid_t pid : pids) all += SecondsOf(pid);
-  return all;
-}
-
-void AwaitRest(const std::vector<pid_t>& pids) {
-  constexpr double kIdleShare = 0.1;
-  constexpr auto kLook = std::chrono::seconds(2);
-  constexpr int kMostLooks = 60;
-  double before = CpuSeconds(pids);
-  for (int look = 0; look < kMostLooks; ++look) {
-    std::this_thread::sleep_for(kLook);
-    const double now = CpuSeconds(pids);
-    if (now - before < kIdleShare * std::chrono::duration<double>(kLook).count()) return;
-    before = now;
-  }
-}
-
 const Standing& Figure::Of(const std::string& contestant) const {
   const auto found = std::ranges::find(standings, contestant, &Standing::name);
   KVD_CHECK(found != standings.end(), contestant);
   return *found;
 }
 
+const Standing* Figure::Fastest(std::string_view prefix) const {
+  const Standing* fastest = nullptr;
+  for (const Standing& one : standings) {
+    if (!one.name.starts_with(prefix)) continue;
+    if (fastest == nullptr || one.typical.per_second > fastest->typical.per_second) fastest = &one;
+  }
+  return fastest;
+}
+
+double Figure::RatioTo(std::string_view prefix) const {
+  const Standing* const other = Fastest(prefix);
+  KVD_CHECK(other != nullptr, std::string(prefix));
+  return standings.front().typical.per_second / other->typical.per_second;
+}
+
 Figure Measure(const std::string& name, const std::vector<Contestant>& contestants, int rounds) {
+  const std::vector<pid_t> everybody = ChildrenOf({getpid()});
+  AwaitRest(everybody);
   std::vector<std::vector<Standing>> all(contestants.size());
   for (int round = 0; round < rounds; ++round) {
-    for (size_t i = 0; i < contestants.size(); ++i) all[i].push_back(Run(contestants[i]));
+    for (size_t i = 0; i < contestants.size(); ++i) {
+      all[i].push_back(TakeUndisturbedTurn(contestants[i], everybody));
+    }
   }
   Figure figure{.name = name, .standings = {}};
   for (std::vector<Standing>& of_one : all) {
@@ -92,17 +109,19 @@ Figure Measure(const std::string& name, const std::vector<Contestant>& contestan
 }
 
 void PrintHeader() {
-  fmt::print("{:<15} {:<23} {:>10}  {:>7} {:>7} {:>7}    {:>7}    {:>7}\n", "", "", "", "p50",
-             "p99", "p99.9", "CPU/op", "kvd x");
+  fmt::print("{:<15} {:<23} {:>10}  {:>7} {:>7} {:>7}    {:>7}    {:>7}    {:>7}\n", "", "", "",
+             "p50", "p99", "p99.9", "CPU/op", "load/op", "kvd x");
 }
 
 void Print(const Figure& figure) {
   const double ours = figure.standings.front().typical.per_second;
   for (const Standing& one : figure.standings) {
     const LoadResult& typical = one.typical;
-    fmt::print("{:<15} {:<23} {:>8.0f}/s  {:>7.2f} {:>7.2f} {:>7.2f} ms {:>7.0f} us {:>7.2f}\n",
-               figure.name, one.name, typical.per_second, typical.p50_ms, typical.p99_ms,
-               typical.p999_ms, one.cpu_us, ours / typical.per_second);
+    fmt::print(
+        "{:<15} {:<23} {:>8.0f}/s  {:>7.2f} {:>7.2f} {:>7.2f} ms {:>7.1f} us {:>10} {:>7.2f}\n",
+        figure.name, one.name, typical.per_second, typical.p50_ms, typical.p99_ms, typical.p999_ms,
+        one.cpu_us, one.load_cpu_us > 0 ? fmt::format("{:.1f} us", one.load_cpu_us) : "",
+        ours / typical.per_second);
     if (typical.failed > 0) fmt::print("  failed {}: {}\n", typical.failed, typical.first_failure);
   }
   std::fflush(stdout);

@@ -1,5 +1,5 @@
 // A figure: the same load on several contestants, in turns, so that what the machine does besides
-// falls on all of them; of each the round in the middle.
+// falls on all of them; of each number the median of the rounds.
 #pragma once
 
 #include <sys/types.h>
@@ -7,6 +7,7 @@
 #include <chrono>
 #include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "tests/bench/versus/load.h"
@@ -21,17 +22,11 @@ struct Contestant {
 
 [[nodiscard]] double SecondsSince(std::chrono::steady_clock::time_point time);
 
-// Seconds of CPU that these processes have used.
-[[nodiscard]] double CpuSeconds(const std::vector<pid_t>& pids);
-
-// Waits until they are idle, for two minutes at most: written data goes on being merged for a
-// while.
-void AwaitRest(const std::vector<pid_t>& pids);
-
 struct Standing {
   std::string name;
   LoadResult typical;
-  double cpu_us = 0;  // Of the servers, per operation.
+  double cpu_us = 0;       // Of the servers, per operation.
+  double load_cpu_us = 0;  // Of this program, likewise.
 };
 
 struct Figure {
@@ -40,8 +35,16 @@ struct Figure {
 
   // REQUIRES: the name is one of the contestants'.
   [[nodiscard]] const Standing& Of(const std::string& contestant) const;
+
+  // Of the contestants whose names begin so; null if there is none.
+  [[nodiscard]] const Standing* Fastest(std::string_view prefix) const;
+
+  // The first contestant's throughput by that of Fastest(). REQUIRES: there is one.
+  [[nodiscard]] double RatioTo(std::string_view prefix) const;
 };
 
+// All servers of this program come to rest between two turns. A contestant's CPU counts until then.
+// A turn is repeated once if the servers of others worked during it.
 [[nodiscard]] Figure Measure(const std::string& name, const std::vector<Contestant>& contestants,
                              int rounds);
 

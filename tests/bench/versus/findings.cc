@@ -6,6 +6,9 @@
 #include <nlohmann/json.hpp>
 
 namespace kvd::bench {
+
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Target, figure, measured, must, goal)
+
 namespace {
 
 nlohmann::json JsonOf(const std::string& figure, const Standing& one) {
@@ -16,6 +19,7 @@ nlohmann::json JsonOf(const std::string& figure, const Standing& one) {
           {"p99_ms", one.typical.p99_ms},
           {"p999_ms", one.typical.p999_ms},
           {"server_cpu_us_per_operation", one.cpu_us},
+          {"load_cpu_us_per_operation", one.load_cpu_us},
           {"failed", one.typical.failed}};
 }
 
@@ -26,7 +30,8 @@ Standing StandingOf(const nlohmann::json& json) {
                       .p99_ms = json.at("p99_ms"),
                       .p999_ms = json.at("p999_ms"),
                       .failed = json.at("failed")},
-          .cpu_us = json.at("server_cpu_us_per_operation")};
+          .cpu_us = json.at("server_cpu_us_per_operation"),
+          .load_cpu_us = json.value("load_cpu_us_per_operation", 0.0)};
 }
 
 nlohmann::json JsonOf(const std::vector<Figure>& figures) {
@@ -59,11 +64,11 @@ bool Findings::all_done() const {
 }
 
 std::string ToJson(const Findings& findings) {
-  const nlohmann::json all{{"seconds", findings.seconds},
-                           {"rounds", findings.rounds},
-                           {"ratios", findings.ratios},
-                           {"figures", JsonOf(findings.figures)},
-                           {"itself", JsonOf(findings.itself)}};
+  const nlohmann::json all{
+      {"seconds", findings.seconds},      {"rounds", findings.rounds},
+      {"records", findings.records},      {"targets", findings.targets},
+      {"ratios", findings.ratios},        {"figures", JsonOf(findings.figures)},
+      {"itself", JsonOf(findings.itself)}};
   return all.dump(2) + "\n";
 }
 
@@ -74,19 +79,13 @@ std::optional<Findings> FromJson(std::string_view json) {
     all.at("ratios").get_to(findings.ratios);
     findings.figures = FiguresOf(all.at("figures"));
     findings.itself = FiguresOf(all.at("itself"));
+    // Files of earlier releases have neither.
+    findings.records = all.value("records", uint64_t{10'000});
+    findings.targets = all.value("targets", std::vector<Target>{});
     return findings;
   } catch (const nlohmann::json::exception&) {
     return std::nullopt;
   }
-}
-
-const Standing* Series::In(const Figure& figure) const {
-  const Standing* fastest = nullptr;
-  for (const Standing& one : figure.standings) {
-    if (!one.name.starts_with(prefix)) continue;
-    if (fastest == nullptr || one.typical.per_second > fastest->typical.per_second) fastest = &one;
-  }
-  return fastest;
 }
 
 const std::vector<Series>& AllSeries() {
@@ -128,6 +127,19 @@ std::string ToTable(const Findings& findings) {
     table += " |\n";
   }
   return table;
+}
+
+void PrintTargets(const std::vector<Target>& targets) {
+  if (targets.empty()) return;
+  constexpr std::string_view kRow = "| {:<62} | {:<13} | {:<6} | {:<7} |\n";
+  fmt::print("\n");
+  fmt::print(kRow, "figure", "measured", "must", "goal");
+  fmt::print("|{0:-<64}|{0:-<15}|{0:-<8}|{0:-<9}|\n", "");
+  for (const Target& target : targets) {
+    fmt::print(kRow, target.figure, fmt::format("{:.2f}", fmt::join(target.measured, " / ")),
+               fmt::to_string(fmt::join(target.must, " / ")),
+               fmt::to_string(fmt::join(target.goal, " / ")));
+  }
 }
 
 const Figure& AddFigure(Findings& findings, Figure figure) {

@@ -18,8 +18,8 @@ std::vector<std::string> EndpointsOf(const testing::Cluster& cluster) {
 
 }  // namespace
 
-KvdNodes::KvdNodes(int count)
-    : cluster_({.nodes = count, .http = true}),
+KvdNodes::KvdNodes(int count, int shards)
+    : cluster_({.nodes = count, .shards = shards, .http = true}),
       access_{.endpoints = EndpointsOf(cluster_), .timeout = testing::kTimeout},
       client_(*client::Client::Open(access_)) {
   for (int node = 1; node <= cluster_.size(); ++node) pids_.push_back(cluster_.process(node).pid());

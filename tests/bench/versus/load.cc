@@ -1,249 +1,70 @@
 #include "tests/bench/versus/load.h"
 
 #include <fmt/format.h>
-#include <grpcpp/grpcpp.h>
 
 #include <algorithm>
 #include <chrono>
-#include <memory>
-#include <mutex>
 #include <optional>
 
 #include "client/client.h"
 #include "client/pipeline.h"
 #include "common/check.h"
-#include "common/hash.h"
-#include "etcd.grpc.pb.h"
-#include "kvd/v1/kv.grpc.pb.h"
+#include "tests/bench/versus/turn.h"
+#include "tests/bench/versus/unary_load.h"
 
 namespace kvd::bench {
 namespace {
 
-using Clock = std::chrono::steady_clock;
-
-// Between the first keys of two callers.
-constexpr int64_t kApart = 7919;
-
-// Where each operation is sent: by key to the owners that the ring names, or in turn.
-class Routes {
- public:
-  explicit Routes(size_t endpoints) : endpoints_(endpoints) {}
-
-  // Empty: in turn.
-  Routes(size_t endpoints, std::vector<size_t> owners)
-      : endpoints_(endpoints), owners_(std::move(owners)) {}
-
-  [[nodiscard]] size_t Of(const std::string& key) {
-    if (owners_.empty()) return turn_++ % endpoints_;
-    return owners_[PartitionOf(key, static_cast<uint32_t>(owners_.size())).value];
-  }
-
- private:
-  size_t endpoints_;
-  std::vector<size_t> owners_;
-  size_t turn_ = 0;
-};
-
-struct Kvd {
-  static Routes RoutesOf(const LoadOptions& options) {
-    const auto client = client::Client::Open({.endpoints = options.endpoints});
-    KVD_CHECK(client.ok(), "open a client");
-    const auto ring = client->GetRing();
-    if (!ring.ok()) return Routes(options.endpoints.size());
-    std::vector<size_t> owners;
-    for (const client::RingPartition& partition : ring->partitions) {
-      const auto at = std::ranges::find(options.endpoints, ring->nodes[partition.owner].address);
-      if (at == options.endpoints.end()) return Routes(options.endpoints.size());
-      owners.push_back(static_cast<size_t>(at - options.endpoints.begin()));
-    }
-    return {options.endpoints.size(), std::move(owners)};
-  }
-
-  using Service = v1::KV;
-  using Put = v1::PutRequest;
-  using PutResponse = v1::PutResponse;
-  using Get = v1::GetRequest;
-  using GetResponse = v1::GetResponse;
-  static auto AskGet(Service::Stub& stub, grpc::ClientContext* context, const Get& request,
-                     grpc::CompletionQueue* queue) {
-    return stub.AsyncGet(context, request, queue);
-  }
-};
-
-struct Etcd {
-  static Routes RoutesOf(const LoadOptions& options) { return Routes(options.endpoints.size()); }
-
-  using Service = etcdserverpb::KV;
-  using Put = etcdserverpb::PutRequest;
-  using PutResponse = etcdserverpb::PutResponse;
-  using Get = etcdserverpb::RangeRequest;
-  using GetResponse = etcdserverpb::RangeResponse;
-  static auto AskGet(Service::Stub& stub, grpc::ClientContext* context, const Get& request,
-                     grpc::CompletionQueue* queue) {
-    return stub.AsyncRange(context, request, queue);
-  }
-};
-
-struct Measured {
-  std::vector<double> latencies_ms{};
-  LoadResult result{};
-};
-
-// One caller: asks, waits for the answer, asks again.
-template <typename Store>
-class Caller {
- public:
-  using Stub = typename Store::Service::Stub;
-  using Stubs = std::vector<std::unique_ptr<Stub>>;
-
-  Caller(const Stubs& stubs, Routes& routes, grpc::CompletionQueue& queue,
-         const LoadOptions& options, int number)
-      : stubs_(stubs),
-        routes_(routes),
-        queue_(queue),
-        operation_(options.operation),
-        keys_(options.keys),
-        next_key_(number * kApart) {}
-
-  void Ask() {
-    const std::string key = KeyOf(next_key_++ % keys_);
-    Stub& stub = *stubs_[routes_.Of(key)];
-    context_.emplace();
-    context_->set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(5));
-    asked_at_ = Clock::now();
-    if (operation_ == Operation::kPut) {
-      typename Store::Put request;
-      request.set_key(key);
-      request.set_value(std::string(kValueBytes, 'v'));
-      put_ = stub.AsyncPut(&*context_, request, &queue_);
-      put_->Finish(&put_response_, &status_, this);
-    } else {
-      typename Store::Get request;
-      request.set_key(key);
-      get_ = Store::AskGet(stub, &*context_, request, &queue_);
-      get_->Finish(&get_response_, &status_, this);
-    }
-  }
-
-  void Answered(Measured& measured) const {
-    if (status_.ok()) {
-      measured.latencies_ms.push_back(
-          std::chrono::duration<double, std::milli>(Clock::now() - asked_at_).count());
-      return;
-    }
-    if (measured.result.failed++ == 0) measured.result.first_failure = status_.error_message();
-  }
-
- private:
-  const Stubs& stubs_;
-  Routes& routes_;
-  grpc::CompletionQueue& queue_;
-  const Operation operation_;
-  const int64_t keys_;
-  int64_t next_key_;
-  Clock::time_point asked_at_;
-  std::optional<grpc::ClientContext> context_;
-  grpc::Status status_;
-  std::unique_ptr<grpc::ClientAsyncResponseReader<typename Store::PutResponse>> put_;
-  std::unique_ptr<grpc::ClientAsyncResponseReader<typename Store::GetResponse>> get_;
-  typename Store::PutResponse put_response_;
-  typename Store::GetResponse get_response_;
-};
-
-template <typename Store>
-Measured Run(const LoadOptions& options) {
-  typename Caller<Store>::Stubs stubs;
-  for (const std::string& endpoint : options.endpoints) {
-    stubs.push_back(
-        Store::Service::NewStub(grpc::CreateChannel(endpoint, grpc::InsecureChannelCredentials())));
-  }
-  Routes routes = Store::RoutesOf(options);
-  grpc::CompletionQueue queue;
-  std::vector<std::unique_ptr<Caller<Store>>> callers;
-  for (int i = 0; i < options.outstanding; ++i) {
-    callers.push_back(std::make_unique<Caller<Store>>(stubs, routes, queue, options, i));
-    callers.back()->Ask();
-  }
-  Measured measured;
-  const auto end = Clock::now() + std::chrono::duration<double>(options.seconds);
-  int outstanding = options.outstanding;
-  void* tag = nullptr;
-  bool ok = false;
-  while (outstanding > 0 && queue.Next(&tag, &ok)) {
-    auto* caller = static_cast<Caller<Store>*>(tag);
-    caller->Answered(measured);
-    if (Clock::now() < end) {
-      caller->Ask();
-    } else {
-      --outstanding;
-    }
-  }
-  queue.Shutdown();
-  return measured;
-}
-
-// As many callers, but of the library: everything happens on the pipeline's thread.
+// Callers of the library. They all run on the pipeline's thread, so they need no lock.
 class PipelineLoad {
  public:
-  explicit PipelineLoad(const LoadOptions& options) : options_(options) {}
+  explicit PipelineLoad(const LoadOptions& options)
+      : options_(options),
+        pipeline_(
+            *client::Pipeline::Open({.endpoints = options.endpoints},
+                                    {.max_underway = static_cast<size_t>(options.outstanding)})) {}
 
-  Measured Run() {
-    auto pipeline =
-        client::Pipeline::Open({.endpoints = options_.endpoints},
-                               {.max_underway = static_cast<size_t>(options_.outstanding)});
-    KVD_CHECK(pipeline.ok(), "open the pipeline");
-    pipeline_ = &*pipeline;
-    end_ = Clock::now() + std::chrono::duration_cast<Clock::duration>(
-                              std::chrono::duration<double>(options_.seconds));
-    for (int i = 0; i < options_.outstanding; ++i) Ask(i * kApart);
-    pipeline_->AwaitAll();
-    return std::move(measured_);
+  LoadResult Run() {
+    // Connects to all nodes before anything is measured.
+    for (int i = 0; i < 100; ++i) pipeline_.Exists(KeyOf(i), [](const auto&) {});
+    pipeline_.AwaitAll();
+    pipeline_.Exists(KeyOf(0), [this](const auto&) {
+      turn_.emplace(options_.work);
+      for (int i = 0; i < options_.outstanding; ++i) Ask(turn_->Tick());
+    });
+    pipeline_.AwaitAll();
+    return turn_->Result();
   }
 
  private:
-  void Ask(int64_t number) {
-    const std::string key = KeyOf(number % options_.keys);
-    const auto asked_at = Clock::now();
-    const auto done = [this, number, asked_at](const auto& result) {
-      Answered(asked_at, result);
-      if (Clock::now() < end_) Ask(number + 1);
-    };
-    if (options_.operation == Operation::kPut) {
-      pipeline_->Put(key, std::string(kValueBytes, 'v'), done);
-    } else {
-      pipeline_->Get(key, done);
+  // The callbacks are small enough to need no allocation.
+  void Ask(Turn::Time now) {
+    const load::LoadOperation operation = turn_->Next();
+    const std::string key = KeyAt(PositionOf(operation.record));
+    if (operation.kind == load::Kind::kRead) {
+      return pipeline_.Get(key, [this, now](const client::Result<client::GetAnswer>& get) {
+        if (!get.ok()) return Answered(now, get.error().message);
+        Answered(now, get->entry ? "" : kMissingRecord);
+      });
     }
+    KVD_CHECK(operation.kind == load::Kind::kUpdate, "the pipelined load reads and updates");
+    pipeline_.Put(key, RandomValue(turn_->random()),
+                  [this, now](const client::Result<client::PutAnswer>& put) {
+                    if (!put.ok()) return Answered(now, put.error().message);
+                    Answered(now, "");
+                  });
   }
 
-  template <typename T>
-  void Answered(Clock::time_point asked_at, const client::Result<T>& result) {
-    const std::lock_guard lock(mu_);
-    if (result.ok()) {
-      measured_.latencies_ms.push_back(
-          std::chrono::duration<double, std::milli>(Clock::now() - asked_at).count());
-    } else if (measured_.result.failed++ == 0) {
-      measured_.result.first_failure = result.error().message;
-    }
+  void Answered(Turn::Time asked_at, std::string_view failure) {
+    const Turn::Time now = turn_->Tick();
+    turn_->Ended({}, asked_at, failure);
+    if (!turn_->is_over()) Ask(now);
   }
 
   const LoadOptions& options_;
-  client::Pipeline* pipeline_ = nullptr;
-  Clock::time_point end_;
-  std::mutex mu_;
-  Measured measured_;
+  std::optional<Turn> turn_;
+  client::Pipeline pipeline_;
 };
-
-Measured RunOn(const LoadOptions& options) {
-  switch (options.api) {
-    case Api::kKvd:
-      return Run<Kvd>(options);
-    case Api::kKvdPipeline:
-      return PipelineLoad(options).Run();
-    case Api::kEtcd:
-      return Run<Etcd>(options);
-  }
-  return {};
-}
 
 double Percentile(const std::vector<double>& sorted, double share) {
   if (sorted.empty()) return 0;
@@ -252,9 +73,39 @@ double Percentile(const std::vector<double>& sorted, double share) {
 
 }  // namespace
 
+uint64_t PositionOf(uint64_t record) {
+  constexpr uint64_t kGoldenRatio = 0x9E3779B97F4A7C15;
+  return record * kGoldenRatio;
+}
+
+std::string KeyAt(uint64_t position) {
+  std::string key = "key-00000000000000000000";
+  const fmt::format_int digits(position);
+  std::copy_backward(digits.data(), digits.data() + digits.size(), key.end());
+  return key;
+}
+
 std::string KeyOf(int64_t number) {
-  constexpr uint64_t kOdd = 0x9E3779B97F4A7C15;
-  return fmt::format("key-{:020}", static_cast<uint64_t>(number) * kOdd);
+  return KeyAt(PositionOf(static_cast<uint64_t>(number)));
+}
+
+std::string_view RandomValue(Random& random) {
+  // Values are windows of so many letters that those of one block on disk rarely overlap.
+  constexpr size_t kWindows = size_t{1} << 17U;
+  static const load::RecordFormat format({.value_bytes = kWindows + kValueBytes});
+  static const std::string_view letters = format.Value(random);
+  return letters.substr(random.Next() % kWindows, kValueBytes);
+}
+
+client::BatchItem RecordPut(uint64_t record) {
+  Random random(record);
+  return {KeyAt(PositionOf(record)), std::string(RandomValue(random))};
+}
+
+load::Workload UniformWorkload(Operation operation) {
+  return {.name = "mix",
+          .mix = *load::Mix::Parse(operation == Operation::kPut ? "update=100" : "read=100"),
+          .distribution = load::KeyDistribution::kUniform};
 }
 
 LoadResult Summarise(std::vector<double> latencies_ms, double seconds) {
@@ -267,28 +118,20 @@ LoadResult Summarise(std::vector<double> latencies_ms, double seconds) {
           .p999_ms = Percentile(latencies_ms, 0.999)};
 }
 
-LoadResult RunLoad(const LoadOptions& options) {
-  Measured measured = RunOn(options);
-  LoadResult result = Summarise(std::move(measured.latencies_ms), options.seconds);
-  result.failed = measured.result.failed;
-  result.first_failure = std::move(measured.result.first_failure);
-  return result;
+LoadResult Summarise(const load::LatencyHistogram& latencies, double seconds) {
+  const auto quantile = [&](double share) {
+    return std::chrono::duration<double, std::milli>(latencies.Quantile(share)).count();
+  };
+  const auto operations = static_cast<double>(latencies.count());
+  return {.operations = operations,
+          .per_second = operations / seconds,
+          .p50_ms = quantile(0.5),
+          .p99_ms = quantile(0.99),
+          .p999_ms = quantile(0.999)};
 }
 
-std::string FillKvd(const std::vector<std::string>& endpoints, int64_t keys) {
-  auto pipeline = client::Pipeline::Open({.endpoints = endpoints}, {.max_underway = 2000});
-  KVD_CHECK(pipeline.ok(), "open the pipeline");
-  std::mutex mu;
-  std::string failure;
-  for (int64_t number = 0; number < keys; ++number) {
-    pipeline->Put(KeyOf(number), std::string(kValueBytes, 'v'), [&](const auto& result) {
-      if (result.ok()) return;
-      const std::lock_guard lock(mu);
-      if (failure.empty()) failure = result.error().message;
-    });
-  }
-  pipeline->AwaitAll();
-  return failure;
+LoadResult RunLoad(const LoadOptions& options) {
+  return options.api == Api::kKvdPipeline ? PipelineLoad(options).Run() : RunUnaryLoad(options);
 }
 
 }  // namespace kvd::bench

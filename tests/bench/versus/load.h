@@ -1,32 +1,56 @@
 // The load that all contestants get: a fixed number of operations outstanding (a closed loop) from
 // one thread. Keys of 24 bytes, values of 100.
 //
-// Unary: one connection to each node; kvd's calls go to the key's owner, which its ring names,
-// etcd's to the nodes in turn. Pipelined: the client library's pipeline.
+// Unary: one connection to each endpoint; kvd's calls go to the key's owner, which its ring names,
+// etcd's to the endpoints in turn. Pipelined: the client library's pipeline.
 #pragma once
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
+
+#include "client/client.h"
+#include "client/load/histogram.h"
+#include "client/load/records.h"
+#include "client/load/workload.h"
 
 namespace kvd::bench {
 
 enum class Api : uint8_t { kKvd, kKvdPipeline, kEtcd };
 enum class Operation : uint8_t { kPut, kGet };
 
-inline constexpr int64_t kKeys = 10'000;
 inline constexpr size_t kValueBytes = 100;
+
+// Where a record is in key order. Any first N records are spread evenly over all positions: no gap
+// is twice the mean.
+[[nodiscard]] uint64_t PositionOf(uint64_t record);
+[[nodiscard]] std::string KeyAt(uint64_t position);
 
 // The key of a number: of those that follow one another no two are neighbours in a store.
 [[nodiscard]] std::string KeyOf(int64_t number);
 
+// Random letters, in which compression finds little.
+[[nodiscard]] std::string_view RandomValue(Random& random);
+
+// What a store is loaded with. Thread-safe.
+[[nodiscard]] client::BatchItem RecordPut(uint64_t record);
+
+// Only this operation, on each key as often as on any other.
+[[nodiscard]] load::Workload UniformWorkload(Operation operation);
+
+// What a store is asked for. A record that a read does not find counts as a failure.
+struct Work {
+  load::Workload workload;
+  load::RecordCount& records;  // Of that store.
+  double seconds = 3;
+};
+
 struct LoadOptions {
-  Api api = Api::kKvd;
-  Operation operation = Operation::kPut;
+  Api api = Api::kKvd;  // kKvdPipeline only reads and updates.
+  Work work;
   std::vector<std::string> endpoints{};
   int outstanding = 1;
-  double seconds = 3;
-  int64_t keys = kKeys;  // Asked for one as often as the other.
 };
 
 struct LoadResult {
@@ -41,10 +65,8 @@ struct LoadResult {
 
 // Of latencies in any order.
 [[nodiscard]] LoadResult Summarise(std::vector<double> latencies_ms, double seconds);
+[[nodiscard]] LoadResult Summarise(const load::LatencyHistogram& latencies, double seconds);
 
 [[nodiscard]] LoadResult RunLoad(const LoadOptions& options);
-
-// Writes each of kvd's keys once, as fast as it can. The first failure, if any.
-[[nodiscard]] std::string FillKvd(const std::vector<std::string>& endpoints, int64_t keys);
 
 }  // namespace kvd::bench

@@ -47,9 +47,13 @@ struct Options {
 };
 
 void AddTo(CLI::App& app, Options& options) {
-  app.add_option("--seconds", options.plan.seconds, "For each figure and round");
+  app.add_option("--seconds", options.plan.seconds, "For each figure and round")
+      ->check(CLI::Range(0.01, 3600.0));
   app.add_option("--rounds", options.plan.rounds)->check(CLI::Range(1, 100));
-  app.add_flag("--quick", options.quick, "Three rounds of two seconds: under five minutes");
+  app.add_flag("--quick", options.quick, "Three rounds of two seconds: about five minutes");
+  app.add_option("--records", options.plan.records, "Keys in each store")
+      ->capture_default_str()
+      ->check(CLI::Range(100, 10'000'000));
   app.add_flag("--shards", options.shards, "Only kvd of two shards beside kvd of one");
   app.add_flag("--keys", options.keys, "Only kvd with ten million keys beside kvd with few");
   const auto add_sizes = [&](const char* name, std::vector<uint64_t>& sizes, const char* help) {
@@ -115,6 +119,7 @@ std::optional<Findings> Find(const Options& options) {
 bool Report(const Options& options, const Findings& findings) {
   fmt::print("\n");
   for (const auto& [name, ratio] : findings.ratios) fmt::print("{:<36} {:.2f}\n", name, ratio);
+  PrintTargets(findings.targets);
   if (!options.json.empty()) testing::WriteWholeFile(options.json, ToJson(findings));
   if (!options.table.empty()) testing::WriteWholeFile(options.table, ToTable(findings));
   if (options.plot.empty()) return true;
@@ -127,8 +132,14 @@ bool Report(const Options& options, const Findings& findings) {
   return false;
 }
 
-int Run(Options options) {
-  if (options.quick) options.plan = {.seconds = 2, .rounds = 3, .callers = {1, 64}};
+// For --quick. Options that were given stay.
+void Shorten(const CLI::App& app, Plan& plan) {
+  if (app.count("--seconds") == 0) plan.seconds = 2;
+  if (app.count("--rounds") == 0) plan.rounds = 3;
+  plan.callers = {1, 64};
+}
+
+int Run(const Options& options) {
   if (!CanWrite(options)) return 1;
   const auto findings = Find(options);
   if (!findings) return 1;
@@ -146,6 +157,7 @@ int main(int argc, char** argv) {
   app.add_option("--serve-echo", echo_at)->group("");
   CLI11_PARSE(app, argc, argv);
   if (!echo_at.empty()) kvd::bench::ServeEcho(echo_at);
+  if (options.quick) kvd::bench::Shorten(app, options.plan);
   // Debian's abseil looks for deadlocks at every lock unless told not to; kvd tells it, too.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   return kvd::bench::Run(options);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "common/check.h"
 #include "tests/bench/versus/redis_load.h"
 #include "tests/support/eventually.h"
 
@@ -21,7 +22,7 @@ RedisTrio::RedisTrio() {
   }
 }
 
-bool RedisTrio::AwaitReady() const {
+bool RedisTrio::AwaitFollowers() const {
   return testing::Eventually([this] {
     const RedisConnection connection = ConnectRedis(servers_[0]->port());
     if (connection == nullptr) return false;
@@ -34,10 +35,25 @@ bool RedisTrio::AwaitReady() const {
   });
 }
 
-LoadResult RedisTrio::RunWaitedPuts(double seconds) const {
-  RedisKeys all{.port = servers_[0]->port()};
-  for (int i = 0; i < kKeys; ++i) all.keys.push_back(KeyOf(i));
-  return RunRedisLoad({.operation = Operation::kPut, .waits = true, .seconds = seconds}, {all});
+void RedisTrio::Fill(uint64_t records, Indexed indexed) const {
+  KVD_CHECK(AwaitFollowers(), "Redis and its followers answer");
+  SetFsync(servers_, Fsync::kEverySecond);
+  FillRedis(servers_[0]->port(), records, RecordPut);
+  if (indexed == Indexed::kYes) {
+    SendToRedis(servers_[0]->port(), records, [](redisContext& connection, uint64_t record) {
+      const uint64_t position = PositionOf(record);
+      redisAppendCommand(&connection, "ZADD %s %s %s", kRedisIndex, ScoreOf(position).c_str(),
+                         KeyAt(position).c_str());
+    });
+  }
+  KVD_CHECK(AwaitFollowers(), "Redis' followers have all keys");
+  SetFsync(servers_, Fsync::kAlways);
+}
+
+LoadResult RedisTrio::Run(const Work& work, int connections, int pipeline) const {
+  return RunRedisLoad(
+      {.work = work, .connections = connections, .pipeline = pipeline, .waits = true},
+      {{.port = servers_[0]->port()}});
 }
 
 }  // namespace kvd::bench

@@ -18,16 +18,20 @@ class RedisTrio {
  public:
   RedisTrio();
 
-  // Waits until both followers follow. False: they never did.
-  [[nodiscard]] bool AwaitReady() const;
+  // Writes the records, and waits until both followers have them. Aborts if that fails.
+  enum class Indexed { kNo, kYes };  // In kRedisIndex, for scans.
+  void Fill(uint64_t records, Indexed indexed) const;
 
-  // Batches that end with a WAIT until one follower has them: the nearest Redis has to "on a
-  // majority".
-  [[nodiscard]] LoadResult RunWaitedPuts(double seconds) const;
+  // Batches of `pipeline` operations. Those with writes end with a WAIT until one follower has
+  // them: the nearest Redis has to "on a majority".
+  [[nodiscard]] LoadResult Run(const Work& work, int connections, int pipeline) const;
 
   [[nodiscard]] std::vector<pid_t> pids() const { return PidsOf(servers_); }
 
  private:
+  // False: they do not both follow.
+  [[nodiscard]] bool AwaitFollowers() const;
+
   testing::TempFolder folder_;
   std::vector<std::unique_ptr<RedisServer>> servers_;
 };

@@ -42,12 +42,19 @@ RedisCluster::RedisCluster() {
   }
 }
 
-bool RedisCluster::AwaitReady() {
+void RedisCluster::Fill(uint64_t records) {
   const auto answers = [](const auto& server) { return Says(*server, "PING", "PONG"); };
-  if (!testing::Eventually([&] { return std::ranges::all_of(servers_, answers); })) return false;
-  if (!Found() || !testing::Eventually([this] { return IsServed(); })) return false;
-  LearnKeys();
-  return true;
+  KVD_CHECK(testing::Eventually([&] { return std::ranges::all_of(servers_, answers); }),
+            "start Redis");
+  KVD_CHECK(Found() && testing::Eventually([this] { return IsServed(); }), "Redis Cluster answers");
+  LearnKeys(records);
+  SetFsync(servers_, Fsync::kEverySecond);
+  for (const RedisKeys& master : masters_) {
+    FillRedis(master.port, master.records.size(),
+              [&](uint64_t i) { return RecordPut(master.records[i]); });
+  }
+  SetFsync(servers_, Fsync::kAlways);
+  AwaitReplicas();
 }
 
 bool RedisCluster::Found() const {
@@ -70,7 +77,7 @@ bool RedisCluster::IsServed() const {
   });
 }
 
-void RedisCluster::LearnKeys() {
+void RedisCluster::LearnKeys(uint64_t records) {
   const RedisReply slots = servers_[0]->Ask("CLUSTER SLOTS");
   KVD_CHECK(slots != nullptr && slots->elements == kMasters, "each master has a range of slots");
   std::vector<SlotRange> ranges;
@@ -80,34 +87,24 @@ void RedisCluster::LearnKeys() {
     masters_.push_back({.port = static_cast<uint16_t>(master.element[1]->integer)});
     ranges.push_back({.first = range[0]->integer, .last = range[1]->integer, .master = i});
   }
-  const RedisConnection connection = ConnectRedis(servers_[0]->port());
-  KVD_CHECK(connection != nullptr, "connect to Redis");
-  for (int i = 0; i < kKeys; ++i) {
-    redisAppendCommand(connection.get(), "CLUSTER KEYSLOT %s", KeyOf(i).c_str());
-  }
-  for (int i = 0; i < kKeys; ++i) {
-    const RedisReply slot = NextReply(*connection);
-    KVD_CHECK(slot != nullptr && slot->type == REDIS_REPLY_INTEGER, "the slot of a key");
+  const auto ask = [](redisContext& connection, uint64_t record) {
+    redisAppendCommand(&connection, "CLUSTER KEYSLOT %s", KeyAt(PositionOf(record)).c_str());
+  };
+  SendToRedis(servers_[0]->port(), records, ask, [&](uint64_t record, const redisReply& slot) {
     const auto of = std::ranges::find_if(ranges, [&](const SlotRange& range) {
-      return range.first <= slot->integer && slot->integer <= range.last;
+      return range.first <= slot.integer && slot.integer <= range.last;
     });
     KVD_CHECK(of != ranges.end(), "every slot has a master");
-    masters_[of->master].keys.push_back(KeyOf(i));
-  }
+    masters_[of->master].records.push_back(static_cast<uint32_t>(record));
+  });
 }
 
-LoadResult RedisCluster::Run(Fsync fsync, Operation operation, double seconds) const {
-  SetFsync(fsync);
-  LoadResult result = RunRedisLoad({.operation = operation, .seconds = seconds}, masters_);
-  SetFsync(Fsync::kAlways);
+LoadResult RedisCluster::Run(Fsync fsync, const Work& work, int pipeline) const {
+  SetFsync(servers_, fsync);
+  LoadResult result = RunRedisLoad({.work = work, .pipeline = pipeline}, masters_);
+  SetFsync(servers_, Fsync::kAlways);
   AwaitReplicas();
   return result;
-}
-
-void RedisCluster::SetFsync(Fsync fsync) const {
-  const std::string command =
-      fmt::format("CONFIG SET appendfsync {}", fsync == Fsync::kAlways ? "always" : "everysec");
-  for (const auto& server : servers_) KVD_CHECK(Says(*server, command, "OK"), command);
 }
 
 // The write that is waited for is behind all others, and its fsync is theirs, too.
@@ -115,7 +112,7 @@ void RedisCluster::AwaitReplicas() const {
   for (const RedisKeys& master : masters_) {
     const RedisConnection connection = ConnectRedis(master.port);
     KVD_CHECK(connection != nullptr, "connect to Redis");
-    redisAppendCommand(connection.get(), "SET %s %s", master.keys.front().c_str(),
+    redisAppendCommand(connection.get(), "SET %s %s", KeyOf(master.records.front()).c_str(),
                        std::string(kValueBytes, 'v').c_str());
     redisAppendCommand(connection.get(), "WAIT 1 30000");
     KVD_CHECK(NextReply(*connection) != nullptr, "write to Redis");

@@ -22,28 +22,24 @@ namespace kvd::bench {
 
 class RedisCluster {
  public:
-  // When a write is fsynced: before it is acknowledged, or some time in the next second.
-  enum class Fsync { kAlways, kEverySecond };
-
   // Starts six servers that are no cluster yet.
   RedisCluster();
 
   // Makes them one with redis-cli, waits until every slot is served and every replica follows, and
-  // learns whose the keys are. False: they never did; what redis-cli said is printed.
-  [[nodiscard]] bool AwaitReady();
+  // writes the records. Aborts if that fails.
+  void Fill(uint64_t records);
 
   // Each key is asked of its master. Returns when the replicas have everything and all of it is
   // fsynced, which the latencies do not include: who is measured next has the machine to itself.
-  // REQUIRES: AwaitReady() was true.
-  [[nodiscard]] LoadResult Run(Fsync fsync, Operation operation, double seconds) const;
+  // REQUIRES: Fill() was called.
+  [[nodiscard]] LoadResult Run(Fsync fsync, const Work& work, int pipeline) const;
 
   [[nodiscard]] std::vector<pid_t> pids() const { return PidsOf(servers_); }
 
  private:
   [[nodiscard]] bool Found() const;
   [[nodiscard]] bool IsServed() const;
-  void LearnKeys();
-  void SetFsync(Fsync fsync) const;
+  void LearnKeys(uint64_t records);
   void AwaitReplicas() const;
 
   testing::TempFolder folder_;

@@ -11,18 +11,24 @@
 
 namespace kvd::bench {
 
+inline constexpr int kRedisConnections = 50;
+
+// The sorted set of all keys, by position. An insert adds to it. A scan reads keys from it, and
+// then their values.
+inline constexpr const char* kRedisIndex = "index";
+[[nodiscard]] std::string ScoreOf(uint64_t position);
+
 struct RedisLoad {
-  Operation operation = Operation::kPut;
-  int connections = 50;  // Over the servers in turn.
-  int pipeline = 16;     // Commands in a batch.
-  bool waits = false;    // A batch ends with a WAIT until one follower has all of it.
-  double seconds = 3;
+  Work work;
+  int connections = kRedisConnections;  // Over the servers in turn.
+  int pipeline = 1;                     // Operations in a batch.
+  bool waits = false;  // A batch with writes ends with a WAIT until one follower has them.
 };
 
-// Who is asked for which keys: in turn, again and again.
 struct RedisKeys {
   uint16_t port = 0;
-  std::vector<std::string> keys{};
+  // The server has only these, and is asked for one as often as for another. Empty: it has all.
+  std::vector<uint32_t> records{};
 };
 
 // A batch of which anything is refused, missing or not confirmed counts as failed. A server that

@@ -2,6 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
+#include "common/check.h"
+
 namespace kvd::bench {
 
 RedisConnection ConnectRedis(uint16_t port) {
@@ -14,6 +18,33 @@ RedisReply NextReply(redisContext& connection) {
   void* reply = nullptr;
   if (redisGetReply(&connection, &reply) != REDIS_OK) return nullptr;
   return RedisReply(static_cast<redisReply*>(reply));
+}
+
+void SendToRedis(uint16_t port, uint64_t count,
+                 const std::function<void(redisContext&, uint64_t)>& append,
+                 const std::function<void(uint64_t, const redisReply&)>& on_reply) {
+  constexpr uint64_t kAtATime = 1000;
+  const RedisConnection connection = ConnectRedis(port);
+  KVD_CHECK(connection != nullptr, "connect to Redis");
+  for (uint64_t first = 0; first < count; first += kAtATime) {
+    const uint64_t end = std::min(first + kAtATime, count);
+    for (uint64_t i = first; i < end; ++i) append(*connection, i);
+    for (uint64_t i = first; i < end; ++i) {
+      const RedisReply reply = NextReply(*connection);
+      KVD_CHECK(reply != nullptr, connection->errstr);
+      KVD_CHECK(reply->type != REDIS_REPLY_ERROR, reply->str);
+      if (on_reply) on_reply(i, *reply);
+    }
+  }
+}
+
+void FillRedis(uint16_t port, uint64_t count,
+               const std::function<client::BatchItem(uint64_t)>& put_of) {
+  SendToRedis(port, count, [&](redisContext& connection, uint64_t number) {
+    const client::BatchItem item = put_of(number);
+    redisAppendCommand(&connection, "SET %s %b", item.key.c_str(), item.value->data(),
+                       item.value->size());
+  });
 }
 
 RedisServer::RedisServer(const std::filesystem::path& folder, const std::string& name,
@@ -33,6 +64,15 @@ RedisReply RedisServer::Ask(const std::string& command) const {
   if (connection == nullptr) return nullptr;
   redisAppendCommand(connection.get(), command.c_str());
   return NextReply(*connection);
+}
+
+void SetFsync(const std::vector<std::unique_ptr<RedisServer>>& servers, Fsync fsync) {
+  const std::string command =
+      fmt::format("CONFIG SET appendfsync {}", fsync == Fsync::kAlways ? "always" : "everysec");
+  for (const auto& server : servers) {
+    const RedisReply reply = server->Ask(command);
+    KVD_CHECK(reply != nullptr && reply->type == REDIS_REPLY_STATUS, command);
+  }
 }
 
 std::vector<pid_t> PidsOf(const std::vector<std::unique_ptr<RedisServer>>& servers) {

@@ -9,10 +9,12 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "client/client.h"
 #include "tests/support/process.h"
 #include "tests/support/reserved_port.h"
 
@@ -30,6 +32,15 @@ using RedisReply = std::unique_ptr<redisReply, FreeRedis>;
 
 // The answer to the oldest command that was sent and is not answered. Null: the connection broke.
 [[nodiscard]] RedisReply NextReply(redisContext& connection);
+
+// Sends the commands 0 to `count` - 1, a thousand at a time. Aborts if one fails.
+void SendToRedis(uint16_t port, uint64_t count,
+                 const std::function<void(redisContext&, uint64_t)>& append,
+                 const std::function<void(uint64_t, const redisReply&)>& on_reply = {});
+
+// Likewise, of SETs.
+void FillRedis(uint16_t port, uint64_t count,
+               const std::function<client::BatchItem(uint64_t)>& put_of);
 
 class RedisServer {
  public:
@@ -49,6 +60,10 @@ class RedisServer {
   testing::ReservedPort port_;
   std::unique_ptr<testing::Process> process_;
 };
+
+// When a write is fsynced: before it is acknowledged, or some time in the next second.
+enum class Fsync { kAlways, kEverySecond };
+void SetFsync(const std::vector<std::unique_ptr<RedisServer>>& servers, Fsync fsync);
 
 // Of all of them.
 [[nodiscard]] std::vector<pid_t> PidsOf(const std::vector<std::unique_ptr<RedisServer>>& servers);
