@@ -91,6 +91,7 @@ class Comparison {
     const std::vector<Contestant> all = {
         kvd_.Under("kvd, pipelined", Api::kKvdPipeline, workload, kPipelined),
         etcd_.Under(workload, 256, Route::kInTurn),
+        etcd_.Under(workload, 256, Route::kLeader),
         etcd_.Under(workload, 1000, Route::kInTurn),
         etcd_.Under(workload, 1000, Route::kLeader),
         Clustered(Fsync::kAlways, operation),

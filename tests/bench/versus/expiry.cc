@@ -3,17 +3,16 @@
 #include <fmt/format.h>
 
 #include <chrono>
-#include <functional>
-#include <memory>
 #include <string>
 #include <thread>
 
 #include "client/load/run.h"
 #include "client/scan.h"
 #include "common/check.h"
+#include "tests/bench/versus/cpu.h"
 #include "tests/bench/versus/figure.h"
 #include "tests/bench/versus/kvd_nodes.h"
-#include "tests/support/eventually.h"
+#include "tests/bench/versus/windows.h"
 
 namespace kvd::bench {
 namespace {
@@ -22,66 +21,14 @@ using namespace std::chrono_literals;
 using WallClock = std::chrono::system_clock;
 using Seconds = std::chrono::duration<double>;
 
-constexpr uint64_t kGetsPerSecond = 2000;
-constexpr uint64_t kKeys = 10'000;
+constexpr uint64_t kReadKeys = 10'000;
 
-const load::RecordFormat& Records() {
-  static const load::RecordFormat format({.value_bytes = kValueBytes});
-  return format;
-}
+// A p99 needs more time than a throughput: 30 s with --quick.
+constexpr int kWindowsPerRound = 5;
 
-load::Workload Uniformly(const std::string& mix) {
-  return {.name = "mix",
-          .mix = *load::Mix::Parse(mix),
-          .distribution = load::KeyDistribution::kUniform};
-}
-
-LoadResult ResultOf(const load::Figures& figures) {
-  const load::Outcomes total = figures.tally.Total();
-  const auto quantile = [&](double share) {
-    return Seconds(total.latencies.Quantile(share)).count() * 1000;
-  };
-  const auto& error = figures.tally.first_error();
-  return {.operations = static_cast<double>(total.answered()),
-          .per_second = static_cast<double>(total.in_time) / Seconds(figures.elapsed).count(),
-          .p50_ms = quantile(0.5),
-          .p99_ms = quantile(0.99),
-          .p999_ms = quantile(0.999),
-          .failed = total.failed(),
-          .first_failure = error ? error->message : ""};
-}
-
-// A pipelined load over `keys` records, which lasts until `meanwhile` returns.
-LoadResult RunDuring(const KvdNodes& nodes, load::RunOptions options, uint64_t keys,
-                     const std::function<void()>& meanwhile) {
-  options.length = 24h;
-  load::RecordCount records(keys);
-  const std::unique_ptr<load::Run> run =
-      *load::StartPipelined(nodes.access(), {Records(), records}, options);
-  meanwhile();
-  run->Stop();
-  KVD_CHECK(run->Await(2 * testing::kTimeout), "operations end with their timeout");
-  return ResultOf(run->Look());
-}
-
-// Gets are due at a fixed rate, so that a stall counts for every get that it delays.
-Contestant GetsDuring(const std::string& name, const KvdNodes& nodes,
-                      const std::function<void()>& meanwhile) {
-  const load::RunOptions gets{.workload = Uniformly("read=100"),
-                              .callers = load::kMaxCallers,
-                              .per_second = kGetsPerSecond};
-  return {name, [&nodes, gets, meanwhile] { return RunDuring(nodes, gets, kKeys, meanwhile); },
-          nodes.pids()};
-}
-
-std::function<void()> OneRound(const Plan& plan) {
-  return [seconds = plan.seconds] { std::this_thread::sleep_for(Seconds(seconds)); };
-}
-
-void PutRecords(const KvdNodes& nodes, uint64_t count) {
-  nodes.Write(count, [](uint64_t number) {
-    return client::BatchItem{Records().Key(number), std::string(kValueBytes, 'v')};
-  });
+// `length` is in seconds, or a function that returns at the end.
+Windows GetsDuring(const KvdNodes& nodes, const auto& length) {
+  return RunWindow(nodes, AtRate(Operation::kGet, 2000), kReadKeys, length);
 }
 
 // Of a key that is none of the records.
@@ -89,13 +36,13 @@ client::BatchItem OtherPut(uint64_t number) {
   return {KeyOf(static_cast<int64_t>(number)), std::string(kValueBytes, 'v')};
 }
 
-double P99Ratio(const Figure& figure) {
-  return figure.standings[1].typical.p99_ms / figure.standings[0].typical.p99_ms;
+double P99Ratio(const Windows& disturbed, const Windows& baseline) {
+  return disturbed.Result().p99_ms / baseline.Result().p99_ms;
 }
 
 void ScanTombstones(const Plan& plan, int size, uint64_t keys, Findings& findings) {
   const KvdNodes nodes(size);
-  PutRecords(nodes, kKeys);
+  PutRecords(nodes, kReadKeys);
   nodes.Write(keys, OtherPut);
   nodes.Write(keys, [](uint64_t number) { return client::BatchItem{OtherPut(number).key}; });
 
@@ -113,12 +60,18 @@ void ScanTombstones(const Plan& plan, int size, uint64_t keys, Findings& finding
     }
     scanning += WallClock::now() - began;
   };
+  AwaitRest(nodes.pids());
+  Windows alone;
+  Windows beside;
+  for (int window = 0; window < kWindowsPerRound * plan.rounds; ++window) {
+    const Windows scanned = GetsDuring(nodes, scan);
+    beside.Add(scanned);
+    alone.Add(GetsDuring(nodes, scanned.seconds));
+  }
   PrintHeader();
-  findings.ratios[fmt::format("tombstones_get_p99_{}", size)] =
-      P99Ratio(AddFigure(findings, Measure(fmt::format("get, nodes: {}", size),
-                                           {GetsDuring("alone", nodes, OneRound(plan)),
-                                            GetsDuring("beside the scans", nodes, scan)},
-                                           plan.rounds)));
+  AddFigure(findings, {fmt::format("get, nodes: {}", size),
+                       {alone.Named("alone"), beside.Named("beside the scans")}});
+  findings.ratios[fmt::format("tombstones_get_p99_{}", size)] = P99Ratio(beside, alone);
   fmt::print("a scan over {} deleted keys took {:.3f} s and {:.1f} pages\n", keys,
              scanning.count() / scans, pages / scans);
 }
@@ -134,10 +87,10 @@ void CompareTtl(const Plan& plan, uint64_t keys, Findings& findings) {
   for (const size_t callers : {size_t{1}, size_t{64}, size_t{2000}}) {
     const auto puts = [&](const std::string& name, const KvdNodes& nodes, client::Expiry expiry) {
       const load::RunOptions options{
-          .workload = Uniformly("update=100"), .callers = callers, .expiry = expiry};
-      return Contestant{name,
-                        [&, options] { return RunDuring(nodes, options, keys, OneRound(plan)); },
-                        nodes.pids()};
+          .workload = UniformWorkload(Operation::kPut), .callers = callers, .expiry = expiry};
+      return Contestant{
+          name, [&, options] { return RunWindow(nodes, options, keys, plan.seconds).Result(); },
+          nodes.pids()};
     };
     const Figure& figure = AddFigure(
         findings,
@@ -151,13 +104,14 @@ void CompareTtl(const Plan& plan, uint64_t keys, Findings& findings) {
 
 void MeasureMassExpiry(const Plan& plan, uint64_t keys, Findings& findings) {
   const KvdNodes nodes;
-  PutRecords(nodes, kKeys);
+  PutRecords(nodes, kReadKeys);
 
   // The end must lie after the last put. A first pass shows how long the puts take.
   const auto began = WallClock::now();
   nodes.Write(keys, OtherPut);
   const auto quiet_at = WallClock::now() + 4 * (WallClock::now() - began) + 10s;
-  const auto end = quiet_at + std::chrono::ceil<Duration>(Seconds(plan.seconds * plan.rounds));
+  const double baseline_seconds = kWindowsPerRound * plan.rounds * plan.seconds;
+  const auto end = quiet_at + std::chrono::ceil<Duration>(Seconds(baseline_seconds));
   nodes.Write(keys, [&](uint64_t number) {
     client::BatchItem item = OtherPut(number);
     item.expiry =
@@ -165,6 +119,7 @@ void MeasureMassExpiry(const Plan& plan, uint64_t keys, Findings& findings) {
     return item;
   });
   KVD_CHECK(WallClock::now() < quiet_at, "the puts took too long; run it on an idle machine");
+  AwaitRest(nodes.pids(), std::chrono::floor<std::chrono::seconds>(quiet_at - WallClock::now()));
   std::this_thread::sleep_until(quiet_at);
 
   Seconds clearing{};
@@ -177,12 +132,17 @@ void MeasureMassExpiry(const Plan& plan, uint64_t keys, Findings& findings) {
     }
     clearing = WallClock::now() - end;
   };
+  const Windows before = GetsDuring(nodes, await_end);
+  const Windows during = GetsDuring(nodes, await_clearing);
+  AwaitRest(nodes.pids());
+  const Windows after = GetsDuring(nodes, baseline_seconds);
+  Windows baseline = before;
+  baseline.Add(after);
   PrintHeader();
-  findings.ratios["expiring_get_p99"] =
-      P99Ratio(AddFigure(findings, Measure("get",
-                                           {GetsDuring("before", nodes, await_end),
-                                            GetsDuring("while keys expire", nodes, await_clearing)},
-                                           /*rounds=*/1)));
+  AddFigure(findings, {"get",
+                       {before.Named("before"), during.Named("while keys expire"),
+                        after.Named("after"), baseline.Named("before and after")}});
+  findings.ratios["expiring_get_p99"] = P99Ratio(during, baseline);
   fmt::print("{} keys were deleted on all replicas {:.0f} s after the first one ended\n", keys,
              clearing.count());
 }

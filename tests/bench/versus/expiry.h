@@ -12,10 +12,12 @@ namespace kvd::bench {
 // Puts over `keys` keys without a TTL, beside puts with one.
 void CompareTtl(const Plan& plan, uint64_t keys, Findings& findings);
 
-// Gets before `keys` other keys end within one second, and until all replicas have deleted them.
+// Gets before `keys` other keys end within one second, until all replicas have deleted them, and
+// afterwards.
 void MeasureMassExpiry(const Plan& plan, uint64_t keys, Findings& findings);
 
-// Gets before and while a range of `keys` deleted keys is scanned again and again.
+// Gets alone and, in alternating windows, while a range of `keys` deleted keys is scanned again and
+// again.
 void MeasureTombstoneScans(const Plan& plan, uint64_t keys, Findings& findings);
 
 }  // namespace kvd::bench

@@ -65,10 +65,10 @@ bool Findings::all_done() const {
 
 std::string ToJson(const Findings& findings) {
   const nlohmann::json all{
-      {"seconds", findings.seconds},      {"rounds", findings.rounds},
-      {"records", findings.records},      {"targets", findings.targets},
-      {"ratios", findings.ratios},        {"figures", JsonOf(findings.figures)},
-      {"itself", JsonOf(findings.itself)}};
+      {"seconds", findings.seconds},         {"rounds", findings.rounds},
+      {"records", findings.records},         {"ycsb", findings.ycsb},
+      {"targets", findings.targets},         {"ratios", findings.ratios},
+      {"figures", JsonOf(findings.figures)}, {"itself", JsonOf(findings.itself)}};
   return all.dump(2) + "\n";
 }
 
@@ -79,7 +79,8 @@ std::optional<Findings> FromJson(std::string_view json) {
     all.at("ratios").get_to(findings.ratios);
     findings.figures = FiguresOf(all.at("figures"));
     findings.itself = FiguresOf(all.at("itself"));
-    // Files of earlier releases have neither.
+    // Files of earlier releases lack these.
+    findings.ycsb = all.value("ycsb", false);
     findings.records = all.value("records", uint64_t{10'000});
     findings.targets = all.value("targets", std::vector<Target>{});
     return findings;
@@ -109,16 +110,21 @@ std::string Short(double number) {
 }
 
 std::string ToTable(const Findings& findings) {
+  std::vector<Series> shown = AllSeries();
+  std::erase_if(shown, [&](const Series& series) {
+    return std::ranges::none_of(findings.figures,
+                                [&](const Figure& figure) { return series.In(figure) != nullptr; });
+  });
   std::string heads = "| per second, p99";
   std::string rule = "|---";
-  for (const Series& series : AllSeries()) {
+  for (const Series& series : shown) {
     heads += fmt::format(" | {}", series.title);
     rule += "|---";
   }
   std::string table = heads + " |\n" + rule + "|\n";
   for (const Figure& figure : findings.figures) {
     table += fmt::format("| {}", figure.name);
-    for (const Series& series : AllSeries()) {
+    for (const Series& series : shown) {
       const Standing* const one = series.In(figure);
       table += one == nullptr ? " |"
                               : fmt::format(" | {}/s, {} ms", Short(one->typical.per_second),

@@ -28,6 +28,7 @@ struct Findings {
   std::map<std::string, double> ratios{};  // kvd's throughput, or latency, by another's.
   uint64_t records = 0;                    // In each store of `figures`.
   std::vector<Target> targets{};
+  bool ycsb = false;  // `figures` are YCSB's workloads.
 
   // False: something failed.
   [[nodiscard]] bool all_done() const;
@@ -54,7 +55,7 @@ struct Series {
 // "36.8 k" for 36789: three digits at least, and no more than there are below 1000.
 [[nodiscard]] std::string Short(double number);
 
-// In Markdown: a row for each figure, a column for each series, throughput and p99.
+// In Markdown: a row for each figure, a column for each series in them, throughput and p99.
 [[nodiscard]] std::string ToTable(const Findings& findings);
 
 // As a table in Markdown; nothing if there are none.

@@ -1,5 +1,7 @@
 #include "tests/bench/versus/kvd_nodes.h"
 
+#include <gtest/gtest.h>
+
 #include <utility>
 
 #include "client/pipeline.h"
@@ -22,6 +24,7 @@ KvdNodes::KvdNodes(int count, int shards)
     : cluster_({.nodes = count, .shards = shards, .http = true}),
       access_{.endpoints = EndpointsOf(cluster_), .timeout = testing::kTimeout},
       client_(*client::Client::Open(access_)) {
+  KVD_CHECK(!::testing::Test::HasFailure(), "kvd does not come up: " + cluster_.log(1));
   for (int node = 1; node <= cluster_.size(); ++node) pids_.push_back(cluster_.process(node).pid());
 }
 

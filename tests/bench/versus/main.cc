@@ -19,9 +19,11 @@
 #include "tests/bench/versus/echo.h"
 #include "tests/bench/versus/expiry.h"
 #include "tests/bench/versus/findings.h"
+#include "tests/bench/versus/growth.h"
 #include "tests/bench/versus/itself.h"
 #include "tests/bench/versus/plot.h"
 #include "tests/bench/versus/scans.h"
+#include "tests/bench/versus/ycsb.h"
 #include "tests/support/files.h"
 
 namespace kvd::bench {
@@ -32,6 +34,8 @@ struct Options {
   bool quick = false;
   bool shards = false;
   bool keys = false;
+  bool ycsb = false;
+  bool growth = false;
 
   // Numbers of keys, for a run each.
   std::vector<uint64_t> ttl;
@@ -56,6 +60,8 @@ void AddTo(CLI::App& app, Options& options) {
       ->check(CLI::Range(100, 10'000'000));
   app.add_flag("--shards", options.shards, "Only kvd of two shards beside kvd of one");
   app.add_flag("--keys", options.keys, "Only kvd with ten million keys beside kvd with few");
+  app.add_flag("--ycsb", options.ycsb, "Only YCSB's workloads A to F, beside etcd and Redis");
+  app.add_flag("--growth", options.growth, "Only CPU of 1 to 12 nodes at one rate, and of 16 idle");
   const auto add_sizes = [&](const char* name, std::vector<uint64_t>& sizes, const char* help) {
     app.add_option(name, sizes, help)
         ->delimiter(',')
@@ -89,13 +95,15 @@ bool CanWrite(const Options& options) {
 
 Findings MeasureAll(const Options& options) {
   Findings findings{.seconds = options.plan.seconds, .rounds = options.plan.rounds};
+  if (options.ycsb) findings = CompareYcsb(options.plan);
+  if (options.growth) MeasureGrowth(options.plan, findings);
   for (const uint64_t keys : options.ttl) CompareTtl(options.plan, keys, findings);
   for (const uint64_t keys : options.expiring) MeasureMassExpiry(options.plan, keys, findings);
   for (const uint64_t keys : options.tombstones)
     MeasureTombstoneScans(options.plan, keys, findings);
   for (const uint64_t keys : options.scans) CompareScans(options.plan, keys, findings);
   for (const uint64_t keys : options.backup) CompareBackups(options.plan, keys, findings);
-  const bool all = !options.shards && !options.keys && findings.itself.empty();
+  const bool all = !options.ycsb && !options.shards && !options.keys && findings.itself.empty();
   if (all) findings = Compare(options.plan);
   if (options.shards || (all && !options.quick)) CompareShards(options.plan, findings);
   if (options.keys || (all && !options.quick)) CompareKeys(options.plan, findings);
@@ -119,6 +127,7 @@ std::optional<Findings> Find(const Options& options) {
 bool Report(const Options& options, const Findings& findings) {
   fmt::print("\n");
   for (const auto& [name, ratio] : findings.ratios) fmt::print("{:<36} {:.2f}\n", name, ratio);
+  if (findings.ycsb) fmt::print("\n{}", ToTable(findings));
   PrintTargets(findings.targets);
   if (!options.json.empty()) testing::WriteWholeFile(options.json, ToJson(findings));
   if (!options.table.empty()) testing::WriteWholeFile(options.table, ToTable(findings));

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "tests/bench/versus/load.h"
+#include "tests/bench/versus/ycsb.h"
 #include "tests/support/process.h"
 
 namespace kvd::bench {
@@ -74,18 +75,40 @@ std::string ScriptOf(const Chart& chart, const Quantity& quantity) {
   return script + plot + "\n";
 }
 
+struct Captions {
+  std::string title;
+  std::string nodes;
+  std::string callers;
+};
+
+Captions CaptionsOf(const Findings& findings) {
+  if (findings.ycsb) {
+    return {"YCSB on kvd, etcd and Redis", "three nodes each",
+            fmt::format("{} callers, who wait for each operation; etcd at its leader or at all "
+                        "members (the better)",
+                        kYcsbCallers)};
+  }
+  return {
+      "kvd beside etcd, Redis and Redis Cluster",
+      "three nodes each, Redis Cluster three masters and three replicas",
+      "unary: so many callers, who wait for each operation; of etcd and Redis the best variant\\n"
+      "pipelined: kvd with 2000 operations underway, etcd with 256 or 1000 callers, Redis with 50 "
+      "connections of 16 or 40 commands"};
+}
+
 // What holds for both charts; `width` is of the bars.
 std::string HeadOf(const Findings& findings, int width) {
   constexpr int kNarrowest = 1200;  // The title fits.
   std::string head =
       fmt::format("set terminal pngcairo size {},1000 font 'DejaVu Sans,10' background '#ffffff'\n",
                   std::max(kNarrowest, 160 + 48 * width));
+  const Captions captions = CaptionsOf(findings);
   head += fmt::format(
-      "set multiplot layout 2,1 title \"{{/:Bold kvd beside etcd, Redis and Redis Cluster, all on"
-      " one machine}}\\nthree nodes each, Redis Cluster three masters and three replicas; keys of"
-      " 24 bytes, values of {}; the middle of {} rounds of {} s\\n"
+      "set multiplot layout 2,1 title \"{{/:Bold {}, all on one machine}}\\n"
+      "{}; {} keys of 24 bytes, values of {}; the middle of {} rounds of {} s\\n"
       "in brackets: who has a write, and where, when it is acknowledged\\n\" font ',12'\n",
-      kValueBytes, findings.rounds, findings.seconds);
+      captions.title, captions.nodes, findings.records, kValueBytes, findings.rounds,
+      findings.seconds);
   return head +
          "set style fill solid noborder\nset boxwidth 0.9\nset logscale y\nset border 3\n"
          "set grid ytics back linetype 1 linecolor rgb '#d0d0d0'\nset lmargin 10\n"
@@ -100,10 +123,7 @@ std::string ScriptOf(const Findings& findings) {
                          [](const LoadResult& result) { return result.p99_ms; }};
   const Chart above = ChartOf(findings, throughput);
   return HeadOf(findings, above.width) + "set format y '%.0s %c'\n" + ScriptOf(above, throughput) +
-         "unset key\nset format y '%g'\nset xlabel \""
-         "unary: so many callers, who wait for each operation\\n"
-         "pipelined: kvd with 2000 operations underway, etcd with 256 or 1000 callers (the better),"
-         " Redis with 50 connections of 16 commands\"\n" +
+         "unset key\nset format y '%g'\nset xlabel \"" + CaptionsOf(findings).callers + "\"\n" +
          ScriptOf(ChartOf(findings, latency), latency) + "unset multiplot\n";
 }
 
