@@ -192,16 +192,14 @@ ExitCode Batch(Session& session, const CommandLine& line) {
         "batch: no items; give them as arguments, or - for standard input, or --file FILE"));
   }
   session.StartClock();
-  const auto options = WriteOptionsOf(line, session.TimeLeft());
-  if (const auto* failure = std::get_if<Failure>(&options)) return session.Fail(*failure);
-  const auto& write = std::get<client::WriteOptions>(options);
-  const client::Client* cluster = session.Cluster();
-  if (cluster == nullptr) return ExitCode::kUsage;
+  const auto prepared = PrepareWrite(session, line);
+  if (const auto* code = std::get_if<ExitCode>(&prepared)) return *code;
+  const auto& write = std::get<client::WriteOptions>(prepared);
 
   const auto answer = [&] {
     const LastWords words(kInterrupted);
-    return cluster->Batch(reader.items(),
-                          {.timeout = write.timeout, .request_id = write.request_id});
+    return session.Cluster()->Batch(reader.items(),
+                                    {.timeout = write.timeout, .request_id = write.request_id});
   }();
   if (!answer.ok()) return session.Fail(answer.error());
   return ReportBatch(session, line, reader.items(), *answer);

@@ -74,6 +74,14 @@ std::variant<std::string, Failure> ValueOf(Session& session, const CommandLine& 
 
 }  // namespace
 
+std::variant<client::WriteOptions, ExitCode> PrepareWrite(Session& session,
+                                                          const CommandLine& line) {
+  auto options = WriteOptionsOf(line, session.TimeLeft());
+  if (const auto* failure = std::get_if<Failure>(&options)) return session.Fail(*failure);
+  if (session.Cluster() == nullptr) return ExitCode::kUsage;
+  return std::get<client::WriteOptions>(std::move(options));
+}
+
 ExitCode Put(Session& session, const CommandLine& line) {
   if (TakesInput(line)) session.TakeInput();
   const auto key = KeyOf(line.arguments[0], line);
@@ -81,15 +89,13 @@ ExitCode Put(Session& session, const CommandLine& line) {
   const auto value = ValueOf(session, line);
   if (const auto* failure = std::get_if<Failure>(&value)) return session.Fail(*failure);
   session.StartClock();
-  const auto options = WriteOptionsOf(line, session.TimeLeft());
-  if (const auto* failure = std::get_if<Failure>(&options)) return session.Fail(*failure);
-  const auto& write = std::get<client::WriteOptions>(options);
-  const client::Client* cluster = session.Cluster();
-  if (cluster == nullptr) return ExitCode::kUsage;
+  const auto prepared = PrepareWrite(session, line);
+  if (const auto* code = std::get_if<ExitCode>(&prepared)) return *code;
+  const auto& write = std::get<client::WriteOptions>(prepared);
 
   const auto put = [&] {
     const LastWords words(kInterrupted);
-    return cluster->Put(std::get<std::string>(key), std::get<std::string>(value), write);
+    return session.Cluster()->Put(std::get<std::string>(key), std::get<std::string>(value), write);
   }();
   if (put.ok() && !put->written()) {
     session.Trace("put", put->served);
@@ -186,15 +192,13 @@ ExitCode Incr(Session& session, const CommandLine& line) {
     return session.Fail(UsageFailure(fmt::format("incr: {} is not a whole number of 64 bits",
                                                  config::InQuotes(line.arguments[1]))));
   }
-  const auto options = WriteOptionsOf(line, session.TimeLeft());
-  if (const auto* failure = std::get_if<Failure>(&options)) return session.Fail(*failure);
-  const auto& write = std::get<client::WriteOptions>(options);
-  const client::Client* cluster = session.Cluster();
-  if (cluster == nullptr) return ExitCode::kUsage;
+  const auto prepared = PrepareWrite(session, line);
+  if (const auto* code = std::get_if<ExitCode>(&prepared)) return *code;
+  const auto& write = std::get<client::WriteOptions>(prepared);
 
   const auto sum = [&] {
     const LastWords words(kInterrupted);
-    return cluster->Increment(key, *by, write);
+    return session.Cluster()->Increment(key, *by, write);
   }();
   if (!sum.ok()) return session.Fail(sum.error());
   session.Trace("incr", sum->served);

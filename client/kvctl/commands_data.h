@@ -3,6 +3,8 @@
 // Threading: confined to the main thread.
 #pragma once
 
+#include <variant>
+
 #include "client/kvctl/command_line.h"
 #include "client/kvctl/session.h"
 
@@ -16,6 +18,10 @@ ExitCode Put(Session& session, const CommandLine& line);
 ExitCode Del(Session& session, const CommandLine& line);
 ExitCode Incr(Session& session, const CommandLine& line);
 ExitCode Ttl(Session& session, const CommandLine& line);
+
+// Reads the options of a write and opens session.Cluster(). An exit code: the failure is reported.
+[[nodiscard]] std::variant<client::WriteOptions, ExitCode> PrepareWrite(Session& session,
+                                                                        const CommandLine& line);
 
 // Says what became of a put that had no condition, or whose condition held.
 ExitCode ReportPut(Session& session, const std::string& key,
