@@ -163,7 +163,7 @@ groups:
       - alert: KvdRequestsSlow
         expr: >-
           histogram_quantile(0.99, sum by (cluster, instance, op, le) (
-          rate(kvd_rpc_request_seconds_bucket{op!="admin"}[5m]))) > 0.5
+          rate(kvd_rpc_request_seconds_bucket{op!~"admin|scan"}[5m]))) > 0.5
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -145,7 +145,7 @@ tests:
           - labels: 'ALERTS{alertname="KvdCertificateExpires", alertstate="firing", severity="warning", cluster="c", instance="n1"}'
             value: 1
 
-  - name: slow requests; what operators ask may take its time
+  - name: slow requests; scans and what operators ask may take their time
     interval: 1m
     input_series:
       - { series: 'kvd_rpc_request_seconds_bucket{cluster="c", instance="n1", op="put", le="0.5"}', values: "0+97x20" }
@@ -157,6 +157,9 @@ tests:
       - { series: 'kvd_rpc_request_seconds_bucket{cluster="c", instance="n1", op="admin", le="0.5"}', values: "0+0x20" }
       - { series: 'kvd_rpc_request_seconds_bucket{cluster="c", instance="n1", op="admin", le="1"}', values: "0+100x20" }
       - { series: 'kvd_rpc_request_seconds_bucket{cluster="c", instance="n1", op="admin", le="+Inf"}', values: "0+100x20" }
+      - { series: 'kvd_rpc_request_seconds_bucket{cluster="c", instance="n1", op="scan", le="0.5"}', values: "0+0x20" }
+      - { series: 'kvd_rpc_request_seconds_bucket{cluster="c", instance="n1", op="scan", le="1"}', values: "0+100x20" }
+      - { series: 'kvd_rpc_request_seconds_bucket{cluster="c", instance="n1", op="scan", le="+Inf"}', values: "0+100x20" }
     promql_expr_test:
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 10m, exp_samples: [] }
       - expr: 'ALERTS{alertstate="firing"}'
