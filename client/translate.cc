@@ -27,7 +27,7 @@ Error TooOld(const std::string& endpoint) {
   return {.kind = ErrorKind::kRefused,
           .reason = Reason::kNodeTooOld,
           .message = endpoint +
-                     " does not know expiry, scans or conditions other than the version, and "
+                     " runs a release that does not know this operation or its options, and "
                      "nothing was written; upgrade kvd on every node",
           .endpoint = endpoint};
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/bytes.h"
+#include "common/features.h"
 
 namespace kvd::backup {
 namespace {
@@ -97,7 +98,8 @@ Index FirstIndexFor(const Manifest& manifest, UnixMillis now) {
   return std::max(manifest.highest_index() + kIndexGap, std::min(by_clock, kMaxClockIndex));
 }
 
-std::optional<Misfit> FindMisfit(const RestorePlan& plan, const client::ClusterStatus& target) {
+std::optional<Misfit> FindMisfit(const RestorePlan& plan, const client::ClusterStatus& target,
+                                 uint32_t feature_level) {
   using Kind = Misfit::Kind;
   if (auto key = CheckLimit(Kind::kKeyTooLarge, "key", plan.largest_key, target.max_key_bytes)) {
     return key;
@@ -106,9 +108,9 @@ std::optional<Misfit> FindMisfit(const RestorePlan& plan, const client::ClusterS
           CheckLimit(Kind::kValueTooLarge, "value", plan.largest_value, target.max_value_bytes)) {
     return value;
   }
-  if (plan.expiring > 0 && target.clock == 0) {
+  if (plan.expiring > 0 && !Includes(feature_level, Feature::kExpiry)) {
     return Misfit{Kind::kNoExpiry,
-                  "the backup has keys that expire, and the cluster's release has no expiry; "
+                  "the backup has keys that expire, and a node's release has no expiry; "
                   "upgrade every node"};
   }
   return FindSmallNode(plan.keys, plan.stored_bytes, target);

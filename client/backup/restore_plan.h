@@ -54,7 +54,8 @@ struct Misfit {
 
 // Why the restore cannot succeed. What the cluster does not tell is no obstacle.
 [[nodiscard]] std::optional<Misfit> FindMisfit(const RestorePlan& plan,
-                                               const client::ClusterStatus& target);
+                                               const client::ClusterStatus& target,
+                                               uint32_t feature_level);
 
 // The data fits only if the nodes compress it, or have a part of it already.
 [[nodiscard]] bool IsTight(const RestorePlan& plan, const client::ClusterStatus& target);

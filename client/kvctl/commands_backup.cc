@@ -23,6 +23,7 @@
 #include "client/kvctl/interrupt.h"
 #include "client/kvctl/render_backup.h"
 #include "client/kvctl/render_entry.h"
+#include "common/features.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -89,7 +90,13 @@ std::variant<backup::Created, Failure> BackUpCluster(Session& session, const std
   const LastWords words(InterruptedText(session, advice));
   const auto reached = ReachAllNodes(session);
   if (const auto* failure = std::get_if<Failure>(&reached)) return *failure;
-  const auto& cluster = std::get<client::ClusterStatus>(reached);
+  const auto& [cluster, feature_level] = std::get<ReachedCluster>(reached);
+  // The nodes would refuse too, but only after the folder is made.
+  if (!Includes(feature_level, Feature::kReadPartition)) {
+    return Failure{
+        ExitCode::kRefused, "NODE_TOO_OLD",
+        "backups are refused until every node runs a release that has them; finish the upgrade"};
+  }
   const backup::Manifest head{.series = {cluster.cluster_id.value_or(Uuid{}), prefix},
                               .cluster = cluster.cluster,
                               .started_at = WallClockNow(),
@@ -286,16 +293,20 @@ backup::StreamReader StreamOfInput(Session& session) {
   return {"standard input", [&session] { return session.console().ReadSome(); }};
 }
 
-std::variant<client::ClusterStatus, Failure> ReachAllNodes(Session& session) {
-  auto status = session.Cluster()->GetStatus(
-      {.timeout = std::min(session.TimeLeft().value_or(kReachTimeout), kReachTimeout)});
+std::variant<ReachedCluster, Failure> ReachAllNodes(Session& session) {
+  const auto timeout = [&] {
+    return std::min(session.TimeLeft().value_or(kReachTimeout), kReachTimeout);
+  };
+  auto status = session.Cluster()->GetStatus({.timeout = timeout()});
   if (!status.ok()) return BulkFailure(session, status.error());
   if (status->epoch.value == 0 || status->partitions == 0) {
     return Failure{ExitCode::kRefused, "NODE_JOINING",
                    "the cluster is not founded yet; wait with kvctl wait --ready"};
   }
   session.Widen(*status);
-  return *std::move(status);
+  const auto ping = session.Cluster()->Ping({.timeout = timeout()});
+  if (!ping.ok()) return BulkFailure(session, ping.error());
+  return ReachedCluster{*std::move(status), ping->feature_level};
 }
 
 }  // namespace kvd::kvctl

@@ -3,6 +3,7 @@
 // Threading: confined to the main thread.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <variant>
@@ -24,8 +25,13 @@ ExitCode RunBackup(Session& session, const CommandLine& line);
 
 [[nodiscard]] backup::StreamReader StreamOfInput(Session& session);
 
+struct ReachedCluster {
+  client::ClusterStatus status;
+  uint32_t feature_level = 0;
+};
+
 // The status of a founded cluster. From then on the session asks all its nodes, so it outlives its
 // endpoints. REQUIRES: session.Cluster() is not null.
-[[nodiscard]] std::variant<client::ClusterStatus, Failure> ReachAllNodes(Session& session);
+[[nodiscard]] std::variant<ReachedCluster, Failure> ReachAllNodes(Session& session);
 
 }  // namespace kvd::kvctl

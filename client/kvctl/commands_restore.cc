@@ -48,7 +48,7 @@ class Restoration {
     if (folder_) {
       const auto plan = MakePlan();
       if (!plan.ok()) return FailAfter(0, FaultFailure({plan.status()}));
-      if (const auto misfit = FindMisfit(*plan, target_))
+      if (const auto misfit = FindMisfit(*plan, target_, feature_level_))
         return FailAfter(0, MisfitFailure(*misfit));
       WarnOf(*plan, backup_.manifest.series, backup_.manifest.highest_index());
     }
@@ -69,7 +69,9 @@ class Restoration {
   std::optional<Failure> AskTarget() {
     auto reached = ReachAllNodes(session_);
     if (const auto* failure = std::get_if<Failure>(&reached)) return *failure;
-    target_ = std::get<client::ClusterStatus>(std::move(reached));
+    auto& cluster = std::get<ReachedCluster>(reached);
+    target_ = std::move(cluster.status);
+    feature_level_ = cluster.feature_level;
     answered_at_ = std::chrono::steady_clock::now();
     return std::nullopt;
   }
@@ -101,11 +103,13 @@ class Restoration {
   ExitCode ShowPlan(const std::optional<Failure>& unreached) {
     const auto plan = MakePlan();
     if (!plan.ok()) return session_.Fail(FaultFailure({plan.status()}));
-    const auto misfit = unreached ? std::nullopt : FindMisfit(*plan, target_);
+    const auto misfit = unreached ? std::nullopt : FindMisfit(*plan, target_, feature_level_);
     std::string verdict =
         fmt::format("cluster {} {} take it", target_.cluster, misfit ? "cannot" : "can");
     if (!misfit && IsTight(*plan, target_))
       verdict += ", if the data compresses or is partly there";
+    if (!misfit && target_.max_value_bytes == 0)
+      verdict += "; its release does not tell its limits on keys and values";
     if (unreached) verdict = "not checked, because no founded cluster told its status";
     const ExitCode printed = session_.Print(RenderRestorePlan(
         {backup_, *plan, FirstIndexFor(backup_.manifest, WallClockNow()), !unreached, verdict},
@@ -156,7 +160,7 @@ class Restoration {
   Status Send(const backup::Position& at, const Records& records, ImportWriter& writer) {
     const Records wanted = sent_.Add(records, prefix_, TargetTime());
     if (!folder_) {
-      misfit_ = FindMisfit(sent_, target_);
+      misfit_ = FindMisfit(sent_, target_, feature_level_);
       if (misfit_) return MakeStatus(StatusCode::kCancelled, misfit_->message);
       WarnOf(sent_, at.series, at.index);
     }
@@ -191,6 +195,7 @@ class Restoration {
   std::optional<backup::Folder> folder_;  // nullopt: a pipe.
   backup::Backup backup_{.id = {"-"}};
   client::ClusterStatus target_;
+  uint32_t feature_level_ = 0;
   std::chrono::steady_clock::time_point answered_at_;
   backup::RestorePlan sent_;
   std::optional<backup::Misfit> misfit_;  // Of a pipe.

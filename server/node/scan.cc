@@ -112,7 +112,8 @@ std::string ScanToken(const Scan& scan, std::string_view key) {
 }
 
 std::optional<Refusal> RefuseScan(const Scan& scan, const topology::Topology& cluster) {
-  if (!cluster.Permits(Feature::kScan)) {
+  // An owner that knows only scans would ignore the snapshot, and read each page at another moment.
+  if (!cluster.Permits(scan.query.snapshot ? Feature::kReadPartition : Feature::kScan)) {
     return Refusal{
         .reason = Reason::kNodeTooOld,
         .message = fmt::format(

@@ -183,13 +183,13 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     response->set_cluster_id(UuidOf(99));
     response->set_node_uuid(UuidOf(1));
     response->set_version("0.1.0");
-    response->set_feature_level(1);
+    response->set_feature_level(options_.feature_level);
     return grpc::Status::OK;
   }
 
   grpc::Status GetStatus(grpc::ServerContext* /*context*/, const v1::GetStatusRequest* /*request*/,
                          v1::GetStatusResponse* response) override {
-    {
+    if (Includes(options_.feature_level, Feature::kReadPartition)) {
       const std::lock_guard lock(store_->mu);
       response->set_clock_ms(store_->now());
     }

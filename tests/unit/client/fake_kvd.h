@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/clock.h"
+#include "common/features.h"
 #include "common/refusal.h"
 #include "fake_admin.h"
 
@@ -29,9 +30,10 @@ class FakeKvd {
     std::shared_ptr<Store> store = nullptr;   // Null: one of its own.
     bool key_tags = false;
 
-    // These are only reported in the status.
+    // These are only reported, not enforced.
     uint64_t first_index = 0;
     uint64_t max_value_bytes = 0;
+    uint32_t feature_level = kFeatureLevel;
   };
 
   // A request id as it arrived.

@@ -84,6 +84,27 @@ TEST_F(RunBackupTest, ALowValueLimitIsRefusedBeforeTheFirstWrite) {
   EXPECT_TRUE(strict.ids().empty());
 }
 
+TEST_F(RunBackupTest, AClusterThatIsNotUpgradedIsRefusedBeforeTheFolderIsMade) {
+  const client::FakeKvd old({.feature_level = 3});
+  endpoints_ = old.address();
+  EXPECT_THAT(Err(ExitCode::kRefused, {"backup", "create", dir_}), HasSubstr("finish the upgrade"));
+  EXPECT_FALSE(std::filesystem::exists(dir_));
+}
+
+TEST_F(RunBackupTest, KeysThatExpireAreRestoredFromFeatureLevelThreeOn) {
+  Out({"put", "far", "1", "--ttl", "800000h"});  // An old node leaves the time to kvctl's clock.
+  const client::FakeKvd without_expiry({.feature_level = 2});
+  BackUpAndTurnTo(without_expiry);
+  EXPECT_THAT(Err(ExitCode::kRefused, {"restore", dir_, "-q"}), HasSubstr("has no expiry"));
+  EXPECT_TRUE(without_expiry.ids().empty());
+
+  const client::FakeKvd with_expiry({.feature_level = 3});
+  endpoints_ = with_expiry.address();
+  EXPECT_THAT(Out({"restore", dir_, "--plan"}), HasSubstr("does not tell its limits"));
+  Out({"restore", dir_});
+  EXPECT_EQ(Out({"get", "far"}), "1");
+}
+
 TEST_F(RunBackupTest, APipeIsRestoredAndATruncatedOneIsAnError) {
   const std::string keys = Out({"scan"});
   const std::string stream = Out({"backup", "create", "-"});

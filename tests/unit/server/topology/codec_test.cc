@@ -189,7 +189,9 @@ TEST(TopologyCodecTest, ClusterAtALevelThatThisBuildDoesNotKnowIsRefused) {
   for (Member& member : topology.members) member.card.feature_level = kFeatureLevel + 1;
   const Status status = DecodeTopology(EncodeTopology(topology)).status();
   EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition);
-  EXPECT_THAT(Message(status), HasSubstr("at feature level 4, this kvd knows 3; run a newer kvd"));
+  EXPECT_THAT(Message(status),
+              HasSubstr("at feature level " + std::to_string(kFeatureLevel + 1) +
+                        ", this kvd knows " + std::to_string(kFeatureLevel) + "; run a newer kvd"));
 }
 
 // What the codec says of a topology with one thing wrong.

@@ -104,6 +104,12 @@ TEST(FeatureLevelTest, TheFirstIndexIsFixedAtFoundingAndARecoveryGoesBeyondIt) {
   EXPECT_GT(salvage.groups.back().index, terms.first_index);
 }
 
+TEST(FeatureLevelTest, AtLevelThreeTheRecordHasTheFormatOfThatRelease) {
+  auto cards = CardsOf(3);
+  cards.back().feature_level = 3;
+  EXPECT_EQ(EncodeTopology(FoundTopology(kCluster, TermsOf(3), cards)).front(), 4);
+}
+
 TEST(FeatureLevelTest, KeyTagsAreFixedAtFounding) {
   const auto has_tags_after_recovery = [](const Topology& topology) {
     const Topology stored = DecodeTopology(EncodeTopology(topology)).value();

@@ -276,7 +276,7 @@ TEST_F(FilesThatDifferTest, FirstIndexIsRefused) {
 
 TEST_F(FilesThatDifferTest, AnOldNodeThatAgreesToAFirstIndexIsNoFounder) {
   for (const char* name : {"n1", "n2", "n3"}) world_.options(name).terms.first_index = 7;
-  world_.options("n2").self.feature_level = 2;
+  world_.options("n2").self.feature_level = 3;
   for (const char* name : {"n1", "n2", "n3"}) world_.Start(name);
   world_.Run();
   EXPECT_THAT(world_.TopologyOf("n1"), IsNull());
