@@ -18,8 +18,6 @@ lint:
 breaking:
   # Clients compile against kvd.v1: not even a name may change.
   use: [FILE, FIELD_NO_DELETE_UNLESS_NUMBER_RESERVED, FIELD_NO_DELETE_UNLESS_NAME_RESERVED]
-  # released.binpb has no go_package yet: remove this with the next release.
-  except: [FILE_SAME_GO_PACKAGE]
   ignore: [google]
   ignore_only:
     # What nodes say to one another may lose a field that is reserved, and its type: both ends are kvd.

@@ -1,9 +1,10 @@
 """Does what was released go on working?  tests/released/check runs it.
 
 Of every release kept beside this file: its data opens, whole; a cluster of it is upgraded node by
-node under writes, and one node goes back meanwhile; new features wait for the last node; its kvctl
-works on a cluster with key tags; everything that people and programs see of it is still there; a
-program written against its C++ library runs. Ends with 0, or says what was not so.
+node under writes, and one node goes back meanwhile; new features wait for the last node; a backup
+of the upgraded cluster restores into both releases; its kvctl works on a cluster with key tags;
+everything that people and programs see of it is still there; a program written against its C++
+library runs. Ends with 0, or says what was not so.
 """
 
 import argparse
@@ -13,6 +14,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import backups
 import features
 import surface
 from cluster import Cluster, await_that
@@ -60,7 +62,7 @@ def check_both_clients(clients: tuple[Path, ...], endpoint: str) -> None:
                 sys.exit(f"{kvctl} {command}: {ran.stderr}")
 
 
-def upgrade(cluster: Cluster, old: Path, new: Path) -> int:
+def upgrade(cluster: Cluster, old: Path, new: Path, backup: Path) -> int:
     """Node by node, with a change of mind and a lost disk on the way.
 
     Answers how often the clients have added 1 to the key `both`.
@@ -72,11 +74,19 @@ def upgrade(cluster: Cluster, old: Path, new: Path) -> int:
             subprocess.run([kvctl, "-e", cluster.endpoints(), "status"], capture_output=True,
                            check=False).returncode == 0 for kvctl in clients)
 
-    gains_features = not features.has_features(old / "kvctl")
+    gains_features = not features.has_command(old / "kvctl", "scan")
+    gains_backups = not features.has_command(old / "kvctl", "backup")
     features.put_braced(old / "kvctl", cluster)
+    if not gains_features:
+        features.put_expiring(old / "kvctl", cluster)
+    kept = features.read_kept(old / "kvctl", cluster.endpoints(), "version", "partition")
     for node in UPGRADED:
         if gains_features:
             features.check_refused(new / "kvctl", cluster)
+        else:
+            features.check_served(new / "kvctl", cluster)
+        if gains_backups:
+            backups.check_refused(new / "kvctl", cluster, backup)
         cluster.stop(node)
         cluster.start(node, new / "kvd")
         await_that(f"whole after the upgrade of {node}", is_whole)
@@ -92,9 +102,15 @@ def upgrade(cluster: Cluster, old: Path, new: Path) -> int:
             cluster.start("n3", old / "kvd")
             await_that("n3, not upgraded yet, has a new disk", is_whole)
         check_both_clients(clients, cluster.endpoints(node))
+        found = features.read_kept(new / "kvctl", cluster.endpoints(node), "version", "partition")
+        if found != kept:
+            sys.exit(f"after the upgrade of {node}: expected {kept}, found {found}")
+    backups.check_served(new / "kvctl", cluster, backup)
     features.check_served(new / "kvctl", cluster)
     if gains_features:
         features.check_without_tags(new / "kvctl", cluster)
+    else:
+        features.check_with_tags(new / "kvctl", cluster)
     return len(UPGRADED) * len(clients)
 
 
@@ -108,7 +124,7 @@ def check_upgrade(old: Path, new: Path, folder: Path) -> None:
         await_that("the release before serves", cluster.is_ready)
         writer = Writer(clients, cluster.endpoints())
         try:
-            both = upgrade(cluster, old, new)
+            both = upgrade(cluster, old, new, folder / "backup")
         finally:
             writer.end()
         if writer.failed:
@@ -121,6 +137,9 @@ def check_upgrade(old: Path, new: Path, folder: Path) -> None:
         if counted is None or int(counted["value"]) != both:
             sys.exit(f"incremented {both} times: {counted}")
         print(f"{len(writer.written)} writes during the upgrade, none failed, none lost")
+        for name, binaries in (("old", old), ("new", new)):
+            backups.check_restored(new / "kvctl", cluster, folder / "backup", binaries / "kvd",
+                                   folder / name)
     except SystemExit:
         cluster.show_logs()
         raise

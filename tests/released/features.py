@@ -1,13 +1,15 @@
-"""Expiry, scans and key tags in a cluster that is upgraded from a release without them."""
+"""Expiry, scans and key tags in a cluster that is upgraded from a release with or without them."""
 
 import subprocess
 import sys
 from pathlib import Path
+from typing import Any
 
 from cluster import Cluster, await_that
 from release import ask, run
 
 BRACED = tuple(f"{{user}}:{number}" for number in range(8))
+EXPIRING = ("expiring", "{user}:expiring")
 WRITES = (("put", "new", "1", "--ttl", "1h"), ("incr", "new", "--ttl-if-new", "1h"),
           ("ttl", "new", "--set", "2h"), ("batch", "put new 3 --ttl 1h"), ("import", "-"),
           ("lock", "new-lock", "--", "true"))
@@ -15,13 +17,26 @@ SCANS = (("keys", "new"), ("count",))
 IMPORTED = '{"key":"new","value":"4","ttl_ms":3600000}\n'
 
 
-def has_features(kvctl: Path) -> bool:
-    return subprocess.run([kvctl, "help", "scan"], capture_output=True, check=False).returncode == 0
+def has_command(kvctl: Path, name: str) -> bool:
+    return subprocess.run([kvctl, "help", name], capture_output=True, check=False).returncode == 0
 
 
 def put_braced(kvctl: Path, cluster: Cluster) -> None:
     for key in BRACED:
         ask(kvctl, cluster.endpoints(), "put", key, key)
+
+
+def put_expiring(kvctl: Path, cluster: Cluster) -> None:
+    for key in EXPIRING:
+        ask(kvctl, cluster.endpoints(), "put", key, key, "--ttl", "24h")
+        if not (ask(kvctl, cluster.endpoints(), "get", key) or {}).get("expires_at_ms"):
+            sys.exit(f"{key} was put with a TTL, and has no end")
+
+
+def read_kept(kvctl: Path, endpoints: str, *more: str) -> dict[str, list[Any]]:
+    """The value, the end and `more` fields of the keys that were put before the upgrade."""
+    return {key: [found.get(field) for field in ("value", "expires_at_ms", *more)]
+            for key in BRACED + EXPIRING if (found := ask(kvctl, endpoints, "get", key))}
 
 
 def check_refused(kvctl: Path, cluster: Cluster) -> None:
@@ -46,6 +61,12 @@ def check_served(kvctl: Path, cluster: Cluster) -> None:
     if ask(kvctl, cluster.endpoints(), "ttl", "new", "--set", "50ms") is None:
         sys.exit("a key with a TTL of an hour is gone")
     await_that("a key expires", lambda: ask(kvctl, cluster.endpoints(), "get", "new") is None)
+
+
+def check_with_tags(kvctl: Path, cluster: Cluster) -> None:
+    """A batch needs all its keys in one partition."""
+    ask(kvctl, cluster.endpoints(), "batch", "put {user}:batch 1",
+        *(f"check {key} --if-value {key}" for key in BRACED))
 
 
 def check_without_tags(kvctl: Path, cluster: Cluster) -> None:

@@ -1,7 +1,7 @@
 """Keeps a release for later ones to be compared with; tests/released/keep runs it.
 
 Makes the folder of the commit that is checked out and was built (release.py says what is in it),
-but for program.cc: copy the one of the release before, and add what the C++ library got since.
+but for program.cc: write one that uses what the C++ library has gained since the release before.
 """
 
 import json

@@ -6,7 +6,7 @@
   expected.jsonl   what each cluster answers: "cluster", "key" (base64), "sha256" of the value and
                    "version"; null: there is no such key
   files/           cluster files: its sample and its examples
-  program.cc       a program over the whole C++ library, as users of the release wrote them
+  program.cc       a program over what the release added to the C++ library, as its users write them
 """
 
 import hashlib
