@@ -34,10 +34,10 @@ void Connector::Run() {
   Duration pause = options_.retry_soon;
   while (peer_->AwaitDown()) {
     const auto found = FindAnyone();
-    const bool dials = found && peer_->target().dial;
-    if (dials) Dial(*found);
+    if (found && peer_->target().dial) Dial(*found);
     const uint64_t before = std::exchange(opened, peer_->opened());
-    const Duration longest = dials ? options_.redial_every : options_.retry_every;
+    // A peer that listens and has no link is busy, and has to accept every connection later.
+    const Duration longest = found ? options_.redial_every : options_.retry_every;
     pause = opened != before ? options_.retry_soon : std::min(2 * pause, longest);
     if (opened != before) timeout_ = options_.first_look;
     AwaitSettledOr(pause);
@@ -47,14 +47,20 @@ void Connector::Run() {
 
 // Or until `dialled` has come to nothing.
 void Connector::AwaitSettledOr(Duration timeout, Link* dialled) const {
-  // Asked again and again: a timed wait of abseil's would go by the wall clock.
+  // Asked again and again: a timed wait of abseil's would go by the wall clock. The steps grow,
+  // because a node may wait for all its peers at once.
+  constexpr Duration kShortestStep = std::chrono::milliseconds(5);
+  constexpr Duration kLongestStep = std::chrono::milliseconds(50);
+  const uint64_t opened = peer_->opened();
   const auto is_over = [&] {
-    return (dialled != nullptr && dialled->IsDone()) || peer_->IsSettled();
+    return (dialled != nullptr && dialled->IsDone()) || peer_->IsSettled() ||
+           peer_->opened() != opened;
   };
-  const auto step = absl::FromChrono(std::min<Duration>(timeout, std::chrono::milliseconds(5)));
-  const auto deadline = std::chrono::steady_clock::now() + timeout;
-  while (!is_over() && std::chrono::steady_clock::now() < deadline) {
-    absl::SleepFor(step);
+  const auto begun = std::chrono::steady_clock::now();
+  for (Duration waited{}; waited < timeout && !is_over();
+       waited = std::chrono::steady_clock::now() - begun) {
+    const Duration step = std::clamp(waited, kShortestStep, kLongestStep);
+    absl::SleepFor(absl::FromChrono(std::min(step, timeout - waited)));
   }
 }
 

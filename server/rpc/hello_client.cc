@@ -6,6 +6,7 @@
 #include <chrono>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "absl/synchronization/notification.h"
 #include "kvd/peer/v1/peer.grpc.pb.h"
@@ -26,8 +27,12 @@ topology::HelloResponse Refused(Refusal refusal) {
 }  // namespace
 
 struct HelloClient::Call final : Completion {
-  Call(const topology::FoundingEffects::Hello& hello, const Credentials& c, runtime::Runtime& r)
-      : name(hello.name), address(hello.address), credentials(c), runtime(r) {}
+  Call(const topology::FoundingEffects::Hello& hello, std::string grpc_target, HelloClient& client)
+      : name(hello.name),
+        address(hello.address),
+        target(std::move(grpc_target)),
+        owner(client),
+        credentials(client.credentials_) {}
 
   void Proceed(bool) override;
   [[nodiscard]] std::optional<topology::HelloResponse> Answer() const;
@@ -35,8 +40,11 @@ struct HelloClient::Call final : Completion {
 
   const std::string name;
   const std::string address;
+  const std::string target;
+  HelloClient& owner;
   const Credentials& credentials;
-  runtime::Runtime& runtime;
+  bool is_underway = true;  // Guarded by the lock of `owner`.
+  bool is_welcome = false;  // It was answered, and not refused.
   std::shared_ptr<grpc::Channel> channel;
   std::unique_ptr<peer_pb::Peer::Stub> stub;
   grpc::ClientContext context;
@@ -48,11 +56,13 @@ struct HelloClient::Call final : Completion {
 
 void HelloClient::Call::Proceed(bool) {
   if (auto answer = Answer()) {
-    runtime.PostToFirst([name = name, answer = *std::move(answer)](node::Node& node, Instant now) {
-      node.OnHelloAnswer(name, answer, now);
-    });
+    is_welcome = !answer->refused;
+    owner.runtime_.PostToFirst(
+        [name = name, answer = *std::move(answer)](node::Node& node, Instant now) {
+          node.OnHelloAnswer(name, answer, now);
+        });
   }
-  done.Notify();  // The last touch: the call may be destroyed at once.
+  owner.End(*this);  // The last touch: the call may be destroyed at once.
 }
 
 std::optional<topology::HelloResponse> HelloClient::Call::Answer() const {
@@ -133,20 +143,47 @@ std::optional<std::string> HelloClient::TargetOf(const topology::FoundingEffects
 void HelloClient::SendHello(const topology::FoundingEffects::Hello& hello) {
   const auto target = TargetOf(hello);
   if (!target) return;
-  // A new channel each time: nobody listening is the usual case, and a channel would back off.
-  const auto call = std::make_shared<Call>(hello, credentials_, runtime_);
-  call->channel = NewPeerChannel(*target, credentials_.ToNode(""), timeout_);
-  call->stub = peer_pb::Peer::NewStub(call->channel);
+  const auto call = std::make_shared<Call>(hello, *target, *this);
   call->context.set_deadline(std::chrono::system_clock::now() + timeout_);
   std::shared_ptr<Call> previous;  // Destroyed here, not under the lock.
   {
     const runtime::EffectLock lock(&mu_);
+    if (stopping_) return;
     std::shared_ptr<Call>& last = calls_[hello.name];
-    if (stopping_ || (last != nullptr && !last->done.HasBeenNotified())) return;
+    if (last != nullptr && last->is_underway) return;
     previous = std::exchange(last, call);
   }
+  // A channel that failed would back off, and a refusal may be about its certificates.
+  const bool is_connected =
+      previous != nullptr && previous->is_welcome && previous->target == *target;
+  call->channel =
+      is_connected ? previous->channel : NewPeerChannel(*target, credentials_.ToNode(""), timeout_);
+  call->stub = peer_pb::Peer::NewStub(call->channel);
   call->reader = call->stub->AsyncHello(&call->context, ToProto(hello.request), &loop_.queue());
   call->reader->Finish(&call->response, &call->status, static_cast<Completion*>(call.get()));
+}
+
+void HelloClient::End(Call& call) {
+  std::shared_ptr<Call> ended;  // Destroyed here, not under the lock.
+  {
+    const runtime::EffectLock lock(&mu_);
+    if (!stopping_) {
+      call.is_underway = false;
+      ended = calls_.at(call.name);
+      if (is_member_) calls_.erase(call.name);
+    }
+  }
+  call.done.Notify();
+}
+
+void HelloClient::OnMember() {
+  std::vector<std::shared_ptr<Call>> ended;  // Destroyed here, not under the lock.
+  const runtime::EffectLock lock(&mu_);
+  is_member_ = true;
+  for (const auto& [name, call] : calls_) {
+    if (!call->is_underway) ended.push_back(call);
+  }
+  for (const auto& call : ended) calls_.erase(call->name);
 }
 
 void HelloClient::Stop() {

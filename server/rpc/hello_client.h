@@ -3,6 +3,9 @@
 // is reported as a refusal: the address is no node's port for nodes, a certificate is not trusted,
 // or the name is unknown on this machine.
 //
+// A node without a topology calls its peers ten times a second, so it keeps the connections on
+// which it was answered. A member closes each connection after the call.
+//
 // Threading: thread-safe; answers come on the event loop.
 #pragma once
 
@@ -30,6 +33,9 @@ class HelloClient {
 
   void SendHello(const topology::FoundingEffects::Hello& hello) ABSL_LOCKS_EXCLUDED(mu_);
 
+  // The node has a topology: closes the connections that were kept, and keeps no further ones.
+  void OnMember() ABSL_LOCKS_EXCLUDED(mu_);
+
   // Waits for calls that are on their way. Nothing is sent afterwards.
   void Stop() ABSL_LOCKS_EXCLUDED(mu_);
 
@@ -40,6 +46,9 @@ class HelloClient {
   [[nodiscard]] std::optional<std::string> TargetOf(const topology::FoundingEffects::Hello& hello)
       ABSL_LOCKS_EXCLUDED(mu_);
 
+  // Marks `call` as ended, which may destroy it.
+  void End(Call& call) ABSL_LOCKS_EXCLUDED(mu_);
+
   const Duration timeout_;
   const Credentials& credentials_;
   EventLoop& loop_;
@@ -47,6 +56,7 @@ class HelloClient {
   absl::Mutex mu_;
   std::map<std::string, std::shared_ptr<Call>> calls_ ABSL_GUARDED_BY(mu_);  // The last per name.
   Directory directory_ ABSL_GUARDED_BY(mu_);
+  bool is_member_ ABSL_GUARDED_BY(mu_) = false;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
 };
 

@@ -185,6 +185,7 @@ void Server::Stop(Duration grace) {
 
 void Server::SetLinks(node::LinkSet links) {
   links_.SetTargets(std::move(links));
+  hello_client_.OnMember();
   if (!std::exchange(has_topology_, true)) SetServing(true);
 }
 

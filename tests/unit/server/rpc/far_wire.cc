@@ -82,6 +82,7 @@ void FarWire::Accept() {
             "somebody at the other end");
   ends_[near] = far;
   ends_[far] = near;
+  ++accepted_;
 }
 
 void FarWire::TakeFrom(int end) {
@@ -111,6 +112,7 @@ void FarWire::Close(int end, int other) {
     ended_.erase(each);
     close(each);
   }
+  ++closed_;
 }
 
 }  // namespace kvd::rpc

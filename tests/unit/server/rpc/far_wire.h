@@ -27,6 +27,10 @@ class FarWire {
   // Whoever connects here is connected with the other end.
   [[nodiscard]] const std::string& address() const { return address_; }
 
+  // Connections so far.
+  [[nodiscard]] int accepted() const { return accepted_; }
+  [[nodiscard]] int closed() const { return closed_; }
+
  private:
   using Time = std::chrono::steady_clock::time_point;
   struct Underway {
@@ -49,6 +53,8 @@ class FarWire {
   std::map<int, int> ends_;  // Of each connection both, by one another.
   std::set<int> ended_;      // Nothing more comes from these.
   std::deque<Underway> underway_;
+  std::atomic<int> accepted_ = 0;
+  std::atomic<int> closed_ = 0;
   std::atomic<bool> stopping_ = false;
   std::thread thread_;
 };

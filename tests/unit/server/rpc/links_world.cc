@@ -76,6 +76,16 @@ grpc::Status DialledPeer::Link(grpc::ServerContext* context,
   return grpc::Status::OK;
 }
 
+grpc::Status DialledPeer::Hello(grpc::ServerContext*, const peer_pb::HelloRequest*,
+                                peer_pb::HelloResponse* response) {
+  topology::HelloResponse answer;
+  answer.from = topology::CardOf(3);
+  answer.envelope.from = answer.from.uuid;
+  *response = ToProto(answer);
+  ++hellos_;
+  return grpc::Status::OK;
+}
+
 int DialledPeer::begun() const {
   const absl::MutexLock lock(&mu_);
   return begun_;
@@ -136,7 +146,7 @@ int LinksWorld::Lines::Count(const std::string& text) const {
       lines_, [&](const std::string& line) { return line.find(text) != std::string::npos; }));
 }
 
-LinksWorld::LinksWorld()
+LinksWorld::LinksWorld(Duration redial_every)
     : topology_(topology::FoundTopology(topology::UuidOf(0xcc), topology::TermsOf(kNodes),
                                         topology::CardsOf(kNodes))),
       data_dir_(storage::DataDir::Open(temp_ / "n2").value()),
@@ -151,7 +161,7 @@ LinksWorld::LinksWorld()
       links_({.credentials = plaintext_,
               .self = topology::UuidOf(kSelf),
               .connect_timeout = std::chrono::seconds(5),
-              .redial_every = std::chrono::milliseconds(5)},
+              .redial_every = redial_every},
              loop_, runtime_, logger_) {
   int port = 0;
   grpc::ServerBuilder builder;
@@ -165,6 +175,7 @@ LinksWorld::LinksWorld()
 }
 
 LinksWorld::~LinksWorld() {
+  hello_client_.Stop();
   service_.Stop();
   links_.Stop();
   server_->Shutdown(std::chrono::system_clock::now());

@@ -6,6 +6,8 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <atomic>
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <string>
@@ -16,6 +18,7 @@
 #include "absl/synchronization/mutex.h"
 #include "kvd/peer/v1/peer.grpc.pb.h"
 #include "server/rpc/event_loop.h"
+#include "server/rpc/hello_client.h"
 #include "server/rpc/links.h"
 #include "server/rpc/peer_service.h"
 #include "server/runtime/runtime.h"
@@ -39,6 +42,11 @@ class DialledPeer final : public ::kvd::peer::v1::Peer::Service {
       grpc::ServerContext* context,
       grpc::ServerReaderWriter<::kvd::peer::v1::Frame, ::kvd::peer::v1::Frame>* stream) override;
 
+  // Answers as n3.
+  grpc::Status Hello(grpc::ServerContext* context, const ::kvd::peer::v1::HelloRequest* request,
+                     ::kvd::peer::v1::HelloResponse* response) override;
+  [[nodiscard]] int hellos() const { return hellos_; }
+
   [[nodiscard]] const std::string& address() const { return address_; }
   [[nodiscard]] int begun() const ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] int ended() const ABSL_LOCKS_EXCLUDED(mu_);
@@ -51,6 +59,7 @@ class DialledPeer final : public ::kvd::peer::v1::Peer::Service {
 
  private:
   std::string address_;
+  std::atomic<int> hellos_ = 0;
   mutable absl::Mutex mu_;
   std::optional<Refusal> refusal_ ABSL_GUARDED_BY(mu_);
   std::string expected_ ABSL_GUARDED_BY(mu_);
@@ -82,13 +91,15 @@ class DiallingPeer {
 // Node n2 of a cluster of n1 to n4. It has its topology, and links only with those the test says.
 class LinksWorld {
  public:
-  LinksWorld();
+  explicit LinksWorld(Duration redial_every = std::chrono::milliseconds(5));
   ~LinksWorld();
 
   void SetTargets(std::vector<node::LinkTarget> targets,
                   std::vector<topology::Removed> removed = {});
 
   void Send(std::vector<std::pair<NodeId, node::Frame>> frames) { links_.Send(std::move(frames)); }
+
+  [[nodiscard]] HelloClient& hello_client() { return hello_client_; }
 
   // Nothing is linked any more, and never will be.
   void StopLinks() { links_.Stop(); }
@@ -141,6 +152,7 @@ class LinksWorld {
   EventLoop loop_{runtime_};
   Credentials plaintext_;
   Links links_;
+  HelloClient hello_client_{std::chrono::seconds(60), plaintext_, loop_, runtime_};
   Refusals refusals_{logger_, clock_};
   PeerService service_{loop_, runtime_, links_, plaintext_, refusals_};
   Wire wire_{links_};
