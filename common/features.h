@@ -38,6 +38,7 @@ enum class Feature : uint32_t {
   kScan = 3,               // Nodes read ranges of keys for each other.
   kFirstIndex = 4,         // The logs of partitions may begin above 0.
   kReadPartition = 4,      // Nodes keep a snapshot of a partition between the pages of a reader.
+  kHeartbeatPauses = 4,    // Nodes say that they miss a neighbour, so that others may pause.
 };
 
 // Whether whoever knows `level` can read `feature`.

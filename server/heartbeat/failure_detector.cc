@@ -54,12 +54,13 @@ void FailureDetector::Heard(NodeId peer, Instant now) {
     // Capped, so that an outage does not make the timeout longer.
     const Duration gap = std::min(now - *heard_at, options_.ceiling);
     Duration& average = it->second.state.average_gap;
-    average = (4 * average + gap) / 5;
+    if (it->second.state.excused == Duration::zero()) average = (4 * average + gap) / 5;
   } else {
     it->second.heard_us_at = now;
   }
   heard_at = now;
-  it->second.silent_at = now + TimeoutOf(it->second);
+  it->second.state.excused = it->second.pause;
+  it->second.silent_at = now + it->second.pause + TimeoutOf(it->second);
   it->second.refused = false;
   it->second.confirmed = false;
   Reschedule(it, now);
@@ -68,6 +69,36 @@ void FailureDetector::Heard(NodeId peer, Instant now) {
 void FailureDetector::SetRoundTrip(NodeId peer, Duration round_trip) {
   const auto it = peers_.find(peer);
   if (it != peers_.end()) it->second.state.round_trip = round_trip;
+}
+
+void FailureDetector::SetPause(NodeId peer, Duration pause, Instant now) {
+  const auto it = peers_.find(peer);
+  if (it == peers_.end()) return;
+  it->second.pause = pause;
+  EndPauseBy(it, now + pause, now);
+}
+
+void FailureDetector::Missed(NodeId peer, Instant now) {
+  const auto it = peers_.find(peer);
+  if (it == peers_.end()) return;
+  // The question and its answer need the whole round trip.
+  EndPauseBy(it, now - (TimeoutOf(it->second) - it->second.state.round_trip) / 2, now);
+}
+
+void FailureDetector::EndPauseBy(Peers::iterator it, Instant end, Instant now) {
+  PeerState& state = it->second.state;
+  if (!state.heard_at) return;
+  const Duration excused = std::max(end - *state.heard_at, Duration::zero());
+  if (excused >= state.excused) return;
+  it->second.silent_at -= state.excused - excused;
+  state.excused = excused;
+  Reschedule(it, now);
+}
+
+Instant FailureDetector::OverdueAt(NodeId peer) const {
+  const auto it = peers_.find(peer);
+  if (it == peers_.end() || !it->second.state.heard_at) return Instant::max();
+  return it->second.silent_at - TimeoutOf(it->second) / 2;
 }
 
 void FailureDetector::PeerHeardUs(NodeId peer, std::optional<Duration> ago, Instant now) {
@@ -159,16 +190,17 @@ std::optional<Suspicion> FailureDetector::Evidence(const Peer& peer, Instant now
 
 // Counts a link that is half way to suspicion: when the first peer's timeout ends, the frames of
 // the others stopped just as long ago, though their timeout ends a little later. Two links at
-// least: one silent peer is not "most peers". Peers never heard did not fall silent.
+// least: one silent peer is not "most peers". Peers never heard did not fall silent, and
+// peers that pause count for neither side.
 bool FailureDetector::MostFellSilentTogether(Instant now) const {
   size_t talking = 0;
   size_t fading = 0;
   for (const auto& [id, peer] : peers_) {
     if (peer.state.health == PeerHealth::kSuspect || peer.refused || !peer.state.heard_at) continue;
-    ++talking;
-    const bool silent = now - *peer.state.heard_at > TimeoutOf(peer) / 2;
+    const bool silent = now - *peer.state.heard_at - peer.state.excused > TimeoutOf(peer) / 2;
     const bool deaf = peer.heard_us_before > Ceiling(peer) / 2;
     if (silent || deaf) ++fading;
+    if (silent || deaf || peer.state.excused == Duration::zero()) ++talking;
   }
   return fading >= 2 && 2 * fading > talking;
 }

@@ -52,6 +52,7 @@ struct PeerState {
   std::optional<Instant> heard_at;  // The last frame of any kind; "silent 4m12s" counts from here.
   Duration average_gap{};           // Between its frames.
   Duration round_trip{};            // To it and back.
+  Duration excused{};  // So much of the time after `heard_at` is a pause, and no silence.
 };
 
 class FailureDetector {
@@ -87,6 +88,17 @@ class FailureDetector {
 
   // Records how long it takes to `peer` and back.
   void SetRoundTrip(NodeId peer, Duration round_trip);
+
+  // From its next frame on, `peer` may pause for so long after each frame before its silence
+  // begins. A pause that has begun ends within `pause`. Ignores peers not being watched.
+  void SetPause(NodeId peer, Duration pause, Instant now);
+
+  // Records that `peer` is overdue at another node. If it pauses, it has half of its timeout left.
+  // The caller must ask it for a frame. Ignores peers not being watched.
+  void Missed(NodeId peer, Instant now);
+
+  // When half of the timeout of `peer` is over; Instant::max() if it was never heard.
+  [[nodiscard]] Instant OverdueAt(NodeId peer) const;
 
   // Records what a frame of `peer` says of the other direction: it heard us `ago` before it sent
   // the frame; nullopt: never since it started. Call it besides Heard(). Once this age exceeds
@@ -132,6 +144,7 @@ class FailureDetector {
     Instant heard_us_at;  // When it last heard us, by its own account; until then, when it began
                           // to speak.
     Duration heard_us_before{};  // The age of that when it was last told.
+    Duration pause{};
     bool refused = false;
     bool confirmed = false;  // Others do not hear it, either.
     Instant wake_at;         // When it is next graded: its place in agenda_.
@@ -147,6 +160,7 @@ class FailureDetector {
   [[nodiscard]] std::optional<Instant> DoubtedUntil(NodeId peer, Suspicion why, Instant now);
 
   std::optional<HealthChange> Grade(Peers::iterator it, Instant now);
+  void EndPauseBy(Peers::iterator it, Instant end, Instant now);
   void Reschedule(Peers::iterator it, Instant now);
   void WakeAt(Peers::iterator it, Instant at);
 

@@ -1,15 +1,37 @@
 #include "server/node/heartbeats.h"
 
+#include <tuple>
+#include <vector>
+
 namespace kvd::node {
+namespace {
+
+// What peers act on, and so must hear of without a pause.
+auto NewsIn(const Heartbeat& heartbeat) {
+  return std::tuple(heartbeat.draining, heartbeat.unfit, heartbeat.weakened,
+                    heartbeat.takes_up_to.has_value(), heartbeat.load.disk_stalled,
+                    heartbeat.load.disk_full, heartbeat.load.behind >= kUnderway);
+}
+
+}  // namespace
 
 void Heartbeats::Send(Instant now) {
-  const Load load = LoadAt(now);
-  weakened_ = replicas_->led().FindWeakened();
+  SendDue(/*is_beat=*/true, now);
+}
+
+void Heartbeats::SendUrgent(Instant now) {
+  if (peers_->pacer().NextUrgentAt() <= now) SendDue(/*is_beat=*/false, now);
+}
+
+void Heartbeats::SendDue(bool is_beat, Instant now) {
+  Refresh(now);
   std::optional<Instant> led_since;
-  for (const NodeId peer : peers_->ids()) {
+  for (const auto& [peer, grant, is_sparse] : peers_->pacer().TakeDue(is_beat, now)) {
     Frame& frame = outbox_.FrameTo(peer);
-    frame.heartbeat = Make(peer, load, now);
-    const bool has_lines = replicas_->led().Beat(peer, frame);
+    frame.heartbeat = Make(peer, now);
+    frame.heartbeat->grant = grant;
+    frame.heartbeat->missed = peers_->pacer().missed();
+    const bool has_lines = replicas_->led().Beat(peer, frame, /*of_all=*/is_sparse);
     if (has_lines && !led_since) {
       led_since = replicas_->led().LedSince([this](NodeId id) { return peers_->SeenBy(id); }, now);
     }
@@ -18,23 +40,35 @@ void Heartbeats::Send(Instant now) {
 }
 
 void Heartbeats::SendTo(NodeId peer, Instant now) {
-  weakened_ = replicas_->led().FindWeakened();
+  peers_->pacer().OnLinkChanged(peer, now);
+  Refresh(now);
   Frame& frame = outbox_.FrameTo(peer);
-  frame.heartbeat = Make(peer, LoadAt(now), now);
+  frame.heartbeat = Make(peer, now);
   replicas_->led().Beat(peer, frame);
 }
 
-Heartbeat Heartbeats::Make(NodeId peer, const Load& load, Instant now) const {
-  Heartbeat heartbeat{.shard = context_.shard,
-                      .heard_ago = peers_->HeardAgo(peer, now),
-                      .load = load,
-                      .behind = replicas_->led().BehindOf(peer)};
-  heartbeat.weakened = weakened_;
-  heartbeat.draining = leadership_.is_draining();
-  heartbeat.unfit = !leadership_.IsFit(now);
-  heartbeat.takes_up_to = disk_.room().takes_up_to;
-  heartbeat.hears = peers_->Heard(now);
-  clocks_.AddTo(heartbeat);
+void Heartbeats::Refresh(Instant now) {
+  const auto told = NewsIn(common_);
+  common_ = {.shard = context_.shard,
+             .heard_ago = std::nullopt,
+             .load = LoadAt(now),
+             .draining = leadership_.is_draining(),
+             .unfit = !leadership_.IsFit(now),
+             .takes_up_to = disk_.room().takes_up_to,
+             .weakened = replicas_->led().FindWeakened(),
+             .hears = peers_->Heard(now)};
+  clocks_.AddTo(common_);
+  if (!peers_->pacer().is_enabled()) return;
+  // A member that only pauses tells its clock itself.
+  std::erase_if(common_.silent_clocks,
+                [this](const auto& clock) { return peers_->IsReachable(clock.first); });
+  if (NewsIn(common_) != told) peers_->pacer().TellAll();
+}
+
+Heartbeat Heartbeats::Make(NodeId peer, Instant now) const {
+  Heartbeat heartbeat = common_;
+  heartbeat.heard_ago = peers_->HeardAgo(peer, now);
+  heartbeat.behind = replicas_->led().BehindOf(peer);
   return heartbeat;
 }
 
@@ -55,7 +89,7 @@ Load Heartbeats::LoadAt(Instant now) const {
 // The groups that this shard leads are counted as the peers were told: so all nodes say the same.
 // The first shard hears of the groups of all peers.
 Weakened Heartbeats::FindWeakened() const {
-  Weakened weakened = peers_->ids().empty() ? replicas_->led().FindWeakened() : weakened_;
+  Weakened weakened = peers_->ids().empty() ? replicas_->led().FindWeakened() : common_.weakened;
   if (!context_.shard.is_first()) return weakened;
   const Weakened elsewhere = peers_->SumOfWeakened();
   weakened.partitions += elsewhere.partitions;

@@ -22,9 +22,9 @@ namespace kvd::node {
 
 class Heartbeats {
  public:
-  Heartbeats(Instant now, const Context& context, PeerOutbox& outbox,
-             const std::optional<Peers>& peers, std::optional<Replicas>& replicas,
-             const DiskSpace& disk, const Leadership& leadership, const Clocks& clocks)
+  Heartbeats(Instant now, const Context& context, PeerOutbox& outbox, std::optional<Peers>& peers,
+             std::optional<Replicas>& replicas, const DiskSpace& disk, const Leadership& leadership,
+             const Clocks& clocks)
       : started_at_(now),
         context_(context),
         outbox_(outbox),
@@ -34,8 +34,11 @@ class Heartbeats {
         leadership_(leadership),
         clocks_(clocks) {}
 
-  // To every peer. REQUIRES: founded.
+  // Once per interval, to every peer for which this node does not pause. REQUIRES: founded.
   void Send(Instant now);
+
+  // Those that cannot wait for the next interval, if any. REQUIRES: founded.
+  void SendUrgent(Instant now);
 
   // To a peer whose link is up: it need not wait for the next beat to know that the link works.
   void SendTo(NodeId peer, Instant now);
@@ -48,17 +51,21 @@ class Heartbeats {
   [[nodiscard]] Weakened FindWeakened() const;
 
  private:
-  [[nodiscard]] Heartbeat Make(NodeId peer, const Load& load, Instant now) const;
+  void SendDue(bool is_beat, Instant now);
+
+  // Brings `common_` up to date.
+  void Refresh(Instant now);
+  [[nodiscard]] Heartbeat Make(NodeId peer, Instant now) const;
 
   const Instant started_at_;
   const Context& context_;
   PeerOutbox& outbox_;
-  const std::optional<Peers>& peers_;  // None before founding.
+  std::optional<Peers>& peers_;        // None before founding.
   std::optional<Replicas>& replicas_;  // Likewise.
   const DiskSpace& disk_;
   const Leadership& leadership_;
   const Clocks& clocks_;
-  Weakened weakened_;  // Groups led here, as the peers were told last.
+  Heartbeat common_;  // What is the same for all peers, as they were told last.
 };
 
 }  // namespace kvd::node

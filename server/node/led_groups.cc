@@ -21,7 +21,7 @@ void LedGroups::Remove(const LocalReplica& replica) {
 // A group in which nothing happens has its line in every fourth frame: its followers campaign after
 // the time of ten, and hundreds of groups a node make idling cheap or dear. Few have it in the same
 // frame, which is cheaper still; many are spread, so that no frame takes long.
-bool LedGroups::Beat(NodeId peer, Frame& frame) {
+bool LedGroups::Beat(NodeId peer, Frame& frame, bool of_all) {
   constexpr uint32_t kTurns = 4;
   constexpr size_t kFew = 200;
   const uint32_t turn = beats_[peer]++ % kTurns;
@@ -29,7 +29,7 @@ bool LedGroups::Beat(NodeId peer, Frame& frame) {
   const size_t before = frame.raft.size();
   if (turn < slots) frame.raft.reserve(before + leaders_.size() / slots + 1);
   for (LocalReplica* leader : leaders_) {
-    leader->Beat(peer, /*is_turn=*/leader->partition().value % slots == turn, frame);
+    leader->Beat(peer, /*is_turn=*/of_all || leader->partition().value % slots == turn, frame);
   }
   return frame.raft.size() > before;
 }

@@ -23,8 +23,8 @@ class LedGroups {
   void Remove(const LocalReplica& replica);
 
   // Puts the lines of the groups into a frame for `peer`: of all in which something happens, and of
-  // some of the others. False: there was none to put.
-  bool Beat(NodeId peer, Frame& frame);
+  // some of the others, or `of_all`. False: there was none to put.
+  bool Beat(NodeId peer, Frame& frame, bool of_all = false);
 
   // This node surely led then whatever it leads now. `seen_by`: when what a node has surely seen
   // was sent.

@@ -147,6 +147,10 @@ struct Heartbeat {
   // See Clocks: the sender's, 0 if not told, and those of members that it has not heard lately.
   UnixMillis clock = 0;
   std::vector<std::pair<NodeId, UnixMillis>> silent_clocks = {};
+
+  // See heartbeat::Pacer: the pause that the addressee may take, and members that are overdue.
+  Duration grant{};
+  std::vector<NodeId> missed = {};
 };
 
 // A message of consensus, and the group it belongs to.

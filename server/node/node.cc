@@ -80,6 +80,7 @@ void Node::Advance(Instant now) {
   if (!context_.departed.empty()) membership_.ForgetDeparted(now);
   requests_.Retry(now);
   if (peers_->IsTimeToBeat(now)) Beat(now);
+  heartbeats_.SendUrgent(now);
 }
 
 void Node::OnWallClock(UnixMillis wall, Instant now) {
@@ -98,6 +99,7 @@ Instant Node::NextWakeAt() const {
 Effects Node::TakeEffects() {
   Settle();
   outbox_.Send();
+  for (const auto& [peer, frame] : effects_.frames) peers_->OnTraffic(peer, frame, context_.now);
   // Half the work of std::exchange(), and done in every round.
   Effects taken = std::move(effects_);
   std::destroy_at(&effects_);
@@ -237,6 +239,7 @@ void Node::OnFrame(NodeId peer, Frame frame, Instant now) {
     leadership_.OnRestart(peer, now);
   }
   if (frame.heartbeat) clocks_.OnHeartbeat(peer, envelope.from_incarnation, *frame.heartbeat);
+  peers_->OnTraffic(peer, frame, now);
   if (frame.reply_now) outbox_.AnswerSoon(peer);
   const uint64_t settled = frame.heartbeat ? frame.heartbeat->settled : 0;
   // The stamp is one of this node: of the past, whatever the peer says.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 namespace kvd::node {
 namespace {
@@ -13,6 +14,20 @@ using heartbeat::Suspicion;
 
 std::string ReasonForPeople(Suspicion why) {
   return why == Suspicion::kRefused ? "connection refused" : std::string(SuspicionName(why));
+}
+
+// A pause that the peer was granted is no silence.
+Duration SilenceOfPeer(const heartbeat::PeerState& state, Instant now) {
+  return std::max(now - state.heard_at.value_or(state.since) - state.excused, Duration::zero());
+}
+
+bool CarriesWork(const Frame& frame) {
+  const auto is_beat = [](const GroupMessage& each) {
+    return std::holds_alternative<raft::Beat>(each.message.body) ||
+           std::holds_alternative<raft::BeatReply>(each.message.body);
+  };
+  return frame.reply_now || !frame.forwards.empty() || !frame.replies.empty() ||
+         !frame.chunks.empty() || !std::ranges::all_of(frame.raft, is_beat);
 }
 
 }  // namespace
@@ -35,6 +50,9 @@ void Peers::SetMembers(const topology::Topology& topology, NodeId self, Instant 
     peers_[member.id].name = member.card.name;
     detector_.Add(member.id, now);
   }
+  pacer_.SetPeers(self, ids(),
+                  topology.members.size() > options_.few_members &&
+                      topology.Permits(Feature::kHeartbeatPauses));
 }
 
 void Peers::OnLinkUp(NodeId peer) {
@@ -45,6 +63,7 @@ void Peers::OnLinkDown(NodeId peer, Instant now) {
   const auto it = peers_.find(peer);
   if (it == peers_.end()) return;
   it->second.linked = false;
+  pacer_.OnLinkChanged(peer, now);
   it->second.lost_at = now;
   it->second.stamps.clear();
   for (auto& [shard, heartbeat] : it->second.told) heartbeat.seen = 0;
@@ -69,12 +88,27 @@ bool Peers::OnFrame(NodeId peer, const Incarnation& incarnation,
     it->second.told.insert_or_assign(heartbeat->shard.index, *heartbeat);
     it->second.hears = heartbeat->hears;
     it->second.told_at = now;
-    Confirm(peer, heartbeat->hears, now);
+    std::ranges::sort(it->second.hears);
+    Confirm(peer, it->second.hears, now);
+    NotePace(peer, *heartbeat, now);
     constexpr size_t kRemembered = 32;
     if (heartbeat->sent != 0) it->second.stamps.emplace_back(heartbeat->sent, now);
     if (it->second.stamps.size() > kRemembered) it->second.stamps.pop_front();
   }
   return is_restarted;
+}
+
+// Grants hold between shards of the same number, so a peer that is divided otherwise gets none.
+void Peers::NotePace(NodeId peer, const Heartbeat& heartbeat, Instant now) {
+  if (heartbeat.shard == shard_) pacer_.OnGrant(peer, heartbeat.grant, now);
+  if (heartbeat.shard.count != shard_.count) pacer_.Watch(peer, now);
+  for (const NodeId missed : heartbeat.missed) pacer_.OnMissed(missed, now);
+}
+
+void Peers::OnTraffic(NodeId peer, const Frame& frame, Instant now) {
+  if (!pacer_.is_enabled()) return;
+  if (CarriesWork(frame)) pacer_.Watch(peer, now);
+  if (!frame.raft.empty()) pacer_.OnSharedGroup(peer, now);
 }
 
 // From when its newest stamp of ours was written until now, without the time that the peer had it.
@@ -104,7 +138,7 @@ std::map<NodeId, Duration> Peers::RoundTrips() const {
 void Peers::Confirm(NodeId reporter, const std::vector<NodeId>& hears, Instant now) {
   if (hears.empty()) return;
   for (const auto& [id, peer] : peers_) {
-    const bool is_heard = id == reporter || std::ranges::find(hears, id) != hears.end();
+    const bool is_heard = id == reporter || std::ranges::binary_search(hears, id);
     if (!is_heard) detector_.Confirm(id, now);
   }
 }
@@ -117,6 +151,7 @@ Peers::Changes Peers::Advance(Instant now) {
     if (change.to == PeerHealth::kSuspect) {
       ++peers_.at(change.peer).suspicions;
       peers_.at(change.peer).lost_at = now;
+      pacer_.Watch(change.peer, now);
       line.level = LogLevel::kWarn;
       line.message = fmt::format("peer suspected, {}", ReasonForPeople(*change.why));
     }
@@ -143,7 +178,7 @@ bool Peers::IsTimeToBeat(Instant now, bool awake) {
 std::optional<Duration> Peers::HeardAgo(NodeId peer, Instant now) const {
   const auto state = detector_.Describe(peer);
   if (!state || !state->heard_at) return std::nullopt;
-  return now - *state->heard_at;
+  return SilenceOfPeer(*state, now);
 }
 
 uint32_t Peers::ShardsOf(NodeId peer) const {
@@ -227,7 +262,7 @@ std::map<NodeId, Duration> Peers::Silences(Instant now) const {
   for (const auto& [id, peer] : peers_) {
     const auto state = detector_.Describe(id);
     if (!state || state->health == PeerHealth::kAlive) continue;
-    silences.emplace(id, now - state->heard_at.value_or(state->since));
+    silences.emplace(id, SilenceOfPeer(*state, now));
   }
   return silences;
 }
@@ -258,7 +293,7 @@ void Peers::Describe(NodeId peer, Instant now, NodeView& view) const {
     view.state = draining ? NodeState::kDraining : NodeState::kUp;
     return;
   }
-  view.silent = now - state->heard_at.value_or(state->since);
+  view.silent = SilenceOfPeer(*state, now);
   view.silent_reason = WhyUnreachable(peer);
   view.state = IsDown(peer, now) ? NodeState::kDown : NodeState::kSuspect;
 }
@@ -300,7 +335,7 @@ std::vector<NodeId> Peers::ids() const {
 
 Instant Peers::NextWakeAt() const {
   if (peers_.empty()) return Instant::max();
-  return std::min(beat_at_, detector_.NextChangeAt());
+  return std::min({beat_at_, detector_.NextChangeAt(), pacer_.NextUrgentAt()});
 }
 
 }  // namespace kvd::node

@@ -17,6 +17,7 @@
 #include "common/types.h"
 #include "server/heartbeat/failure_detector.h"
 #include "server/heartbeat/lateness.h"
+#include "server/heartbeat/pacer.h"
 #include "server/node/messages.h"
 #include "server/node/view.h"
 #include "server/topology/topology.h"
@@ -31,6 +32,9 @@ class Peers {
     // A peer silent for this long after it was first suspected counts as down.
     Duration down_after = std::chrono::milliseconds(1000);
     heartbeat::FailureDetector::Options detector;
+
+    // Heartbeats pause only in clusters with more members.
+    size_t few_members = heartbeat::kFewMembers;
   };
 
   // As `shard` of this node sees them.
@@ -51,6 +55,11 @@ class Peers {
   [[nodiscard]] bool OnFrame(NodeId peer, const Incarnation& incarnation,
                              const std::optional<Heartbeat>& heartbeat, Instant now);
 
+  // A frame goes to `peer`, or came from it. What it carries decides how closely `peer` is watched.
+  void OnTraffic(NodeId peer, const Frame& frame, Instant now);
+
+  [[nodiscard]] heartbeat::Pacer& pacer() { return pacer_; }
+
   // Re-grades peers. Returns what changed, and what to tell the operator.
   struct Changes {
     std::vector<heartbeat::HealthChange> health;
@@ -58,12 +67,12 @@ class Peers {
   };
   [[nodiscard]] Changes Advance(Instant now);
 
-  // True once per heartbeat interval: send each peer MakeHeartbeat(). `awake`: a peer's heartbeat
+  // True once per heartbeat interval: send the heartbeats that are due. `awake`: a peer's heartbeat
   // just came, so that half the interval is enough: nodes that wake each other anyway do their
   // work at once, and wake less often.
   [[nodiscard]] bool IsTimeToBeat(Instant now, bool awake = false);
 
-  // When the sender last heard `peer`, for its heartbeat; nullopt: never.
+  // When the sender last heard `peer`, without its pause, for its heartbeat; nullopt: never.
   [[nodiscard]] std::optional<Duration> HeardAgo(NodeId peer, Instant now) const;
 
   // Work may be sent to `peer`: its link is up and it is not suspected.
@@ -134,13 +143,14 @@ class Peers {
     Instant lost_at = Instant::min();  // It was not reachable from then on, or later is again.
     std::optional<Incarnation> incarnation = {};  // Under which it was heard last.
     std::map<uint32_t, Heartbeat> told = {};      // The latest of `incarnation`, by its shards.
-    std::vector<NodeId> hears = {};               // As it said last,
+    std::vector<NodeId> hears = {};               // Sorted. As it said last,
     Instant told_at = Instant::min();             // then.
     uint64_t suspicions = 0;
     std::deque<std::pair<uint64_t, Instant>> stamps = {};  // Its latest ones, and when they came.
     std::optional<Duration> round_trip = {};
   };
 
+  void NotePace(NodeId peer, const Heartbeat& heartbeat, Instant now);
   void NoteRoundTrip(NodeId id, Peer& peer, const Heartbeat& heartbeat, Instant now);
   [[nodiscard]] bool IsDividedAsHere(const Peer& peer) const;
 
@@ -148,6 +158,7 @@ class Peers {
   const Shard shard_;
   std::map<NodeId, Peer> peers_;
   heartbeat::FailureDetector detector_;
+  heartbeat::Pacer pacer_{detector_};
   heartbeat::Lateness lateness_;
   Instant beat_at_;
 };

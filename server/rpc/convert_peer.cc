@@ -72,6 +72,8 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
   if (in.has_seen_ms_ago()) out.seen_ago = FromMilliseconds(in.seen_ms_ago());
   if (in.has_takes_up_to()) out.takes_up_to = in.takes_up_to();
   for (const uint32_t node : in.hears()) out.hears.push_back(NodeId{node});
+  out.grant = FromMilliseconds(in.grant_ms());
+  for (const uint32_t node : in.missed()) out.missed.push_back(NodeId{node});
   out.clock = in.clock_ms();
   for (const auto& clock : in.silent_clocks()) {
     out.silent_clocks.emplace_back(NodeId{clock.node()}, clock.ms());
@@ -105,6 +107,8 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   out.set_shard(in.shard.index);
   if (in.shard.count > 1) out.set_shards(in.shard.count);
   for (const NodeId node : in.hears) out.add_hears(node.value);
+  out.set_grant_ms(ToMilliseconds(in.grant));
+  for (const NodeId node : in.missed) out.add_missed(node.value);
   out.set_clock_ms(in.clock);
   for (const auto& [member, time] : in.silent_clocks) {
     auto& clock = *out.add_silent_clocks();

@@ -99,6 +99,7 @@ node::Node::Options Process::NodeOptions() {
                               .recovered = std::move(recovery_.replicas),
                               .tombstones = recovery_.tombstones,
                               .incarnations = std::move(incarnations_)};
+  if (swarm.pauses_heartbeats) options.peers.few_members = 0;
   options.stall_pause = swarm.stall_pause;
   options.system.reconciles = !swarm.steps.strikes();  // The oracle says who is where.
   options.system.removal.remove_after = swarm.remove_after;

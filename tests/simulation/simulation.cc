@@ -49,6 +49,7 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
                                    .is_long = options.is_long});
   const bool forgets = options.sabotage == Sabotage::kForgetPurposes;
   if (options.seed % 4 == 0) swarm.max_shards = 3;
+  swarm.pauses_heartbeats = options.seed >= kFirstPausingSeed && options.seed % 7 == 0;
   swarm.begins_old = options.seed % 5 == 1 || forgets;
   if (!swarm.begins_old || forgets) swarm.reused_ppm = 100'000;
   return swarm;

@@ -13,6 +13,9 @@
 
 namespace kvd::simulation {
 
+// From this seed on, every seventh one lets heartbeats pause as in a large cluster.
+inline constexpr uint64_t kFirstPausingSeed = 1001;
+
 struct RunOptions {
   uint64_t seed = 0;
   NemesisKind nemesis = NemesisKind::kFaults;

@@ -53,6 +53,14 @@ TEST(SimulationTest, SnapshotsOfPartitionsAreOneMomentWhileReplicasMove) {
   EXPECT_EQ(report.runs, 20U);
 }
 
+TEST(SimulationTest, TheFirstSeedsAreCleanWhileHeartbeatsPause) {
+  for (uint64_t i = 0; i < 6; ++i) {
+    const uint64_t seed = kFirstPausingSeed + 7 * i;
+    const SweepReport report = Sweep({.from = seed, .to = seed});
+    for (const SeedFailure& failure : report.failures) ADD_FAILURE() << Line(failure, {});
+  }
+}
+
 TEST(SimulationTest, ASeedDecidesEverything) {
   const RunReport report = simulation::Run({.seed = 3});
   EXPECT_EQ(report.digest, simulation::Run({.seed = 3}).digest);

@@ -71,6 +71,7 @@ struct Swarm {
 
   // The nodes. A process has as many shards as it drew when it started.
   uint32_t max_shards = 1;
+  bool pauses_heartbeats = false;  // As in a large cluster, however few the nodes are.
   bool begins_old = false;  // The founders run the first release until they are started again.
   heartbeat::Handback::Options handback = {};
   Duration stall_pause{};

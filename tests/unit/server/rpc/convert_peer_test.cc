@@ -61,7 +61,9 @@ node::Frame SomeFrame() {
                                     .weakened = {.partitions = 8, .system_group = true},
                                     .hears = {NodeId{3}, NodeId{300}},
                                     .clock = 9,
-                                    .silent_clocks = {{NodeId{4}, 10}}};
+                                    .silent_clocks = {{NodeId{4}, 10}},
+                                    .grant = std::chrono::milliseconds(350),
+                                    .missed = {NodeId{5}}};
   frame.forwards.push_back(
       {.id = 1,
        .remaining = 1500ms,
@@ -141,6 +143,8 @@ TEST(ConvertPeerTest, FrameComesBackAsItWas) {
   EXPECT_TRUE(back->heartbeat->unfit);
   EXPECT_EQ(back->heartbeat->takes_up_to, 0U);
   EXPECT_EQ(back->heartbeat->hears, SomeFrame().heartbeat->hears);
+  EXPECT_EQ(back->heartbeat->grant, SomeFrame().heartbeat->grant);
+  EXPECT_EQ(back->heartbeat->missed, SomeFrame().heartbeat->missed);
   EXPECT_EQ(back->heartbeat->clock, 9U);
   EXPECT_EQ(back->heartbeat->silent_clocks, SomeFrame().heartbeat->silent_clocks);
   EXPECT_EQ(back->forwards.size(), 1U);
