@@ -1,6 +1,6 @@
 kvd_room(common
   SOURCES bytes.cc check.cc hash.cc key_placement.cc manual_page.cc names.cc refusal.cc uuid.cc
-  DEPS absl::status absl::statusor
+  DEPS absl::node_hash_map absl::status absl::statusor
   PRIVATE fmt::fmt PkgConfig::XXHASH)
 
 add_subdirectory(machine)

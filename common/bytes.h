@@ -7,8 +7,10 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <concepts>
 #include <cstdint>
+#include <cstring>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -77,8 +79,9 @@ class ByteWriter {
 
   template <typename T>
   static char* Store(char* at, T value) {
-    for (size_t i = 0; i < sizeof(T); ++i) *at++ = static_cast<char>(value >> (8 * i));
-    return at;
+    std::memcpy(at, &value, sizeof(T));
+    if constexpr (std::endian::native == std::endian::big) std::reverse(at, at + sizeof(T));
+    return at + sizeof(T);
   }
 
   std::string bytes_;
@@ -120,14 +123,13 @@ class ByteReader {
 
  private:
   template <typename T>
-  std::optional<T> Integer() {
+  [[gnu::always_inline]] std::optional<T> Integer() {
     const auto raw = Raw(sizeof(T));
     if (!raw) return std::nullopt;
-    T value = 0;
-    for (size_t i = 0; i < sizeof(T); ++i) {
-      value |= static_cast<T>(static_cast<T>(static_cast<uint8_t>((*raw)[i])) << (8 * i));
-    }
-    return value;
+    std::array<char, sizeof(T)> bytes{};
+    std::memcpy(bytes.data(), raw->data(), sizeof(T));
+    if constexpr (std::endian::native == std::endian::big) std::ranges::reverse(bytes);
+    return std::bit_cast<T>(bytes);
   }
 
   std::string_view rest_;
