@@ -24,7 +24,7 @@ cluster:                         # the same on all nodes, fixed when the cluster
                                  #   kvctl restore --plan prints it; not needed after the founding
 
 topology:                        # each node goes by its own file: write the same in all of them
-  heartbeat_interval: 100ms      # between nodes that share a partition; 20ms..200ms
+  heartbeat_interval: 100ms      # between nodes that work together; 20ms..200ms
   remove_after: 5m               # agreed silence before replicas are rebuilt elsewhere; 0: never
   handback_after: 10s            # health before a returned node owns again; at most 10m
 
@@ -85,8 +85,8 @@ rebalance:                       # per node
   max_concurrent: 2
 
 storage:
-  block_cache: 256MiB
-  write_buffer: 32MiB            # flushed also every 60 s; bounds the replay after a crash
+  block_cache: 256MiB            # memory for reads: 3/4 for values, 1/4 for blocks of files
+  write_buffer: 32MiB            # flushed also within 60 s; bounds the replay after a crash
   compression: lz4               # none, lz4, zstd or snappy
   min_free: 5%                   # or a size; below it puts are refused, deletes go on
 

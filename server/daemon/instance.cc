@@ -57,6 +57,15 @@ LogLevel ChangeLogLevel(observability::LineLogger& logger, LogLevel level,
   return before;
 }
 
+// Replicas apply the same entries, and would all be slowed down by a flush at the same moment. Each
+// process therefore flushes somewhat early, at a pace of its own. That also keeps RocksDB's
+// memtable from overflowing into a second, small file.
+runtime::ApplierThread::FlushEvery DrawFlushEvery(const storage::Sizing& sizing) {
+  const auto per_mille = static_cast<uint32_t>(700 + SystemRandom().Below(200));
+  return {.interval = runtime::ApplierThread::FlushEvery{}.interval * per_mille / 1000,
+          .bytes = sizing.write_buffer_bytes * per_mille / 1000};
+}
+
 }  // namespace
 
 Instance::~Instance() {
@@ -127,7 +136,7 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
       runtime::Runtime::Options{
           .node = NodeOptions(std::move(recovered), unreached),
           .shards = CountShards(setup_.node.shards),
-          .flush_every = {.bytes = data_.sizing().write_buffer_bytes},
+          .flush_every = DrawFlushEvery(data_.sizing()),
           .measure_disk = [this] { return data_.Measure(); },
           .on_applied = [this](Duration took) { data_.metrics().NoteApplied(took); },
           .on_fatal = [this](const Status& status) { data_.Fail(status); },

@@ -92,16 +92,19 @@ Status NodeData::OpenDatabases(bool was_clean) {
                                                                   .clock = &clock_}));
   if (opened.cut) logger_.Write({LogLevel::kWarn, "storage", *opened.cut, {}});
   log_ = std::move(opened.log);
+  const uint64_t block_bytes = setup_.file.storage.block_cache / 4;  // The rest is for values.
   KVD_ASSIGN_OR_RETURN(
-      on_disk_, storage::OpenRocksStore(dir_->data_path(),
-                                        {.must_exist = bound,
-                                         .sizing = disk_->sizing(),
-                                         .free_bytes = disk_->volume().free_bytes,
-                                         .compression = setup_.file.storage.compression,
-                                         .block_cache_bytes = setup_.file.storage.block_cache,
-                                         .on_fatal = fatal}));
-  store_ =
-      std::make_unique<storage::WriteBackStore>(*on_disk_, disk_->sizing().write_buffer_bytes / 4);
+      on_disk_,
+      storage::OpenRocksStore(dir_->data_path(), {.must_exist = bound,
+                                                  .sizing = disk_->sizing(),
+                                                  .free_bytes = disk_->volume().free_bytes,
+                                                  .compression = setup_.file.storage.compression,
+                                                  .block_cache_bytes = block_bytes,
+                                                  .on_fatal = fatal}));
+  store_ = std::make_unique<storage::WriteBackStore>(
+      *on_disk_,
+      storage::MemoryLimits{.dirty_bytes = disk_->sizing().write_buffer_bytes,
+                            .cache_bytes = setup_.file.storage.block_cache - block_bytes});
   machines_ = std::make_unique<partition::StateMachines>(*store_);
   return OkStatus();
 }

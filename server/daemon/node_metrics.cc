@@ -136,6 +136,22 @@ void AddPartitions(MetricsPage& page, const NodeFacts& facts) {
   }
 }
 
+void AddCaches(MetricsPage& page, const storage::RocksFigures& rocks,
+               const storage::CacheFigures& cache) {
+  AddGauge(page, "kvd_storage_value_cache_bytes", "Keys and values kept in memory.", cache.bytes);
+  AddCounter(page, "kvd_storage_value_cache_hits_total", "Reads that found their key in memory.",
+             cache.hits);
+  AddCounter(page, "kvd_storage_value_cache_misses_total",
+             "Reads that had to search the blocks of the data.", cache.misses);
+  AddGauge(page, "kvd_storage_block_cache_bytes", "Blocks of the data kept in memory.",
+           rocks.block_cache_bytes);
+  AddCounter(page, "kvd_storage_block_cache_hits_total",
+             "Blocks of the data that were asked for and in memory.", rocks.block_cache_hits);
+  AddCounter(page, "kvd_storage_block_cache_misses_total",
+             "Blocks of the data that were asked for and had to be read.",
+             rocks.block_cache_misses);
+}
+
 }  // namespace
 
 void StorageMetrics::NoteSynced(uint64_t bytes, Duration took) {
@@ -153,7 +169,7 @@ void StorageMetrics::NoteDisk(const Disk& disk) {
 }
 
 void StorageMetrics::AddTo(MetricsPage& page, const storage::RocksFigures& rocks,
-                           uint64_t put_bytes) const {
+                           const storage::CacheFigures& cache, uint64_t put_bytes) const {
   page.AddHistogram("kvd_storage_fsync_seconds",
                     "Time to write a batch of the log and to make it durable.", fsync_.value());
   page.AddHistogram("kvd_partition_apply_seconds",
@@ -173,15 +189,9 @@ void StorageMetrics::AddTo(MetricsPage& page, const storage::RocksFigures& rocks
              "Bytes of the data written again by compactions.", rocks.compaction_written_bytes);
   AddCounter(page, "kvd_storage_compaction_read_bytes_total",
              "Bytes of the data read by compactions.", rocks.compaction_read_bytes);
-  AddGauge(page, "kvd_storage_block_cache_bytes", "Blocks of the data kept in memory.",
-           rocks.block_cache_bytes);
-  AddCounter(page, "kvd_storage_block_cache_hits_total",
-             "Blocks of the data that were asked for and in memory.", rocks.block_cache_hits);
-  AddCounter(page, "kvd_storage_block_cache_misses_total",
-             "Blocks of the data that were asked for and had to be read.",
-             rocks.block_cache_misses);
+  AddCaches(page, rocks, cache);
   AddGauge(page, "kvd_storage_memtable_bytes", "Memory of what is not flushed.",
-           rocks.memtable_bytes);
+           rocks.memtable_bytes + cache.dirty_bytes);
   AddGauge(page, "kvd_storage_pending_compaction_bytes", "Bytes that wait to be compacted, about.",
            rocks.pending_compaction_bytes);
   AddGauge(page, "kvd_storage_running_compactions", "Compactions now.", rocks.running_compactions);

@@ -12,6 +12,7 @@
 #include "server/observability/metrics.h"
 #include "server/observability/metrics_page.h"
 #include "server/storage/rocks/figures.h"
+#include "server/storage/write_back.h"
 
 namespace kvd::daemon {
 
@@ -42,7 +43,7 @@ class StorageMetrics {
 
   // `put_bytes`: as WriteBackStore has it. The disk is left out until it was looked at.
   void AddTo(observability::MetricsPage& page, const storage::RocksFigures& rocks,
-             uint64_t put_bytes) const;
+             const storage::CacheFigures& cache, uint64_t put_bytes) const;
 
  private:
   observability::Histogram fsync_;

@@ -63,7 +63,8 @@ HttpResponse Observation::Metrics() {
   }
   AddNodeMetrics(page, probe_.Facts());
   sources_.server.AddMetrics(page);
-  sources_.storage.AddTo(page, sources_.on_disk.figures(), sources_.store.put_bytes());
+  sources_.storage.AddTo(page, sources_.on_disk.figures(), sources_.store.cache_figures(),
+                         sources_.store.put_bytes());
   page.AddCounter("kvd_log_dropped_lines_total",
                   "Lines that were dropped from this node's log: it was not read, or could not be "
                   "written.",

@@ -35,8 +35,8 @@ class Encoder {
     if (command.now != 0) out_.Integers(kFormatWithTime, command.now);
     out_.U8(has_purpose ? kFormatWithPurpose : kFormatWithoutPurpose).U8(command.id ? 1 : 0);
     if (command.id) {
-      out_.U64(command.id->client).U64(command.id->sequence);
-      out_.U64(command.id->done_below).U64(command.id->base);
+      out_.Integers(command.id->client, command.id->sequence, command.id->done_below,
+                    command.id->base);
     }
     if (has_purpose) out_.U32(command.purpose.what).U32(command.purpose.who);
     std::visit(*this, command.mutation);

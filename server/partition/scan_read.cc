@@ -34,19 +34,13 @@ class PageReader {
       : query_(query), pace_(pace), page_(query) {}
 
   // What the page may still need of a partition.
-  [[nodiscard]] storage::RangeOptions Wanted() const {
-    return {.range = query_.range.Intersect({.end = page_.next()}),
-            .values = query_.want == ScanWant::kValues,
-            .max_keys = query_.limit,
-            .max_bytes = query_.max_bytes};
-  }
+  [[nodiscard]] KeyRange Wanted() const { return query_.range.Intersect({.end = page_.next()}); }
 
   Status Read(const storage::RangeReader& reader, const ScanSource& source) {
     pace_.between_steps();
     KVD_ASSIGN_OR_RETURN(const storage::AppliedRecord applied, reader.Applied());
     if (applied.index < source.applied) return OkStatus();
     partitions_.push_back(source.partition);
-    page_.CutAt(reader.cut());
     steps_ = 0;
     return reader.Visit(applied.generation, [&](const storage::RangeRecord& record) {
       Step(record);
@@ -115,7 +109,8 @@ StatusOr<ScanRead> ReadPage(const storage::Store& store, const ScanQuery& query,
                             std::span<const ScanSource> sources, const ScanPace& pace) {
   PageReader reader(query, pace);
   for (const ScanSource& source : sources) {
-    KVD_RETURN_IF_ERROR(reader.Read(*store.OpenRange(source.partition, reader.Wanted()), source));
+    KVD_ASSIGN_OR_RETURN(const auto range, store.OpenRange(source.partition, reader.Wanted()));
+    KVD_RETURN_IF_ERROR(reader.Read(*range, source));
   }
   return std::move(reader).Finish();
 }

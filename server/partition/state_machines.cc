@@ -35,25 +35,20 @@ std::vector<storage::LogEntry> Join(std::span<const ApplyJob* const> jobs) {
   return entries;
 }
 
-struct Unwritten {
-  storage::StoreBatch batch;
-  uint64_t touched_bytes = 0;
-};
-
+// Each run is written at once, while the CPU still has its keys and values in its cache.
 Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, storage::Store& store,
-                const AfterExpiredKey& after_key, Unwritten& pending, Applied& done) {
+                const AfterExpiredKey& after_key, Applied& done) {
   do {
-    KVD_ASSIGN_OR_RETURN(auto outcomes, applier.Apply(entries, store, pending.batch, after_key));
+    storage::StoreBatch batch;
+    batch.changes().reserve(entries.size() + 2);  // With a session and the applied record.
+    KVD_ASSIGN_OR_RETURN(auto outcomes, applier.Apply(entries, store, batch, after_key));
+    KVD_RETURN_IF_ERROR(store.Write(std::move(batch)));
     entries = entries.subspan(outcomes.size());
     if (done.outcomes.empty()) done.outcomes.swap(outcomes);
     std::ranges::move(outcomes, std::back_inserter(done.outcomes));
     done.expired += applier.counts().expired;
     done.filed += applier.counts().filed;
     done.touched_bytes += applier.counts().touched_bytes;
-    pending.touched_bytes += applier.counts().touched_bytes;
-    if (pending.touched_bytes >= Applier::kEnoughTouchedBytes) {
-      KVD_RETURN_IF_ERROR(store.Write(std::exchange(pending, {}).batch));
-    }
   } while (!entries.empty());
   const storage::DataSize held = applier.applied().size_estimate.total();
   done.keys = held.keys;
@@ -89,7 +84,7 @@ StatusOr<std::vector<StateMachines::Opened>> StateMachines::Open(
       return Annotate(sessions.status(), fmt::format("open partition {}", partition.value));
     }
     opened.push_back({.partition = partition, .clients = sessions->clients()});
-    appliers_.emplace(partition, Applier(partition, *std::move(record), *std::move(sessions)));
+    appliers_.try_emplace(partition, Applier(partition, *std::move(record), *std::move(sessions)));
   }
   if (dropped) KVD_RETURN_IF_ERROR(store_.Flush());
   return opened;
@@ -103,15 +98,17 @@ const storage::AppliedRecord& StateMachines::applied(PartitionId partition) cons
 
 uint64_t StateMachines::average_bytes() const {
   uint64_t bytes = 0;
-  for (const auto& [partition, applier] : appliers_) {
-    bytes += applier.applied().size_estimate.total().bytes;
+  for (const PartitionId partition : appliers_.SortedKeys()) {
+    bytes += applied(partition).size_estimate.total().bytes;
   }
   return appliers_.empty() ? 0 : bytes / appliers_.size();
 }
 
 uint64_t StateMachines::session_bytes() const {
   uint64_t bytes = 0;
-  for (const auto& [partition, applier] : appliers_) bytes += applier.sessions().bytes();
+  for (const PartitionId partition : appliers_.SortedKeys()) {
+    bytes += appliers_.at(partition).sessions().bytes();
+  }
   return bytes;
 }
 
@@ -120,19 +117,14 @@ Applier& StateMachines::ApplierOf(const ApplyJob& job) {
   if (it != appliers_.end()) return it->second;
   Applier blank(job.partition, {.index = job.first_index, .floor = job.first_index},
                 Sessions(job.first_index));
-  return appliers_.emplace(job.partition, std::move(blank)).first->second;
+  return appliers_.try_emplace(job.partition, std::move(blank)).first->second;
 }
 
 StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jobs,
                                                     const AfterExpiredKey& after_key) {
-  Unwritten pending;
-  size_t changes =
-      0;  // About: one for each entry, and an applied record and a session for each job.
-  for (const ApplyJob& job : jobs) changes += job.entries.size() + 2;
-  pending.batch.changes().reserve(changes);
   std::vector<Applied> done;
   done.reserve(jobs.size());
-  // Jobs of one partition are applied together: an applier sees the store only between batches.
+  // Jobs of one partition are applied together.
   std::vector<const ApplyJob*> order;
   order.reserve(jobs.size());
   for (const ApplyJob& job : jobs) order.push_back(&job);
@@ -149,9 +141,8 @@ StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jo
     if (of_one.size() > 1) entries = joined = Join(of_one);
     done.push_back({.partition = partition, .outcomes = {}});
     KVD_RETURN_IF_ERROR(
-        ApplyAll(entries, ApplierOf(*of_one.front()), store_, after_key, pending, done.back()));
+        ApplyAll(entries, ApplierOf(*of_one.front()), store_, after_key, done.back()));
   }
-  KVD_RETURN_IF_ERROR(store_.Write(std::move(pending.batch)));
   return done;
 }
 
@@ -197,7 +188,7 @@ Status StateMachines::SwitchTo(PartitionId partition, const storage::AppliedReco
   batch.Add(storage::StoreBatch::DropGeneration{partition, before.generation});
   KVD_RETURN_IF_ERROR(store_.Write(std::move(batch)));
   appliers_.erase(partition);
-  appliers_.emplace(partition, Applier(partition, received, std::move(sessions)));
+  appliers_.try_emplace(partition, Applier(partition, received, std::move(sessions)));
   return OkStatus();
 }
 
@@ -220,7 +211,7 @@ StatusOr<std::vector<StateMachines::Truncation>> StateMachines::Flush() {
 
 StatusOr<std::vector<StateMachines::Truncation>> StateMachines::Flushed() const {
   std::vector<Truncation> truncations;
-  for (const auto& [partition, applier] : appliers_) {
+  for (const PartitionId partition : appliers_.SortedKeys()) {
     KVD_ASSIGN_OR_RETURN(const auto record,
                          store_.Applied(partition, storage::Store::Tier::kFlushed));
     if (record && record->index > record->snapshot_index)

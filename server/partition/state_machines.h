@@ -1,5 +1,5 @@
-// The state machines of all partitions of a node, on one store. It applies committed entries in
-// batches across partitions, reads, and creates and installs snapshots.
+// The state machines of all partitions of a node, on one store. It applies committed entries,
+// reads, and creates and installs snapshots.
 //
 // It has no thread, clock or disk of its own. The daemon runs it on RocksDB, and the simulator on
 // stores in memory.
@@ -7,12 +7,12 @@
 // Threading: confined to the thread that applies, except FlushData() and Peek().
 #pragma once
 
-#include <map>
 #include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
 
+#include "common/lookup_map.h"
 #include "common/status.h"
 #include "common/types.h"
 #include "server/partition/applier.h"
@@ -56,8 +56,8 @@ class StateMachines {
   };
   [[nodiscard]] StatusOr<std::vector<Opened>> Open(std::span<const storage::GroupExtent> extents);
 
-  // Applies all jobs in one batch of the store, or in several if they touch large values. After an
-  // error the node must stop.
+  // Writes one batch of the store for each partition, or several if it touches large values. After
+  // an error the node must stop.
   [[nodiscard]] StatusOr<std::vector<Applied>> Apply(std::span<const ApplyJob> jobs,
                                                      const AfterExpiredKey& after_key = {});
 
@@ -128,7 +128,7 @@ class StateMachines {
   [[nodiscard]] Applier& ApplierOf(const ApplyJob& job);
 
   storage::Store& store_;
-  std::map<PartitionId, Applier> appliers_;
+  LookupMap<PartitionId, Applier> appliers_;
 };
 
 }  // namespace kvd::partition

@@ -1,11 +1,10 @@
 // Reads a range of keys of one partition as it stood at one moment, for the scans of clients. It
-// leaves caches and write-back memory as they are, and its caller can stop it after a bounded
-// amount of work, however many deleted keys the range has.
+// leaves the caches as they are, and its caller can stop it after a bounded amount of work, however
+// many deleted keys the range has.
 //
 // Threading: a reader is confined to one thread, and does not outlive its store.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string_view>
@@ -15,15 +14,6 @@
 #include "server/storage/store.h"
 
 namespace kvd::storage {
-
-struct RangeOptions {
-  KeyRange range = {};  // Not empty.
-  bool values = true;   // False: the bytes of values may be left out.
-
-  // How much the caller needs at most, about. See RangeReader::cut().
-  uint64_t max_keys = 0;
-  uint64_t max_bytes = 0;
-};
 
 // Valid during the call of the visitor.
 struct RangeRecord {
@@ -50,10 +40,6 @@ class RangeReader {
   // disk. REQUIRES: `generation` is that of Applied().
   using Visitor = std::function<bool(const RangeRecord&)>;
   [[nodiscard]] virtual Status Visit(Generation generation, const Visitor& visit) const = 0;
-
-  // If not empty, the reader shows only the keys below this one, which is above the start of the
-  // range. The rest would have taken more memory than the options ask for.
-  [[nodiscard]] virtual std::string_view cut() const { return {}; }
 };
 
 }  // namespace kvd::storage

@@ -18,6 +18,7 @@
 #include <variant>
 #include <vector>
 
+#include "common/key_range.h"
 #include "common/status.h"
 #include "common/types.h"
 #include "server/storage/size_estimate.h"
@@ -106,7 +107,7 @@ struct DueKey {
   friend auto operator<=>(const DueKey&, const DueKey&) = default;
 };
 
-// An atomic set of changes. Later changes to a key win over earlier ones.
+// Changes, atomic for each partition. Later changes to a key win over earlier ones.
 class StoreBatch {
  public:
   struct Put {
@@ -167,7 +168,6 @@ class StoreBatch {
 
 // See range_reader.h.
 class RangeReader;
-struct RangeOptions;
 
 // One partition as it stood at one moment, whatever is written meanwhile. Does not outlive its
 // store.
@@ -188,8 +188,7 @@ class PartitionSnapshot {
       uint64_t from, size_t max_sessions) const = 0;
 
   // The reader does not outlive the snapshot.
-  [[nodiscard]] virtual std::unique_ptr<RangeReader> OpenRange(
-      const RangeOptions& options) const = 0;
+  [[nodiscard]] virtual std::unique_ptr<RangeReader> OpenRange(const KeyRange& range) const = 0;
 };
 
 class Store {
@@ -237,9 +236,9 @@ class Store {
                                                               UnixMillis through,
                                                               size_t max_entries) const = 0;
 
-  // A range of the partition as of its latest applied record. Reads nothing from the disk yet.
-  [[nodiscard]] virtual std::unique_ptr<RangeReader> OpenRange(
-      PartitionId partition, const RangeOptions& options) const = 0;
+  // A range of the partition as of its latest applied record. REQUIRES: it is not empty.
+  [[nodiscard]] virtual StatusOr<std::unique_ptr<RangeReader>> OpenRange(
+      PartitionId partition, const KeyRange& range) const = 0;
 
   // Every partition that has an applied record, in order.
   [[nodiscard]] virtual StatusOr<std::vector<PartitionId>> Partitions() const = 0;

@@ -14,7 +14,8 @@ constexpr uint64_t kKeptBytes = 2000;  // Of a few partitions: some of it is han
 }  // namespace
 
 std::unique_ptr<storage::Store> Disk::NewFront() {
-  return std::make_unique<storage::WriteBackStore>(*store_, kKeptBytes);
+  return std::make_unique<storage::WriteBackStore>(
+      *store_, storage::MemoryLimits{.dirty_bytes = kKeptBytes, .cache_bytes = kKeptBytes / 2});
 }
 
 std::unique_ptr<Disk> Disk::Impostor(const Disk& lost) {

@@ -41,9 +41,10 @@ void Reclaimer::OnFlushed() {
   const absl::MutexLock lock(&mu_);
   const uint64_t since = flushed - std::exchange(flushed_bytes_, flushed);
   changed_ = changed_ || since > 0;
+  const bool is_busy = put_bytes_.exchange(0) >= busy_bytes_;
   if (removed_due_.exchange(0) >= kMassExpiry && ++postponed_ <= kMaxPostponed) return;
   postponed_ = 0;
-  asked_ = asked_ || (changed_ && since < busy_bytes_);
+  asked_ = asked_ || (changed_ && !is_busy);
 }
 
 void Reclaimer::Run() {

@@ -31,7 +31,7 @@ namespace kvd::storage {
 
 class Reclaimer {
  public:
-  // `db`, a store's, must outlive this. `busy_bytes`: whoever writes as much between two flushes
+  // `db`, a store's, must outlive this. `busy_bytes`: whoever puts as much between two flushes
   // makes RocksDB merge soon.
   Reclaimer(Database& db, uint64_t busy_bytes);
 
@@ -45,8 +45,11 @@ class Reclaimer {
   static constexpr uint64_t kMassExpiry = 50'000;  // Removals between two flushes.
   static constexpr int kMaxPostponed = 10;
 
-  // So many entries were removed from expiry indexes.
-  void OnRemovedDue(uint64_t entries) { removed_due_ += entries; }
+  // So many bytes of keys and values were put, and entries removed from expiry indexes.
+  void OnWritten(uint64_t put_bytes, uint64_t removed_due) {
+    put_bytes_ += put_bytes;
+    removed_due_ += removed_due;
+  }
 
   // Everything written so far is in files.
   void OnFlushed() ABSL_LOCKS_EXCLUDED(mu_);
@@ -77,6 +80,7 @@ class Reclaimer {
 
   std::atomic<uint64_t> flushed_sequence_ = 0;
   std::atomic<uint64_t> removed_due_ = 0;  // Since the last flush.
+  std::atomic<uint64_t> put_bytes_ = 0;    // Likewise.
 
   absl::Mutex mu_;
   uint64_t flushed_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // When it was looked at last.

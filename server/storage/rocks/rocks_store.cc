@@ -33,6 +33,7 @@ class BatchBuilder {
   void operator()(const StoreBatch::Put& put) {
     Expect(
         batch_.Put(DataKey(put.partition, put.generation, put.key), EncodeStoredValue(put.value)));
+    put_bytes_ += put.key.size() + put.value.value.size();
   }
 
   void operator()(const StoreBatch::Delete& gone) {
@@ -68,6 +69,7 @@ class BatchBuilder {
   }
 
   [[nodiscard]] rocksdb::WriteBatch& batch() { return batch_; }
+  [[nodiscard]] uint64_t put_bytes() const { return put_bytes_; }
   [[nodiscard]] uint64_t removed_due() const { return removed_due_; }
 
  private:
@@ -75,8 +77,33 @@ class BatchBuilder {
   static void Expect(const rocksdb::Status& status) { KVD_CHECK(status.ok(), status.ToString()); }
 
   rocksdb::WriteBatch batch_;
+  uint64_t put_bytes_ = 0;
   uint64_t removed_due_ = 0;
 };
+
+// The changes in an order with the same effect, in which neighbouring puts and deletes ascend by
+// key. RocksDB then finds the place of each from the one before.
+std::vector<const StoreBatch::Change*> InKeyOrder(const StoreBatch& batch) {
+  std::vector<const StoreBatch::Change*> ordered;
+  std::vector<std::pair<std::string_view, const StoreBatch::Change*>> run;
+  const auto end_run = [&] {
+    std::ranges::sort(run);
+    for (const auto& [key, change] : run) ordered.push_back(change);
+    run.clear();
+  };
+  for (const StoreBatch::Change& change : batch.changes()) {
+    if (const auto* put = std::get_if<StoreBatch::Put>(&change)) {
+      run.emplace_back(put->key, &change);
+    } else if (const auto* gone = std::get_if<StoreBatch::Delete>(&change)) {
+      run.emplace_back(gone->key, &change);
+    } else {
+      end_run();
+      ordered.push_back(&change);
+    }
+  }
+  end_run();
+  return ordered;
+}
 
 // The data of one partition.
 struct Place {
@@ -138,8 +165,8 @@ class RocksSnapshot : public PartitionSnapshot {
     return ScanSessionsOf(db_, moment_.get(), {partition_, applied_.generation}, from,
                           max_sessions);
   }
-  [[nodiscard]] std::unique_ptr<RangeReader> OpenRange(const RangeOptions& options) const override {
-    return std::make_unique<RocksRange>(db_, moment_, partition_, options.range);
+  [[nodiscard]] std::unique_ptr<RangeReader> OpenRange(const KeyRange& range) const override {
+    return std::make_unique<RocksRange>(db_, moment_, partition_, range);
   }
 
  private:
@@ -152,12 +179,12 @@ class RocksSnapshot : public PartitionSnapshot {
 class RocksStore : public StoreOnDisk {
  public:
   RocksStore(std::unique_ptr<Database> db, const Sizing& sizing)
-      : sizing_(sizing), db_(std::move(db)), reclaimer_(*db_, sizing.write_buffer_bytes / 2) {}
+      : sizing_(sizing), db_(std::move(db)), reclaimer_(*db_, sizing.write_buffer_bytes / 4) {}
 
   [[nodiscard]] Status Write(StoreBatch batch) override {
     BatchBuilder builder;
-    for (const StoreBatch::Change& change : batch.changes()) std::visit(builder, change);
-    reclaimer_.OnRemovedDue(builder.removed_due());
+    for (const StoreBatch::Change* change : InKeyOrder(batch)) std::visit(builder, *change);
+    reclaimer_.OnWritten(builder.put_bytes(), builder.removed_due());
     rocksdb::WriteOptions options;
     options.disableWAL = true;
     return db_->Write(options, builder.batch());
@@ -179,10 +206,10 @@ class RocksStore : public StoreOnDisk {
   [[nodiscard]] StatusOr<std::vector<DueKey>> ScanDue(PartitionId partition, Generation generation,
                                                       const DueKey& from, UnixMillis through,
                                                       size_t max_entries) const override;
-  [[nodiscard]] std::unique_ptr<RangeReader> OpenRange(PartitionId partition,
-                                                       const RangeOptions& options) const override {
+  [[nodiscard]] StatusOr<std::unique_ptr<RangeReader>> OpenRange(
+      PartitionId partition, const KeyRange& range) const override {
     return std::make_unique<RocksRange>(*db_, std::make_shared<Database::Moment>(*db_), partition,
-                                        options.range);
+                                        range);
   }
   [[nodiscard]] StatusOr<std::vector<PartitionId>> Partitions() const override;
   [[nodiscard]] StatusOr<std::optional<AppliedRecord>> Applied(PartitionId partition,

@@ -94,7 +94,7 @@ Status LogIndex::ApplyCheckpoint(const std::vector<GroupExtent>& extents) {
   for (const GroupExtent& extent : extents) {
     const uint64_t entries = extent.last + 1 - extent.first;
     if (entries > kMaxEntries) return MalformedRecord("checkpoint of too many entries");
-    groups_.emplace(extent.group, Group{.extent = extent, .slots = std::deque<Slot>(entries)});
+    groups_.try_emplace(extent.group, Group{.extent = extent, .slots = std::deque<Slot>(entries)});
     if (entries > 0) live_[0] += entries;
   }
   return OkStatus();
@@ -226,7 +226,7 @@ const GroupExtent* LogIndex::Find(GroupId group) const {
 std::vector<GroupExtent> LogIndex::Extents() const {
   std::vector<GroupExtent> extents;
   extents.reserve(groups_.size());
-  for (const auto& [id, group] : groups_) extents.push_back(group.extent);
+  for (const GroupId id : groups_.SortedKeys()) extents.push_back(groups_.at(id).extent);
   return extents;
 }
 
@@ -245,7 +245,8 @@ std::optional<LogIndex::EntryName> LogIndex::Missing() const {
 
 std::vector<LogIndex::EntryName> LogIndex::In(SegmentNumber segment) const {
   std::vector<EntryName> names;
-  for (const auto& [id, group] : groups_) {
+  for (const GroupId id : groups_.SortedKeys()) {
+    const Group& group = groups_.at(id);
     for (size_t i = 0; i < group.slots.size(); ++i) {
       if (group.slots[i].segment == segment) names.push_back({id, group.extent.first + i});
     }

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/lookup_map.h"
 #include "common/status.h"
 #include "common/types.h"
 #include "server/storage/log.h"
@@ -91,7 +92,7 @@ class LogIndex {
   void Enter(const Slot& slot);
   void Leave(const Slot& slot);
 
-  std::map<GroupId, Group> groups_;
+  LookupMap<GroupId, Group> groups_;
   Group* last_used_ = nullptr;              // Most changes are of the same group as the one before.
   std::map<SegmentNumber, uint64_t> live_;  // How many entries stand in each, if any.
   uint64_t live_bytes_ = 0;

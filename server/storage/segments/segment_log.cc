@@ -162,6 +162,7 @@ Status SegmentLog::Append(std::span<const GroupWrite> writes) {
   KVD_RETURN_IF_ERROR(first_error_.Check());
   std::string changes;
   absl::flat_hash_map<GroupId, GroupExtent> extents;
+  extents.reserve(writes.size());
   for (const GroupWrite& write : writes) {
     if (IsEmpty(write)) continue;
     const auto [place, is_first] = extents.try_emplace(write.group);

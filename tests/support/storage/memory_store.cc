@@ -68,8 +68,8 @@ class MemoryStore::Snapshot : public PartitionSnapshot {
       uint64_t from, size_t max_sessions) const override {
     return store_.ScanSessions(partition_, applied_.generation, from, max_sessions);
   }
-  [[nodiscard]] std::unique_ptr<RangeReader> OpenRange(const RangeOptions& options) const override {
-    return store_.OpenRange(partition_, options);
+  [[nodiscard]] std::unique_ptr<RangeReader> OpenRange(const KeyRange& range) const override {
+    return *store_.OpenRange(partition_, range);
   }
 
  private:
@@ -242,9 +242,9 @@ StatusOr<std::vector<DueKey>> MemoryStore::ScanDue(PartitionId partition, Genera
   return entries;
 }
 
-std::unique_ptr<RangeReader> MemoryStore::OpenRange(PartitionId partition,
-                                                    const RangeOptions& options) const {
-  return std::make_unique<MemoryRange>(OpenSnapshot(partition), options.range);
+StatusOr<std::unique_ptr<RangeReader>> MemoryStore::OpenRange(PartitionId partition,
+                                                              const KeyRange& range) const {
+  return std::make_unique<MemoryRange>(OpenSnapshot(partition), range);
 }
 
 StatusOr<std::vector<PartitionId>> MemoryStore::Partitions() const {

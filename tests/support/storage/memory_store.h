@@ -42,8 +42,8 @@ class MemoryStore : public Store {
   [[nodiscard]] StatusOr<std::vector<DueKey>> ScanDue(PartitionId partition, Generation generation,
                                                       const DueKey& from, UnixMillis through,
                                                       size_t max_entries) const override;
-  [[nodiscard]] std::unique_ptr<RangeReader> OpenRange(PartitionId partition,
-                                                       const RangeOptions& options) const override;
+  [[nodiscard]] StatusOr<std::unique_ptr<RangeReader>> OpenRange(
+      PartitionId partition, const KeyRange& range) const override;
   [[nodiscard]] StatusOr<std::vector<PartitionId>> Partitions() const override;
   [[nodiscard]] StatusOr<std::optional<AppliedRecord>> Applied(PartitionId partition,
                                                                Tier tier) const override;

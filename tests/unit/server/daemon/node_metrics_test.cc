@@ -140,11 +140,14 @@ TEST(StorageMetricsTest, EveryNumberStandsUnderItsOwnName) {
                  .compaction_written_bytes = 8,
                  .stalls = 9,
                  .stalled = 1500ms},
-                10);
+                {.bytes = 31, .hits = 32, .misses = 33}, 10);
   for (const char* line : {"fsync_seconds_count 2",
                            "fsync_seconds_bucket{le=\"0.001\"} 1",
                            "log_written_bytes_total 111",
                            "put_bytes_total 10",
+                           "value_cache_bytes 31",
+                           "value_cache_hits_total 32",
+                           "value_cache_misses_total 33",
                            "block_cache_bytes 1",
                            "block_cache_hits_total 25",
                            "block_cache_misses_total 26",
@@ -170,7 +173,7 @@ TEST(StorageMetricsTest, WhatIsAppliedIsTimed) {
   StorageMetrics metrics;
   metrics.NoteApplied(3ms);
   MetricsPage page;
-  metrics.AddTo(page, {}, 0);
+  metrics.AddTo(page, {}, {}, 0);
   EXPECT_THAT(page.Text(), Shows("kvd_partition_apply_seconds_count 1"));
   EXPECT_THAT(page.Text(), Shows("kvd_partition_apply_seconds_sum 0.003"));
 }
@@ -180,13 +183,13 @@ TEST(StorageMetricsTest, WhatSessionsTakeIsAsItWasLastFound) {
   metrics.NoteSessions(27);
   metrics.NoteSessions(26);
   MetricsPage page;
-  metrics.AddTo(page, {}, 0);
+  metrics.AddTo(page, {}, {}, 0);
   EXPECT_THAT(page.Text(), Shows("kvd_partition_dedup_bytes 26"));
 }
 
 TEST(StorageMetricsTest, ADiskThatWasNotLookedAtIsNotCalledFull) {
   MetricsPage page;
-  StorageMetrics().AddTo(page, {}, 0);
+  StorageMetrics().AddTo(page, {}, {}, 0);
   EXPECT_THAT(page.Text(), HasSubstr("kvd_storage_put_bytes_total 0\n"));
   EXPECT_THAT(page.Text(), Not(HasSubstr("kvd_storage_free_bytes")));
   EXPECT_THAT(page.Text(), Not(HasSubstr("kvd_storage_log_bytes")));

@@ -104,7 +104,7 @@ TEST_F(StateMachinesTest, WhatIsAppliedIsRead) {
   EXPECT_EQ(Read(kP5, "a"), std::nullopt);
 }
 
-TEST_F(StateMachinesTest, JobsOfManyPartitionsAreOneBatch) {
+TEST_F(StateMachinesTest, JobsOfOnePartitionAreOneBatch) {
   const std::vector<ApplyJob> jobs = {{kP5, {Log(kP5, Put{"x", "1"})}},
                                       {kP0, {Log(kP0, Put{"a", "2"})}},
                                       {kP5, {Log(kP5, Put{"x", "3"})}}};
@@ -115,7 +115,7 @@ TEST_F(StateMachinesTest, JobsOfManyPartitionsAreOneBatch) {
   EXPECT_THAT(applied[1].outcomes, ElementsAre(testing::Field(&Outcome::what, What{Written{1}}),
                                                testing::Field(&Outcome::what, What{Written{2}})));
   EXPECT_EQ(applied[1].keys, 1U);
-  store_->Crash(/*surviving_batches=*/1);
+  store_->Crash(/*surviving_batches=*/2);
   EXPECT_EQ(store_->Get(kP0, 1, "a").value(), (StoredValue{1, "2"}));
   EXPECT_EQ(store_->Get(kP5, 1, "x").value(), (StoredValue{2, "3"}));
 }

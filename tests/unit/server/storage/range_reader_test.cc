@@ -36,10 +36,6 @@ RangeContents NumberedWrites(int count, const std::string& value) {
   return writes;
 }
 
-RangeOptions WholeRange(KeyRange range = {}) {
-  return {.range = std::move(range), .max_keys = 10'000, .max_bytes = 1U << 20U};
-}
-
 RangeContents ShownBy(const RangeReader& reader) {
   RangeContents shown;
   const Status visited = reader.Visit(1, [&](const RangeRecord& record) {
@@ -76,14 +72,14 @@ TYPED_TEST(RangeReaderTest, ShowsWhatAMapWould) {
     for (const auto& [key, value] : model) {
       if (!value.empty() && range.Contains(key)) expected.emplace_back(key, value);
     }
-    ASSERT_EQ(ShownBy(*store.OpenRange(kPartition, WholeRange(range))), expected) << index;
+    ASSERT_EQ(ShownBy(*store.OpenRange(kPartition, range).value()), expected) << index;
   }
 }
 
 TYPED_TEST(RangeReaderTest, StaysAtTheMomentItWasOpened) {
   Store& store = this->world_.store();
   ApplyToRange(store, 1, {{"0", "old"}, {"10256", "old"}, {"z", "old"}});
-  const auto reader = store.OpenRange(kPartition, WholeRange());
+  const auto reader = store.OpenRange(kPartition, {}).value();
   ApplyToRange(store, 2, NumberedWrites(1000, "new"));
   ApplyToRange(store, 3, RangeContents(1000, {"z", ""}));
   EXPECT_EQ(reader->Applied()->index, 1U);
@@ -96,7 +92,7 @@ TYPED_TEST(RangeReaderTest, DoesNotShowASnapshotThatIsBeingReceived) {
   StoreBatch chunk;
   chunk.Add(StoreBatch::Put{kPartition, 2, "b", {9, "2"}});
   ASSERT_TRUE(store.Write(chunk).ok());
-  EXPECT_EQ(ShownBy(*store.OpenRange(kPartition, WholeRange())), (RangeContents{{"a", "1"}}));
+  EXPECT_EQ(ShownBy(*store.OpenRange(kPartition, {}).value()), (RangeContents{{"a", "1"}}));
 }
 
 TEST(RocksRangeTest, CanBeStoppedAndResumedAmongDeletedKeys) {
@@ -113,7 +109,7 @@ TEST(RocksRangeTest, CanBeStoppedAndResumedAmongDeletedKeys) {
       is_found = record.head.has_value();
       return false;
     };
-    ASSERT_TRUE(world.store().OpenRange(kPartition, WholeRange({at}))->Visit(1, take_first).ok());
+    ASSERT_TRUE(world.store().OpenRange(kPartition, {at}).value()->Visit(1, take_first).ok());
     ASSERT_TRUE(is_found || at > before);
   }
   EXPECT_EQ(at, "12999");
@@ -124,23 +120,8 @@ TEST(RocksRangeTest, LeavesTheCacheAlone) {
   RocksStoreWorld world;
   ApplyToRange(world.store(), 1, NumberedWrites(1000, std::string(100, 'v')));
   world.StopCleanly();
-  EXPECT_EQ(ShownBy(*world.store().OpenRange(kPartition, WholeRange())).size(), 1000U);
+  EXPECT_EQ(ShownBy(*world.store().OpenRange(kPartition, {}).value()).size(), 1000U);
   EXPECT_FALSE(world.store().Peek(kPartition, 1, "10500").has_value());
-}
-
-TEST(WriteBackRangeTest, CopiesLittleAndHandsNothingOn) {
-  MemoryStore behind;
-  ApplyToRange(behind, 1, {{"z", "behind the cut"}});
-  WriteBackStore store(behind, 1U << 20U);
-  ApplyToRange(store, 2, NumberedWrites(1000, "v"));
-  for (const RangeOptions& options : {RangeOptions{.max_keys = 1, .max_bytes = 100'000},
-                                      RangeOptions{.max_keys = 1000, .max_bytes = 0}}) {
-    const auto reader = store.OpenRange(kPartition, options);
-    const int copied = std::stoi(std::string(reader->cut())) - 10'000;
-    EXPECT_TRUE(copied > 0 && copied < 300) << copied;
-    EXPECT_EQ(ShownBy(*reader), NumberedWrites(copied, "v"));
-  }
-  EXPECT_EQ(behind.Applied(kPartition, Store::Tier::kLatest).value()->index, 1U);
 }
 
 }  // namespace

@@ -135,11 +135,13 @@ class WriteBackWorld {
   }
 
  private:
-  void Open() { store_.emplace(behind_.store(), kMaxBytes); }
+  static constexpr MemoryLimits kLimits{.dirty_bytes = kMaxBytes, .cache_bytes = kMaxBytes};
+
+  void Open() { store_.emplace(behind_.store(), kLimits); }
 
   RocksStoreWorld behind_;
   std::optional<WriteBackStore> store_ =
-      std::make_optional<WriteBackStore>(behind_.store(), kMaxBytes);
+      std::make_optional<WriteBackStore>(behind_.store(), kLimits);
 };
 
 }  // namespace kvd::storage

@@ -7,10 +7,13 @@
 #include <gtest/gtest.h>
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 
+#include "common/random.h"
 #include "tests/support/storage/memory_store.h"
 
 namespace kvd::storage {
@@ -38,7 +41,16 @@ class WatchedStore : public MemoryStore {
     return MemoryStore::Write(std::move(batch));
   }
 
+  [[nodiscard]] StatusOr<std::optional<StoredValue>> Get(PartitionId partition,
+                                                         Generation generation,
+                                                         std::string_view key) const override {
+    auto value = MemoryStore::Get(partition, generation, key);
+    if (after_get) std::exchange(after_get, nullptr)();
+    return value;
+  }
+
   std::function<void()> before_write;
+  mutable std::function<void()> after_get;
 };
 
 class WriteBackTest : public ::testing::Test {
@@ -55,8 +67,16 @@ class WriteBackTest : public ::testing::Test {
     ASSERT_TRUE(store_.Write(PutOf(PartitionId{partition}, key, index, bytes)).ok());
   }
 
+  // 0: absent.
+  Version VersionOf(uint32_t partition, const std::string& key) {
+    return store_.Get(PartitionId{partition}, 1, key)->value_or(StoredValue{}).version;
+  }
+  void FloodCache() {
+    for (Index index = 1; index <= 300; ++index) Put(9, std::to_string(index), index, 100);
+  }
+
   WatchedStore behind_;
-  WriteBackStore store_{behind_, 4000};
+  WriteBackStore store_{behind_, {.dirty_bytes = 4000, .cache_bytes = 4000}};
 };
 
 TEST_F(WriteBackTest, WhatIsWrittenWaitsInMemory) {
@@ -67,9 +87,8 @@ TEST_F(WriteBackTest, WhatIsWrittenWaitsInMemory) {
 }
 
 TEST_F(WriteBackTest, WhatWaitsHidesWhatIsBehind) {
-  Put(1, "a", 1);
-  ASSERT_TRUE(store_.Flush().ok());
-  EXPECT_EQ(store_.Peek(PartitionId{1}, 1, "a")->value->version, 1U) << "from behind";
+  ASSERT_TRUE(behind_.Write(PutOf(PartitionId{1}, "a", 1)).ok());
+  EXPECT_EQ(store_.Peek(PartitionId{1}, 1, "a")->value->version, 1U);
   Put(1, "a", 2);
   EXPECT_EQ(store_.Peek(PartitionId{1}, 1, "a")->value->version, 2U);
   EXPECT_EQ((*store_.Head(PartitionId{1}, 1, "a"))->version, 2U);
@@ -103,33 +122,121 @@ TEST_F(WriteBackTest, RecordNeverGoesWithoutTheDataOfItsPartition) {
 }
 
 TEST_F(WriteBackTest, RoomIsMadeByOnePartitionAfterTheOther) {
-  Put(1, "a", 1, 1000);
-  Put(2, "a", 1, 1000);
-  Put(3, "a", 1, 1000);
-  EXPECT_EQ(Behind(1) + Behind(2) + Behind(3), 0U);
-  Put(3, "b", 2, 1000);
+  for (const uint32_t partition : {1U, 2U, 3U, 4U}) Put(partition, "a", 1, 750);
+  EXPECT_EQ(Behind(1), 0U);
+  Put(5, "a", 1, 750);
   EXPECT_EQ(Behind(1), 1U);
-  EXPECT_EQ(Behind(2) + Behind(3), 0U);
-  Put(1, "b", 2, 1000);
+  EXPECT_EQ(Behind(2), 0U);
+  Put(1, "b", 2, 750);
   EXPECT_EQ(Behind(2), 1U);
   EXPECT_EQ(Behind(1), 1U) << "its turn comes last";
 }
 
-TEST_F(WriteBackTest, OnlyThePartitionThatIsHandedOnCannotBePeekedAt) {
+TEST_F(WriteBackTest, OnePartitionHoldsAQuarterAtMost) {
+  Put(1, "a", 1, 1000);
+  EXPECT_EQ(Behind(1), 1U);
+}
+
+TEST_F(WriteBackTest, APartitionIsReadAndWrittenWhileItIsHandedOn) {
+  ASSERT_TRUE(behind_.Write(PutOf(PartitionId{2}, "large", 1, 5000)).ok());
   Put(1, "a", 1);
-  Put(2, "a", 1);
-  const auto is_known = [this](uint32_t partition) {
-    return store_.Peek(PartitionId{partition}, 1, "a").has_value();
+  behind_.before_write = [this] {
+    EXPECT_EQ(VersionOf(2, "large"), 1U) << "must not push the other one out";
+    EXPECT_EQ(VersionOf(1, "a"), 1U);
+    EXPECT_EQ(store_.Applied(PartitionId{1}, Store::Tier::kLatest).value()->index, 1U);
+    Put(1, "a", 2);
   };
-  std::pair<bool, bool> meanwhile;
-  behind_.before_write = [&] { meanwhile = {is_known(1), is_known(2)}; };
   ASSERT_TRUE(store_.Flush().ok());
-  EXPECT_EQ(meanwhile, std::pair(false, true));
-  EXPECT_TRUE(is_known(1) && is_known(2));
+  EXPECT_EQ(Behind(1), 1U);
+  ASSERT_TRUE(store_.Flush().ok());
+  EXPECT_EQ(behind_.Get(PartitionId{1}, 1, "a").value()->version, 2U);
+}
+
+TEST_F(WriteBackTest, AValueIsReadFromBehindOnce) {
+  ASSERT_TRUE(behind_.Write(PutOf(PartitionId{1}, "a", 7)).ok());
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(VersionOf(1, "a"), 7U);
+  EXPECT_EQ(store_.cache_figures().misses, 1U);
+  EXPECT_EQ(store_.cache_figures().hits, 2U);
+}
+
+TEST_F(WriteBackTest, ASlowReadDoesNotCacheWhatWasOverwrittenMeanwhile) {
+  behind_.after_get = [this] {
+    Put(1, "a", 1);
+    ASSERT_TRUE(store_.Flush().ok());
+    FloodCache();
+  };
+  EXPECT_EQ(VersionOf(1, "a"), 0U);
+  EXPECT_EQ(VersionOf(1, "a"), 1U);
+}
+
+TEST_F(WriteBackTest, AValueThatIsReadOutlastsThoseThatAreOnlyWritten) {
+  Put(1, "hot", 1);
+  for (Index index = 2; index <= 500; ++index) {
+    Put(1, std::to_string(index), index);
+    ASSERT_EQ(VersionOf(1, "hot"), 1U);
+  }
+  EXPECT_EQ(store_.cache_figures().misses, 0U);
+}
+
+TEST_F(WriteBackTest, AnswersAsAMapWouldAndKeepsItsLimit) {
+  Random random(1);
+  std::map<uint32_t, std::map<std::string, std::optional<StoredValue>>> model;
+  for (Index index = 1; index <= 20'000; ++index) {
+    const PartitionId partition{static_cast<uint32_t>(random.Below(6))};
+    const std::string key = std::to_string(random.Below(20));
+    auto& value = model[partition.value][key];
+    StoreBatch batch;
+    if (const uint64_t draw = random.Below(200); draw == 0) {
+      batch.Add(StoreBatch::DropGeneration{partition, 1});
+      model.erase(partition.value);
+    } else if (draw < 20) {
+      batch.Add(StoreBatch::Delete{partition, 1, key});
+      value.reset();
+    } else if (draw < 100) {
+      value = {index, std::string(random.Below(3) * 20, static_cast<char>(index)), draw % 2};
+      batch.Add(StoreBatch::Put{partition, 1, key, *value});
+    } else {
+      ASSERT_EQ(*store_.Head(partition, 1, key), HeadOf(value)) << index;
+      ASSERT_EQ(*store_.Get(partition, 1, key), value) << index;
+    }
+    ASSERT_TRUE(store_.Write(std::move(batch)).ok());
+    ASSERT_LE(store_.cache_figures().bytes, 4000U);
+  }
+  EXPECT_GT(store_.cache_figures().misses, 1000U) << "values were evicted";
+}
+
+TEST_F(WriteBackTest, ASlowReadDoesNotCacheWhatWasDroppedMeanwhile) {
+  ASSERT_TRUE(behind_.Write(PutOf(PartitionId{1}, "a", 1)).ok());
+  behind_.after_get = [this] {
+    StoreBatch drop;
+    drop.Add(StoreBatch::DropPartition{PartitionId{1}});
+    ASSERT_TRUE(store_.Write(std::move(drop)).ok());
+  };
+  EXPECT_EQ(VersionOf(1, "a"), 1U);
+  EXPECT_EQ(VersionOf(1, "a"), 0U);
+}
+
+TEST_F(WriteBackTest, ThreadsThatWriteAndFlushSeeTheirOwnLatestValues) {
+  static constexpr Index kKeys = 20;
+  const auto work = [this](uint32_t partition) {
+    for (Index index = 1; index <= 1000; ++index) {
+      const std::string key = std::to_string(index % kKeys);
+      const auto known = store_.Peek(PartitionId{partition}, 1, key);
+      const Version found =
+          known ? known->value.value_or(StoredValue{}).version : VersionOf(partition, key);
+      ASSERT_EQ(found, index - std::min(index, kKeys));
+      Put(partition, key, index, 100);
+      if (index % 7 != 0) continue;
+      ASSERT_TRUE(store_.Flush().ok());
+      ASSERT_EQ(Behind(partition), index);
+    }
+  };
+  const std::jthread other(work, 1);
+  work(2);
 }
 
 TEST_F(WriteBackTest, DeletionsOfExpiredKeysDoNotPileUp) {
-  WriteBackStore roomy(behind_, 1U << 20U);
+  WriteBackStore roomy(behind_, {.dirty_bytes = 1U << 20U});
   for (Index index = 1; index <= 100; ++index) {
     StoreBatch batch = PutOf(PartitionId{1}, "a", index);
     batch.Add(StoreBatch::SetDue{PartitionId{1}, 1, {.due = index, .key = "b"}, false});

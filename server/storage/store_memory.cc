@@ -1,0 +1,198 @@
+#include "server/storage/store_memory.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "common/check.h"
+
+namespace kvd::storage {
+namespace {
+
+// What a session or an entry of the expiry index costs beside its bytes, about.
+constexpr uint64_t kOverhead = 128;
+
+// A partition is handed on after so many removals from its expiry index. Expired keys are rarely
+// written again, so keeping their deletions saves nothing and makes one long pause of many short.
+constexpr uint64_t kMaxRemovedDue = 64;
+
+// The changes of a partition are copied while nobody can read.
+constexpr uint64_t kMaxDirtyOfPartition = uint64_t{2} << 20U;
+
+void AddDirtyValues(PartitionId partition, Generation generation, ValueTable& table,
+                    StoreBatch& batch) {
+  const auto rows = table.TakeDirty();
+  batch.changes().reserve(batch.changes().size() + rows.size());
+  constexpr size_t kAhead = 8;
+  for (size_t i = 0; i < rows.size(); ++i) {
+    if (i + kAhead < rows.size()) rows[i + kAhead]->Prefetch();
+    const auto& row = rows[i];
+    if (auto value = row->value()) {
+      batch.Add(StoreBatch::Put{partition, generation, std::string(row->key()), *std::move(value)});
+    } else {
+      batch.Add(StoreBatch::Delete{partition, generation, std::string(row->key())});
+    }
+  }
+}
+
+}  // namespace
+
+void StoreMemory::Write(StoreBatch& batch) {
+  const auto keep = [this](auto& change) {
+    Partition& kept = Of(change.partition);
+    if constexpr (requires { Keep(kept, change); }) {
+      Keep(kept, change);
+    } else {
+      KVD_CHECK(false, "a drop is for the store behind");
+    }
+    const bool is_listed = !overfull_.empty() && overfull_.back() == change.partition;
+    if (!is_listed && IsOverfull(kept)) overfull_.push_back(change.partition);
+  };
+  for (StoreBatch::Change& change : batch.changes()) std::visit(keep, change);
+}
+
+void StoreMemory::Keep(Partition& kept, const StoreBatch::Put& put) {
+  TableOf(kept, put.generation).Write(put.key, &put.value);
+}
+
+void StoreMemory::Keep(Partition& kept, const StoreBatch::Delete& gone) {
+  TableOf(kept, gone.generation).Write(gone.key, nullptr);
+}
+
+void StoreMemory::Keep(Partition& kept, StoreBatch::PutSession& put) {
+  KeepSession(kept, {put.generation, put.session.client}, std::move(put.session.state));
+}
+
+void StoreMemory::Keep(Partition& kept, const StoreBatch::DeleteSession& gone) {
+  KeepSession(kept, {gone.generation, gone.client}, std::nullopt);
+}
+
+void StoreMemory::Keep(Partition& kept, StoreBatch::SetDue& set) {
+  if (!set.present) ++kept.removed_due;
+  const uint64_t bytes = kOverhead + set.entry.key.size();
+  if (!kept.due.insert_or_assign({set.generation, std::move(set.entry)}, set.present).second) {
+    return;
+  }
+  kept.other_bytes += bytes;
+  bytes_.dirty += bytes;
+}
+
+void StoreMemory::Keep(Partition& kept, StoreBatch::SetApplied& set) {
+  kept.applied = std::move(set.record);
+}
+
+void StoreMemory::KeepSession(Partition& kept, std::pair<Generation, uint64_t> client,
+                              std::optional<std::string> state) {
+  const auto size_of = [](const auto& one) { return kOverhead + (one ? one->size() : 0); };
+  const auto [at, fresh] = kept.sessions.try_emplace(client);
+  const uint64_t before = fresh ? 0 : size_of(at->second);
+  kept.other_bytes += size_of(state) - before;
+  bytes_.dirty += size_of(state) - before;
+  at->second = std::move(state);
+}
+
+const TableRow* StoreMemory::Find(PartitionId partition, Generation generation,
+                                  std::string_view key) const {
+  const auto kept = partitions_.find(partition);
+  if (kept == partitions_.end()) return nullptr;
+  const auto table = kept->second.values.find(generation);
+  return table == kept->second.values.end() ? nullptr : table->second.Find(key);
+}
+
+std::optional<AppliedRecord> StoreMemory::Applied(PartitionId partition) const {
+  const auto kept = partitions_.find(partition);
+  if (kept != partitions_.end() && kept->second.applied) return kept->second.applied;
+  return handing_on_ == partition ? handed_record_ : std::nullopt;
+}
+
+// A newer write still has its row, unless it was handed on, which begins another epoch.
+void StoreMemory::Remember(PartitionId partition, Generation generation, std::string_view key,
+                           const std::optional<StoredValue>& value, uint64_t as_of) {
+  if (as_of != epoch_ || handing_on_) return;
+  TableOf(Of(partition), generation).Remember(key, value ? &*value : nullptr);
+  Evict(partition);
+}
+
+void StoreMemory::Forget(PartitionId partition) {
+  ++epoch_;
+  auto& tables = Of(partition).values;
+  for (auto& [generation, table] : tables) table.EvictDownTo(0);
+  std::erase_if(tables, [](const auto& each) { return each.second.empty(); });
+}
+
+bool StoreMemory::IsHandedOn(PartitionId partition) const {
+  const auto kept = partitions_.find(partition);
+  if (kept == partitions_.end()) return true;
+  return handing_on_ != partition && !kept->second.applied && DirtyBytesOf(kept->second) == 0;
+}
+
+StoreBatch StoreMemory::TakeChanges(PartitionId partition) {
+  Partition& kept = Of(partition);
+  StoreBatch batch;
+  handed_record_ = std::exchange(kept.applied, std::nullopt);
+  if (handed_record_) batch.Add(StoreBatch::SetApplied{partition, *handed_record_});
+  for (auto& [client, state] : std::exchange(kept.sessions, {})) {
+    if (state) {
+      batch.Add(
+          StoreBatch::PutSession{partition, client.first, {client.second, *std::move(state)}});
+    } else {
+      batch.Add(StoreBatch::DeleteSession{partition, client.first, client.second});
+    }
+  }
+  for (auto& [generation, table] : kept.values) AddDirtyValues(partition, generation, table, batch);
+  for (const auto& [entry, present] : std::exchange(kept.due, {})) {
+    batch.Add(StoreBatch::SetDue{partition, entry.first, entry.second, present});
+  }
+  bytes_.dirty -= std::exchange(kept.other_bytes, 0);
+  kept.removed_due = 0;
+  if (batch.empty()) return batch;
+  handing_on_ = partition;
+  ++epoch_;
+  return batch;
+}
+
+void StoreMemory::OnHandedOn() {
+  Evict(*std::exchange(handing_on_, std::nullopt));
+}
+
+std::optional<PartitionId> StoreMemory::NextToHandOn() {
+  if (!overfull_.empty()) {
+    const PartitionId partition = overfull_.back();
+    overfull_.pop_back();
+    return partition;
+  }
+  if (bytes_.dirty <= limits_.dirty_bytes) return std::nullopt;
+  return turns_[hand_on_turn_++ % turns_.size()];
+}
+
+StoreMemory::Partition& StoreMemory::Of(PartitionId partition) {
+  const auto [at, fresh] = partitions_.try_emplace(partition);
+  if (fresh) turns_.push_back(partition);
+  return at->second;
+}
+
+ValueTable& StoreMemory::TableOf(Partition& kept, Generation generation) {
+  return kept.values.try_emplace(generation, bytes_).first->second;
+}
+
+uint64_t StoreMemory::DirtyBytesOf(const Partition& kept) {
+  uint64_t bytes = kept.other_bytes;
+  for (const auto& [generation, table] : kept.values) bytes += table.dirty_bytes();
+  return bytes;
+}
+
+bool StoreMemory::IsOverfull(const Partition& kept) const {
+  return DirtyBytesOf(kept) > std::min(limits_.dirty_bytes / 4, kMaxDirtyOfPartition) ||
+         kept.removed_due >= kMaxRemovedDue;
+}
+
+// REQUIRES: the store behind has every clean row.
+void StoreMemory::Evict(PartitionId grown) {
+  for (auto& [generation, table] : Of(grown).values) table.EvictDownTo(ValueTable::kMaxCleanRows);
+  const auto evicts = [](auto& table) { return table.second.EvictNext(); };
+  while (bytes_.clean > limits_.cache_bytes) {
+    if (std::ranges::any_of(partitions_.at(turns_[evict_turn_]).values, evicts)) continue;
+    evict_turn_ = (evict_turn_ + 1) % turns_.size();
+  }
+}
+
+}  // namespace kvd::storage

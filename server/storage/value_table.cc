@@ -1,0 +1,134 @@
+#include "server/storage/value_table.h"
+
+#include <new>
+#include <string>
+#include <utility>
+
+namespace kvd::storage {
+namespace {
+
+// Of a row in the index, in the list and in the allocator, on average.
+constexpr uint64_t kRowBookkeeping = 32;
+
+// Bounds the time of an eviction when all rows are being read.
+constexpr int kMaxSparedRows = 16;
+
+uint32_t ValueBytes(const StoredValue* value) {
+  return value == nullptr ? 0 : static_cast<uint32_t>(value->value.size());
+}
+
+}  // namespace
+
+std::optional<StoredHead> TableRow::head() const {
+  if (!is_present_) return std::nullopt;
+  return StoredHead{.version = version_, .bytes = value_bytes_, .expires_at = expires_at_};
+}
+
+std::optional<StoredValue> TableRow::value() const {
+  if (!is_present_) return std::nullopt;
+  return StoredValue{.version = version_,
+                     .value = std::string(bytes() + key_bytes_, value_bytes_),
+                     .expires_at = expires_at_};
+}
+
+const TableRow* ValueTable::Find(std::string_view key) const {
+  const auto found = index_.find(key);
+  return found == index_.end() ? nullptr : *found;
+}
+
+void ValueTable::Write(std::string_view key, const StoredValue* value) {
+  if (const auto found = index_.find(key); found != index_.end()) {
+    TableRow& row = **found;
+    MakeDirty(row);
+    if (row.value_bytes_ == ValueBytes(value)) return Fill(row, value);
+    Remove(row);
+  }
+  AddDirty(key, value);
+}
+
+void ValueTable::Remember(std::string_view key, const StoredValue* value) {
+  if (index_.contains(key)) return;
+  TableRow& row = AddDirty(key, value);
+  MoveTo(row, clean_++);
+  dirty_bytes_ -= MemoryOf(row);
+  total_.dirty -= MemoryOf(row);
+  total_.clean += MemoryOf(row);
+}
+
+std::span<const ValueTable::OwnedRow> ValueTable::TakeDirty() {
+  total_.dirty -= dirty_bytes_;
+  total_.clean += std::exchange(dirty_bytes_, 0);
+  return std::span(rows_).subspan(std::exchange(clean_, rows_.size()));
+}
+
+// The newest clean row takes the place of the evicted one, behind the hand.
+bool ValueTable::EvictNext() {
+  for (int spared = 0; hand_ < clean_; ++spared) {
+    TableRow& row = *rows_[hand_++];
+    const bool was_read = row.was_read_.exchange(false, std::memory_order_relaxed);
+    if (was_read && spared < kMaxSparedRows) continue;
+    Remove(row);
+    return true;
+  }
+  hand_ = 0;
+  if (rows_.size() < rows_.capacity() / 4) {
+    rows_.shrink_to_fit();
+    index_.rehash(0);
+  }
+  return false;
+}
+
+void ValueTable::EvictDownTo(size_t clean_rows) {
+  while (clean_ > clean_rows) EvictNext();
+}
+
+uint64_t ValueTable::MemoryOf(const TableRow& row) {
+  return kRowBookkeeping + sizeof(TableRow) + row.key_bytes_ + row.value_bytes_;
+}
+
+void ValueTable::Fill(TableRow& row, const StoredValue* value) {
+  row.is_present_ = value != nullptr;
+  if (value == nullptr) return;
+  row.version_ = value->version;
+  row.expires_at_ = value->expires_at;
+  value->value.copy(row.bytes() + row.key_bytes_, row.value_bytes_);
+}
+
+TableRow& ValueTable::AddDirty(std::string_view key, const StoredValue* value) {
+  void* memory = ::operator new(sizeof(TableRow) + key.size() + ValueBytes(value));
+  TableRow& row = *rows_.emplace_back(new (memory) TableRow);
+  row.key_bytes_ = static_cast<uint32_t>(key.copy(row.bytes(), key.size()));
+  row.value_bytes_ = ValueBytes(value);
+  row.position_ = static_cast<uint32_t>(rows_.size() - 1);
+  Fill(row, value);
+  index_.insert(&row);
+  dirty_bytes_ += MemoryOf(row);
+  total_.dirty += MemoryOf(row);
+  return row;
+}
+
+void ValueTable::MakeDirty(TableRow& row) {
+  if (row.position_ >= clean_) return;
+  MoveTo(row, --clean_);
+  dirty_bytes_ += MemoryOf(row);
+  total_.dirty += MemoryOf(row);
+  total_.clean -= MemoryOf(row);
+}
+
+// A row leaves by way of the dirty ones, which keeps both kinds together.
+void ValueTable::Remove(TableRow& row) {
+  MakeDirty(row);
+  MoveTo(row, rows_.size() - 1);
+  dirty_bytes_ -= MemoryOf(row);
+  total_.dirty -= MemoryOf(row);
+  index_.erase(&row);
+  rows_.pop_back();
+}
+
+void ValueTable::MoveTo(TableRow& row, size_t position) {
+  rows_[position]->position_ = row.position_;
+  std::swap(rows_[position], rows_[row.position_]);
+  row.position_ = static_cast<uint32_t>(position);
+}
+
+}  // namespace kvd::storage

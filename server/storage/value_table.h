@@ -1,0 +1,128 @@
+// The values of one generation of a partition that are in memory. A value is dirty from its write
+// until it is taken for the store on disk. From then on it is clean, and stays until it is evicted.
+// The table also remembers that a key is absent.
+//
+// A key and its value are one block of memory, which a value of the same size overwrites in place.
+// Nothing depends on the order of the hash table, so simulations can be repeated.
+//
+// Threading: const calls may run at the same time, all others need the table alone.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "absl/container/flat_hash_set.h"
+#include "absl/hash/hash.h"
+#include "server/storage/store.h"
+
+namespace kvd::storage {
+
+// The bytes of the key and of the value follow it in memory.
+class TableRow {
+ public:
+  [[nodiscard]] std::string_view key() const { return {bytes(), key_bytes_}; }
+
+  // nullopt: the key is absent.
+  [[nodiscard]] std::optional<StoredHead> head() const;
+  [[nodiscard]] std::optional<StoredValue> value() const;
+
+  // Has the CPU load the cache lines of a small row at once, instead of one after the other.
+  void Prefetch() const {
+    for (const int offset : {0, 64, 128}) {
+      __builtin_prefetch(reinterpret_cast<const char*>(this) + offset);
+    }
+  }
+
+  // Eviction spares the row once.
+  void MarkRead() const { was_read_.store(true, std::memory_order_relaxed); }
+
+ private:
+  friend class ValueTable;
+
+  [[nodiscard]] const char* bytes() const { return reinterpret_cast<const char*>(this + 1); }
+  [[nodiscard]] char* bytes() { return reinterpret_cast<char*>(this + 1); }
+
+  Version version_ = 0;
+  UnixMillis expires_at_ = 0;
+  uint32_t key_bytes_ = 0;
+  uint32_t value_bytes_ = 0;
+  uint32_t position_ = 0;  // Among the rows of its table.
+  bool is_present_ = false;
+  mutable std::atomic<bool> was_read_ = false;
+};
+
+// The memory of several tables together, about.
+struct TableBytes {
+  uint64_t clean = 0;
+  uint64_t dirty = 0;
+};
+
+class ValueTable {
+ public:
+  struct FreeRow {
+    void operator()(TableRow* row) const { ::operator delete(row); }
+  };
+  using OwnedRow = std::unique_ptr<TableRow, FreeRow>;
+
+  // Resizing or emptying a table stops all reads, so its size is bounded.
+  static constexpr size_t kMaxCleanRows = 50'000;
+
+  // Counts its rows in `total`.
+  explicit ValueTable(TableBytes& total) : total_(total) {}
+
+  // nullptr: nothing is known of the key. The row is valid until the table changes.
+  [[nodiscard]] const TableRow* Find(std::string_view key) const;
+
+  // `value`, here and below, is nullptr for an absent key.
+  void Write(std::string_view key, const StoredValue* value);
+
+  // Adds a clean row, unless the key has a row.
+  void Remember(std::string_view key, const StoredValue* value);
+
+  // Makes the dirty rows clean, and returns them. They are valid until the table changes.
+  [[nodiscard]] std::span<const OwnedRow> TakeDirty();
+
+  // Evicts a clean row by the CLOCK algorithm. False: the hand has passed the last row instead, and
+  // starts again with the next call.
+  bool EvictNext();
+  void EvictDownTo(size_t clean_rows);
+
+  [[nodiscard]] uint64_t dirty_bytes() const { return dirty_bytes_; }
+  [[nodiscard]] bool empty() const { return rows_.empty(); }
+
+ private:
+  // Hashes and compares rows by their keys.
+  struct ByKey {
+    using is_transparent = void;
+    static std::string_view Of(std::string_view key) { return key; }
+    static std::string_view Of(const TableRow* row) {
+      row->Prefetch();
+      return row->key();
+    }
+    size_t operator()(const auto& one) const {
+      return absl::HashOf(absl::string_view(Of(one).data(), Of(one).size()));
+    }
+    bool operator()(const auto& a, const auto& b) const { return Of(a) == Of(b); }
+  };
+
+  [[nodiscard]] static uint64_t MemoryOf(const TableRow& row);
+  static void Fill(TableRow& row, const StoredValue* value);
+  TableRow& AddDirty(std::string_view key, const StoredValue* value);
+  void MakeDirty(TableRow& row);
+  void Remove(TableRow& row);
+  void MoveTo(TableRow& row, size_t position);
+
+  TableBytes& total_;
+  absl::flat_hash_set<TableRow*, ByKey, ByKey> index_;
+  std::vector<OwnedRow> rows_;  // The clean ones first.
+  size_t clean_ = 0;
+  size_t hand_ = 0;
+  uint64_t dirty_bytes_ = 0;
+};
+
+}  // namespace kvd::storage
