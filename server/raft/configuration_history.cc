@@ -1,7 +1,6 @@
 #include "server/raft/configuration_history.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "common/check.h"
@@ -9,23 +8,23 @@
 namespace kvd::raft {
 
 ConfigurationHistory::ConfigurationHistory(Index index, Configuration configuration) {
-  by_index_.emplace(index, std::move(configuration));
+  by_index_.emplace_back(index, std::move(configuration));
 }
 
 void ConfigurationHistory::Append(Index index, Configuration configuration) {
   KVD_CHECK_OP(>, index, this->index());
-  by_index_.emplace(index, std::move(configuration));
+  by_index_.emplace_back(index, std::move(configuration));
 }
 
 void ConfigurationHistory::CutFrom(Index from) {
   KVD_CHECK_OP(<, by_index_.begin()->first, from);
-  by_index_.erase(by_index_.lower_bound(from), by_index_.end());
+  while (index() >= from) by_index_.pop_back();
 }
 
 void ConfigurationHistory::ForgetBelow(Index committed) {
-  const auto above = by_index_.upper_bound(committed);
-  if (above == by_index_.begin()) return;
-  by_index_.erase(by_index_.begin(), std::prev(above));
+  while (by_index_.size() > 1 && by_index_[1].first <= committed) {
+    by_index_.erase(by_index_.begin());
+  }
 }
 
 bool ConfigurationHistory::MayBeVoter(ReplicaId id) const {

@@ -4,8 +4,9 @@
 // Pure. Threading: confined to the group's shard.
 #pragma once
 
-#include <map>
+#include <utility>
 
+#include "absl/container/inlined_vector.h"
 #include "common/types.h"
 #include "server/raft/configuration.h"
 
@@ -30,11 +31,12 @@ class ConfigurationHistory {
   // Whether the configuration in force names it as a voter, or one that it may fall back to.
   [[nodiscard]] bool MayBeVoter(ReplicaId id) const;
 
+  // The reference is valid until the history changes.
   [[nodiscard]] const Configuration& current() const { return by_index_.rbegin()->second; }
   [[nodiscard]] Index index() const { return by_index_.rbegin()->first; }
 
  private:
-  std::map<Index, Configuration> by_index_;  // Never empty.
+  absl::InlinedVector<std::pair<Index, Configuration>, 1> by_index_;  // Ascending, never empty.
 };
 
 }  // namespace kvd::raft

@@ -44,10 +44,11 @@ Durability::Plan Durability::Begin() {
 
 void Durability::OnDurable(uint64_t number) {
   KVD_CHECK_OP(<, number, next_);
-  while (!under_way_.empty() && under_way_.front().number <= number) {
-    durable_ = std::max(durable_, under_way_.front().to);
-    under_way_.pop_front();
+  auto* write = under_way_.begin();
+  for (; write != under_way_.end() && write->number <= number; ++write) {
+    durable_ = std::max(durable_, write->to);
   }
+  under_way_.erase(under_way_.begin(), write);
   done_ = std::max(done_, number);
 }
 

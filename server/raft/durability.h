@@ -9,9 +9,9 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <optional>
 
+#include "absl/container/inlined_vector.h"
 #include "common/types.h"
 #include "server/storage/log.h"
 
@@ -66,7 +66,7 @@ class Durability {
   Index last_;
   Index written_;  // The last entry that a write was given.
   Index durable_;
-  std::deque<Written> under_way_;
+  absl::InlinedVector<Written, 3> under_way_;
   uint64_t next_ = 1;
   uint64_t done_ = 0;
   bool hard_state_changed_ = false;

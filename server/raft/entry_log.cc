@@ -30,7 +30,7 @@ EntryLog::EntryLog(const Restored& restored, uint64_t cache_bytes)
 
 std::optional<Term> EntryLog::TermAt(Index index) const {
   if (index + 1 < first_ || index > last_) return std::nullopt;
-  const auto above = std::ranges::upper_bound(runs_, index, {}, &Restored::TermStart::from);
+  const auto* above = std::ranges::upper_bound(runs_, index, {}, &Restored::TermStart::from);
   return std::prev(above)->term;
 }
 
@@ -108,7 +108,8 @@ void EntryLog::ForgetThrough(Index through) {
   KVD_CHECK_OP(<=, through, applied_);
   if (through < first_) return;
   first_ = through + 1;
-  while (runs_.size() > 1 && runs_[1].from <= through) runs_.pop_front();
+  const auto* above = std::ranges::upper_bound(runs_, through, {}, &Restored::TermStart::from);
+  runs_.erase(runs_.begin(), std::prev(above));
   runs_.front().from = through;
   while (!cache_.empty() && cached_from_ <= through) PopFront();
 }

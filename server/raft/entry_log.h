@@ -10,6 +10,7 @@
 #include <optional>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "common/types.h"
 #include "server/raft/replica.h"
 #include "server/storage/log.h"
@@ -90,7 +91,7 @@ class EntryLog {
   Index applied_ = 0;
 
   // Where each term begins, ascending; the first covers first - 1.
-  std::deque<Restored::TermStart> runs_;
+  absl::InlinedVector<Restored::TermStart, 2> runs_;
 
   std::deque<storage::LogEntry> cache_;  // [cached_from_, last_].
   Index cached_from_ = 1;

@@ -1,5 +1,6 @@
 #include "server/raft/reads.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/check.h"
@@ -19,12 +20,14 @@ void Reads::OnReadable(Index commit) {
 
 std::vector<ConfirmedRead> Reads::TakeConfirmed(uint64_t round) {
   std::vector<ConfirmedRead> confirmed;
-  while (!pending_.empty()) {
-    const Pending& read = pending_.front();
-    if (read.round > round || !read.index.has_value()) break;
-    confirmed.push_back({read.id, *read.index});
-    pending_.pop_front();
+  const auto end = std::ranges::find_if(pending_, [round](const Pending& read) {
+    return read.round > round || !read.index.has_value();
+  });
+  confirmed.reserve(end - pending_.begin());
+  for (auto read = pending_.begin(); read != end; ++read) {
+    confirmed.push_back({read->id, *read->index});
   }
+  pending_.erase(pending_.begin(), end);
   return confirmed;
 }
 

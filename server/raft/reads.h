@@ -7,7 +7,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <optional>
 #include <vector>
 
@@ -48,7 +47,7 @@ class Reads {
     std::optional<Index> index;
   };
 
-  std::deque<Pending> pending_;
+  std::vector<Pending> pending_;
 };
 
 }  // namespace kvd::raft
