@@ -11,6 +11,7 @@ namespace {
 constexpr Duration kWatchedFor = std::chrono::seconds(1);
 constexpr Duration kSharedFor = std::chrono::seconds(5);
 
+constexpr Duration kTimeToRead = std::chrono::milliseconds(20);
 constexpr Duration kGroupPause = std::chrono::milliseconds(350);
 constexpr Duration kPausePerMember = std::chrono::milliseconds(50);
 
@@ -93,12 +94,21 @@ std::vector<Pacer::Due> Pacer::TakeDue(bool is_beat, Instant now) {
   return due;
 }
 
+// A node that was stalled reads its frames before it alerts anyone. It waits for them once.
+bool Pacer::MayBeUnread(Instant overdue_at, Instant now) {
+  if (now > overdue_at + kTimeToRead && reads_until_ < overdue_at) reads_until_ = now + kTimeToRead;
+  return now < reads_until_;
+}
+
 void Pacer::FindMissed(Instant now) {
   const std::vector<NodeId> before = std::exchange(missed_, {});
   for (const NodeId neighbour : neighbours_) {
-    if (now < detector_.OverdueAt(neighbour)) continue;
+    const Instant overdue_at = detector_.OverdueAt(neighbour);
+    if (now < overdue_at) continue;
+    const bool is_news = std::ranges::count(before, neighbour) == 0;
+    if (is_news && MayBeUnread(overdue_at, now)) continue;
     missed_.push_back(neighbour);
-    if (std::ranges::count(before, neighbour) > 0) continue;
+    if (!is_news) continue;
     for (Peer& peer : peers_) Hurry(peer, now);
   }
 }
@@ -114,7 +124,7 @@ void Pacer::WatchNeighbours(Instant now) {
     for (size_t i = 0; i < count; ++i) {
       const NodeId id = peers_[(above + (upwards ? i : count - 1 - i)) % count].id;
       if (detector_.Of(id) != PeerHealth::kAlive) continue;
-      neighbours_.push_back(id);
+      if (std::ranges::count(neighbours_, id) == 0) neighbours_.push_back(id);
       Watch(id, now);
       break;
     }
@@ -145,7 +155,7 @@ Instant Pacer::NextUrgentAt() const {
   Instant at = urgent_at_;
   for (const NodeId neighbour : neighbours_) {
     if (std::ranges::count(missed_, neighbour) > 0) continue;
-    at = std::min(at, detector_.OverdueAt(neighbour));
+    at = std::min(at, std::max(detector_.OverdueAt(neighbour), reads_until_));
   }
   return at;
 }

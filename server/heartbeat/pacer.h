@@ -21,6 +21,7 @@
 // Threading: confined to the shard that runs the node's heartbeats.
 #pragma once
 
+#include <chrono>
 #include <vector>
 
 #include "common/clock.h"
@@ -31,6 +32,9 @@ namespace kvd::heartbeat {
 
 // A cluster of so many members is cheap enough without pauses.
 inline constexpr size_t kFewMembers = 9;
+
+// With a longer interval, a punctual neighbour would be overdue before its next heartbeat.
+inline constexpr Duration kMaxPacedInterval = std::chrono::milliseconds(100);
 
 class Pacer {
  public:
@@ -94,6 +98,7 @@ class Pacer {
 
   [[nodiscard]] Peer* Find(NodeId id);
   void Hurry(Peer& peer, Instant now);
+  [[nodiscard]] bool MayBeUnread(Instant overdue_at, Instant now);
   void FindMissed(Instant now);
   void WatchNeighbours(Instant now);
   [[nodiscard]] Duration GrantFor(const Peer& peer, Instant now) const;
@@ -105,6 +110,7 @@ class Pacer {
   std::vector<Peer> peers_;  // Sorted by id.
   std::vector<NodeId> neighbours_;
   std::vector<NodeId> missed_;
+  Instant reads_until_ = Instant::min();
   Instant urgent_at_ = Instant::max();
 };
 

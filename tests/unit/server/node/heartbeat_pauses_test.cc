@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "server/heartbeat/pacer.h"
 #include "tests/unit/server/node/world.h"
 
 namespace kvd::node {
@@ -81,6 +82,21 @@ TEST(HeartbeatPausesTest, ANodeThatOnlyItsNeighbourMissesIsSuspectedByNoOther) {
   world.Pass(2s);
   EXPECT_EQ(world.CountSuspecting(kN1), 1);
   EXPECT_EQ(world.CountSuspecting(kN2), 1);
+}
+
+TEST(HeartbeatPausesTest, ANodeThatWasStalledWaitsForItsFramesOnceBeforeItAlertsOthers) {
+  heartbeat::FailureDetector detector{heartbeat::FailureDetector::Options{}};
+  heartbeat::Pacer pacer(detector);
+  const Instant start(1s);
+  detector.Add(kN2, start);
+  detector.Heard(kN2, start);
+  pacer.SetPeers(kN1, {kN2}, /*enabled=*/true);
+  (void)pacer.TakeDue(/*is_beat=*/true, start);
+  (void)pacer.TakeDue(/*is_beat=*/true, start + 200ms);
+  EXPECT_TRUE(pacer.missed().empty());
+  EXPECT_EQ(pacer.NextUrgentAt(), start + 220ms);
+  (void)pacer.TakeDue(/*is_beat=*/false, start + 280ms);
+  EXPECT_EQ(pacer.missed(), std::vector{kN2});
 }
 
 TEST(HeartbeatPausesTest, AForwardEndsThePauseOfTheOwner) {
