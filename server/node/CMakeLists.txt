@@ -9,5 +9,5 @@ kvd_room(server/node
           scan.cc scan_executor.cc scan_gatherer.cc shard.cc slow_log.cc snapshots.cc
           system_group.cc system_group_client.cc transfer_budget.cc view.cc
   DEPS kvd::common kvd::heartbeat kvd::partition kvd::raft kvd::storage kvd::topology
-       absl::btree
+       absl::btree absl::inlined_vector
   PRIVATE fmt::fmt)

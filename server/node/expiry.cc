@@ -194,7 +194,8 @@ void Expiry::GoOn(PartitionId partition, const State& state) {
 void Expiry::FindDue() {
   find_at_ = Instant::max();
   bool has_backlog = false;
-  for (auto& [partition, state] : partitions_) {
+  for (const PartitionId partition : partitions_.SortedKeys()) {
+    State& state = partitions_.at(partition);
     if (state.next_due == kNothingDue) continue;
     find_at_ = context_.now + kSweepEvery;
     const UnixMillis due = state.next_due + (Owns(partition) ? 0 : kFollowerLagMs);
@@ -263,7 +264,8 @@ void Expiry::OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Du
 
 void Expiry::AddTo(Counts& counts) const {
   counts.expired = expired_;
-  for (const auto& [partition, state] : partitions_) {
+  for (const PartitionId partition : partitions_.SortedKeys()) {
+    const State& state = partitions_.at(partition);
     if (state.next_due == 0 || state.next_due == kNothingDue || !Owns(partition)) continue;
     const UnixMillis now = Now(partition);
     counts.expiry_backlog_ms =

@@ -6,12 +6,12 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "common/clock.h"
+#include "common/lookup_map.h"
 #include "common/refusal.h"
 #include "common/status.h"
 #include "common/types.h"
@@ -101,10 +101,10 @@ class Expiry {
   Effects& effects_;
   std::optional<Replicas>& replicas_;  // None before founding.
   const Clocks& clocks_;
-  std::map<PartitionId, State> partitions_;  // Without the system group.
-  std::vector<PartitionId> due_;             // To be swept, the oldest last.
-  Instant find_at_ = Instant::max();         // More of them, once these are done.
-  std::optional<Instant> sweeping_since_;    // One at a time.
+  LookupMap<PartitionId, State> partitions_;  // Without the system group.
+  std::vector<PartitionId> due_;              // To be swept, the oldest last.
+  Instant find_at_ = Instant::max();          // More of them, once these are done.
+  std::optional<Instant> sweeping_since_;     // One at a time.
   SweepPace pace_;
   Instant rest_until_ = {};
   uint64_t expired_ = 0;

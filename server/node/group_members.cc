@@ -104,6 +104,20 @@ GroupReport ReportOf(const LocalReplica& leader) {
   return report;
 }
 
+std::vector<raft::ReplicaDescriptor> NearestMajority(const raft::Replica& replica,
+                                                     const Replicas::DistanceTo& distance_to) {
+  const raft::Configuration& configuration = replica.configuration();
+  if (configuration.IsJoint()) return configuration.All();
+  std::vector<raft::ReplicaDescriptor> voters = configuration.voters;
+  std::ranges::sort(voters, {}, [&](const raft::ReplicaDescriptor& voter) {
+    if (voter == replica.self()) return std::pair(Duration::min(), voter.node);
+    const bool answers = replica.ProgressOf(voter.id)->active;
+    return std::pair(answers ? distance_to(voter.node) : Duration::max(), voter.node);
+  });
+  voters.resize(voters.size() / 2 + 1);
+  return voters;
+}
+
 bool IsSettled(const raft::Replica& replica) {
   return replica.configuration_index() <= replica.commit() && !replica.configuration().IsJoint();
 }

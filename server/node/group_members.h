@@ -36,4 +36,9 @@ namespace kvd::node {
 // Whether a removal is of a replica here, and proof enough.
 [[nodiscard]] bool IsProof(const Replicas& replicas, const Removal& removal);
 
+// The fewest and nearest members that make a majority with `replica`, itself included. All members
+// while the voters change. REQUIRES: it leads.
+[[nodiscard]] std::vector<raft::ReplicaDescriptor> NearestMajority(
+    const raft::Replica& replica, const Replicas::DistanceTo& distance_to);
+
 }  // namespace kvd::node

@@ -10,7 +10,7 @@ namespace {
 auto NewsIn(const Heartbeat& heartbeat) {
   return std::tuple(heartbeat.draining, heartbeat.unfit, heartbeat.weakened,
                     heartbeat.takes_up_to.has_value(), heartbeat.load.disk_stalled,
-                    heartbeat.load.disk_full, heartbeat.load.behind >= kUnderway);
+                    heartbeat.load.disk_full, heartbeat.load.behind > kUnderway);
 }
 
 }  // namespace

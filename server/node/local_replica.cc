@@ -49,10 +49,11 @@ std::variant<raft::Replica::Proposed, raft::Replica::Refused> LocalReplica::Prop
 
 void LocalReplica::OnDurable(uint64_t number, Instant now) {
   raft_.OnDurable(number, now);
-  while (!writes_.empty() && writes_.front().number <= number) {
-    proposals_.Sync(writes_.front().through, now);
-    writes_.pop_front();
+  auto* write = writes_.begin();
+  for (; write != writes_.end() && write->number <= number; ++write) {
+    proposals_.Sync(write->through, now);
   }
+  writes_.erase(writes_.begin(), write);
 }
 
 void LocalReplica::OnApplied(Index index) {
@@ -111,7 +112,9 @@ bool LocalReplica::NoteLeader() {
 }
 
 std::optional<raft::Configuration> LocalReplica::TakeReplaced() {
-  if (!IsSettled(raft_) || settled_ == raft_.configuration()) return std::nullopt;
+  if (settled_index_ == raft_.configuration_index() || !IsSettled(raft_)) return std::nullopt;
+  settled_index_ = raft_.configuration_index();
+  if (settled_ == raft_.configuration()) return std::nullopt;
   return std::exchange(settled_, raft_.configuration());
 }
 

@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "common/clock.h"
 #include "common/types.h"
 #include "server/node/counts.h"
@@ -141,9 +142,10 @@ class LocalReplica {
   raft::Replica raft_;
   std::vector<NodeId> order_;
   const raft::Configuration initial_;
-  raft::Configuration settled_;  // The last one that was committed, and not joint.
-  std::deque<Index> flushed_;    // By the latest flushes, oldest first.
-  std::deque<Writing> writes_;   // Not durable yet.
+  raft::Configuration settled_;             // The last one that was committed, and not joint.
+  std::optional<Index> settled_index_;      // Of its entry, once it was compared.
+  std::deque<Index> flushed_;               // By the latest flushes, oldest first.
+  absl::InlinedVector<Writing, 3> writes_;  // Not durable yet.
   Proposals proposals_;
   Index applied_;
   Size size_;

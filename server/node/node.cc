@@ -412,8 +412,9 @@ void Node::Settle() {
 }
 
 void Node::SettleReplicas() {
-  const Replicas::Happened happened =
-      replicas_->Collect(effects_, [this](NodeId peer) -> Frame& { return outbox_.FrameTo(peer); });
+  const Replicas::Happened happened = replicas_->Collect(
+      effects_, [this](NodeId peer) -> Frame& { return outbox_.FrameTo(peer); },
+      [this](NodeId peer) { return peers_->DistanceTo(peer); });
   for (const auto& [partition, read] : happened.reads) {
     if (ScanExecutor::IsOfScan(read.id)) {
       scan_executor_.OnConfirmed(read);

@@ -52,6 +52,7 @@ void Peers::SetMembers(const topology::Topology& topology, NodeId self, Instant 
   }
   pacer_.SetPeers(self, ids(),
                   topology.members.size() > options_.few_members &&
+                      options_.heartbeat_interval <= heartbeat::kMaxPacedInterval &&
                       topology.Permits(Feature::kHeartbeatPauses));
 }
 
@@ -124,6 +125,11 @@ void Peers::NoteRoundTrip(NodeId id, Peer& peer, const Heartbeat& heartbeat, Ins
   detector_.SetRoundTrip(id, *peer.round_trip);
 }
 
+Duration Peers::DistanceTo(NodeId peer) const {
+  if (!IsReachable(peer)) return Duration::max();
+  return peers_.at(peer).round_trip.value_or(Duration::max());
+}
+
 std::map<NodeId, Duration> Peers::RoundTrips() const {
   constexpr Duration kUnit = std::chrono::milliseconds(10);
   std::map<NodeId, Duration> far;
@@ -157,7 +163,7 @@ Peers::Changes Peers::Advance(Instant now) {
     }
     line.fields.emplace_back("peer", peers_.at(change.peer).name);
     if (change.to == PeerHealth::kSuspect && state->heard_at) {
-      line.fields.emplace_back("silent_ms", Milliseconds(now - *state->heard_at));
+      line.fields.emplace_back("silent_ms", Milliseconds(SilenceOfPeer(*state, now)));
       line.fields.emplace_back("gap_ms", Milliseconds(state->average_gap));
     }
     changes.log.push_back(std::move(line));

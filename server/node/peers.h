@@ -121,6 +121,9 @@ class Peers {
   // enough for timeouts to follow; who is nearer is not named.
   [[nodiscard]] std::map<NodeId, Duration> RoundTrips() const;
 
+  // The exact round trip; Duration::max() if it is unknown or the peer is not reachable.
+  [[nodiscard]] Duration DistanceTo(NodeId peer) const;
+
   // The stamps of a heartbeat for `peer`. `led_since`: this node surely led then whatever it leads
   // now.
   void Stamp(NodeId peer, Instant led_since, Instant now, Heartbeat& heartbeat) const;

@@ -9,9 +9,9 @@
 
 #include <cstdint>
 #include <limits>
-#include <map>
 #include <optional>
 
+#include "common/lookup_map.h"
 #include "common/types.h"
 #include "server/node/messages.h"
 #include "server/raft/replica.h"
@@ -58,7 +58,7 @@ class ReplicaRegistry {
     bool going = false;
   };
 
-  std::map<PartitionId, Place> places_;
+  LookupMap<PartitionId, Place> places_;
 };
 
 }  // namespace kvd::node

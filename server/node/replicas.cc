@@ -182,13 +182,34 @@ bool Replicas::HoldBack(PartitionId partition, NodeId member, bool held) {
   return true;
 }
 
+bool Replicas::Read(PartitionId partition, raft::ReadId id, bool thrifty) {
+  Slot& slot = SlotOf(partition);
+  raft::Replica& raft = slot.replica->raft();
+  const bool must_ask_all = !thrifty || (slot.ask == Ask::kAll && raft.WantsBeat());
+  slot.ask = must_ask_all ? Ask::kAll : Ask::kMajority;
+  Touch(slot);
+  return raft.Read(id);
+}
+
+void Replicas::AskAllVoters() {
+  for (Slot& slot : slots_) {
+    if (std::exchange(slot.ask, Ask::kAll) != Ask::kAll) Touch(slot);
+  }
+}
+
 Replicas::Happened Replicas::Collect(Effects& effects,
-                                     const std::function<Frame&(NodeId)>& frame_to) {
+                                     const std::function<Frame&(NodeId)>& frame_to,
+                                     const DistanceTo& distance_to) {
   Happened happened;
   std::ranges::sort(touched_);
   for (const PartitionId partition : touched_) {
     Slot& slot = SlotOf(partition);
     slot.touched = false;
+    if (slot.replica->raft().WantsBeat()) {
+      SendBeats(slot, frame_to, distance_to);
+    } else {
+      slot.ask = Ask::kAll;
+    }
     CollectOne(slot, effects, frame_to, happened);
   }
   touched_.clear();
@@ -199,7 +220,6 @@ void Replicas::CollectOne(Slot& slot, Effects& effects,
                           const std::function<Frame&(NodeId)>& frame_to, Happened& happened) {
   LocalReplica& replica = *slot.replica;
   const PartitionId partition = replica.partition();
-  if (replica.raft().WantsBeat()) SendBeats(replica, frame_to);
   raft::ReplicaEffects wanted = replica.TakeEffects(now_, counts_);
   if (wanted.write) effects.appends.push_back(*std::move(wanted.write));
   for (raft::Outgoing& out : wanted.messages) {
@@ -230,9 +250,15 @@ void Replicas::CollectOne(Slot& slot, Effects& effects,
   if (replica.raft().NextWakeAt() < slot.wake_at) Reschedule(slot);
 }
 
-void Replicas::SendBeats(LocalReplica& leader,
-                         const std::function<Frame&(NodeId)>& frame_to) const {
-  for (const raft::ReplicaDescriptor& member : leader.raft().configuration().All()) {
+void Replicas::SendBeats(Slot& slot, const std::function<Frame&(NodeId)>& frame_to,
+                         const DistanceTo& distance_to) const {
+  if (slot.ask == Ask::kNobody) return;
+  LocalReplica& leader = *slot.replica;
+  const bool is_thrifty = slot.ask == Ask::kMajority;
+  if (is_thrifty) slot.ask = Ask::kNobody;
+  for (const raft::ReplicaDescriptor& member : is_thrifty
+                                                   ? NearestMajority(leader.raft(), distance_to)
+                                                   : leader.raft().configuration().All()) {
     if (member.node == self_) continue;
     auto beat = leader.raft().BeatFor(member.node);
     if (!beat) continue;

@@ -124,8 +124,16 @@ class Replicas {
   bool Transfer(PartitionId partition, ReplicaId to, Instant now);
   bool HoldBack(PartitionId partition, NodeId member, bool held);
 
+  // Likewise. A thrifty read asks only the nearest majority, until AskAllVoters() is called.
+  [[nodiscard]] bool Read(PartitionId partition, raft::ReadId id, bool thrifty);
+  void AskAllVoters();
+
+  // The round trip to a peer; Duration::max() if it cannot be reached.
+  using DistanceTo = std::function<Duration(NodeId)>;
+
   // Takes everything the replicas want. Messages are put into the frames that `frame_to` gives.
-  [[nodiscard]] Happened Collect(Effects& effects, const std::function<Frame&(NodeId)>& frame_to);
+  [[nodiscard]] Happened Collect(Effects& effects, const std::function<Frame&(NodeId)>& frame_to,
+                                 const DistanceTo& distance_to);
   [[nodiscard]] bool HasEffects() const { return !touched_.empty(); }
 
   // Of every group led here.
@@ -142,10 +150,14 @@ class Replicas {
   [[nodiscard]] std::optional<Instant> OldestWrite() const;
 
  private:
+  // Who is still to be asked about the reads that wait.
+  enum class Ask : uint8_t { kAll, kMajority, kNobody };
+
   struct Slot {
     LocalReplica* replica = nullptr;  // nullptr: not here.
     Instant wake_at{};                // As in `wakes_`.
     bool touched = false;             // As in `touched_`.
+    Ask ask = Ask::kAll;
   };
 
   [[nodiscard]] Slot& SlotOf(PartitionId partition);
@@ -153,7 +165,8 @@ class Replicas {
   void Reschedule(Slot& slot);
   void CollectOne(Slot& slot, Effects& effects, const std::function<Frame&(NodeId)>& frame_to,
                   Happened& happened);
-  void SendBeats(LocalReplica& leader, const std::function<Frame&(NodeId)>& frame_to) const;
+  void SendBeats(Slot& slot, const std::function<Frame&(NodeId)>& frame_to,
+                 const DistanceTo& distance_to) const;
 
   const Options options_;
   const NodeId self_;

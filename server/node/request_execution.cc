@@ -127,6 +127,7 @@ void RequestRouter::ExecuteWrite(Ticket ticket, Instant now) {
 }
 
 void RequestRouter::ConfirmReads() {
+  if (confirmations_.TakeLate(context_.now)) replicas_->AskAllVoters();
   if (!MayConfirm()) return;
   for (const Ticket ticket : confirmations_.Begin(context_.now)) {
     const Request* request = requests_.Find(ticket);
@@ -136,7 +137,7 @@ void RequestRouter::ConfirmReads() {
       continue;
     }
     const raft::ReadId id = confirmations_.Await(ticket);
-    if (replicas_->Change(request->partition)->raft().Read(id)) continue;
+    if (replicas_->Read(request->partition, id, confirmations_.is_thrifty())) continue;
     (void)confirmations_.End(id);
     Wait(ticket, context_.now);
   }

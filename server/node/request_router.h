@@ -17,6 +17,7 @@
 
 #include "absl/container/btree_map.h"
 #include "common/clock.h"
+#include "common/lookup_map.h"
 #include "common/refusal.h"
 #include "common/status.h"
 #include "common/types.h"
@@ -176,7 +177,7 @@ class RequestRouter {
   SystemGroup& system_;
   Expiry& expiry_;
   Requests requests_;
-  std::map<PartitionId, Waiters> waiters_;
+  LookupMap<PartitionId, Waiters> waiters_;
   Instant retry_at_ = Instant::max();
   ReadConfirmations confirmations_;
   ScanInbox scans_;

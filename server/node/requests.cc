@@ -16,11 +16,11 @@ Ticket Requests::Add(Request request) {
   const Ticket ticket{next_ticket_};
   next_ticket_ += shards_;
   bytes_ += request.bytes;
-  deadlines_.emplace(request.deadline, ticket);
+  deadlines_.emplace_hint(deadlines_.end(), request.deadline, ticket);
   request.stage = Stage::kWaiting;
   request.since = request.accepted;
   waiting_.emplace(request.partition, ticket);
-  requests_.emplace(ticket, std::move(request));
+  requests_.try_emplace(ticket, std::move(request));
   return ticket;
 }
 
@@ -34,13 +34,10 @@ void Requests::Move(Ticket ticket, Stage stage, Instant now) {
   KVD_CHECK(request != nullptr, "only what is not answered moves on");
   request->stood.at(static_cast<size_t>(request->stage)) += now - request->since;
   request->since = now;
+  if (request->stage == Stage::kWaiting) waiting_.erase({request->partition, ticket});
   request->stage = stage;
   if (stage != Stage::kLog) request->entry = 0;  // Another one's may be there by now.
-  if (stage == Stage::kWaiting) {
-    waiting_.emplace(request->partition, ticket);
-  } else {
-    waiting_.erase({request->partition, ticket});
-  }
+  if (stage == Stage::kWaiting) waiting_.emplace(request->partition, ticket);
 }
 
 void Requests::Reserve(Ticket ticket, uint64_t bytes) {
@@ -104,7 +101,8 @@ std::vector<Ticket> Requests::WaitingFor(PartitionId partition) const {
 
 std::vector<Ticket> Requests::ForwardedTo(NodeId peer) const {
   std::vector<Ticket> tickets;
-  for (const auto& [ticket, request] : requests_) {
+  for (const Ticket ticket : requests_.SortedKeys()) {
+    const Request& request = requests_.at(ticket);
     if (request.stage == Stage::kForwarded && request.owner == peer) tickets.push_back(ticket);
   }
   return tickets;

@@ -14,8 +14,8 @@
 #include <variant>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
+#include "common/lookup_map.h"
 #include "common/types.h"
 #include "server/node/messages.h"
 #include "server/node/shard.h"
@@ -128,7 +128,7 @@ class Requests {
   // Accepts a request. It waits.
   Ticket Add(Request request);
 
-  // nullptr: it was answered. The pointer is good until the next change of any other request.
+  // nullptr: it was answered. The pointer is good until it is taken out.
   [[nodiscard]] Request* Find(Ticket ticket);
 
   // Moves a request to another stage.
@@ -170,7 +170,7 @@ class Requests {
   [[nodiscard]] Instant NextDeadline() const;
 
  private:
-  absl::btree_map<Ticket, Request> requests_;
+  LookupMap<Ticket, Request> requests_;
   absl::btree_set<std::pair<PartitionId, Ticket>> waiting_;
   absl::btree_set<std::pair<Instant, Ticket>> deadlines_;
   std::map<Ticket, uint64_t> own_ids_;

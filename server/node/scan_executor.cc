@@ -65,7 +65,7 @@ std::optional<ScanExecutor::Source> ScanExecutor::Prepare(const ScanPart& asked,
   // A refusal names the first partition, so another one without a majority is to be asked alone.
   const auto is_alive = [this](NodeId node) { return peers_->IsReachable(node); };
   if (partition != asked.partitions.front() && !replica->HasMajority(is_alive)) return std::nullopt;
-  if (!replicas_->Change(partition)->raft().Read(id)) return std::nullopt;
+  if (!replicas_->Read(partition, id, /*thrifty=*/false)) return std::nullopt;
   return Source{.partition = partition, .term = replica->raft().term()};
 }
 

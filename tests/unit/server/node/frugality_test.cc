@@ -53,20 +53,37 @@ TEST(FrugalityTest, IdleClusterWritesNothing) {
   EXPECT_EQ(world.BatchesOf(kN1), before);
 }
 
-TEST(FrugalityTest, ReadsOfManyGroupsShareOneConfirmationFramePerPeer) {
-  World world({.nodes = 3, .partitions = 256});
-  world.HoldNetwork();
-  Node& node = world.at(kN1);
-  for (uint64_t call = 1000; call < 1040; ++call) {
-    const std::string key = world.KeyOf(kN1, static_cast<int>(call - 1000));
-    node.OnCall(CallId{call}, Get{.key = key}, std::nullopt, world.now());
+// Gets of different keys that n1 owns, in one round.
+std::vector<CallId> GetAtOnce(World& world, uint64_t first_call, int count) {
+  std::vector<CallId> calls;
+  for (int i = 0; i < count; ++i) {
+    calls.push_back(CallId{first_call + i});
+    world.at(kN1).OnCall(calls.back(), Get{.key = world.KeyOf(kN1, i)}, std::nullopt, world.now());
   }
   world.Settle();
-  ASSERT_THAT(world.sent(), SizeIs(2)) << "one for each peer";
-  EXPECT_GT(CountOf<raft::Beat>(world.sent()[0].frame), 1U);
-  world.ReleaseNetwork();
-  for (uint64_t call = 1000; call < 1040; ++call)
-    EXPECT_EQ(world.OutcomeOf(CallId{call}), "absent");
+  return calls;
+}
+
+TEST(FrugalityTest, FewReadsShareOneFrameToEachPeerAndManyOneToAMajority) {
+  for (const auto& [reads, frames] : {std::pair(3, 2U), std::pair(40, 1U)}) {
+    World world({.nodes = 3, .partitions = 256});
+    world.HoldNetwork();
+    const std::vector<CallId> calls = GetAtOnce(world, 1000, reads);
+    ASSERT_THAT(world.sent(), SizeIs(frames));
+    EXPECT_GT(CountOf<raft::Beat>(world.sent()[0].frame), 1U);
+    world.ReleaseNetwork();
+    for (const CallId call : calls) EXPECT_EQ(world.OutcomeOf(call), "absent");
+  }
+}
+
+TEST(FrugalityTest, AVoterThatHangsDelaysManyReadsBrieflyAndTheNextOnesNotAtAll) {
+  for (const NodeId hanging : {kN2, kN3}) {
+    World world({.nodes = 3, .partitions = 256});
+    world.Freeze(hanging);
+    EXPECT_LE(world.Await(GetAtOnce(world, 1000, 40).back()), 2 * ReadConfirmations::kLateAfter);
+    EXPECT_EQ(world.OutcomeOf(CallId{1000}), "absent");
+    EXPECT_EQ(world.OutcomeOf(GetAtOnce(world, 2000, 40).back()), "absent") << "at once";
+  }
 }
 
 TEST(FrugalityTest, ReadsOfOneMomentShareOneRound) {
@@ -77,7 +94,7 @@ TEST(FrugalityTest, ReadsOfOneMomentShareOneRound) {
     node.OnCall(CallId{call}, Get{.key = world.KeyOf(kN1)}, std::nullopt, world.now());
   }
   world.Settle();
-  ASSERT_THAT(world.sent(), SizeIs(2));
+  ASSERT_THAT(world.sent(), SizeIs(1));
   EXPECT_EQ(CountOf<raft::Beat>(world.sent()[0].frame), 1U);
 }
 
