@@ -19,6 +19,7 @@ constexpr Duration kDropsWait = std::chrono::seconds(1);
 
 template <typename T>
 void Take(std::vector<T>& to, std::vector<T>& from) {
+  if (to.empty()) return to.swap(from);
   to.insert(to.end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
 }
 
@@ -73,9 +74,9 @@ void ApplierThread::Run() {
   callbacks_.on_fatal(status);
 }
 
-// Everything that is pending is one batch of the store. Applies first: what is read then is
-// younger, never older, than was asked for; and what is installed comes after all that was applied
-// before. Drops come last: all before them was asked for by the replica that is gone.
+// Applies first: what is read then is younger, never older, than was asked for; and what is
+// installed comes after all that was applied before. Drops come last: all before them was asked for
+// by the replica that is gone.
 Status ApplierThread::Work(std::vector<Jobs> pending) {
   Jobs all;
   for (Jobs& jobs : pending) {
@@ -137,6 +138,7 @@ Status ApplierThread::DoApplies(const std::vector<partition::ApplyJob>& jobs, Do
   KVD_ASSIGN_OR_RETURN(auto applied, machines_.Apply(jobs, YieldWhileIdle(yielder)));
   if (callbacks_.on_applied) callbacks_.on_applied(clock_.Now() - begun);
   uint64_t bytes = BytesOf(jobs);
+  done.reserve(applied.size());
   for (partition::Applied& one : applied) {
     bytes += one.touched_bytes;
     done.emplace_back(std::move(one));

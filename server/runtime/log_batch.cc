@@ -26,6 +26,8 @@ void MergeInto(Merged& merged, std::vector<raft::Write> writes) {
 
 LogAppend AppendOf(Merged merged) {
   LogAppend append;
+  append.durable.reserve(merged.size());
+  append.writes.reserve(merged.size());
   for (auto& [group, write] : merged) {
     append.durable.emplace_back(group, write.number);
     append.writes.push_back(std::move(write.write));

@@ -3,10 +3,10 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <mutex>
 #include <optional>
 
+#include "common/lookup_map.h"
 #include "common/types.h"
 #include "server/storage/store.h"
 
@@ -54,7 +54,7 @@ class ReadGate {
   }
 
   mutable std::mutex mu_;
-  std::map<PartitionId, Opening> open_;
+  LookupMap<PartitionId, Opening> open_;
   uint64_t openings_ = 0;
 };
 

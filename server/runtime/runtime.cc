@@ -244,17 +244,18 @@ void Runtime::Round(std::span<Shard* const> shards) {
   if (!wanted.empty()) Dispatch(wanted);
   const Instant ended = clock_.Now();
   for (Shard* shard : shards) {
+    shard->events.clear();
     shard->busy.fetch_add((ended - shard->began).count(), std::memory_order_relaxed);
     shard->mailbox.Finish(fatal_ ? Instant::max() : shard->node->NextWakeAt());
   }
 }
 
 void Runtime::Run(Shard& shard, Wanted& wanted) {
-  auto events = shard.mailbox.Take();
+  shard.events = shard.mailbox.Take();
   node::Node& node = *shard.node;
   const Instant now = shard.began = clock_.Now();
   node.OnWallClock(WallClock(), now);
-  for (Event& event : events) event(node, now);
+  for (Event& event : shard.events) event(node, now);
   node.Advance(now);
   node::Effects& effects = wanted.emplace_back(node.TakeEffects());
   if (AnswerFromMemory(node, effects.reads, now)) wanted.push_back(node.TakeEffects());

@@ -150,6 +150,11 @@ class Runtime final : public Watch {
     Instant began;  // The latest round.
     std::atomic<Duration::rep> busy = 0;
     bool gathered = false;  // The watch's.
+
+    // Of the current round. They live until its frames are sent, because a link reads on when the
+    // event of its last frame ends. If it has written nothing by then, gRPC sends an extra packet
+    // for flow control.
+    std::vector<Event> events;
   };
 
   // What shards want done that one thread runs, in order.
