@@ -7,5 +7,6 @@ kvd_room(server/rpc
           library_log.cc link.cc links.cc peer_link.cc peer_service.cc pipeline_call.cc
           pipeline_flow.cc probe.cc refusals.cc request_metrics.cc response_timeout.cc server.cc
   DEPS kvd_proto kvd_health_proto kvd::common kvd::config kvd::machine kvd::node kvd::observability kvd::raft kvd::runtime
-       kvd::partition kvd::security kvd::topology absl::flat_hash_map absl::synchronization
+       kvd::partition kvd::security kvd::topology absl::flat_hash_map absl::function_ref
+       absl::synchronization
   PRIVATE fmt::fmt gRPC::grpc++_reflection)

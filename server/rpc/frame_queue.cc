@@ -54,6 +54,7 @@ Refusal NoRoom() {
 // Moves messages from `from` to `to` until the frame holds `max` bytes.
 template <typename T>
 void Fill(std::deque<T>& from, std::vector<T>& to, uint64_t max, uint64_t& bytes) {
+  to.reserve(std::min(from.size(), max / kOverhead));
   while (!from.empty() && bytes < max) {
     bytes += SizeOf(from.front());
     to.push_back(std::move(from.front()));

@@ -19,11 +19,11 @@ std::optional<Duration> BudgetOf(const pb::PipelineRequest::Operation& operation
   return std::chrono::milliseconds(operation.timeout_ms());
 }
 
-pb::PipelineResponse::Answer Refused(uint64_t tag, const Refusal& refusal) {
-  pb::PipelineResponse::Answer answer;
-  answer.set_tag(tag);
-  *answer.mutable_refusal() = ToProto(refusal);
-  return answer;
+void AddRefusal(PipelineFlow& flow, uint64_t tag, const Refusal& refusal) {
+  flow.Add([&](pb::PipelineResponse::Answer& answer) {
+    answer.set_tag(tag);
+    *answer.mutable_refusal() = ToProto(refusal);
+  });
 }
 
 }  // namespace
@@ -36,11 +36,12 @@ class PipelineCall::Operation final : public Calls::Call {
 
   Calls::Batch* Answer(node::Answer answer, ResponseBudget::Share share) override {
     PipelineCall& stream = stream_;
-    Response::Answer out;
-    out.set_tag(tag_);
-    ToProto(std::move(answer), request_, out);
+    const auto fill = [&](Response::Answer& out) {
+      out.set_tag(tag_);
+      ToProto(std::move(answer), request_, out);
+    };
+    stream.Answered(fill, std::move(share));
     delete this;
-    stream.Answered(std::move(out), std::move(share));
     return &stream;
   }
 
@@ -93,15 +94,17 @@ void PipelineCall::Stop() {
   GoOn();
 }
 
-std::optional<Refusal> PipelineCall::WhyNotTake() {
-  if (auto refusal = Read(bytes_, request_)) return refusal;
-  if (request_.operations_size() <= kMaxOperations) return std::nullopt;
+std::optional<Refusal> PipelineCall::WhyNotTake(Request& request) {
+  if (auto refusal = Read(bytes_, request)) return refusal;
+  if (request.operations_size() <= kMaxOperations) return std::nullopt;
   return BadRequest("operations", fmt::format("a message has {} operations; send at most {} in one",
-                                              request_.operations_size(), kMaxOperations));
+                                              request.operations_size(), kMaxOperations));
 }
 
 void PipelineCall::OnRead(bool ok) {
-  const auto refusal = ok ? WhyNotTake() : std::nullopt;
+  google::protobuf::Arena arena;
+  Request& request = *google::protobuf::Arena::CreateMessage<Request>(&arena);
+  const auto refusal = ok ? WhyNotTake(request) : std::nullopt;
   if (refusal) pipelines_.calls.metrics().CountRefused(std::nullopt, refusal->reason);
   bool take = false;
   bool is_last = false;
@@ -116,19 +119,19 @@ void PipelineCall::OnRead(bool ok) {
     delete this;
     return;
   }
-  if (take) PostAll();
+  if (take) PostAll(request);
   GoOn();
 }
 
-void PipelineCall::PostAll() {
+void PipelineCall::PostAll(Request& request) {
   std::vector<Calls::Asking> asking;
-  std::vector<Response::Answer> refused;
-  asking.reserve(static_cast<size_t>(request_.operations_size()));
-  for (Request::Operation& in : *request_.mutable_operations()) {
+  std::vector<std::pair<uint64_t, Refusal>> refused;
+  asking.reserve(static_cast<size_t>(request.operations_size()));
+  for (Request::Operation& in : *request.mutable_operations()) {
     Asked asked = FromProto(in);
     pipelines_.calls.Judge(caller_, asked);
     if (const auto* refusal = std::get_if<Refusal>(&asked)) {
-      refused.push_back(Refused(in.tag(), *refusal));
+      refused.emplace_back(in.tag(), *refusal);
       continue;
     }
     asking.push_back({.call = new Operation(*this, in),
@@ -138,7 +141,7 @@ void PipelineCall::PostAll() {
   {
     runtime::EffectLock lock(&mu_);
     flow_.Begin(asking.size());
-    for (Response::Answer& answer : refused) flow_.Add(std::move(answer));
+    for (const auto& [tag, refusal] : refused) AddRefusal(flow_, tag, refusal);
   }
   if (!asking.empty()) Post(std::move(asking));
 }
@@ -150,7 +153,7 @@ void PipelineCall::Post(std::vector<Calls::Asking> asking) {
   flow_.End(refused.size());
   for (Calls::Call* call : refused) {
     const auto* operation = static_cast<Operation*>(call);
-    flow_.Add(Refused(operation->tag(), Calls::Overloaded()));
+    AddRefusal(flow_, operation->tag(), Calls::Overloaded());
     delete operation;
   }
 }
@@ -174,9 +177,10 @@ void PipelineCall::Finished() {
   delete this;
 }
 
-void PipelineCall::Answered(Response::Answer answer, ResponseBudget::Share share) {
+void PipelineCall::Answered(absl::FunctionRef<void(Response::Answer&)> fill,
+                            ResponseBudget::Share share) {
   runtime::EffectLock lock(&mu_);
-  flow_.Add(std::move(answer), std::move(share));
+  flow_.Add(fill, std::move(share));
 }
 
 void PipelineCall::Send(uint64_t answered) {
@@ -211,7 +215,7 @@ void PipelineCall::Start(PipelineFlow::Step step) {
       return stream_.Read(&bytes_, &read_);
     case Step::kWrite:
       pipelines_.calls.response_timeout().Begin(context_, writing_.share.bytes());
-      return stream_.Write(writing_.response, &written_);
+      return stream_.Write(*writing_.response, &written_);
     case Step::kFinish:
       return stream_.Finish(status_, &end_);
   }

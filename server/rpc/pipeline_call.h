@@ -60,13 +60,14 @@ class PipelineCall final : public Calls::Batch {
 
   void Began(bool ok);
   void OnRead(bool ok) ABSL_LOCKS_EXCLUDED(mu_);
-  [[nodiscard]] std::optional<Refusal> WhyNotTake();
-  void PostAll() ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] std::optional<Refusal> WhyNotTake(Request& request);
+  void PostAll(Request& request) ABSL_LOCKS_EXCLUDED(mu_);
   void Post(std::vector<Calls::Asking> asking) ABSL_LOCKS_EXCLUDED(mu_);
   void Written(bool ok) ABSL_LOCKS_EXCLUDED(mu_);
   void Finished() ABSL_LOCKS_EXCLUDED(mu_);
 
-  void Answered(Response::Answer answer, ResponseBudget::Share share) ABSL_LOCKS_EXCLUDED(mu_);
+  void Answered(absl::FunctionRef<void(Response::Answer&)> fill, ResponseBudget::Share share)
+      ABSL_LOCKS_EXCLUDED(mu_);
 
   // Starts what is to be started. The caller has entered the flow: the call is not deleted before
   // this, but may be when it returns.
@@ -83,8 +84,7 @@ class PipelineCall final : public Calls::Batch {
   Tag end_{[this](bool) { Finished(); }};
   Authorizer::Caller caller_;
   std::optional<ResponseBudget::Reader> reader_;  // Once it began.
-  grpc::ByteBuffer bytes_;                        // Of the read that is outstanding,
-  Request request_;                               // and what they say.
+  grpc::ByteBuffer bytes_;                        // Of the read that is outstanding.
   PipelineFlow::Message writing_;                 // Of the write.
   grpc::Status status_;                           // How the stream is to end.
   absl::Mutex mu_;

@@ -54,9 +54,17 @@ bool PipelineFlow::StopReading() {
   return !std::exchange(over_, true);
 }
 
-void PipelineFlow::Add(::kvd::v1::PipelineResponse::Answer answer, ResponseBudget::Share share) {
+void PipelineFlow::Add(absl::FunctionRef<void(::kvd::v1::PipelineResponse::Answer&)> fill,
+                       ResponseBudget::Share share) {
   if (broken_) return;
-  if (waiting_.empty() || waiting_.back().bytes >= kMessageBytes) waiting_.emplace_back();
+  if (waiting_.empty() || waiting_.back().bytes >= kMessageBytes) {
+    Message& next = waiting_.emplace_back();
+    next.arena = std::make_unique<google::protobuf::Arena>();
+    next.response =
+        google::protobuf::Arena::CreateMessage<::kvd::v1::PipelineResponse>(next.arena.get());
+  }
+  auto& answer = *waiting_.back().response->add_answers();
+  fill(answer);
   constexpr uint64_t kAnswerOverhead = 32;
   const uint64_t bytes = kAnswerOverhead + (answer.has_scan() ? answer.scan().ByteSizeLong()
                                                               : answer.get().value().size());
@@ -64,7 +72,6 @@ void PipelineFlow::Add(::kvd::v1::PipelineResponse::Answer answer, ResponseBudge
   last.bytes += bytes;
   last.share.Add(std::move(share));
   waiting_bytes_ += bytes;
-  last.response.mutable_answers()->Add(std::move(answer));
 }
 
 }  // namespace kvd::rpc

@@ -10,9 +10,13 @@
 // Threading: confined to its owner's lock.
 #pragma once
 
+#include <google/protobuf/arena.h>
+
 #include <cstdint>
 #include <deque>
+#include <memory>
 
+#include "absl/functional/function_ref.h"
 #include "kvd/v1/kv.pb.h"
 #include "server/rpc/response_budget.h"
 
@@ -30,7 +34,8 @@ class PipelineFlow {
 
   enum class Step { kNone, kRead, kWrite, kFinish };
   struct Message {
-    ::kvd::v1::PipelineResponse response;
+    std::unique_ptr<google::protobuf::Arena> arena;
+    ::kvd::v1::PipelineResponse* response = nullptr;  // In the arena.
     ResponseBudget::Share share;
     uint64_t bytes = 0;
   };
@@ -61,8 +66,10 @@ class PipelineFlow {
   void Begin(uint64_t operations) { underway_ += operations; }
   void End(uint64_t operations) { underway_ -= operations; }
 
-  // `share`: of the response budget, for the value in the answer.
-  void Add(::kvd::v1::PipelineResponse::Answer answer, ResponseBudget::Share share = {});
+  // `fill` writes the answer in its place. `share`: of the response budget, for the value in the
+  // answer.
+  void Add(absl::FunctionRef<void(::kvd::v1::PipelineResponse::Answer&)> fill,
+           ResponseBudget::Share share = {});
 
   [[nodiscard]] bool is_finished() const { return finished_; }
 

@@ -34,6 +34,7 @@ class WireFrame {
     google::protobuf::ArenaOptions options;
     options.initial_block = block;
     options.initial_block_size = kBytes;
+    options.start_block_size = options.max_block_size = kBytes;
     return options;
   }
 

@@ -24,9 +24,7 @@ class PipelineFlowTest : public ::testing::Test {
   }
 
   void Answer(size_t bytes = 1) {
-    ::kvd::v1::PipelineResponse::Answer answer;
-    answer.mutable_get()->set_value(std::string(bytes, 'x'));
-    flow_.Add(std::move(answer));
+    flow_.Add([bytes](auto& answer) { answer.mutable_get()->set_value(std::string(bytes, 'x')); });
   }
 
   PipelineFlow flow_;
@@ -51,7 +49,7 @@ TEST_F(PipelineFlowTest, WhatIsAnsweredDuringAWriteIsOneMessage) {
   flow_.OnWritten(true);
   (void)Steps();
   ASSERT_EQ(written_.size(), 2);
-  EXPECT_EQ(written_.back().response.answers_size(), 3);
+  EXPECT_EQ(written_.back().response->answers_size(), 3);
 }
 
 TEST_F(PipelineFlowTest, NothingIsReadWhileEnoughOperationsAreUnderway) {
