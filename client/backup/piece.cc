@@ -3,6 +3,8 @@
 #include <openssl/evp.h>
 #include <zstd.h>
 
+#include <thread>
+
 #include "absl/strings/escaping.h"
 #include "common/check.h"
 
@@ -41,11 +43,16 @@ std::string Compress(std::string_view content) {
   return bytes;
 }
 
+// Each step takes up to a millisecond for a megabyte. A node on the same machine need not wait for
+// all of them.
 Piece Pack(std::string_view content) {
+  std::this_thread::yield();
   Piece piece{.bytes = Compress(content)};
   KVD_CHECK(content.size() <= kMaxPieceBytes && piece.bytes.size() <= kMaxPieceBytes,
             "a piece is never too large to be read");
+  std::this_thread::yield();
   piece.digest = DigestOf(piece.bytes);
+  std::this_thread::yield();
   return piece;
 }
 
