@@ -146,7 +146,7 @@ Result<T> Interpret(Result<Answered> answered) {
     return ToPage(std::move(response), told.endpoint);
   } else {
     Served served = FromProto(response.served());
-    served.endpoint = std::move(told.endpoint);
+    served.endpoint = told.endpoint;
     served.took = told.took;
     return Read(static_cast<T*>(nullptr), response, std::move(served));
   }

@@ -158,7 +158,10 @@ void PipelineCore::TellFinished() {
     finished.swap(finished_);
   }
   if (finished.empty()) return;
-  for (Told& told : finished) told.asking.finish(std::move(told.result));
+  for (Told& told : finished) {
+    told.operation->asking.finish(std::move(told.result));
+    told.operation.reset();  // What the next callback submits reuses this memory.
+  }
   absl::MutexLock lock(&mu_);
   unfinished_ -= finished.size();
   if (unfinished_ == 0) idle_since_ = SteadyClock::now();
@@ -197,6 +200,7 @@ void PipelineCore::OnOpen(PipelineStream& stream) {
 
 void PipelineCore::OnAnswers(PipelineStream& stream, v1::PipelineResponse& response) {
   absl::MutexLock lock(&mu_);
+  finished_.reserve(finished_.size() + response.answers().size());
   Deadline sent_at{};
   for (Answer& answer : *response.mutable_answers()) {
     sent_at = std::max(sent_at, OnAnswer(stream, answer));
@@ -219,8 +223,7 @@ Deadline PipelineCore::OnAnswer(PipelineStream& stream, Answer& answer) {
   if (operation.owns_id()) write_ids_.Finish(operation.id);
   const uint64_t tag = answer.tag();
   const Duration took = SteadyClock::now() - operation.sent_at;
-  End(tag,
-      Operation::Answered{.answer = std::move(answer), .endpoint = stream.address(), .took = took});
+  End(tag, Operation::Answered{.answer = answer, .endpoint = stream.address(), .took = took});
   return sent_at;
 }
 
@@ -287,7 +290,7 @@ void PipelineCore::GiveUp(uint64_t tag, Operation& operation) {
 
 void PipelineCore::End(uint64_t tag, Result<Operation::Answered> result) {
   const auto found = operations_.find(tag);
-  finished_.push_back({std::move(found->second->asking), std::move(result)});
+  finished_.push_back({std::move(found->second), std::move(result)});
   operations_.erase(found);
 }
 

@@ -54,7 +54,7 @@ class PipelineCore final : public PipelineStreamListener {
  private:
   struct RingCall;
   struct Told {
-    Operation::Asking asking;
+    std::unique_ptr<Operation> operation;
     Result<Operation::Answered> result;
   };
 

@@ -38,9 +38,10 @@ class PipelineOperation {
     int try_time_factor = 1;
   };
 
+  // Refers to a stream and its latest message: valid until the next event of the stream.
   struct Answered {
-    Answer answer;
-    std::string endpoint;
+    Answer& answer;
+    const std::string& endpoint;
     Duration took{};  // Of the try that was sent last.
   };
 

@@ -96,14 +96,21 @@ void PipelineStream::Started(bool ok) {
     state_ = State::kOpen;
     was_open_ = true;
   }
-  call_->stream->Read(&call_->response, &read_);
+  ReadNext();
   listener_.OnOpen(*this);
+}
+
+void PipelineStream::ReadNext() {
+  google::protobuf::Arena& arena = call_->arenas.at(call_->reads++ % 2);
+  arena.Reset();
+  call_->response = google::protobuf::Arena::CreateMessage<v1::PipelineResponse>(&arena);
+  call_->stream->Read(call_->response, &read_);
 }
 
 void PipelineStream::Read(bool ok) {
   if (ok) {
-    listener_.OnAnswers(*this, call_->response);
-    call_->stream->Read(&call_->response, &read_);
+    listener_.OnAnswers(*this, *call_->response);
+    ReadNext();
     return;
   }
   {

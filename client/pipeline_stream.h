@@ -9,6 +9,7 @@
 #include <grpcpp/completion_queue.h>
 #include <grpcpp/support/async_stream.h>
 
+#include <array>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -84,11 +85,15 @@ class PipelineStream {
   struct Call {
     grpc::ClientContext context;
     std::unique_ptr<Stream> stream;
-    v1::PipelineResponse response;  // Of the read that is outstanding.
+    // Used in turns, so that a message stays until the next event of the stream.
+    std::array<google::protobuf::Arena, 2> arenas;
+    size_t reads = 0;
+    v1::PipelineResponse* response = nullptr;  // Of the read that is outstanding.
     grpc::Status status;
   };
 
   void Started(bool ok);
+  void ReadNext();
   void Read(bool ok);
   void Written();
   void End();

@@ -179,7 +179,7 @@ Result<v1::ScanRequest> MakeScan(const KeyRange& range, const ScanOptions& optio
   return request;
 }
 
-GetAnswer ToAnswer(v1::GetResponse response, Served served) {
+GetAnswer ToAnswer(v1::GetResponse&& response, Served served) {
   GetAnswer answer{
       .entry = std::nullopt, .stale_by = StaleBy(response), .served = std::move(served)};
   if (response.found()) {
@@ -225,7 +225,7 @@ BatchAnswer ToAnswer(const v1::BatchResponse& response, Served served) {
           .served = std::move(served)};
 }
 
-Result<ScanPage> ToPage(v1::ScanResponse response, const std::string& endpoint) {
+Result<ScanPage> ToPage(v1::ScanResponse&& response, const std::string& endpoint) {
   ScanPage page{.count = response.count(), .next = std::move(*response.mutable_next())};
   page.entries.reserve(static_cast<size_t>(response.entries_size()));
   for (v1::ScanResponse::Entry& entry : *response.mutable_entries()) {

@@ -30,7 +30,7 @@ Result<v1::IncrementRequest> MakeIncrement(std::string_view key, int64_t by);
 Result<v1::BatchRequest> MakeBatch(const std::vector<BatchItem>& items);
 Result<v1::ScanRequest> MakeScan(const KeyRange& range, const ScanOptions& options);
 
-[[nodiscard]] GetAnswer ToAnswer(v1::GetResponse response, Served served);
+[[nodiscard]] GetAnswer ToAnswer(v1::GetResponse&& response, Served served);
 [[nodiscard]] ExistsAnswer ToExistsAnswer(const v1::GetResponse& response, Served served);
 [[nodiscard]] PutAnswer ToAnswer(const v1::PutResponse& response, Served served);
 [[nodiscard]] DeleteAnswer ToAnswer(const v1::DeleteResponse& response, Served served);
@@ -38,6 +38,6 @@ Result<v1::ScanRequest> MakeScan(const KeyRange& range, const ScanOptions& optio
 [[nodiscard]] BatchAnswer ToAnswer(const v1::BatchResponse& response, Served served);
 
 // Fails with kFault if the keys that `endpoint` sent are not in order.
-Result<ScanPage> ToPage(v1::ScanResponse response, const std::string& endpoint);
+Result<ScanPage> ToPage(v1::ScanResponse&& response, const std::string& endpoint);
 
 }  // namespace kvd::client

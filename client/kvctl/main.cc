@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/synchronization/mutex.h"
 #include "client/kvctl/console.h"
 #include "client/kvctl/interrupt.h"
 #include "client/kvctl/run.h"
@@ -46,6 +47,8 @@ int main(int argc, char** argv) {
     std::_Exit(kvd::kvctl::Supervise(std::span(words).subspan(1)));
   }
   SetVerbosityOfGrpc(words);
+  // Debian builds Abseil with the search for deadlocks, which every lock pays for.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   kvd::kvctl::HandleSignals();
   kvd::kvctl::StandardConsole console;
   const auto code = kvd::kvctl::Run(words, Environment, console);

@@ -193,7 +193,7 @@ void TryEntry(std::string_view bytes) {
 void TryPage(std::string_view bytes) {
   v1::ScanResponse response;
   if (!Parse(bytes, response)) return;
-  const auto page = client::ToPage(response, "n:1");
+  const auto page = client::ToPage(v1::ScanResponse(response), "n:1");
   if (!page.ok()) return TryError(page.error());
   KVD_CHECK(std::ranges::is_sorted(page->entries, {}, &client::ScanEntry::key), Quoted(bytes));
   for (const client::ScanEntry& entry : page->entries) {

@@ -86,7 +86,7 @@ TEST_F(ClientScanTest, MistakesAreRefusedBeforeAnythingIsSent) {
 TEST_F(ClientScanTest, KeysOutOfOrderAreAFault) {
   v1::ScanResponse response;
   for (const char* key : {"a", "b", "b"}) response.add_entries()->set_key(key);
-  EXPECT_EQ(ToPage(response, "n:1").error().kind, ErrorKind::kFault);
+  EXPECT_EQ(ToPage(v1::ScanResponse(response), "n:1").error().kind, ErrorKind::kFault);
 }
 
 TEST_F(ClientScanTest, IteratorGoesOnOverEmptyPages) {
