@@ -21,7 +21,8 @@ class Comparison {
 
   Findings Run() {
     PrintHeader();
-    for (const Operation operation : {Operation::kPut, Operation::kGet}) {
+    // Gets come first, because a burst of puts leaves the gets of etcd 3.4 slow.
+    for (const Operation operation : {Operation::kGet, Operation::kPut}) {
       for (const int outstanding : plan_.callers) Unary(operation, outstanding);
       Pipelined(operation);
     }

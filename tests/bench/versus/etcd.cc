@@ -4,6 +4,8 @@
 #include <grpcpp/create_channel.h>
 
 #include <algorithm>
+#include <chrono>
+#include <thread>
 
 #include "common/check.h"
 #include "etcd.grpc.pb.h"
@@ -21,6 +23,21 @@ bool IsEtcdLeader(const std::string& endpoint) {
   context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(5));
   etcdserverpb::StatusResponse status;
   return stub->Status(&context, {}, &status).ok() && status.leader() == status.header().member_id();
+}
+
+// etcd 3.4 copies a buffer for every read, and large transactions leave that buffer large. It is
+// dropped by a commit that writes no key, such as that of a lease. etcd commits every 100 ms.
+void ShrinkEtcdReadBuffer(const std::string& endpoint) {
+  const auto stub = etcdserverpb::Lease::NewStub(
+      grpc::CreateChannel(endpoint, grpc::InsecureChannelCredentials()));
+  for (int commit = 0; commit < 5; ++commit) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(400));
+    grpc::ClientContext context;
+    etcdserverpb::LeaseGrantRequest request;
+    request.set_ttl(10);
+    etcdserverpb::LeaseGrantResponse response;
+    KVD_CHECK(stub->LeaseGrant(&context, request, &response).ok(), "etcd grants a lease");
+  }
 }
 
 }  // namespace
@@ -50,6 +67,7 @@ void EtcdCluster::Fill(uint64_t keys,
     });
     KVD_CHECK(written, "fill etcd: " + status.error_message());
   }
+  ShrinkEtcdReadBuffer(AwaitLeader());
 }
 
 std::string EtcdCluster::AwaitLeader() const {

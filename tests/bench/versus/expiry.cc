@@ -5,8 +5,10 @@
 #include <chrono>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "client/load/run.h"
+#include "client/partition_reader.h"
 #include "client/scan.h"
 #include "common/check.h"
 #include "tests/bench/versus/cpu.h"
@@ -40,11 +42,25 @@ double P99Ratio(const Windows& disturbed, const Windows& baseline) {
   return disturbed.Result().p99_ms / baseline.Result().p99_ms;
 }
 
+// Keeps a snapshot on every node for another minute, so that none merges its deleted keys away.
+void HoldSnapshots(std::vector<client::PartitionReader>& readers) {
+  for (client::PartitionReader& reader : readers) {
+    KVD_CHECK(reader.NextPage()->has_value(), "a partition has more keys than there are windows");
+  }
+}
+
 void ScanTombstones(const Plan& plan, int size, uint64_t keys, Findings& findings) {
   const KvdNodes nodes(size);
   PutRecords(nodes, kReadKeys);
   nodes.Write(keys, OtherPut);
+  std::vector<client::PartitionReader> readers;
+  for (uint32_t partition = 0; partition < 24; ++partition) {
+    readers.emplace_back(nodes.client(), PartitionId{partition},
+                         client::PartitionReadOptions{.max_bytes = 1});
+  }
+  HoldSnapshots(readers);
   nodes.Write(keys, [](uint64_t number) { return client::BatchItem{OtherPut(number).key}; });
+  HoldSnapshots(readers);
 
   double scans = 0;
   double pages = 0;
@@ -64,6 +80,7 @@ void ScanTombstones(const Plan& plan, int size, uint64_t keys, Findings& finding
   Windows alone;
   Windows beside;
   for (int window = 0; window < kWindowsPerRound * plan.rounds; ++window) {
+    HoldSnapshots(readers);
     const Windows scanned = GetsDuring(nodes, scan);
     beside.Add(scanned);
     alone.Add(GetsDuring(nodes, scanned.seconds));
