@@ -34,7 +34,7 @@ Result<v1::KeyWrite> MakeKeyWrite(const BatchItem& item);
 
 // `Answer` is PutAnswer, DeleteAnswer, IncrementAnswer or TouchAnswer.
 template <typename Answer>
-[[nodiscard]] Answer ToWriteAnswer(const v1::WriteResponse& response, Served served) {
+[[nodiscard]] Answer ToWriteAnswer(const v1::WriteResponse& response, Served&& served) {
   Answer answer;
   if (response.written()) answer.version = response.version();
   if (response.has_actual_version()) answer.actual_version = response.actual_version();

@@ -24,7 +24,7 @@ void MergeInto(Merged& merged, std::vector<raft::Write> writes) {
   }
 }
 
-LogAppend AppendOf(Merged merged) {
+LogAppend AppendOf(Merged&& merged) {
   LogAppend append;
   append.durable.reserve(merged.size());
   append.writes.reserve(merged.size());
