@@ -12,6 +12,7 @@ import json
 import subprocess
 import sys
 import tempfile
+from functools import partial
 from pathlib import Path
 
 import backups
@@ -52,10 +53,17 @@ def check_data(release: Path, binaries: Path, folder: Path) -> None:
             cluster.end()
 
 
+def is_healthy(kvctl: Path, endpoints: str) -> bool:
+    return subprocess.run([kvctl, "-e", endpoints, "status"], capture_output=True,
+                          check=False).returncode == 0
+
+
 def check_both_clients(clients: tuple[Path, ...], endpoint: str) -> None:
     """Each understands the node, whichever of the two releases it is of."""
     for kvctl in clients:
-        for command in ("status", "ring", "nodes", "jobs", "get written-1", "incr both", "ping"):
+        # A released node reports DEGRADED for a moment while it takes its partitions back.
+        await_that(f"{kvctl} finds the cluster healthy", partial(is_healthy, kvctl, endpoint))
+        for command in ("ring", "nodes", "jobs", "get written-1", "incr both", "ping"):
             ran = subprocess.run([kvctl, "-e", endpoint, *command.split()], capture_output=True,
                                  text=True, check=False)
             if ran.returncode != 0:
@@ -71,8 +79,7 @@ def upgrade(cluster: Cluster, old: Path, new: Path, backup: Path) -> int:
 
     def is_whole() -> bool:
         return cluster.is_ready() and all(
-            subprocess.run([kvctl, "-e", cluster.endpoints(), "status"], capture_output=True,
-                           check=False).returncode == 0 for kvctl in clients)
+            is_healthy(kvctl, cluster.endpoints()) for kvctl in clients)
 
     gains_features = not features.has_command(old / "kvctl", "scan")
     gains_backups = not features.has_command(old / "kvctl", "backup")
