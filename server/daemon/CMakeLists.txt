@@ -8,14 +8,19 @@ kvd_room(server/daemon
   PRIVATE kvd::raft kvd::segments absl::failure_signal_handler absl::stacktrace absl::symbolize
           CLI11::CLI11 fmt::fmt)
 
-add_executable(kvd main.cc)
-target_link_libraries(kvd PRIVATE kvd::daemon absl::synchronization fmt::fmt kvd_options)
 # What one thread allots another frees, in every put: glibc's allocator takes locks for it. The
 # sanitizers bring their own.
+add_library(kvd_allocator STATIC huge_pages.cc)
+target_link_libraries(kvd_allocator PRIVATE kvd_options)
 if(NOT KVD_SANITIZE)
   find_library(KVD_TCMALLOC tcmalloc_minimal REQUIRED)
-  target_link_libraries(kvd PRIVATE ${KVD_TCMALLOC})
+  target_link_libraries(kvd_allocator PUBLIC ${KVD_TCMALLOC})
+  target_compile_definitions(kvd_allocator PRIVATE KVD_WITH_TCMALLOC)
 endif()
+
+add_executable(kvd main.cc)
+target_link_libraries(kvd
+  PRIVATE kvd_allocator kvd::daemon absl::synchronization fmt::fmt kvd_options)
 set_target_properties(kvd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 kvd_page(kvd man/kvd.8 __manual kvd.8 ${KVD_TODAY})
 kvd_page(kvd man/kvd.yaml.5 __manual kvd.yaml.5 ${KVD_TODAY})

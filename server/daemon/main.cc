@@ -19,6 +19,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "server/daemon/dev.h"
+#include "server/daemon/huge_pages.h"
 #include "server/daemon/instance.h"
 #include "server/daemon/manual.h"
 #include "server/daemon/options.h"
@@ -296,6 +297,7 @@ int Main(int argc, const char* const* argv) {
 }  // namespace kvd::daemon
 
 int main(int argc, char** argv) {
+  kvd::daemon::PreferHugePages();
   kvd::daemon::ShowStackOfFailure(argv[0]);
   // Debian builds abseil with the search for deadlocks, which gRPC's locks pay for with every use.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);

@@ -4,3 +4,8 @@ kvd_test(daemon_test
           recover_test.cc rights_test.cc service_manager_test.cc setup_test.cc stack_test.cc
           timeout_extender_test.cc watchdog_test.cc ../node/world.cc
   DEPS kvd::daemon kvd_memory_storage kvd_test_support)
+
+# A program of its own, because it runs on tcmalloc.
+if(NOT KVD_SANITIZE)
+  kvd_test(huge_pages_test SOURCES huge_pages_test.cc DEPS kvd_allocator)
+endif()
