@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "client/kvctl/follow.h"
 #include "client/kvctl/layout.h"
 #include "common/bytes.h"
 
@@ -97,6 +98,7 @@ void NoteIfPattern(Session& session, const client::KeyRange& range) {
 
 std::optional<Failure> WalkRange(Session& session, RangeQuery query, std::string_view title,
                                  const PageVisitor& visit) {
+  LookAround(session);
   query.options.timeout = std::min(session.TimeLeft().value_or(kPageTimeout), kPageTimeout);
   auto walk = client::PartitionWalk::Open(*session.Cluster(), query.range, query.options);
   if (!walk.ok()) return FromError(walk.error());

@@ -11,6 +11,7 @@
 
 #include "client/files/file.h"
 #include "client/kvctl/arguments.h"
+#include "client/kvctl/follow.h"
 #include "client/kvctl/render_entry.h"
 #include "client/kvctl/supervised_command.h"
 #include "client/kvctl/ttl.h"
@@ -24,7 +25,6 @@ std::variant<client::LockOptions, Failure> LockOptionsOf(const Session& session,
                                                          const CommandLine& line) {
   client::LockOptions options;
   options.holder = fmt::format("{} pid {}", session.settings().asked_by, getpid());
-  if (line.Has("wait")) options.wait = session.TimeLeft().value_or(Duration::max());
   if (const std::string* text = line.Value("ttl")) {
     const auto ttl = ParseTtl(*text);
     if (!ttl.ok()) return UsageFailure("--ttl: " + Message(ttl.status()));
@@ -78,6 +78,8 @@ Failure LockIsLost(const std::string& what, bool was_ended) {
 
 ExitCode AcquireAndRun(Session& session, const CommandLine& line, const std::string& key,
                        client::LockOptions options) {
+  LookAround(session);
+  if (line.Has("wait")) options.wait = session.TimeLeft().value_or(Duration::max());
   // Read only after the lock and its thread are gone.
   std::string lost = fmt::format("the lock {} is lost", ShowKey(key));
   options.on_lost = [&](const std::string& why) { lost = why; };

@@ -11,6 +11,7 @@
 #include "client/kvctl/arguments.h"
 #include "client/kvctl/bulk.h"
 #include "client/kvctl/encoding.h"
+#include "client/kvctl/follow.h"
 #include "client/kvctl/render_entry.h"
 
 namespace kvd::kvctl {
@@ -54,9 +55,10 @@ ExitCode PrintRange(Session& session, RangeQuery query, uint64_t limit) {
         static_cast<uint32_t>(std::min<uint64_t>(limit - keys, client::kMaxPageEntries));
     const auto page = session.Cluster()->Scan(query.range, query.options);
     if (!page.ok()) return FailScan(session, BulkFailure(session, page.error()), token);
+    keys += page->entries.size();
+    if (token.empty() && !page->next.empty() && keys < limit) LookAround(session);
     const ExitCode printed =
         PrintEntries(session, *page, query.options.want == client::Want::kKeys);
-    keys += page->entries.size();
     if (keys == 0 && page->next.empty()) NoteIfPattern(session, query.range);
     if (printed != ExitCode::kDone || page->next.empty()) return printed;
     query.options.after = token = page->next;

@@ -21,7 +21,7 @@ inline constexpr Duration kLookLimit = std::chrono::seconds(3);
 inline constexpr Duration kJobInterval = std::chrono::milliseconds(250);
 
 // What the cluster says of itself; empty if it does not. From now on the session asks any of its
-// nodes: whoever answers now may stop before the job has ended.
+// nodes: whoever answers now may stop before the command has ended.
 // REQUIRES: session.Cluster() is not null.
 client::ClusterStatus LookAround(Session& session);
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/kvctl/layout.h"
+#include "config/host_port.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -16,6 +17,22 @@ bool IsYes(std::string answer) {
     return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
   });
   return answer == "y" || answer == "yes";
+}
+
+bool IsLoopback(const std::string& address) {
+  const auto at = config::HostPort::Parse(address);
+  return at.ok() && at->is_loopback();
+}
+
+// Whether an endpoint leads to a node's own loopback port. Behind a tunnel, the loopback addresses
+// of a cluster would name other servers on this machine.
+bool IsOnThisMachine(const client::ClusterStatus& status, const client::Options& options) {
+  const auto port_of = [](const std::string& at) { return at.substr(at.rfind(':') + 1); };
+  return std::ranges::any_of(status.nodes, [&](const client::NodeStatus& node) {
+    return std::ranges::any_of(options.endpoints, [&](const std::string& endpoint) {
+      return IsLoopback(endpoint) && port_of(endpoint) == port_of(node.address);
+    });
+  });
 }
 
 }  // namespace
@@ -57,7 +74,9 @@ client::Pipeline* Session::Pipeline() {
 
 void Session::Widen(const client::ClusterStatus& status) {
   client::Options options = settings_.client;
+  const bool is_local = IsOnThisMachine(status, options);
   for (const client::NodeStatus& node : status.nodes) {
+    if (!is_local && IsLoopback(node.address)) continue;
     const bool is_new =
         std::ranges::find(options.endpoints, node.address) == options.endpoints.end();
     client::Options alone = settings_.client;

@@ -96,5 +96,14 @@ TEST_F(KvctlLockTest, TheCommandDoesNotReadTheScriptOfAShell) {
   EXPECT_EQ(shell.out, "1\n") << shell;
 }
 
+TEST(KvctlLockFailoverTest, TheLockIsReleasedAtAnotherNodeIfTheOnlyEndpointIsLost) {
+  Cluster cluster({.nodes = 3, .partitions = 16});
+  const std::string kill = "kill -9 " + std::to_string(cluster.process(1).pid());
+  const Finished locked = cluster.KvctlAt(1, {"lock", "job", "--ttl=5m", "--", "sh", "-c", kill});
+  (void)cluster.AwaitEnd(1);
+  EXPECT_EQ(locked.code, 0) << locked;
+  EXPECT_EQ(cluster.KvctlAt(2, {"exists", "job"}).code, 3);
+}
+
 }  // namespace
 }  // namespace kvd::testing

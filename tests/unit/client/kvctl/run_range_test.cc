@@ -3,7 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 
 #include "client/kvctl/line_reader.h"
@@ -84,6 +86,34 @@ TEST_F(RunRangeTest, DeletingAPrefixNeedsConsent) {
 }
 
 // The first node lists the key. The deletion fails over to a node that has a later version.
+TEST_F(RunRangeTest, AListingGoesOnAtAnotherNodeIfItsOnlyEndpointIsLost) {
+  using client::FakeKvd;
+  const auto store = FakeKvd::MakeStore();
+  FakeKvd other({.node = "n2", .nodes = {"n1", "n2"}, .store = store});
+  other.ShortenPages(1);
+  for (const char* key : {"a", "b", "c", "d"}) Out({"-e", other.address(), "put", key, "v"});
+  for (const char* command : {"keys", "export"}) {
+    std::optional<FakeKvd> first(FakeKvd::Options{.nodes = {"n1", "n2"}, .store = store});
+    first->ShortenPages(1);
+    first->SetAddress("n2", other.address());
+    endpoints_ = first->address();
+    console_.on_out = [&] { first.reset(); };
+    EXPECT_EQ(std::ranges::count(Out({command}), '\n'), 4) << command;
+    EXPECT_FALSE(first.has_value());
+  }
+}
+
+TEST_F(RunRangeTest, AListingThroughATunnelDoesNotGoOnAtALocalServer) {
+  std::optional<client::FakeKvd> tunnel(client::FakeKvd::Options{});
+  tunnel->ShortenPages(1);
+  tunnel->SetAddress("n1", node_.address());
+  endpoints_ = tunnel->address();
+  for (const char* key : {"a", "b"}) Out({"put", key, "v"});
+  console_.on_out = [&] { tunnel.reset(); };
+  EXPECT_NE(Do({"keys", "--timeout", "2s"}), ExitCode::kDone);
+  EXPECT_EQ(console_.out, "a\n");
+}
+
 TEST_F(RunRangeTest, DeletingAPrefixKeepsWhatIsWrittenAfterItWasListed) {
   const client::FakeKvd later;
   for (int i = 0; i < 10; ++i) Out({"-e", later.address(), "put", "a", "new"});
