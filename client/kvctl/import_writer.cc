@@ -42,8 +42,12 @@ void ImportWriter::AwaitAll() {
   while (!pending_.empty()) AwaitOldest();
 }
 
+// The timeout of a put begins when the pipeline has room for it. A command with a deadline
+// therefore waits here, and not in the pipeline.
 bool ImportWriter::HasRoomFor(const std::string& key) const {
-  return pending_.size() < kMaxPendingPuts && pending_bytes_ < kMaxPendingBytes &&
+  const size_t max_puts =
+      session_.settings().timeout_given ? client::PipelineOptions{}.max_underway : kMaxPendingPuts;
+  return pending_.size() < max_puts && pending_bytes_ < kMaxPendingBytes &&
          !pending_keys_.contains(key);
 }
 

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <filesystem>
 #include <map>
 #include <string>
@@ -186,6 +187,14 @@ TEST(ImportRecordTest, NothingIsGuessed) {
     EXPECT_THAT(Message(ParseImportRecord(R"({"key":"k",)" + fields + "}", 0).status()),
                 HasSubstr(why));
   }
+}
+
+TEST_F(RunTransferTest, PutsThatWaitForRoomDoNotGetTheTimeoutAgain) {
+  for (int i = 0; i < 1500; ++i) console_.in += Record(std::to_string(i), "v");
+  node_.Hang();
+  const auto started_at = std::chrono::steady_clock::now();
+  Err(ExitCode::kDegraded, {"import", "-", "--timeout", "3s", "--quiet"});
+  EXPECT_LT(std::chrono::steady_clock::now() - started_at, std::chrono::seconds(6));
 }
 
 }  // namespace
