@@ -103,6 +103,12 @@ class LocalReplica {
   // What is applied here while another node leads is at least as young as this; nullopt: unknown.
   [[nodiscard]] std::optional<Instant> applied_as_of() const { return as_of_; }
 
+  // Whether it answers stale reads as a follower. A voter that cannot tell their age does so only
+  // if the others are gone.
+  [[nodiscard]] bool ServesStaleReads(const IsAlive& is_alive) const {
+    return as_of_ || (Votes() && !HasMajority(is_alive));
+  }
+
   // When the oldest write that is not durable yet was handed out; nullopt: there is none.
   [[nodiscard]] std::optional<Instant> OldestWrite() const;
 

@@ -81,10 +81,10 @@ void RequestRouter::Route(Ticket ticket, Instant now) {
   const raft::Replica* replica = replicas_->Find(request.partition);
   if (replica != nullptr && replica->role() == raft::Role::kLeader) return Execute(ticket, now);
   if (request.is_system()) return Finish(ticket, routes_.NotOwner(request.partition));
-  const LocalReplica* follower = replicas_->Get(request.partition);
-  const auto as_of = follower != nullptr ? follower->applied_as_of() : std::nullopt;
-  if (request.is_stale_read() && as_of && request.awaited_end == 0) {
-    request.stale_by = now - *as_of;
+  if (request.is_stale_read() && request.awaited_end == 0 &&
+      routes_.ServesStaleReads(request.partition)) {
+    const auto as_of = replicas_->Get(request.partition)->applied_as_of();
+    request.stale_by = as_of ? std::optional(now - *as_of) : std::nullopt;
     return request.is_scan_part() ? LeaveToScans(ticket) : ReadHere(ticket);
   }
   if (request.is_forward() && !request.is_relay()) {

@@ -85,7 +85,7 @@ RoutingTable::Server RoutingTable::GuessServer(PartitionId partition, bool stale
     return Server(node, ShardOf(partition, peers_->ShardsOf(node)));
   };
   const LocalReplica* here = replicas_->Get(partition);
-  if (stale && here != nullptr && (here->Leads() || here->applied_as_of()))
+  if (stale && here != nullptr && (here->Leads() || ServesStaleReads(partition)))
     return on(context_.self);
   if (const auto owner = OwnerOf(partition); owner && !stale) return on(owner->node);
   const auto& ring = context_.DesiredReplicas(partition);
@@ -93,6 +93,13 @@ RoutingTable::Server RoutingTable::GuessServer(PartitionId partition, bool stale
     if (peers_->IsReachable(replica.node)) return on(replica.node);
   }
   return on(ring.front().node);
+}
+
+bool RoutingTable::ServesStaleReads(PartitionId partition) const {
+  const LocalReplica* here = replicas_->Get(partition);
+  // A node that has just started reaches nobody yet. It waits for its links instead.
+  const auto may_be_alive = [this](NodeId node) { return !peers_->IsDown(node, context_.now); };
+  return here != nullptr && here->ServesStaleReads(may_be_alive);
 }
 
 // A node that hears `owner` and is heard here; another one with every turn.

@@ -56,6 +56,9 @@ class RoutingTable {
   using Server = std::pair<NodeId, uint32_t>;
   [[nodiscard]] Server GuessServer(PartitionId partition, bool stale) const;
 
+  // Whether a follower on this node answers stale reads of the partition.
+  [[nodiscard]] bool ServesStaleReads(PartitionId partition) const;
+
   // Whether the request has waited long enough for a majority that is not reachable.
   [[nodiscard]] bool IsHopeless(const Request& request, Instant now) const;
 

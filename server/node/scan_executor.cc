@@ -59,7 +59,8 @@ std::optional<ScanExecutor::Source> ScanExecutor::Prepare(const ScanPart& asked,
   const LocalReplica* replica = replicas_->Get(partition);
   if (replica == nullptr) return std::nullopt;
   if (replica->raft().role() != raft::Role::kLeader) {
-    if (!asked.stale || !replica->applied_as_of()) return std::nullopt;
+    const auto may_be_alive = [this](NodeId node) { return !peers_->IsDown(node, context_.now); };
+    if (!asked.stale || !replica->ServesStaleReads(may_be_alive)) return std::nullopt;
     return Source{.partition = partition, .applied = router_.AppliedOf(partition)};
   }
   // A refusal names the first partition, so another one without a majority is to be asked alone.

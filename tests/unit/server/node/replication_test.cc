@@ -135,6 +135,27 @@ TEST_F(ReplicationTest, StaleReadIsAnsweredByAnyReplicaAloneAndSaysHowStaleItMay
   EXPECT_GE(*world_.AnswerTo(isolated)->stale_by, Duration(2s));
 }
 
+TEST_F(ReplicationTest, AFormerOwnerAloneAnswersAStaleReadOfUnknownAge) {
+  const Version version = world_.VersionOf(world_.Put(kN2, key_, "v"));
+  world_.Isolate(kN2);
+  world_.Pass(6s);
+  const CallId get = world_.Call(kN2, Get{.key = key_, .stale = true});
+  EXPECT_EQ(world_.InTime(get), FoundAt("v", version));
+  EXPECT_FALSE(world_.AnswerTo(get)->stale_by);
+}
+
+TEST_F(ReplicationTest, ARestartedNodeWaitsForItsPeersBeforeItAnswersAStaleRead) {
+  world_.Kill(kN3);
+  const CallId put = world_.Put(kN2, key_, "v");
+  world_.HoldNetwork();
+  world_.Restart(kN3);
+  for (const NodeId peer : {kN1, kN2}) world_.Break(kN3, peer);
+  const CallId get = world_.Call(kN3, Get{.key = key_, .stale = true});
+  for (const NodeId peer : {kN1, kN2}) world_.Link(kN3, peer);
+  world_.ReleaseNetwork();
+  EXPECT_EQ(world_.InTime(get), FoundAt("v", world_.VersionOf(put)));
+}
+
 TEST_F(ReplicationTest, StaleReadAtTheOwnerIsNotStale) {
   (void)world_.Put(kN2, key_, "v");
   const CallId get = world_.Call(kN2, Get{.key = key_, .stale = true});

@@ -191,6 +191,15 @@ TEST_F(ScanTest, AStaleScanNeedsNoOwner) {
   EXPECT_EQ(world_.now(), killed);
 }
 
+TEST_F(ScanTest, AStaleScanNeedsNoMajority) {
+  const PartitionId owned = world_.PartitionOfKey(world_.KeyOf(kN1));
+  const Keys keys = List({.partition = owned});
+  ASSERT_FALSE(keys.empty());
+  world_.Isolate(kN1);
+  world_.Pass(6s);
+  EXPECT_EQ(List({.stale = true, .partition = owned}), keys);
+}
+
 TEST_F(ScanTest, FourScansRunAndTheOthersWaitUntilTheirDeadline) {
   world_.HoldApplier(kN2);
   std::vector<CallId> calls;
