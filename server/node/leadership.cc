@@ -26,9 +26,10 @@ bool Leadership::IsSettling(Instant now) const {
   for (uint32_t p = 0; p < topology.partitions(); ++p) {
     if (!context_.shard.Holds(PartitionId{p})) continue;
     const raft::Replica* replica = replicas_->Find(PartitionId{p});
-    const auto owner = replica != nullptr ? replica->leader() : std::nullopt;
+    if (replica == nullptr) continue;
+    const auto owner = replica->leader();
     const NodeId preferred = topology.ring[p].front().node;
-    if (!owner || owner->node == preferred) continue;
+    if (owner && owner->node == preferred) continue;
     if (preferred == context_.self ? IsFit(now) : peers_->MayLead(preferred)) return true;
   }
   return false;

@@ -56,7 +56,7 @@ class Leadership {
   // handed back more often, and to nodes that were not there yet.
   void OnFounded(Instant now);
 
-  // Whether some partition is still led by another node than the ring prefers, since the cluster
+  // Whether some partition is not led yet by the node that the ring prefers, since the cluster
   // was just founded.
   [[nodiscard]] bool IsSettling(Instant now) const;
 

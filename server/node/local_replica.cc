@@ -1,6 +1,7 @@
 #include "server/node/local_replica.h"
 
 #include <algorithm>
+#include <chrono>
 
 #include "server/node/group_members.h"
 
@@ -101,10 +102,14 @@ raft::ReplicaEffects LocalReplica::TakeEffects(Instant now, GroupCounts& counts)
   return wanted;
 }
 
-bool LocalReplica::NoteLeader() {
+bool LocalReplica::NoteLeader(Instant now) {
   const auto leader = raft_.leader();
   const bool serving = raft_.IsServing();
   if (leader == leader_ && serving == serving_) return false;
+  if (leader_) {
+    last_leader_ = leader_->node;
+    last_leader_until_ = now;
+  }
   leader_ = leader;
   serving_ = serving;
   if (!Leads()) proposals_.Forget();
@@ -146,6 +151,14 @@ bool LocalReplica::Votes() const {
 bool LocalReplica::IsLeaderless(const IsAlive& is_alive) const {
   const auto leader = raft_.leader();
   return !leader || (leader->node != raft_.self().node && !is_alive(leader->node));
+}
+
+bool LocalReplica::IsChangingHands(const IsAlive& is_alive, Instant now) const {
+  constexpr Duration kHandover = std::chrono::milliseconds(250);
+  if (raft_.leader()) return false;
+  const NodeId last = leader_ ? leader_->node : last_leader_;  // The loss may not be noted yet.
+  const bool is_recent = leader_ || now < last_leader_until_ + kHandover;
+  return is_recent && (last == raft_.self().node || is_alive(last)) && HasMajority(is_alive);
 }
 
 bool LocalReplica::HasMajority(const IsAlive& is_alive) const {

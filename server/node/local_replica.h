@@ -81,7 +81,7 @@ class LocalReplica {
 
   // Whether another replica leads than at the last call, or none does, or this one now serves or
   // ceased to.
-  [[nodiscard]] bool NoteLeader();
+  [[nodiscard]] bool NoteLeader(Instant now);
 
   // The configuration that was committed last, if another one is committed since the last call.
   [[nodiscard]] std::optional<raft::Configuration> TakeReplaced();
@@ -121,6 +121,10 @@ class LocalReplica {
   // Whether the group has no leader, or one that is not alive.
   [[nodiscard]] bool IsLeaderless(const IsAlive& is_alive) const;
 
+  // Whether the group has no leader only since a moment ago, and the last one is alive. A handover
+  // looks like this, and requests wait for its end.
+  [[nodiscard]] bool IsChangingHands(const IsAlive& is_alive, Instant now) const;
+
   // Whether the nodes for which `is_alive` holds, with this one, could elect a leader, as far as
   // this replica knows.
   [[nodiscard]] bool HasMajority(const IsAlive& is_alive) const;
@@ -158,6 +162,8 @@ class LocalReplica {
   std::optional<Instant> as_of_;                       // Of what is applied.
   std::optional<std::pair<Index, Instant>> as_of_at_;  // Once this much is applied.
   std::optional<raft::ReplicaDescriptor> leader_;
+  NodeId last_leader_;  // Before `leader_`.
+  Instant last_leader_until_ = Instant::min();
   bool serving_ = false;
   bool busy_ = true;  // It leads, and not everybody may have heard everything.
   Instant heard_at_;  // Its leader.

@@ -236,7 +236,7 @@ void Replicas::CollectOne(Slot& slot, Effects& effects,
   for (const raft::ConfirmedRead& read : wanted.reads) happened.reads.emplace_back(partition, read);
   happened.lost_reads.insert(happened.lost_reads.end(), wanted.lost_reads.begin(),
                              wanted.lost_reads.end());
-  if (replica.NoteLeader()) {
+  if (replica.NoteLeader(now_)) {
     led_.OnLeaderChanged(replica);
     happened.leader_changed.push_back(partition);
   }

@@ -157,6 +157,11 @@ bool RoutingTable::IsLeaderless(PartitionId partition) const {
   return !owner || !FindRelay(owner->node, 0);
 }
 
+bool RoutingTable::IsUnserved(PartitionId partition, Instant now) const {
+  const auto is_alive = [this](NodeId node) { return peers_->IsReachable(node); };
+  return IsLeaderless(partition) && !replicas_->Get(partition)->IsChangingHands(is_alive, now);
+}
+
 Refusal RoutingTable::NotOwner(PartitionId partition) const {
   Refusal refusal{
       .reason = Reason::kNotOwner,

@@ -65,6 +65,9 @@ class RoutingTable {
   // Whether a replica of the partition is here, and requests cannot get to its owner.
   [[nodiscard]] bool IsLeaderless(PartitionId partition) const;
 
+  // Likewise, and the reason is not a handover that has just begun.
+  [[nodiscard]] bool IsUnserved(PartitionId partition, Instant now) const;
+
   // Why a request for the partition is refused: this node does not own it, and names the owner; or
   // it has no owner, and names the nodes that are missing.
   [[nodiscard]] Refusal NotOwner(PartitionId partition) const;

@@ -140,7 +140,7 @@ ClusterView Node::ViewCluster(Instant now) const {
   CountReplicas(context_, routes_, view.nodes);
   CountReplicasHere(context_, *replicas_, view);
   for (uint32_t p = 0; p < topology->partitions(); ++p) {
-    view.leaderless += routes_.IsLeaderless(PartitionId{p}) ? 1 : 0;
+    view.leaderless += routes_.IsUnserved(PartitionId{p}, now) ? 1 : 0;
   }
   view.weakened = heartbeats_.FindWeakened();
   return view;

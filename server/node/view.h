@@ -48,10 +48,10 @@ struct ClusterView {
   uint32_t desired_replication = 0;  // that the cluster file asks for.
   topology::NodeCard self;
   std::vector<NodeView> nodes;  // In order of id once founded, of name before.
-  uint32_t leaderless = 0;      // Partitions with a replica here that have no owner right now.
-  std::string waiting_for;      // Empty when founded.
-  std::string halted = {};      // Why the system group does not do what is due; empty: it does.
-  bool settling = false;        // Just founded: partitions still move to their preferred owners.
+  uint32_t leaderless = 0;  // Partitions with a replica here and no owner, except in a handover.
+  std::string waiting_for;  // Empty when founded.
+  std::string halted = {};  // Why the system group does not do what is due; empty: it does.
+  bool settling = false;    // Just founded: partitions still move to their preferred owners.
 
   bool joining = false;   // A member whose replicas have not all been made yet.
   uint32_t replicas = 0;  // Of partitions that are here.

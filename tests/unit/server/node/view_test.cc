@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <numeric>
 
 #include "tests/unit/server/node/world.h"
@@ -136,6 +137,20 @@ TEST_F(FoundedViewTest, PartitionsWithoutOwnerAreCounted) {
   world_.Kill(kN3);
   world_.Pass(3s);
   EXPECT_EQ(View().leaderless, 16U);
+}
+
+TEST_F(FoundedViewTest, AHandoverCountsAsUnservedOnlyIfItDragsOn) {
+  world_.HoldLog(kN2);
+  world_.HoldLog(kN3);
+  world_.SetDiskFull(kN2, true);
+  const auto lacks_an_owner = [this] {
+    return std::ranges::any_of(world_.at(kN1).ViewRing(world_.now())->partitions,
+                               &PartitionView::leaderless);
+  };
+  (void)world_.PassUntil(lacks_an_owner, 200ms);
+  EXPECT_EQ(View().leaderless, 0U);
+  world_.Pass(300ms);
+  EXPECT_GT(View().leaderless, 0U);
 }
 
 TEST_F(FoundedViewTest, ANodeHasItsReplicasWhateverBecameOfTheOthers) {
