@@ -15,6 +15,7 @@ PURE = ("server/ring", "server/raft", "server/heartbeat", "server/partition", "s
 LIVES_IN_TIME = ("common/machine", "server/runtime", "server/rpc", "server/observability",
                  "server/daemon", "client")
 EVERYWHERE = ("common", "config", "server", "client")
+COMPAT = "common/compat.h"  # Names the libraries whose versions differ.
 
 
 class Wall(NamedTuple):
@@ -31,6 +32,8 @@ class Wall(NamedTuple):
 WALLS = (
     Wall("gRPC and protobuf", r"(grpc|grpcpp|google/protobuf)/.*|.*\.pb\.h",
          r"\b(grpc|google::protobuf)::", only_in=("server/rpc", "client")),
+    Wall("the libraries of compat.h", re.escape(COMPAT), None,
+         only_in=("server/rpc", "server/storage/rocks", "client")),
     Wall("RocksDB", r"rocksdb/.*", r"\brocksdb::", only_in=("server/storage/rocks",)),
     Wall("OpenSSL", r"openssl/.*", r"\b(SSL|X509|EVP_PKEY)_\w+\(",
          only_in=("server/security", "client")),
@@ -45,7 +48,8 @@ WALLS = (
     Wall("a thread", r"thread|future|stop_token|pthread\.h",
          r"\bstd::(jthread|thread|async|future|promise|packaged_task|this_thread)\b"
          r"|\bthread_local\b|\bpthread_\w+",
-         only_in=LIVES_IN_TIME + ("server/storage/segments", "server/storage/rocks")),
+         only_in=LIVES_IN_TIME + ("server/security", "server/storage/segments",
+                                  "server/storage/rocks")),
     Wall("a lock or an atomic",
          r"mutex|shared_mutex|condition_variable|atomic|semaphore|latch|barrier"
          r"|absl/synchronization/.*",
@@ -70,6 +74,8 @@ WALLS = (
 def check(sources: dict[str, str]) -> list[Finding]:
     findings = []
     for path, text in sources.items():
+        if path == COMPAT:
+            continue
         code = code_only(text)
         listed = includes(text)
         for wall in (w for w in WALLS if w.keeps_out(path)):
@@ -79,7 +85,7 @@ def check(sources: dict[str, str]) -> list[Finding]:
 
 def _breaches(wall: Wall, path: str, code: str, listed) -> list[Finding]:
     where = "not in a pure room" if wall.not_in == PURE else "only in " + ", ".join(wall.only_in)
-    found = {}
+    found: dict[int, str] = {}
     for include in listed:
         if wall.includes and re.fullmatch(wall.includes, include.target):
             found.setdefault(include.line, f"<{include.target}>")

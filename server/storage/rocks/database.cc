@@ -11,6 +11,7 @@
 #include <map>
 #include <utility>
 
+#include "common/compat.h"
 #include "server/storage/files.h"
 #include "server/storage/first_error.h"
 #include "server/storage/rocks/owned_files.h"
@@ -141,7 +142,8 @@ rocksdb::Options SafeOptions(bool must_exist) {
   options.wal_compression = rocksdb::kNoCompression;
   // The default mode silently drops everything after the first damaged batch.
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
-  options.avoid_flush_during_shutdown = false;
+  // The destructor flushes. RocksDB's own last flush waits for merges, for ever if they lack room.
+  options.avoid_flush_during_shutdown = true;
   // Statistics of RocksDB's own, which nobody here reads, would cost it a timer thread.
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
@@ -161,12 +163,12 @@ StatusOr<std::unique_ptr<Database>> Database::Open(rocksdb::Options options,
   options.sst_file_manager->SetCompactionBufferSize(kBeyondAnyDisk);
   // What is in the folder counts too, as soon as it is found: this is on the safe side.
   if (room) options.sst_file_manager->SetMaxAllowedSpaceUsage(kBeyondAnyDisk + *room);
-  rocksdb::DB* db = nullptr;
-  const rocksdb::Status opened = rocksdb::DB::Open(options, path, &db);
+  std::unique_ptr<rocksdb::DB> db;
+  const rocksdb::Status opened = compat::OpenRocksDb(options, path, db);
   if (opened.ok()) {
-    return std::unique_ptr<Database>(
-        new Database(path, std::move(first_error), std::move(event_counters),
-                     options.sst_file_manager, std::unique_ptr<rocksdb::DB>(db)));
+    return std::unique_ptr<Database>(new Database(path, std::move(first_error),
+                                                  std::move(event_counters),
+                                                  options.sst_file_manager, std::move(db)));
   }
   if (opened.IsInvalidArgument() && !options.create_if_missing) {
     return MakeStatus(StatusCode::kDataLoss,

@@ -24,6 +24,10 @@
 namespace kvd::storage {
 namespace {
 
+// The newest that RocksDB 7.8 reads. With its own default a later RocksDB would write files that a
+// kvd on Debian 12 cannot open.
+constexpr uint32_t kTableFormat = 5;
+
 constexpr double kFilterBitsPerKey = 10;
 constexpr double kMemtableFilterShare = 0.02;
 
@@ -344,7 +348,10 @@ rocksdb::Options StoreOptions(const RocksStoreOptions& options) {
   // Most lookups miss the memtable. A filter spares them the search.
   rocks.memtable_whole_key_filtering = true;
   rocks.memtable_prefix_bloom_size_ratio = kMemtableFilterShare;
+  rocks.level_compaction_dynamic_level_bytes = false;  // The default differs between versions.
   rocksdb::BlockBasedTableOptions table;
+  table.format_version = kTableFormat;
+  table.checksum = rocksdb::kXXH3;
   table.block_cache = rocksdb::NewLRUCache(options.block_cache_bytes);
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kFilterBitsPerKey));
   rocks.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));

@@ -7,6 +7,7 @@
 
 #include <filesystem>
 #include <string>
+#include <vector>
 
 #include "server/storage/files.h"
 #include "tests/unit/server/storage/ids.h"
@@ -45,6 +46,20 @@ TEST(RocksStoreTest, AFullBufferFlushesByItselfAsAConsistentCut) {
   const Index applied = crashed->Applied(kPartition, Store::Tier::kLatest).value()->index;
   EXPECT_GE(applied, flushed->index);
   EXPECT_EQ(crashed->Scan(kPartition, 1, "", 100'000).value().size(), applied);
+}
+
+// tests/systems/moves.py opens the files with other versions of RocksDB.
+TEST(RocksStoreTest, TablesHaveTheFormatThatDebian12Reads) {
+  const TempDir dir;
+  ASSERT_TRUE(OpenRocksStore(dir / "data", {.on_fatal = {}}).value()->Write(BatchAt(1, 10)).ok());
+  std::vector<std::string> formats;
+  for (const std::string& name : NamesIn(dir / "data")) {
+    if (!name.ends_with(".sst")) continue;
+    // A table ends with 4 bytes of its format, the lowest first, and 8 of a magic number.
+    const std::string table = ReadFile(dir / ("data/" + name)).value();
+    formats.push_back(table.substr(table.size() - 12, 4));
+  }
+  EXPECT_THAT(formats, ::testing::ElementsAre(std::string("\5\0\0\0", 4)));
 }
 
 TEST(RocksStoreTest, ADamagedTableIsAnErrorAndNeverAnAbsence) {

@@ -1,0 +1,193 @@
+// Everything that differs between the versions of gRPC, protobuf, abseil and RocksDB that kvd is
+// built with. No other source asks for the version of a library. A room links only the libraries
+// whose functions it calls.
+//
+// Threading: thread-safe.
+#pragma once
+
+#include <google/protobuf/arena.h>
+#include <google/protobuf/stubs/common.h>
+#include <grpc/grpc.h>
+#include <grpc/grpc_security.h>
+#include <grpc/support/log.h>
+#include <grpcpp/security/server_credentials.h>
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/base/config.h"
+#include "absl/strings/escaping.h"
+#include "common/check.h"
+#include "common/log.h"
+
+#if __has_include(<grpcpp/version_info.h>)  // Without it gRPC is older than all versions below.
+#include <grpcpp/version_info.h>
+#endif
+#define KVD_GRPC_LOGS_BY_ABSEIL (GRPC_CPP_VERSION_MINOR >= 65)
+#define KVD_PROTOBUF_LOGS_BY_ABSEIL (GOOGLE_PROTOBUF_VERSION >= 4022000)
+
+#if KVD_GRPC_LOGS_BY_ABSEIL || KVD_PROTOBUF_LOGS_BY_ABSEIL
+#include "absl/log/globals.h"
+#include "absl/log/initialize.h"
+#include "absl/log/log_sink_registry.h"
+#endif
+#if !KVD_PROTOBUF_LOGS_BY_ABSEIL
+#include <google/protobuf/stubs/logging.h>
+#endif
+
+namespace kvd::compat {
+
+// The bytes that hexadecimal digits stand for.
+// REQUIRES: an even number of digits, and nothing else.
+inline std::string HexToBytes(const std::string& hex) {
+#if ABSL_LTS_RELEASE_VERSION >= 20240722
+  std::string bytes;
+  const bool is_hex = absl::HexStringToBytes(hex, &bytes);
+  KVD_CHECK(is_hex, "hexadecimal digits");
+  return bytes;
+#else
+  return absl::HexStringToBytes(hex);
+#endif
+}
+
+// An empty message that `arena` owns, with all its fields.
+template <typename Message>
+Message* NewMessage(google::protobuf::Arena& arena) {
+#if GOOGLE_PROTOBUF_VERSION >= 5026000
+  return google::protobuf::Arena::Create<Message>(&arena);
+#else
+  return google::protobuf::Arena::CreateMessage<Message>(&arena);
+#endif
+}
+
+// rocksdb::DB::Open(). A template, because the client is built without RocksDB's headers.
+template <typename Db, typename Options>
+auto OpenRocksDb(const Options& options, const std::string& path, std::unique_ptr<Db>& db) {
+  if constexpr (requires { Db::Open(options, path, &db); }) {
+    return Db::Open(options, path, &db);
+  } else {
+    Db* opened = nullptr;
+    auto status = Db::Open(options, path, &opened);
+    db.reset(opened);
+    return status;
+  }
+}
+
+// Credentials of gRPC's C interface, for its C++ interface. Owns them.
+class CoreServerCredentials final : public grpc::ServerCredentials {
+#if GRPC_CPP_VERSION_MINOR >= 63
+ public:
+  explicit CoreServerCredentials(grpc_server_credentials* core) : ServerCredentials(core) {}
+#else
+ public:
+  explicit CoreServerCredentials(grpc_server_credentials* core) : core_(core) {}
+  ~CoreServerCredentials() override {
+    grpc_server_credentials_release(core_);
+  }
+
+  void SetAuthMetadataProcessor(const std::shared_ptr<grpc::AuthMetadataProcessor>&) override {
+    KVD_CHECK(false, "callers are known by their certificates only");
+  }
+
+ private:
+  int AddPortToServer(const std::string& address, grpc_server* server) override {
+    return grpc_server_add_http2_port(server, address.c_str(), core_);
+  }
+
+  grpc_server_credentials* const core_;
+#endif
+};
+
+// Has the effect of GRPC_VERBOSITY=DEBUG after gRPC has read its environment.
+inline void EnableGrpcDebugLog() {
+#if KVD_GRPC_LOGS_BY_ABSEIL
+  absl::SetMinLogLevel(absl::LogSeverityAtLeast::kInfo);
+  absl::SetVLogLevel("*grpc*/*", 2);
+#else
+  gpr_set_log_verbosity(GPR_LOG_SEVERITY_DEBUG);
+#endif
+}
+
+// One line that gRPC or protobuf would print to stderr.
+struct LibraryLine {
+  bool is_of_protobuf = false;
+  bool is_fatal = false;
+  LogLevel level = LogLevel::kError;
+  std::string_view file;
+  int line = 0;
+  std::string text;
+};
+
+using LibraryLineHandler = void (*)(const LibraryLine&);
+
+namespace internal {
+
+inline std::atomic<LibraryLineHandler> library_line_handler = nullptr;
+
+#if KVD_GRPC_LOGS_BY_ABSEIL || KVD_PROTOBUF_LOGS_BY_ABSEIL
+class AbseilSink final : public absl::LogSink {
+ public:
+  AbseilSink() {
+    absl::InitializeLog();
+    absl::SetStderrThreshold(absl::LogSeverityAtLeast::kInfinity);
+    absl::AddLogSink(this);
+  }
+
+  void Send(const absl::LogEntry& entry) override {
+    using enum absl::LogSeverity;
+    const std::string_view file(entry.source_filename().data(), entry.source_filename().size());
+    library_line_handler.load()({.is_of_protobuf = file.find("google/protobuf/") != file.npos,
+                                 .is_fatal = entry.log_severity() == kFatal,
+                                 .level = entry.log_severity() >= kError     ? LogLevel::kError
+                                          : entry.log_severity() == kWarning ? LogLevel::kWarn
+                                                                             : LogLevel::kInfo,
+                                 .file = file,
+                                 .line = entry.source_line(),
+                                 .text = std::string(entry.text_message())});
+  }
+};
+#endif
+
+#if !KVD_PROTOBUF_LOGS_BY_ABSEIL
+inline void OnProtobufLine(google::protobuf::LogLevel level, const char* file, int line,
+                           const std::string& text) {
+  library_line_handler.load()({.is_of_protobuf = true,
+                               .is_fatal = level == google::protobuf::LOGLEVEL_FATAL,
+                               .file = file,
+                               .line = line,
+                               .text = text});
+}
+#endif
+
+#if !KVD_GRPC_LOGS_BY_ABSEIL
+inline void OnGrpcLine(gpr_log_func_args* args) {
+  library_line_handler.load()({.level = args->severity == GPR_LOG_SEVERITY_ERROR ? LogLevel::kError
+                                        : args->severity == GPR_LOG_SEVERITY_INFO
+                                            ? LogLevel::kInfo
+                                            : LogLevel::kDebug,
+                               .file = args->file,
+                               .line = args->line,
+                               .text = args->message});
+}
+#endif
+
+}  // namespace internal
+
+// From now on the lines of gRPC and protobuf go to `handler` instead of stderr, on any thread.
+inline void ForwardLibraryLogs(LibraryLineHandler handler) {
+  if (internal::library_line_handler.exchange(handler) != nullptr) return;
+#if KVD_GRPC_LOGS_BY_ABSEIL || KVD_PROTOBUF_LOGS_BY_ABSEIL
+  static auto* const kSink = new internal::AbseilSink;  // Threads log until the process ends.
+  (void)kSink;
+#endif
+#if !KVD_PROTOBUF_LOGS_BY_ABSEIL
+  google::protobuf::SetLogHandler(internal::OnProtobufLine);
+#endif
+#if !KVD_GRPC_LOGS_BY_ABSEIL
+  gpr_set_log_function(internal::OnGrpcLine);
+#endif
+}
+
+}  // namespace kvd::compat
