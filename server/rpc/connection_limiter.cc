@@ -24,7 +24,6 @@
 #include "server/rpc/file_room.h"
 #include "server/runtime/steady_clock.h"
 #include "server/runtime/thread_name.h"
-#include "server/security/handshakes.h"
 
 namespace kvd::rpc {
 namespace {
@@ -35,9 +34,6 @@ constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 constexpr Duration kRecheckEvery = std::chrono::milliseconds(10);
 
 constexpr unsigned kUnacknowledgedMs = 10000;
-
-// Of the connection that this thread hands over at the moment.
-thread_local security::OnHandshakeFailed on_handshake_failed;
 
 ino_t InodeOf(int fd) {
   struct stat info {};
@@ -124,7 +120,6 @@ ConnectionLimiter::ConnectionLimiter(Options options)
       max_connections_(options.max_connections),
       stop_(eventfd(0, EFD_CLOEXEC)) {
   KVD_CHECK(stop_ >= 0, "an event can be made");
-  security::FollowHandshakes([] { return on_handshake_failed; });
 }
 
 ConnectionLimiter::~ConnectionLimiter() {
@@ -133,13 +128,14 @@ ConnectionLimiter::~ConnectionLimiter() {
 }
 
 Status ConnectionLimiter::Open(const std::string& listen, grpc::ServerBuilder& builder,
-                               const std::shared_ptr<grpc::ServerCredentials>& credentials) {
+                               const PortCredentials& credentials) {
   KVD_ASSIGN_OR_RETURN(const config::HostPort at, config::HostPort::Parse(listen));
   listeners_ = ListenOn(at);
   if (listeners_.empty()) return MakeStatus(StatusCode::kUnavailable, "cannot listen on " + listen);
   port_ = PortOf(listeners_.front());
   using Type = grpc::ServerBuilder::experimental_type::ExternalConnectionType;
-  acceptor_ = builder.experimental().AddExternalConnectionAcceptor(Type::FROM_FD, credentials);
+  acceptor_ = builder.experimental().AddExternalConnectionAcceptor(Type::FROM_FD, credentials.grpc);
+  handover_ = credentials.handover;
   return OkStatus();
 }
 
@@ -214,15 +210,17 @@ void ConnectionLimiter::Admit(int listener, int fd, const std::string& from) {
     close(fd);
     return LogRejected(from);
   }
-  connections_.push_back({fd, InodeOf(fd), from});
+  const ino_t inode = InodeOf(fd);
+  connections_.push_back({fd, inode, from});
   grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters given;
   given.listener_fd = listener;
   given.fd = fd;
-  on_handshake_failed = [refusals = refusals_, port = kind_, from](const std::string& why) {
+  const auto give = [&] { acceptor_->HandleNewConnection(&given); };
+  if (handover_ == nullptr) return give();
+  const auto on_failed = [refusals = refusals_, port = kind_, from](const std::string& why) {
     refusals->TellStranger(port, from, "handshake failed: " + why);
   };
-  acceptor_->HandleNewConnection(&given);  // Begins the handshake.
-  on_handshake_failed = nullptr;
+  handover_->Pass(on_failed, give, [&] { return InodeOf(fd) != inode; });
 }
 
 void ConnectionLimiter::LogRejected(const std::string& from) const {

@@ -16,7 +16,6 @@
 // are called by one thread, in this order; the rest by any thread.
 #pragma once
 
-#include <grpcpp/security/server_credentials.h>
 #include <grpcpp/server_builder.h>
 #include <sys/types.h>
 
@@ -29,6 +28,7 @@
 
 #include "common/clock.h"
 #include "common/status.h"
+#include "server/rpc/credentials.h"
 #include "server/rpc/refusals.h"
 
 namespace kvd::rpc {
@@ -49,7 +49,7 @@ class ConnectionLimiter {
   // Listens on host:port, port 0 for a free one, for the server that `builder` makes. UNAVAILABLE
   // if that is not possible on any address of the host.
   [[nodiscard]] Status Open(const std::string& listen, grpc::ServerBuilder& builder,
-                            const std::shared_ptr<grpc::ServerCredentials>& credentials);
+                            const PortCredentials& credentials);
 
   // Begins to accept connections. After the server started.
   void Start();
@@ -96,6 +96,7 @@ class ConnectionLimiter {
   int stop_ = -1;  // An event: readable when the thread is to end.
   int port_ = 0;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;
+  Handover* handover_ = nullptr;  // Null without TLS.
   std::thread thread_;
 
   // The thread's; the owner's when it has ended.

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "common/compat.h"
 #include "server/observability/metrics_page.h"
 #include "server/security/identity.h"
 
@@ -46,38 +47,18 @@ class IsThatNode final : public grpc::experimental::ExternalCertificateVerifier 
   const std::string uri_prefix_;
 };
 
-// gRPC's C++ interface has no credentials that ask for the certificate at each handshake, only its
-// C interface does.
-class AskingCredentials final : public grpc::ServerCredentials {
- public:
-  AskingCredentials(grpc_ssl_client_certificate_request_type request,
-                    grpc_ssl_server_certificate_config_callback ask, void* of)
-      : credentials_(grpc_ssl_server_credentials_create_with_options(
-            grpc_ssl_server_credentials_create_options_using_config_fetcher(request, ask, of))) {}
-  ~AskingCredentials() override { grpc_server_credentials_release(credentials_); }
-
-  void SetAuthMetadataProcessor(const std::shared_ptr<grpc::AuthMetadataProcessor>&) override {
-    KVD_CHECK(false, "who calls is known by certificate only");
-  }
-
- private:
-  int AddPortToServer(const std::string& address, grpc_server* server) override {
-    return grpc_server_add_http2_port(server, address.c_str(), credentials_);
-  }
-
-  grpc_server_credentials* const credentials_;
-};
-
 }  // namespace
 
 bool Proof::IsOf(const std::string& node) const {
   return !nodes || std::ranges::find(*nodes, node) != nodes->end();
 }
 
-// What gRPC asks at each handshake at one port.
+// What gRPC asks at one port, right before it makes the TLS connection of a handshake.
 class Credentials::Port {
  public:
   explicit Port(const Credentials& owner) : owner_(owner) {}
+
+  [[nodiscard]] Handover& handover() { return handover_; }
 
   static grpc_ssl_certificate_config_reload_status Ask(
       void* port, grpc_ssl_server_certificate_config** config) {
@@ -86,6 +67,7 @@ class Credentials::Port {
 
  private:
   grpc_ssl_certificate_config_reload_status Give(grpc_ssl_server_certificate_config** config) {
+    security::FollowNextHandshake(handover_.Take());
     auto current = owner_.current();
     {
       absl::MutexLock lock(&mu_);
@@ -98,6 +80,7 @@ class Credentials::Port {
   }
 
   const Credentials& owner_;
+  Handover handover_;
   absl::Mutex mu_;
   std::shared_ptr<const Certificates> given_ ABSL_GUARDED_BY(mu_);
 };
@@ -123,21 +106,26 @@ std::shared_ptr<const Certificates> Credentials::current() const {
   return certificates_;
 }
 
-std::shared_ptr<grpc::ServerCredentials> Credentials::ForClients() {
+PortCredentials Credentials::ForClients() {
   return ForPort(asks_clients_);
 }
 
-std::shared_ptr<grpc::ServerCredentials> Credentials::ForNodes() {
+PortCredentials Credentials::ForNodes() {
   return ForPort(/*asks=*/true);
 }
 
-std::shared_ptr<grpc::ServerCredentials> Credentials::ForPort(bool asks) {
-  if (!tls_) return grpc::InsecureServerCredentials();
+PortCredentials Credentials::ForPort(bool asks) {
+  if (!tls_) return {.grpc = grpc::InsecureServerCredentials()};
+  security::EnableFollowingHandshakes();
   ports_.push_back(std::make_unique<Port>(*this));
-  return std::make_shared<AskingCredentials>(
+  // Only gRPC's C interface has credentials that ask for the certificate at each handshake.
+  auto* options = grpc_ssl_server_credentials_create_options_using_config_fetcher(
       asks ? GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY
            : GRPC_SSL_DONT_REQUEST_CLIENT_CERTIFICATE,
       &Port::Ask, ports_.back().get());
+  return {.grpc = std::make_shared<compat::CoreServerCredentials>(
+              grpc_ssl_server_credentials_create_with_options(options)),
+          .handover = &ports_.back()->handover()};
 }
 
 std::shared_ptr<grpc::ChannelCredentials> Credentials::ToNode(const std::string& name) const {

@@ -20,6 +20,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "common/refusal.h"
+#include "server/rpc/handover.h"
 #include "server/security/certificates.h"
 
 namespace kvd::observability {
@@ -34,6 +35,12 @@ struct Proof {
 
   [[nodiscard]] bool IsOf(const std::string& node) const;
   [[nodiscard]] bool IsOfSome() const { return !nodes || !nodes->empty(); }
+};
+
+// How one port is secured.
+struct PortCredentials {
+  std::shared_ptr<grpc::ServerCredentials> grpc;
+  Handover* handover = nullptr;  // Null without TLS.
 };
 
 class Credentials {
@@ -54,8 +61,8 @@ class Credentials {
   void Renew(security::Certificates certificates) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Of the two ports. REQUIRES: this object outlives their servers.
-  [[nodiscard]] std::shared_ptr<grpc::ServerCredentials> ForClients();
-  [[nodiscard]] std::shared_ptr<grpc::ServerCredentials> ForNodes();
+  [[nodiscard]] PortCredentials ForClients();
+  [[nodiscard]] PortCredentials ForNodes();
 
   // To connect to the node `name`, or to any node of the cluster if it is empty: whoever is there
   // and has no certificate that says so is not spoken to. The host it is dialled at does not
@@ -79,7 +86,7 @@ class Credentials {
 
   [[nodiscard]] std::shared_ptr<const security::Certificates> current() const
       ABSL_LOCKS_EXCLUDED(mu_);
-  [[nodiscard]] std::shared_ptr<grpc::ServerCredentials> ForPort(bool asks);
+  [[nodiscard]] PortCredentials ForPort(bool asks);
 
   const bool tls_;
   const bool asks_clients_;

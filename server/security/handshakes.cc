@@ -16,8 +16,9 @@ namespace kvd::security {
 namespace {
 
 // Set once, before the first connection.
-OnHandshakeFailed (*ask_whose)() = nullptr;
 int index_of_listener = -1;
+
+thread_local OnHandshakeFailed next_listener;
 
 // gRPC closes a connection without a word if the client did not agree to HTTP/2 in the handshake.
 // The client's last message of the handshake comes after that was settled.
@@ -54,23 +55,26 @@ std::optional<std::string> WhyOver(const SSL* connection, bool is_ours, int type
 // With every message of the connection: to take the callback away from within would be a fault.
 // gRPC has the one that hears of the handshake's steps.
 void OnMessage(int is_ours, int /*version*/, int type, const void* data, size_t size,
-               SSL* connection, void* listener) {
-  auto& on_failed = *static_cast<OnHandshakeFailed*>(listener);
-  if (!on_failed || size < 2) return;
+               SSL* connection, void* /*unused*/) {
+  auto* listener = static_cast<OnHandshakeFailed*>(SSL_get_ex_data(connection, index_of_listener));
+  if (listener == nullptr || !*listener || size < 2) return;
+  OnHandshakeFailed& on_failed = *listener;
   const std::span message(static_cast<const uint8_t*>(data), size);
   const auto why = WhyOver(connection, is_ours != 0, type, message);
   if (why) on_failed(*why);
   if (why || SSL_is_init_finished(connection) != 0) on_failed = nullptr;
 }
 
-void OnNew(void* connection, void* /*value*/, CRYPTO_EX_DATA* data, int index, long /*unused*/,
+// Connections inherit the callback. From OpenSSL 3.2 on, one that is being made cannot be given it.
+void OnNewContext(void* context, void* /*value*/, CRYPTO_EX_DATA* /*data*/, int /*index*/,
+                  long /*unused*/, void* /*unused*/) {
+  SSL_CTX_set_msg_callback(static_cast<SSL_CTX*>(context), &OnMessage);
+}
+
+void OnNew(void* /*connection*/, void* /*value*/, CRYPTO_EX_DATA* data, int index, long /*unused*/,
            void* /*unused*/) {
-  OnHandshakeFailed on_failed = ask_whose();
-  if (!on_failed) return;
-  auto* kept = new OnHandshakeFailed(std::move(on_failed));
-  CRYPTO_set_ex_data(data, index, kept);
-  SSL_set_msg_callback(static_cast<SSL*>(connection), &OnMessage);
-  SSL_set_msg_callback_arg(static_cast<SSL*>(connection), kept);
+  if (!next_listener) return;
+  CRYPTO_set_ex_data(data, index, new OnHandshakeFailed(std::exchange(next_listener, nullptr)));
 }
 
 void OnFree(void* /*connection*/, void* value, CRYPTO_EX_DATA* /*data*/, int /*index*/,
@@ -80,11 +84,17 @@ void OnFree(void* /*connection*/, void* value, CRYPTO_EX_DATA* /*data*/, int /*i
 
 }  // namespace
 
-void FollowHandshakes(OnHandshakeFailed (*whose)()) {
-  if (index_of_listener >= 0) return;
-  ask_whose = whose;
-  index_of_listener = SSL_get_ex_new_index(0, nullptr, &OnNew, nullptr, &OnFree);
-  KVD_CHECK(index_of_listener >= 0, "OpenSSL has room for a value of ours");
+void EnableFollowingHandshakes() {
+  static const bool kIsEnabled = [] {
+    index_of_listener = SSL_get_ex_new_index(0, nullptr, &OnNew, nullptr, &OnFree);
+    return index_of_listener >= 0 &&
+           SSL_CTX_get_ex_new_index(0, nullptr, &OnNewContext, nullptr, nullptr) >= 0;
+  }();
+  KVD_CHECK(kIsEnabled, "OpenSSL has room for values of ours");
+}
+
+void FollowNextHandshake(OnHandshakeFailed on_failed) {
+  next_listener = std::move(on_failed);
 }
 
 }  // namespace kvd::security

@@ -1,8 +1,7 @@
 // Finds out why TLS handshakes fail, which gRPC does not report. OpenSSL calls a function for every
-// connection that is made in the process, and another one for every message of its handshake.
+// context and every connection that is made in the process, and another one for every message.
 //
-// Threading: FollowHandshakes() is called by the thread that assembles the process; the functions
-// that it is given are called on any thread.
+// Threading: thread-safe. The functions that are given are called on any thread.
 #pragma once
 
 #include <functional>
@@ -12,9 +11,11 @@ namespace kvd::security {
 
 using OnHandshakeFailed = std::function<void(const std::string& why)>;
 
-// From now on `whose` is asked about every connection, on the thread that makes it: who is to hear
-// if the handshake fails at this end, the server's. An empty function: nobody. Repeating is a
-// no-op.
-void FollowHandshakes(OnHandshakeFailed (*whose)());
+// Connections can be followed if their context is made after this call. Repeating is a no-op.
+void EnableFollowingHandshakes();
+
+// `on_failed` hears if the handshake of the next connection that this thread makes fails at this
+// end, the server's. An empty function: nobody.
+void FollowNextHandshake(OnHandshakeFailed on_failed);
 
 }  // namespace kvd::security

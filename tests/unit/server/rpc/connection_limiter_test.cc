@@ -52,7 +52,7 @@ class ConnectionLimiterTest : public ::testing::Test {
     getrlimit(RLIMIT_NOFILE, &before_);
     grpc::ServerBuilder builder;
     builder.RegisterCallbackGenericService(&service_);
-    EXPECT_TRUE(limiter_.Open("127.0.0.1:0", builder, grpc::InsecureServerCredentials()).ok());
+    EXPECT_TRUE(limiter_.Open("127.0.0.1:0", builder, {grpc::InsecureServerCredentials()}).ok());
     server_ = builder.BuildAndStart();
     limiter_.Start();
   }

@@ -24,7 +24,6 @@ using ::testing::IsEmpty;
 using Context = std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)>;
 using Connection = std::unique_ptr<SSL, decltype(&SSL_free)>;
 
-bool is_server = false;  // Whose connection is made next.
 std::vector<std::string> told;
 
 // As gRPC's server does: it takes HTTP/2, and goes on if the client offers something else.
@@ -40,11 +39,9 @@ int ChooseHttp2(SSL*, const unsigned char** chosen, unsigned char* size, const u
 
 class HandshakesTest : public ::testing::TestWithParam<int> {
  protected:
+  static void SetUpTestSuite() { EnableFollowingHandshakes(); }
+
   HandshakesTest() {
-    FollowHandshakes([]() -> OnHandshakeFailed {
-      if (!is_server) return nullptr;
-      return [](const std::string& why) { told.push_back(why); };
-    });
     told.clear();
     authority_.Issue("node", "n1", "DNS:localhost");
     SSL_CTX_use_certificate_chain_file(server_.get(), authority_.certificate("n1").c_str());
@@ -55,9 +52,8 @@ class HandshakesTest : public ::testing::TestWithParam<int> {
 
   // `offered`: names of protocols, each after its length. Whether both ends finish.
   bool Shake(std::string_view offered) {
-    is_server = true;
+    FollowNextHandshake([](const std::string& why) { told.push_back(why); });
     const Connection server(SSL_new(server_.get()), SSL_free);
-    is_server = false;
     const Connection client(SSL_new(client_.get()), SSL_free);
     SSL_set_accept_state(server.get());
     SSL_set_connect_state(client.get());
