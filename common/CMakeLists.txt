@@ -4,3 +4,6 @@ kvd_room(common
   PRIVATE fmt::fmt PkgConfig::XXHASH)
 
 add_subdirectory(machine)
+if(KVD_PROGRAMS)
+  add_subdirectory(version)
+endif()

@@ -12,7 +12,7 @@ kvd_room(client/kvctl
           render_jobs.cc render_plan.cc render_ring.cc render_status.cc render_top.cc run.cc
           session.cc settings.cc supervised_command.cc supervisor.cc ttl.cc watch.cc
   DEPS kvd::backup kvd::client kvd::common kvd::config kvd::files kvd::load
-  PRIVATE fmt::fmt nlohmann_json::nlohmann_json PkgConfig::EDIT)
+  PRIVATE kvd::version fmt::fmt nlohmann_json::nlohmann_json PkgConfig::EDIT)
 
 add_executable(kvctl main.cc)
 include(link.cmake)

@@ -5,8 +5,8 @@ kvd_room(server/daemon
           service_manager.cc setup.cc stack.cc survivor.cc timeout_extender.cc watchdog.cc
   DEPS kvd::common kvd::config kvd::machine kvd::node kvd::observability kvd::partition kvd::rpc kvd::runtime
        kvd::rocks kvd::security kvd::storage kvd::topology
-  PRIVATE kvd::raft kvd::segments absl::failure_signal_handler absl::stacktrace absl::symbolize
-          CLI11::CLI11 fmt::fmt)
+  PRIVATE kvd::raft kvd::segments kvd::version absl::failure_signal_handler absl::stacktrace
+          absl::symbolize CLI11::CLI11 fmt::fmt)
 
 # What one thread allots another frees, in every put: glibc's allocator takes locks for it. The
 # sanitizers bring their own.

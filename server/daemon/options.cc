@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/version/commit.h"
 #include "config/choices.h"
 #include "config/host_port.h"
 
@@ -81,7 +82,7 @@ constexpr std::array<Setting, 8> kSettings = {{
 
 void Describe(CLI::App& app, Texts& texts) {
   app.footer(std::string(kFooter));
-  app.set_version_flag("-V,--version", std::string("kvd " KVD_VERSION));
+  app.set_version_flag("-V,--version", "kvd " + version::VersionAndCommit());
   for (const Setting& each : kSettings) {
     app.add_option(each.flags, (texts.*each.text).text, each.help)->option_text(each.placeholder);
   }

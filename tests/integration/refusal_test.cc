@@ -327,7 +327,9 @@ TEST(CommandLineTest, AMissingFileIsNamed) {
 
 TEST(CommandLineTest, HelpVersionAndChecksEndWithZero) {
   EXPECT_EQ(RunKvd({"--help"}).code, 0);
-  EXPECT_THAT(RunKvd({"--version"}).out, StartsWith("kvd 0."));
+  EXPECT_THAT(RunKvd({"--version"}).out,
+              ::testing::MatchesRegex("kvd " KVD_VERSION
+                                      R"( \(commit ([0-9a-f]{7,}(-dirty)?|unknown)\).)"));
   const Cluster cluster({.start = false});
   const Finished check = RunKvd({"--config", cluster.file().string(), "--check-config"});
   EXPECT_EQ(check.code, 0) << check;

@@ -21,7 +21,7 @@ LAYERS = (
     {"server/daemon"},
 )
 # Of the client's rooms, each beside what all of them may use.
-CLIENT_MAY_USE = {"common", "common/machine", "config", "client"}
+CLIENT_MAY_USE = {"common", "common/machine", "common/version", "config", "client"}
 CLIENT_ROOMS = {"client/kvctl": {"client/backup", "client/files", "client/load"},
                 "client/backup": {"client/files"}}
 
@@ -51,7 +51,7 @@ def parse_rooms(text: str) -> dict[str, Room]:
 def room_of(path: str, rooms) -> str | None:
     """The innermost room that holds the file."""
     holders = [room for room in rooms if path.startswith(room + "/")]
-    return max(holders, key=len, default=None)
+    return max(holders, key=len) if holders else None
 
 
 def _layer(room: str) -> int | None:

@@ -12,6 +12,7 @@
 #include <fstream>
 
 #include "../raw_server.h"
+#include "common/version/commit.h"
 #include "run_world.h"
 
 namespace kvd::kvctl {
@@ -318,7 +319,8 @@ TEST_F(RunTest, PingAndVersionNameTheServer) {
   EXPECT_EQ(Do({"ping", "n2"}), ExitCode::kDone);
   EXPECT_EQ(Do({"ping", "n9"}), ExitCode::kNotFound);
   EXPECT_EQ(Do({"version", "--server"}), ExitCode::kDone);
-  EXPECT_EQ(console_.out, "kvctl 0.1.0\nkvd   0.1.0 (n1 at " + node_.address() + ")\n");
+  EXPECT_EQ(console_.out, "kvctl " + version::VersionAndCommit() + "\nkvd   0.1.0 (n1 at " +
+                              node_.address() + ")\n");
   EXPECT_EQ(Do({"--version"}), ExitCode::kDone);
 }
 

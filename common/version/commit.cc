@@ -1,0 +1,15 @@
+#include "common/version/commit.h"
+
+#include "common/version/generated.h"
+
+namespace kvd::version {
+
+std::string_view Commit() {
+  return KVD_COMMIT;
+}
+
+std::string VersionAndCommit() {
+  return KVD_VERSION " (commit " KVD_COMMIT ")";
+}
+
+}  // namespace kvd::version
