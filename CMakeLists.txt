@@ -1,5 +1,9 @@
 cmake_minimum_required(VERSION 3.25)
-project(kvd VERSION 0.1.0 DESCRIPTION "A distributed key-value store" LANGUAGES C CXX)
+project(kvd VERSION 0.2.0 DESCRIPTION "A distributed key-value store" LANGUAGES C CXX)
+
+if(NOT CMAKE_SYSTEM_NAME STREQUAL Linux)
+  message(FATAL_ERROR "kvd needs Linux, and this is ${CMAKE_SYSTEM_NAME}")
+endif()
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -12,18 +16,20 @@ endif()
 # Embedded in another project (FetchContent, add_subdirectory), kvd is kvd::client and nothing else.
 option(KVD_PROGRAMS "Build kvd, kvctl and tests, not only the C++ client" ${PROJECT_IS_TOP_LEVEL})
 option(KVD_TESTS "Build the tests, benchmarks and the simulator" ON)
+option(KVD_WERROR "Treat warnings as errors" OFF)
 option(KVD_FUZZ "Build the fuzz targets (clang only)" OFF)
 set(KVD_SANITIZE "" CACHE STRING "Sanitizers for every target, as for -fsanitize=")
 
 if(PROJECT_IS_TOP_LEVEL)  # Otherwise the tools are the other project's choice.
   find_program(CCACHE ccache)
-  find_program(LLD ld.lld)
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX -fuse-ld=lld KVD_HAS_LLD)
 endif()
 if(CCACHE)
   set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE})
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
 endif()
-if(LLD)
+if(KVD_HAS_LLD)
   add_link_options(-fuse-ld=lld)
 endif()
 if(KVD_SANITIZE)
@@ -35,8 +41,11 @@ if(KVD_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)  # The rooms must report coverage, not only the targets.
 endif()
 
-find_package(Threads REQUIRED)   # Before gRPC, whose targets name Threads::Threads.
-find_package(Protobuf REQUIRED)  # Module mode: Debian packages no config file.
+find_package(Threads REQUIRED)  # Before gRPC, whose targets name Threads::Threads.
+find_package(Protobuf CONFIG QUIET)
+if(NOT Protobuf_FOUND)  # Debian packages no config file.
+  find_package(Protobuf MODULE REQUIRED)
+endif()
 foreach(package gRPC absl fmt)
   find_package(${package} CONFIG REQUIRED)
 endforeach()
@@ -47,6 +56,9 @@ if(KVD_PROGRAMS)
   foreach(package RocksDB CLI11 yaml-cpp prometheus-cpp nlohmann_json)
     find_package(${package} CONFIG REQUIRED)
   endforeach()
+  if(NOT TARGET yaml-cpp::yaml-cpp)  # Before 0.8.
+    add_library(yaml-cpp::yaml-cpp ALIAS yaml-cpp)
+  endif()
   pkg_check_modules(EDIT REQUIRED IMPORTED_TARGET libedit)
   pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 endif()
@@ -54,10 +66,16 @@ endif()
 # What every target of ours is compiled with.
 add_library(kvd_options INTERFACE)
 target_include_directories(kvd_options INTERFACE ${PROJECT_SOURCE_DIR})
+target_include_directories(kvd_options SYSTEM INTERFACE  # For common/compat.h.
+  $<TARGET_PROPERTY:gRPC::grpc++,INTERFACE_INCLUDE_DIRECTORIES>)
 if(KVD_PROGRAMS)
   target_compile_options(kvd_options INTERFACE
-    -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wno-sign-conversion -Werror
+    -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wno-sign-conversion $<$<BOOL:${KVD_WERROR}>:-Werror>
     $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
+  # It deprecates the only way to lock a mutex that Debian's abseil has.
+  if(absl_VERSION VERSION_GREATER_EQUAL 20250814)
+    target_compile_options(kvd_options INTERFACE -Wno-deprecated-declarations)
+  endif()
 else()
   add_compile_options(-w)  # Users of the client have compilers, and a -Werror, that we do not know.
 endif()

@@ -1,4 +1,5 @@
 #include "client/pipeline_stream.h"
+#include "common/compat.h"
 
 #include <grpcpp/channel.h>
 
@@ -103,7 +104,7 @@ void PipelineStream::Started(bool ok) {
 void PipelineStream::ReadNext() {
   google::protobuf::Arena& arena = call_->arenas.at(call_->reads++ % 2);
   arena.Reset();
-  call_->response = google::protobuf::Arena::CreateMessage<v1::PipelineResponse>(&arena);
+  call_->response = compat::NewMessage<v1::PipelineResponse>(arena);
   call_->stream->Read(call_->response, &read_);
 }
 

@@ -1,8 +1,8 @@
-# kvd_proto(<target> <import root> <files relative to it>...): messages and services as one library.
-# CMake's own protobuf_generate fails for import roots outside the source folder.
+# kvd_proto(<target> <file>...): messages and services as one library.
 set(KVD_GENERATED ${PROJECT_BINARY_DIR}/proto)
 file(MAKE_DIRECTORY ${KVD_GENERATED})
-function(kvd_proto target root)
+function(kvd_proto target)
+  set(root ${CMAKE_CURRENT_SOURCE_DIR})
   add_library(${target} STATIC)
   foreach(file IN LISTS ARGN)
     string(REGEX REPLACE "\\.proto$" "" stem ${file})
@@ -24,13 +24,12 @@ endfunction()
 set(public google/rpc/status.proto google/rpc/error_details.proto
   kvd/v1/kv.proto kvd/v1/cluster.proto kvd/v1/admin.proto)
 if(NOT KVD_PROGRAMS)
-  kvd_proto(kvd_proto ${CMAKE_CURRENT_SOURCE_DIR} ${public})
+  kvd_proto(kvd_proto ${public})
   return()
 endif()
-kvd_proto(kvd_proto ${CMAKE_CURRENT_SOURCE_DIR} ${public} kvd/peer/v1/peer.proto)
+kvd_proto(kvd_proto ${public} kvd/peer/v1/peer.proto)
 
-# Compiled in so that reflection can describe the health service gRPC has built in.
-kvd_proto(kvd_health_proto /usr/share/grpc-proto grpc/health/v1/health.proto)
+kvd_proto(kvd_health_proto grpc/health/v1/health.proto)
 
 # For clients in other languages, which generate theirs.
 include(GNUInstallDirs)

@@ -3,8 +3,8 @@ version: v2
 
 lint:
   use: [STANDARD, COMMENT_RPC]
-  # Google's files, as they are.
-  ignore: [google]
+  # Interfaces that Google and gRPC have defined.
+  ignore: [google, grpc]
   except:
     # "kvd.v1.KV": the names are on the wire and in every client, and say enough.
     - SERVICE_SUFFIX

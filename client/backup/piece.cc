@@ -7,6 +7,7 @@
 
 #include "absl/strings/escaping.h"
 #include "common/check.h"
+#include "common/compat.h"
 
 namespace kvd::backup {
 namespace {
@@ -31,7 +32,7 @@ std::string DigestToHex(const Digest& digest) {
 std::optional<Digest> DigestFromHex(const std::string& hex) {
   if (hex.size() != 2 * kDigestBytes) return std::nullopt;
   if (hex.find_first_not_of("0123456789abcdef") != std::string::npos) return std::nullopt;
-  return absl::HexStringToBytes(hex);
+  return compat::HexToBytes(hex);
 }
 
 std::string Compress(std::string_view content) {

@@ -1,7 +1,6 @@
 #include "client/kvctl/commands_shell.h"
 
 #include <fmt/format.h>
-#include <grpc/support/log.h>
 
 #include <algorithm>
 #include <csignal>
@@ -13,6 +12,7 @@
 #include "client/kvctl/grouped_puts.h"
 #include "client/kvctl/interrupt.h"
 #include "client/kvctl/line_reader.h"
+#include "common/compat.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -86,7 +86,7 @@ class Interpreter {
     if (words.front() == "exit" || words.front() == "quit") return false;
     // gRPC looked at its environment when the first command used it.
     if (std::ranges::find(words, "--debug") != words.end()) {
-      gpr_set_log_verbosity(GPR_LOG_SEVERITY_DEBUG);
+      compat::EnableGrpcDebugLog();
     }
     code_ = world_.run(Joined(options_, words), nullptr);
     return true;

@@ -5,31 +5,58 @@
 # OpenSSL and zstd above all, which get the system's security fixes.
 #
 # It is all or nothing: a program with a static and a shared copy of protobuf or abseil has their
-# globals twice. If an archive is missing, everything is shared. With sanitizers, too: they replace
-# functions of shared libraries.
-set(KVD_PARTS_OF_GRPC "^(absl_.*|address_sorting|cares|gpr|grpc|grpc\\+\\+|protobuf|re2|upb)$")
+# globals twice. If a trial link fails, everything is shared. With sanitizers, too: they replace
+# functions of shared libraries. The program's property KVD_ARCHIVES lists the archives built in.
+set(KVD_PARTS_OF_GRPC "^(absl_.*|address_sorting|cares|gpr|grpc|grpc\\+\\+|protobuf|re2|upb.*|utf8_.*)$")
 
-function(kvd_link program room)
-  pkg_check_modules(GRPC_CPP QUIET grpc++ protobuf)
-  set(archives "")
-  set(missing "")
+# Sets `archives` to gRPC's static libraries and `shared` to the others that it needs. `archives` is
+# empty if a program does not link with them.
+function(kvd_find_static_grpc)
+  set(archives "" PARENT_SCOPE)
+  set(found "")
+  set(others "")
+  # gRPC does not name the parts of abseil that RE2 needs.
+  pkg_check_modules(GRPC_CPP QUIET grpc++ protobuf re2)
+  list(REMOVE_DUPLICATES GRPC_CPP_STATIC_LIBRARIES)
+  get_target_property(folder gRPC::grpc++ LOCATION)
+  cmake_path(GET folder PARENT_PATH folder)
   foreach(name IN LISTS GRPC_CPP_STATIC_LIBRARIES)
     if(NOT name MATCHES "${KVD_PARTS_OF_GRPC}")
-      list(APPEND shared ${name})
+      list(APPEND others ${name})
       continue()
     endif()
     unset(archive)
-    find_library(archive lib${name}.a HINTS ${GRPC_CPP_STATIC_LIBRARY_DIRS} NO_CACHE)
-    if(archive)
-      list(APPEND archives ${archive})
-    else()
-      list(APPEND missing lib${name}.a)
+    # Only beside the shared library: an archive from elsewhere is of another version.
+    find_library(archive lib${name}.a PATHS ${folder} NO_DEFAULT_PATH NO_CACHE)
+    if(NOT archive)
+      return()
     endif()
+    list(APPEND found ${archive})
   endforeach()
-  if(KVD_SANITIZE OR missing OR NOT archives)
-    if(NOT KVD_SANITIZE)
-      message(STATUS "${program} is linked with the shared gRPC; missing: ${missing}")
-    endif()
+
+  set(trial [[
+    #include <google/protobuf/any.pb.h>
+    #include <grpcpp/create_channel.h>
+    int main() {
+      return !grpc::CreateChannel(google::protobuf::Any().DebugString(), grpc::SslCredentials({}));
+    }]])
+  try_compile(links SOURCE_FROM_VAR trial.cc trial NO_CACHE
+    CMAKE_FLAGS "-DINCLUDE_DIRECTORIES=${GRPC_CPP_INCLUDE_DIRS}"
+    LINK_LIBRARIES -Wl,--start-group ${found} -Wl,--end-group ${others})
+  if(links)
+    set(archives ${found} PARENT_SCOPE)
+    set(shared ${others} PARENT_SCOPE)
+  endif()
+endfunction()
+
+function(kvd_link program room)
+  set(archives "")
+  if(NOT KVD_SANITIZE)
+    kvd_find_static_grpc()
+  endif()
+  set_target_properties(${program} PROPERTIES KVD_ARCHIVES "${archives}")
+  if(NOT archives)
+    message(STATUS "${program} is linked with the shared gRPC")
     target_link_libraries(${program} PRIVATE ${room} kvd_options)
     return()
   endif()
@@ -57,7 +84,6 @@ function(kvd_link program room)
       list(APPEND shared ${library})
     endif()
   endwhile()
-  list(REMOVE_DUPLICATES archives)
   list(REMOVE_DUPLICATES shared)
   list(TRANSFORM rooms REPLACE "(.+)" "$<TARGET_FILE:\\1>" OUTPUT_VARIABLE files)
   add_dependencies(${program} ${rooms})

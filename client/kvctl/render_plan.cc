@@ -1,6 +1,7 @@
 #include "client/kvctl/render_plan.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>

@@ -1,6 +1,7 @@
 #include "client/kvctl/render_ring.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>

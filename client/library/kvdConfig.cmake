@@ -1,7 +1,10 @@
 # What find_package(kvd) reads: the target kvd::client, and the libraries that it needs.
 include(CMakeFindDependencyMacro)
-find_dependency(Threads)   # Before gRPC, whose targets name Threads::Threads.
-find_dependency(Protobuf)  # Module mode: Debian packages no config file.
+find_dependency(Threads)  # Before gRPC, whose targets name Threads::Threads.
+find_package(Protobuf CONFIG QUIET)
+if(NOT Protobuf_FOUND)  # Debian packages no config file.
+  find_dependency(Protobuf MODULE)
+endif()
 find_dependency(OpenSSL)
 find_dependency(absl CONFIG)
 find_dependency(fmt CONFIG)

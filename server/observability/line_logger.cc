@@ -43,7 +43,7 @@ std::string Pair(const LogField& field, StoredKeys keys) {
 std::string OneLine(std::string_view message) {
   std::string text;
   for (const char c : message) {
-    const bool is_control = (c >= 0 && c < ' ') || c == '\x7f';
+    const bool is_control = static_cast<unsigned char>(c) < ' ' || c == '\x7f';
     text += is_control ? fmt::format("\\x{:02x}", c) : std::string(1, c);
   }
   return text;

@@ -79,14 +79,14 @@ google::rpc::Status ToProto(const Refusal& refusal) {
   info.set_reason(std::string(ReasonName(refusal.reason)));
   info.set_domain(kDomain);
   for (const auto& [key, value] : refusal.metadata) (*info.mutable_metadata())[key] = value;
-  status.add_details()->PackFrom(info);
+  (void)status.add_details()->PackFrom(info);
   if (refusal.retry_after) {
     const auto seconds = std::chrono::floor<std::chrono::seconds>(*refusal.retry_after);
     google::rpc::RetryInfo retry;
     retry.mutable_retry_delay()->set_seconds(seconds.count());
     retry.mutable_retry_delay()->set_nanos(
         static_cast<int32_t>((*refusal.retry_after - seconds).count()));
-    status.add_details()->PackFrom(retry);
+    (void)status.add_details()->PackFrom(retry);
   }
   return status;
 }

@@ -1,8 +1,5 @@
 #include "server/rpc/library_log.h"
 
-#include <google/protobuf/stubs/logging.h>
-#include <grpc/support/log.h>
-
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -11,6 +8,7 @@
 #include <vector>
 
 #include "common/check.h"
+#include "common/compat.h"
 
 namespace kvd::rpc {
 namespace {
@@ -31,33 +29,28 @@ void Write(LogLevel level, std::string message, std::vector<LogField> fields) {
   logger->Write({level, "rpc", std::move(message), std::move(fields)});
 }
 
-void OnProtobuf(google::protobuf::LogLevel level, const char* /*file*/, int /*line*/,
-                const std::string& message) {
+void OnProtobuf(const compat::LibraryLine& line) {
   const auto now = steady_clock::now().time_since_epoch().count();
   auto until = silent_until.load();
   const auto next = now + steady_clock::duration(std::chrono::seconds(1)).count();
-  const bool fatal = level == google::protobuf::LOGLEVEL_FATAL;
-  if (!fatal && (now < until || !silent_until.compare_exchange_strong(until, next))) {
+  if (!line.is_fatal && (now < until || !silent_until.compare_exchange_strong(until, next))) {
     ++left_out;
     return;
   }
-  Write(fatal ? LogLevel::kError : LogLevel::kWarn, "protobuf: " + message,
+  Write(line.is_fatal ? LogLevel::kError : LogLevel::kWarn, "protobuf: " + line.text,
         {{"left_out", left_out.exchange(0)}});
 }
 
-void OnGrpc(gpr_log_func_args* args) {
-  const auto level = args->severity == GPR_LOG_SEVERITY_ERROR  ? LogLevel::kError
-                     : args->severity == GPR_LOG_SEVERITY_INFO ? LogLevel::kInfo
-                                                               : LogLevel::kDebug;
-  Write(level, std::string("grpc: ") + args->message, {{"file", args->file}, {"line", args->line}});
+void OnLine(const compat::LibraryLine& line) {
+  if (line.is_of_protobuf) return OnProtobuf(line);
+  Write(line.level, "grpc: " + line.text, {{"file", std::string(line.file)}, {"line", line.line}});
 }
 
 }  // namespace
 
 LibraryLog::LibraryLog(Logger& logger) {
   KVD_CHECK(destination.exchange(&logger) == nullptr, "a second log for the libraries");
-  google::protobuf::SetLogHandler(OnProtobuf);
-  gpr_set_log_function(OnGrpc);
+  compat::ForwardLibraryLogs(OnLine);
 }
 
 LibraryLog::~LibraryLog() {

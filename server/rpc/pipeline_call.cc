@@ -8,6 +8,7 @@
 #include <utility>
 #include <variant>
 
+#include "common/compat.h"
 #include "server/rpc/convert.h"
 #include "server/runtime/effect_lock.h"
 
@@ -103,7 +104,7 @@ std::optional<Refusal> PipelineCall::WhyNotTake(Request& request) {
 
 void PipelineCall::OnRead(bool ok) {
   google::protobuf::Arena arena;
-  Request& request = *google::protobuf::Arena::CreateMessage<Request>(&arena);
+  Request& request = *compat::NewMessage<Request>(arena);
   const auto refusal = ok ? WhyNotTake(request) : std::nullopt;
   if (refusal) pipelines_.calls.metrics().CountRefused(std::nullopt, refusal->reason);
   bool take = false;

@@ -1,4 +1,5 @@
 #include "server/rpc/pipeline_flow.h"
+#include "common/compat.h"
 
 #include <utility>
 
@@ -60,8 +61,7 @@ void PipelineFlow::Add(absl::FunctionRef<void(::kvd::v1::PipelineResponse::Answe
   if (waiting_.empty() || waiting_.back().bytes >= kMessageBytes) {
     Message& next = waiting_.emplace_back();
     next.arena = std::make_unique<google::protobuf::Arena>();
-    next.response =
-        google::protobuf::Arena::CreateMessage<::kvd::v1::PipelineResponse>(next.arena.get());
+    next.response = compat::NewMessage<::kvd::v1::PipelineResponse>(*next.arena);
   }
   auto& answer = *waiting_.back().response->add_answers();
   fill(answer);

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <memory>
 
+#include "common/compat.h"
 #include "kvd/peer/v1/peer.pb.h"
 
 namespace kvd::rpc {
@@ -19,7 +20,7 @@ class WireFrame {
   // An empty one in the place of the last, of which nothing may be used any more.
   [[nodiscard]] ::kvd::peer::v1::Frame& Renew() {
     arena_.Reset();
-    frame_ = google::protobuf::Arena::CreateMessage<::kvd::peer::v1::Frame>(&arena_);
+    frame_ = compat::NewMessage<::kvd::peer::v1::Frame>(arena_);
     return *frame_;
   }
 

@@ -145,8 +145,22 @@ TEST(GarbageTest, PortsFedWithGarbageGoOnServing) {
   for (int node = 1; node <= 3; ++node) EXPECT_EQ(cluster.Stop(node), 0);
 }
 
-// Twenty thousand answers that one connection asked for, and let nobody send, held 700 MB.
-TEST(GarbageTest, WhoHasTooManyCallsUnderwayIsHungUpOn) {
+// How many calls the frames of a node end with RST_STREAM.
+int CountResets(std::string_view frames) {
+  constexpr size_t kHeaderBytes = 9;
+  int resets = 0;
+  while (frames.size() >= kHeaderBytes) {
+    size_t length = 0;
+    for (const char byte : frames.substr(0, 3)) length = length * 256 + static_cast<uint8_t>(byte);
+    if (frames[3] == 3) ++resets;
+    frames.remove_prefix(std::min(frames.size(), kHeaderBytes + length));
+  }
+  return resets;
+}
+
+// Twenty thousand answers that one connection asked for, and let nobody send, held 700 MB. An old
+// gRPC hangs up, a current one refuses each call beyond the 1024 that the node allows.
+TEST(GarbageTest, TooManyCallsOnOneConnectionAreRefused) {
   const Cluster cluster({.nodes = 1});
   const std::string no_window("\0\x04\0\0\0\0", 6);  // Of each call: nothing may be sent.
   const std::string greeting = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + Frame(4, 0, 0, no_window);
@@ -158,11 +172,18 @@ TEST(GarbageTest, WhoHasTooManyCallsUnderwayIsHungUpOn) {
   ASSERT_GE(fd, 0);
   ASSERT_GT(send(fd, greeting.data(), greeting.size(), MSG_NOSIGNAL), 0);
   std::string chunk(1U << 16U, '\0');
-  ASSERT_GT(recv(fd, chunk.data(), chunk.size(), 0), 0);      // They have been said.
+  std::string frames;
+  const auto receive = [&] {
+    const ssize_t size = recv(fd, chunk.data(), chunk.size(), 0);
+    if (size > 0) frames.append(chunk, 0, static_cast<size_t>(size));
+    return size > 0;
+  };
+  ASSERT_TRUE(receive());                                     // They have been said.
   (void)!send(fd, calls.data(), calls.size(), MSG_NOSIGNAL);  // It may hang up before the end.
   pollfd heard{.fd = fd, .events = POLLIN, .revents = 0};
-  EXPECT_TRUE(Eventually(
-      [&] { return poll(&heard, 1, 100) > 0 && recv(fd, chunk.data(), chunk.size(), 0) <= 0; }));
+  EXPECT_TRUE(Eventually([&] {
+    return poll(&heard, 1, 100) > 0 && (!receive() || CountResets(frames) >= 2000 - 1024);
+  }));
   close(fd);
   EXPECT_TRUE(cluster.ClientOf(1).Put("key", "value").ok());
 }

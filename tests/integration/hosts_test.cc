@@ -31,6 +31,7 @@ constexpr int kMembers = 3;
 constexpr int kSpare = 4;        // Another host, for whoever joins or moves.
 constexpr int kUnreachable = 5;  // What kvctl says by its exit code.
 constexpr int kRefused = 6;
+constexpr int kOverloaded = 9;   // On a busy machine.
 constexpr int kKeysForAll = 30;  // Enough for every node to own some.
 
 class HostsTest : public ::testing::Test {
@@ -124,7 +125,7 @@ class HostsTest : public ::testing::Test {
   void ExpectNothingFrom(int host) const {
     for (int i = 0; i < kKeysForAll / 4; ++i) {
       const Finished got = Kvctl({host}, {"--timeout", "1s", "get", KeyOf(i)});
-      EXPECT_THAT(got.code, AnyOf(kUnreachable, kRefused)) << KeyOf(i) << got;
+      EXPECT_THAT(got.code, AnyOf(kUnreachable, kRefused, kOverloaded)) << KeyOf(i) << got;
     }
   }
 

@@ -12,20 +12,20 @@ import sys
 import tempfile
 import unittest
 import uuid
+from pathlib import Path
 
 import grpc
 
-SYSTEM_PROTOS = "/usr/share/grpc-proto"
-OURS = ("google/rpc/status.proto", "google/rpc/error_details.proto",
-        "kvd/v1/kv.proto", "kvd/v1/cluster.proto", "kvd/v1/admin.proto")
-THEIRS = ("grpc/health/v1/health.proto", "grpc/reflection/v1alpha/reflection.proto")
+PROTOS = ("google/rpc/status.proto", "google/rpc/error_details.proto",
+          "grpc/health/v1/health.proto", "kvd/v1/kv.proto", "kvd/v1/cluster.proto",
+          "kvd/v1/admin.proto", "reflection.proto")
 LARGEST_VALUE = 1 << 20
 
 
 def generate(protoc: str, proto: str, folder: str) -> None:
     """Compiles the messages and makes them importable."""
-    subprocess.run([protoc, "-I", proto, f"--python_out={folder}", *OURS], check=True)
-    subprocess.run([protoc, "-I", SYSTEM_PROTOS, f"--python_out={folder}", *THEIRS], check=True)
+    subprocess.run([protoc, "-I", proto, "-I", Path(__file__).parent, f"--python_out={folder}",
+                    *PROTOS], check=True)
     sys.path.insert(0, folder)
     # google.rpc lives beside google.protobuf, which is installed elsewhere.
     import google
@@ -39,7 +39,7 @@ class Node:
 
     def __init__(self, endpoint: str):
         from grpc.health.v1 import health_pb2
-        from grpc.reflection.v1alpha import reflection_pb2
+        import reflection_pb2
         from kvd.v1 import admin_pb2, cluster_pb2, kv_pb2
         self.channel = grpc.insecure_channel(endpoint)
         call = self._unary
@@ -56,8 +56,8 @@ class Node:
                            health_pb2.HealthCheckResponse)
         self.reflect = self.channel.stream_stream(
             "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
-            request_serializer=reflection_pb2.ServerReflectionRequest.SerializeToString,
-            response_deserializer=reflection_pb2.ServerReflectionResponse.FromString)
+            request_serializer=reflection_pb2.Request.SerializeToString,
+            response_deserializer=reflection_pb2.Response.FromString)
 
     def _unary(self, method, request, response):
         stub = self.channel.unary_unary(method, request_serializer=request.SerializeToString,
@@ -192,16 +192,16 @@ class PythonClientTest(unittest.TestCase):
         self.assertEqual(caught.exception.code(), grpc.StatusCode.UNIMPLEMENTED)
 
     def test_reflection_lists_and_describes_the_services(self):
-        from grpc.reflection.v1alpha import reflection_pb2
-        ask = reflection_pb2.ServerReflectionRequest
+        import reflection_pb2
+        ask = reflection_pb2.Request
         names = ("kvd.v1.KV", "kvd.v1.Cluster", "grpc.health.v1.Health")
         requests = [ask(list_services="")] + [ask(file_containing_symbol=n) for n in names]
         answers = list(self.first.reflect(iter(requests), timeout=30))
-        listed = {service.name for service in answers[0].list_services_response.service}
+        listed = {service.name for service in answers[0].listed.services}
         self.assertLessEqual(set(names), listed)
         self.assertNotIn("kvd.peer.v1.Peer", listed)
         for name, answer in zip(names, answers[1:]):
-            self.assertTrue(answer.file_descriptor_response.file_descriptor_proto, name)
+            self.assertTrue(answer.files.descriptors, name)
 
 
 def main():

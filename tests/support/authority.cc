@@ -29,11 +29,16 @@ void Authority::Issue(const std::string& role, const std::string& name,
   Run(fmt::format("{}\nissue {} {} {}", issue_, role, name, hosts));
 }
 
+// Before 3.4 OpenSSL takes no dates, and from then on no negative days.
 void Authority::Expire(const std::string& name) const {
-  Run(
-      fmt::format("openssl x509 -in {0}.pem -x509toreq -signkey {0}.key -copy_extensions copyall "
-                  "-out {0}.csr; openssl x509 -req -in {0}.csr -CA ca.pem -CAkey ca.key "
-                  "-copy_extensions copyall -days -1 -out {0}.pem",
+  Run(fmt::format(R"(
+    openssl x509 -in {0}.pem -x509toreq -signkey {0}.key -copy_extensions copyall -out {0}.csr
+    sign() {{
+      openssl x509 -req -in {0}.csr -CA ca.pem -CAkey ca.key -copy_extensions copyall \
+        -out {0}.pem "$@"
+    }}
+    yesterday=$(date -u -d yesterday +%Y%m%d%H%M%SZ)
+    sign -not_before "$yesterday" -not_after "$yesterday" || sign -days -1)",
                   name));
 }
 

@@ -1,6 +1,7 @@
 #include "tests/bench/versus/backup.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <array>

@@ -4,7 +4,6 @@
 // What must hold: no crash in the library, nor in what kvctl makes of it; text for people is UTF-8
 // and moves no cursor; JSON is JSON.
 
-#include <google/protobuf/stubs/logging.h>
 #include <grpcpp/support/status.h>
 
 #include <algorithm>
@@ -32,6 +31,7 @@
 #include "client/translate.h"
 #include "common/bytes.h"
 #include "common/check.h"
+#include "common/compat.h"
 #include "google/rpc/status.pb.h"
 #include "kvd/v1/admin.pb.h"
 #include "kvd/v1/cluster.pb.h"
@@ -238,8 +238,8 @@ void Try(uint8_t choice, std::string_view bytes) {
 }  // namespace kvd::kvctl
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  static const auto silenced = google::protobuf::SetLogHandler(nullptr);  // It reports bad UTF-8.
-  (void)silenced;
+  // Protobuf reports bad UTF-8.
+  kvd::compat::ForwardLibraryLogs([](const kvd::compat::LibraryLine&) {});
   if (size == 0) return 0;
   kvd::kvctl::Try(data[0], {reinterpret_cast<const char*>(data) + 1, size - 1});
   return 0;

@@ -7,8 +7,6 @@
 // With the high bit set a frame or Hello is put into an envelope that the node accepts, so that the
 // fuzzer reaches what lies behind it.
 
-#include <google/protobuf/stubs/logging.h>
-
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
@@ -18,6 +16,7 @@
 #include <string_view>
 
 #include "common/bytes.h"
+#include "common/compat.h"
 #include "common/features.h"
 #include "common/hash.h"
 #include "common/key_placement.h"
@@ -363,8 +362,8 @@ void Try(uint8_t choice, std::string_view bytes, bool sealed) {
 }  // namespace kvd::rpc
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  static const auto silenced = google::protobuf::SetLogHandler(nullptr);  // It reports bad UTF-8.
-  (void)silenced;
+  // Protobuf reports bad UTF-8.
+  kvd::compat::ForwardLibraryLogs([](const kvd::compat::LibraryLine&) {});
   if (size == 0) return 0;
   const std::string_view rest(reinterpret_cast<const char*>(data) + 1, size - 1);
   const bool sealed = (data[0] & kvd::rpc::kSealed) != 0;

@@ -4,8 +4,6 @@
 // What must hold: no crash; everything is answered, with what fits the question and the library of
 // clients understands; and the node still serves.
 
-#include <google/protobuf/stubs/logging.h>
-
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -15,6 +13,7 @@
 
 #include "client/from_proto.h"
 #include "common/check.h"
+#include "common/compat.h"
 #include "kvd/v1/admin.pb.h"
 #include "kvd/v1/kv.pb.h"
 #include "server/rpc/convert.h"
@@ -110,8 +109,8 @@ void Try(uint8_t choice, std::string_view bytes) {
 }  // namespace kvd::rpc
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  static const auto silenced = google::protobuf::SetLogHandler(nullptr);  // It reports bad UTF-8.
-  (void)silenced;
+  // Protobuf reports bad UTF-8.
+  kvd::compat::ForwardLibraryLogs([](const kvd::compat::LibraryLine&) {});
   if (size == 0) return 0;
   kvd::rpc::Try(data[0], {reinterpret_cast<const char*>(data) + 1, size - 1});
   return 0;

@@ -6,6 +6,7 @@
 
 #include "fake_status.h"
 #include "kvd/v1/admin.grpc.pb.h"
+#include "tests/support/proto_text.h"
 
 namespace kvd::client {
 namespace {
@@ -155,7 +156,7 @@ class FakeAdmin::Service final : public v1::Admin::Service {
       asker = request.asked_by();
       request.clear_asked_by();
     }
-    return request.ShortDebugString();
+    return kvd::testing::TextOf(request);
   }
 
   template <typename Request>

@@ -274,7 +274,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     ids_.push_back({id.client(), id.sequence(), id.done_below(), id.base()});
     const auto applied = store_->applied.find({id.client(), id.sequence()});
     if (request.has_request_id() && applied != store_->applied.end()) {
-      response->ParseFromString(applied->second);
+      (void)response->ParseFromString(applied->second);
       return grpc::Status::OK;
     }
     if (request.has_request_id() && placement().IndexFromBase(key, id.base()) < floor_) {
@@ -347,7 +347,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     if (is_old_ && (asked.has_write() || asked.has_scan())) {
       const grpc::Status unknown =
           Unknown("request", "the operation has no request that this node knows");
-      answer.mutable_refusal()->ParseFromString(unknown.error_details());
+      (void)answer.mutable_refusal()->ParseFromString(unknown.error_details());
       return grpc::Status::OK;
     }
     switch (asked.request_case()) {

@@ -39,11 +39,11 @@ grpc::Status ToStatus(const Refusal& refusal) {
   google::rpc::Status rich;
   rich.set_code(CodeOf(refusal.reason));
   rich.set_message(refusal.message);
-  rich.add_details()->PackFrom(info);
+  (void)rich.add_details()->PackFrom(info);
   if (refusal.retry_after) {
     google::rpc::RetryInfo retry;
     retry.mutable_retry_delay()->set_nanos(static_cast<int32_t>(refusal.retry_after->count()));
-    rich.add_details()->PackFrom(retry);
+    (void)rich.add_details()->PackFrom(retry);
   }
   return {CodeOf(refusal.reason), refusal.message, rich.SerializeAsString()};
 }

@@ -23,8 +23,8 @@ grpc::Status RefusalBy(const std::string& domain, const std::string& reason) {
   google::rpc::RetryInfo retry;
   retry.mutable_retry_delay()->set_nanos(250'000'000);
   google::rpc::Status rich;
-  rich.add_details()->PackFrom(retry);
-  rich.add_details()->PackFrom(info);
+  (void)rich.add_details()->PackFrom(retry);
+  (void)rich.add_details()->PackFrom(info);
   return {grpc::StatusCode::UNAVAILABLE, "no", rich.SerializeAsString()};
 }
 
@@ -86,12 +86,12 @@ TEST(TranslateTest, NonsenseOfANodeIsNoAnswerAndNoHarm) {
   for (const auto& [seconds, hours] : {std::pair{int64_t{1} << 62, 1}, std::pair{int64_t{-5}, 0}}) {
     retry.mutable_retry_delay()->set_seconds(seconds);
     refusal.clear_details();
-    refusal.add_details()->PackFrom(retry);
+    (void)refusal.add_details()->PackFrom(retry);
     const grpc::Status status(grpc::StatusCode::UNAVAILABLE, "", refusal.SerializeAsString());
     EXPECT_EQ(Translate(status, kSentWrite).retry_after, std::nullopt);  // Nobody of ours said so.
     google::rpc::ErrorInfo info;
     info.set_domain("kvd");
-    refusal.add_details()->PackFrom(info);
+    (void)refusal.add_details()->PackFrom(info);
     EXPECT_EQ(TranslateRefusal(refusal, kSentWrite).retry_after, std::chrono::hours(hours));
   }
 }

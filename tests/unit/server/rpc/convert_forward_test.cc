@@ -7,6 +7,7 @@
 #include <limits>
 
 #include "server/rpc/convert.h"
+#include "tests/support/proto_text.h"
 #include "tests/unit/server/rpc/frame_values.h"
 #include "tests/unit/server/topology/cards.h"
 
@@ -155,7 +156,7 @@ node::Command SomePut() {
 TEST(ConvertForwardTest, ARequestIsForwardedAsTheClientSentIt) {
   const peer_pb::Frame frame = OnWire(SomePut());
   const peer_pb::Forward& forward = frame.forwards(0);
-  EXPECT_THAT(forward.request().ShortDebugString(),
+  EXPECT_THAT(kvd::testing::TextOf(forward.request()),
               R"(put { key: "k" value: "v" request_id { client: 1 sequence: 3 done_below: 2 )"
               "base: 4 } if_version: 0 }");
   EXPECT_EQ(forward.asker(), 5U);
@@ -165,7 +166,7 @@ TEST(ConvertForwardTest, ARequestIsForwardedAsTheClientSentIt) {
 
 TEST(ConvertForwardTest, ReleasedNodesReadItInTheirForm) {
   const peer_pb::Frame put = OnWire(SomePut(), true);
-  EXPECT_EQ(put.forwards(0).ShortDebugString(),
+  EXPECT_EQ(kvd::testing::TextOf(put.forwards(0)),
             R"(id: 5 remaining_ms: 1500 partition: 7 replica_id: 8 key: "k" put { value: "v" )"
             "if_version: 0 } request_id { client: 1 sequence: 3 done_below: 2 base: 4 } relay: "
             "true asker: 5");

@@ -31,7 +31,7 @@ google::rpc::Status RetryIn(int64_t seconds, int32_t nanos) {
   retry.mutable_retry_delay()->set_seconds(seconds);
   retry.mutable_retry_delay()->set_nanos(nanos);
   google::rpc::Status status;
-  status.add_details()->PackFrom(retry);
+  (void)status.add_details()->PackFrom(retry);
   return status;
 }
 
@@ -111,7 +111,7 @@ TEST(ErrorsTest, StatusThatIsNotOursIsInternalWithItsMessage) {
   google::rpc::ErrorInfo info;
   info.set_domain("example.com");
   info.set_reason("NOT_OWNER");
-  status.add_details()->PackFrom(info);
+  (void)status.add_details()->PackFrom(info);
   const Refusal refusal = FromProto(status);
   EXPECT_EQ(refusal.reason, Reason::kInternal);
   EXPECT_EQ(refusal.message, "Socket closed");
@@ -123,7 +123,7 @@ TEST(ErrorsTest, ReasonOfALaterReleaseIsInternal) {
   info.set_domain("kvd");
   info.set_reason("NOT_INVENTED_YET");
   google::rpc::Status status;
-  status.add_details()->PackFrom(info);
+  (void)status.add_details()->PackFrom(info);
   EXPECT_EQ(FromProto(status).reason, Reason::kInternal);
 }
 

@@ -3,45 +3,73 @@
 #include "server/rpc/library_log.h"
 
 #include <gmock/gmock.h>
-#include <google/protobuf/stubs/logging.h>
+#include <grpc/grpc.h>
+#include <grpc/grpc_security.h>
 #include <grpc/support/log.h>
 #include <gtest/gtest.h>
 
+#include <string>
+#include <utility>
 #include <vector>
 
-#include "kvd/v1/kv.pb.h"
+#include "absl/synchronization/mutex.h"
+#include "google/rpc/status.pb.h"
 
 namespace kvd::rpc {
 namespace {
 
+using ::testing::AllOf;
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::Field;
 using ::testing::HasSubstr;
-using ::testing::SizeIs;
+using ::testing::IsEmpty;
+using ::testing::StartsWith;
 
 class Lines final : public Logger {
  public:
-  void Write(const LogLine& line) override { all.push_back(line); }
-  std::vector<LogLine> all;
+  void Write(const LogLine& line) override {
+    const absl::MutexLock lock(&mu_);
+    lines_.push_back(line);
+  }
+
+  std::vector<LogLine> Take() {
+    const absl::MutexLock lock(&mu_);
+    return std::exchange(lines_, {});
+  }
+
+ private:
+  absl::Mutex mu_;
+  std::vector<LogLine> lines_ ABSL_GUARDED_BY(mu_);
 };
+
+auto IsLine(LogLevel level, const std::string& library, const std::string& text) {
+  return AllOf(Field(&LogLine::level, level), Field(&LogLine::room, "rpc"),
+               Field(&LogLine::message, AllOf(StartsWith(library + ": "), HasSubstr(text))));
+}
+
+void ProvokeProtobuf() {
+  EXPECT_FALSE(google::rpc::Status().ParseFromString("\x12\x01\xff"));  // Its message is no text.
+}
+
+void ProvokeGrpc() {
+  EXPECT_EQ(grpc_ssl_server_credentials_create_with_options(nullptr), nullptr);
+}
 
 // One test, because protobuf gets one line a second, and no test waits for the next.
 TEST(LibraryLogTest, WhatTheLibrariesSayIsALineAndAFloodIsOneLine) {
   Lines lines;
-  gpr_set_log_verbosity(GPR_LOG_SEVERITY_ERROR);
+  gpr_log_verbosity_init();
   {
     const LibraryLog log(lines);
-    for (int i = 0; i < 3; ++i) GOOGLE_LOG(ERROR) << "String field contains invalid UTF-8. ";
-    ASSERT_THAT(lines.all, SizeIs(1));
-    EXPECT_EQ(lines.all[0].level, LogLevel::kWarn);
-    EXPECT_EQ(lines.all[0].room, "rpc");
-    EXPECT_EQ(lines.all[0].message, "protobuf: String field contains invalid UTF-8.");
+    for (int i = 0; i < 3; ++i) ProvokeProtobuf();
+    EXPECT_THAT(lines.Take(), ElementsAre(IsLine(LogLevel::kWarn, "protobuf", "invalid UTF-8")));
 
-    gpr_log(GPR_ERROR, "no credentials for %s", "n2");
-    ASSERT_THAT(lines.all, SizeIs(2));
-    EXPECT_EQ(lines.all[1].level, LogLevel::kError);
-    EXPECT_EQ(lines.all[1].message, "grpc: no credentials for n2");
+    ProvokeGrpc();
+    EXPECT_THAT(lines.Take(), Contains(IsLine(LogLevel::kError, "grpc", "Invalid options")));
   }
-  gpr_log(GPR_ERROR, "after the end");
-  EXPECT_THAT(lines.all, SizeIs(2));
+  ProvokeGrpc();
+  EXPECT_THAT(lines.Take(), IsEmpty());
 }
 
 }  // namespace
