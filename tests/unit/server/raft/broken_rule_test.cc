@@ -15,6 +15,7 @@ struct Control {
   std::string_view name;
   RaftRule rule;
   uint64_t within_seeds;
+  uint64_t first_seed;  // One that notices it. The others are tried only if it no longer does.
 };
 
 class BrokenRuleTest : public ::testing::TestWithParam<Control> {
@@ -24,7 +25,8 @@ class BrokenRuleTest : public ::testing::TestWithParam<Control> {
 };
 
 TEST_P(BrokenRuleTest, IsNoticed) {
-  for (uint64_t seed = 1; seed <= GetParam().within_seeds; ++seed) {
+  for (uint64_t tried = 0; tried < GetParam().within_seeds; ++tried) {
+    const uint64_t seed = (GetParam().first_seed - 1 + tried) % GetParam().within_seeds + 1;
     Walk walk(seed);
     walk.Run(3000);
     if (walk.judge().breaches().empty()) continue;
@@ -36,16 +38,17 @@ TEST_P(BrokenRuleTest, IsNoticed) {
 
 INSTANTIATE_TEST_SUITE_P(
     All, BrokenRuleTest,
-    ::testing::Values(Control{"VoteBeforeSync", RaftRule::kVoteBeforeSync, 40},
-                      Control{"AckBeforeSync", RaftRule::kAckBeforeSync, 40},
-                      Control{"ReadWithoutConfirmation", RaftRule::kReadWithoutConfirmation, 40},
-                      Control{"CommitOldTermByCounting", RaftRule::kCommitOldTermByCounting, 40},
-                      Control{"ApplyBeforeCommit", RaftRule::kApplyBeforeCommit, 40},
-                      Control{"ConfirmationAcrossTerms", RaftRule::kConfirmationAcrossTerms, 200},
-                      Control{"NewMajorityOnly", RaftRule::kNewMajorityOnly, 40},
-                      Control{"LearnerCounted", RaftRule::kLearnerCounted, 40},
-                      Control{"VoteWithoutLogCheck", RaftRule::kVoteWithoutLogCheck, 40},
-                      Control{"TwoChangesAtOnce", RaftRule::kTwoChangesAtOnce, 40}),
+    ::testing::Values(Control{"VoteBeforeSync", RaftRule::kVoteBeforeSync, 40, 1},
+                      Control{"AckBeforeSync", RaftRule::kAckBeforeSync, 40, 1},
+                      Control{"ReadWithoutConfirmation", RaftRule::kReadWithoutConfirmation, 40, 2},
+                      Control{"CommitOldTermByCounting", RaftRule::kCommitOldTermByCounting, 40, 2},
+                      Control{"ApplyBeforeCommit", RaftRule::kApplyBeforeCommit, 40, 1},
+                      Control{"ConfirmationAcrossTerms", RaftRule::kConfirmationAcrossTerms, 200,
+                              167},
+                      Control{"NewMajorityOnly", RaftRule::kNewMajorityOnly, 40, 3},
+                      Control{"LearnerCounted", RaftRule::kLearnerCounted, 40, 4},
+                      Control{"VoteWithoutLogCheck", RaftRule::kVoteWithoutLogCheck, 40, 3},
+                      Control{"TwoChangesAtOnce", RaftRule::kTwoChangesAtOnce, 40, 4}),
     [](const auto& each) { return std::string(each.param.name); });
 
 }  // namespace
