@@ -1,26 +1,32 @@
 """Does what was released go on working?  tests/released/check runs it.
 
-Of every release kept beside this file: its data opens, whole; a cluster of it is upgraded node by
-node under writes, and one node goes back meanwhile; new features wait for the last node; a backup
-of the upgraded cluster restores into both releases; its kvctl works on a cluster with key tags;
-everything that people and programs see of it is still there; a program written against its C++
-library runs. Ends with 0, or says what was not so.
+Of every release kept beside this file: its data, backups and exports open, whole, and a program
+written against its C++ library runs.
+
+With the programs of a release: a cluster of it is upgraded node by node under writes, and one node
+goes back meanwhile; new features wait for the last node; a backup of the upgraded cluster restores
+into both releases; its kvctl works on a cluster with key tags; everything that people and programs
+see of it is still there.
+
+Ends with 0, or says what was not so.
 """
 
 import argparse
-import json
+import os
 import subprocess
 import sys
 import tempfile
 from functools import partial
 from pathlib import Path
+from typing import Callable
 
 import backups
 import features
 import surface
 from cluster import Cluster, await_that
 from key_tags import check_key_tags
-from release import CLUSTERS, PARTITIONS, all_releases, answer_of, ask, unpack
+from programs import programs_of
+from release import CLUSTERS, PARTITIONS, all_releases, ask, compare, expected_of, unpack
 from writer import Writer
 
 UPGRADED = ("n1", "n2", "n3")
@@ -29,7 +35,6 @@ UPGRADED = ("n1", "n2", "n3")
 def check_data(release: Path, binaries: Path, folder: Path) -> None:
     """Every key as it was, with the ports of today; then the nodes write and stop."""
     kvctl = binaries / "kvctl"
-    expected = [json.loads(line) for line in (release / "expected.jsonl").open(encoding="utf-8")]
     for archive, (name, nodes) in zip(("cluster", "single"), CLUSTERS.items()):
         unpack(release / f"{archive}.tar.xz", folder)
         cluster = Cluster(folder, nodes, name, PARTITIONS)
@@ -37,11 +42,8 @@ def check_data(release: Path, binaries: Path, folder: Path) -> None:
             for node in nodes:
                 cluster.start(node, binaries / "kvd")
             await_that(f"the data of {name} opens", cluster.is_ready)
-            keys = [each for each in expected if each["cluster"] == name]
-            for each in keys:
-                found = {"cluster": name, **answer_of(kvctl, cluster.endpoints(), each["key"])}
-                if found != each:
-                    sys.exit(f"{name}: expected {each}, found {found}")
+            keys = expected_of(release, name)
+            compare(kvctl, cluster.endpoints(), keys)
             print(f"{name}: {len(keys)} keys as they were")
             ask(kvctl, cluster.endpoints(), "put", "k1", "written by a later release")
             for node in nodes:
@@ -188,23 +190,40 @@ def check_program(release: Path, binaries: Path, folder: Path) -> None:
         cluster.end()
 
 
+def run_in_folder(check: Callable[..., None], *arguments: Path) -> None:
+    with tempfile.TemporaryDirectory(prefix="kvd-released-") as folder:
+        check(*arguments, Path(folder))
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("binaries", type=Path, help="where kvd and kvctl are")
-    binaries = parser.parse_args().binaries.resolve()
-    for release in all_releases():
+        prog="tests/released/check", description=__doc__,
+        formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("binaries", type=Path, nargs="?", default=Path("build/release/bin"),
+                        help="where this build's kvd and kvctl are (%(default)s)")
+    parser.add_argument("--programs", type=Path, metavar="FOLDER",
+                        default=os.environ.get("KVD_RELEASES"),
+                        help="has a folder COMMIT with kvd and kvctl, or with both in bin.tar.xz "
+                             "($KVD_RELEASES). A release that is not there is built from its "
+                             "commit, once, into ~/.cache/kvd/releases")
+    parser.add_argument("--upgrades", choices=("all", "last", "none"), default="all",
+                        help="the releases whose own programs are run (%(default)s)")
+    arguments = parser.parse_args()
+    if arguments.programs is not None and not arguments.programs.is_dir():
+        parser.error(f"--programs {arguments.programs}: there is no such folder")
+    binaries = arguments.binaries.resolve()
+    releases = all_releases()
+    upgraded = {"all": releases, "last": releases[-1:], "none": releases[:0]}[arguments.upgrades]
+    for release in releases:
         print(f"== {release.name}", flush=True)
-        with tempfile.TemporaryDirectory(prefix="kvd-released-") as name:
-            old = unpack(release / "bin.tar.xz", Path(name, "bin"))
-            for check, arguments in ((check_data, (release, binaries)),
-                                     (check_upgrade, (old, binaries)),
-                                     (check_key_tags, (old, binaries)),
-                                     (check_surface, (release, old, binaries)),
-                                     (check_program, (release, binaries))):
-                folder = Path(name, check.__name__)
-                folder.mkdir()
-                check(*arguments, folder)
+        for check in (check_data, backups.check_kept, check_program):
+            run_in_folder(check, release, binaries)
+        if release not in upgraded:
+            continue
+        with programs_of(release.name, arguments.programs) as old:
+            run_in_folder(check_upgrade, old, binaries)
+            run_in_folder(check_key_tags, old, binaries)
+            run_in_folder(check_surface, release, old, binaries)
 
 
 if __name__ == "__main__":

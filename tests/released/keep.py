@@ -12,17 +12,17 @@ import tempfile
 from base64 import b64encode
 from pathlib import Path
 
+import backups
 from cluster import Cluster, await_that
-from release import CLUSTERS, HERE, PARTITIONS, answer_of, ask
+from release import CLUSTERS, HERE, PARTITIONS, ROOT, answer_of, ask
 from writer import Writer
 
-ROOT = HERE.parents[1]
 VALUES = {b"big": b"z" * 300_000, b"bytes": b"\x00\xff\n\x80", b"empty": b"",
           "schlüssel".encode(): b"wert"}
 
 
 def fill(kvctl: Path, endpoints: str) -> list[bytes]:
-    """Values of all kinds, deleted ones, a sum. Answers every key that was named."""
+    """Values of all kinds, deleted ones, a sum, a TTL. Answers every key that was named."""
     names = [f"k{number}".encode() for number in range(120)]
     for name in names:
         ask(kvctl, endpoints, "put", name.decode(), f"value of {name.decode()}")
@@ -33,7 +33,8 @@ def fill(kvctl: Path, endpoints: str) -> list[bytes]:
                        stdout=subprocess.DEVNULL)
     for _ in range(5):
         ask(kvctl, endpoints, "incr", "count", "7")
-    return [*names, *VALUES, b"count", b"never"]
+    ask(kvctl, endpoints, "put", "{tag}:lasting", "yes", "--ttl", "50y")
+    return [*names, *VALUES, b"count", b"{tag}:lasting", b"never"]
 
 
 def pack(archive: Path, cluster: Cluster) -> None:
@@ -44,6 +45,12 @@ def pack(archive: Path, cluster: Cluster) -> None:
     with tarfile.open(archive, "w:xz") as packed:
         for node in cluster.nodes:
             packed.add(cluster.data_dir(node), node, filter=wanted)
+
+
+def pack_backups(archive: Path, kvctl: Path, cluster: Cluster) -> None:
+    with tempfile.TemporaryDirectory() as folder, tarfile.open(archive, "w:xz") as packed:
+        backups.keep(kvctl, cluster, Path(folder))
+        packed.add(folder, ".")
 
 
 def store(binaries: Path, folder: Path, out: Path) -> None:
@@ -61,6 +68,7 @@ def store(binaries: Path, folder: Path, out: Path) -> None:
             if len(nodes) == 1:
                 cluster.stop(nodes[0])
             else:
+                pack_backups(out / "backups.tar.xz", kvctl, cluster)
                 cluster.wipe(nodes[-1])  # So that one of them has joined.
                 cluster.start(nodes[-1], binaries / "kvd")
                 await_that(f"{nodes[-1]} is back with a new disk", cluster.is_ready)
@@ -89,13 +97,8 @@ def main() -> None:
     (out / "files/sample.yaml").write_bytes(
         subprocess.check_output([built / "kvd", "--print-config=sample"]))
     with tempfile.TemporaryDirectory(prefix="kvd-release-") as name:
-        folder = Path(name)
-        with tarfile.open(out / "bin.tar.xz", "w:xz") as packed:
-            for program in ("kvd", "kvctl"):
-                subprocess.run(["strip", "-o", folder / program, built / program], check=True)
-                packed.add(folder / program, program)
-        store(built, folder, out)
-    print(f"{out}: all but program.cc")
+        store(built, Path(name), out)
+    print(f"{out}: all but program.cc. Add {out.name} to deploy/releases.md, and raise the version")
 
 
 if __name__ == "__main__":

@@ -1,16 +1,18 @@
-"""A release, as it is kept in a folder named after its commit: its programs, and what they stored.
+"""A release, as it is kept in a folder named after its commit: what its programs stored.
 
-  bin.tar.xz       kvd and kvctl, stripped
   cluster.tar.xz   data directories n1 to n4 of the cluster "released", ended with -9 under writes
   single.tar.xz    data directory n5 of the cluster "single", stopped cleanly
-  expected.jsonl   what each cluster answers: "cluster", "key" (base64), "sha256" of the value and
-                   "version"; null: there is no such key
+  backups.tar.xz   of the cluster "released", from feature level 4 on: the folder "backups", the
+                   backup "piped", and "export.jsonl"
+  expected.jsonl   what each cluster answers: "cluster", "key" (base64), "sha256" of the value,
+                   "version" and, if the release has expiry, "expires_at_ms"; null: there is none
   files/           cluster files: its sample and its examples
   program.cc       a program over what the release added to the C++ library, as its users write them
 """
 
 import hashlib
 import json
+import re
 import subprocess
 import tarfile
 from base64 import b64decode
@@ -18,12 +20,15 @@ from pathlib import Path
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
 CLUSTERS = {"released": ("n1", "n2", "n3", "n4"), "single": ("n5",)}
 PARTITIONS = 32
 
 
 def all_releases() -> list[Path]:
-    return sorted(each.parent for each in HERE.glob("*/expected.jsonl"))
+    """The oldest first."""
+    table = (ROOT / "deploy/releases.md").read_text(encoding="utf-8")
+    return [HERE / commit for commit in re.findall(r"\| ([0-9a-f]{7}) \|", table)]
 
 
 def unpack(archive: Path, folder: Path) -> Path:
@@ -50,6 +55,20 @@ def answer_of(kvctl: Path, endpoints: str, key: str) -> dict[str, Any]:
     """To a key in base64, as in expected.jsonl."""
     found = ask(kvctl, endpoints, "get", "--key-encoding", "base64", "--", key)
     if found is None:
-        return {"key": key, "sha256": None, "version": None}
+        return {"key": key, "sha256": None, "version": None, "expires_at_ms": None}
     value = found["value"].encode() if found["encoding"] == "utf-8" else b64decode(found["value"])
-    return {"key": key, "sha256": hashlib.sha256(value).hexdigest(), "version": found["version"]}
+    return {"key": key, "sha256": hashlib.sha256(value).hexdigest(), "version": found["version"],
+            "expires_at_ms": found.get("expires_at_ms")}
+
+
+def expected_of(release: Path, cluster: str) -> list[dict[str, Any]]:
+    lines = (release / "expected.jsonl").read_text(encoding="utf-8").splitlines()
+    return [each for each in map(json.loads, lines) if each.pop("cluster") == cluster]
+
+
+def compare(kvctl: Path, endpoints: str, expected: list[dict[str, Any]]) -> None:
+    """Ends the check unless each key has the fields that are expected of it."""
+    for each in expected:
+        found = answer_of(kvctl, endpoints, each["key"])
+        if not each.items() <= found.items():
+            raise SystemExit(f"expected {each}, found {found}")
