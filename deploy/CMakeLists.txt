@@ -1,4 +1,4 @@
-# What `cmake --install` puts where, and the Debian packages: ninja -C build/release deb
+# What `cmake --install` puts where, and the Debian packages: ./deploy/build-packages
 include(GNUInstallDirs)
 
 install(TARGETS kvd kvctl RUNTIME COMPONENT programs)
@@ -18,13 +18,13 @@ endforeach()
 # The rest belongs to the system and names absolute paths: only the package brings it.
 set(service COMPONENT service EXCLUDE_FROM_ALL)
 install(FILES systemd/kvd@.service systemd/kvd-backup.service systemd/kvd-backup.timer
-  DESTINATION /lib/systemd/system ${service})
+  DESTINATION /usr/lib/systemd/system ${service})
 install(FILES systemd/kvd.sysusers RENAME kvd.conf DESTINATION /usr/lib/sysusers.d ${service})
 install(FILES systemd/kvd.tmpfiles RENAME kvd.conf DESTINATION /usr/lib/tmpfiles.d ${service})
 install(FILES systemd/kvd.default RENAME kvd DESTINATION /etc/default ${service})
 install(FILES systemd/kvd-backup.default RENAME kvd-backup DESTINATION /etc/default ${service})
 install(FILES systemd/cluster.yaml DESTINATION /etc/kvd ${service})
-install(FILES debian/copyright operations.md metrics.md errors.md
+install(FILES debian/copyright operations.md metrics.md errors.md releases.md
   ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/SECURITY.md
   DESTINATION /usr/share/doc/kvd ${service})
 configure_file(debian/changelog.in changelog @ONLY)
@@ -60,6 +60,11 @@ set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS
   OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
 set(CPACK_INSTALL_CMAKE_PROJECTS
   "${PROJECT_BINARY_DIR};kvd;programs;/;${PROJECT_BINARY_DIR};kvd;service;/")
+# A file of each library that is built into the programs.
+get_target_property(CPACK_KVD_BUILT_IN kvctl KVD_ARCHIVES)
+list(APPEND CPACK_KVD_BUILT_IN ${CLI11_CONFIG} ${nlohmann_json_CONFIG})
+set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_CURRENT_SOURCE_DIR}/debian/built_using.cmake)
+set(CPACK_VERBATIM_VARIABLES ON)
 include(CPack)
 configure_file(debian/libkvd-dev.cmake.in ${PROJECT_BINARY_DIR}/libkvd-dev.cmake @ONLY)
 

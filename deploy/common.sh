@@ -1,6 +1,12 @@
-# What ./deploy/demo, ./tests/run and .ci/run agree on: where the checkout is, how a build is
-# configured, and how many compilers may run at once. Sourced, with set -euo pipefail in force.
+# What the scripts of the checkout agree on: where it is, how a build is configured, and how many
+# compilers may run at once. Sourced, with set -euo pipefail in force.
 # shellcheck shell=bash
+
+# First, because the bash of macOS cannot run what follows.
+if [[ "$(uname -s)" != Linux ]]; then
+  echo "kvd needs Linux, and this is $(uname -s); use a virtual machine or a container" >&2
+  exit 1
+fi
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 
@@ -8,11 +14,36 @@ root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 # ignore which folder it is in, ccache compiles each once.
 export CCACHE_BASEDIR="$root" CCACHE_NOHASHDIR=1
 
+# The folder of the active environment of deploy/environment.yaml. Empty: the system's libraries.
+environment=""
+if [[ -d "${CONDA_PREFIX:-/nonexistent}/include/grpcpp" ]]; then
+  environment="$CONDA_PREFIX"
+  export CMAKE_PREFIX_PATH="$environment${CMAKE_PREFIX_PATH:+:$CMAKE_PREFIX_PATH}"
+fi
+
+# packages_of SECTION: the Debian packages below [SECTION] in packages.txt.
+packages_of() {
+  sed -n "/^\[$1\]/,/^\[/p" "$root/deploy/packages.txt" |
+    sed -e 's/#.*//' -e '/^\[/d' -e 's/[[:space:]]//g' -e '/^$/d'
+}
+
+# In bytes. A container sees the memory of the whole machine in /proc, and its own limit in /sys.
+available_memory() {
+  local bytes limit file
+  bytes=$(($(awk '/^MemAvailable/ { print $2 }' /proc/meminfo) * 1024))
+  for file in /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes; do
+    [[ -r "$file" ]] || continue
+    limit="$(<"$file")"
+    if [[ "$limit" != max ]] && ((limit < bytes)); then bytes="$limit"; fi
+  done
+  echo "$bytes"
+}
+
 # One compiler per core, but no more than memory allows: a room that includes gRPC takes 2 GiB.
 build_jobs() {
   local cores by_memory
   cores="$(nproc)"
-  by_memory="$(awk '/^MemAvailable/ { print int($2 / 2 / 1024 / 1024) }' /proc/meminfo)"
+  by_memory=$(($(available_memory) / 2 ** 31))
   ((by_memory >= 1)) || by_memory=1
   echo "$((cores < by_memory ? cores : by_memory))"
 }
@@ -21,10 +52,14 @@ build_jobs() {
 configure() {
   local preset="$1" folder="$root/build/$2"
   shift 2
+  # CMake would keep the compiler and the libraries that it found in another environment.
+  [[ "$(cat "$folder/environment" 2>/dev/null)" == "$environment" ]] || rm -rf "$folder"
   mkdir -p "$folder"
+  echo "$environment" >"$folder/environment"
   (cd "$root" && cmake --preset "$preset" -B "$folder" "$@") >"$folder/configure.log" 2>&1 && return
   cat "$folder/configure.log" >&2
-  echo "configuring build/${folder##*/} failed; see above" >&2
+  echo "configuring build/${folder##*/} failed; see above. If a tool or a library is missing, install" \
+    "it (deploy/packages.txt has Debian's names), or use deploy/environment.yaml" >&2
   return 1
 }
 

@@ -22,6 +22,7 @@ import sys
 import time
 from pathlib import Path
 
+from debian_root import make_debian
 from manual import procedures
 
 CHECKOUT = Path(__file__).resolve().parents[2]
@@ -56,31 +57,11 @@ def check(holds: bool, rule: str) -> None:
 # ---- A Debian that has nothing
 
 
-def make_debian(at: Path) -> None:
-    """From where this machine's apt takes Debian 12; if it is another one, from its usual place."""
-    targets = run("apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME) $(COMPONENT)",
-                  "Created-By: Packages", "Origin: Debian").splitlines()
-    sources = [target for target in targets if target.split()[1].startswith("bookworm")]
-    mirror = [source.split()[0] for source in sources if source.split()[1] == "bookworm"][:1]
-    unfinished = at.with_suffix(".part")
-    shutil.rmtree(unfinished, ignore_errors=True)
-    run("debootstrap", "--variant=minbase", "--include=systemd-sysv", "bookworm", unfinished,
-        *mirror)
-    apt = unfinished / "etc/apt"
-    if sources:
-        (apt / "sources.list").write_text("".join(f"deb {source}\n" for source in sources))
-    reached_by = re.findall(r"^Acquire::(?:https?::|Check-Valid-Until).*\n",
-                            run("apt-config", "dump"), re.MULTILINE)
-    (apt / "apt.conf.d/90host").write_text("".join(reached_by))
-    shutil.copy("/etc/hosts", unfinished / "etc/hosts")
-    unfinished.rename(at)
-
-
 def fresh_debian() -> None:
     """As if just installed, but for the packages that apt fetched the last time."""
     debian = FOLDER / "debian"
     if not debian.exists():
-        make_debian(debian)
+        make_debian("bookworm", debian, "systemd-sysv")
     shutil.rmtree(ROOT, ignore_errors=True)
     run("cp", "-a", debian, ROOT)
     # Nobody is there to say yes.
@@ -241,16 +222,16 @@ def use_library(package: Path) -> None:
     fresh_debian()
     install(package, "apt install ./libkvd-dev_*.deb g++ pkg-config")
     page = (CHECKOUT / "client/README.md").read_text()
-    program, command = (re.search(rf"```{language}\n(.*?)```", page, re.DOTALL)[1]
+    program, command = (re.findall(rf"```{language}\n(.*?)```", page, re.DOTALL)[0]
                         for language in ("cpp", "sh"))
     (ROOT / "tmp/hello.cc").write_text(program.replace(":7400", ":7600"))
     in_debian(f"cd /tmp && {command}")
     node = subprocess.Popen(
-        [CHECKOUT / "build/release/bin/kvd", "--dev", "--listen", "127.0.0.1:7600"],
+        [CHECKOUT / "build/packages/bin/kvd", "--dev", "--listen", "127.0.0.1:7600"],
         stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
     try:
-        check(any("try: " in line for line in node.stdout), "a node starts")
-        run(CHECKOUT / "build/release/bin/kvctl", "-e", "127.0.0.1:7600", "wait", "--ready")
+        check(any("try: " in line for line in node.stdout or ()), "a node starts")
+        run(CHECKOUT / "build/packages/bin/kvctl", "-e", "127.0.0.1:7600", "wait", "--ready")
         check(in_debian("/tmp/hello") == "hello world\n", "what the program put is there")
     finally:
         node.terminate()

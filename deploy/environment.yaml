@@ -1,0 +1,38 @@
+# A compiler and current libraries for any Linux, without root. README.md has the commands.
+# The programs load their libraries from the environment, so keep it where it is.
+name: kvd
+channels: [conda-forge]
+dependencies:
+  # ./deploy/demo
+  - gxx
+  - binutils
+  - cmake
+  - ninja
+  - pkg-config
+  - ccache
+  - git
+  - libgrpc >=1.83
+  - libprotobuf
+  - libabseil
+  - openssl
+  - zlib
+  - rocksdb
+  - gperftools
+  - cli11
+  - yaml-cpp
+  - prometheus-cpp
+  - fmt
+  - libedit
+  - xxhash
+  - zstd
+  - nlohmann_json
+  # ./tests/run
+  - gtest
+  - rapidcheck
+  - benchmark
+  - libhiredis
+  - libfaketime
+  - python
+  - grpcio
+  - protobuf
+  - pyyaml
