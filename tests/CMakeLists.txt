@@ -3,15 +3,16 @@ find_package(rapidcheck CONFIG REQUIRED)
 find_package(benchmark CONFIG REQUIRED)
 include(GoogleTest)
 
+# The Python that belongs to the libraries. Another one earlier in PATH does not see their modules.
+find_program(KVD_PYTHON python3 HINTS /usr/bin REQUIRED)
+
 # kvd_test(<name> [SEPARATE] SOURCES ... DEPS ...): a GoogleTest program. ctest lists each of its
 # tests, to be run by name in a process of its own. It also lists the program as a whole, which takes
 # far less time: a full run therefore leaves out tests with the label "single" (tests/run). Programs
 # whose tests take longer than to start a process are SEPARATE: ctest lists only their tests.
-# Tests run once: what the optimizer does for them costs more than it saves.
 function(kvd_test name)
   cmake_parse_arguments(TEST "SEPARATE" "" "SOURCES;DEPS" ${ARGN})
   add_executable(${name} ${TEST_SOURCES})
-  target_compile_options(${name} PRIVATE $<IF:$<CONFIG:Debug>,-O0,-O1>)
   target_link_libraries(${name} PRIVATE ${TEST_DEPS} GTest::gmock_main kvd_options)
   set(label "")
   if(NOT TEST_SEPARATE)
@@ -23,8 +24,14 @@ function(kvd_test name)
     PROPERTIES TIMEOUT 300 ${label})
 endfunction()
 
-foreach(folder support unit simulation integration released library fuzz bench deploy tidy sanitizers)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
-    add_subdirectory(${folder})
-  endif()
+add_subdirectory(support/storage)
+add_subdirectory(simulation)
+add_subdirectory(bench EXCLUDE_FROM_ALL)
+
+# The rest runs once: what the optimizer does for it costs more than it saves.
+if(NOT KVD_FUZZ)
+  add_compile_options(-O0)
+endif()
+foreach(folder support unit integration released library fuzz deploy tidy sanitizers)
+  add_subdirectory(${folder})
 endforeach()

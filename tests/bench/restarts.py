@@ -78,7 +78,8 @@ def restart(cluster: Cluster, calls: Any, total: int, stops: int, is_over: Any) 
 
 def main(total: int, stops: int) -> int:
     calls = multiprocessing.Array("q", CLIENTS)
-    is_over, ends = multiprocessing.Event(), multiprocessing.Queue()
+    is_over = multiprocessing.Event()
+    ends: multiprocessing.Queue = multiprocessing.Queue()
     with tempfile.TemporaryDirectory(prefix="kvd-restarts-") as folder:
         cluster = Cluster(Path(folder), ("n1", "n2", "n3"), "restarts", 256)
         try:
@@ -96,7 +97,7 @@ def main(total: int, stops: int) -> int:
     wrong = [why for _, why in ended if why]
     for why in wrong:
         print(why)
-    print(f"{sum(calls)} calls over {stops} stops, the longest of {max(ended)[0]:.2f} s; "
+    print(f"{sum(calls.get_obj())} calls over {stops} stops, the longest of {max(ended)[0]:.2f} s; "
           f"{len(wrong)} ended with an error")
     return 1 if wrong else 0
 

@@ -130,7 +130,7 @@ class SecuredTest(DeployTest):
     def make(self, *commands: str) -> None:
         """After those of SECURITY.md that make an authority, and issue()."""
         text = (DEPLOY.parent / "SECURITY.md").read_text()
-        authority = re.search(r"```sh\n(.*?)```", text, re.DOTALL)[1]
+        authority = re.findall(r"```sh\n(.*?)```", text, re.DOTALL)[0]
         self.succeeds("sh", "-euc", "\n".join((f"cd {self.root}", authority, *commands)))
 
     def assert_starts_every_node(self, folder: str) -> None:

@@ -12,8 +12,7 @@ kvd_test(integration_test SEPARATE
           partition_reader_test.cc tls_test.cc traffic.cc
   DEPS kvd_test_support kvd::client kvd::common kvd_proto kvd::storage fmt::fmt nlohmann_json::nlohmann_json)
 
-find_file(KVD_FAKETIME libfaketimeMT.so.1
-  PATHS /usr/lib/${CMAKE_LIBRARY_ARCHITECTURE} /usr/lib64 /usr/lib PATH_SUFFIXES faketime)
+find_library(KVD_FAKETIME libfaketimeMT.so.1 PATH_SUFFIXES faketime)
 set(why_no_faketime "")
 if(KVD_SANITIZE)
   set(why_no_faketime "libfaketime and the sanitizers intercept the same functions")
@@ -21,11 +20,10 @@ elseif(NOT KVD_FAKETIME)
   set(why_no_faketime "libfaketime is not installed")
 endif()
 
-find_program(KVD_SYSTEM_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH REQUIRED)
 target_compile_definitions(integration_test PRIVATE
   KVD_FAKETIME="${KVD_FAKETIME}"
   KVD_WHY_NO_FAKETIME="${why_no_faketime}"
-  KVD_PYTHON="${KVD_SYSTEM_PYTHON}"
+  KVD_PYTHON="${KVD_PYTHON}"
   KVD_PROTOC="$<TARGET_FILE:protobuf::protoc>"
   KVD_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 

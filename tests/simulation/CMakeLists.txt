@@ -29,3 +29,7 @@ target_link_libraries(kvsim PRIVATE kvd_simulation CLI11::CLI11 fmt::fmt kvd_opt
 kvd_test(simulation_test SEPARATE
   SOURCES history_test.cc links_test.cc simulation_test.cc ${breakable}
   DEPS kvd_simulation)
+
+# The time of a run is spent in the libraries.
+target_compile_options(kvsim PRIVATE -O0)
+target_compile_options(simulation_test PRIVATE -O0)

@@ -9,4 +9,3 @@ target_compile_definitions(kvd_test_support PRIVATE
   KVD_BUILT_KVD="$<TARGET_FILE:kvd>"
   KVD_BUILT_KVCTL="$<TARGET_FILE:kvctl>"
   KVD_BUILT_EXAMPLE="$<TARGET_FILE:kvd_example>")
-add_subdirectory(storage)

@@ -1,8 +1,4 @@
-# Debian's own Python: another one earlier in PATH does not see apt's modules.
-find_program(KVD_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
-find_program(KVD_PYTHON python3 REQUIRED)
-
-foreach(check arrows walls headers text scripts recipes errors metrics manuals python)
+foreach(check arrows walls headers text recipes errors metrics releases scripts manuals python format)
   add_test(NAME tidy.${check}
     COMMAND ${KVD_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/check.py ${check}
             --build ${PROJECT_BINARY_DIR})
@@ -12,6 +8,7 @@ endforeach()
 add_test(NAME tidy.self
   COMMAND ${KVD_PYTHON} -B -m unittest discover -p "*_test.py"
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-
-set_tests_properties(tidy.headers PROPERTIES PROCESSORS 2)
 set_tests_properties(tidy.self PROPERTIES FAIL_REGULAR_EXPRESSION "Ran 0 tests")
+
+# What these find depends on the version of their tools.
+set_tests_properties(tidy.scripts tidy.manuals tidy.python tidy.format tidy.self PROPERTIES LABELS ci)

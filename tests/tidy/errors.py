@@ -37,7 +37,8 @@ def _rows(text: str, title: str) -> Iterator[tuple[int, list[str]]]:
 
 def _codes_of(source: str) -> dict[str, str]:
     """gRPC's code by enumerator, from the one switch that has it."""
-    codes, waiting = {}, []
+    codes: dict[str, str] = {}
+    waiting = []
     for label, code in re.findall(r"case Reason::(\w+):|return grpc::StatusCode::(\w+);", source):
         if label:
             waiting.append(label)

@@ -1,67 +1,16 @@
-"""Every header stands alone: it compiles by itself, is included once, and opens with a comment.
+"""Every header opens with a comment and is included once, and every file includes what it uses.
 
-A source whose first include is the header has already proved that it compiles by itself, because
-the build compiled that source. Only the other headers are compiled here, each as the one line of an
-otherwise empty source, with the flags of a source of the same folder.
-
-Where the build reads several sources as one (CMAKE_UNITY_BUILD), the first of them proves this. Of
-the product all are taken as proof: CI's lint compiles those that changed one by one.
+The builds read all sources of a target as one, which hides a missing include. So the sources of the
+product are compiled here one by one. A source whose first include is a header proves that header,
+too. The other headers are compiled as the one line of an otherwise empty source.
 """
 
-import json
-import shlex
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path, PurePath
-from typing import NamedTuple
+from pathlib import Path
 
-from tree import Finding, includes
-
-
-class Compilation(NamedTuple):
-    """How one source of ours is compiled."""
-    path: str            # Relative to the checkout.
-    folder: str          # Where the compiler runs.
-    flags: tuple[str, ...]  # The compiler and its flags, without source and output.
-    follows: bool = False   # Others are read before it.
-
-
-def read_compilations(root: Path, build: Path) -> list[Compilation]:
-    """What compile_commands.json says of the sources in the checkout, but for generated ones."""
-    database = build / "compile_commands.json"
-    if not database.exists():
-        raise FileNotFoundError(f"{database} is missing: configure the build first")
-    compilations = []
-    for entry in json.loads(database.read_text(encoding="utf-8")):
-        flags = flags_of(shlex.split(entry["command"]), entry["file"])
-        sources = sources_of(Path(entry["directory"], entry["file"]))
-        for source in sources:
-            if source.is_relative_to(root) and not source.is_relative_to(build):
-                compilations.append(Compilation(str(source.relative_to(root)), entry["directory"],
-                                                flags, follows=source != sources[0]))
-    return compilations
-
-
-def sources_of(compiled: Path) -> list[Path]:
-    """The source itself, or those that CMake has put together in it."""
-    if compiled.parent.name != "Unity":
-        return [compiled]
-    return [Path(each.target) for each in includes(compiled.read_text(encoding="utf-8"))]
-
-
-def flags_of(words: list[str], source: str) -> tuple[str, ...]:
-    """A compile command without its launcher, source and outputs."""
-    if PurePath(words[0]).name == "ccache":
-        words = words[1:]
-    kept, takes_value = [], False
-    for word in words:
-        if takes_value:
-            takes_value = False
-        elif word in ("-o", "-MF", "-MT", "-MQ"):
-            takes_value = True
-        elif word not in ("-c", "-MD", "-MMD", source):
-            kept.append(word)
-    return tuple(kept)
+from compilations import Compilation, nearest, read_compilations
+from tree import Finding, includes, with_their_sources
 
 
 def shape(texts: dict[str, str]) -> list[Finding]:
@@ -88,33 +37,34 @@ def unproven(texts: dict[str, str], compiled: set[str]) -> list[str]:
     return sorted(headers_of(texts).keys() - first)
 
 
-def nearest(header: str, compilations: list[Compilation]) -> Compilation:
-    """The compilation of a source that shares the most leading folders with the header."""
-    return max(compilations, key=lambda c: _shared_folders(header, c.path))
+def with_includers(paths: set[str], texts: dict[str, str]) -> set[str]:
+    """The files, and the headers that include one of them, directly or not."""
+    included = {path: {each.target for each in includes(text)}
+                for path, text in headers_of(texts).items()}
+    found = set(paths)
+    while more := {path for path, targets in included.items() if targets & found} - found:
+        found |= more
+    return found
 
 
-def _shared_folders(one: str, other: str) -> int:
-    shared = 0
-    for a, b in zip(PurePath(one).parent.parts, PurePath(other).parent.parts):
-        if a != b:
-            break
-        shared += 1
-    return shared
-
-
-def compile_alone(root: Path, header: str, compilation: Compilation) -> Finding | None:
+def compile_alone(root: Path, path: str, compilation: Compilation) -> Finding | None:
     command = [*compilation.flags, "-I", str(root), "-fsyntax-only", "-x", "c++", "-"]
-    ran = subprocess.run(command, cwd=compilation.folder, input=f'#include "{header}"\n', text=True,
+    ran = subprocess.run(command, cwd=compilation.folder, input=f'#include "{path}"\n', text=True,
                          capture_output=True, check=False)
     if ran.returncode == 0:
         return None
-    return Finding(header, 1, "does not compile by itself:\n" + ran.stderr)
+    return Finding(path, 1, "does not compile by itself:\n" + ran.stderr)
 
 
-def check(root: Path, build: Path, texts: dict[str, str], jobs: int) -> list[Finding]:
+def check_alone(root: Path, build: Path, texts: dict[str, str], changed: set[str],
+                jobs: int) -> list[Finding]:
+    """Of the files that the changed ones may have broken."""
     compilations = read_compilations(root, build)
-    proofs = {c.path for c in compilations if not c.follows or not c.path.startswith("tests/")}
-    alone = unproven(texts, proofs)
+    product = {c.path for c in compilations if not c.path.startswith("tests/")}
+    proofs = product | {c.path for c in compilations if not c.follows}
+    alone = with_includers(changed, texts).intersection(unproven(texts, proofs))
+    alone |= with_their_sources(changed, texts) & product
     with ThreadPoolExecutor(jobs) as pool:
-        results = pool.map(lambda h: compile_alone(root, h, nearest(h, compilations)), alone)
-        return shape(texts) + [finding for finding in results if finding]
+        results = pool.map(lambda path: compile_alone(root, path, nearest(path, compilations)),
+                           sorted(alone))
+        return [finding for finding in results if finding]

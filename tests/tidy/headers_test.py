@@ -1,13 +1,17 @@
 """Headers in a temporary checkout, compiled for real with the compiler of this machine."""
 
-import json
-import tempfile
 import unittest
-from pathlib import Path
 
 import headers
+from sample_checkout import checkout_of
 
 GOOD = "// Counts.\n#pragma once\n\n#include <cstdint>\n\ninline uint8_t Two() { return 2; }\n"
+LEANS = GOOD.replace("#include <cstdint>\n", "")
+
+
+def alone(texts, changed):
+    with checkout_of(texts) as root:
+        return headers.check_alone(root, root / "build", texts, changed, jobs=2)
 
 
 class HeadersTest(unittest.TestCase):
@@ -22,45 +26,21 @@ class HeadersTest(unittest.TestCase):
         self.assertEqual(headers.unproven(texts, {"a/one.cc"}), ["a/two.h"])
         self.assertEqual(headers.unproven(texts, {"a/one.cc", "a/two.cc"}), [])
 
-    def test_flags_are_the_command_without_launcher_source_and_outputs(self):
-        words = "/usr/bin/ccache c++ -DX -MD -MF x.d -Iinc -o x.o -c x.cc".split()
-        self.assertEqual(headers.flags_of(words, "x.cc"), ("c++", "-DX", "-Iinc"))
-
-    def test_the_nearest_source_lends_its_flags(self):
-        near = headers.Compilation("server/raft/raft.cc", "/", ())
-        far = headers.Compilation("common/hash.cc", "/", ())
-        self.assertEqual(headers.nearest("server/raft/ready.h", [far, near]), near)
-
     def test_a_header_that_leans_on_its_includer_is_found(self):
-        with tempfile.TemporaryDirectory() as folder:
-            root = Path(folder)
-            (root / "a").mkdir()
-            (root / "build").mkdir()
-            texts = {"a/good.h": GOOD, "a/leans.h": GOOD.replace("#include <cstdint>\n", ""),
-                     "a/main.cc": "int main() {}\n"}
-            for path, text in texts.items():
-                (root / path).write_text(text, encoding="utf-8")
-            (root / "build/compile_commands.json").write_text(json.dumps([
-                {"directory": str(root / "build"), "file": str(root / "a/main.cc"),
-                 "command": f"c++ -std=c++20 -o main.o -c {root / 'a/main.cc'}"}]),
-                encoding="utf-8")
-            found = headers.check(root, root / "build", texts, jobs=2)
-            self.assertEqual([f.path for f in found], ["a/leans.h"])
-            self.assertIn("uint8_t", found[0].message)
+        texts = {"a/good.h": GOOD, "a/leans.h": LEANS, "a/main.cc": "int main() {}\n"}
+        (found,) = alone(texts, changed=set(texts))
+        self.assertEqual(found.path, "a/leans.h")
+        self.assertIn("uint8_t", found.message)
 
-    def test_of_sources_read_as_one_the_first_is_first(self):
-        with tempfile.TemporaryDirectory() as folder:
-            root = Path(folder)
-            together = root / "build/Unity/unity_0_cxx.cxx"
-            together.parent.mkdir(parents=True)
-            together.write_text(f'#include "{root}/a/one.cc"\n\n#include "{root}/a/two.cc"\n',
-                                encoding="utf-8")
-            (root / "build/compile_commands.json").write_text(json.dumps([
-                {"directory": str(root / "build"), "file": str(together),
-                 "command": f"c++ -DX -o one.o -c {together}"}]), encoding="utf-8")
-            self.assertEqual(headers.read_compilations(root, root / "build"), [
-                headers.Compilation("a/one.cc", str(root / "build"), ("c++", "-DX")),
-                headers.Compilation("a/two.cc", str(root / "build"), ("c++", "-DX"), follows=True)])
+    def test_a_source_that_leans_on_the_one_before_it_is_found(self):
+        texts = {"a/first.cc": "#include <cstdint>\n", "a/second.cc": "uint8_t two = 2;\n"}
+        self.assertEqual([each.path for each in alone(texts, set(texts))], ["a/second.cc"])
+
+    def test_a_header_is_compiled_only_if_it_or_what_it_includes_has_changed(self):
+        texts = {"a/base.h": "", "a/middle.h": '#include "a/base.h"\n', "a/main.cc": "",
+                 "a/leans.h": '#include "a/middle.h"\n' + LEANS}
+        self.assertEqual(alone(texts, {"a/main.cc"}), [])
+        self.assertEqual([each.path for each in alone(texts, {"a/base.h"})], ["a/leans.h"])
 
 
 if __name__ == "__main__":

@@ -6,11 +6,12 @@ checkout without git is checked too.
 
 import os
 import re
+import subprocess
 from pathlib import Path
 from typing import Iterator, NamedTuple
 
 PRODUCT = ("common", "config", "server", "client")
-_PRUNED = {".git", ".kvd-demo", ".cache", "__pycache__", "build"}
+_PRUNED = {".git", ".kvd-demo", ".cache", ".mypy_cache", "__pycache__", "build"}
 
 
 class Finding(NamedTuple):
@@ -58,6 +59,19 @@ def cpp_sources(root: Path, folders: tuple[str, ...]) -> dict[str, str]:
         if is_cpp(path) and path.startswith(tuple(f + "/" for f in folders)):
             texts[path] = (root / path).read_text(encoding="utf-8")
     return texts
+
+
+def changed_since(root: Path, commit: str) -> set[str]:
+    """The files that differ from the commit, and those that git does not know yet."""
+    questions = (("diff", "--name-only", "-z", commit, "--"),
+                 ("ls-files", "--others", "--exclude-standard", "-z"))
+    answers = (subprocess.check_output(["git", *each], cwd=root, text=True) for each in questions)
+    return {path for answer in answers for path in answer.split("\0") if path}
+
+
+def with_their_sources(paths: set[str], texts: dict[str, str]) -> set[str]:
+    """The files among `texts`, and the source of each header."""
+    return (paths | {re.sub(r"\.h$", ".cc", path) for path in paths}) & texts.keys()
 
 
 _TOKEN = re.compile(

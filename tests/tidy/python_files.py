@@ -1,0 +1,33 @@
+"""flake8 and mypy read every Python file. Functions outside of tests/ need type annotations."""
+
+import os
+import subprocess
+import sys
+import tempfile
+from pathlib import Path, PurePath
+
+from tree import Finding
+
+
+def _run(root: Path, where: str, tool: str, *arguments: str) -> list[Finding]:
+    ran = subprocess.run([sys.executable, "-B", "-m", tool, *arguments], cwd=root, text=True,
+                         env=os.environ | {"MYPYPATH": "tests/support"}, capture_output=True,
+                         check=False)
+    if ran.returncode == 0:
+        return []
+    return [Finding(where, 1, f"{tool} finds fault:\n{ran.stdout}{ran.stderr}")]
+
+
+def check(root: Path, texts: dict[str, str]) -> list[Finding]:
+    scripts = [path for path, text in texts.items()
+               if path.endswith(".py") or text.startswith("#!/usr/bin/env python3")]
+    folders: dict[str, list[str]] = {}
+    for path in scripts:
+        folders.setdefault(str(PurePath(path).parent), []).append(path)
+    findings = _run(root, ".flake8", "flake8", *scripts)
+    with tempfile.TemporaryDirectory() as cache:
+        for folder, paths in folders.items():  # One by one: several have modules of the same name.
+            strict = [] if folder.startswith("tests/") else ["--disallow-untyped-defs"]
+            findings += _run(root, folder, "mypy", "--ignore-missing-imports", *strict,
+                             "--scripts-are-modules", f"--cache-dir={cache}", *paths)
+    return findings
