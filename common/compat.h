@@ -1,4 +1,4 @@
-// Everything that differs between the versions of gRPC, protobuf, abseil and RocksDB that kvd is
+// The code that differs between the versions of gRPC, protobuf, abseil and RocksDB that kvd is
 // built with. No other source asks for the version of a library. A room links only the libraries
 // whose functions it calls.
 //
@@ -130,6 +130,11 @@ inline std::atomic<LibraryLineHandler> library_line_handler = nullptr;
 class AbseilSink final : public absl::LogSink {
  public:
   AbseilSink() {
+    // GRPC_VERBOSITY=NONE, which gRPC reads when it starts, would silence protobuf, too, and the
+    // last words of both.
+    grpc_init();
+    grpc_is_silent_ = absl::MinLogLevel() == absl::LogSeverityAtLeast::kInfinity;
+    if (grpc_is_silent_) absl::SetMinLogLevel(absl::LogSeverityAtLeast::kError);
     absl::InitializeLog();
     absl::SetStderrThreshold(absl::LogSeverityAtLeast::kInfinity);
     absl::AddLogSink(this);
@@ -138,8 +143,11 @@ class AbseilSink final : public absl::LogSink {
   void Send(const absl::LogEntry& entry) override {
     using enum absl::LogSeverity;
     const std::string_view file(entry.source_filename().data(), entry.source_filename().size());
-    library_line_handler.load()({.is_of_protobuf = file.find("google/protobuf/") != file.npos,
-                                 .is_fatal = entry.log_severity() == kFatal,
+    const bool is_of_protobuf = file.find("google/protobuf/") != std::string_view::npos;
+    const bool is_fatal = entry.log_severity() == kFatal;
+    if (grpc_is_silent_ && !is_of_protobuf && !is_fatal) return;
+    library_line_handler.load()({.is_of_protobuf = is_of_protobuf,
+                                 .is_fatal = is_fatal,
                                  .level = entry.log_severity() >= kError     ? LogLevel::kError
                                           : entry.log_severity() == kWarning ? LogLevel::kWarn
                                                                              : LogLevel::kInfo,
@@ -147,6 +155,9 @@ class AbseilSink final : public absl::LogSink {
                                  .line = entry.source_line(),
                                  .text = std::string(entry.text_message())});
   }
+
+ private:
+  bool grpc_is_silent_ = false;
 };
 #endif
 

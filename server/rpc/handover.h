@@ -17,7 +17,7 @@ namespace kvd::rpc {
 class Handover {
  public:
   // Calls `give`, which hands a socket to gRPC. Returns when the handshake has begun, when
-  // `is_closed` says that it never will, or after a second. Later nobody hears of its failure.
+  // `is_closed` says that it never will, or after 10 s.
   void Pass(security::OnHandshakeFailed on_failed, absl::FunctionRef<void()> give,
             absl::FunctionRef<bool()> is_closed) ABSL_LOCKS_EXCLUDED(mu_);
 

@@ -1,7 +1,8 @@
 #include "server/rpc/pipeline_flow.h"
-#include "common/compat.h"
 
 #include <utility>
+
+#include "common/compat.h"
 
 namespace kvd::rpc {
 
