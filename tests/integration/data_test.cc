@@ -19,7 +19,7 @@
 namespace kvd::testing {
 namespace {
 
-constexpr size_t kEntries = 2'500;  // Other ones for each of the six pairs of nodes.
+constexpr size_t kEntries = 10'000;
 constexpr size_t kThreads = 16;
 constexpr size_t kLargestKey = 4096;
 constexpr size_t kLargestValue = 1U << 20U;
@@ -100,7 +100,7 @@ TEST_P(DataTest, RandomBytesComeBackThroughEveryOtherNode) {
   const auto [writer, reader] = GetParam();
   const int third = 6 - writer - reader;
   const Cluster cluster;
-  const Entries entries = RandomEntries(static_cast<uint64_t>(writer * 10 + reader));
+  const Entries entries = RandomEntries(static_cast<uint64_t>(writer) * 10 + reader);
   ASSERT_EQ(entries.size(), kEntries);
 
   Owners owners;

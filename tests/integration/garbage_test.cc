@@ -94,7 +94,7 @@ std::vector<std::string> Garbage(Random& random) {
       "",
       "GET / HTTP/1.1\r\nHost: kvd\r\n\r\n",
       "POST /kvd.v1.KV/Put HTTP/1.1\r\nContent-Length: 999999999\r\n\r\nxxxx",
-      "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03",
+      std::string("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", 11),
       kPreface,
       kPreface.substr(0, 20),
       kPreface + Frame(9, 0, 77, Noise(random, 100))};

@@ -33,7 +33,7 @@ class PortBlock {
   static constexpr int kStep = 10;
 
   [[nodiscard]] const ReservedPort& ClientPort(int node) const {
-    return ports_.at(static_cast<size_t>(3 * (node - 1)));
+    return ports_.at(3 * static_cast<size_t>(node - 1));
   }
 
   bool TryAt(uint16_t first, int nodes) {

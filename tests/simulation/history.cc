@@ -200,7 +200,7 @@ class Search {
 
 // Versions of a partition: one per write, and a write that began after another ended has the
 // higher.
-std::optional<std::string> JudgeVersions(std::vector<const Op*> writes) {
+std::optional<std::string> JudgeVersions(const std::vector<const Op*>& writes) {
   std::map<Version, const Op*> by_version;
   for (const Op* op : writes) {
     const auto [other, fresh] = by_version.emplace(*op->version, op);
@@ -221,7 +221,7 @@ std::optional<std::string> JudgeVersions(std::vector<const Op*> writes) {
 
 // The smallest beginning of a wrong history that is wrong itself, for people: its last operation is
 // the one that does not fit.
-std::string Explain(const std::string& key, std::vector<Op> ops) {
+std::string Explain(const std::string& key, const std::vector<Op>& ops) {
   std::vector<Duration> ends;
   for (const Op& op : ops) {
     if (op.state == OpState::kDone) ends.push_back(op.ended);

@@ -21,7 +21,6 @@
 namespace {
 
 using kvd::bench::Fault;
-using kvd::bench::Gaps;
 using kvd::bench::TrialOptions;
 using kvd::bench::TrialResult;
 

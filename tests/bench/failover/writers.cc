@@ -11,8 +11,8 @@ namespace {
 
 client::Client Open(const Writers::Options& options, size_t writer) {
   auto endpoints = options.endpoints;
-  std::ranges::rotate(endpoints,
-                      endpoints.begin() + static_cast<std::ptrdiff_t>(writer % endpoints.size()));
+  const auto first = endpoints.begin() + static_cast<std::ptrdiff_t>(writer % endpoints.size());
+  std::rotate(endpoints.begin(), first, endpoints.end());
   auto client = client::Client::Open({.endpoints = std::move(endpoints),
                                       .timeout = options.timeout,
                                       .try_timeout = options.try_timeout});

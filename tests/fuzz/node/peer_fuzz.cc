@@ -139,7 +139,7 @@ class World {
 
  private:
   // False: there was nothing to do.
-  bool Work(node::Effects effects) {
+  bool Work(const node::Effects& effects) {
     if (effects.founding.bind) node_.OnBound(now_);
     if (effects.founding.store) node_.OnTopologyStored(now_);
     const bool stored = effects.incarnations.has_value();

@@ -6,9 +6,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "fake_kvd.h"
-#include "raw_server.h"
 #include "tests/support/eventually.h"
+#include "tests/unit/client/fake_kvd.h"
+#include "tests/unit/client/raw_server.h"
 
 namespace kvd::client {
 namespace {

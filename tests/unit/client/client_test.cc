@@ -9,11 +9,11 @@
 #include <atomic>
 #include <thread>
 
-#include "fake_kvd.h"
-#include "raw_server.h"
 #include "tests/support/authority.h"
 #include "tests/support/eventually.h"
 #include "tests/support/files.h"
+#include "tests/unit/client/fake_kvd.h"
+#include "tests/unit/client/raw_server.h"
 
 namespace kvd::client {
 namespace {

@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "raw_server.h"
+#include "tests/unit/client/raw_server.h"
 
 namespace kvd::client {
 namespace {

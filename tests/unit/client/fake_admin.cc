@@ -1,12 +1,12 @@
-#include "fake_admin.h"
+#include "tests/unit/client/fake_admin.h"
 
 #include <algorithm>
 #include <mutex>
 #include <utility>
 
-#include "fake_status.h"
 #include "kvd/v1/admin.grpc.pb.h"
 #include "tests/support/proto_text.h"
+#include "tests/unit/client/fake_status.h"
 
 namespace kvd::client {
 namespace {

@@ -1,4 +1,4 @@
-#include "fake_kvd.h"
+#include "tests/unit/client/fake_kvd.h"
 
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
@@ -15,10 +15,10 @@
 
 #include "common/key_placement.h"
 #include "common/uuid.h"
-#include "fake_status.h"
-#include "fake_store.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/kv.grpc.pb.h"
+#include "tests/unit/client/fake_status.h"
+#include "tests/unit/client/fake_store.h"
 
 namespace kvd::client {
 namespace {

@@ -11,7 +11,7 @@
 #include "common/clock.h"
 #include "common/features.h"
 #include "common/refusal.h"
-#include "fake_admin.h"
+#include "tests/unit/client/fake_admin.h"
 
 namespace kvd::client {
 

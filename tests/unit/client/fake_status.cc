@@ -1,4 +1,4 @@
-#include "fake_status.h"
+#include "tests/unit/client/fake_status.h"
 
 #include "google/rpc/error_details.pb.h"
 #include "google/rpc/status.pb.h"

@@ -1,4 +1,4 @@
-#include "fake_store.h"
+#include "tests/unit/client/fake_store.h"
 
 #include <algorithm>
 #include <chrono>

@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "common/key_placement.h"
-#include "fake_kvd.h"
 #include "kvd/v1/kv.pb.h"
+#include "tests/unit/client/fake_kvd.h"
 
 namespace kvd::client {
 

@@ -6,8 +6,8 @@
 
 #include "client/client.h"
 #include "client/pipeline.h"
-#include "fake_kvd.h"
 #include "tests/support/eventually.h"
+#include "tests/unit/client/fake_kvd.h"
 
 namespace kvd::client {
 namespace {

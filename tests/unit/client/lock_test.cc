@@ -7,8 +7,8 @@
 
 #include <future>
 
-#include "fake_kvd.h"
 #include "tests/support/eventually.h"
+#include "tests/unit/client/fake_kvd.h"
 
 namespace kvd::client {
 namespace {

@@ -12,9 +12,9 @@
 #include <string>
 #include <thread>
 
-#include "fake_kvd.h"
-#include "raw_server.h"
 #include "tests/support/eventually.h"
+#include "tests/unit/client/fake_kvd.h"
+#include "tests/unit/client/raw_server.h"
 
 namespace kvd::client {
 namespace {

@@ -9,8 +9,8 @@
 
 #include "client/pipeline.h"
 #include "client/requests.h"
-#include "fake_kvd.h"
 #include "tests/support/eventually.h"
+#include "tests/unit/client/fake_kvd.h"
 
 namespace kvd::client {
 namespace {

@@ -29,7 +29,7 @@ class LoadTest : public ::testing::Test {
   }
 
   std::string Write(std::string_view content) {
-    const std::string path = folder_ / "cluster.yaml";
+    std::string path = folder_ / "cluster.yaml";
     std::ofstream(path, std::ios::binary) << content;
     return path;
   }

@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <string>
 
-#include "backup_world.h"
+#include "tests/unit/client/backup/backup_world.h"
 
 namespace kvd::backup {
 namespace {

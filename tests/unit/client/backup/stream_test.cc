@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "backup_world.h"
+#include "tests/unit/client/backup/backup_world.h"
 
 namespace kvd::backup {
 namespace {

@@ -7,7 +7,7 @@
 #include <map>
 #include <string>
 
-#include "backup_world.h"
+#include "tests/unit/client/backup/backup_world.h"
 
 namespace kvd::backup {
 namespace {

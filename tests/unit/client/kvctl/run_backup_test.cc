@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "run_world.h"
 #include "tests/support/files.h"
 #include "tests/support/reserved_port.h"
+#include "tests/unit/client/kvctl/run_world.h"
 
 namespace kvd::kvctl {
 namespace {

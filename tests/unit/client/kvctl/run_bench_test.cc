@@ -6,8 +6,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "../raw_server.h"
-#include "run_world.h"
+#include "tests/unit/client/kvctl/run_world.h"
+#include "tests/unit/client/raw_server.h"
 
 namespace kvd::kvctl {
 namespace {

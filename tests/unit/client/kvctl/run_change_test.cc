@@ -9,9 +9,9 @@
 #include <memory>
 #include <thread>
 
-#include "../raw_server.h"
 #include "client/kvctl/interrupt.h"
-#include "run_world.h"
+#include "tests/unit/client/kvctl/run_world.h"
+#include "tests/unit/client/raw_server.h"
 
 namespace kvd::kvctl {
 namespace {

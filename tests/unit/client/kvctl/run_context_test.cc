@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "run_world.h"
+#include "tests/unit/client/kvctl/run_world.h"
 
 namespace kvd::kvctl {
 namespace {

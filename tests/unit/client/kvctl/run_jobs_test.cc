@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "../raw_server.h"
-#include "run_world.h"
+#include "tests/unit/client/kvctl/run_world.h"
+#include "tests/unit/client/raw_server.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "client/kvctl/line_reader.h"
-#include "run_world.h"
+#include "tests/unit/client/kvctl/run_world.h"
 
 namespace kvd::kvctl {
 namespace {

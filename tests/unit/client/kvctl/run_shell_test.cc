@@ -11,7 +11,7 @@
 #include <filesystem>
 
 #include "client/kvctl/interrupt.h"
-#include "run_world.h"
+#include "tests/unit/client/kvctl/run_world.h"
 
 namespace kvd::kvctl {
 namespace {

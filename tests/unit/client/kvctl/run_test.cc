@@ -11,9 +11,9 @@
 #include <cstdio>
 #include <fstream>
 
-#include "../raw_server.h"
 #include "common/version/commit.h"
-#include "run_world.h"
+#include "tests/unit/client/kvctl/run_world.h"
+#include "tests/unit/client/raw_server.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -12,8 +12,8 @@
 
 #include "client/kvctl/export_file.h"
 #include "client/kvctl/import_record.h"
-#include "run_world.h"
 #include "tests/support/files.h"
+#include "tests/unit/client/kvctl/run_world.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -14,9 +14,9 @@
 #include <utility>
 #include <vector>
 
-#include "../fake_kvd.h"
 #include "client/kvctl/console.h"
 #include "client/kvctl/run.h"
+#include "tests/unit/client/fake_kvd.h"
 
 namespace kvd::kvctl {
 

@@ -8,7 +8,7 @@
 #include <variant>
 
 #include "client/kvctl/commands_lock.h"
-#include "run_world.h"
+#include "tests/unit/client/kvctl/run_world.h"
 
 namespace kvd::kvctl {
 namespace {

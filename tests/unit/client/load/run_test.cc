@@ -8,9 +8,9 @@
 #include <algorithm>
 #include <functional>
 
-#include "../fake_kvd.h"
 #include "client/load/sweep.h"
 #include "tests/support/eventually.h"
+#include "tests/unit/client/fake_kvd.h"
 
 namespace kvd::load {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include "../fake_kvd.h"
 #include "client/client.h"
+#include "tests/unit/client/fake_kvd.h"
 
 namespace kvd::load {
 namespace {

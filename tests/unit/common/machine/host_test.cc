@@ -9,9 +9,6 @@
 namespace kvd::machine {
 namespace {
 
-using ::testing::HasSubstr;
-using ::testing::StartsWith;
-
 std::vector<SocketAddress> At(const std::string& host, uint16_t port = 7400) {
   return Host(host, port).Find(Deadline::max()).value();
 }

@@ -11,7 +11,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-Setup SetupOf(const std::vector<std::string>& addresses, config::Overrides overrides = {}) {
+Setup SetupOf(const std::vector<std::string>& addresses, const config::Overrides& overrides = {}) {
   Setup setup;
   for (size_t i = 0; i < addresses.size(); ++i) {
     setup.file.nodes.push_back({.name = "n" + std::to_string(i + 1),

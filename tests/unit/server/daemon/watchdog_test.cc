@@ -18,7 +18,8 @@ class WatchdogTest : public ::testing::Test {
   using Message = ServiceManager::Message;
 
   Watchdog::Part PartOf(std::string name, std::vector<Watchdog::Answer>& asked) {
-    return {std::move(name), [&asked](Watchdog::Answer answer) { asked.push_back(answer); }};
+    return {std::move(name),
+            [&asked](Watchdog::Answer answer) { asked.push_back(std::move(answer)); }};
   }
 
   std::vector<Watchdog::Answer> shard_;

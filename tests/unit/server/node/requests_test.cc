@@ -204,8 +204,8 @@ TEST(SizeOfTest, GrowsWithKeysAndValuesOfEveryKind) {
   EXPECT_EQ(SizeOf(Command{.mutation = partition::Put{.key = "k", .value = std::string(100, 'v')}}),
             get + 100);
   partition::Batch batch;
-  batch.items.push_back(partition::Put{.key = "k", .value = std::string(1000, 'v')});
-  batch.items.push_back(partition::Delete{.key = "l"});
+  batch.items.emplace_back(partition::Put{.key = "k", .value = std::string(1000, 'v')});
+  batch.items.emplace_back(partition::Delete{.key = "l"});
   EXPECT_GT(SizeOf(Command{.mutation = batch}), get + 1000);
 }
 

@@ -36,7 +36,7 @@ class StateMachinesTest : public ::testing::Test {
  protected:
   // Makes one entry of `partition` durable.
   LogEntry Log(PartitionId partition, const Mutation& mutation) {
-    const LogEntry entry{++last_[partition], 1, EncodeCommand({.id = {}, .mutation = mutation})};
+    LogEntry entry{++last_[partition], 1, EncodeCommand({.id = {}, .mutation = mutation})};
     const storage::GroupWrite write{
         .group = GroupOf(partition), .hard_state = {}, .entries = {entry}};
     EXPECT_TRUE(log_->Append(std::span(&write, 1)).ok());

@@ -44,10 +44,10 @@ peer_pb::Frame OnWire(node::ForwardReply reply) {
 
 partition::Batch SomeBatch() {
   partition::Batch batch;
-  batch.items.push_back(partition::Put{.key = kBytes, .value = kBytes, .if_version = 3});
-  batch.items.push_back(partition::Put{.key = "b", .value = ""});
-  batch.items.push_back(partition::Delete{.key = "c", .if_version = 0});
-  batch.items.push_back(partition::Delete{.key = "d"});
+  batch.items.emplace_back(partition::Put{.key = kBytes, .value = kBytes, .if_version = 3});
+  batch.items.emplace_back(partition::Put{.key = "b", .value = ""});
+  batch.items.emplace_back(partition::Delete{.key = "c", .if_version = 0});
+  batch.items.emplace_back(partition::Delete{.key = "d"});
   return batch;
 }
 

@@ -102,7 +102,7 @@ class StoreContractTest : public ::testing::Test {
             .term = 2,
             .generation = 1,
             .size_estimate = {.all = {}, .sample = {.keys = index, .bytes = 10 * index}},
-            .configuration = "of\0" + std::to_string(index),
+            .configuration = std::string("of\0", 3) + std::to_string(index),
             .floor = index / 2,
             .snapshot_index = index / 3};
   }

@@ -15,7 +15,6 @@ namespace kvd::topology {
 namespace {
 
 using ::testing::ElementsAre;
-using ::testing::IsEmpty;
 using ::testing::SizeIs;
 using Loss = GroupSalvage::Loss;
 

@@ -18,7 +18,8 @@ using ::testing::Optional;
 // Nodes 1, 2, ... in the zones given.
 std::vector<Member> MembersIn(const std::vector<std::string>& zones) {
   std::vector<Member> members;
-  for (uint8_t n = 1; n <= zones.size(); ++n) {
+  for (size_t number = 1; number <= zones.size(); ++number) {
+    const auto n = static_cast<uint8_t>(number);
     members.push_back({NodeId{n}, CardOf(n)});
     members.back().card.zone = zones[n - 1U];
   }

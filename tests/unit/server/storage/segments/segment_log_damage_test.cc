@@ -64,7 +64,7 @@ class SegmentLogDamageTest : public ::testing::Test {
 
   // A log after a crash, or after a clean stop.
   std::string Copy(const std::string& of) {
-    const std::string copy = dir_ / ("copy" + std::to_string(++copies_));
+    std::string copy = dir_ / ("copy" + std::to_string(++copies_));
     std::filesystem::copy(of, copy, std::filesystem::copy_options::recursive);
     return copy;
   }
