@@ -25,6 +25,12 @@ if(PROJECT_IS_TOP_LEVEL)  # Otherwise the tools are the other project's choice.
   include(CheckLinkerFlag)
   check_linker_flag(CXX -fuse-ld=lld KVD_HAS_LLD)
 endif()
+if(PROJECT_IS_TOP_LEVEL)  # Ninja would start a compiler for each core, and one takes up to 2 GiB.
+  cmake_host_system_information(RESULT mebibytes QUERY TOTAL_PHYSICAL_MEMORY)
+  math(EXPR compilers "(${mebibytes} + 2047) / 2048")
+  set(CMAKE_JOB_POOLS compilers=${compilers})
+  set(CMAKE_JOB_POOL_COMPILE compilers)
+endif()
 if(CCACHE)
   set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE})
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})

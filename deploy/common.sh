@@ -15,8 +15,10 @@ root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 export CCACHE_BASEDIR="$root" CCACHE_NOHASHDIR=1
 
 # The folder of the active environment of deploy/environment.yaml. Empty: the system's libraries.
+# Other environments often have gRPC, but not the rest.
 environment=""
-if [[ -d "${CONDA_PREFIX:-/nonexistent}/include/grpcpp" ]]; then
+if [[ -n "${CONDA_PREFIX:-}" ]] &&
+  ls -d "$CONDA_PREFIX"/include/{grpcpp,rocksdb,CLI,prometheus} >/dev/null 2>&1; then
   environment="$CONDA_PREFIX"
   export CMAKE_PREFIX_PATH="$environment${CMAKE_PREFIX_PATH:+:$CMAKE_PREFIX_PATH}"
 fi
@@ -52,6 +54,7 @@ build_jobs() {
 configure() {
   local preset="$1" folder="$root/build/$2"
   shift 2
+  [[ -z "${KVD_WERROR:-}" ]] || set -- "-DKVD_WERROR=$KVD_WERROR" "$@"
   # CMake would keep the compiler and the libraries that it found in another environment.
   [[ "$(cat "$folder/environment" 2>/dev/null)" == "$environment" ]] || rm -rf "$folder"
   mkdir -p "$folder"

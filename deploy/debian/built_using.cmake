@@ -5,7 +5,8 @@ foreach(file IN LISTS CPACK_KVD_BUILT_IN)
   file(REAL_PATH ${file} file)
   list(APPEND files ${file})
 endforeach()
-execute_process(COMMAND dpkg-query --search ${files} OUTPUT_VARIABLE owners ERROR_QUIET)
+execute_process(COMMAND dpkg-query --search ${files} OUTPUT_VARIABLE owners
+  COMMAND_ERROR_IS_FATAL ANY)
 string(REGEX REPLACE ": [^\n]*\n" ";" owners "${owners}")
 execute_process(
   COMMAND dpkg-query --show [[--showformat=${source:Package} (= ${source:Version})\n]] ${owners}
