@@ -79,7 +79,8 @@ def check_alone(options: Options) -> list[tree.Finding]:
 
 def check_lint(options: Options) -> list[tree.Finding]:
     texts = all_cpp()
-    return lint.check(ROOT, options.build, texts, options.changed(texts), JOBS)
+    return lint.check(ROOT, options.build, texts, options.changed(texts), JOBS,
+                      is_quick=options.since is not None)
 
 
 def check_text(_options: Options) -> list[tree.Finding]:

@@ -63,7 +63,9 @@ def check_alone(root: Path, build: Path, texts: dict[str, str], changed: set[str
     product = {c.path for c in compilations if not c.path.startswith("tests/")}
     proofs = product | {c.path for c in compilations if not c.follows}
     alone = with_includers(changed, texts).intersection(unproven(texts, proofs))
-    alone |= with_their_sources(changed, texts) & product
+    neighbours = {path for path, text in headers_of(texts).items()
+                  if any(each.target in changed for each in includes(text))}
+    alone |= with_their_sources(changed | neighbours, texts) & product
     with ThreadPoolExecutor(jobs) as pool:
         results = pool.map(lambda path: compile_alone(root, path, nearest(path, compilations)),
                            sorted(alone))

@@ -18,6 +18,10 @@ _FROZEN = re.compile(r"tests/released/\w+/")
 # The analyzer follows both branches of every assertion: seconds for one test.
 _TEST_CHECKS = "-clang-analyzer-*"
 _FLAGS = ("-UNDEBUG", "-Wthread-safety", "-Werror")
+# A ninth of the steps that the analyzer takes in one function before it gives up.
+_QUICK = ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=25000")
+# gRPC's verifiers delete themselves, which the analyzer takes for a leak in this header.
+_FALSE_ALARM = "grpcpp/security/tls_certificate_verifier.h"
 _MESSAGE = re.compile(r"^(\S+?):(\d+):\d+: (error|note): (.*)$", re.MULTILINE)
 
 
@@ -49,14 +53,14 @@ def units_of(paths: set[str], texts: dict[str, str], compilations: list[Compilat
     return sorted(units.values(), key=lambda unit: -len(unit.lines))
 
 
-def lint(root: Path, unit: Unit) -> list[Finding]:
+def lint(root: Path, unit: Unit, is_quick: bool) -> list[Finding]:
     with tempfile.NamedTemporaryFile("w", suffix=".cc", encoding="utf-8") as source:
         source.write("\n".join(unit.lines) + "\n")
         source.flush()
         checks = [f"--checks={_TEST_CHECKS}"] if unit.compilation.path.startswith("tests/") else []
         ran = subprocess.run(
             ["clang-tidy", "--quiet", f"--config-file={root}/.clang-tidy", *checks, source.name,
-             "--", *unit.compilation.flags[1:], *_FLAGS],
+             "--", *unit.compilation.flags[1:], *_FLAGS, *(_QUICK if is_quick else ())],
             cwd=unit.compilation.folder, text=True, capture_output=True, check=False)
     findings: list[Finding] = []
     for file, number, kind, message in _MESSAGE.findall(ran.stdout):
@@ -69,14 +73,14 @@ def lint(root: Path, unit: Unit) -> list[Finding]:
             findings[-1] = findings[-1]._replace(message=note)
     if ran.returncode != 0 and not findings:
         return [Finding(unit.origin(1)[0], 1, f"clang-tidy failed:\n{ran.stdout}{ran.stderr}")]
-    return findings
+    return [each for each in findings if not each.path.endswith(_FALSE_ALARM)]
 
 
 def check(root: Path, build: Path, texts: dict[str, str], changed: set[str],
-          jobs: int) -> list[Finding]:
+          jobs: int, is_quick: bool = False) -> list[Finding]:
     paths = {path for path in with_their_sources(changed, texts) if not _FROZEN.match(path)}
     units = units_of(paths, texts, read_compilations(root, build))
     print(f"lint: {len(paths)} files in {len(units)} sources", flush=True)
     with ThreadPoolExecutor(jobs) as pool:
-        return sorted({each for found in pool.map(lambda unit: lint(root, unit), units)
-                       for each in found})
+        results = pool.map(lambda unit: lint(root, unit, is_quick), units)
+        return sorted({each for found in results for each in found})

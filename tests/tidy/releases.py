@@ -6,7 +6,7 @@ from typing import NamedTuple
 from tree import Finding
 
 PAGE = "deploy/releases.md"
-SHARED_VERSION = (0, 1, 0)  # The only one that several releases have.
+SAME_VERSION = ("0ea310a", "71f818f", "78b7dc5")  # As the first release.
 
 
 class Release(NamedTuple):
@@ -33,5 +33,5 @@ def check(texts: dict[str, str]) -> list[Finding]:
         problems.append(f"a release needs a row here and a folder in tests/released: {differing}")
     problems += [f"the version must rise after {before.commit}"
                  for before, after in zip(listed, listed[1:])
-                 if after.version <= before.version and after.version != SHARED_VERSION]
+                 if after.version <= before.version and after.commit not in SAME_VERSION]
     return [Finding(PAGE, 1, problem) for problem in problems]

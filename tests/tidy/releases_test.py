@@ -32,6 +32,7 @@ class ReleasesTest(unittest.TestCase):
 
     def test_a_version_is_not_used_again(self):
         self.assertEqual(problems("0.10.0", "0.9.0"), "the version must rise after bbbbbbb")
+        self.assertEqual(problems("0.9.0", "0.1.0"), "the version must rise after aaaaaaa")
 
 
 if __name__ == "__main__":
