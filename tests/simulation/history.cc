@@ -289,7 +289,7 @@ CheckResult CheckHistory(const std::vector<Op>& ops) {
     if (judgement == Judgement::kNot && !result.wrong) result.wrong = Explain(key, history);
   }
   for (auto& [partition, some] : writes) {
-    if (!result.wrong) result.wrong = JudgeVersions(std::move(some));
+    if (!result.wrong) result.wrong = JudgeVersions(some);
   }
   return result;
 }

@@ -10,6 +10,7 @@ CASES = (
     ("grpc in the daemon", "grpc::Server* s;", "server/daemon/main.cc", "client/client.cc"),
     ("messages", '#include "kvd/v1/kv.pb.h"', "server/node/node.h", "server/rpc/service.h"),
     ("protobuf", "google::protobuf::Message* m;", "config/parse.cc", "client/kvctl/put.cc"),
+    ("compat.h", '#include "common/compat.h"', "server/node/node.cc", "server/rpc/server.cc"),
     ("rocksdb", "#include <rocksdb/db.h>", "server/storage/log.h", "server/storage/rocks/log.h"),
     ("rocksdb's names", "rocksdb::DB* db;", "server/daemon/main.cc", "server/storage/rocks/log.h"),
     ("openssl", "#include <openssl/x509.h>", "server/rpc/credentials.cc", "server/security/c.cc"),

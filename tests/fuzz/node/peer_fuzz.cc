@@ -147,7 +147,7 @@ class World {
     for (auto& [peer, frame] : effects.frames) {
       replies_ += frame.replies.size();
       // What the node says is well-formed.
-      Require(FromProto(ToProto(std::move(frame))).has_value());
+      Require(FromProto(ToProto(frame)).has_value());
     }
     answers_ += effects.answers.size();
     return WorkDisk(effects) || stored;

@@ -168,7 +168,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
           std::this_thread::sleep_for(pause);
         }
         v1::PipelineResponse response;
-        const grpc::Status status = AnswerOne(context, asked, *response.add_answers());
+        grpc::Status status = AnswerOne(context, asked, *response.add_answers());
         if (!status.ok()) return status;
         stream->Write(response);
       }
@@ -330,7 +330,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
                                                           Response*),
                          grpc::ServerContext* context, const Request& request, Response* response,
                          v1::PipelineResponse::Answer& answer) {
-    const grpc::Status status = (this->*method)(context, &request, response);
+    grpc::Status status = (this->*method)(context, &request, response);
     if (status.ok()) return status;
     answer.clear_result();
     if (!answer.mutable_refusal()->ParseFromString(status.error_details()) ||
