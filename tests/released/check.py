@@ -176,11 +176,14 @@ def check_surface(release: Path, old: Path, new: Path, folder: Path) -> None:
 
 
 def check_program(release: Path, binaries: Path, folder: Path) -> None:
+    if not (release / "program.cc").exists():
+        return
+    program = binaries / f"released_{release.name}"
+    subprocess.run(["cmake", "--build", binaries.parent, "--target", program.name], check=True)
     cluster = Cluster(folder, ("n1",), "program", PARTITIONS)
     try:
         cluster.start("n1", binaries / "kvd")
         await_that("a node serves", cluster.is_ready)
-        program = binaries / f"released_{release.name}"
         ran = subprocess.run([program, cluster.endpoints()], capture_output=True, text=True,
                              check=False)
         if ran.stdout != "ok\n":
