@@ -13,6 +13,7 @@ root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 # The demo's and the tests' build folders compile the same sources with the same flags: told to
 # ignore which folder it is in, ccache compiles each once.
 export CCACHE_BASEDIR="$root" CCACHE_NOHASHDIR=1
+export CCACHE_DEPEND=1  # Otherwise it preprocesses each source that it lacks twice.
 
 # The folder of the active environment of deploy/environment.yaml. Empty: the system's libraries.
 # Other environments often have gRPC, but not the rest.
