@@ -6,12 +6,20 @@ include(GoogleTest)
 # The Python that belongs to the libraries. Another one earlier in PATH does not see their modules.
 find_program(KVD_PYTHON python3 HINTS /usr/bin REQUIRED)
 
-# kvd_test(<name> [SEPARATE] SOURCES ... DEPS ...): a GoogleTest program. ctest lists each of its
-# tests, to be run by name in a process of its own. It also lists the program as a whole, which takes
-# far less time: a full run therefore leaves out tests with the label "single" (tests/run). Programs
-# whose tests take longer than to start a process are SEPARATE: ctest lists only their tests.
+# Tests with the label "long", and the programs that only they need, are left to `tests/run --all`.
+add_custom_target(long_tests)
+function(kvd_build_for_long_tests target)
+  set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
+  add_dependencies(long_tests ${target})
+endfunction()
+
+# kvd_test(<name> [SEPARATE] SOURCES ... DEPS ... LONG ...): a GoogleTest program. ctest lists each of
+# its tests, to be run by name in a process of its own. It also lists the program as a whole, which
+# takes far less time: a full run therefore leaves out tests with the label "single" (tests/run).
+# Programs whose tests take longer than to start a process are SEPARATE: ctest lists only their tests.
+# LONG has the patterns of those among them that get the label "long".
 function(kvd_test name)
-  cmake_parse_arguments(TEST "SEPARATE" "" "SOURCES;DEPS" ${ARGN})
+  cmake_parse_arguments(TEST "SEPARATE" "" "SOURCES;DEPS;LONG" ${ARGN})
   add_executable(${name} ${TEST_SOURCES})
   target_link_libraries(${name} PRIVATE ${TEST_DEPS} GTest::gmock_main kvd_options)
   set(label "")
@@ -20,8 +28,24 @@ function(kvd_test name)
     add_test(NAME ${name} COMMAND ${name} --gtest_shuffle)
     set_tests_properties(${name} PROPERTIES TIMEOUT 600)
   endif()
-  gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60
-    PROPERTIES TIMEOUT 300 ${label})
+  set(discovery DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT 300)
+  if(NOT TEST_LONG)
+    gtest_discover_tests(${name} ${discovery} ${label})
+    return()
+  endif()
+  list(JOIN TEST_LONG ":" long)
+  gtest_discover_tests(${name} TEST_FILTER "-${long}" ${discovery} ${label})
+  gtest_discover_tests(${name} TEST_FILTER "${long}" ${discovery} LABELS long)
+endfunction()
+
+# kvd_long_test(<name> SOURCES ... DEPS ...): a GoogleTest program that is one long test.
+function(kvd_long_test name)
+  cmake_parse_arguments(TEST "" "" "SOURCES;DEPS" ${ARGN})
+  add_executable(${name} ${TEST_SOURCES})
+  target_link_libraries(${name} PRIVATE ${TEST_DEPS} GTest::gmock_main kvd_options)
+  kvd_build_for_long_tests(${name})
+  add_test(NAME ${name} COMMAND ${name} --gtest_shuffle)
+  set_tests_properties(${name} PROPERTIES TIMEOUT 1200 LABELS long)
 endfunction()
 
 add_subdirectory(support/storage)

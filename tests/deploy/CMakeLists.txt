@@ -4,6 +4,6 @@ add_test(NAME operations
   COMMAND ${KVD_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/operations_test.py $<TARGET_FILE:kvd>
           $<TARGET_FILE:kvctl>)
 set_tests_properties(deploy PROPERTIES LABELS ci)
-set_tests_properties(operations PROPERTIES COST 60  # Long, so it begins first.
+set_tests_properties(operations PROPERTIES LABELS long COST 60  # Long, so it begins first.
   ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support)
 set_tests_properties(deploy operations PROPERTIES FAIL_REGULAR_EXPRESSION "Ran 0 tests")

@@ -10,7 +10,12 @@ kvd_test(integration_test SEPARATE
           recover_test.cc refusal_test.cc reshaping_test.cc rolled_back_test.cc sample_test.cc
           scan_test.cc security_page_test.cc service_test.cc signals_test.cc snapshot_test.cc
           partition_reader_test.cc tls_test.cc traffic.cc
-  DEPS kvd_test_support kvd::client kvd::common kvd_proto kvd::storage fmt::fmt nlohmann_json::nlohmann_json)
+  DEPS kvd_test_support kvd::client kvd::common kvd_proto kvd::storage fmt::fmt nlohmann_json::nlohmann_json
+  # Faults under load, ten seconds and more each. One of failovers and one of crashes are not left out.
+  LONG BackupFaultsTest.* ExpiryOnNodesTest.CountersStayExact* FailoverTest.*ARollingRestart
+       FailoverTest.*DifferentlyManyShards* FailoverTest.*NodesFreeze GrowthTest.* HostsTest.*
+       ReshapingTest.NobodyNotices* ScanClusterTest.UntouchedKeys* SignalTest.ACleanStopUnderWriters*
+       SmallerDiskTest.* TwoOfFiveTest.*)
 
 find_library(KVD_FAKETIME libfaketimeMT.so.1 PATH_SUFFIXES faketime)
 set(why_no_faketime "")

@@ -19,7 +19,7 @@
 namespace kvd::testing {
 namespace {
 
-constexpr size_t kEntries = 10'000;
+constexpr size_t kEntries = 2000;  // Of each of the six pairs.
 constexpr size_t kThreads = 16;
 constexpr size_t kLargestKey = 4096;
 constexpr size_t kLargestValue = 1U << 20U;

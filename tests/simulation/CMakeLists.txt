@@ -5,7 +5,7 @@ foreach(room raft topology)
   get_target_property(sources kvd_server_${room} SOURCES)
   get_target_property(libraries kvd_server_${room} LINK_LIBRARIES)
   string(TOUPPER KVD_${room}_BREAKABLE switch)
-  add_library(kvd_simulation_${room} OBJECT ${sources})
+  add_library(kvd_simulation_${room} OBJECT EXCLUDE_FROM_ALL ${sources})
   target_compile_definitions(kvd_simulation_${room} PRIVATE ${switch})
   target_link_libraries(kvd_simulation_${room} PRIVATE ${libraries})
   list(APPEND breakable $<TARGET_OBJECTS:kvd_simulation_${room}>)
@@ -25,11 +25,15 @@ target_link_libraries(kvd_simulation
 
 add_executable(kvsim main.cc ${breakable})
 target_link_libraries(kvsim PRIVATE kvd_simulation CLI11::CLI11 fmt::fmt kvd_options)
+kvd_build_for_long_tests(kvsim)
 
 kvd_test(simulation_test SEPARATE
-  SOURCES history_test.cc links_test.cc simulation_test.cc ${breakable}
-  DEPS kvd_simulation)
+  SOURCES history_test.cc links_test.cc simulation_test.cc
+  DEPS kvd_simulation
+  LONG Further/*)
+kvd_long_test(sabotage_test SOURCES sabotage_test.cc ${breakable} DEPS kvd_simulation)
 
 # The time of a run is spent in the libraries.
-target_compile_options(kvsim PRIVATE -O0)
-target_compile_options(simulation_test PRIVATE -O0)
+foreach(program kvsim sabotage_test simulation_test)
+  target_compile_options(${program} PRIVATE -O0)
+endforeach()

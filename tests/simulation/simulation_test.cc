@@ -1,15 +1,11 @@
-// The first seeds of kvsim, and the proof that it can see: every rule that the driver can break
-// must be noticed within a stated number of seeds.
+// The first seeds of kvsim.
 
 #include "tests/simulation/simulation.h"
 
-#include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include <map>
-#include <string>
-#include <string_view>
-#include <vector>
+#include <cstdint>
+#include <ostream>
 
 #include "tests/simulation/scanner.h"
 #include "tests/simulation/sweep.h"
@@ -17,35 +13,44 @@
 namespace kvd::simulation {
 namespace {
 
-constexpr uint64_t kSeeds = 200;
-constexpr uint64_t kSeedsWithMembers = 40;
-constexpr uint64_t kSeedsPerSabotage = 1000;
+struct Seeds {
+  uint64_t from = 0;
+  uint64_t to = 0;
 
-TEST(SimulationTest, TheFirstSeedsAreClean) {
-  const SweepReport report = Sweep({.from = 1, .to = kSeeds});
-  for (const SeedFailure& failure : report.failures) ADD_FAILURE() << Line(failure, {});
-  EXPECT_EQ(report.runs, kSeeds);
-  EXPECT_EQ(report.too_hard, 0U);
+  friend std::ostream& operator<<(std::ostream& out, const Seeds& seeds) {
+    return out << seeds.from << "To" << seeds.to;
+  }
+};
+
+SweepReport SweepCleanly(const SweepOptions& options) {
+  SweepReport report = Sweep(options);
+  for (const SeedFailure& failure : report.failures) ADD_FAILURE() << Line(failure, options);
+  EXPECT_EQ(report.runs, options.to - options.from + 1);
   EXPECT_GT(report.done, report.runs * 20);
+  return report;
 }
 
-TEST(SimulationTest, TheFirstSeedsAreCleanWhileReplicasMove) {
-  const SweepOptions options{.from = 1, .to = kSeeds, .nemesis = NemesisKind::kReconfigure};
-  const SweepReport report = Sweep(options);
-  for (const SeedFailure& failure : report.failures) ADD_FAILURE() << Line(failure, options);
-  EXPECT_EQ(report.runs, kSeeds);
-  EXPECT_GT(report.done, report.runs * 20);
+class SeedsTest : public ::testing::TestWithParam<Seeds> {};
+
+TEST_P(SeedsTest, AreClean) {
+  EXPECT_EQ(SweepCleanly({.from = GetParam().from, .to = GetParam().to}).too_hard, 0U);
+}
+
+TEST_P(SeedsTest, AreCleanWhileReplicasMove) {
+  const SweepReport report = SweepCleanly(
+      {.from = GetParam().from, .to = GetParam().to, .nemesis = NemesisKind::kReconfigure});
   EXPECT_GT(report.steps, report.runs * 5);
 }
 
-TEST(SimulationTest, TheFirstSeedsAreCleanWhileNodesComeAndGo) {
-  const SweepOptions options{.from = 1, .to = kSeedsWithMembers, .nemesis = NemesisKind::kMembers};
-  const SweepReport report = Sweep(options);
-  for (const SeedFailure& failure : report.failures) ADD_FAILURE() << Line(failure, options);
-  EXPECT_EQ(report.runs, kSeedsWithMembers);
-  EXPECT_GT(report.done, report.runs * 20);
+// A fifth as many: these runs take longer.
+TEST_P(SeedsTest, AreCleanWhileNodesComeAndGo) {
+  const SweepReport report = SweepCleanly(
+      {.from = GetParam().from / 5 + 1, .to = GetParam().to / 5, .nemesis = NemesisKind::kMembers});
   EXPECT_GT(report.steps, report.runs * 3);
 }
+
+INSTANTIATE_TEST_SUITE_P(First, SeedsTest, ::testing::Values(Seeds{1, 30}));
+INSTANTIATE_TEST_SUITE_P(Further, SeedsTest, ::testing::Values(Seeds{31, 200}));
 
 TEST(SimulationTest, SnapshotsOfPartitionsAreOneMomentWhileReplicasMove) {
   const SweepOptions options{.from = Scanner::kFirstSnapshotSeed,
@@ -69,85 +74,6 @@ TEST(SimulationTest, ASeedDecidesEverything) {
   EXPECT_EQ(report.digest, simulation::Run({.seed = 3}).digest);
   EXPECT_NE(report.digest, simulation::Run({.seed = 4}).digest);
 }
-
-// A change of the simulator, or another compiler, makes other runs of these seeds. Then the test
-// searches, and prints the line to put here.
-const std::map<std::string_view, uint64_t> kSeedThatNotices = {
-    {"abstain-when-stalled", 51},
-    {"acknowledge-before-sync", 1},
-    {"answer-before-bound", 615},
-    {"assume-neighbours", 26},
-    {"count-learners", 11},
-    {"create-before-sync", 1},
-    {"expire-by-compaction", 27},
-    {"expire-by-readers-clock", 32},
-    {"expire-without-log", 2},
-    {"forget-answer", 1},
-    {"forget-disk", 14},
-    {"forget-purposes", 7},
-    {"forget-sessions", 1},
-    {"forget-tombstones", 3},
-    {"forward-once", 1},
-    {"ignore-replica-ids", 8},
-    {"keep-expired", 2},
-    {"lose-vote", 1},
-    {"overstate-level", 1},
-    {"put-back-unnoticed", 3},
-    {"raft-ack-before-sync", 1},
-    {"raft-apply-before-commit", 1},
-    {"raft-commit-old-term-by-counting", 26},
-    {"raft-learner-counted", 2},
-    {"raft-new-majority-only", 4},
-    {"raft-promote-unfilled", 6},
-    {"raft-read-without-confirmation", 3},
-    {"raft-two-changes-at-once", 1},
-    {"raft-vote-before-sync", 1},
-    {"raft-vote-without-log-check", 3},
-    {"read-expired", 7},
-    {"read-past-snapshot", 2},
-    {"read-stale", 1},
-    {"reuse-incarnation", 1},
-    {"roll-back-unnoticed", 3},
-    {"scan-past-short-part", 3},
-    {"send-no-sessions", 5},
-    {"send-stale-snapshot", 2},
-    {"topology-remove-who-counts", 1},
-    {"truncate-unflushed", 1},
-    {"trust-fast-clock", 5},
-    {"trust-slow-clock", 10},
-    {"vote-when-wiped", 1},
-};
-
-class SabotageTest : public ::testing::TestWithParam<Sabotage> {};
-
-TEST_P(SabotageTest, IsNoticed) {
-  const auto notice = [](uint64_t from, uint64_t to) {
-    return Sweep({.from = from,
-                  .to = to,
-                  .nemesis = NemesisFor(GetParam()),
-                  .sabotage = GetParam(),
-                  .stops_at_first = true})
-        .failures;
-  };
-  const std::string_view name = SabotageName(GetParam());
-  const auto kept = kSeedThatNotices.find(name);
-  if (kept != kSeedThatNotices.end() && !notice(kept->second, kept->second).empty()) return;
-
-  const std::vector<SeedFailure> found = notice(1, kSeedsPerSabotage);
-  ASSERT_FALSE(found.empty()) << "not noticed within " << kSeedsPerSabotage << " seeds";
-  fmt::print("to spare the search, keep this seed: {{\"{}\", {}}},\n", name, found.front().seed);
-}
-
-INSTANTIATE_TEST_SUITE_P(EveryRule, SabotageTest, ::testing::ValuesIn(Sabotages()),
-                         [](const auto& param) {
-                           std::string name;
-                           bool upper = true;
-                           for (const char c : SabotageName(param.param)) {
-                             if (c != '-') name += upper ? static_cast<char>(c - 'a' + 'A') : c;
-                             upper = c == '-';
-                           }
-                           return name;
-                         });
 
 }  // namespace
 }  // namespace kvd::simulation

@@ -17,7 +17,6 @@ namespace kvd::kvctl {
 namespace {
 
 using namespace std::string_literals;
-using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
 

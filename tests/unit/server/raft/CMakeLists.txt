@@ -7,9 +7,9 @@ target_compile_definitions(raft_test PRIVATE KVD_SCENARIOS="${CMAKE_CURRENT_SOUR
 
 # The room once more, in a build whose rules can be broken (server/raft/rules.h).
 get_target_property(raft_sources kvd_server_raft SOURCES)
-add_library(raft_breakable STATIC ${raft_sources})
+add_library(raft_breakable STATIC EXCLUDE_FROM_ALL ${raft_sources})
 target_compile_definitions(raft_breakable PUBLIC KVD_RAFT_BREAKABLE)
 target_link_libraries(raft_breakable PUBLIC kvd::common kvd::storage PRIVATE fmt::fmt kvd_options)
-kvd_test(raft_breakable_test
+kvd_long_test(raft_breakable_test
   SOURCES broken_rule_test.cc disk.cc judge.cc walk.cc world.cc
   DEPS raft_breakable fmt::fmt)

@@ -1,0 +1,100 @@
+// The proof that the simulator can see: every rule that the driver can break must be noticed within
+// a stated number of seeds.
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tests/simulation/simulation.h"
+#include "tests/simulation/sweep.h"
+
+namespace kvd::simulation {
+namespace {
+
+constexpr uint64_t kSeedsPerSabotage = 1000;
+
+// A change of the simulator, or another compiler, makes other runs of these seeds. Then the test
+// searches, and prints the line to put here.
+const std::map<std::string_view, uint64_t> kSeedThatNotices = {
+    {"abstain-when-stalled", 51},
+    {"acknowledge-before-sync", 1},
+    {"answer-before-bound", 615},
+    {"assume-neighbours", 26},
+    {"count-learners", 11},
+    {"create-before-sync", 1},
+    {"expire-by-compaction", 27},
+    {"expire-by-readers-clock", 32},
+    {"expire-without-log", 2},
+    {"forget-answer", 1},
+    {"forget-disk", 14},
+    {"forget-purposes", 7},
+    {"forget-sessions", 1},
+    {"forget-tombstones", 3},
+    {"forward-once", 1},
+    {"ignore-replica-ids", 8},
+    {"keep-expired", 2},
+    {"lose-vote", 1},
+    {"overstate-level", 1},
+    {"put-back-unnoticed", 3},
+    {"raft-ack-before-sync", 1},
+    {"raft-apply-before-commit", 1},
+    {"raft-commit-old-term-by-counting", 26},
+    {"raft-learner-counted", 2},
+    {"raft-new-majority-only", 4},
+    {"raft-promote-unfilled", 6},
+    {"raft-read-without-confirmation", 3},
+    {"raft-two-changes-at-once", 1},
+    {"raft-vote-before-sync", 1},
+    {"raft-vote-without-log-check", 3},
+    {"read-expired", 7},
+    {"read-past-snapshot", 2},
+    {"read-stale", 1},
+    {"reuse-incarnation", 1},
+    {"roll-back-unnoticed", 3},
+    {"scan-past-short-part", 3},
+    {"send-no-sessions", 5},
+    {"send-stale-snapshot", 2},
+    {"topology-remove-who-counts", 1},
+    {"truncate-unflushed", 1},
+    {"trust-fast-clock", 5},
+    {"trust-slow-clock", 10},
+    {"vote-when-wiped", 1},
+};
+
+class SabotageTest : public ::testing::TestWithParam<Sabotage> {};
+
+TEST_P(SabotageTest, IsNoticed) {
+  const auto notice = [](uint64_t from, uint64_t to) {
+    return Sweep({.from = from,
+                  .to = to,
+                  .nemesis = NemesisFor(GetParam()),
+                  .sabotage = GetParam(),
+                  .stops_at_first = true})
+        .failures;
+  };
+  const std::string_view name = SabotageName(GetParam());
+  const auto kept = kSeedThatNotices.find(name);
+  if (kept != kSeedThatNotices.end() && !notice(kept->second, kept->second).empty()) return;
+
+  const std::vector<SeedFailure> found = notice(1, kSeedsPerSabotage);
+  ASSERT_FALSE(found.empty()) << "not noticed within " << kSeedsPerSabotage << " seeds";
+  fmt::print("to spare the search, keep this seed: {{\"{}\", {}}},\n", name, found.front().seed);
+}
+
+INSTANTIATE_TEST_SUITE_P(EveryRule, SabotageTest, ::testing::ValuesIn(Sabotages()),
+                         [](const auto& param) {
+                           std::string name;
+                           bool upper = true;
+                           for (const char c : SabotageName(param.param)) {
+                             if (c != '-') name += upper ? static_cast<char>(c - 'a' + 'A') : c;
+                             upper = c == '-';
+                           }
+                           return name;
+                         });
+
+}  // namespace
+}  // namespace kvd::simulation
