@@ -65,6 +65,7 @@ if(KVD_PROGRAMS)
   if(NOT TARGET yaml-cpp::yaml-cpp)  # Before 0.8.
     add_library(yaml-cpp::yaml-cpp ALIAS yaml-cpp)
   endif()
+  find_package(Iconv REQUIRED)  # Part of glibc, but an environment may have its own.
   pkg_check_modules(EDIT REQUIRED IMPORTED_TARGET libedit)
   pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 endif()
