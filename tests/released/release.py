@@ -7,7 +7,7 @@
   expected.jsonl   what each cluster answers: "cluster", "key" (base64), "sha256" of the value,
                    "version" and, if the release has expiry, "expires_at_ms"; null: there is none
   files/           cluster files: its sample and its examples
-  program.cc       a program over what the release added to the C++ library, as its users write them;
+  program.cc       a program over what the release added to the C++ library, as users write them;
                    absent if it added nothing
 """
 
