@@ -148,12 +148,12 @@ TEST_F(SetupTest, CheckOfAMissingFileFails) {
 }
 
 TEST_F(SetupTest, CheckForANodeJudgesThatNode) {
-  Write(std::string(kThreeNodes) + "defaults: { data_dir: \"" + ::testing::TempDir() +
-        "kvd-${node}\" }\n");
+  const std::string file = std::string(kThreeNodes) + "defaults: { data_dir: \"" +
+                           ::testing::TempDir() + "kvd-${node}\" }\n";
+  Write(file);
   EXPECT_EQ(CheckConfig(LineFor("n1")).code, kOk);
   EXPECT_EQ(CheckConfig(LineFor("n9")).code, kConfiguration);
-  Write(std::string(kThreeNodes) +
-        "tls: { mode: mutual, ca_file: /ca, cert_file: /c, key_file: /k }\n");
+  Write(file + "tls: { mode: mutual, ca_file: /ca, cert_file: /c, key_file: /k }\n");
   const Ended ended = CheckConfig(LineFor("n1"));
   EXPECT_EQ(ended.code, kConfiguration);
   EXPECT_THAT(ended.error, StartsWith("kvd: tls.ca_file: /ca: No such file"));
