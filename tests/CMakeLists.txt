@@ -6,6 +6,12 @@ include(GoogleTest)
 # The Python that belongs to the libraries. Another one earlier in PATH does not see their modules.
 find_program(KVD_PYTHON python3 HINTS /usr/bin REQUIRED)
 
+if(absl_VERSION VERSION_GREATER_EQUAL 20240116)
+  add_library(kvd_no_lock_graph OBJECT support/no_lock_graph.cc)
+  target_link_libraries(kvd_no_lock_graph PRIVATE absl::synchronization)
+  link_libraries($<TARGET_OBJECTS:kvd_no_lock_graph> absl::synchronization)
+endif()
+
 # Tests with the label "long", and the programs that only they need, are left to `tests/run --all`.
 add_custom_target(long_tests)
 function(kvd_build_for_long_tests target)
