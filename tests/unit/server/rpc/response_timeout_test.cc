@@ -46,6 +46,14 @@ class NamedClients final : public Logger {
   std::string client_;
 };
 
+// gRPC would otherwise widen the window, and current versions then take a whole answer unread.
+std::shared_ptr<grpc::Channel> ChannelWithASmallWindow(int port) {
+  grpc::ChannelArguments arguments;
+  arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+  return grpc::CreateCustomChannel("127.0.0.1:" + std::to_string(port),
+                                   grpc::InsecureChannelCredentials(), arguments);
+}
+
 // A client that reads nothing of an answer that is more than the systems between take.
 class Unread {
  public:
@@ -54,8 +62,7 @@ class Unread {
          int port, uint64_t bytes)
       : response_timeout_(response_timeout),
         bytes_(bytes),
-        stub_(grpc::health::v1::Health::NewStub(grpc::CreateChannel(
-            "127.0.0.1:" + std::to_string(port), grpc::InsecureChannelCredentials()))) {
+        stub_(grpc::health::v1::Health::NewStub(ChannelWithASmallWindow(port))) {
     service.RequestCall(&context_, &stream_, &loop.queue(), &loop.queue(), &began_);
     reader_ = stub_->Watch(&client_, grpc::health::v1::HealthCheckRequest());
     written_.WaitForNotification();
