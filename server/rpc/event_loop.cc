@@ -7,6 +7,7 @@
 #include "absl/synchronization/notification.h"
 #include "common/check.h"
 #include "server/runtime/effect_lock.h"
+#include "server/runtime/steady_clock.h"
 #include "server/runtime/thread_name.h"
 
 namespace kvd::rpc {
@@ -52,11 +53,14 @@ struct Posted final : Completion {
   grpc::Alarm alarm;
 };
 
-// gRPC's monotonic clock is the one that instants are of in a process. It sleeps whole
-// milliseconds, rather one too long.
+// gRPC's monotonic clock need not begin where ours does: that of current versions is 5 s ahead. It
+// sleeps whole milliseconds, rather one too long.
 gpr_timespec ToGrpc(Instant instant) {
   if (instant == Instant::max()) return gpr_inf_future(GPR_CLOCK_MONOTONIC);
-  return gpr_time_from_nanos(instant.time_since_epoch().count(), GPR_CLOCK_MONOTONIC);
+  const Instant now = runtime::SteadyClock().Now();
+  if (instant <= now) return gpr_inf_past(GPR_CLOCK_MONOTONIC);
+  return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+                      gpr_time_from_nanos((instant - now).count(), GPR_TIMESPAN));
 }
 
 // gRPC wants to be told that nothing is left in a queue, of which nobody needs to know.

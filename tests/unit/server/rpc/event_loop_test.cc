@@ -1,0 +1,54 @@
+#include "server/rpc/event_loop.h"
+
+#include <grpcpp/generic/async_generic_service.h>
+#include <grpcpp/server.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+
+#include "absl/synchronization/notification.h"
+#include "server/runtime/steady_clock.h"
+
+namespace kvd::rpc {
+namespace {
+
+// Something is due a moment after the loop has first asked.
+class DueOnce final : public runtime::Watch {
+ public:
+  [[nodiscard]] Instant SleepUntil() override {
+    if (due_ == Instant::min()) due_ = clock_.Now() + std::chrono::milliseconds(200);
+    return due_;
+  }
+  void RoundIfDue() override {
+    if (clock_.Now() < due_) return (void)++early_rounds;
+    due_ = Instant::max();
+    done.Notify();
+  }
+  [[nodiscard]] bool Gather() override { return false; }
+  void RoundOfGathered() override {}
+  void StopWatching() override {}
+
+  absl::Notification done;
+  int early_rounds = 0;
+
+ private:
+  runtime::SteadyClock clock_;
+  Instant due_ = Instant::min();
+};
+
+TEST(EventLoopTest, SleepsUntilSomethingIsDue) {
+  DueOnce watch;
+  EventLoop loop(watch);
+  grpc::AsyncGenericService service;
+  grpc::ServerBuilder builder;
+  builder.RegisterAsyncGenericService(&service);
+  const auto server = loop.Serve(builder);
+  loop.Start();
+  watch.done.WaitForNotification();
+  server->Shutdown();
+  loop.Stop();
+  EXPECT_LT(watch.early_rounds, 10);
+}
+
+}  // namespace
+}  // namespace kvd::rpc
