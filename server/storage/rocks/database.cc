@@ -307,13 +307,19 @@ StatusOr<std::optional<std::string>> Database::VisitWith(rocksdb::ReadOptions op
       db_->NewIterator(Bounded(lower, upper, std::move(options))));
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     KVD_ASSIGN_OR_RETURN(const bool go_on, visit(View(it->key()), View(it->value())));
-    if (!go_on) return std::nullopt;
+    if (!go_on) break;
   }
-  if (it->status().ok()) return std::nullopt;
-  if (!it->status().IsIncomplete()) return ReadError(it->status());
-  std::string stopped;
-  const rocksdb::Status told = it->GetProperty("rocksdb.iterator.internal-key", &stopped);
-  if (!told.ok()) return ReadError(told);
+  std::optional<std::string> stopped;
+  rocksdb::Status status = it->status();
+  if (status.IsIncomplete()) {
+    status = it->GetProperty("rocksdb.iterator.internal-key", &stopped.emplace());
+  }
+  if (!status.ok()) return ReadError(status);
+  std::string_view reached = to;
+  if (stopped) reached = *stopped;
+  if (it->Valid()) reached = View(it->key());
+  status = first_blocks_.Check(*db_, *it, from, reached);
+  if (!status.ok()) return ReadError(status);
   return stopped;
 }
 

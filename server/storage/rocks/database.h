@@ -20,6 +20,7 @@
 
 #include "common/status.h"
 #include "server/storage/rocks/figures.h"
+#include "server/storage/rocks/first_blocks.h"
 
 namespace kvd::storage {
 
@@ -83,7 +84,7 @@ class Database {
                                                        const std::string& to) const;
 
   // Shows the records in [from, to), in order and as of one moment, until there is none or `visit`
-  // answers false or fails.
+  // answers false or fails. After an error, what was shown may be wrong.
   using Visitor = std::function<StatusOr<bool>(std::string_view key, std::string_view value)>;
   [[nodiscard]] Status Visit(const std::string& from, const std::string& to,
                              const Visitor& visit) const;
@@ -164,6 +165,7 @@ class Database {
   const std::shared_ptr<const EventCounters> event_counters_;
   const std::shared_ptr<rocksdb::SstFileManager> files_;
   const std::unique_ptr<rocksdb::DB> db_;
+  mutable FirstBlocks first_blocks_;
 };
 
 }  // namespace kvd::storage

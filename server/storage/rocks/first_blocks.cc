@@ -1,0 +1,53 @@
+#include "server/storage/rocks/first_blocks.h"
+
+#include <rocksdb/metadata.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+namespace kvd::storage {
+namespace {
+
+rocksdb::Status SeekError(rocksdb::DB& db, const std::string& key) {
+  rocksdb::ReadOptions options;
+  options.ignore_range_deletions = true;  // Errors are dropped where those are merged.
+  options.max_skippable_internal_keys = 1;
+  const std::unique_ptr<rocksdb::Iterator> it(db.NewIterator(options));
+  it->Seek(key);
+  return it->status().IsIncomplete() ? rocksdb::Status::OK() : it->status();
+}
+
+}  // namespace
+
+rocksdb::Status FirstBlocks::Check(rocksdb::DB& db, rocksdb::Iterator& used, std::string_view from,
+                                   std::string_view through) {
+  std::string version;
+  rocksdb::Status status = used.GetProperty("rocksdb.iterator.super-version-number", &version);
+  if (!status.ok()) return status;
+  const auto files = FilesOf(db, std::strtoull(version.c_str(), nullptr, 10));
+  for (auto key = std::ranges::lower_bound(files->first_keys, from);
+       status.ok() && key != files->first_keys.end() && *key <= through; ++key) {
+    status = SeekError(db, *key);
+  }
+  return status;
+}
+
+// A later set of files is as good: what a merge has replaced could be read.
+std::shared_ptr<const FirstBlocks::Files> FirstBlocks::FilesOf(rocksdb::DB& db, uint64_t version) {
+  {
+    const absl::MutexLock lock(&mu_);
+    if (latest_ != nullptr && latest_->version >= version) return latest_;
+  }
+  std::vector<rocksdb::LiveFileMetaData> live;
+  db.GetLiveFilesMetaData(&live);
+  Files files{.version = version, .first_keys = {}};
+  for (rocksdb::LiveFileMetaData& file : live) {
+    if (file.level > 0) files.first_keys.push_back(std::move(file.smallestkey));
+  }
+  std::ranges::sort(files.first_keys);
+  const absl::MutexLock lock(&mu_);
+  return latest_ = std::make_shared<const Files>(std::move(files));
+}
+
+}  // namespace kvd::storage

@@ -1,0 +1,90 @@
+// One partition in a sorted run of small files, of which each block is damaged in turn.
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "server/storage/files.h"
+#include "server/storage/keys.h"
+#include "server/storage/range_reader.h"
+#include "server/storage/record.h"
+#include "server/storage/rocks/database.h"
+#include "server/storage/rocks/rocks_store.h"
+#include "tests/unit/server/storage/ids.h"
+#include "tests/unit/server/storage/temp_dir.h"
+
+namespace kvd::storage {
+namespace {
+
+class DamagedBlockTest : public ::testing::Test {
+ protected:
+  static constexpr size_t kKeys = 40;
+  static constexpr size_t kValueBytes = 5000;  // Each fills a block.
+
+  DamagedBlockTest() {
+    rocksdb::Options options = SafeOptions(/*must_exist=*/false);
+    options.compression = rocksdb::kNoCompression;
+    options.target_file_size_base = 6 * kValueBytes;
+    const auto db = Database::Open(options, dir_ / "whole", {}, std::nullopt).value();
+    for (size_t i = 0; i < kKeys; ++i) {
+      keys_.push_back({fmt::format("k{:02}", i), {i + 1, std::string(kValueBytes, 'v')}});
+    }
+    for (const size_t half : {0, 1}) {  // Two files that overlap have to be merged.
+      rocksdb::WriteBatch batch;
+      for (size_t i = half; i < kKeys; i += 2) {
+        EXPECT_TRUE(
+            batch.Put(DataKey(kPartition, 1, keys_[i].key), EncodeStoredValue(keys_[i].value))
+                .ok());
+      }
+      EXPECT_TRUE(db->Write({}, batch).ok());
+      EXPECT_TRUE(db->Flush().ok());
+    }
+    EXPECT_TRUE(db->Merge(AppliedKey(kPartition), EndOfPartition(kPartition)).ok());
+  }
+
+  // Of gets, of a client's scan, and of the scan of a transfer.
+  void ExpectErrorsOrRightData(const Store& store) const {
+    for (const auto& [key, value] : keys_) {
+      const auto got = store.Get(kPartition, 1, key);
+      EXPECT_TRUE(!got.ok() || *got == value) << key;
+    }
+    size_t shown = 0;
+    const Status visited =
+        store.OpenRange(kPartition, {}).value()->Visit(1, [&](const auto& record) {
+          shown += record.head ? 1 : 0;
+          return true;
+        });
+    EXPECT_TRUE(!visited.ok() || shown == kKeys) << shown << " keys";
+    const auto scanned = store.Scan(kPartition, 1, "", kKeys + 1);
+    EXPECT_TRUE(!scanned.ok() || *scanned == keys_) << scanned->size() << " keys";
+  }
+
+  const TempDir dir_;
+  std::vector<StoredKey> keys_;
+};
+
+TEST_F(DamagedBlockTest, IsAnErrorAndNeverAGap) {
+  size_t tables = 0;
+  for (const std::string& name : NamesIn(dir_ / "whole")) {
+    if (!name.ends_with(".sst")) continue;
+    ++tables;
+    const std::string whole = ReadFile(dir_ / ("whole/" + name)).value();
+    for (size_t at = 200; at < whole.size(); at += kValueBytes) {
+      SCOPED_TRACE(fmt::format("{} at {}", name, at));
+      std::filesystem::remove_all(dir_ / "damaged");
+      std::filesystem::copy(dir_ / "whole", dir_ / "damaged");
+      std::string damaged = whole;
+      damaged[at] = static_cast<char>(damaged[at] ^ 1);
+      ASSERT_TRUE(ReplaceFile(dir_ / ("damaged/" + name), damaged).ok());
+      const auto store = OpenRocksStore(dir_ / "damaged", {.on_fatal = {}});
+      if (store.ok()) ExpectErrorsOrRightData(**store);
+    }
+  }
+  EXPECT_GT(tables, 2U);
+}
+
+}  // namespace
+}  // namespace kvd::storage
