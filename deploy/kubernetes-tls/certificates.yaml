@@ -15,7 +15,8 @@ spec:
   isCA: true
   commonName: kvd main
   duration: 87600h
-  privateKey: { algorithm: ECDSA }
+  # With a new key, a renewed authority would not vouch for the certificates that are in use.
+  privateKey: { algorithm: ECDSA, rotationPolicy: Never }
   issuerRef: { name: kvd-authority }
 ---
 apiVersion: cert-manager.io/v1

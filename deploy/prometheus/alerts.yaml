@@ -118,11 +118,18 @@ groups:
           next: >-
             kvctl nodes shows what kvd itself takes of it. Make room, or add a node that takes a share: kvctl
             join.
+      # In the last quarter of its life, and 14 days before its end at the earliest. Nodes of 0.2 do not
+      # tell its life: if theirs was renewed lately, in its last hour.
       - alert: KvdCertificateExpires
         expr: >-
           kvd_rpc_certificate_expires_timestamp_seconds - time() < 14 * 86400
           and kvd_rpc_certificate_expires_timestamp_seconds > 0
-        for: 1h
+          unless kvd_rpc_certificate_expires_timestamp_seconds - time()
+          > (kvd_rpc_certificate_expires_timestamp_seconds - kvd_rpc_certificate_issued_timestamp_seconds) / 4
+          unless (changes(kvd_rpc_certificate_expires_timestamp_seconds[14d]) > 0
+          and kvd_rpc_certificate_expires_timestamp_seconds - time() > 3600
+          unless kvd_rpc_certificate_issued_timestamp_seconds)
+        for: 5m
         labels: { severity: warning }
         annotations:
           summary: "the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"

@@ -153,6 +153,9 @@ void Credentials::AddTo(observability::MetricsPage& page) const {
   page.AddGauge("kvd_rpc_certificate_expires_timestamp_seconds",
                 "When this node's certificate expires, in seconds since 1970; 0: there is no TLS.",
                 now == nullptr ? 0 : static_cast<double>(now->expires.time_since_epoch().count()));
+  page.AddGauge("kvd_rpc_certificate_issued_timestamp_seconds",
+                "When it became valid, in seconds since 1970; 0: there is no TLS.",
+                now == nullptr ? 0 : static_cast<double>(now->issued.time_since_epoch().count()));
 }
 
 Refusal NotCertified(const std::string& as) {

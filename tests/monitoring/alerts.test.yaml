@@ -145,6 +145,19 @@ tests:
           - labels: 'ALERTS{alertname="KvdCertificateExpires", alertstate="firing", severity="warning", cluster="c", instance="n1"}'
             value: 1
 
+  - name: a certificate that lives for a day, in its last six hours
+    interval: 1m
+    input_series:
+      - { series: 'kvd_rpc_certificate_expires_timestamp_seconds{cluster="c", instance="n1"}', values: "86400x1200" }
+      - { series: 'kvd_rpc_certificate_issued_timestamp_seconds{cluster="c", instance="n1"}', values: "0x1200" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 17h, exp_samples: [] }
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 19h
+        exp_samples:
+          - labels: 'ALERTS{alertname="KvdCertificateExpires", alertstate="firing", severity="warning", cluster="c", instance="n1"}'
+            value: 1
+
   - name: slow requests; scans and what operators ask may take their time
     interval: 1m
     input_series:
