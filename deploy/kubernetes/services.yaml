@@ -18,8 +18,6 @@ kind: Service
 metadata:
   name: kvd
 spec:
-  # Ready means that another pod may be stopped. A node that is not ready serves all the same.
-  publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: kvd }
   ports:
     - { name: clients, port: 7400 }

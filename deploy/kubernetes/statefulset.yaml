@@ -37,17 +37,18 @@ spec:
             - { name: clients, containerPort: 7400 }
             - { name: peers, containerPort: 7401 }
             - { name: http, containerPort: 7480 }
-          startupProbe:          # It reads its log before it answers: up to an hour.
-            httpGet: { path: /livez, port: http }
+          startupProbe:          # The next pod may stop when this one has caught up: up to a day.
+            httpGet: { path: /readyz, port: http }
             periodSeconds: 2
-            failureThreshold: 1800
+            timeoutSeconds: 2
+            failureThreshold: 43200
           livenessProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 10
             timeoutSeconds: 3
             failureThreshold: 3
-          readinessProbe:
-            httpGet: { path: /readyz, port: http }
+          readinessProbe:        # From then on the Service kvd sends clients here while it serves.
+            httpGet: { path: /servez, port: http }
             periodSeconds: 5
             timeoutSeconds: 3
           resources:

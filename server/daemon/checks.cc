@@ -21,6 +21,17 @@ std::vector<Check> CheckReadiness(const std::optional<NodeFacts>& facts, Duratio
   return checks;
 }
 
+std::vector<Check> CheckService(const std::optional<NodeFacts>& facts, Duration timeout) {
+  std::vector<Check> checks = CheckReadiness(facts, timeout);
+  const bool reaches_an_owner = facts && facts->view.leaderless < facts->view.replicas;
+  std::erase_if(checks, [&](const Check& check) {
+    if (check.name == "owners") return reaches_an_owner;
+    return check.name != "node" && check.name != "member" && check.name != "serving" &&
+           check.name != "disk";
+  });
+  return checks;
+}
+
 observability::HttpResponse Report(std::string_view word, const std::vector<Check>& checks,
                                    bool verbose) {
   std::string text;

@@ -1,5 +1,5 @@
-// Whether this node answers, and whether it is whole (node/readiness.h): the answers of /livez and
-// /readyz.
+// Whether this node answers, and whether it is whole (node/readiness.h): the answers of /livez,
+// /servez and /readyz.
 //
 // Pure. Threading: values.
 #pragma once
@@ -26,6 +26,11 @@ using node::Check;
 // those of node::CheckReadiness().
 [[nodiscard]] std::vector<Check> CheckReadiness(const std::optional<NodeFacts>& facts,
                                                 Duration timeout);
+
+// Whether clients should be sent here: "node", "member", "serving" and "disk", and "owners" if none
+// is within reach. A node that lags or lacks replicas forwards.
+[[nodiscard]] std::vector<Check> CheckService(const std::optional<NodeFacts>& facts,
+                                              Duration timeout);
 
 // 200 if no check fails, else 503. The text names what fails, or all checks if `verbose`; its last
 // line is `word` or "not `word`".

@@ -42,10 +42,13 @@ HttpResponse Observation::Answer(const HttpRequest& request) {
   if (request.path == "/livez") {
     return Report("live", CheckLife(Together(probe_.Facts()), probe_.timeout()), verbose);
   }
+  if (request.path == "/servez") {
+    return Report("serving", CheckService(Together(probe_.Facts()), probe_.timeout()), verbose);
+  }
   if (request.path == "/readyz") {
     return Report("ready", CheckReadiness(Together(probe_.Facts()), probe_.timeout()), verbose);
   }
-  return {.code = 404, .body = "there are /metrics, /livez and /readyz\n"};
+  return {.code = 404, .body = "there are /metrics, /livez, /servez and /readyz\n"};
 }
 
 HttpResponse Observation::Metrics() {

@@ -188,9 +188,6 @@ class KubernetesTest(DeployTest):
                          nodes_of("kubernetes"))
         self.assertTrue(self.objects["Service", service]["spec"]["publishNotReadyAddresses"])
 
-    def test_clients_reach_nodes_beside_which_none_may_be_stopped(self):
-        self.assertTrue(self.objects["Service", "kvd"]["spec"]["publishNotReadyAddresses"])
-
     def test_a_pod_that_left_is_not_started_again_and_again(self):
         (container,) = self.set["template"]["spec"]["containers"]
         self.assertIn("--stay", container["args"])
@@ -205,10 +202,13 @@ class KubernetesTest(DeployTest):
         selector = self.objects["Service", "kvd"]["spec"]["selector"]
         self.assertFalse(selector.items() <= pod["metadata"]["labels"].items())
 
+    def test_clients_are_not_sent_to_a_lost_pod(self) -> None:
+        self.assertNotIn("publishNotReadyAddresses", self.objects["Service", "kvd"]["spec"])
+
     def test_probes_ask_a_port_that_the_container_has(self):
         (container,) = self.set["template"]["spec"]["containers"]
         ports = {port["name"]: port["containerPort"] for port in container["ports"]}
-        paths = {"startupProbe": "/livez", "livenessProbe": "/livez", "readinessProbe": "/readyz"}
+        paths = {"startupProbe": "/readyz", "livenessProbe": "/livez", "readinessProbe": "/servez"}
         for probe, path in paths.items():
             self.assertEqual(container[probe]["httpGet"], {"path": path, "port": "http"})
         self.assertEqual(ports, {"clients": 7400, "peers": 7401, "http": 7480})

@@ -69,6 +69,15 @@ TEST(ChecksTest, WhatIsNoMemberYetIsNotReadyAndLives) {
   EXPECT_THAT(Failing(CheckLife(facts, 1s)), IsEmpty());
 }
 
+TEST(ChecksTest, ANodeThatIsNotWholeServesUntilItStopsOrIsCutOff) {
+  NodeFacts facts = Whole();
+  facts.view.leaderless = 3;
+  EXPECT_THAT(Failing(CheckService(facts, 1s)), IsEmpty());
+  facts.view.nodes[1].state = node::NodeState::kDraining;
+  facts.view.leaderless = facts.view.replicas;
+  EXPECT_THAT(Failing(CheckService(facts, 1s)), ElementsAre("serving", "owners"));
+}
+
 TEST(ChecksTest, WhoJoinsIsNotReadyBeforeItHasArrived) {
   NodeFacts facts = Whole();
   facts.view.joining = true;
