@@ -86,7 +86,12 @@ class Caller::Operation {
       if (OwnsId()) caller_.write_ids_.Finish(id_);
       const Duration took = SteadyClock::now() - sent_at;
       if (plan_.persistent && !plan_.scans) caller_.answer_time_.Note(took);
-      return Answered{.endpoint = at->name, .took = took};
+      Answered answered{.endpoint = at->name, .took = took};
+      if (!plan_.is_unfounded || !plan_.is_unfounded(answered)) return answered;
+      // As after that refusal: every other endpoint is asked once.
+      (void)retry_.OnError({.kind = ErrorKind::kRefused, .reason = Reason::kNodeJoining});
+      passed_over_.insert(at->endpoint);
+      return std::nullopt;
     }
     const Error error = Translate(status, {plan_.writes, at->name});
     const Retry::Step step = retry_.OnError(error);
@@ -170,8 +175,7 @@ class Caller::Operation {
 
 Caller::Caller(Options options)
     : try_timeout_(options.try_timeout),
-      failover_(std::move(options.endpoints), std::move(options.credentials),
-                std::move(options.tls)),
+      failover_(std::move(options.endpoints), std::move(options.credentials)),
       write_ids_(DrawClientNumber) {}
 
 Result<Caller::Answered> Caller::Run(const Plan& plan, const Send& send) {

@@ -31,9 +31,14 @@ class Caller {
  public:
   struct Options {
     std::vector<Endpoint> endpoints;
-    std::shared_ptr<grpc::ChannelCredentials> credentials;
-    std::optional<Tls> tls{};
+    std::shared_ptr<Credentials> credentials;
     Duration try_timeout{};
+  };
+
+  // Where the answer came from.
+  struct Answered {
+    std::string endpoint;
+    Duration took{};  // Of the try that was answered.
   };
 
   // One operation.
@@ -45,17 +50,14 @@ class Caller {
     std::optional<RequestId> request_id{};  // Of a write: the caller's own.
     bool scans = false;                     // The answer takes longer than others.
     std::stop_token stop{};  // Cancels the try in progress, and prevents further ones.
+
+    // Of a read: true if the answer counts as a refusal of a node that has no cluster yet.
+    std::function<bool(const Answered&)> is_unfounded{};
   };
 
   // One try, and what it needs: makes the call and says how it ended. The id is for writes only.
   using Send = std::function<grpc::Status(const Connection& at, grpc::ClientContext& context,
                                           const RequestId& id)>;
-
-  // Where the answer came from.
-  struct Answered {
-    std::string endpoint;
-    Duration took{};  // Of the try that was answered.
-  };
 
   explicit Caller(Options options);
 

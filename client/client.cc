@@ -168,11 +168,12 @@ Result<Ring> Client::GetRing(CallOptions options) const {
 }
 
 Result<ClusterStatus> Client::GetStatus(CallOptions options) const {
-  auto reply = core_->Read<v1::GetStatusResponse>(
-      v1::GetStatusRequest(), options.timeout, /*persistent=*/false,
-      [](auto& at, auto* context, const auto& sent, auto* response) {
-        return at.cluster->GetStatus(context, sent, response);
-      });
+  auto reply = core_->Inquire<v1::GetStatusResponse>(
+      options.timeout,
+      [](auto& at, auto* context, auto* response) {
+        return at.cluster->GetStatus(context, {}, response);
+      },
+      [](const auto& response) { return response.epoch() != 0; });
   if (!reply.ok()) return reply.error();
   ClusterStatus status = FromProto(reply->response);
   status.endpoint = reply->answered.endpoint;
@@ -180,11 +181,12 @@ Result<ClusterStatus> Client::GetStatus(CallOptions options) const {
 }
 
 Result<PingAnswer> Client::Ping(CallOptions options) const {
-  auto reply =
-      core_->Read<v1::PingResponse>(v1::PingRequest(), options.timeout, /*persistent=*/false,
-                                    [](auto& at, auto* context, const auto& sent, auto* response) {
-                                      return at.cluster->Ping(context, sent, response);
-                                    });
+  auto reply = core_->Inquire<v1::PingResponse>(
+      options.timeout,
+      [](auto& at, auto* context, auto* response) {
+        return at.cluster->Ping(context, {}, response);
+      },
+      [](const auto& response) { return !response.cluster_id().empty(); });
   if (!reply.ok()) return reply.error();
   PingAnswer answer = FromProto(reply->response);
   answer.endpoint = reply->answered.endpoint;

@@ -54,7 +54,7 @@ inline constexpr size_t kMaxIfValueBytes = 4096;
 inline constexpr uint32_t kMaxPageEntries = 10'000;
 inline constexpr uint32_t kMaxPageBytes = uint32_t{3} << 20U;
 
-// Names of PEM files.
+// Names of PEM files. They are read for each new connection, so they may be renewed at any time.
 struct Tls {
   std::string ca_file{};    // Whom to trust. Empty: the system's authorities.
   std::string cert_file{};  // Who we are, for clusters with mutual TLS. Both or neither.
@@ -231,10 +231,11 @@ class Client {
   // Who owns which partition. Refused with NODE_JOINING before the cluster is founded.
   Result<Ring> GetRing(CallOptions options = {}) const;
 
-  // The members, and what the answering node knows of them. Answered in every state.
+  // The members, and what the answering node knows of them. A node that has no cluster yet
+  // answers only if no other endpoint does.
   Result<ClusterStatus> GetStatus(CallOptions options = {}) const;
 
-  // Who answers. Answered in every state.
+  // Who answers, chosen as for GetStatus().
   Result<PingAnswer> Ping(CallOptions options = {}) const;
 
  private:

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 #include <utility>
 
 #include "client/grpc_time.h"
@@ -39,6 +40,45 @@ std::string HostOf(const std::string& authority) {
   return at.ok() ? at->host : authority;
 }
 
+// nullopt: the handshakes are still under way at `until`.
+std::optional<OpenedChannel> AwaitHandshakes(const std::shared_ptr<grpc::Channel>& channel,
+                                             const ConnectionOptions& options, Deadline until,
+                                             Deadline deadline) {
+  while (true) {
+    const auto state = channel->GetState(/*try_to_connect=*/true);
+    if (state == GRPC_CHANNEL_READY) return OpenedChannel{.channel = channel};
+    if (state == GRPC_CHANNEL_SHUTDOWN)
+      return OpenedChannel{.why = "the TLS files were not accepted"};
+    if (state == GRPC_CHANNEL_TRANSIENT_FAILURE) {
+      const auto soon = std::chrono::steady_clock::now() + std::chrono::milliseconds(500);
+      Trouble trouble = WhyNoHandshake(options.target, HostOf(options.authority),
+                                       options.credentials->tls(), std::min(deadline, soon));
+      return OpenedChannel{.why = std::move(trouble.why),
+                           .not_authenticated = trouble.not_authenticated};
+    }
+    if (!channel->WaitForStateChange(state, ToGrpc(std::min(until, deadline)))) return std::nullopt;
+  }
+}
+
+Deadline FromNow(Duration time) {
+  return std::chrono::steady_clock::now() + time;
+}
+
+// As AwaitHandshakes(). The failure of the fresh one says little: a node limits the connections of
+// one address.
+std::optional<OpenedChannel> RaceAFreshChannel(const std::shared_ptr<grpc::Channel>& first,
+                                               const ConnectionOptions& options, Deadline until,
+                                               Deadline deadline) {
+  constexpr Duration kTurn = std::chrono::milliseconds(20);  // Only an awaited channel advances.
+  const auto fresh = MakeChannel(options);
+  while (std::chrono::steady_clock::now() < std::min(until, deadline)) {
+    if (auto opened = AwaitHandshakes(first, options, FromNow(kTurn), deadline)) return opened;
+    if (fresh->GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_READY) return OpenedChannel{fresh};
+    fresh->WaitForStateChange(GRPC_CHANNEL_CONNECTING, ToGrpc(std::min(FromNow(kTurn), deadline)));
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 bool Connection::IsReady() const {
@@ -46,25 +86,19 @@ bool Connection::IsReady() const {
 }
 
 std::shared_ptr<grpc::Channel> MakeChannel(const ConnectionOptions& options) {
-  return grpc::CreateCustomChannel(options.target, options.credentials, Arguments(options));
+  return grpc::CreateCustomChannel(options.target, options.credentials->Current(),
+                                   Arguments(options));
 }
 
-OpenedChannel OpenChannel(const ConnectionOptions& options, Deadline deadline) {
-  auto channel = MakeChannel(options);
-  while (true) {
-    const auto state = channel->GetState(/*try_to_connect=*/true);
-    if (state == GRPC_CHANNEL_READY) return {.channel = std::move(channel)};
-    if (state == GRPC_CHANNEL_SHUTDOWN) return {.why = "the TLS files were not accepted"};
-    if (state == GRPC_CHANNEL_TRANSIENT_FAILURE) {
-      const auto soon = std::chrono::steady_clock::now() + std::chrono::milliseconds(500);
-      Trouble trouble = WhyNoHandshake(options.target, HostOf(options.authority), options.tls,
-                                       std::min(deadline, soon));
-      return {.why = std::move(trouble.why), .not_authenticated = trouble.not_authenticated};
-    }
-    if (!channel->WaitForStateChange(state, ToGrpc(deadline))) {
-      return {.why = "connected, but no answer: frozen, or not kvd", .timed_out = true};
-    }
+OpenedChannel OpenChannel(const ConnectionOptions& options, Duration redial_after,
+                          Deadline deadline) {
+  const auto first = MakeChannel(options);
+  auto opened = AwaitHandshakes(first, options, FromNow(redial_after), deadline);
+  while (!opened && std::chrono::steady_clock::now() < deadline) {
+    opened = RaceAFreshChannel(first, options, FromNow(redial_after), deadline);
   }
+  if (opened) return *std::move(opened);
+  return {.why = "connected, but no answer: frozen, or not kvd", .timed_out = true};
 }
 
 }  // namespace kvd::client

@@ -4,13 +4,11 @@
 #pragma once
 
 #include <grpcpp/channel.h>
-#include <grpcpp/security/credentials.h>
 
 #include <memory>
-#include <optional>
 #include <string>
 
-#include "client/client.h"
+#include "client/credentials.h"
 #include "client/resolve.h"
 #include "kvd/v1/admin.grpc.pb.h"
 #include "kvd/v1/cluster.grpc.pb.h"
@@ -33,8 +31,7 @@ struct Connection {
 struct ConnectionOptions {
   std::string target;     // The address that answered.
   std::string authority;  // Whom we mean to talk to: host:port, checked against the certificate.
-  std::shared_ptr<grpc::ChannelCredentials> credentials;
-  std::optional<Tls> tls{};  // What they were made of; nullopt: plaintext.
+  std::shared_ptr<Credentials> credentials;
 };
 
 // Connects when it is used, and again when it broke.
@@ -48,6 +45,8 @@ struct OpenedChannel {
 };
 
 // Does the TLS and HTTP/2 handshakes; blocks for as long as they take, at most until the deadline.
-[[nodiscard]] OpenedChannel OpenChannel(const ConnectionOptions& options, Deadline deadline);
+// After each silence of `redial_after` it tries a fresh connection beside the first one.
+[[nodiscard]] OpenedChannel OpenChannel(const ConnectionOptions& options, Duration redial_after,
+                                        Deadline deadline);
 
 }  // namespace kvd::client

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "client/credentials.h"
 #include "client/pipeline_core.h"
 #include "client/requests.h"
 #include "client/translate.h"
@@ -35,11 +34,10 @@ Result<std::vector<Endpoint>> ParseEndpoints(const Options& options) {
 Result<Access> Access::From(const Options& options) {
   auto endpoints = ParseEndpoints(options);
   if (!endpoints.ok()) return endpoints.error();
-  auto credentials = MakeCredentials(options.tls);
+  auto credentials = Credentials::Open(options.tls);
   if (!credentials.ok()) return credentials.error();
   return Access{.endpoints = *std::move(endpoints),
                 .credentials = *std::move(credentials),
-                .tls = options.tls,
                 .insecure = options.insecure};
 }
 

@@ -16,6 +16,7 @@
 #include "client/caller.h"
 #include "client/client.h"
 #include "client/connection.h"
+#include "client/credentials.h"
 #include "client/from_proto.h"
 #include "client/own_errors.h"
 #include "client/pipeline.h"
@@ -39,8 +40,7 @@ struct Reply {
 // Whom to talk to, and how.
 struct Access {
   std::vector<Endpoint> endpoints;
-  std::shared_ptr<grpc::ChannelCredentials> credentials;
-  std::optional<Tls> tls{};
+  std::shared_ptr<Credentials> credentials;
   bool insecure = false;  // Plaintext beyond loopback is wanted.
 
   // Checks the options and reads the TLS files. Fails with kBadRequest.
@@ -58,7 +58,6 @@ class Core {
         access_(std::move(access)),
         caller_({.endpoints = access_.endpoints,
                  .credentials = access_.credentials,
-                 .tls = access_.tls,
                  .try_timeout = options.try_timeout}) {}
 
   // Has a request answered that may be repeated. `persistent`: until the time is over, not only
@@ -76,6 +75,28 @@ class Core {
     if (!answered.ok()) return answered.error();
     reply.answered = *std::move(answered);
     return reply;
+  }
+
+  // As Read(), for the calls that a node also answers while it waits for a cluster, such as one
+  // with a new disk. That answer counts only if no endpoint has another one.
+  template <typename Response, typename Call, typename IsFounded>
+  Result<Reply<Response>> Inquire(std::optional<Duration> timeout, Call call,
+                                  IsFounded is_founded) {
+    Response response;
+    std::optional<Reply<Response>> unfounded;
+    const auto is_unfounded = [&](const Caller::Answered& answered) {
+      if (is_founded(response)) return false;
+      if (!unfounded) unfounded = {response, answered};
+      return true;
+    };
+    auto answered =
+        caller_.Run({.timeout = timeout.value_or(timeout_), .is_unfounded = is_unfounded},
+                    [&](const Connection& at, grpc::ClientContext& context, const RequestId&) {
+                      return call(at, &context, &response);
+                    });
+    if (answered.ok()) return Reply<Response>{std::move(response), *std::move(answered)};
+    if (unfounded) return *std::move(unfounded);
+    return answered.error();
   }
 
   // As Read(); `request` is sent under a request id. `key` decides the partition.

@@ -4,6 +4,7 @@
 #include <grpcpp/security/credentials.h>
 
 #include <cerrno>
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <string>
@@ -30,9 +31,13 @@ Result<std::string> ReadPem(const std::string& file) {
   return text;
 }
 
-}  // namespace
+// A pipe gives its content once, and may block a second reader.
+bool CanBeReadAgain(const std::string& file) {
+  std::error_code ignored;
+  return file.empty() || std::filesystem::is_regular_file(file, ignored);
+}
 
-Result<std::shared_ptr<grpc::ChannelCredentials>> MakeCredentials(const std::optional<Tls>& tls) {
+Result<Credentials::Grpc> ReadCredentials(const std::optional<Tls>& tls) {
   if (!tls) return grpc::InsecureChannelCredentials();
   if (tls->cert_file.empty() != tls->key_file.empty()) {
     return BadFile("a client certificate needs both its certificate and its key file");
@@ -48,6 +53,25 @@ Result<std::shared_ptr<grpc::ChannelCredentials>> MakeCredentials(const std::opt
     *pem = *std::move(text);
   }
   return grpc::SslCredentials(options);
+}
+
+}  // namespace
+
+Result<std::shared_ptr<Credentials>> Credentials::Open(const std::optional<Tls>& tls) {
+  auto first = ReadCredentials(tls);
+  if (!first.ok()) return first.error();
+  return std::make_shared<Credentials>(tls, *std::move(first));
+}
+
+Credentials::Grpc Credentials::Current() {
+  Grpc fresh;
+  if (tls_ && CanBeReadAgain(tls_->ca_file) && CanBeReadAgain(tls_->cert_file) &&
+      CanBeReadAgain(tls_->key_file)) {
+    if (auto read = ReadCredentials(tls_); read.ok()) fresh = *std::move(read);
+  }
+  const absl::MutexLock lock(&mu_);
+  if (fresh != nullptr) last_.swap(fresh);
+  return last_;
 }
 
 }  // namespace kvd::client

@@ -48,6 +48,7 @@ class Dialling {
       if (attempts_.empty()) break;  // Nothing under way and nothing left.
       if (SteadyClock::now() >= deadline_) break;
       Wait();
+      RedialTheSilent();
     }
     NameTheSilent();
     return std::move(outcome_);
@@ -59,6 +60,7 @@ class Dialling {
     machine::SocketAddress address;
     int fd = -1;
     SteadyClock::time_point began{};
+    bool is_repeated = false;  // The first attempt at the address is still under way.
   };
   struct Start {
     size_t endpoint = 0;
@@ -77,14 +79,32 @@ class Dialling {
     const Start start = addresses_.front();
     addresses_.pop_front();
     next_start_ = SteadyClock::now() + kHeadStart;
+    next_redial_ = SteadyClock::now() + kRedialAfter;
+    Connect(start, /*is_repeated=*/false);
+  }
 
+  // The first attempts stay, for the sake of a slow network.
+  void RedialTheSilent() {
+    if (outcome_.connected || SteadyClock::now() < next_redial_) return;
+    next_redial_ = SteadyClock::now() + kRedialAfter;
+    for (const Attempt& attempt : std::exchange(attempts_, {})) {
+      if (attempt.is_repeated) {
+        close(attempt.fd);
+        continue;
+      }
+      attempts_.push_back(attempt);
+      Connect({attempt.endpoint, attempt.address}, /*is_repeated=*/true);
+    }
+  }
+
+  void Connect(const Start& start, bool is_repeated) {
     const int fd = socket(start.address.storage.ss_family,
                           SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);  // NOLINT
     if (fd < 0) return Fail(start.endpoint, ErrnoText(errno));
     const auto* address = reinterpret_cast<const sockaddr*>(&start.address.storage);
     const int rc = connect(fd, address, start.address.length);
     if (rc == 0 || errno == EINPROGRESS) {
-      attempts_.push_back({start.endpoint, start.address, fd, SteadyClock::now()});
+      attempts_.push_back({start.endpoint, start.address, fd, SteadyClock::now(), is_repeated});
       return;
     }
     Fail(start.endpoint, ErrnoText(errno));
@@ -124,8 +144,7 @@ class Dialling {
 
   [[nodiscard]] int PollTimeout() const {
     const bool more = !addresses_.empty() || !waiting_.empty();
-    const Deadline until = more ? std::min(deadline_, next_start_) : deadline_;
-    if (until == Deadline::max()) return -1;
+    const Deadline until = std::min(deadline_, more ? next_start_ : next_redial_);
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - SteadyClock::now());
     return static_cast<int>(std::clamp<int64_t>(left.count(), 0, 60'000));
   }
@@ -159,6 +178,7 @@ class Dialling {
   std::deque<Start> addresses_;        // Of the endpoint whose turn it is.
   std::vector<Attempt> attempts_;      // Connecting.
   Deadline next_start_{};
+  Deadline next_redial_{};
   const Deadline deadline_;
   DialOutcome outcome_;
 };

@@ -5,6 +5,9 @@
 // silent for a head start; the first that connects wins (after RFC 8305, "happy eyeballs", with
 // endpoints for address families). A connection made here is closed again: it was only a question.
 //
+// A silent address is dialled again and again, beside the first attempt. It may be a balancer with
+// a lost target, and only a new connection gets another target.
+//
 // Threading: thread-safe.
 #pragma once
 
@@ -22,6 +25,9 @@ namespace kvd::client {
 
 // What a silent endpoint costs when another one answers.
 inline constexpr Duration kHeadStart = std::chrono::milliseconds(150);
+
+// How long a connection may stay silent before a fresh one is tried.
+inline constexpr Duration kRedialAfter = std::chrono::milliseconds(300);
 
 struct DialCandidate {
   size_t endpoint = 0;  // Its position in the caller's list.

@@ -14,6 +14,8 @@ namespace {
 
 using SteadyClock = std::chrono::steady_clock;
 
+constexpr int kRoundTripsOfHandshake = 4;  // TCP, TLS, HTTP, and one that was lost.
+
 absl::Duration Left(Deadline deadline) {
   if (deadline == Deadline::max()) return absl::InfiniteDuration();
   return absl::FromChrono(deadline - SteadyClock::now());
@@ -25,11 +27,8 @@ void Erase(std::vector<DialCandidate>& candidates, size_t endpoint) {
 
 }  // namespace
 
-Failover::Failover(std::vector<Endpoint> endpoints,
-                   std::shared_ptr<grpc::ChannelCredentials> credentials, std::optional<Tls> tls)
-    : endpoints_(std::move(endpoints)),
-      credentials_(std::move(credentials)),
-      tls_(std::move(tls)) {}
+Failover::Failover(std::vector<Endpoint> endpoints, std::shared_ptr<Credentials> credentials)
+    : endpoints_(std::move(endpoints)), credentials_(std::move(credentials)) {}
 
 Result<std::shared_ptr<Connection>> Failover::Connect(const std::set<size_t>& passed_over,
                                                       Deadline deadline) {
@@ -112,7 +111,6 @@ bool Failover::has_connected() const {
 
 Failover::Found Failover::Search(std::vector<DialCandidate> candidates, bool is_spare,
                                  Deadline deadline) const {
-  constexpr int kRoundTripsOfHandshake = 4;  // TCP, TLS, HTTP, and one that was lost.
   const Deadline dial_until =
       is_spare ? std::min(deadline, SteadyClock::now() + kSpareSearchLimit) : deadline;
   Failures failures;
@@ -157,9 +155,8 @@ std::string Failover::WhyClosed(size_t endpoint, std::string why, Deadline deadl
 OpenedChannel Failover::Open(const DialOutcome::Connected& at, Deadline deadline) const {
   return OpenChannel({.target = at.target,
                       .authority = endpoints_[at.endpoint].at.ToString(),
-                      .credentials = credentials_,
-                      .tls = tls_},
-                     deadline);
+                      .credentials = credentials_},
+                     kRedialAfter + kRoundTripsOfHandshake * at.took, deadline);
 }
 
 std::shared_ptr<Connection> Failover::MakeConnection(size_t endpoint,

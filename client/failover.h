@@ -39,8 +39,7 @@ class Failover {
   static constexpr Duration kSpareHandshakeLimit = std::chrono::milliseconds(200);
   static constexpr Duration kLeftAlone = std::chrono::milliseconds(500);
 
-  Failover(std::vector<Endpoint> endpoints, std::shared_ptr<grpc::ChannelCredentials> credentials,
-           std::optional<Tls> tls);
+  Failover(std::vector<Endpoint> endpoints, std::shared_ptr<Credentials> credentials);
 
   // An open connection to an endpoint that is not among `passed_over`: the one in use, if it is
   // still open, else any, else a new one. It is in use from then on. Fails with kUnreachable,
@@ -80,8 +79,7 @@ class Failover {
   [[nodiscard]] bool IsQuietLocked() const ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !connecting_; }
 
   const std::vector<Endpoint> endpoints_;
-  const std::shared_ptr<grpc::ChannelCredentials> credentials_;
-  const std::optional<Tls> tls_;
+  const std::shared_ptr<Credentials> credentials_;
 
   mutable absl::Mutex mu_;
   bool connecting_ ABSL_GUARDED_BY(mu_) = false;  // Somebody is in Search().

@@ -74,8 +74,11 @@ PipelineStream* PipelineStreams::Take(const std::string& address,
   if (place->silent_since && !silent_too) return nullptr;
   switch (place->stream->state()) {
     case PipelineStream::State::kOpen:
-    case PipelineStream::State::kOpening:
       return place->stream.get();
+    case PipelineStream::State::kOpening:
+      if (now < place->open_by) return place->stream.get();
+      Redial(*place);
+      return nullptr;
     case PipelineStream::State::kClosing:
       return nullptr;
     case PipelineStream::State::kClosed:
@@ -87,6 +90,7 @@ PipelineStream* PipelineStreams::Take(const std::string& address,
 
 // Looks the name up each time: a node may have moved. False: where it is is not known, or not yet.
 bool PipelineStreams::Open(Place& place, Deadline now) {
+  place.is_redialled = false;
   const auto found = place.host.Find(now);
   place.is_sought = found.status().code() == StatusCode::kDeadlineExceeded;
   if (!found.ok()) {
@@ -94,16 +98,18 @@ bool PipelineStreams::Open(Place& place, Deadline now) {
     if (!place.is_sought) place.left_alone_until = now + kLeftAlone;
     return false;
   }
-  std::string target = machine::GrpcTarget(*found);
-  if (target != place.target) {
-    place.channel = MakeChannel({.target = target,
-                                 .authority = place.authority,
-                                 .credentials = access_.credentials,
-                                 .tls = access_.tls});
-    place.target = std::move(target);
-  }
-  place.stream->Open(place.channel);
+  // A new channel: it has the present certificate, and a balancer gives it a new target.
+  place.stream->Open(MakeChannel({.target = machine::GrpcTarget(*found),
+                                  .authority = place.authority,
+                                  .credentials = access_.credentials}));
+  place.open_by = now + place.open_timeout;
   return true;
+}
+
+void PipelineStreams::Redial(Place& place) {
+  if (std::exchange(place.is_redialled, true)) return;
+  place.open_timeout = std::min<Duration>(place.open_timeout * 3 / 2, std::chrono::seconds(20));
+  place.stream->Cancel();
 }
 
 // nullptr: it must not be dialled.
@@ -112,14 +118,16 @@ PipelineStreams::Place* PipelineStreams::PlaceAt(const std::string& address) {
   if (found != places_.end()) return &found->second;
   const auto at = config::HostPort::Parse(address);
   if (!at.ok() || at->port == 0) return nullptr;
-  if (!access_.tls && !access_.insecure && !at->is_loopback()) return nullptr;
+  if (!access_.credentials->tls() && !access_.insecure && !at->is_loopback()) return nullptr;
   auto stream = std::make_unique<PipelineStream>(address, queue_, listener_);
   return &places_.try_emplace(address, *at, std::move(stream)).first->second;
 }
 
 void PipelineStreams::OnOpen(const PipelineStream& stream) {
   has_connected_ = true;
-  Find(stream).silent_since.reset();
+  Place& place = Find(stream);
+  place.silent_since.reset();
+  place.open_timeout = kBrokenAfter;
 }
 
 void PipelineStreams::OnSilence(PipelineStream& stream, Deadline now) {
@@ -140,9 +148,14 @@ void PipelineStreams::OnClosed(const PipelineStream& stream, bool was_open,
   Place& place = Find(stream);
   place.silent_since.reset();
   if (was_open) return;
+  if (place.is_redialled) {
+    place.why_closed = "no answer";
+    return;
+  }
   place.why_closed = WhyNotConnected(grpc_message);
   const bool is_asking = place.trouble.valid() && !IsKnown(place.trouble);
-  if (place.why_closed.empty() && !is_asking) place.trouble = AskWhy(stream.address(), access_.tls);
+  if (place.why_closed.empty() && !is_asking)
+    place.trouble = AskWhy(stream.address(), access_.credentials->tls());
   place.left_alone_until = now + kLeftAlone;
 }
 
@@ -150,7 +163,7 @@ bool PipelineStreams::IsAnyOpening() const {
   return std::ranges::any_of(places_, [](const auto& each) {
     const auto& [address, place] = each;
     const PipelineStream::State state = place.stream->state();
-    return place.is_sought || state == PipelineStream::State::kOpening ||
+    return place.is_sought || place.is_redialled || state == PipelineStream::State::kOpening ||
            state == PipelineStream::State::kClosing ||
            (place.trouble.valid() && !IsKnown(place.trouble));
   });

@@ -84,11 +84,12 @@ class PipelineStreams {
 
     const std::string authority;
     machine::Host host;
-    std::string target = {};  // Of the channel.
-    std::shared_ptr<grpc::Channel> channel = {};
     bool is_sought = false;  // Nobody has answered yet where the host is.
     std::unique_ptr<PipelineStream> stream;
     Deadline left_alone_until = Deadline::min();
+    Duration open_timeout = kBrokenAfter;  // Grows while no stream opens.
+    Deadline open_by = {};
+    bool is_redialled = false;  // The stream did not open in time, and was cancelled.
     std::optional<Deadline> silent_since = {};
     Hearing hearing = {};
     AnswerTime answer_time = {};
@@ -101,6 +102,7 @@ class PipelineStreams {
                                      bool silent_too, Deadline now);
   [[nodiscard]] Place* PlaceAt(const std::string& address);
   [[nodiscard]] bool Open(Place& place, Deadline now);
+  static void Redial(Place& place);
   [[nodiscard]] static Trouble WhyNot(const Place& place);
   [[nodiscard]] Place& Find(const PipelineStream& stream) {
     return places_.find(stream.address())->second;

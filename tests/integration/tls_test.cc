@@ -269,6 +269,19 @@ TEST_F(TlsTest, RulesSayWhatAClientMayDo) {
   EXPECT_EQ(cluster.Kvctl({"get", "app/k"}).out, "2");
 }
 
+TEST_F(TlsTest, AClientConnectsWithTheCertificateThatReplacedItsExpiredOne) {
+  const Cluster cluster(
+      {.nodes = 1, .partitions = 16, .settings = Settings("mutual"), .tls = FilesOf("root")});
+  ours_.Expire("alice");
+  const client::Options options{.endpoints = {cluster.address(1)}, .tls = FilesOf("alice")};
+  const auto client = *client::Client::Open(options);
+  auto pipeline = *client::Pipeline::Open(options);
+  EXPECT_FALSE(client.Get("k").ok());
+  EXPECT_FALSE(pipeline.Get("k").get().ok());
+  ours_.Issue("client", "alice");
+  EXPECT_TRUE(Eventually([&] { return client.Get("k").ok() && pipeline.Get("k").get().ok(); }));
+}
+
 TEST_F(TlsTest, WithServerTlsClientsNeedNoCertificateAndNodesDo) {
   Cluster cluster({.nodes = 2,
                    .partitions = 16,

@@ -12,6 +12,7 @@
 #include "tests/support/authority.h"
 #include "tests/support/eventually.h"
 #include "tests/support/files.h"
+#include "tests/unit/client/balancer.h"
 #include "tests/unit/client/fake_kvd.h"
 #include "tests/unit/client/raw_server.h"
 
@@ -41,6 +42,27 @@ TEST(ClientTest, KeysAndValuesAreBytes) {
   EXPECT_EQ(get->entry->value, value);
   EXPECT_EQ(get->served.owner, "n1");
   EXPECT_EQ(get->served.endpoint, node.address());
+}
+
+TEST(ClientTest, ALoneEndpointThatIsSilentIsDialledAgain) {
+  const FakeKvd node;
+  const Balancer balancer(node.address(), /*silent_connections=*/3);
+  const auto put = OpenAt({balancer.address()}, std::chrono::seconds(15)).Put("k", "v");
+  EXPECT_TRUE(put.ok()) << put.error().message;
+}
+
+TEST(ClientTest, ANodeWithoutAClusterAnswersOnlyIfNoOtherDoes) {
+  FakeKvd empty;
+  empty.SetWaitingFor("its name is in use");
+  const FakeKvd member({.node = "n2"});
+  const RawServer nobody(Behaviour::kRefuses);
+  EXPECT_EQ(OpenAt({empty.address(), nobody.address()}).GetStatus()->answered_by, "n1");
+  EXPECT_EQ(OpenAt({empty.address(), nobody.address()}).Ping()->node, "n1");
+  // A busy machine may take a further endpoint for silent.
+  EXPECT_TRUE(kvd::testing::Eventually([&] {
+    return OpenAt({empty.address(), member.address()}).GetStatus()->answered_by == "n2" &&
+           OpenAt({empty.address(), member.address()}).Ping()->node == "n2";
+  }));
 }
 
 TEST(ClientTest, AbsentKeyIsAnAnswer) {

@@ -180,7 +180,9 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
                     v1::PingResponse* response) override {
     response->set_cluster("demo");
     response->set_node(options_.node);
-    response->set_cluster_id(UuidOf(99));
+    if (const std::lock_guard lock(mu_); waiting_for_.empty()) {
+      response->set_cluster_id(UuidOf(options_.cluster_id));
+    }
     response->set_node_uuid(UuidOf(1));
     response->set_version("0.1.0");
     response->set_feature_level(options_.feature_level);
@@ -191,13 +193,14 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
                          v1::GetStatusResponse* response) override {
     if (Includes(options_.feature_level, Feature::kReadPartition)) {
       const std::lock_guard lock(store_->mu);
-      response->set_clock_ms(store_->now());
+      response->set_clock_ms(store_->now() + options_.clock_ahead_ms);
     }
     response->set_first_index(options_.first_index);
     response->set_max_value_bytes(options_.max_value_bytes);
     const std::lock_guard lock(mu_);
     response->set_cluster("demo");
     response->set_epoch(waiting_for_.empty() ? 1 : 0);
+    if (waiting_for_.empty()) response->set_cluster_id(UuidOf(options_.cluster_id));
     response->set_partitions(kPartitions);
     response->set_replication(1);
     response->set_replication_wished(3);
@@ -211,6 +214,9 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
       node->set_peer_address("127.0.0.1:740" + std::to_string(i + 1));
       node->set_owned(static_cast<uint32_t>(kPartitions / options_.nodes.size()));
       node->set_replicas(node->owned());
+      if (options_.clock_ahead_ms > 0 && node->name() != options_.node) {
+        node->set_clock_ahead_ms(-static_cast<int64_t>(options_.clock_ahead_ms));
+      }
       const bool down = down_.contains(node->name());
       node->set_state(down ? v1::NODE_STATE_DOWN : v1::NODE_STATE_UP);
       if (down) node->set_silent_ms(252'000);

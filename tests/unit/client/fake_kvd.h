@@ -34,6 +34,8 @@ class FakeKvd {
     uint64_t first_index = 0;
     uint64_t max_value_bytes = 0;
     uint32_t feature_level = kFeatureLevel;
+    uint8_t cluster_id = 99;
+    uint64_t clock_ahead_ms = 0;  // Of the other nodes' clocks, by which keys expire.
   };
 
   // A request id as it arrived.

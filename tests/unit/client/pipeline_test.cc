@@ -13,6 +13,7 @@
 #include <thread>
 
 #include "tests/support/eventually.h"
+#include "tests/unit/client/balancer.h"
 #include "tests/unit/client/fake_kvd.h"
 #include "tests/unit/client/raw_server.h"
 
@@ -35,6 +36,14 @@ Pipeline PipelineAt(std::vector<std::string> endpoints, const PipelineOptions& o
 void Warm(Pipeline& pipeline, const FakeKvd& node) {
   ASSERT_TRUE(pipeline.Put("warm", "v").get().ok());
   ASSERT_TRUE(Eventually([&] { return node.calls() >= 2; }));
+}
+
+TEST(PipelineTest, ALoneEndpointThatIsSilentIsDialledAgain) {
+  const FakeKvd node;
+  const Balancer balancer(node.address(), /*silent_connections=*/1);
+  const auto put =
+      PipelineAt({balancer.address()}, {}, std::chrono::seconds(15)).Put("k", "v").get();
+  EXPECT_TRUE(put.ok()) << put.error().message;
 }
 
 TEST(PipelineTest, AnswersAreThoseOfCalls) {

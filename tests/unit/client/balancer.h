@@ -1,0 +1,34 @@
+// A TCP balancer on 127.0.0.1 with a lost target: its first connections stay silent, and the later
+// ones lead to a server.
+//
+// Threading: thread-safe.
+#pragma once
+
+#include <atomic>
+#include <string>
+#include <thread>
+
+namespace kvd::client {
+
+class Balancer {
+ public:
+  // `target`: "127.0.0.1:PORT".
+  Balancer(const std::string& target, int silent_connections);
+  ~Balancer();
+
+  Balancer(const Balancer&) = delete;
+  Balancer& operator=(const Balancer&) = delete;
+
+  [[nodiscard]] std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
+
+ private:
+  void Serve(int target_port, int silent_connections);
+  void Relay(int client, int target_port) const;
+
+  int listener_ = -1;
+  int port_ = 0;
+  std::atomic<bool> stopping_ = false;
+  std::thread thread_;
+};
+
+}  // namespace kvd::client
