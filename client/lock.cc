@@ -104,6 +104,10 @@ bool Lock::held() const {
   return !keeper_->AwaitLoss(Duration::zero());
 }
 
+Duration Lock::time_left() const {
+  return keeper_->time_left();
+}
+
 bool Lock::AwaitLoss(Duration timeout) const {
   return keeper_->AwaitLoss(timeout);
 }

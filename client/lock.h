@@ -73,6 +73,9 @@ class Lock {
   // Once false, it stays false. Never waits for a node.
   [[nodiscard]] bool held() const;
 
+  // For how long held() stays true without a further renewal; zero if it is false.
+  [[nodiscard]] Duration time_left() const;
+
   // Waits until held() is false, for at most `timeout`. False: the lock is still held.
   [[nodiscard]] bool AwaitLoss(Duration timeout) const;
 

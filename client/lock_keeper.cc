@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <ctime>
 #include <utility>
 
 #include "absl/time/time.h"
@@ -26,12 +25,6 @@ std::optional<RequestId> IdToRepeat(const Error& error) {
 
 }  // namespace
 
-Duration TimeSinceBoot() {
-  timespec now{};
-  clock_gettime(CLOCK_BOOTTIME, &now);
-  return std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec);
-}
-
 LockKeeper::LockKeeper(std::shared_ptr<Core> core, Lease lease, OnLost on_lost)
     : core_(std::move(core)),
       on_lost_(std::move(on_lost)),
@@ -41,6 +34,11 @@ LockKeeper::LockKeeper(std::shared_ptr<Core> core, Lease lease, OnLost on_lost)
 
 LockKeeper::~LockKeeper() {
   (void)Release();  // After an error the key expires.
+}
+
+Duration LockKeeper::time_left() const {
+  const absl::MutexLock lock(&mu_);
+  return ended_ ? Duration::zero() : std::max(valid_until_ - TimeSinceBoot(), Duration::zero());
 }
 
 bool LockKeeper::AwaitLoss(Duration timeout) const {

@@ -14,15 +14,13 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "client/boot_time.h"
 #include "client/client.h"
 #include "client/result.h"
 #include "common/clock.h"
 #include "common/types.h"
 
 namespace kvd::client {
-
-// The time of locks. Unlike the steady clock, it goes on while the machine is suspended.
-[[nodiscard]] Duration TimeSinceBoot();
 
 // A lock as it was last written.
 struct Lease {
@@ -52,6 +50,7 @@ class LockKeeper {
 
   // As Lock's.
   [[nodiscard]] Version token() const { return lease_.token; }
+  [[nodiscard]] Duration time_left() const ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] bool AwaitLoss(Duration timeout) const ABSL_LOCKS_EXCLUDED(mu_);
   Result<bool> Release() ABSL_LOCKS_EXCLUDED(mu_);
 

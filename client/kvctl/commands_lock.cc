@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <optional>
@@ -58,14 +59,13 @@ Failure CannotRun(const std::string& program, int error) {
           .message = fmt::format("run {}: {}", program, Message(files::ErrnoStatus(error)))};
 }
 
-// A lock counts as lost with a tenth of its TTL left, and a lock that is renewed in time has two
-// thirds left. Both leave time to end the command before the next holder begins.
+// A lock counts as lost with a tenth of its TTL left. That leaves time to end the command before
+// the next holder begins.
 SupervisedCommand LockedCommand(const Session& session, const CommandLine& line, Version token,
                                 Duration ttl) {
   return {.words = {line.arguments.begin() + 1, line.arguments.end()},
           .variable = fmt::format("KVCTL_LOCK_TOKEN={}", token),
           .reads_input = !session.in_script(),
-          .silence = ttl / 2,
           .grace = ttl / 20};
 }
 
@@ -95,8 +95,12 @@ ExitCode AcquireAndRun(Session& session, const CommandLine& line, const std::str
   std::optional<client::Lock>& lock = *acquired;
   if (!lock) return session.Fail(LockIsHeld(*session.Cluster(), key, line.Has("wait")));
 
-  const CommandEnd end = RunSupervised(LockedCommand(session, line, lock->token(), options.ttl),
-                                       [&] { return lock->held() && !session.IsOutOfTime(); });
+  const auto time_to_run = [&] {
+    if (session.IsOutOfTime()) return Duration::zero();
+    return std::min(lock->time_left(), Duration(options.ttl) / 2);
+  };
+  const CommandEnd end =
+      RunSupervised(LockedCommand(session, line, lock->token(), options.ttl), time_to_run);
   const bool was_held = lock->held();
   const auto released = lock->Release();
   lock.reset();

@@ -15,6 +15,7 @@
 #include <csignal>
 #include <fstream>
 
+#include "client/boot_time.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -31,8 +32,8 @@ void SendOrder(int socket, SupervisorOrder order) {
 void ForwardSignal(int signal, siginfo_t* info, void* /*context*/) {
   const int saved = errno;
   // A hangup goes to the leader of the session alone, and Ctrl-C to the whole process group.
-  SendOrder(supervisor_socket, {.signal = static_cast<uint8_t>(signal),
-                                .delivered = info->si_code == SI_KERNEL && signal != SIGHUP});
+  const bool delivered = info->si_code == SI_KERNEL && signal != SIGHUP;
+  SendOrder(supervisor_socket, {.signal = signal, .delivered = delivered ? 1 : 0});
   errno = saved;
 }
 
@@ -77,8 +78,7 @@ std::vector<std::string> EnvironmentWith(const std::string& variable) {
 // Returns an errno, or 0.
 int SpawnSupervisor(const SupervisedCommand& command, int socket, pid_t& supervisor) {
   std::vector<std::string> words = {"lock-supervisor", std::string(kSuperviseWord),
-                                    std::to_string(socket), config::FormatDuration(command.silence),
-                                    config::FormatDuration(command.grace)};
+                                    std::to_string(socket), config::FormatDuration(command.grace)};
   words.insert(words.end(), command.words.begin(), command.words.end());
   std::vector<std::string> variables = EnvironmentWith(command.variable);
 
@@ -101,12 +101,18 @@ int SpawnSupervisor(const SupervisedCommand& command, int socket, pid_t& supervi
   return error;
 }
 
-// Sends heartbeats until the supervisor reports, or `may_go_on` says no.
-void SendHeartbeats(int socket, Duration grace, const std::function<bool()>& may_go_on) {
+// False: there is no time left.
+bool GrantTime(int socket, const TimeToRun& time_to_run) {
+  const Duration now = client::TimeSinceBoot();  // First, so that a pause shortens the grant.
+  const Duration time = time_to_run();
+  SendOrder(socket, {.run_until = now + time});
+  return time > Duration::zero();
+}
+
+void GrantTimeUntilReport(int socket, Duration grace, const TimeToRun& time_to_run) {
   const auto interval_ms = std::clamp<int64_t>(grace / std::chrono::milliseconds(4), 1, 100);
   pollfd report{.fd = socket, .events = POLLIN, .revents = 0};
-  while (may_go_on()) {
-    SendOrder(socket, {});
+  while (GrantTime(socket, time_to_run)) {
     if (poll(&report, 1, static_cast<int>(interval_ms)) > 0) return;
   }
 }
@@ -116,7 +122,7 @@ CommandEnd AwaitReport(int socket) {
     CommandEnd end;
     const ssize_t got = recv(socket, &end, sizeof(end), 0);
     if (got > 0) return end;
-    // ECONNRESET precedes the report if the supervisor has left a heartbeat unread.
+    // ECONNRESET precedes the report if the supervisor has left an order unread.
     if (got < 0 && (errno == EINTR || errno == ECONNRESET)) continue;
     return {CommandEnd::Kind::kExited, 128 + SIGKILL};  // The command dies with its supervisor.
   }
@@ -124,13 +130,14 @@ CommandEnd AwaitReport(int socket) {
 
 // Closes `theirs`.
 CommandEnd RunOverSockets(const SupervisedCommand& command, int ours, int theirs,
-                          const std::function<bool()>& may_go_on) {
+                          const TimeToRun& time_to_run) {
   const SignalForwarding forwarding(ours);
+  GrantTime(ours, time_to_run);
   pid_t supervisor = -1;
   const int error = SpawnSupervisor(command, theirs, supervisor);
   close(theirs);
   if (error != 0) return {CommandEnd::Kind::kNotStarted, error};
-  SendHeartbeats(ours, command.grace, may_go_on);
+  GrantTimeUntilReport(ours, command.grace, time_to_run);
   shutdown(ours, SHUT_WR);
   const CommandEnd end = AwaitReport(ours);
   waitpid(supervisor, nullptr, 0);
@@ -139,13 +146,13 @@ CommandEnd RunOverSockets(const SupervisedCommand& command, int ours, int theirs
 
 }  // namespace
 
-CommandEnd RunSupervised(const SupervisedCommand& command, const std::function<bool()>& may_go_on) {
-  if (!may_go_on()) return {CommandEnd::Kind::kEnded, 0};
+CommandEnd RunSupervised(const SupervisedCommand& command, const TimeToRun& time_to_run) {
+  if (time_to_run() <= Duration::zero()) return {CommandEnd::Kind::kEnded, 0};
   std::array<int, 2> sockets{};
   if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, sockets.data()) != 0) {
     return {CommandEnd::Kind::kNotStarted, errno};
   }
-  const CommandEnd end = RunOverSockets(command, sockets[0], sockets[1], may_go_on);
+  const CommandEnd end = RunOverSockets(command, sockets[0], sockets[1], time_to_run);
   close(sockets[0]);
   return end;
 }

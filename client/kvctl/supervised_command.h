@@ -16,13 +16,15 @@ struct SupervisedCommand {
   std::vector<std::string> words{};
   std::string variable{};   // NAME=VALUE, beside the environment that kvctl was started with.
   bool reads_input = true;  // False: its standard input is empty.
-  Duration silence{};       // The command is ended if kvctl does not run for so long.
   Duration grace{};         // Between SIGTERM and SIGKILL.
 };
 
-// Returns when the command has ended. `may_go_on` is asked several times within `grace`. If it says
-// no, the command and its descendants are ended. REQUIRES: this program is kvctl.
+// For how long the command may go on, even if kvctl is suspended meanwhile.
+using TimeToRun = std::function<Duration()>;
+
+// Returns when the command has ended. `time_to_run` is asked several times within `grace`. When
+// that time is over, the command and its descendants are ended. REQUIRES: this program is kvctl.
 [[nodiscard]] CommandEnd RunSupervised(const SupervisedCommand& command,
-                                       const std::function<bool()>& may_go_on);
+                                       const TimeToRun& time_to_run);
 
 }  // namespace kvd::kvctl

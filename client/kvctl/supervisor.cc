@@ -19,9 +19,9 @@
 #include <sstream>
 #include <system_error>
 
+#include "client/boot_time.h"
 #include "client/kvctl/console.h"
 #include "client/kvctl/exit_code.h"
-#include "common/clock.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -61,8 +61,7 @@ void SignalDescendants(int signal) {
 
 class Supervisor {
  public:
-  Supervisor(int socket, Duration silence, Duration grace)
-      : socket_(socket), silence_(silence), grace_(grace) {}
+  Supervisor(int socket, Duration grace) : socket_(socket), grace_(grace) {}
 
   void Run(std::vector<std::string> command) {
     if (!Start(ExecArray(command))) return Report({CommandEnd::Kind::kNotStarted, errno});
@@ -79,7 +78,7 @@ class Supervisor {
   }
 
  private:
-  static std::chrono::steady_clock::time_point Now() { return std::chrono::steady_clock::now(); }
+  static Duration Now() { return client::TimeSinceBoot(); }
 
   bool Start(const std::vector<char*>& arguments) {
     // kvctl ignores the first, and its caller may ignore the second.
@@ -114,12 +113,13 @@ class Supervisor {
 
   // Returns when the command has ended, or must be ended.
   void AwaitCommand() {
-    heard_at_ = Now();
-    while (!status_) {
-      AwaitEvent(socket_, heard_at_ + silence_ - Now());
+    // poll() does not count the time for which the machine is suspended.
+    constexpr Duration kLongestWait = std::chrono::milliseconds(100);
+    while (!status_ && TakeOrders() && Now() < run_until_) {
+      AwaitEvent(socket_, std::min(run_until_ - Now(), kLongestWait));
       Reap();
-      if (!TakeOrders() || Now() - heard_at_ >= silence_) return;
     }
+    TakeOrders();  // The signal that ended the command may have come meanwhile.
   }
 
   // False: kvctl has closed the socket.
@@ -129,11 +129,11 @@ class Supervisor {
       const ssize_t got = recv(socket_, &order, sizeof(order), MSG_DONTWAIT);
       if (got <= 0) return got < 0 && errno == EAGAIN;
       if (order.signal == 0) {
-        heard_at_ = Now();
+        run_until_ = order.run_until;
         continue;
       }
       if (order.signal != SIGUSR1 && order.signal != SIGUSR2) is_interrupted_ = true;
-      if (!order.delivered && !status_) kill(command_, order.signal);
+      if (order.delivered == 0 && !status_) kill(command_, order.signal);
     }
   }
 
@@ -170,24 +170,22 @@ class Supervisor {
   void Report(CommandEnd end) const { send(socket_, &end, sizeof(end), MSG_NOSIGNAL); }
 
   const int socket_;
-  const Duration silence_;
   const Duration grace_;
   int signals_ = -1;
   pid_t command_ = -1;
   std::optional<int> status_;  // Of the command, as waitpid() gives it.
   bool is_interrupted_ = false;
-  std::chrono::steady_clock::time_point heard_at_;
+  Duration run_until_{};
 };
 
 }  // namespace
 
 int Supervise(std::span<const std::string> words) {
-  if (words.size() < 4) return static_cast<int>(ExitCode::kUsage);
+  if (words.size() < 3) return static_cast<int>(ExitCode::kUsage);
   const auto socket = config::ParseNumber(words[0]);
-  const auto silence = config::ParseDuration(words[1]);
-  const auto grace = config::ParseDuration(words[2]);
-  if (!socket.ok() || !silence.ok() || !grace.ok()) return static_cast<int>(ExitCode::kUsage);
-  Supervisor(static_cast<int>(*socket), *silence, *grace).Run({words.begin() + 3, words.end()});
+  const auto grace = config::ParseDuration(words[1]);
+  if (!socket.ok() || !grace.ok()) return static_cast<int>(ExitCode::kUsage);
+  Supervisor(static_cast<int>(*socket), *grace).Run({words.begin() + 2, words.end()});
   return 0;
 }
 

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <csignal>
 #include <filesystem>
 #include <optional>
@@ -88,6 +89,22 @@ TEST_F(KvctlLockTest, TheChildrenDoNotGoOnWhileKvctlIsSuspended) {
   EXPECT_TRUE(Eventually([&] { return ChildIsGone(); }));
   holder_->Signal(SIGCONT);
   EXPECT_EQ(holder_->Wait(kTimeout), 12);
+}
+
+// Half a TTL after the suspension the lock would long have another holder.
+TEST_F(KvctlLockTest, ASuspensionAfterAMissedRenewalDoesNotOutlastTheLock) {
+  const auto began = std::chrono::steady_clock::now();
+  ASSERT_TRUE(Hold(kStubbornChild, "--ttl=8s"));
+  cluster_.Kill(1);
+  const auto has_passed = [&](int seconds) {
+    return std::chrono::steady_clock::now() - began > std::chrono::seconds(seconds);
+  };
+  ASSERT_TRUE(Eventually([&] { return has_passed(7); }));
+  holder_->Signal(SIGSTOP);
+  cluster_.Start(1);
+  cluster_.AwaitReady();
+  const Finished next = RunToEnd(Locked("test ! -e /proc/" + holder_->out(), "--wait"));
+  EXPECT_EQ(next.code, 0) << next;
 }
 
 TEST_F(KvctlLockTest, TheCommandDoesNotReadTheScriptOfAShell) {
