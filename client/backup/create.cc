@@ -39,13 +39,17 @@ class Creation {
     manifest_.written_bytes = folder_.written_bytes();
     created_.backup = {folder_.NextId(manifest_.started_at), manifest_};
     KVD_RETURN_IF_ERROR(folder_.WriteManifest(created_.backup.id, manifest_));
+    KVD_RETURN_IF_ERROR(ConfirmOrWithdraw(created_.backup.id));
     KVD_RETURN_IF_ERROR(folder_.RemoveManifest(checkpoint_id_));
     return created_;
   }
 
  private:
   Status FindBases() {
-    for (const ManifestId& id : folder_.backups()) KVD_RETURN_IF_ERROR(Consider(id, latest_));
+    // What was written last is the best base, also if the cluster has repeated indexes since.
+    std::vector<ManifestId> backups = folder_.backups();
+    std::ranges::stable_sort(backups, {}, &ManifestId::number);
+    for (const ManifestId& id : backups) KVD_RETURN_IF_ERROR(Consider(id, latest_));
     for (const ManifestId& id : folder_.checkpoints()) {
       KVD_RETURN_IF_ERROR(Consider(id, interrupted_));
     }
@@ -121,6 +125,29 @@ class Creation {
       }
     }
     return seen.size();
+  }
+
+  // Where locks do not work, a prune may have taken pieces that no manifest named yet.
+  Status ConfirmOrWithdraw(const ManifestId& id) {
+    Status whole = CheckFilesExist(id);
+    if (whole.ok()) return whole;
+    folder_.RemoveManifest(id).IgnoreError();
+    return MakeStatus(whole.code(), Message(whole) +
+                                        "; the file system lost it, or a prune ran meanwhile. No "
+                                        "backup was made; run it again");
+  }
+
+  [[nodiscard]] Status CheckFilesExist(const ManifestId& id) const {
+    KVD_ASSIGN_OR_RETURN(const Manifest manifest, folder_.ReadManifest(id));
+    for (const PartitionRecord& record : manifest.partitions) {
+      for (const Digest& digest : record.key_lists) {
+        KVD_ASSIGN_OR_RETURN(const KeyList list, folder_.ReadKeyList(digest));
+        for (const ValuePiece& piece : list.pieces) {
+          KVD_RETURN_IF_ERROR(folder_.CheckPieceExists(piece.digest));
+        }
+      }
+    }
+    return OkStatus();
   }
 
   // An earlier run may have come further than this one.

@@ -21,7 +21,8 @@ struct Created {
   Status damage{};                  // The first file that could not be used; OK: none.
 };
 
-// `head` is the manifest without partitions. REQUIRES: the folder is open for kCreate.
+// `head` is the manifest without partitions. Succeeds only if every file of the backup is durable,
+// and is still there at the end. REQUIRES: the folder is open for kCreate.
 [[nodiscard]] StatusOr<Created> Create(Folder& folder, Source& source, const Manifest& head,
                                        const PieceSizes& sizes = {});
 

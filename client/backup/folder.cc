@@ -13,7 +13,9 @@
 #include <filesystem>
 #include <system_error>
 
+#include "client/backup/order.h"
 #include "common/bytes.h"
+#include "common/machine/owner.h"
 
 namespace kvd::backup {
 namespace {
@@ -24,6 +26,7 @@ constexpr std::string_view kPiecesFolder = "pieces";
 constexpr std::string_view kTemporaryFile = "writing.tmp";
 constexpr std::string_view kBackupSuffix = ".manifest";
 constexpr std::string_view kCheckpointSuffix = ".unfinished";
+constexpr std::string_view kPinSuffix = ".pinned";
 constexpr uint64_t kMinFreeBytes = uint64_t{1} << 20U;
 constexpr uint64_t kMaxReserveBytes = uint64_t{1} << 30U;
 
@@ -33,6 +36,12 @@ uint64_t NumberOf(std::string_view name) {
   if (!name.ends_with('Z')) return 0;
   uint64_t number = 0;
   return *std::from_chars(name.data(), name.data() + name.size(), number).ptr == '-' ? number : 0;
+}
+
+ManifestId IdOfRenamed(std::string file) {
+  const bool has_suffix = file.ends_with(kBackupSuffix);
+  if (has_suffix) file.resize(file.size() - kBackupSuffix.size());
+  return {.name = std::move(file), .is_pinned = true, .has_suffix = has_suffix};
 }
 
 StatusOr<std::vector<std::string>> NamesIn(const std::string& folder) {
@@ -57,9 +66,12 @@ Status MakeFolders(const fs::path& folder) {
   if (fs::exists(folder, ignored)) return OkStatus();
   const fs::path parent = folder.has_parent_path() ? folder.parent_path() : ".";
   if (parent != folder) KVD_RETURN_IF_ERROR(MakeFolders(parent));
-  if (mkdir(folder.c_str(), 0700) == 0 || errno == EEXIST) return files::SyncFolder(parent);
-  const Status error = files::ErrnoStatus(errno);
-  return Annotate(error, "create " + folder.string());
+  if (mkdir(folder.c_str(), 0700) != 0 && errno != EEXIST) {
+    const Status error = files::ErrnoStatus(errno);
+    return Annotate(error, "create " + folder.string());
+  }
+  machine::LeaveToOwner(folder);
+  return files::SyncFolder(parent);
 }
 
 Status RemoveFile(const std::string& file) {
@@ -109,6 +121,10 @@ Status CheckIsFolder(const std::string& path) {
 
 }  // namespace
 
+uint64_t ManifestId::number() const {
+  return has_suffix ? NumberOf(name) : 0;
+}
+
 ManifestId ManifestId::OfCheckpoint(const Series& series) {
   return {.name = DigestToHex(DigestOf(series.cluster_id.ToBytes() + series.prefix)),
           .is_checkpoint = true};
@@ -127,6 +143,11 @@ Status Folder::Open(Access access) {
   KVD_RETURN_IF_ERROR(RemoveFile(PathOfFile(kTemporaryFile)));
   if (access == Access::kCreate) KVD_RETURN_IF_ERROR(RequireSpace(kMinFreeBytes));
   KVD_RETURN_IF_ERROR(MakeFolders(PathOfFile(kPiecesFolder)));
+  machine::LeaveAllToOwner(PathOfFile(kPiecesFolder));  // What an earlier release left.
+  machine::LeaveToOwner(PathOfFile(kPiecesFolder));
+  for (const auto* ids : {&backups_, &checkpoints_}) {
+    for (const ManifestId& id : *ids) machine::LeaveToOwner(PathOf(id));
+  }
   return files::SyncFolder(path_);  // A process that was killed may have left changes unsynced.
 }
 
@@ -143,14 +164,15 @@ Status Folder::Lock(Access access) {
 Status Folder::FindManifests(Access access) {
   KVD_ASSIGN_OR_RETURN(std::vector<std::string> names, NamesIn(path_));
   std::erase(names, "lost+found");
+  std::vector<std::string> others;
   for (const std::string& name : names) {
-    const std::string stem = name.substr(0, name.rfind('.'));
-    if (name.ends_with(kBackupSuffix) && NumberOf(stem) > 0) backups_.push_back({.name = stem});
-    if (name.ends_with(kCheckpointSuffix) && DigestFromHex(stem)) {
-      checkpoints_.push_back({.name = stem, .is_checkpoint = true});
-    }
+    if (!AddIfWellNamed(name, names)) others.push_back(name);
   }
-  std::ranges::stable_sort(backups_, {}, [](const ManifestId& id) { return NumberOf(id.name); });
+  for (const std::string& name : others) {
+    KVD_ASSIGN_OR_RETURN(const bool is_renamed, IsRenamedManifest(name, access));
+    if (is_renamed) backups_.push_back(IdOfRenamed(name));
+  }
+  SortBackups(*this, backups_);
   if (!backups_.empty()) return OkStatus();
   if (HasOnlyPieces(PathOfFile(kPiecesFolder))) {
     std::erase(names, kPiecesFolder);
@@ -170,11 +192,44 @@ Status Folder::FindManifests(Access access) {
                   Quoted(names.front())));
 }
 
+// `all` names of the folder are sorted.
+bool Folder::AddIfWellNamed(const std::string& name, const std::vector<std::string>& all) {
+  const std::string stem = name.substr(0, name.rfind('.'));
+  if (name.ends_with(kCheckpointSuffix) && DigestFromHex(stem)) {
+    checkpoints_.push_back({.name = stem, .is_checkpoint = true});
+    return true;
+  }
+  if (!name.ends_with(kBackupSuffix) || NumberOf(stem) == 0) return false;
+  const bool has_pin = std::ranges::binary_search(all, stem + std::string(kPinSuffix));
+  backups_.push_back({.name = stem, .is_pinned = has_pin});
+  return true;
+}
+
+// Only a prune has to be sure, and fails for a file that it cannot read.
+StatusOr<bool> Folder::IsRenamedManifest(const std::string& name, Access access) const {
+  std::error_code ignored;
+  const std::string path = PathOfFile(name);
+  if (name == kTemporaryFile || machine::IsIgnoredEntry(name)) return false;
+  if (!fs::is_regular_file(fs::symlink_status(path, ignored))) return false;
+  files::File file;
+  const Status opened = file.Open(path, O_RDONLY | O_NOFOLLOW);
+  if (!opened.ok() && access != Access::kPrune) return false;
+  KVD_RETURN_IF_ERROR(Annotate(opened, "nothing was removed, because this may be a manifest"));
+  KVD_ASSIGN_OR_RETURN(const std::string head, file.ReadSome());
+  if (!name.starts_with('.')) {
+    // Beside backups, a file with their suffix is a damaged one.
+    return head.starts_with(kMagic) || (name.ends_with(kBackupSuffix) && !backups_.empty());
+  }
+  // Tools that copy leave half files under hidden names.
+  return head.starts_with(kMagic) && ReadManifest({.name = name, .has_suffix = false}).ok();
+}
+
 std::string Folder::PathOfFile(std::string_view name) const {
   return fs::path(path_) / name;
 }
 
 std::string Folder::PathOf(const ManifestId& id) const {
+  if (!id.has_suffix) return PathOfFile(id.name);
   return PathOfFile(id.name).append(id.is_checkpoint ? kCheckpointSuffix : kBackupSuffix);
 }
 
@@ -192,7 +247,8 @@ StatusOr<ManifestId> Folder::Find(std::string_view name) const {
 }
 
 ManifestId Folder::NextId(UnixMillis started_at) const {
-  const uint64_t last = backups_.empty() ? 0 : NumberOf(backups_.back().name);
+  uint64_t last = 0;
+  for (const ManifestId& id : backups_) last = std::max(last, id.number());
   const std::tm time = fmt::gmtime(static_cast<std::time_t>(started_at / 1000));
   return {.name = fmt::format("{:06}-{:%Y%m%dT%H%M%S}Z", last + 1, time)};
 }
@@ -216,6 +272,27 @@ Status Folder::RemoveManifest(const ManifestId& id) {
   return files::SyncFolder(path_);
 }
 
+Status Folder::SetPinned(const ManifestId& id, bool pinned) {
+  const std::string pin = PathOfFile(id.name).append(kPinSuffix);
+  KVD_RETURN_IF_ERROR(pinned ? Replace(pin, "kvctl backup prune keeps this backup\n")
+                             : RemoveFile(pin));
+  return files::SyncFolder(path_);
+}
+
+Status Folder::CheckNoNewBackup() const {
+  KVD_ASSIGN_OR_RETURN(const std::vector<std::string> names, NamesIn(path_));
+  const uint64_t next = NextId(0).number();
+  for (const std::string& name : names) {
+    if (!name.ends_with(kBackupSuffix) || NumberOf(name.substr(0, name.rfind('.'))) < next)
+      continue;
+    return MakeStatus(StatusCode::kUnavailable,
+                      fmt::format("{} was added meanwhile, so the locks of {} do not work; create "
+                                  "and prune one after the other, and run kvctl backup verify",
+                                  name, path_));
+  }
+  return OkStatus();
+}
+
 StatusOr<std::vector<Digest>> Folder::ListPieces() const {
   std::vector<Digest> digests;
   const auto names = NamesIn(PathOfFile(kPiecesFolder));
@@ -235,6 +312,11 @@ StatusOr<Piece> Folder::ReadPiece(const Digest& digest) const {
 Status Folder::CheckPiece(const Digest& digest) const {
   KVD_ASSIGN_OR_RETURN(const Piece piece, ReadPiece(digest));
   return Annotate(CheckDigest(piece), PathOf(digest));
+}
+
+Status Folder::CheckPieceExists(const Digest& digest) const {
+  if (files::SizeOfFile(PathOf(digest)) > 0) return OkStatus();
+  return MakeStatus(StatusCode::kDataLoss, PathOf(digest) + ": missing");
 }
 
 StatusOr<KeyList> Folder::ReadKeyList(const Digest& digest) const {
@@ -271,6 +353,7 @@ Status Folder::Replace(const std::string& file, std::string_view bytes) {
   const std::string temporary = PathOfFile(kTemporaryFile);
   files::File next;
   KVD_RETURN_IF_ERROR(next.Open(temporary, O_WRONLY | O_CREAT | O_EXCL));
+  machine::LeaveToOwner(temporary);
   Status written = next.Write(bytes);
   if (written.ok()) written = next.CommitAs(file);
   if (!written.ok()) RemoveFile(temporary).IgnoreError();

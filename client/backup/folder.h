@@ -1,7 +1,8 @@
 // A folder of backups: its names, its locks, and the order in which its files become durable.
 //
-// Every path is made of a digest or a well-formed name, and no link within the folder is followed.
-// Damaged content therefore never leads outside. Files with other names are left alone.
+// Every path is made of a digest or a name in the folder, and no link within the folder is
+// followed. Damaged content therefore never leads outside. A manifest counts under any name, and
+// other files are left alone. What root creates belongs to the owner of the folder.
 //
 // Errors name the file. Their codes, here and in the rest of the room:
 //   kDataLoss            a file is damaged or missing
@@ -31,6 +32,12 @@ namespace kvd::backup {
 struct ManifestId {
   std::string name{};
   bool is_checkpoint = false;
+  bool is_pinned = false;  // Prune keeps it: it has a pin, or was renamed.
+  bool has_suffix = true;  // False: `name` is that of the file.
+
+  // 7 of "000007-20300131T020000Z"; 0 if it was renamed.
+  [[nodiscard]] uint64_t number() const;
+  [[nodiscard]] bool is_renamed() const { return !is_checkpoint && number() == 0; }
 
   [[nodiscard]] static ManifestId OfCheckpoint(const Series& series);
 };
@@ -57,7 +64,7 @@ class Folder {
   [[nodiscard]] std::string PathOf(const ManifestId& id) const;
   [[nodiscard]] std::string PathOf(const Digest& digest) const;
 
-  // As found by Open(). Backups are in the order in which they were made, whatever clocks said.
+  // As found by Open(). Backups are in the order of order.h, the latest last.
   [[nodiscard]] const std::vector<ManifestId>& backups() const { return backups_; }
   [[nodiscard]] const std::vector<ManifestId>& checkpoints() const { return checkpoints_; }
   [[nodiscard]] StatusOr<ManifestId> Find(std::string_view name) const;
@@ -69,9 +76,16 @@ class Folder {
   [[nodiscard]] Status WriteManifest(const ManifestId& id, const Manifest& manifest);
   [[nodiscard]] Status RemoveManifest(const ManifestId& id);
 
+  // REQUIRES: the folder is open for kPrune; the backup was not renamed.
+  [[nodiscard]] Status SetPinned(const ManifestId& id, bool pinned);
+
+  // Fails with kUnavailable if a backup was added since Open(): the locks did not work.
+  [[nodiscard]] Status CheckNoNewBackup() const;
+
   [[nodiscard]] StatusOr<std::vector<Digest>> ListPieces() const;
   [[nodiscard]] StatusOr<Piece> ReadPiece(const Digest& digest) const;  // Does not check it.
   [[nodiscard]] Status CheckPiece(const Digest& digest) const;
+  [[nodiscard]] Status CheckPieceExists(const Digest& digest) const;
   [[nodiscard]] StatusOr<KeyList> ReadKeyList(const Digest& digest) const;
 
   // Writes nothing if the folder has the piece intact. A damaged one is replaced.
@@ -89,6 +103,8 @@ class Folder {
   [[nodiscard]] std::string PathOfFile(std::string_view name) const;
   [[nodiscard]] Status Lock(Access access);
   [[nodiscard]] Status FindManifests(Access access);
+  [[nodiscard]] StatusOr<bool> IsRenamedManifest(const std::string& name, Access access) const;
+  [[nodiscard]] bool AddIfWellNamed(const std::string& name, const std::vector<std::string>& all);
   [[nodiscard]] Status Replace(const std::string& file, std::string_view bytes);
 
   const std::string path_;

@@ -9,7 +9,6 @@
 namespace kvd::backup {
 namespace {
 
-constexpr std::string_view kMagic = "KVDBACK\n";
 constexpr uint32_t kMaxSlots = kMaxPieceBytes / sizeof(uint32_t);
 
 std::string Seal(std::string_view body) {
@@ -86,6 +85,12 @@ uint64_t Manifest::keys() const {
 uint64_t Manifest::bytes() const {
   uint64_t sum = 0;
   for (const PartitionRecord& partition : partitions) sum += partition.bytes;
+  return sum;
+}
+
+absl::uint128 Manifest::progress() const {
+  absl::uint128 sum = 0;
+  for (const PartitionRecord& partition : partitions) sum += partition.index;
   return sum;
 }
 

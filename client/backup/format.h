@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/numeric/int128.h"
 #include "client/backup/piece.h"
 #include "common/clock.h"
 #include "common/status.h"
@@ -18,6 +19,7 @@
 
 namespace kvd::backup {
 
+inline constexpr std::string_view kMagic = "KVDBACK\n";  // Every manifest begins with it.
 inline constexpr uint32_t kFormat = 1;
 inline constexpr size_t kMaxManifestBytes = size_t{256} << 20U;
 
@@ -51,6 +53,9 @@ struct Manifest {
   [[nodiscard]] uint64_t keys() const;
   [[nodiscard]] uint64_t bytes() const;
   [[nodiscard]] Index highest_index() const;
+
+  // The sum of the indexes. It orders the backups of a series, whatever names and clocks say.
+  [[nodiscard]] absl::uint128 progress() const;
 };
 
 struct ValuePiece {

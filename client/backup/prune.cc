@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/backup/order.h"
 #include "client/backup/verify.h"
 #include "common/check.h"
 
@@ -20,6 +21,10 @@ namespace {
 constexpr UnixMillis kCheckpointLifeMillis = UnixMillis{7} * 24 * 3600 * 1000;
 
 constexpr uint64_t kMinDeadBytes = 4096;  // Less frees no block of the disk.
+
+// Where locks do not work, a backup may end meanwhile. It looks for its pieces after it has written
+// its manifest, and a prune looks for new manifests before it removes so many pieces.
+constexpr uint64_t kRemovalsPerLook = 16;
 
 // Which values of a piece some key still has.
 struct Liveness {
@@ -51,11 +56,35 @@ Status RefuseToPrune(const Status& damage, const std::string& manifests) {
                                 Message(damage), manifests));
 }
 
+// Is asked about the backups of one series, the latest first.
+class SeriesRetention {
+ public:
+  SeriesRetention(const Retention& keep, Backup latest) : keep_(keep), latest_(std::move(latest)) {}
+
+  bool Keeps(const Backup& backup) {
+    if (backup.id.is_renamed()) return true;  // A copy does not take the place of its original.
+    uint64_t& counted = MayBeLater(backup, latest_) ? maybe_later_ : earlier_;
+    return ++counted <= keep_.count || backup.id.is_pinned || IsYoung(backup.manifest);
+  }
+
+ private:
+  [[nodiscard]] bool IsYoung(const Manifest& manifest) const {
+    const auto within = static_cast<UnixMillis>(keep_.within.count());
+    return within > 0 &&
+           manifest.started_at + within >= std::min(latest_.manifest.started_at, keep_.now);
+  }
+
+  const Retention keep_;
+  const Backup latest_;
+  uint64_t earlier_ = 0;
+  uint64_t maybe_later_ = 0;
+};
+
 class Pruner {
  public:
   Pruner(Folder& folder, const Progress& progress) : folder_(folder), progress_(progress) {}
 
-  StatusOr<Pruned> Run(uint64_t keep) {
+  StatusOr<Pruned> Run(const Retention& keep) {
     KVD_RETURN_IF_ERROR(ChooseBackups(keep));
     KVD_RETURN_IF_ERROR(VerifyKept());
     KVD_RETURN_IF_ERROR(ChooseCheckpoints());
@@ -69,16 +98,18 @@ class Pruner {
   }
 
  private:
-  Status ChooseBackups(uint64_t keep) {
-    std::map<Series, uint64_t> counts;
+  Status ChooseBackups(const Retention& keep) {
+    std::map<Series, SeriesRetention> all;
     for (auto id = folder_.backups().rbegin(); id != folder_.backups().rend(); ++id) {
       auto manifest = folder_.ReadManifest(*id);
       if (!manifest.ok()) return RefuseToPrune(manifest.status(), "it");
-      if (++counts[manifest->series] <= keep) {
-        kept_.push_back({*id, *std::move(manifest)});
+      Backup backup{*id, *std::move(manifest)};
+      if (all.try_emplace(backup.manifest.series, keep, backup).first->second.Keeps(backup)) {
+        kept_.push_back(std::move(backup));
       } else {
         obsolete_.push_back(*id);
       }
+      if (id->is_pinned) ++result_.pinned;
     }
     result_.kept = kept_.size();
     result_.removed = obsolete_.size();
@@ -139,9 +170,12 @@ class Pruner {
       }
     }
     KVD_ASSIGN_OR_RETURN(const std::vector<Digest> pieces, folder_.ListPieces());
+    uint64_t removed = 0;
     for (const Digest& digest : pieces) {
       KVD_RETURN_IF_ERROR(progress_(keys_, 0, 0));
-      if (!used.contains(digest)) KVD_RETURN_IF_ERROR(folder_.RemovePiece(digest));
+      if (used.contains(digest)) continue;
+      if (removed++ % kRemovalsPerLook == 0) KVD_RETURN_IF_ERROR(folder_.CheckNoNewBackup());
+      KVD_RETURN_IF_ERROR(folder_.RemovePiece(digest));
     }
     return OkStatus();
   }
@@ -220,8 +254,8 @@ class Pruner {
 
 }  // namespace
 
-StatusOr<Pruned> Prune(Folder& folder, uint64_t keep, const Progress& progress) {
-  KVD_CHECK_OP(>, keep, uint64_t{0});
+StatusOr<Pruned> Prune(Folder& folder, const Retention& keep, const Progress& progress) {
+  KVD_CHECK_OP(>, keep.count, uint64_t{0});
   return Pruner(folder, progress).Run(keep);
 }
 

@@ -1,7 +1,5 @@
 #include "client/backup/read.h"
 
-#include <fmt/format.h>
-
 #include <set>
 #include <utility>
 
@@ -21,18 +19,6 @@ Status VisitKeyList(const Folder& folder, const KeyList& list, std::string_view 
     std::vector<std::string> values;
     KVD_ASSIGN_OR_RETURN(const auto records, ReadRecords(folder, list, number, values));
     KVD_RETURN_IF_ERROR(visit(position, records));
-  }
-  return OkStatus();
-}
-
-Status RequireOneSeries(const Folder& folder, const Series& series) {
-  for (const ManifestId& id : folder.backups()) {
-    const auto other = folder.ReadManifest(id);
-    if (!other.ok() || other->series == series) continue;
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      fmt::format("{0} has backups of several clusters or prefixes; choose one "
-                                  "with --backup NAME, see kvctl backup list {0}",
-                                  folder.path()));
   }
   return OkStatus();
 }
@@ -79,19 +65,13 @@ StatusOr<std::vector<Record>> ReadRecords(const Folder& folder, const KeyList& l
   return records;
 }
 
-StatusOr<Backup> ChooseBackup(const Folder& folder, const std::optional<std::string>& name) {
-  KVD_ASSIGN_OR_RETURN(ManifestId id, folder.Find(name.value_or(folder.backups().back().name)));
-  KVD_ASSIGN_OR_RETURN(Manifest manifest, folder.ReadManifest(id));
-  if (!name) KVD_RETURN_IF_ERROR(RequireOneSeries(folder, manifest.series));
-  return Backup{std::move(id), std::move(manifest)};
-}
-
 Status ReadBackup(const Folder& folder, const Backup& backup, std::string_view prefix,
                   const Visitor& visit) {
   const Manifest& manifest = backup.manifest;
   for (uint32_t partition = 0; partition < manifest.partitions.size(); ++partition) {
     const PartitionRecord& record = manifest.partitions[partition];
-    const Position position{partition, manifest.partition_count, record.index, manifest.series};
+    const Position position{partition, manifest.partition_count, record.index, manifest.series,
+                            manifest.cluster};
     PartitionCheck check(manifest.series, record);
     for (const Digest& digest : record.key_lists) {
       KVD_ASSIGN_OR_RETURN(const KeyList list, folder.ReadKeyList(digest));

@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,6 +27,7 @@ struct Position {
   uint32_t partition_count = 0;
   Index index = 0;  // Of the partition.
   const Series& series;
+  std::string_view cluster{};  // Its name.
 };
 
 // The records are valid during the call. An error ends the reading.
@@ -63,10 +63,6 @@ class PartitionCheck {
 [[nodiscard]] StatusOr<std::vector<Record>> ReadRecords(const Folder& folder, const KeyList& list,
                                                         uint32_t number,
                                                         std::vector<std::string>& values);
-
-// The backup of that name, or else the latest. A folder with several series needs a name.
-[[nodiscard]] StatusOr<Backup> ChooseBackup(const Folder& folder,
-                                            const std::optional<std::string>& name);
 
 // Visits every key that begins with `prefix` once, and perhaps other keys.
 [[nodiscard]] Status ReadBackup(const Folder& folder, const Backup& backup, std::string_view prefix,

@@ -92,7 +92,7 @@ StatusOr<PartitionRecord> StreamReader::ReadPartition(const Manifest& so_far,
   KVD_ASSIGN_OR_RETURN(const std::string frame, ReadFrame(kMaxManifestBytes));
   KVD_ASSIGN_OR_RETURN(PartitionRecord record, DecodePartition(frame));
   const Position position{static_cast<uint32_t>(so_far.partitions.size()), so_far.partition_count,
-                          record.index, so_far.series};
+                          record.index, so_far.series, so_far.cluster};
   PartitionCheck check(so_far.series, record);
   for (const Digest& digest : record.key_lists) {
     const uint64_t values_offset = offset_;

@@ -45,6 +45,16 @@ Status WriteAll(int fd, std::string_view bytes) {
   return OkStatus();
 }
 
+Status FinishWriting(int fd, const std::string& name) {
+  struct stat info {};
+  KVD_RETURN_IF_ERROR(StatusOfCall(fstat(fd, &info), "write", name));
+  if (!S_ISREG(info.st_mode)) return OkStatus();
+  KVD_RETURN_IF_ERROR(StatusOfCall(fdatasync(fd) == 0 || errno == EINVAL ? 0 : -1, "write", name));
+  // Every close reports the errors. Closing a copy keeps the file's lock.
+  const int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+  return StatusOfCall(copy < 0 ? copy : close(copy), "write", name);
+}
+
 StatusOr<std::string> ReadChunk(int fd, const std::string& name) {
   std::string bytes(64 * 1024, '\0');
   const ssize_t got = TEMP_FAILURE_RETRY(read(fd, bytes.data(), bytes.size()));
@@ -100,7 +110,7 @@ Status File::Sync() {
 }
 
 Status File::CommitAs(const std::string& name) {
-  KVD_RETURN_IF_ERROR(Sync());
+  KVD_RETURN_IF_ERROR(Finish());
   return StatusOfCall(std::rename(name_.c_str(), name.c_str()), "write", name);
 }
 

@@ -17,6 +17,10 @@ namespace kvd::files {
 
 [[nodiscard]] Status WriteAll(int fd, std::string_view bytes);
 
+// Makes what was written to a file durable, and reports the errors that a file system keeps until
+// the file is closed, as mounts of object stores do. Does nothing to a pipe or a device.
+[[nodiscard]] Status FinishWriting(int fd, const std::string& name);
+
 // The next bytes, 64 KiB at most; empty at the end. `name` is for the error.
 [[nodiscard]] StatusOr<std::string> ReadChunk(int fd, const std::string& name);
 
@@ -47,7 +51,10 @@ class File {
   [[nodiscard]] Status Sync();
   [[nodiscard]] Status MakeWorldReadable();
 
-  // Makes the content durable, and then replaces the file `name` in one step.
+  // As FinishWriting(). Nothing may be written afterwards.
+  [[nodiscard]] Status Finish() { return FinishWriting(fd_, name_); }
+
+  // Finishes the file, and then replaces the file `name` in one step.
   [[nodiscard]] Status CommitAs(const std::string& name);
 
  private:

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "client/backup/create.h"
+#include "client/backup/order.h"
 #include "client/backup/prune.h"
 #include "client/backup/verify.h"
 #include "client/files/file.h"
@@ -23,6 +24,7 @@
 #include "client/kvctl/interrupt.h"
 #include "client/kvctl/render_backup.h"
 #include "client/kvctl/render_entry.h"
+#include "client/kvctl/ttl.h"
 #include "common/features.h"
 #include "config/units.h"
 
@@ -77,6 +79,7 @@ StatusOr<backup::Created> WriteBackup(Session& session, const std::string& place
   if (place == "-") {
     const auto write = [&](std::string_view bytes) { return session.console().WriteOut(bytes); };
     KVD_ASSIGN_OR_RETURN(auto manifest, backup::WriteStream(source, head, write));
+    KVD_RETURN_IF_ERROR(session.console().FinishOut());
     return backup::Created{.backup = {{place}, std::move(manifest)}};
   }
   backup::Folder folder(place);
@@ -215,20 +218,61 @@ ExitCode VerifyBackup(Session& session, const CommandLine& line) {
   return code;
 }
 
+std::variant<backup::Retention, Failure> RetentionOf(const CommandLine& line) {
+  if (!line.Has("keep") && !line.Has("keep-within")) {
+    return UsageFailure(
+        "backup prune: say which backups stay, as in --keep 7 or --keep-within 30d");
+  }
+  const auto count = PositiveNumberOf(line, "keep", 1);
+  if (const auto* failure = std::get_if<Failure>(&count)) return *failure;
+  backup::Retention keep{.count = std::get<uint64_t>(count), .now = WallClockNow()};
+  if (const std::string* text = line.Value("keep-within")) {
+    const auto within = ParseTtl(*text);
+    if (!within.ok()) return UsageFailure("--keep-within: " + Message(within.status()));
+    keep.within = *within;
+  }
+  return keep;
+}
+
 ExitCode PruneBackups(Session& session, const CommandLine& line) {
-  if (!line.Has("keep"))
-    return session.Fail(UsageFailure("backup prune: say how many backups stay, as in --keep 7"));
-  const auto keep = PositiveNumberOf(line, "keep", 1);
+  const auto keep = RetentionOf(line);
   if (const auto* failure = std::get_if<Failure>(&keep)) return session.Fail(*failure);
   backup::Folder folder(line.arguments[1]);
   const Status opened = folder.Open(FolderAccess::kPrune);
   if (!opened.ok()) return session.Fail(BackupFailure(opened));
   const LastWords words(InterruptedText(session, "the backups that stay are unharmed"));
   BulkProgress shown(session, "pruning");
-  const auto pruned = backup::Prune(folder, std::get<uint64_t>(keep), ShownBy(session, shown));
+  const auto pruned =
+      backup::Prune(folder, std::get<backup::Retention>(keep), ShownBy(session, shown));
   shown.Erase();
   if (!pruned.ok()) return session.Fail(BackupFailure(pruned.status()));
   return PrintSummary(session, RenderPruned(*pruned, session.json()));
+}
+
+// Returns the name of the backup.
+StatusOr<std::string> SetPin(const CommandLine& line, bool pinned) {
+  backup::Folder folder(line.arguments[1]);
+  KVD_RETURN_IF_ERROR(folder.Open(FolderAccess::kPrune));
+  const auto name = line.Has("backup") ? std::optional(*line.Value("backup")) : std::nullopt;
+  KVD_ASSIGN_OR_RETURN(const backup::Backup chosen, backup::ChooseBackup(folder, name));
+  if (!chosen.id.is_renamed()) {
+    KVD_RETURN_IF_ERROR(folder.SetPinned(chosen.id, pinned));
+  } else if (!pinned) {
+    return MakeStatus(
+        StatusCode::kInvalidArgument,
+        folder.PathOf(chosen.id) + " is kept for its name; delete that file, and prune");
+  }
+  return chosen.id.name;
+}
+
+ExitCode PinOrUnpin(Session& session, const CommandLine& line) {
+  const bool pinned = line.arguments[0] == "pin";
+  if (!pinned && !line.Has("backup")) {
+    return session.Fail(UsageFailure("backup unpin: name the backup with --backup NAME"));
+  }
+  const auto name = SetPin(line, pinned);
+  if (!name.ok()) return session.Fail(BackupFailure(name.status()));
+  return PrintSummary(session, RenderPin(*name, pinned, session.json()));
 }
 
 struct BackupAction {
@@ -242,7 +286,9 @@ constexpr std::array kBackupActions = std::to_array<BackupAction>({
     {"create", CreateBackup, true, {"prefix", "key-encoding", "rate", "metrics-file"}},
     {"list", ListBackups},
     {"verify", VerifyBackup, true, {"backup"}},
-    {"prune", PruneBackups, false, {"keep"}},
+    {"prune", PruneBackups, false, {"keep", "keep-within"}},
+    {"pin", PinOrUnpin, false, {"backup"}},
+    {"unpin", PinOrUnpin, false, {"backup"}},
 });
 
 std::optional<Failure> CheckBackupUsage(const BackupAction& action, const CommandLine& line) {
@@ -267,7 +313,7 @@ ExitCode RunBackup(Session& session, const CommandLine& line) {
   const auto* action = std::ranges::find(kBackupActions, name, &BackupAction::name);
   if (action == kBackupActions.end()) {
     return session.Fail(UsageFailure(
-        fmt::format("backup: {} is not one of create, list, verify, prune{}",
+        fmt::format("backup: {} is not one of create, list, verify, prune, pin, unpin{}",
                     config::InQuotes(name), name == "restore" ? "; use kvctl restore" : "")));
   }
   if (const auto failure = CheckBackupUsage(*action, line)) return session.Fail(*failure);

@@ -78,6 +78,8 @@ ExitCode ExportToStream(Session& session, const RangeQuery& query, const std::st
   const bool shows_lines = name == "-" && session.console().out_is_terminal();
   auto failure = WalkRange(session, query, shows_lines ? "" : "exporting", write);
   if (printed != ExitCode::kDone) return printed;  // Print() has reported it.
+  if (!failure)
+    failure = FailureUnlessOk(file.is_open() ? file.Finish() : session.console().FinishOut());
   if (failure) {
     failure->message += fmt::format("; {}", kIncomplete);
     return session.Fail(*failure);

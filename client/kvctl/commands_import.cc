@@ -12,6 +12,8 @@
 #include "client/files/file.h"
 #include "client/kvctl/arguments.h"
 #include "client/kvctl/bulk.h"
+#include "client/kvctl/cluster_clock.h"
+#include "client/kvctl/follow.h"
 #include "client/kvctl/import_record.h"
 #include "client/kvctl/import_writer.h"
 #include "client/kvctl/input_lines.h"
@@ -30,12 +32,40 @@ Failure BadLine(const InputLines& lines, std::string message) {
           .metadata = {{"line", std::to_string(lines.number())}}};
 }
 
+// Asks the cluster for its time when the first record with an end needs it.
+class ImportClock {
+ public:
+  ImportClock(Session& session, bool needs_cluster)
+      : session_(session), needs_cluster_(needs_cluster) {}
+
+  // A pipe may bring the first such record during an outage, which only puts would outlast.
+  void AskEarly() {
+    if (clock_) return;
+    const auto status = session_.Cluster()->GetStatus({.timeout = LookTime(session_)});
+    if (status.ok()) clock_.emplace(*status);
+  }
+
+  std::variant<UnixMillis, Failure> Now() {
+    if (clock_) return clock_->Now();
+    const auto status = session_.Cluster()->GetStatus({.timeout = BulkTimeout(session_)});
+    if (!status.ok() && needs_cluster_) return BulkFailure(session_, status.error());
+    return clock_.emplace(status.ok() ? *status : client::ClusterStatus{}).Now();
+  }
+
+ private:
+  Session& session_;
+  const bool needs_cluster_;
+  std::optional<ClusterClock> clock_;
+};
+
 // One pass over the records of the input that have not expired.
 class RecordReader {
  public:
   // Gives up after `max_failures` bad lines.
-  RecordReader(Session& session, std::string name, uint64_t first_line, size_t max_failures)
+  RecordReader(Session& session, ImportClock& clock, std::string name, uint64_t first_line,
+               size_t max_failures)
       : session_(session),
+        clock_(clock),
         size_(name == "-" ? 0 : files::SizeOfFile(name)),
         first_line_(first_line),
         max_failures_(max_failures),
@@ -52,8 +82,12 @@ class RecordReader {
         failures_.push_back(BadLine(lines_, lines_.place() + ": " + Message(record.status())));
         continue;
       }
-      ++(record->has_expired ? expired_ : records_);
-      if (!record->has_expired && !take(*std::move(record), lines_.number())) return;
+      const auto now = record->expires_at == 0 ? UnixMillis{0} : clock_.Now();
+      if (const auto* failure = std::get_if<Failure>(&now)) return failures_.push_back(*failure);
+      const bool has_expired =
+          record->expires_at != 0 && record->expires_at <= std::get<UnixMillis>(now);
+      ++(has_expired ? expired_ : records_);
+      if (!has_expired && !take(*std::move(record), lines_.number())) return;
       progress.Show(records_, lines_.bytes_read(), size_);
     }
   }
@@ -86,6 +120,7 @@ class RecordReader {
   }
 
   Session& session_;
+  ImportClock& clock_;
   const uint64_t size_;
   const uint64_t first_line_;
   const size_t max_failures_;
@@ -160,8 +195,10 @@ ExitCode Import(Session& session, const CommandLine& line) {
   if (const auto* failure = std::get_if<Failure>(&from)) return session.Fail(*failure);
   const uint64_t first_line = std::get<uint64_t>(from);
   session.LiftDefaultTimeout();
+  if (session.Cluster() == nullptr) return ExitCode::kUsage;
 
-  RecordReader check(session, name, first_line, kMaxBadLines);
+  ImportClock clock(session, /*needs_cluster=*/!line.Has("dry-run"));
+  RecordReader check(session, clock, name, first_line, kMaxBadLines);
   if (check.can_be_read_twice() || line.Has("dry-run")) {
     if (const ExitCode code = CheckRecords(session, check); code != ExitCode::kDone) return code;
   }
@@ -171,7 +208,8 @@ ExitCode Import(Session& session, const CommandLine& line) {
   }
   client::Pipeline* pipeline = session.Pipeline();
   if (pipeline == nullptr) return ExitCode::kUsage;
-  RecordReader reader(session, name, first_line, /*max_failures=*/1);
+  if (!check.can_be_read_twice()) clock.AskEarly();
+  RecordReader reader(session, clock, name, first_line, /*max_failures=*/1);
   ImportWriter writer(session, *pipeline, line.Has("if-absent"), first_line);
   return WriteRecords(session, reader, writer);
 }

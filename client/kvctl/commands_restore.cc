@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <chrono>
 #include <optional>
 #include <string>
 #include <utility>
@@ -10,10 +9,13 @@
 #include <vector>
 
 #include "client/backup/folder.h"
+#include "client/backup/order.h"
 #include "client/backup/read.h"
 #include "client/backup/restore_plan.h"
 #include "client/kvctl/bulk.h"
+#include "client/kvctl/cluster_clock.h"
 #include "client/kvctl/commands_backup.h"
+#include "client/kvctl/guards.h"
 #include "client/kvctl/import_writer.h"
 #include "client/kvctl/interrupt.h"
 #include "client/kvctl/render_backup.h"
@@ -34,6 +36,11 @@ std::string VersionWarning(bool is_own_cluster) {
          "or see restore --plan";
 }
 
+// Two clusters may have one name.
+std::string ClusterName(std::string_view name, const Uuid& id) {
+  return fmt::format("{} ({})", Visible(name), id.ToString().substr(0, 8));
+}
+
 class Restoration {
  public:
   Restoration(Session& session, const CommandLine& line, std::string prefix)
@@ -45,7 +52,11 @@ class Restoration {
     const std::optional<Failure> unreached = AskTarget();
     if (line_.Has("plan")) return ShowPlan(unreached);
     if (unreached) return session_.Fail(*unreached);
+    if (const auto failure = CheckEmptyPrefix()) return session_.Fail(*failure);
     if (folder_) {
+      if (const auto failure = CheckOrigin(backup_.manifest.series, backup_.manifest.cluster)) {
+        return session_.Fail(*failure);
+      }
       const auto plan = MakePlan();
       if (!plan.ok()) return FailAfter(0, FaultFailure({plan.status()}));
       if (const auto misfit = FindMisfit(*plan, target_, feature_level_))
@@ -72,13 +83,50 @@ class Restoration {
     auto& cluster = std::get<ReachedCluster>(reached);
     target_ = std::move(cluster.status);
     feature_level_ = cluster.feature_level;
-    answered_at_ = std::chrono::steady_clock::now();
+    clock_ = ClusterClock(target_);
     return std::nullopt;
   }
 
-  [[nodiscard]] UnixMillis TargetTime() const {
-    if (target_.clock == 0) return WallClockNow();
-    return target_.clock + Milliseconds(std::chrono::steady_clock::now() - answered_at_);
+  std::optional<Failure> CheckEmptyPrefix() {
+    const bool overwrites_all = line_.Has("overwrite") && line_.Has("prefix") && prefix_.empty();
+    if (!overwrites_all && !line_.Has("confirm")) return std::nullopt;
+    std::string danger = "an empty prefix overwrites all keys";
+    const backup::Manifest& manifest = backup_.manifest;
+    if (folder_ && target_.cluster_id != manifest.series.cluster_id) {
+      danger += ", and the " + Origins(manifest.series, manifest.cluster);
+    }
+    return ConfirmCluster(session_, line_, danger);
+  }
+
+  [[nodiscard]] std::string Origins(const backup::Series& series, std::string_view cluster) const {
+    return fmt::format("backup is of cluster {}, and would overwrite keys of cluster {}",
+                       ClusterName(cluster, series.cluster_id),
+                       ClusterName(target_.cluster, target_.cluster_id.value_or(Uuid{})));
+  }
+
+  // A backup of another cluster may be a slip: the wrong folder, or the wrong context.
+  std::optional<Failure> CheckOrigin(const backup::Series& series, std::string_view cluster) {
+    if (!line_.Has("overwrite") || target_.cluster_id == series.cluster_id) return std::nullopt;
+    if (line_.Has("confirm") || session_.settings().yes) return std::nullopt;
+    if (!MayHaveKeys(prefix_.size() > series.prefix.size() ? prefix_ : series.prefix)) {
+      return std::nullopt;
+    }
+    const std::string facts = Origins(series, cluster);
+    if (!session_.settings().may_ask || !folder_) {
+      return UsageFailure(fmt::format("restore: the {}; add --yes to go on", facts));
+    }
+    if (!session_.Confirm(fmt::format("The {}. Go on?", facts))) {
+      return Failure{.reason = "DECLINED", .message = "nothing was restored"};
+    }
+    session_.StartClock();
+    return std::nullopt;
+  }
+
+  bool MayHaveKeys(const std::string& prefix) {
+    const auto page = session_.Cluster()->Scan(
+        {.prefix = prefix},
+        {.timeout = BulkTimeout(session_), .want = client::Want::kKeys, .limit = 1});
+    return !page.ok() || !page->entries.empty() || !page->next.empty();
   }
 
   Status Read(const backup::Visitor& visit) {
@@ -92,7 +140,7 @@ class Restoration {
     BulkProgress progress(session_, "verifying");
     backup::RestorePlan plan;
     const auto add = [&](const backup::Position& at, const Records& records) {
-      plan.Add(records, prefix_, TargetTime());
+      plan.Add(records, prefix_, clock_.Now());
       progress.Show(plan.keys, at.partition, at.partition_count, plan.bytes);
       return CheckTimeLeft(session_);
     };
@@ -147,7 +195,7 @@ class Restoration {
           fmt::format(". Restored {}; run it again for the rest", Plural(writer.written(), "key"));
       return session_.Fail(failure);
     }
-    if (misfit_) return FailAfter(writer.written(), MisfitFailure(*misfit_));
+    if (refusal_) return FailAfter(writer.written(), *refusal_);
     if (!read.ok()) return FailAfter(writer.written(), FaultFailure({read}));
     // A pipe tells its highest index last.
     WarnOf(sent_, backup_.manifest.series, backup_.manifest.highest_index());
@@ -158,10 +206,12 @@ class Restoration {
   }
 
   Status Send(const backup::Position& at, const Records& records, ImportWriter& writer) {
-    const Records wanted = sent_.Add(records, prefix_, TargetTime());
+    const Records wanted = sent_.Add(records, prefix_, clock_.Now());
     if (!folder_) {
-      misfit_ = FindMisfit(sent_, target_, feature_level_);
-      if (misfit_) return MakeStatus(StatusCode::kCancelled, misfit_->message);
+      if (!std::exchange(knows_origin_, true)) refusal_ = CheckOrigin(at.series, at.cluster);
+      if (const auto misfit = FindMisfit(sent_, target_, feature_level_))
+        refusal_ = MisfitFailure(*misfit);
+      if (refusal_) return MakeStatus(StatusCode::kCancelled, refusal_->message);
       WarnOf(sent_, at.series, at.index);
     }
     for (const backup::Record& record : wanted) {
@@ -196,9 +246,10 @@ class Restoration {
   backup::Backup backup_{.id = {"-"}};
   client::ClusterStatus target_;
   uint32_t feature_level_ = 0;
-  std::chrono::steady_clock::time_point answered_at_;
+  ClusterClock clock_;
   backup::RestorePlan sent_;
-  std::optional<backup::Misfit> misfit_;  // Of a pipe.
+  std::optional<Failure> refusal_;  // Of a pipe.
+  bool knows_origin_ = false;       // Of a pipe.
   bool versions_may_repeat_ = false;
   bool is_tight_ = false;
 };

@@ -54,6 +54,10 @@ Status StandardConsole::WriteOut(std::string_view bytes) {
   return Annotate(files::WriteAll(STDOUT_FILENO, bytes), "write standard output");
 }
 
+Status StandardConsole::FinishOut() {
+  return files::FinishWriting(STDOUT_FILENO, "standard output");
+}
+
 void StandardConsole::WriteErr(std::string_view text) {
   (void)files::WriteAll(STDERR_FILENO, text).ok();
 }

@@ -18,6 +18,9 @@ class Console {
   // All of `bytes`, or an error: a full disk, a reader that went away (kCancelled).
   [[nodiscard]] virtual Status WriteOut(std::string_view bytes) = 0;
 
+  // After the last WriteOut() of data that is to be kept: see files::FinishWriting().
+  [[nodiscard]] virtual Status FinishOut() = 0;
+
   // Best effort: there is nowhere left to complain to.
   virtual void WriteErr(std::string_view text) = 0;
 
@@ -46,6 +49,7 @@ class Console {
 class StandardConsole final : public Console {
  public:
   [[nodiscard]] Status WriteOut(std::string_view bytes) override;
+  [[nodiscard]] Status FinishOut() override;
   void WriteErr(std::string_view text) override;
   [[nodiscard]] StatusOr<std::string> ReadIn(size_t limit) override;
   [[nodiscard]] StatusOr<std::optional<std::string>> ReadLine() override;

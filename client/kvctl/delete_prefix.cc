@@ -10,32 +10,21 @@
 
 #include "client/kvctl/arguments.h"
 #include "client/kvctl/bulk.h"
+#include "client/kvctl/guards.h"
 #include "client/kvctl/interrupt.h"
 #include "client/kvctl/layout.h"
 #include "client/kvctl/render_entry.h"
-#include "config/units.h"
 
 namespace kvd::kvctl {
 namespace {
-
-// An empty prefix is often a variable that is not set, so --yes is not enough.
-std::optional<Failure> ConfirmCluster(Session& session, const std::string* name) {
-  if (name == nullptr) {
-    return UsageFailure(
-        "del: an empty prefix deletes all keys; to go on, name the cluster: --confirm CLUSTER");
-  }
-  const auto ping = session.Cluster()->Ping({.timeout = session.TimeLeft()});
-  if (!ping.ok()) return FromError(ping.error());
-  if (*name == ping->cluster) return std::nullopt;
-  return UsageFailure(fmt::format("del: --confirm says {}, and the cluster is {}",
-                                  config::InQuotes(*name), config::InQuotes(ping->cluster)));
-}
 
 // False: there is no key to ask about.
 std::variant<bool, Failure> MayDelete(Session& session, const CommandLine& line,
                                       const RangeQuery& query) {
   if (query.range.prefix.empty() || line.Has("confirm")) {
-    if (const auto failure = ConfirmCluster(session, line.Value("confirm"))) return *failure;
+    if (const auto failure = ConfirmCluster(session, line, "an empty prefix deletes all keys")) {
+      return *failure;
+    }
     return true;
   }
   if (session.settings().yes) return true;

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <filesystem>
 #include <sstream>
 
 #include "client/kvctl/console.h"
@@ -65,7 +66,10 @@ Status ExportFile::Finish() {
   KVD_RETURN_IF_ERROR(OpenPartial());
   KVD_RETURN_IF_ERROR(partial_.CommitAs(name_));
   unlink(checkpoint_name().c_str());
-  return OkStatus();
+  const std::filesystem::path folder = std::filesystem::path(name_).parent_path();
+  const std::string path = folder.empty() ? "." : folder.string();
+  // A folder that may only be written to cannot be synced.
+  return access(path.c_str(), R_OK) == 0 ? files::SyncFolder(path) : OkStatus();
 }
 
 Status ExportFile::OpenPartial() {

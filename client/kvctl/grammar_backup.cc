@@ -12,7 +12,7 @@ std::vector<CommandSpec> BackupCommands() {
   return {
       {.name = "backup",
        .alias = "",
-       .usage = "create DIR|- | list DIR | verify DIR|- | prune DIR --keep N",
+       .usage = "create|list|verify|prune|pin|unpin DIR",
        .text = "back up a running cluster, and manage the backups",
        .more = "create adds a whole backup to DIR, and stores only values that DIR lacks. It has\n"
                "every write that was acknowledged before the command began. Each partition is\n"
@@ -21,14 +21,16 @@ std::vector<CommandSpec> BackupCommands() {
                "it again. It needs the right to read the whole prefix. - is a pipe.\n"
                "\n"
                "The others need no cluster. verify names every damaged file: rc 11. prune keeps\n"
-               "the latest N backups of each cluster and prefix, and verifies them first. There\n"
-               "is no time limit unless --timeout is given: rc 12 if it is over.",
+               "the latest N backups of each cluster and prefix, those of --keep-within, and\n"
+               "those that are pinned or renamed. It verifies them first. There is no time limit\n"
+               "unless --timeout is given: rc 12 if it is over.",
        .examples = {"kvctl backup create backups", "kvctl backup list backups",
                     "kvctl backup verify backups", "kvctl backup prune backups --keep 7",
+                    "kvctl backup prune backups --keep-within 30d", "kvctl backup pin backups",
                     "kvctl backup create - --prefix user: --rate 50MiB"},
        .min_arguments = 2,
        .max_arguments = 2,
-       .choices = "create|list|verify|prune FILE",
+       .choices = "create|list|verify|prune|pin|unpin FILE",
        .options = {{.name = "prefix",
                     .value = "PREFIX",
                     .text = "create: only the keys that begin with PREFIX",
@@ -36,8 +38,9 @@ std::vector<CommandSpec> BackupCommands() {
                     .once = true},
                    {"rate", 0, "SIZE", "", rate},
                    {"metrics-file", 0, "FILE", "", "create: metrics of a success, for Prometheus"},
-                   {"backup", 0, "NAME", "", "verify: only this backup"},
+                   {"backup", 0, "NAME", "", "verify, pin, unpin: this backup"},
                    {"keep", 0, "N", "", "prune: how many backups stay, 1 or more"},
+                   {"keep-within", 0, "TIME", "", "prune: keep those of TIME before the latest"},
                    kKeyEncoding}},
       {.name = "restore",
        .alias = "",
@@ -46,6 +49,9 @@ std::vector<CommandSpec> BackupCommands() {
        .more = "Keys that exist are kept, keys that have expired are left out, and both are\n"
                "counted. No key is deleted. After an interruption, run it again. Each partition\n"
                "of the backup is exact at its own moment, see kvctl help backup.\n"
+               "\n"
+               "--overwrite asks first if the backup is of another cluster and there are keys\n"
+               "to overwrite; --yes answers. With an empty prefix it needs --confirm.\n"
                "\n"
                "Keys get new versions. Found a new cluster with the cluster.first_index that\n"
                "--plan prints, so that no old version matches by accident.\n"
@@ -65,6 +71,7 @@ std::vector<CommandSpec> BackupCommands() {
                     .text = "only the keys that begin with P",
                     .once = true},
                    {"overwrite", 0, "", "", "replace keys that exist"},
+                   {"confirm", 0, "CLUSTER", "", "its name, to overwrite if P is empty"},
                    {"plan", 0, "", "", "check, and write nothing; needs no cluster"},
                    kKeyEncoding}},
   };

@@ -304,7 +304,7 @@ std::vector<CommandSpec> RangeCommands() {
            "  {\"key\":\"/w==\",\"value\":\"AA==\",\"encoding\":\"base64\"}\n"
            "  {\"key\":\"b\",\"value\":\"2\",\"expires_at_ms\":1896091200000}      or \"ttl_ms\"\n"
            "Of several lines with one key the last wins, with --if-absent the first. Lines\n"
-           "that have expired by this machine's clock are left out and counted. If the last\n"
+           "that have expired by the cluster's clock are left out and counted. If the last\n"
            "line of a key has expired, the key keeps the value of the earlier line.\n"
            "\n"
            "A file is checked first, and a bad line means rc 11 with nothing written. A pipe\n"

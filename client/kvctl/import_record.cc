@@ -125,8 +125,8 @@ Status TakeRecordExpiry(nlohmann::json& object, UnixMillis now, ImportRecord& re
     return BadRecord(
         R"("expires_at_ms" is not a number of milliseconds since 1970, at most 100 years ahead)");
   }
-  record.expiry = client::Expiry::At(end->get<UnixMillis>());
-  record.has_expired = end->get<UnixMillis>() <= now;
+  record.expires_at = end->get<UnixMillis>();
+  record.expiry = client::Expiry::At(record.expires_at);
   return OkStatus();
 }
 

@@ -17,7 +17,7 @@ struct ImportRecord {
   std::string key{};
   std::string value{};
   client::Expiry expiry{};
-  bool has_expired = false;
+  UnixMillis expires_at = 0;  // 0: it has a TTL, or no end.
 };
 
 // The error says what is wrong with the line, and not where the line is.

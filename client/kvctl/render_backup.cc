@@ -30,7 +30,7 @@ std::chrono::milliseconds TimeTaken(const backup::Manifest& manifest) {
 ordered_json BackupObject(const backup::Backup& backup) {
   const backup::Manifest& manifest = backup.manifest;
   const std::string& prefix = manifest.series.prefix;
-  return {{"name", backup.id.name},
+  return {{"name", Visible(backup.id.name)},
           {"cluster", Visible(manifest.cluster)},
           {"cluster_id", manifest.series.cluster_id.ToString()},
           {"prefix", IsUtf8(prefix) ? prefix : ToBase64(prefix)},
@@ -41,7 +41,8 @@ ordered_json BackupObject(const backup::Backup& backup) {
           {"keys", manifest.keys()},
           {"bytes", manifest.bytes()},
           {"written_bytes", manifest.written_bytes},
-          {"highest_index", manifest.highest_index()}};
+          {"highest_index", manifest.highest_index()},
+          {"pinned", backup.id.is_pinned}};
 }
 
 template <typename Number>
@@ -107,7 +108,7 @@ Table BackupTable(const std::vector<backup::Backup>& backups) {
     table.AddColumn(name, Table::Align::kRight);
   }
   for (const auto& [id, manifest] : backups) {
-    table.AddRow({{id.name},
+    table.AddRow({{Visible(id.name) + (id.is_pinned ? " (pinned)" : "")},
                   {Visible(manifest.cluster)},
                   {manifest.series.cluster_id.ToString().substr(0, 8)},
                   {Visible(manifest.series.prefix)},
@@ -163,16 +164,23 @@ std::string RenderPruned(const backup::Pruned& pruned, bool json) {
     return AsJsonLine({{"kept", pruned.kept},
                        {"removed", pruned.removed},
                        {"rewritten_pieces", pruned.rewritten_pieces},
-                       {"freed_bytes", pruned.freed_bytes}});
+                       {"freed_bytes", pruned.freed_bytes},
+                       {"pinned", pruned.pinned}});
   }
-  return fmt::format("kept {}, removed {}, freed {}\n", Plural(pruned.kept, "backup"),
+  return fmt::format("kept {}{}, removed {}, freed {}\n", Plural(pruned.kept, "backup"),
+                     pruned.pinned == 0 ? "" : fmt::format(" ({} pinned)", pruned.pinned),
                      pruned.removed, FormatBytes(pruned.freed_bytes));
+}
+
+std::string RenderPin(const std::string& name, bool pinned, bool json) {
+  if (json) return AsJsonLine({{"name", Visible(name)}, {"pinned", pinned}});
+  return fmt::format("{} {}\n", pinned ? "pinned" : "unpinned", Visible(name));
 }
 
 std::string RenderRestorePlan(const RestorePlanView& view, bool json) {
   const auto& [id, manifest] = view.source;
   if (json) {
-    return AsJsonLine({{"name", id.name},
+    return AsJsonLine({{"name", Visible(id.name)},
                        {"keys", view.plan.keys},
                        {"expired", view.plan.expired},
                        {"bytes", view.plan.bytes},
@@ -187,22 +195,22 @@ std::string RenderRestorePlan(const RestorePlanView& view, bool json) {
       "Each partition is exact at its own moment, within {} after the beginning.\n"
       "So that no old version matches by accident, found a new cluster with\n"
       "cluster.first_index: {}\n",
-      id.name, Visible(manifest.cluster), prefix.empty() ? "" : ", prefix " + ShowKey(prefix),
-      FormatTimestamp(manifest.started_at), Plural(view.plan.keys, "key"),
-      FormatBytes(view.plan.bytes), view.plan.expired, Visible(view.target),
-      FormatAge(TimeTaken(manifest)), view.first_index);
+      Visible(id.name), Visible(manifest.cluster),
+      prefix.empty() ? "" : ", prefix " + ShowKey(prefix), FormatTimestamp(manifest.started_at),
+      Plural(view.plan.keys, "key"), FormatBytes(view.plan.bytes), view.plan.expired,
+      Visible(view.target), FormatAge(TimeTaken(manifest)), view.first_index);
 }
 
 std::string RenderRestored(const RestoreTotals& totals, bool json) {
   if (json) {
-    return AsJsonLine({{"name", totals.name},
+    return AsJsonLine({{"name", Visible(totals.name)},
                        {"restored", totals.restored},
                        {"existing", totals.existing},
                        {"expired", totals.expired},
                        {"versions_may_repeat", totals.versions_may_repeat}});
   }
   std::string text = "restored " + Plural(totals.restored, "key");
-  if (totals.name != "-") text += " from " + totals.name;
+  if (totals.name != "-") text += " from " + Visible(totals.name);
   if (totals.expired > 0) text += fmt::format(", left out {} expired", totals.expired);
   if (totals.existing > 0)
     text += fmt::format(", kept {} existing (--overwrite replaces them)", totals.existing);

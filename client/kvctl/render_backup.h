@@ -31,6 +31,7 @@ namespace kvd::kvctl {
 [[nodiscard]] std::string RenderCreated(const backup::Created& created, bool json);
 [[nodiscard]] std::string RenderVerified(const backup::Verified& verified, bool json);
 [[nodiscard]] std::string RenderPruned(const backup::Pruned& pruned, bool json);
+[[nodiscard]] std::string RenderPin(const std::string& name, bool pinned, bool json);
 
 // `target` says whether the cluster can take the backup, or why that is not known.
 struct RestorePlanView {

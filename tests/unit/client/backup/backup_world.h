@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "client/backup/create.h"
+#include "client/backup/order.h"
 #include "client/backup/prune.h"
 #include "client/backup/read.h"
 #include "client/backup/verify.h"
@@ -129,6 +130,10 @@ class BackupWorld : public ::testing::Test {
   }
 
   StatusOr<Pruned> PruneTo(uint64_t keep, const Progress& progress = GoOn) {
+    return PruneBy({.count = keep}, progress);
+  }
+
+  StatusOr<Pruned> PruneBy(const Retention& keep, const Progress& progress = GoOn) {
     Folder folder(path_);
     KVD_RETURN_IF_ERROR(folder.Open(Folder::Access::kPrune));
     return Prune(folder, keep, progress);

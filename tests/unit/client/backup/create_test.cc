@@ -2,7 +2,14 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
+#include <array>
+#include <cerrno>
 #include <filesystem>
 #include <string>
 
@@ -12,6 +19,44 @@ namespace kvd::backup {
 namespace {
 
 using BackupCreateTest = BackupWorld;
+
+// For the rest of this process.
+bool LetEveryCloseFail() {
+  std::array<sock_filter, 4> steps = {{
+      {BPF_LD | BPF_W | BPF_ABS, 0, 0, offsetof(seccomp_data, nr)},
+      {BPF_JMP | BPF_JEQ | BPF_K, 0, 1, SYS_close},
+      {BPF_RET | BPF_K, 0, 0, SECCOMP_RET_ERRNO | EIO},
+      {BPF_RET | BPF_K, 0, 0, SECCOMP_RET_ALLOW},
+  }};
+  const sock_fprog filter{steps.size(), steps.data()};
+  return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
+         prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) == 0;
+}
+
+TEST_F(BackupCreateTest, AnErrorAtTheCloseOfAFileIsNoSuccess) {
+  Fill(4);
+  const auto back_up = [&] {
+    if (!LetEveryCloseFail()) _exit(2);
+    _exit(Message(TryBackUp().status()).ends_with("writing.tmp: input/output error") ? 0 : 1);
+  };
+  EXPECT_EXIT(back_up(), ::testing::ExitedWithCode(0), "");
+}
+
+TEST_F(BackupCreateTest, APieceThatIsGoneAtTheEndIsNoSuccess) {
+  Fill(10);
+  source_.before_page = [&](uint32_t partition) {
+    if (partition == 0) return OkStatus();
+    for (const auto& file : std::filesystem::directory_iterator(path_ + "/pieces")) {
+      std::filesystem::remove(file);
+    }
+    return OkStatus();
+  };
+  EXPECT_THAT(Message(TryBackUp().status()), ::testing::HasSubstr("No backup was made"));
+  EXPECT_EQ(Read().status().code(), StatusCode::kFailedPrecondition);
+  source_.before_page = {};
+  BackUp();
+  EXPECT_EQ(Read().value(), source_.contents());
+}
 
 TEST_F(BackupCreateTest, AnEmptyClusterHasABackup) {
   EXPECT_EQ(BackUp().backup.id.name, "000001-20270115T080000Z");

@@ -2,10 +2,13 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <filesystem>
 #include <string>
 
+#include "tests/support/files.h"
 #include "tests/unit/client/backup/backup_world.h"
 
 namespace kvd::backup {
@@ -19,6 +22,20 @@ TEST_F(BackupFolderTest, OnlyItsOwnerHasAccess) {
   for (const auto& file : std::filesystem::recursive_directory_iterator(temp_.path())) {
     EXPECT_EQ(static_cast<int>(file.status().permissions()) & 0777,
               file.is_directory() ? 0700 : 0600);
+  }
+}
+
+TEST_F(BackupFolderTest, WhatRootWritesBelongsToTheOwnerOfTheFolder) {
+  if (const std::string why = testing::WhyOneUser(); !why.empty()) GTEST_SKIP() << why;
+  constexpr uid_t kNobody = 65534;
+  std::filesystem::create_directory(path_);
+  ASSERT_EQ(chown(path_.c_str(), kNobody, kNobody), 0);
+  Fill(4);
+  BackUp();
+  for (const auto& file : std::filesystem::recursive_directory_iterator(path_)) {
+    struct stat info {};
+    ASSERT_EQ(stat(file.path().c_str(), &info), 0);
+    EXPECT_EQ(info.st_uid, kNobody) << file.path();
   }
 }
 

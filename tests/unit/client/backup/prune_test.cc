@@ -26,6 +26,102 @@ TEST_F(BackupPruneTest, KeepsTheLatestOfEverySeriesEvenIfTheClockWentBack) {
   EXPECT_EQ(Read(latest).value().size(), 1U);
 }
 
+TEST_F(BackupPruneTest, InAMirrorOfTwoFoldersTheIndexesSayWhichIsTheLatest) {
+  const std::string mirror = path_;
+  for (int night = 0; night < 3; ++night) {
+    Fill(4);
+    BackUp();
+    source_.head.started_at += 1000;
+  }
+  path_ = temp_.path() / "new-disk";
+  Fill(4);
+  BackUp();
+  std::filesystem::copy(path_, mirror, std::filesystem::copy_options::recursive);
+  path_ = mirror;
+  EXPECT_EQ(Read().value(), source_.contents());
+  EXPECT_EQ(PruneTo(1).value().removed, 3U);
+  EXPECT_EQ(Read().value(), source_.contents());
+}
+
+TEST_F(BackupPruneTest, KeepsTheLatestBeforeAndAfterTheIndexesWentBack) {
+  Fill(20);
+  const std::string before = BackUp().backup.id.name;
+  source_.entries.clear();
+  source_.index = 0;
+  std::string after;
+  for (int night = 0; night < 2; ++night) {
+    source_.head.started_at += 1000;
+    Fill(2);
+    after = BackUp().backup.id.name;
+  }
+  EXPECT_THAT(Message(Read().status()), ::testing::HasSubstr("--backup NAME"));
+  EXPECT_EQ(PruneTo(1).value().removed, 1U);
+  EXPECT_EQ(Read(before).value().size(), 20U);
+  EXPECT_EQ(Read(after).value(), source_.contents());
+}
+
+TEST_F(BackupPruneTest, AManifestKeepsItsPiecesUnderAnyName) {
+  std::map<std::string, Contents> renamed;
+  for (const std::string name : {"before-upgrade.manifest", "old.manifest.bak", "keep"}) {
+    Fill(50);
+    std::filesystem::rename(Folder(path_).PathOf(BackUp().backup.id), path_ + "/" + name);
+    renamed[name] = source_.contents();
+  }
+  Fill(50);
+  BackUp();
+  EXPECT_EQ(PruneTo(1).value().pinned, 3U);
+  for (const auto& [name, contents] : renamed) EXPECT_EQ(Read(name).value(), contents);
+  EXPECT_EQ(Read().value(), source_.contents());
+}
+
+TEST_F(BackupPruneTest, ADamagedRenamedManifestStopsItButHalfACopyDoesNot) {
+  Fill(4);
+  const std::string bytes = testing::ReadWholeFile(Folder(path_).PathOf(BackUp().backup.id));
+  testing::WriteWholeFile(path_ + "/.copy.manifest.Xy12", bytes.substr(0, 20));
+  EXPECT_EQ(PruneTo(1).status(), OkStatus());
+  testing::WriteWholeFile(path_ + "/keep.manifest", WithFlippedBit(bytes, 0));
+  EXPECT_TRUE(IsDamage(PruneTo(1).status()));
+  EXPECT_TRUE(IsDamage(Read().status())) << "it may be the latest";
+}
+
+TEST_F(BackupPruneTest, ALatestBackupWithoutItsSuffixHasToBeNamed) {
+  BackUp();
+  Fill(4);
+  std::filesystem::rename(Folder(path_).PathOf(BackUp().backup.id), path_ + "/aside");
+  EXPECT_THAT(Message(Read().status()), ::testing::HasSubstr("--backup NAME"));
+  EXPECT_EQ(Read("aside").value(), source_.contents());
+}
+
+TEST_F(BackupPruneTest, AgeCountsFromTheLatestBackupOrFromNowIfThatIsEarlier) {
+  constexpr UnixMillis kDay = 86'400'000;
+  const UnixMillis start = source_.head.started_at;
+  for (const UnixMillis day : {0, 1, 2, 3}) {
+    source_.head.started_at = start + day * kDay;
+    BackUp();
+  }
+  const auto two_days = std::chrono::hours(48);
+  EXPECT_EQ(PruneBy({.within = two_days, .now = start + 900 * kDay}).value().kept, 3U);
+  source_.head.started_at = start + 900 * kDay;
+  BackUp();
+  EXPECT_EQ(PruneBy({.within = two_days, .now = start + 4 * kDay}).value().kept, 3U);
+}
+
+// As on a file system without locks: the files of a backup appear while the folder is locked.
+TEST_F(BackupPruneTest, StopsForABackupThatEndsMeanwhile) {
+  Fill(4);
+  BackUp();
+  Fill(4);
+  const std::string manifest = Folder(path_).PathOf(BackUp().backup.id);
+  const std::string bytes = testing::ReadWholeFile(manifest);
+  std::filesystem::remove(manifest);
+  const auto end_backup = [&](uint64_t, uint64_t, uint64_t) {
+    testing::WriteWholeFile(manifest, bytes);
+    return OkStatus();
+  };
+  EXPECT_EQ(PruneTo(1, end_backup).status().code(), StatusCode::kUnavailable);
+  EXPECT_EQ(Read().value(), source_.contents());
+}
+
 TEST_F(BackupPruneTest, RewritesMostlyDeadPieces) {
   Fill(100);
   BackUp();

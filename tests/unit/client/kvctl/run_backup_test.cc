@@ -47,6 +47,67 @@ TEST_F(RunBackupTest, RestoreKeepsWhatExistsAndLeavesOutWhatEndedByTheClustersTi
   EXPECT_EQ(Out({"get", "a"}), "1");
 }
 
+TEST_F(RunBackupTest, OneWrongClockEndsNoKeyOfARestoreOrAnImport) {
+  const std::string lines = Out({"export"});
+  const client::FakeKvd ahead({.nodes = {"n1", "n2", "n3"}, .clock_ahead_ms = 7'200'000});
+  BackUpAndTurnTo(ahead);
+  EXPECT_THAT(Out({"restore", dir_, "-o", "json"}), HasSubstr(R"("restored":3,)"));
+  console_.in = lines;
+  EXPECT_EQ(Out({"import", "-"}), "imported 3 keys\n");
+  endpoints_ = target_.address();
+  target_.AdvanceClock(std::chrono::hours(2));
+  console_.in = lines;
+  EXPECT_EQ(Out({"import", "-"}), "imported 2 keys, left out 1 expired\n");
+}
+
+TEST_F(RunBackupTest, AnEmptyPrefixOverwritesOnlyIfTheClusterIsNamed) {
+  Out({"backup", "create", dir_});
+  Out({"put", "a", "newer"});
+  EXPECT_THAT(Err(ExitCode::kUsage, {"restore", dir_, "--prefix", "", "--overwrite", "--yes"}),
+              HasSubstr("--confirm CLUSTER"));
+  Err(ExitCode::kUsage, {"restore", dir_, "--prefix", "", "--overwrite", "--confirm", "other"});
+  EXPECT_EQ(Out({"get", "a"}), "newer");
+  Out({"restore", dir_, "--prefix", "", "--overwrite", "--confirm", "demo"});
+  EXPECT_EQ(Out({"get", "a"}), "1");
+}
+
+TEST_F(RunBackupTest, ABackupOfAnotherClusterOverwritesNothingUnasked) {
+  const std::string stream = Out({"backup", "create", "-"});
+  const client::FakeKvd other({.first_index = 1000, .cluster_id = 7});
+  BackUpAndTurnTo(other);
+  Out({"restore", dir_, "--overwrite"});  // It is empty.
+  Out({"put", "a", "mine"});
+  EXPECT_THAT(Err(ExitCode::kUsage, {"restore", dir_, "--overwrite"}),
+              AllOf(HasSubstr("is of cluster demo ("), HasSubstr("keys of cluster demo (")));
+  console_.in = stream;
+  EXPECT_THAT(Err(ExitCode::kUsage, {"restore", "-", "--overwrite"}), HasSubstr("add --yes"));
+  console_.terminal = true;
+  console_.in = "n\n";
+  EXPECT_THAT(Err(ExitCode::kError, {"restore", dir_, "--overwrite"}), HasSubstr("nothing was"));
+  console_.terminal = false;
+  EXPECT_EQ(Out({"get", "a"}), "mine");
+  Out({"restore", dir_, "--overwrite", "--yes"});
+  EXPECT_EQ(Out({"get", "a"}), "1");
+}
+
+TEST_F(RunBackupTest, AnErrorAtTheCloseOfStandardOutputIsNoSuccess) {
+  console_.fails_at_close = true;
+  EXPECT_THAT(Err(ExitCode::kError, {"backup", "create", "-"}), HasSubstr("is incomplete"));
+  EXPECT_THAT(Err(ExitCode::kError, {"export"}), HasSubstr("is incomplete"));
+}
+
+TEST_F(RunBackupTest, APinnedBackupStaysUntilItIsUnpinned) {
+  Out({"backup", "create", dir_});
+  const std::string pinned = Out({"backup", "pin", dir_});
+  const std::string name = pinned.substr(pinned.find("000001-"), 23);
+  Out({"backup", "create", dir_});
+  EXPECT_THAT(Out({"backup", "list", dir_}), HasSubstr(name + " (pinned)"));
+  EXPECT_THAT(Out({"backup", "prune", dir_, "--keep", "1"}), HasSubstr("(1 pinned), removed 0"));
+  Out({"backup", "unpin", dir_, "--backup", name});
+  EXPECT_THAT(Out({"backup", "prune", dir_, "--keep-within", "1d"}), HasSubstr("removed 0"));
+  EXPECT_THAT(Out({"backup", "prune", dir_, "--keep", "1"}), HasSubstr("removed 1"));
+}
+
 TEST_F(RunBackupTest, RestoreWarnsOfOldVersionsBeforeItWrites) {
   const client::FakeKvd plain;
   BackUpAndTurnTo(plain);
@@ -165,6 +226,8 @@ TEST_F(RunBackupTest, WrongUsageCreatesNothing) {
       {"backup", "list", "-"},
       {"backup", "prune", dir_},
       {"backup", "prune", dir_, "--keep", "0"},
+      {"backup", "prune", dir_, "--keep-within", "soon"},
+      {"backup", "unpin", dir_},
       {"restore", "-", "--backup", "x"},
   };
   for (const auto& words : lines) Err(ExitCode::kUsage, words);

@@ -29,6 +29,10 @@ class MemoryConsole final : public Console {
     if (on_out) on_out();
     return OkStatus();
   }
+  [[nodiscard]] Status FinishOut() override {
+    return fails_at_close ? MakeStatus(StatusCode::kUnknown, "write standard output: lost")
+                          : OkStatus();
+  }
   void WriteErr(std::string_view text) override {
     err += text;
     if (on_err) on_err();
@@ -61,6 +65,7 @@ class MemoryConsole final : public Console {
   size_t columns = 80;  // Of standard output, if it is a terminal.
   bool full = false;
   bool closed = false;
+  bool fails_at_close = false;
   std::function<void()> on_out;  // After every write to standard output.
   std::function<void()> on_err;  // After every write to standard error.
 };
