@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "client/expiry.h"
@@ -147,6 +148,12 @@ struct NodeLoad {
   uint32_t largest_partition = 0;
   uint64_t largest_partition_keys = 0;
 
+  uint32_t awaited_snapshots = 0;  // Its replicas that need one.
+  bool damaged = false;            // It has found damage in its data.
+
+  // How far its machine's clock is ahead of the one by which it lets keys expire.
+  std::chrono::milliseconds wall_clock_ahead = {};
+
   // In percent, rounded down; nullopt: not known.
   [[nodiscard]] std::optional<uint64_t> disk_free_percent() const {
     if (disk_capacity_bytes == 0) return std::nullopt;
@@ -215,6 +222,9 @@ struct ClusterStatus {
   // The limits of the answering node. 0: it does not tell.
   uint64_t max_key_bytes = 0;
   uint64_t max_value_bytes = 0;
+
+  // The names of nodes that are up and cannot reach each other.
+  std::vector<std::pair<std::string, std::string>> cut_links = {};
 };
 
 struct RingNode {

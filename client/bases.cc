@@ -2,7 +2,30 @@
 
 #include <algorithm>
 
+#include "config/units.h"
+
 namespace kvd::client {
+
+Index BaseNamedBy(const Error& refusal) {
+  const auto named = refusal.metadata.find("base");
+  return named == refusal.metadata.end() ? 0 : config::ParseNumber(named->second).value_or(0);
+}
+
+void Bases::LearnIssued(uint64_t base, Time now) {
+  const absl::MutexLock lock(&mu_);
+  issued_ = base;
+  issued_at_ = now;
+}
+
+void Bases::ForgetIssued() {
+  const absl::MutexLock lock(&mu_);
+  issued_ = 0;
+}
+
+Duration Bases::AgeAt(Time now) const {
+  const absl::MutexLock lock(&mu_);
+  return issued_at_ ? now - *issued_at_ : Duration::max();
+}
 
 void Bases::Learn(PartitionId partition, Index index) {
   const absl::MutexLock lock(&mu_);
@@ -21,7 +44,7 @@ void Bases::Learn(const Ring& ring) {
 
 Index Bases::Of(std::string_view key) const {
   const absl::MutexLock lock(&mu_);
-  if (!placement_) return 0;
+  if (issued_ != 0 || !placement_) return issued_;
   const auto it = known_.find(placement_->PartitionOf(key));
   return it == known_.end() ? 0 : placement_->BaseFromIndex(key, it->second);
 }

@@ -12,7 +12,7 @@
 #include "client/from_proto.h"
 #include "client/grpc_time.h"
 #include "client/translate.h"
-#include "config/units.h"
+#include "common/features.h"
 
 namespace kvd::client {
 namespace {
@@ -40,9 +40,7 @@ class Caller::Operation {
                 .try_timeout = caller.try_timeout_ * (plan.scans ? Retry::kPageTimeFactor : 1)},
                /*seed=*/static_cast<uint64_t>(SteadyClock::now().time_since_epoch().count())) {
     if (plan.request_id) id_ = *plan.request_id;
-    if (!OwnsId()) return;
-    id_ = caller_.write_ids_.Begin();
-    id_.base = caller_.bases_.Of(plan.key);
+    if (OwnsId()) id_ = caller_.write_ids_.Begin();
   }
 
   Result<Answered> Run() {
@@ -77,6 +75,8 @@ class Caller::Operation {
 
   // Sends once. nullopt: once more.
   std::optional<Result<Answered>> Try(const std::shared_ptr<Connection>& at) {
+    if (const auto silence = ChooseBase(*at)) return OnError(at, *silence);
+
     grpc::ClientContext context;
     context.set_deadline(ToGrpc(TryDeadline()));
     const std::stop_callback cancel(plan_.stop, [&context] { context.TryCancel(); });
@@ -93,7 +93,27 @@ class Caller::Operation {
       passed_over_.insert(at->endpoint);
       return std::nullopt;
     }
-    const Error error = Translate(status, {plan_.writes, at->name});
+    return OnError(at, Translate(status, {plan_.writes, at->name}));
+  }
+
+  // The base may change for as long as no try can have been applied. Returns an error if the node
+  // had to be asked for one, and did not answer.
+  std::optional<Error> ChooseBase(const Connection& at) {
+    if (!OwnsId() || id_.base != 0 || retry_.is_unanswered()) return std::nullopt;
+    if (caller_.bases_.AgeAt(SteadyClock::now()) >= Bases::kGoodFor) {
+      const grpc::Status status = caller_.FetchIssuedBase(at, TryDeadline(), plan_.stop);
+      if (!status.ok()) {
+        Error error = Translate(status, {.writes = false, .endpoint = at.name});
+        if (error.kind == ErrorKind::kUnreachable || error.timed_out) return error;
+      }
+    }
+    id_.base = caller_.bases_.Of(plan_.key);
+    return std::nullopt;
+  }
+
+  // A try has failed. nullopt: once more.
+  std::optional<Result<Answered>> OnError(const std::shared_ptr<Connection>& at,
+                                          const Error& error) {
     const Retry::Step step = retry_.OnError(error);
     if (step == Retry::Step::kStop || SteadyClock::now() >= deadline_) return GiveUp();
     if (plan_.stop.stop_requested()) return GiveUp();
@@ -117,7 +137,7 @@ class Caller::Operation {
       case Retry::Step::kHere:
         return Sleep(retry_.Pause());
       case Retry::Step::kNewBase:
-        if (!RaiseBase(at, error)) passed_over_.insert(at.endpoint);
+        if (!ReplaceBase(at, error)) passed_over_.insert(at.endpoint);
         return true;
       case Retry::Step::kNeverHere:
         never_here_.insert(at.endpoint);
@@ -135,20 +155,16 @@ class Caller::Operation {
     return false;
   }
 
-  // True if a newer base than before was found.
-  bool RaiseBase(const Connection& at, const Error& refusal) {
-    const Index before = id_.base;
-    if (const auto told = refusal.metadata.find("base"); told != refusal.metadata.end()) {
-      if (const auto base = config::ParseNumber(told->second); base.ok()) {
-        id_.base = std::max(id_.base, *base);
-      }
-    }
+  // True if another base than before was found.
+  bool ReplaceBase(const Connection& at, const Error& refusal) {
+    caller_.bases_.ForgetIssued();
+    const Index before = std::exchange(id_.base, BaseNamedBy(refusal));
     // Without the ring every later write would be refused once, and could not outlive a failover.
-    const bool needs_ring = id_.base == before || caller_.bases_.Of(plan_.key) == 0;
-    if (needs_ring && caller_.FetchBases(at, TryDeadline())) {
-      id_.base = std::max(id_.base, caller_.bases_.Of(plan_.key));
+    const bool needs_ring = id_.base == 0 || caller_.bases_.Of(plan_.key) == 0;
+    if (needs_ring && caller_.FetchBases(at, TryDeadline()) && id_.base == 0) {
+      id_.base = caller_.bases_.Of(plan_.key);
     }
-    return id_.base > before;
+    return id_.base != before;
   }
 
   Result<Answered> GiveUp() {
@@ -180,6 +196,20 @@ Caller::Caller(Options options)
 
 Result<Caller::Answered> Caller::Run(const Plan& plan, const Send& send) {
   return Operation(*this, plan, send).Run();
+}
+
+grpc::Status Caller::FetchIssuedBase(const Connection& at, Deadline deadline,
+                                     const std::stop_token& stop) {
+  grpc::ClientContext context;
+  context.set_deadline(ToGrpc(deadline));
+  const std::stop_callback cancel(stop, [&context] { context.TryCancel(); });
+  v1::PingResponse response;
+  grpc::Status status = at.cluster->Ping(&context, {}, &response);
+  // A node that waits for its cluster has none yet, and the next endpoint may have one.
+  const bool waits =
+      response.base() == 0 && Includes(response.feature_level(), Feature::kIssuedBase);
+  if (status.ok() && !waits) bases_.LearnIssued(response.base(), SteadyClock::now());
+  return status;
 }
 
 bool Caller::FetchBases(const Connection& at, Deadline deadline) {

@@ -70,6 +70,9 @@ class Caller {
  private:
   class Operation;
 
+  grpc::Status FetchIssuedBase(const Connection& at, Deadline deadline,
+                               const std::stop_token& stop);
+
   // Asks `at` for the ring, for the sake of its bases. True if it answered.
   bool FetchBases(const Connection& at, Deadline deadline);
 

@@ -70,7 +70,10 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
                            .disk_full = node.load().disk_full(),
                            .disk_stalled = node.load().disk_stalled(),
                            .largest_partition = node.load().largest_partition(),
-                           .largest_partition_keys = node.load().largest_partition_keys()};
+                           .largest_partition_keys = node.load().largest_partition_keys(),
+                           .awaited_snapshots = node.load().awaited_snapshots(),
+                           .damaged = node.load().damaged(),
+                           .wall_clock_ahead = milliseconds(node.load().wall_clock_ahead_ms())};
   }
   return status;
 }
@@ -246,6 +249,9 @@ ClusterStatus FromProto(const v1::GetStatusResponse& response) {
       .max_value_bytes = response.max_value_bytes(),
   };
   for (const auto& node : response.nodes()) status.nodes.push_back(NodeFromProto(node));
+  for (const auto& cut : response.cut_links()) {
+    status.cut_links.emplace_back(cut.first(), cut.second());
+  }
   return status;
 }
 

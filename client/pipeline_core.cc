@@ -10,7 +10,6 @@
 #include "client/grpc_time.h"
 #include "client/retry.h"
 #include "client/translate.h"
-#include "config/units.h"
 
 namespace kvd::client {
 namespace {
@@ -26,6 +25,9 @@ constexpr Duration kTick = std::chrono::milliseconds(20);
 constexpr Duration kStayAwake = std::chrono::seconds(1);
 
 constexpr Duration kRingAtMostEvery = std::chrono::seconds(1);
+
+// How long a write waits for a base, at most: without one it is only less likely to succeed.
+constexpr Duration kAwaitBase = std::chrono::milliseconds(200);
 
 struct WakeUp {
   grpc::Alarm alarm;
@@ -71,10 +73,7 @@ void PipelineCore::Submit(Operation::Asking asking) {
     if (!is_mine) mu_.Await(absl::Condition(this, &PipelineCore::HasRoom));
     auto operation = std::make_unique<Operation>(std::move(asking), timeout, settings_.try_timeout,
                                                  SteadyClock::now());
-    if (operation->owns_id()) {
-      operation->id = write_ids_.Begin();
-      operation->id.base = bases_.Of(operation->key());
-    }
+    if (operation->owns_id()) operation->id = write_ids_.Begin();
     const uint64_t tag = ++last_tag_;
     Operation& added = *operations_.emplace(tag, std::move(operation)).first->second;
     ++unfinished_;
@@ -173,12 +172,46 @@ PipelineStream* PipelineCore::Send(uint64_t tag, Operation& operation) {
   const Deadline now = SteadyClock::now();
   if (now < operation.deadline) {
     while (PipelineStream* stream = streams_.Choose(operation.key(), operation.passed_over, now)) {
+      if (!ChooseBase(operation, *stream, now)) return AwaitBase(tag, operation, *stream, now);
       if (stream->Send(operation.Try(tag, now))) return operation.at = stream;
       operation.passed_over.insert(stream);
     }
   }
   OnNobody(tag, operation, now);
   return nullptr;
+}
+
+// The ring brings the base. It is fetched early, so that only a pipeline that was idle has to wait.
+bool PipelineCore::ChooseBase(Operation& operation, PipelineStream& stream, Deadline now) {
+  if (!operation.owns_id() || operation.has_base) return true;
+  const Duration age = bases_.AgeAt(now);
+  if (age >= Bases::kGoodFor / 2 && stream.was_open()) FetchRing(stream);
+  if (age >= Bases::kGoodFor && now < operation.awaits_base_until) return false;
+  operation.id.base = bases_.Of(operation.key());
+  operation.has_base = true;
+  return true;
+}
+
+// Until the stream is open, the write waits there like any other: OnOpen() and OnRing() go on.
+PipelineStream* PipelineCore::AwaitBase(uint64_t tag, Operation& operation, PipelineStream& stream,
+                                        Deadline now) {
+  if (!stream.was_open()) {
+    (void)operation.Try(tag, now);
+    return operation.at = &stream;
+  }
+  const Duration patience = std::min<Duration>(kAwaitBase, (operation.deadline - now) / 4);
+  operation.awaits_base_until = std::min(operation.awaits_base_until, now + patience);
+  operation.next_at = now;
+  return nullptr;
+}
+
+void PipelineCore::SendThoseWithoutBase() {
+  std::vector<uint64_t> waiting;
+  for (const auto& [tag, operation] : operations_) {
+    if (operation->owns_id() && !operation->has_base) waiting.push_back(tag);
+  }
+  std::ranges::sort(waiting);
+  for (const uint64_t tag : waiting) Send(tag, *operations_.at(tag));
 }
 
 // Everybody has been asked in this round, or cannot be reached.
@@ -196,6 +229,7 @@ void PipelineCore::OnOpen(PipelineStream& stream) {
   absl::MutexLock lock(&mu_);
   streams_.OnOpen(stream);
   if (streams_.routes().empty()) FetchRing(stream);
+  SendThoseWithoutBase();
 }
 
 void PipelineCore::OnAnswers(PipelineStream& stream, v1::PipelineResponse& response) {
@@ -263,12 +297,11 @@ void PipelineCore::OnError(uint64_t tag, Operation& operation, const Error& erro
       operation.passed_over.insert(operation.at);
       break;
     case Retry::Step::kNewBase:
-      if (const auto told = error.metadata.find("base"); told != error.metadata.end()) {
-        const auto base = config::ParseNumber(told->second);
-        if (base.ok()) operation.id.base = std::max(operation.id.base, *base);
-      } else {
+      bases_.ForgetIssued();
+      operation.id.base = BaseNamedBy(error);
+      if (operation.id.base == 0) {
         FetchRing(*operation.at);
-        operation.id.base = std::max(operation.id.base, bases_.Of(operation.key()));
+        operation.has_base = false;
       }
       [[fallthrough]];
     default:
@@ -316,11 +349,15 @@ void PipelineCore::FetchRing(PipelineStream& stream) {
 void PipelineCore::OnRing() {
   absl::MutexLock lock(&mu_);
   const std::unique_ptr<RingCall> call = std::move(ring_call_);
-  if (!call->status.ok()) return;
-  const auto ring = FromProto(call->response);
-  if (!ring) return;
-  bases_.Learn(*ring);
-  streams_.routes().Learn(*ring);
+  const auto ring = call->status.ok() ? FromProto(call->response) : std::nullopt;
+  if (ring) {
+    bases_.Learn(*ring);
+    streams_.routes().Learn(*ring);
+  }
+  const grpc::StatusCode code = call->status.error_code();
+  if (code == grpc::StatusCode::UNAVAILABLE || code == grpc::StatusCode::DEADLINE_EXCEEDED) return;
+  bases_.LearnIssued(call->response.base(), SteadyClock::now());
+  SendThoseWithoutBase();
 }
 
 }  // namespace kvd::client

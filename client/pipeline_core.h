@@ -73,6 +73,12 @@ class PipelineCore final : public PipelineStreamListener {
 
   // The stream it was queued for, which may be flushed; nullptr: none.
   PipelineStream* Send(uint64_t tag, Operation& operation) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // False: the operation has to wait for its base.
+  [[nodiscard]] bool ChooseBase(Operation& operation, PipelineStream& stream, Deadline now)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  PipelineStream* AwaitBase(uint64_t tag, Operation& operation, PipelineStream& stream,
+                            Deadline now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void SendThoseWithoutBase() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnNobody(uint64_t tag, Operation& operation, Deadline now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // When what it answers was sent.

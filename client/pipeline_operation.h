@@ -59,7 +59,9 @@ class PipelineOperation {
   const Duration timeout;
   const Duration try_timeout;
   const Deadline deadline;
-  RequestId id;  // Of a write.
+  RequestId id;           // Of a write.
+  bool has_base = false;  // Of its own id.
+  Deadline awaits_base_until = Deadline::max();
 
   PipelineStream* at = nullptr;  // Of the last try. nullptr: the next one begins at `next_at`.
   Deadline sent_at;

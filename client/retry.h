@@ -59,6 +59,9 @@ class Retry {
   // `has_connected`: somebody was reached at some time, if not by this operation.
   [[nodiscard]] bool MayAskAgain(bool has_connected) const;
 
+  // Whether a write was sent that may be applied.
+  [[nodiscard]] bool is_unanswered() const { return unanswered_; }
+
   // How long to wait before asking again: what the node asked for, or a little longer every time.
   [[nodiscard]] Duration Pause();
 
@@ -83,8 +86,8 @@ class Retry {
   std::optional<Error> last_;          // Of the last try that reached somebody.
   std::optional<Error> last_refusal_;  // What a node said is worth more than silence.
   std::optional<Error> unreachable_;
-  bool unanswered_ = false;  // A write was sent that may be applied.
-  bool stopped_ = false;     // Not for want of time.
+  bool unanswered_ = false;
+  bool stopped_ = false;  // Not for want of time.
   int timeouts_ = 0;
   Duration pause_ = kFirstPause;
   std::optional<Duration> asked_for_;

@@ -23,7 +23,7 @@
 namespace kvd {
 
 // What this build knows. Adjacent releases differ by one at most.
-inline constexpr uint32_t kFeatureLevel = 4;
+inline constexpr uint32_t kFeatureLevel = 5;
 
 // Of the first release, which tells it and never looks at it.
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -39,6 +39,7 @@ enum class Feature : uint32_t {
   kFirstIndex = 4,         // The logs of partitions may begin above 0.
   kReadPartition = 4,      // Nodes keep a snapshot of a partition between the pages of a reader.
   kHeartbeatPauses = 4,    // Nodes say that they miss a neighbour, so that others may pause.
+  kIssuedBase = 5,         // Nodes give clients a base for request ids that is a time.
 };
 
 // Whether whoever knows `level` can read `feature`.

@@ -85,7 +85,7 @@ rebalance:                       # per node
   max_concurrent: 2
 
 storage:
-  block_cache: 256MiB            # memory for reads: 3/4 for values, 1/4 for blocks of files
+  block_cache: 256MiB            # memory for reads: 3/4 for values, 1/4 for blocks and indexes
   write_buffer: 32MiB            # flushed also within 60 s; bounds the replay after a crash
   compression: lz4               # none, lz4, zstd or snappy
   min_free: 5%                   # or a size; below it puts are refused, deletes go on

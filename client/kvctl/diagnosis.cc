@@ -172,6 +172,7 @@ class Examiner {
       if (node.state != NodeState::kUp || !node.clock_ahead) continue;
       clocks.emplace_back(std::chrono::duration<double>(*node.clock_ahead).count(), node.name);
     }
+    const bool is_adrift = ExamineWallClocks();
     if (clocks.size() < 2) return;
     std::ranges::sort(clocks);
     const auto& [median, reference] = clocks[(clocks.size() - 1) / 2];
@@ -182,12 +183,32 @@ class Examiner {
       off.push_back(fmt::format("{} is {:.1f} s {} {}", name, seconds,
                                 ahead > median ? "ahead of" : "behind", reference));
     }
+    if (off.empty() && is_adrift) return;
     if (off.empty()) return AddFine("clocks", "none is off by a second");
     Add({.grade = Grade::kAdvice,
          .subject = "clocks",
          .what = fmt::format("{}", fmt::join(off, ", ")),
          .meaning = "keys expire at the wrong time if most replicas have a wrong clock",
          .next = "correct the clock of that machine (NTP), then restart its node"});
+  }
+
+  // After a suspend of their machine all nodes may agree on a wrong time. True if one is off.
+  bool ExamineWallClocks() {
+    std::vector<std::string> off;
+    for (const auto& node : found_.status.nodes) {
+      if (node.state != NodeState::kUp || !node.load) continue;
+      const double lead = std::chrono::duration<double>(node.load->wall_clock_ahead).count();
+      if (std::abs(lead) < 1) continue;
+      off.push_back(fmt::format("{} is {:.1f} s {} its machine's clock", node.name, std::abs(lead),
+                                lead > 0 ? "behind" : "ahead of"));
+    }
+    if (off.empty()) return false;
+    Add({.grade = Grade::kAdvice,
+         .subject = "clocks",
+         .what = fmt::format("{}", fmt::join(off, ", ")),
+         .meaning = "the machine slept or its clock was set; keys expire by the node's own time",
+         .next = "if the machine's clock is right, restart its node"});
+    return true;
   }
 
   void ExamineCrowding() {
@@ -197,6 +218,15 @@ class Examiner {
          .what = DescribeCrowding(*found_.crowding),
          .meaning = "one node serves all keys of a tag, however many nodes the cluster has",
          .next = "share a tag only between keys that a batch writes together, such as one user's"});
+  }
+
+  // Although its nodes are up, which is all that the ring shows.
+  [[nodiscard]] bool IsWeakened() const {
+    const auto lacks_data = [](const client::NodeStatus& node) {
+      return node.load && (node.load->awaited_snapshots > 0 || node.load->damaged);
+    };
+    return !found_.status.cut_links.empty() || found_.status.weakened_partitions > 0 ||
+           std::ranges::any_of(found_.status.nodes, lacks_data);
   }
 
   void ExamineMajorities(const Ring& ring) {
@@ -219,6 +249,13 @@ class Examiner {
                                       growth->id),
                   .meaning = "until it is done, one more failure may stop keys",
                   .next = fmt::format("stop no node before: kvctl wait --job {}", growth->id)});
+    }
+    if (outlook.weakest.empty() && IsWeakened()) {
+      return Add({.grade = Grade::kAdvice,
+                  .subject = "majority",
+                  .what = "every partition has one, but not every replica can be counted on",
+                  .meaning = "one more failure may stop keys",
+                  .next = "stop no node before: kvctl wait --ready"});
     }
     if (outlook.weakest.empty()) {
       return AddFine("majority", "every partition has one, also if any one node fails");
@@ -321,8 +358,9 @@ class Examiner {
           "until it has caught up it counts for no majority of what is new",
           "if it does not shrink (kvctl top), its disk or its network is slower than the others'");
     }
-    fine = fine && std::ranges::all_of(
-                       status.nodes, [](const auto& node) { return node.state == NodeState::kUp; });
+    fine = fine && !IsWeakened() && std::ranges::all_of(status.nodes, [](const auto& node) {
+             return node.state == NodeState::kUp;
+           });
     if (fine) AddFine("replicas", fmt::format("{} of each key, all in place", status.replication));
   }
 

@@ -65,6 +65,7 @@ class Judge {
     for (const NodeStatus& node : status_.nodes) JudgeNode(node);
     JudgeUnserved();
     JudgeWeakened();
+    JudgeLinks();
     for (const NodeStatus& node : status_.nodes) JudgeDisk(node);
     if (!status_.halted.empty()) Add({}, status_.halted);
     if (!health_.problems.empty() || status_.nodes.empty()) {
@@ -163,9 +164,31 @@ class Judge {
                       Plural(status_.replication, "replica"),
                       are_held_back ? "held back until a full disk has room" : "being created"));
     }
+    if (partitions == 0) JudgeSnapshots();
     if (status_.weakened_system_group) {
       Add({}, "the group that decides who is a member has yet to get all its voters");
     }
+  }
+
+  // A node hears of these from owners that do not know yet how much it lacks.
+  void JudgeSnapshots() {
+    for (const NodeStatus& node : status_.nodes) {
+      if (!node.load || node.load->awaited_snapshots == 0) continue;
+      makes_copies_ = true;
+      Add(node.name, fmt::format("{} has yet to get {}", node.name,
+                                 Plural(node.load->awaited_snapshots, "snapshot")));
+    }
+  }
+
+  void JudgeLinks() {
+    for (const auto& [first, second] : status_.cut_links) {
+      Add({}, fmt::format("{} and {} cannot reach each other", first, second));
+    }
+    if (status_.cut_links.empty()) return;
+    health_.meaning.emplace_back(
+        "replicas behind a cut fall behind, and the loss of a third node may stop keys");
+    health_.next.emplace_back(
+        "look at routes and firewalls between their peer addresses; stop no node meanwhile");
   }
 
   static bool HasFullDisk(const NodeStatus& node) {
@@ -182,12 +205,21 @@ class Judge {
           "look at the disk of {} (dmesg, smartctl, iostat); stop no other node meanwhile",
           node.name));
     }
+    if (node.load->damaged) JudgeDamage(node.name);
     if (!HasFullDisk(node)) return;
     full_disks_.push_back(node.name);
     unwritable_ += node.owned;
     Add(node.name, fmt::format("the disk of {} is full: {} of {} are free, less than it keeps free",
                                node.name, FormatBytes(node.load->disk_free_bytes),
                                FormatBytes(node.load->disk_capacity_bytes)));
+  }
+
+  void JudgeDamage(const std::string& node) {
+    Add(node, fmt::format("the data of {} is damaged", node));
+    health_.next.push_back(fmt::format(
+        "look at the disk of {}; {}", node,
+        status_.replication >= 3 ? "it copies its data anew, or its log says what it waits for"
+                                 : "there are too few replicas to mend it: restore a backup"));
   }
 
   void SayWhatItMeans() {

@@ -31,10 +31,10 @@ struct Health {
   std::vector<std::string> next;
 };
 
-// Healthy means founded, every node up with room on its disk, and every partition owned, with all
-// the replicas that there should be, each with a vote and caught up. With the `ring` it also says
-// who took over, and what one more failure would do; null: it is not known. Who is lost and already
-// dealt with by one of the `jobs` needs nobody's hand.
+// Healthy means founded, every node up with room on its disk and sound data, no link cut, and every
+// partition owned, with all the replicas that there should be, each with a vote and caught up. With
+// the `ring` it also says who took over, and what one more failure would do; null: it is not known.
+// Who is lost and already dealt with by one of the `jobs` needs nobody's hand.
 [[nodiscard]] Health JudgeHealth(const client::ClusterStatus& status,
                                  const client::Ring* ring = nullptr,
                                  std::span<const client::Job> jobs = {});

@@ -155,6 +155,8 @@ std::string NodesJson(const ClusterStatus& status) {
       object["disk_capacity_bytes"] = node.load->disk_capacity_bytes;
       object["disk_full"] = node.load->disk_full;
       object["disk_stalled"] = node.load->disk_stalled;
+      object["damaged"] = node.load->damaged;
+      object["awaited_snapshots"] = node.load->awaited_snapshots;
       object["uptime_ms"] = Milliseconds(node.load->uptime);
     }
     if (node.behind) object["behind"] = *node.behind;

@@ -56,6 +56,10 @@ void DiskMonitor::Measure(uint64_t passing_bytes) {
   KeepReserve();
 }
 
+bool DiskMonitor::HasRoomFor(uint64_t bytes) const {
+  return free_bytes_ >= kept_bytes_ + bytes;
+}
+
 node::Room DiskMonitor::RoomFor(uint64_t partition_bytes) const {
   node::Room room{.full = is_full_};
   if (is_cramped_) room.takes_up_to = sizing_.TakesUpTo(partition_bytes, free_bytes_);

@@ -32,6 +32,9 @@ class DiskMonitor {
   // As measured last.
   [[nodiscard]] const storage::Volume& volume() const { return volume_; }
 
+  // Whether so much more can be written before the disk counts as full.
+  [[nodiscard]] bool HasRoomFor(uint64_t bytes) const;
+
   // What there is room for, if partitions hold so many bytes on average.
   [[nodiscard]] node::Room RoomFor(uint64_t partition_bytes) const;
 

@@ -43,6 +43,17 @@ bool IsSentAway(const topology::Topology& topology, const Uuid& node) {
   return latest != topology.jobs.rend() && latest->kind != topology::JobKind::kRemove;
 }
 
+// A renewed node never founds a cluster, whatever its file lists.
+void JoinAgain(const topology::Topology& before, topology::Founding::Options& founding) {
+  if (!founding.cluster_id) founding.cluster_id = before.cluster_id;
+  for (const topology::Member& member : before.members) {
+    const auto& address = member.card.peer_address;
+    const bool is_listed = std::ranges::find(founding.peers, address,
+                                             &topology::Peer::peer_address) != founding.peers.end();
+    if (!is_listed && member.card.name != founding.self.name) founding.join.push_back(address);
+  }
+}
+
 LogLevel ChangeLogLevel(observability::LineLogger& logger, LogLevel level,
                         const std::string& asked_by) {
   // Whoever reads the log later is to know how much it holds: this line is there at any level.
@@ -94,7 +105,8 @@ node::Node::Options Instance::NodeOptions(NodeData::Recovered recovered,
                                           const std::string& unreached) const {
   Random random = SystemRandom();
   const storage::NodeIdentity& identity = data_.identity();
-  return {
+  const storage::Sizing& sizing = data_.sizing();
+  node::Node::Options options{
       .founding = {.self = {.name = setup_.node.name,
                             .uuid = identity.node_uuid,
                             .address = setup_.node.address.ToString(),
@@ -111,7 +123,7 @@ node::Node::Options Instance::NodeOptions(NodeData::Recovered recovered,
                    .unreached = unreached},
       .peers = {.heartbeat_interval = setup_.file.topology.heartbeat_interval,
                 .detector = {.connecting = setup_.file.timeouts.peer_connect}},
-      .replicas = {},
+      .replicas = {.flushes_kept_at_most = sizing.kept_log_bytes / sizing.write_buffer_bytes},
       .snapshots = {},
       .handback = {.first = setup_.file.topology.handback_after},
       .system = SystemOf(setup_.file),
@@ -119,6 +131,9 @@ node::Node::Options Instance::NodeOptions(NodeData::Recovered recovered,
       .recovered = std::move(recovered.node.replicas),
       .tombstones = std::move(recovered.node.tombstones),
       .incarnations = std::move(recovered.incarnations)};
+  const auto& before = data_.renewal().before();
+  if (before && !options.founding.topology) JoinAgain(*before, options.founding);
+  return options;
 }
 
 void Instance::ExamineFiles() const {
@@ -141,7 +156,8 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
           .on_applied = [this](Duration took) { data_.metrics().NoteApplied(took); },
           .on_fatal = [this](const Status& status) { data_.Fail(status); },
           .on_condemned = [this](const std::string& why) { data_.Condemn(why); },
-          .on_removed = [] { kill(getpid(), SIGTERM); }},
+          .on_removed = [] { kill(getpid(), SIGTERM); },
+          .on_renew = [this] { data_.TryRenewal(); }},
       data_.log(), data_.dir(), data_.machines(), clock_, logger_);
   Secure(certificates);
   server_ = std::make_unique<rpc::Server>(

@@ -10,6 +10,7 @@
 #include "server/daemon/rights.h"
 #include "server/daemon/room_options.h"
 #include "server/daemon/timeout_extender.h"
+#include "server/node/damage.h"
 #include "server/observability/line_writer.h"
 #include "server/storage/segments/segment_log.h"
 #include "server/topology/salvage.h"
@@ -37,7 +38,6 @@ ExitError NodeData::FailureOf(const Status& status) const {
 // With what helps. An old copy does not, beside nodes that have heard this one since.
 Status NodeData::Explain(const Status& status) const {
   if (status.code() != StatusCode::kDataLoss) return disk_ ? disk_->Explain(status) : status;
-  constexpr uint32_t kSpareOne = 3;
   const std::string anew = fmt::format(
       "move {} away and start {} with an empty data directory: it gets everything anew from the "
       "other nodes",
@@ -51,8 +51,8 @@ Status NodeData::Explain(const Status& status) const {
       !topology
           ? fmt::format("check the disk. If each key has three replicas or more, {}. If not, {}",
                         anew, recover)
-      : topology->replication >= kSpareOne ? "check the disk, then " + anew
-                                           : recover;
+      : topology->replication >= node::kReplicasToRenew ? "check the disk, then " + anew
+                                                        : recover;
   return MakeStatus(status.code(), fmt::format("{}; {}", Message(status), remedy));
 }
 
@@ -72,6 +72,7 @@ StatusOr<node::Recovery> NodeData::OpenAll() {
   KVD_ASSIGN_OR_RETURN(auto disk, DiskMonitor::Begin(dir_->path(), setup_.file, logger_));
   disk_.emplace(std::move(disk));
   // One after the other: what is refused is not touched by the next step.
+  KVD_ASSIGN_OR_RETURN(renewal_, Renewal::Open(*dir_, logger_));
   KVD_ASSIGN_OR_RETURN(identity_, Claim(*dir_, setup_));
   CloseToOthers(*dir_, logger_);
   if (const auto line = ExamineClock(clock_)) logger_.Write(*line);
@@ -168,12 +169,17 @@ runtime::DiskUsage NodeData::Measure() {
                                    .data_bytes = store_->disk_bytes(),
                                    .free_bytes = disk.free_bytes,
                                    .capacity_bytes = disk.capacity_bytes,
-                                   .full = room.full};
+                                   .full = room.full,
+                                   .renewed = renewal_->before().has_value()};
   metrics_.NoteDisk(found);
+  has_room_for_copy_ = disk_->HasRoomFor(found.data_bytes + found.log_bytes);
+  const auto topology = renewal_->is_underway() ? ReadTopology() : std::nullopt;
+  if (topology) renewal_->Tend(*topology, identity_.node_uuid);
   return {.used_bytes = found.log_bytes + found.data_bytes,
           .disk = {.used_bytes = disk.capacity_bytes - disk.free_bytes,
                    .capacity_bytes = disk.capacity_bytes},
-          .room = room};
+          .room = room,
+          .damage = on_disk_->damage()};
 }
 
 // By its first writes, so that no start waits for a trial.

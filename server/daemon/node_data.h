@@ -9,6 +9,7 @@
 // thread only, all else on any thread.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -20,6 +21,7 @@
 #include "server/daemon/disk_monitor.h"
 #include "server/daemon/failure.h"
 #include "server/daemon/node_metrics.h"
+#include "server/daemon/renewal.h"
 #include "server/daemon/service_manager.h"
 #include "server/daemon/setup.h"
 #include "server/node/recovery.h"
@@ -64,6 +66,10 @@ class NodeData {
   // Looks how full the disk is, every second or more often.
   [[nodiscard]] runtime::DiskUsage Measure();
 
+  // See Renewal.
+  [[nodiscard]] const Renewal& renewal() const { return *renewal_; }
+  void TryRenewal() const { renewal_->Try(has_room_for_copy_); }
+
   // Ends the process, with the reason in the log and the exit code that belongs to it.
   [[noreturn]] void Fail(const Status& status) const;
 
@@ -94,12 +100,14 @@ class NodeData {
   // In order of dependence: what is below refers to what is above, and goes first.
   std::unique_ptr<storage::DataDir> dir_;
   storage::NodeIdentity identity_;
+  std::unique_ptr<Renewal> renewal_;
   std::optional<DiskMonitor> disk_;
   std::unique_ptr<storage::Log> log_;
   std::unique_ptr<storage::StoreOnDisk> on_disk_;
   std::unique_ptr<storage::WriteBackStore> store_;  // In front of it.
   std::unique_ptr<partition::StateMachines> machines_;
 
+  std::atomic<bool> has_room_for_copy_ = false;
   runtime::OwnThread measuring_;
   bool disk_judged_ = false;  // Only Measure() uses it.
 };

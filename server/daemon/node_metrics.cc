@@ -132,7 +132,15 @@ void AddPartitions(MetricsPage& page, const NodeFacts& facts) {
     AddGauge(page, "kvd_partition_keys", "Keys of the replicas here.", each.load->keys);
     AddGauge(page, "kvd_raft_behind_entries",
              "Log entries that the replicas here have yet to receive, as their owners see it.",
-             each.load->behind);
+             each.load->lag.entries);
+    AddGauge(page, "kvd_raft_awaited_snapshots",
+             "Replicas here that need a snapshot, as their owners see it.",
+             each.load->lag.snapshots);
+    AddGauge(page, "kvd_storage_damaged", "1 since the node has found damage in its data.",
+             each.load->damaged ? 1 : 0);
+    page.AddGauge("kvd_node_wall_clock_ahead_seconds",
+                  "How far the machine's clock is ahead of the one by which keys expire.",
+                  Seconds(each.load->wall_clock_ahead));
   }
 }
 
@@ -165,6 +173,7 @@ void StorageMetrics::NoteDisk(const Disk& disk) {
   free_bytes_.Set(disk.free_bytes);
   capacity_bytes_.Set(disk.capacity_bytes);
   full_.Set(disk.full ? 1 : 0);
+  renewed_.Set(disk.renewed ? 1 : 0);
   disk_known_ = true;
 }
 
@@ -211,6 +220,8 @@ void StorageMetrics::AddTo(MetricsPage& page, const storage::RocksFigures& rocks
   AddGauge(page, "kvd_storage_full",
            "1 while less is free than the node keeps free: puts to what it owns are refused.",
            full_.value());
+  AddGauge(page, "kvd_storage_renewed", "1 if this process began anew because of damaged data.",
+           renewed_.value());
 }
 
 void AddNodeMetrics(MetricsPage& page, const std::vector<std::optional<NodeFacts>>& shards) {
@@ -223,6 +234,8 @@ void AddNodeMetrics(MetricsPage& page, const std::vector<std::optional<NodeFacts
   if (!facts) return;
   AddGauge(page, "kvd_topology_epoch", "Epoch of the topology in force here; 0: none yet.",
            facts->view.epoch.value);
+  AddGauge(page, "kvd_topology_cut_links",
+           "Pairs of nodes that are up and cannot reach each other.", facts->view.cut_links.size());
   AddNodes(page, facts->view);
   AddJobs(page, *facts);
   AddPeers(page, facts->view);

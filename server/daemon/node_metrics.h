@@ -37,7 +37,8 @@ class StorageMetrics {
     uint64_t data_bytes = 0;
     uint64_t free_bytes = 0;  // For kvd, reserves of others taken off.
     uint64_t capacity_bytes = 0;
-    bool full = false;  // See node::Room.
+    bool full = false;     // See node::Room.
+    bool renewed = false;  // See Renewal.
   };
   void NoteDisk(const Disk& disk);
 
@@ -55,6 +56,7 @@ class StorageMetrics {
   observability::Gauge free_bytes_;
   observability::Gauge capacity_bytes_;
   observability::Gauge full_;
+  observability::Gauge renewed_;
   std::atomic<bool> disk_known_ = false;
 };
 

@@ -1,6 +1,7 @@
 #include "server/node/clocks.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "server/partition/operation.h"
 
@@ -32,11 +33,13 @@ UnixMillis Clocks::TimeBy(const Reading& reading) const {
 void Clocks::OnWallClock(UnixMillis wall) {
   if (own_ && context_.now - own_->taken < kAdjustEvery) return;
   Reading reading = ReadingOf(wall);
+  const auto of_wall = reading.offset;
   if (own_) {
     const auto most = Micros(context_.now - own_->taken) / 100;
     reading.offset = std::clamp(reading.offset, own_->offset - most, own_->offset + most);
   }
   own_ = reading;
+  wall_clock_lead_ = std::chrono::round<std::chrono::milliseconds>(of_wall - reading.offset);
 }
 
 void Clocks::OnHeartbeat(NodeId peer, const Incarnation& incarnation, const Heartbeat& heartbeat) {
@@ -74,6 +77,16 @@ std::optional<UnixMillis> Clocks::Of(NodeId member) const {
   const auto known = peers_.find(member);
   if (known == peers_.end()) return std::nullopt;
   return TimeBy(known->second);
+}
+
+std::optional<UnixMillis> Clocks::Median() const {
+  std::vector<UnixMillis> times;
+  for (const topology::Member& member : context_.topology->members) {
+    if (const auto time = Of(member.id)) times.push_back(*time);
+  }
+  if (times.empty()) return std::nullopt;
+  std::ranges::sort(times);
+  return times[(times.size() - 1) / 2];
 }
 
 std::optional<std::chrono::milliseconds> Clocks::LeadOf(NodeId member) const {

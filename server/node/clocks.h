@@ -37,6 +37,14 @@ class Clocks {
   // How far the member's clock is ahead of this node's.
   [[nodiscard]] std::optional<std::chrono::milliseconds> LeadOf(NodeId member) const;
 
+  // The middle one of the members' clocks that are known, or the slower of two in the middle.
+  // REQUIRES: founded.
+  [[nodiscard]] std::optional<UnixMillis> Median() const;
+
+  // How far the wall clock is ahead of this node's clock: by the time that the machine was
+  // suspended, or that the wall clock was set.
+  [[nodiscard]] std::chrono::milliseconds WallClockLead() const { return wall_clock_lead_; }
+
  private:
   struct Reading {
     std::chrono::microseconds offset{};  // Of the clock against this node's instants.
@@ -49,6 +57,7 @@ class Clocks {
 
   const Context& context_;
   std::optional<Reading> own_;
+  std::chrono::milliseconds wall_clock_lead_{};
   std::map<NodeId, Reading> peers_;
 };
 

@@ -58,13 +58,8 @@ bool DiskSpace::OnMeasured(uint64_t used_bytes, const topology::Disk& disk, cons
   return room.full && !before.full;
 }
 
-bool DiskSpace::HasRoomSoon(const Request& request) const {
-  if (!room_.full || request.is_system() || !TakesRoom(request.operation)) return false;
-  const auto may_lead = [this](const raft::ReplicaDescriptor& voter) {
-    return voter.node != context_.self && peers_->MayLead(voter.node);
-  };
-  // Not NextLeader(): an owner that was just elected has heard no follower yet.
-  return std::ranges::any_of(replicas_->Find(request.partition)->configuration().voters, may_lead);
+bool DiskSpace::LacksRoomFor(const Request& request) const {
+  return room_.full && !request.is_system() && TakesRoom(request.operation);
 }
 
 std::optional<Refusal> DiskSpace::Refuse(const Request& request, Instant now) const {

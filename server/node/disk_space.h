@@ -40,9 +40,8 @@ class DiskSpace {
   [[nodiscard]] const topology::Disk& disk() const { return disk_; }
   [[nodiscard]] const Room& room() const { return room_; }
 
-  // A write of a partition that is led here waits if this disk is full, and another node with room
-  // can take the partition over.
-  [[nodiscard]] bool HasRoomSoon(const Request& request) const;
+  // Whether the request is a write that this node's own disk does not take.
+  [[nodiscard]] bool LacksRoomFor(const Request& request) const;
 
   // Refuses a write of a partition that is led here if it needs a disk that is full.
   [[nodiscard]] std::optional<Refusal> Refuse(const Request& request, Instant now) const;

@@ -81,6 +81,7 @@ struct ShardMessage {
   std::optional<topology::Topology> topology;              // On the disk, and in force from now on.
   std::optional<topology::IncarnationTable> incarnations;  // Of the other nodes, on the disk.
   Membership membership;
+  bool damaged = false;  // See Damage.
   std::vector<ScanOrder> scan_orders = {};
   std::vector<ScanResult> scan_results = {};
 };
@@ -132,6 +133,10 @@ struct Effects {
 
   // This node is no member any more: everything it held is elsewhere. It has to stop.
   bool removed = false;
+
+  // The data is damaged, and the cluster can do without it: the node should start anew with an
+  // empty data directory. Repeated for as long as that is so.
+  bool renew = false;
 
   // The members changed: keep links with exactly these, once the messages between shards are
   // delivered.

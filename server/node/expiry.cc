@@ -102,6 +102,12 @@ UnixMillis Expiry::Now(PartitionId partition) const {
   return std::min(std::max(MajorityTime(partition, 0), by_log), kLatestTime);
 }
 
+UnixMillis Expiry::NowForReads(PartitionId partition) const {
+  const UnixMillis now = Now(partition);
+  if (!partitions_.contains(partition) || Owns(partition)) return now;
+  return std::max(now, MajorityTime(partition, clocks_.Of(context_.self).value_or(0)));
+}
+
 // A TTL counts from the partition's time. If a voter whose clock is not known could make that time
 // leap, the key would end early.
 std::optional<Refusal> Expiry::Refuse(PartitionId partition,

@@ -46,6 +46,10 @@ class Expiry {
   // reached. If the log is ahead of that, it runs on from there at 99 %, so that TTLs still end.
   [[nodiscard]] UnixMillis Now(PartitionId partition) const;
 
+  // The time by which a read judges whether a key may be over. A follower that has not heard the
+  // other clocks goes by its own, because the others may have seen the key expire.
+  [[nodiscard]] UnixMillis NowForReads(PartitionId partition) const;
+
   // Why the owner cannot give keys the ends that `mutation` asks for; nullopt: it can.
   [[nodiscard]] std::optional<Refusal> Refuse(PartitionId partition,
                                               const partition::Mutation& mutation) const;

@@ -10,7 +10,8 @@ namespace {
 auto NewsIn(const Heartbeat& heartbeat) {
   return std::tuple(heartbeat.draining, heartbeat.unfit, heartbeat.weakened,
                     heartbeat.takes_up_to.has_value(), heartbeat.load.disk_stalled,
-                    heartbeat.load.disk_full, heartbeat.load.behind > kUnderway);
+                    heartbeat.load.disk_full, heartbeat.load.damaged,
+                    IsCaughtUp(heartbeat.load.lag));
 }
 
 }  // namespace
@@ -68,7 +69,7 @@ void Heartbeats::Refresh(Instant now) {
 Heartbeat Heartbeats::Make(NodeId peer, Instant now) const {
   Heartbeat heartbeat = common_;
   heartbeat.heard_ago = peers_->HeardAgo(peer, now);
-  heartbeat.behind = replicas_->led().BehindOf(peer);
+  heartbeat.lag = replicas_->led().LagOf(peer);
   return heartbeat;
 }
 
@@ -76,14 +77,16 @@ Load Heartbeats::LoadAt(Instant now) const {
   const topology::Disk& disk = disk_.disk();
   return {.keys = replicas_ ? replicas_->CountKeys() : 0,
           .disk_bytes = disk_.used_bytes(),
-          .behind = peers_ && context_.shard.is_first() ? peers_->Behind() : 0,
+          .lag = peers_ && context_.shard.is_first() ? peers_->OwnLag() : raft::Lag{},
           .disk_stalled = leadership_.IsDiskStalled(now),
           .uptime = now - started_at_,
           .version = KVD_VERSION,
           .disk_free_bytes = disk.capacity_bytes - disk.used_bytes,
           .disk_capacity_bytes = disk.capacity_bytes,
           .disk_full = disk_.room().full,
-          .largest = replicas_ ? replicas_->FindLargest() : PartitionKeys{}};
+          .largest = replicas_ ? replicas_->FindLargest() : PartitionKeys{},
+          .damaged = damage_.is_found(),
+          .wall_clock_ahead = clocks_.WallClockLead()};
 }
 
 // The groups that this shard leads are counted as the peers were told: so all nodes say the same.

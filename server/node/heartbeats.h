@@ -11,6 +11,7 @@
 #include "common/types.h"
 #include "server/node/clocks.h"
 #include "server/node/context.h"
+#include "server/node/damage.h"
 #include "server/node/disk_space.h"
 #include "server/node/leadership.h"
 #include "server/node/messages.h"
@@ -23,14 +24,15 @@ namespace kvd::node {
 class Heartbeats {
  public:
   Heartbeats(Instant now, const Context& context, PeerOutbox& outbox, std::optional<Peers>& peers,
-             std::optional<Replicas>& replicas, const DiskSpace& disk, const Leadership& leadership,
-             const Clocks& clocks)
+             std::optional<Replicas>& replicas, const DiskSpace& disk, const Damage& damage,
+             const Leadership& leadership, const Clocks& clocks)
       : started_at_(now),
         context_(context),
         outbox_(outbox),
         peers_(peers),
         replicas_(replicas),
         disk_(disk),
+        damage_(damage),
         leadership_(leadership),
         clocks_(clocks) {}
 
@@ -63,6 +65,7 @@ class Heartbeats {
   std::optional<Peers>& peers_;        // None before founding.
   std::optional<Replicas>& replicas_;  // Likewise.
   const DiskSpace& disk_;
+  const Damage& damage_;
   const Leadership& leadership_;
   const Clocks& clocks_;
   Heartbeat common_;  // What is the same for all peers, as they were told last.

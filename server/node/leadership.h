@@ -1,7 +1,7 @@
 // Which partitions this node leads, of those that it has a replica of. A node that is draining, or
-// whose disk is full or stalled, is not fit to lead: it hands everything over to nodes that are,
-// and campaigns last. A fit node hands over only what the ring prefers elsewhere, to nodes that
-// have been up for a while.
+// whose disk is full, stalled or damaged, is not fit to lead: it hands everything over to nodes
+// that are, and campaigns last. A fit node hands over only what the ring prefers elsewhere, to
+// nodes that have been up for a while.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -15,6 +15,7 @@
 #include "server/heartbeat/failure_detector.h"
 #include "server/heartbeat/handback.h"
 #include "server/node/context.h"
+#include "server/node/damage.h"
 #include "server/node/disk_space.h"
 #include "server/node/effects.h"
 #include "server/node/leader_selection.h"
@@ -41,13 +42,14 @@ class Leadership {
 
   Leadership(Options options, Instant now, const Context& context, Effects& effects,
              const std::optional<Peers>& peers, std::optional<Replicas>& replicas,
-             const DiskSpace& disk)
+             const DiskSpace& disk, const Damage& damage)
       : options_(options),
         context_(context),
         effects_(effects),
         peers_(peers),
         replicas_(replicas),
         disk_(disk),
+        damage_(damage),
         selection_(options.rank_delay, replicas),
         handback_(options.handback),
         hand_back_at_(now) {}
@@ -100,6 +102,7 @@ class Leadership {
   const std::optional<Peers>& peers_;  // None before founding.
   std::optional<Replicas>& replicas_;  // Likewise.
   const DiskSpace& disk_;
+  const Damage& damage_;
   LeaderSelection selection_;
   heartbeat::Handback handback_;
   Instant hand_back_at_;

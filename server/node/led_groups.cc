@@ -64,10 +64,10 @@ Weakened LedGroups::FindWeakened() const {
   return weakened;
 }
 
-uint64_t LedGroups::BehindOf(NodeId peer) const {
-  uint64_t behind = 0;
-  for (const LocalReplica* leader : leaders_) behind += leader->BehindOn(peer);
-  return behind;
+raft::Lag LedGroups::LagOf(NodeId peer) const {
+  raft::Lag lag;
+  for (const LocalReplica* leader : leaders_) lag += leader->LagOn(peer);
+  return lag;
 }
 
 }  // namespace kvd::node

@@ -33,8 +33,8 @@ class LedGroups {
   // The groups that lack replicas. Whether a voter's node is down is for others to say.
   [[nodiscard]] Weakened FindWeakened() const;
 
-  // Entries that `peer` has yet to receive.
-  [[nodiscard]] uint64_t BehindOf(NodeId peer) const;
+  // What `peer` has yet to receive.
+  [[nodiscard]] raft::Lag LagOf(NodeId peer) const;
 
  private:
   std::vector<LocalReplica*> leaders_;  // In order of partitions: about a third of all replicas.

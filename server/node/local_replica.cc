@@ -77,11 +77,14 @@ void LocalReplica::OnInstalled(const raft::SnapshotPoint& snapshot) {
   raft_.OnInstalled(snapshot);
 }
 
-Index LocalReplica::OnFlushed(Index through, size_t kept) {
+Index LocalReplica::OnFlushed(Index through, size_t kept, size_t kept_at_most) {
   flushed_.push_back(through);
-  if (flushed_.size() <= kept) return 0;
-  const Index truncate = flushed_.front();
-  flushed_.pop_front();
+  Index truncate = 0;
+  while (flushed_.size() > kept) {
+    if (flushed_.size() <= kept_at_most && raft_.IsCatchingUpFrom(flushed_.front())) break;
+    truncate = flushed_.front();
+    flushed_.pop_front();
+  }
   if (truncate < raft_.first()) return 0;
   raft_.OnTruncated(truncate);
   return truncate;
@@ -178,8 +181,8 @@ bool LocalReplica::HasAllVoters() const {
     const auto progress = raft_.ProgressOf(voter.id);
     if (!progress) return false;
     // Nothing matches yet: a new leader has yet to find out.
-    const bool lags = progress->match != first_index_ && progress->match + kUnderway < raft_.last();
-    return progress->snapshot || lags;
+    if (progress->match == first_index_) return progress->snapshot;
+    return progress->match + 1 < raft_.first() || progress->match + kUnderway < raft_.last();
   });
 }
 

@@ -73,8 +73,9 @@ class LocalReplica {
   void OnInstalled(const raft::SnapshotPoint& snapshot);
 
   // The store has flushed this much. Returns up to where the log is given up now: it is kept for
-  // `kept` more flushes, so that followers that are a little behind are still served from it.
-  [[nodiscard]] Index OnFlushed(Index through, size_t kept);
+  // `kept` more flushes, so that followers that are a little behind are still served from it, and
+  // for up to `kept_at_most` while a follower catches up.
+  [[nodiscard]] Index OnFlushed(Index through, size_t kept, size_t kept_at_most);
 
   // What the raft::Replica wants done.
   [[nodiscard]] raft::ReplicaEffects TakeEffects(Instant now, GroupCounts& counts);
@@ -94,8 +95,10 @@ class LocalReplica {
   // `is_turn`.
   void Beat(NodeId peer, bool is_turn, Frame& frame);
 
-  // Entries that `peer` has yet to receive from this leader.
-  [[nodiscard]] uint64_t BehindOn(NodeId peer) const { return busy_ ? raft_.BehindOn(peer) : 0; }
+  // What `peer` has yet to receive from this leader.
+  [[nodiscard]] raft::Lag LagOn(NodeId peer) const {
+    return busy_ ? raft_.LagOn(peer) : raft::Lag{};
+  }
 
   // Whether it led when NoteLeader() was called last.
   [[nodiscard]] bool Leads() const { return leader_ == raft_.self(); }

@@ -15,6 +15,7 @@
 #include "server/node/membership.h"
 #include "server/node/operation.h"
 #include "server/raft/messages.h"
+#include "server/raft/replica.h"
 #include "server/topology/messages.h"
 
 namespace kvd::node {
@@ -73,7 +74,7 @@ struct PartitionKeys {
 struct Load {
   uint64_t keys = 0;
   uint64_t disk_bytes = 0;
-  uint64_t behind = 0;  // Entries that its replicas have yet to receive, as their owners see it.
+  raft::Lag lag = {};         // Of its replicas, as their owners see it.
   bool disk_stalled = false;  // Writes to the log take too long, one after the other.
   Duration uptime{};
   std::string version;
@@ -84,6 +85,9 @@ struct Load {
   bool disk_full = false;  // See Room.
 
   PartitionKeys largest = {};  // Of the partitions that it has a replica of.
+
+  bool damaged = false;                             // See Damage.
+  std::chrono::milliseconds wall_clock_ahead = {};  // See Clocks::WallClockLead().
 };
 
 // A node may be divided into shards, see shard.h: this is one of `count`. REQUIRES: index < count.
@@ -105,6 +109,10 @@ struct Shard {
 // where there is load.
 inline constexpr uint64_t kUnderway = 1000;
 
+[[nodiscard]] inline bool IsCaughtUp(const raft::Lag& lag) {
+  return lag.entries <= kUnderway && lag.snapshots == 0;
+}
+
 // Groups that have fewer voters than they should, or one that has yet to catch up: one more failure
 // may stop them.
 struct Weakened {
@@ -119,8 +127,8 @@ struct Heartbeat {
   std::optional<Duration> heard_ago;  // When the sender last heard the addressee; nullopt: never.
   Load load;                          // Keys: of the shard.
 
-  // Entries of groups that the sender leads which the addressee has yet to receive.
-  uint64_t behind = 0;
+  // Of the addressee, in the groups that the sender leads.
+  raft::Lag lag = {};
 
   // Stamps, by clocks that only their owners can read; 0: none. The sender's; the addressee's
   // newest that arrived; and its newest that arrived while the sender surely led whatever it leads
@@ -132,7 +140,7 @@ struct Heartbeat {
   // For how long the sender had held `seen`; nullopt: not told.
   std::optional<Duration> seen_ago = {};
 
-  // Do not give it leadership: it is about to stop, or its disk is full or stalled.
+  // Do not give it leadership: it is about to stop, or its disk is full, stalled or damaged.
   bool draining = false;
   bool unfit = false;
 

@@ -37,21 +37,22 @@ Node::Node(Options options, Instant now)
       incarnations_(context_, effects_, outbox_),
       routes_(options_.majority_timeout, context_, peers_, replicas_),
       disk_(context_, outbox_, peers_, replicas_, snapshots_),
+      damage_(context_, effects_, outbox_),
       leadership_({.handback = options_.handback,
                    .hand_back_every = options_.replicas.rebalance_every,
                    .rank_delay = options_.replicas.rank_delay,
                    .stalled_after = options_.stalled_after,
                    .stall_pause = options_.stall_pause},
-                  now, context_, effects_, peers_, replicas_, disk_),
+                  now, context_, effects_, peers_, replicas_, disk_, damage_),
       clocks_(context_),
       expiry_(context_, effects_, replicas_, clocks_),
-      heartbeats_(now, context_, outbox_, peers_, replicas_, disk_, leadership_, clocks_),
+      heartbeats_(now, context_, outbox_, peers_, replicas_, disk_, damage_, leadership_, clocks_),
       admission_(options_.limits, context_, founding_),
       requests_({.retry_every = options_.retry_every,
                  .client_id = ClientId(context_),
                  .last_ticket = LastNumber(context_)},
                 context_, effects_, outbox_, replicas_, routes_, admission_, disk_, system_,
-                expiry_),
+                clocks_, expiry_),
       lifecycle_(
           {.inquire_every = options_.inquire_every, .reconciles = options_.system.reconciles}, now,
           context_, effects_, outbox_, peers_, replicas_, snapshots_, routes_, requests_),
@@ -139,6 +140,7 @@ void Node::OnShardMessage(ShardMessage message, Instant now) {
     founding_.TakeOver(*std::move(message.topology));
     OnTopology(now);
   }
+  if (message.damaged) damage_.OnTold();
   for (ScanOrder& order : message.scan_orders) scan_gatherer_.OnOrder(std::move(order));
   for (ScanResult& result : message.scan_results) scan_gatherer_.OnResult(std::move(result));
   if (membership_.has_left()) return;
@@ -238,7 +240,10 @@ void Node::OnFrame(NodeId peer, Frame frame, Instant now) {
   if (peers_->OnFrame(peer, envelope.from_incarnation, frame.heartbeat, now)) {
     leadership_.OnRestart(peer, now);
   }
-  if (frame.heartbeat) clocks_.OnHeartbeat(peer, envelope.from_incarnation, *frame.heartbeat);
+  if (frame.heartbeat) {
+    clocks_.OnHeartbeat(peer, envelope.from_incarnation, *frame.heartbeat);
+    cut_links_.OnHeartbeat(peer, *frame.heartbeat);
+  }
   peers_->OnTraffic(peer, frame, now);
   if (frame.reply_now) outbox_.AnswerSoon(peer);
   const uint64_t settled = frame.heartbeat ? frame.heartbeat->settled : 0;
@@ -255,7 +260,11 @@ void Node::OnFrame(NodeId peer, Frame frame, Instant now) {
   for (ForwardReply& reply : frame.replies) requests_.OnForwardReply(peer, std::move(reply), now);
   for (const SnapshotAck& ack : frame.chunk_acks) snapshots_.OnAck(peer, ack, now);
   for (SnapshotChunk& chunk : frame.chunks) {
-    if (replicas_->Holds(chunk.group, chunk.to)) snapshots_.OnChunk(peer, std::move(chunk));
+    if (replicas_->Holds(chunk.group, chunk.to)) {
+      snapshots_.OnChunk(peer, std::move(chunk));
+    } else {
+      snapshots_.Refuse(peer, chunk);
+    }
   }
   if (frame.heartbeat && peers_->IsTimeToBeat(now, /*awake=*/true)) Beat(now);
 }
@@ -274,6 +283,9 @@ void Node::Beat(Instant now) {
   heartbeats_.Send(now);
   lifecycle_.Inquire(now);
   membership_.SeekSilent(now);
+  if (damage_.is_found() && context_.shard.is_first() && replicas_->CountLed() == 0) {
+    damage_.Tend(ViewCluster(now));
+  }
 }
 
 void Node::OnCall(CallId call, Operation operation, std::optional<Duration> budget, Instant now,
@@ -301,11 +313,13 @@ void Node::OnApplied(const partition::Applied& applied, Instant now) {
 
 void Node::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value, Instant now) {
   context_.now = now;
+  damage_.Note(value.status());
   requests_.OnRead(ticket, std::move(value));
 }
 
 void Node::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read, Instant now) {
   context_.now = now;
+  damage_.Note(read.status());
   scan_executor_.OnScanned(ticket, std::move(read));
 }
 
@@ -323,7 +337,7 @@ void Node::OnFlushed(const std::vector<partition::StateMachines::Truncation>& fl
   if (!replicas_) return;
   for (const auto& [partition, through] : flushed) {
     if (replicas_->Find(partition) == nullptr) continue;
-    const Index truncate = replicas_->OnFlushed(partition, through);
+    const Index truncate = replicas_->OnFlushed(partition, through, disk_.room().full);
     if (truncate > 0) effects_.truncations.push_back({GroupOf(partition), truncate});
   }
 }
@@ -335,6 +349,7 @@ void Node::OnChunkRead(partition::StreamId stream, StatusOr<partition::Transfers
     effects_.log.push_back(
         {LogLevel::kError, "node", "snapshot not sent: " + Message(chunk.status()), {}});
   }
+  damage_.Note(chunk.status());
   snapshots_.OnChunkRead(stream, std::move(chunk), now);
 }
 
@@ -362,6 +377,7 @@ void Node::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapsho
 void Node::OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took,
                    Instant now) {
   context_.now = now;
+  damage_.Note(swept.status());
   expiry_.OnSwept(partition, std::move(swept), took);
 }
 
@@ -373,6 +389,11 @@ void Node::OnDropped(PartitionId partition, Instant now) {
 void Node::OnDisk(uint64_t used_bytes, const topology::Disk& disk, const Room& room, Instant now) {
   context_.now = now;
   if (disk_.OnMeasured(used_bytes, disk, room) && peers_) leadership_.HandOver(now);
+}
+
+void Node::OnDamage(const Status& status, Instant now) {
+  context_.now = now;
+  damage_.Note(status);
 }
 
 StepResult Node::OnStep(const Step& step, Instant now) {

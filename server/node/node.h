@@ -8,9 +8,10 @@
 //   scans                  ScanGatherer for clients, ScanExecutor as an owner
 //   who is in the cluster  ClusterMembership, SystemGroupClient; SystemGroup, if it is led here
 //   the replicas here      Replicas, ReplicaLifecycle, Snapshots
-//   peers                  Peers (who is reachable), PeerIncarnations, PeerOutbox, Heartbeats
+//   peers                  Peers (who is reachable), CutLinks, PeerIncarnations, PeerOutbox,
+//                          Heartbeats
 //   keys that expire       Clocks, Expiry
-//   this node's health     Leadership, DiskSpace
+//   this node's health     Leadership, DiskSpace, Damage
 //
 // The parts share the Context, and the questions that their headers answer. What they want done
 // they put into one Effects.
@@ -35,6 +36,8 @@
 #include "server/node/cluster_membership.h"
 #include "server/node/context.h"
 #include "server/node/counts.h"
+#include "server/node/cut_links.h"
+#include "server/node/damage.h"
 #include "server/node/disk_space.h"
 #include "server/node/effects.h"
 #include "server/node/expiry.h"
@@ -154,6 +157,9 @@ class Node {
   // `used_bytes`: by kvd's own files; `disk`: the whole that they are on.
   void OnDisk(uint64_t used_bytes, const topology::Disk& disk, const Room& room, Instant now);
 
+  // The store has found damage by itself, not in a read that the node asked for.
+  void OnDamage(const Status& status, Instant now);
+
   // Membership of the groups led here. A step may hold anything; what is not possible now is
   // refused with nothing changed, but for a leader that is to go, which hands its place over.
   [[nodiscard]] StepResult OnStep(const Step& step, Instant now);
@@ -227,6 +233,7 @@ class Node {
   PeerIncarnations incarnations_;
   RoutingTable routes_;
   DiskSpace disk_;
+  Damage damage_;
   Leadership leadership_;
   Clocks clocks_;
   Expiry expiry_;
@@ -236,6 +243,7 @@ class Node {
   ReplicaLifecycle lifecycle_;
   SystemGroupClient system_client_;
   ClusterMembership membership_;
+  CutLinks cut_links_{context_, peers_};
   ScanGatherer scan_gatherer_{context_, effects_, routes_, admission_, requests_};
   ScanExecutor scan_executor_{context_, effects_, peers_, replicas_, expiry_, requests_};
 };

@@ -213,12 +213,13 @@ bool Peers::IsDown(NodeId peer, Instant now) const {
   return state->why == Suspicion::kRefused || now - state->since >= options_.down_after;
 }
 
-uint64_t Peers::Behind() const {
-  uint64_t behind = 0;
+raft::Lag Peers::OwnLag() const {
+  raft::Lag lag;
   for (const auto& [id, peer] : peers_) {
-    for (const auto& [shard, told] : peer.told) behind += peer.linked ? told.behind : 0;
+    if (!peer.linked) continue;
+    for (const auto& [shard, told] : peer.told) lag += told.lag;
   }
-  return behind;
+  return lag;
 }
 
 Weakened Peers::SumOfWeakened() const {

@@ -102,8 +102,8 @@ class Peers {
   // It has been suspected for so long, or for such a reason, that it may be taken for gone.
   [[nodiscard]] bool IsDown(NodeId peer, Instant now) const;
 
-  // Entries that this node has yet to receive, as its peers said last.
-  [[nodiscard]] uint64_t Behind() const;
+  // What this node has yet to receive, as its peers said last.
+  [[nodiscard]] raft::Lag OwnLag() const;
 
   // Of the groups that reachable peers lead, as they said last.
   [[nodiscard]] Weakened SumOfWeakened() const;

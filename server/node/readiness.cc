@@ -12,14 +12,25 @@ std::string WrongIf(bool wrong, std::string why) {
   return wrong ? std::move(why) : std::string();
 }
 
+std::string DescribeLag(const raft::Lag& lag) {
+  if (lag.snapshots > 0) return fmt::format("{} replicas wait for a snapshot", lag.snapshots);
+  return fmt::format("{} entries have yet to arrive", lag.entries);
+}
+
+std::string DescribeCuts(const std::vector<CutLink>& cuts) {
+  if (cuts.empty()) return {};
+  const std::string more = fmt::format(", nor can {} more pairs", cuts.size() - 1);
+  return fmt::format("{} and {} cannot reach each other{}", cuts.front().first, cuts.front().second,
+                     cuts.size() > 1 ? more : "");
+}
+
 }  // namespace
 
 std::vector<Check> CheckReadiness(const ClusterView& view) {
   const auto self = std::ranges::find(view.nodes, view.self.uuid,
                                       [](const NodeView& each) { return each.card.uuid; });
   const bool drains = self != view.nodes.end() && self->state == NodeState::kDraining;
-  const uint64_t behind = self != view.nodes.end() && self->load ? self->load->behind : 0;
-  const bool stalled = self != view.nodes.end() && self->load && self->load->disk_stalled;
+  const Load load = self != view.nodes.end() ? self->load.value_or(Load{}) : Load{};
   const std::string member =
       view.joining ? "joining, not all of its replicas have come" : view.waiting_for;
   return {
@@ -31,9 +42,10 @@ std::vector<Check> CheckReadiness(const ClusterView& view) {
       {"owners", WrongIf(view.leaderless > 0, fmt::format("{} of {} replicas have no owner within "
                                                           "reach",
                                                           view.leaderless, view.replicas))},
-      {"caught_up",
-       WrongIf(behind > kUnderway, fmt::format("{} entries have yet to arrive", behind))},
-      {"disk", WrongIf(stalled, "stalled, writes to the log take too long")},
+      {"caught_up", WrongIf(!IsCaughtUp(load.lag), DescribeLag(load.lag))},
+      {"links", DescribeCuts(view.cut_links)},
+      {"disk", WrongIf(load.disk_stalled, "stalled, writes to the log take too long")},
+      {"data", WrongIf(load.damaged, "damaged, see the log")},
   };
 }
 

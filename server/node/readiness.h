@@ -24,8 +24,11 @@ struct Check {
 //   replicas   every replica that it should have is here, and votes: by the ring, and in the system
 //              group
 //   owners     every replica here has an owner within reach
-//   caught_up  as far as those owners say, the replicas here lack nothing but what is underway
+//   caught_up  as far as those owners say, the replicas here lack nothing but what is underway,
+//              and need no snapshot
+//   links      no two nodes that are up are cut apart: without a third, they would be no majority
 //   disk       takes writes in time: a majority that counts on this node would wait
+//   data       no damage was found in it
 // That another node is down is for that one to say, which does not answer.
 [[nodiscard]] std::vector<Check> CheckReadiness(const ClusterView& view);
 

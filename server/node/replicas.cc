@@ -155,9 +155,10 @@ void Replicas::SetSize(PartitionId partition, LocalReplica::Size size) {
   if (Get(partition) != nullptr) SlotOf(partition).replica->SetSize(size);
 }
 
-Index Replicas::OnFlushed(PartitionId partition, Index through) {
+Index Replicas::OnFlushed(PartitionId partition, Index through, bool is_disk_full) {
   if (Get(partition) == nullptr) return 0;
-  return SlotOf(partition).replica->OnFlushed(through, options_.flushes_kept);
+  return SlotOf(partition).replica->OnFlushed(through, options_.flushes_kept,
+                                              is_disk_full ? 0 : options_.flushes_kept_at_most);
 }
 
 void Replicas::Campaign(PartitionId partition, Duration delay, Instant now) {

@@ -48,6 +48,9 @@ class Replicas {
     // moment is served from it, and needs no snapshot.
     size_t flushes_kept = 4;
 
+    // And up to so many while a follower catches up: a snapshot needs the entries that follow it.
+    size_t flushes_kept_at_most = 64;
+
     uint64_t seed = 0;
 
     // Of each replica, see raft::Replica::Options.
@@ -117,7 +120,7 @@ class Replicas {
   // OnFlushed() see LocalReplica.
   void OnApplied(PartitionId partition, Index index);
   void SetSize(PartitionId partition, LocalReplica::Size size);
-  [[nodiscard]] Index OnFlushed(PartitionId partition, Index through);
+  [[nodiscard]] Index OnFlushed(PartitionId partition, Index through, bool is_disk_full);
 
   // As raft::Replica has them. REQUIRES: a replica of the partition is here.
   void Campaign(PartitionId partition, Duration delay, Instant now);

@@ -96,16 +96,20 @@ void RequestRouter::ExecuteWrite(Ticket ticket, Instant now) {
       why = OutcomeUnknown(context_, request, "an owner was lost while it worked on this");
     Finish(ticket, std::move(why));
   };
-  if (disk_.HasRoomSoon(request)) return Wait(ticket, now);
+  if (disk_.LacksRoomFor(request) && routes_.HasSuccessor(partition)) return Wait(ticket, now);
   if (auto refusal = disk_.Refuse(request, now)) return refuse(*std::move(refusal));
   Command& command = std::get<Command>(request.operation);
   if (auto refusal = expiry_.Refuse(partition, command.mutation))
     return refuse(*std::move(refusal));
   command.now = expiry_.Now(partition);
+  if (command.id && IsIssuedBase(command.id->base)) {
+    if (waiters_[partition].timeline.empty()) return Wait(ticket, now);
+    if (auto refusal = RefuseBase(request)) return refuse(*std::move(refusal));
+  }
   const bool has_purpose = command.id && context_.topology->Permits(Feature::kRequestPurpose);
   command.purpose.what = has_purpose ? partition::DigestOf(command.mutation) : 0;
   const auto proposed =
-      replicas_->Change(partition)->Propose(partition::EncodeCommand(command), now);
+      replicas_->Change(partition)->Propose(EncodeForLog(command, partition), now);
   if (const auto* at = std::get_if<Replica::Proposed>(&proposed)) {
     waiters_[partition].writes.emplace(at->index,
                                        Waiters::Proposed{.term = at->term, .ticket = ticket});
@@ -124,6 +128,28 @@ void RequestRouter::ExecuteWrite(Ticket ticket, Instant now) {
       {{"node", self}});
   refusal.retry_after = kRetryAfter;
   refuse(std::move(refusal));
+}
+
+// See request_base.h.
+std::optional<Refusal> RequestRouter::RefuseBase(const Request& request) const {
+  const Command& command = std::get<Command>(request.operation);
+  if (TimeOfBase(command.id->base, context_.topology->cluster_id) <= command.now) return {};
+  return Refused(Reason::kBaseTooOld, request.partition,
+                 fmt::format("the base is ahead of the clocks of partition {}; not applied by this "
+                             "call: send it with the base that this refusal names",
+                             request.partition.value),
+                 {{"base", fmt::to_string(AppliedOf(request.partition))}});
+}
+
+// The command keeps an issued base, because the next owner has to look it up for itself.
+std::string RequestRouter::EncodeForLog(Command& command, PartitionId partition) const {
+  if (!command.id || !IsIssuedBase(command.id->base)) return partition::EncodeCommand(command);
+  const UnixMillis time = TimeOfBase(command.id->base, context_.topology->cluster_id);
+  const uint64_t issued =
+      std::exchange(command.id->base, waiters_.at(partition).timeline.IndexBefore(time));
+  std::string payload = partition::EncodeCommand(command);
+  command.id->base = issued;
+  return payload;
 }
 
 void RequestRouter::ConfirmReads() {
@@ -167,15 +193,22 @@ void RequestRouter::ReadHere(Ticket ticket) {
 void RequestRouter::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value) {
   const Request* request = requests_.Find(ticket);
   if (request == nullptr) return;
-  if (!value.ok()) {
-    return Finish(ticket, Refused(Reason::kDataDamaged, request->partition,
-                                  fmt::format("the disk of {0}: {1}; replace the data of {0}",
-                                              context_.card.name, Message(value.status()))));
-  }
+  if (!value.ok()) return OnDamaged(ticket, value.status());
   if (!value->has_value()) return Finish(ticket, Absent{});
   storage::StoredValue& found = **value;
   if (found.expires_at != 0) return OnReadExpiring(ticket, std::move(found));
   Finish(ticket, Found{.value = std::move(found.value), .version = found.version});
+}
+
+void RequestRouter::OnDamaged(Ticket ticket, const Status& status) {
+  Request& request = *requests_.Find(ticket);
+  if (!request.answered && routes_.HasSuccessor(request.partition)) {
+    request.met_damage = true;
+    return Wait(ticket, context_.now);
+  }
+  Finish(ticket, Refused(Reason::kDataDamaged, request.partition,
+                         fmt::format("the disk of {0}: {1}; replace the data of {0}",
+                                     context_.card.name, Message(status))));
 }
 
 // The clock may delay a read, but never decides it: if the clock has passed the value's end and the
@@ -190,7 +223,7 @@ void RequestRouter::OnReadExpiring(Ticket ticket, storage::StoredValue found) {
   if (storage::HasExpired(end, request.read_at)) return Finish(ticket, Absent{});
   const raft::Replica* replica = replicas_->Find(request.partition);
   if (replica == nullptr || request.answered) return RouteElsewhere(ticket, context_.now);
-  const UnixMillis now = expiry_.Now(request.partition);
+  const UnixMillis now = expiry_.NowForReads(request.partition);
   if (now < end || storage::HasExpired(request.awaited_end, request.read_at)) {
     return Finish(ticket, Found{.value = std::move(found.value),
                                 .version = found.version,
@@ -213,6 +246,7 @@ void RequestRouter::OnApplied(const partition::Applied& applied, Instant now) {
     if (outcome.duplicate) ++counts_.duplicates;
     waiters.applied = outcome.index;
   }
+  waiters.timeline.Add(applied.time, waiters.applied);
   replicas_->OnApplied(applied.partition, waiters.applied);
   while (!waiters.confirmed.empty() && waiters.confirmed.begin()->first <= waiters.applied) {
     const Ticket ticket = waiters.confirmed.extract(waiters.confirmed.begin()).mapped();
@@ -267,6 +301,7 @@ void RequestRouter::AnswerWrite(Ticket ticket, PartitionId partition,
 void RequestRouter::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot,
                                 Instant now) {
   waiters_[partition].applied = snapshot.index;
+  waiters_[partition].timeline = {};
   expiry_.OnInstalled(partition);
   GiveUpWrites(partition, snapshot.index, now);
   TryOlderAgain(partition, snapshot.term, now);
@@ -292,6 +327,7 @@ void RequestRouter::GiveUpWrites(PartitionId partition, Index through, Instant n
 void RequestRouter::AddPartition(PartitionId partition, Index applied, UnixMillis time) {
   expiry_.AddPartition(partition, time);
   waiters_[partition].applied = applied;
+  waiters_[partition].timeline.Add(time, applied);
 }
 
 // Requests that wait for the replica are served elsewhere.

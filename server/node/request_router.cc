@@ -45,10 +45,12 @@ void RequestRouter::OnCall(CallId call, Operation operation, std::optional<Durat
   }
   request.partition = context_.PartitionFor(operation);
   if (!context_.shard.Holds(request.partition)) return answers_.Give(request, TooEarly(context_));
-  // Between nodes and in the log, a base is a plain index.
+  // Between nodes and in the log, a base that is an index is a plain one.
   if (auto* command = std::get_if<Command>(&operation); command != nullptr && command->id) {
     Index& base = command->id->base;
-    base = context_.topology->key_placement().IndexFromBase(KeyOf(operation), base);
+    if (!IsIssuedBase(base)) {
+      base = context_.topology->key_placement().IndexFromBase(KeyOf(operation), base);
+    }
   }
   request.operation = std::move(operation);
   Route(requests_.Add(std::move(request)), now);
@@ -81,7 +83,7 @@ void RequestRouter::Route(Ticket ticket, Instant now) {
   const raft::Replica* replica = replicas_->Find(request.partition);
   if (replica != nullptr && replica->role() == raft::Role::kLeader) return Execute(ticket, now);
   if (request.is_system()) return Finish(ticket, routes_.NotOwner(request.partition));
-  if (request.is_stale_read() && request.awaited_end == 0 &&
+  if (request.is_stale_read() && request.awaited_end == 0 && !request.met_damage &&
       routes_.ServesStaleReads(request.partition)) {
     const auto as_of = replicas_->Get(request.partition)->applied_as_of();
     request.stale_by = as_of ? std::optional(now - *as_of) : std::nullopt;
@@ -124,6 +126,13 @@ void RequestRouter::Wait(Ticket ticket, Instant now) {
   retry_at_ = std::min(retry_at_, now + options_.retry_every);
 }
 
+// Without a replica that is in touch, the index known here may be far behind.
+uint64_t RequestRouter::OwnBase(PartitionId partition) const {
+  const uint64_t issued =
+      replicas_->IsInTouch(partition, context_.now) ? 0 : IssueBase(context_, clocks_);
+  return issued != 0 ? issued : AppliedOf(partition);
+}
+
 void RequestRouter::SendForward(Ticket ticket, const RoutingTable::Way& way, Instant now) {
   Request& request = *requests_.Find(ticket);
   auto* command = std::get_if<Command>(&request.operation);
@@ -131,7 +140,7 @@ void RequestRouter::SendForward(Ticket ticket, const RoutingTable::Way& way, Ins
     command->id = RequestId{
         .client = options_.client_id,
         .sequence = requests_.UseOwnId(ticket),
-        .base = AppliedOf(request.partition),
+        .base = OwnBase(request.partition),
     };
     request.own_id = true;
   }
@@ -262,8 +271,8 @@ void RequestRouter::RouteWaiting(Instant now) {
 }
 
 void RequestRouter::Expire(Instant now) {
-  for (const Request& request : requests_.Expire(now)) {
-    answers_.Give(request, GaveUp(context_, routes_, request));
+  for (auto due = requests_.Expire(now); !due.empty(); due = requests_.Expire(now)) {
+    for (const Request& request : due) answers_.Give(request, GaveUp(context_, routes_, request));
   }
 }
 

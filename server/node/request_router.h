@@ -22,6 +22,7 @@
 #include "common/status.h"
 #include "common/types.h"
 #include "server/node/admission.h"
+#include "server/node/clocks.h"
 #include "server/node/context.h"
 #include "server/node/counts.h"
 #include "server/node/disk_space.h"
@@ -32,6 +33,7 @@
 #include "server/node/read_confirmations.h"
 #include "server/node/replicas.h"
 #include "server/node/request_answers.h"
+#include "server/node/request_base.h"
 #include "server/node/requests.h"
 #include "server/node/routing_table.h"
 #include "server/node/system_group.h"
@@ -54,7 +56,7 @@ class RequestRouter {
 
   RequestRouter(Options options, const Context& context, Effects& effects, PeerOutbox& outbox,
                 std::optional<Replicas>& replicas, RoutingTable& routes, const Admission& admission,
-                const DiskSpace& disk, SystemGroup& system, Expiry& expiry)
+                const DiskSpace& disk, SystemGroup& system, const Clocks& clocks, Expiry& expiry)
       : options_(options),
         context_(context),
         effects_(effects),
@@ -64,6 +66,7 @@ class RequestRouter {
         admission_(admission),
         disk_(disk),
         system_(system),
+        clocks_(clocks),
         expiry_(expiry),
         requests_(context.shard, options.last_ticket),
         answers_(context, effects, outbox, replicas, routes, admission, system, scans_) {}
@@ -97,6 +100,9 @@ class RequestRouter {
   // Answers a request, or tries it again elsewhere, if it is not answered yet.
   void Finish(Ticket ticket, Result result);
   void RouteElsewhere(Ticket ticket, Instant now);
+
+  // The store could not be read for a request. It waits for another replica if one can take over.
+  void OnDamaged(Ticket ticket, const Status& status);
 
   // Tries requests that wait: for the owner of one partition, or for any.
   void RouteWaiting(PartitionId partition, Instant now);
@@ -145,6 +151,7 @@ class RequestRouter {
     std::multimap<Index, Ticket> confirmed;        // Reads, by what must be applied first.
     Index applied = 0;
     Term applied_term = 0;  // Of the last entry applied since the start.
+    Timeline timeline;      // Empty from a snapshot until the next entry.
   };
 
   // Routing (request_router.cc).
@@ -153,12 +160,15 @@ class RequestRouter {
   void Wait(Ticket ticket, Instant now);
   void SendForward(Ticket ticket, const RoutingTable::Way& way, Instant now);
   [[nodiscard]] bool TryAgain(Ticket ticket, const ForwardReply& reply, Instant now);
+  [[nodiscard]] uint64_t OwnBase(PartitionId partition) const;
   void Expire(Instant now);
   void LeaveToScans(Ticket ticket);
 
   // Execution by the owner (request_execution.cc).
   void Execute(Ticket ticket, Instant now);
   void ExecuteWrite(Ticket ticket, Instant now);
+  [[nodiscard]] std::optional<Refusal> RefuseBase(const Request& request) const;
+  [[nodiscard]] std::string EncodeForLog(Command& command, PartitionId partition) const;
   void ReadHere(Ticket ticket);
   void OnReadExpiring(Ticket ticket, storage::StoredValue found);
   void OnOutcome(PartitionId partition, const partition::Outcome& outcome, Instant now);
@@ -175,6 +185,7 @@ class RequestRouter {
   const Admission& admission_;
   const DiskSpace& disk_;
   SystemGroup& system_;
+  const Clocks& clocks_;
   Expiry& expiry_;
   Requests requests_;
   LookupMap<PartitionId, Waiters> waiters_;

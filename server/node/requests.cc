@@ -68,8 +68,9 @@ std::optional<Request> Requests::Take(Ticket ticket) {
 }
 
 std::vector<Request> Requests::Expire(Instant now) {
+  constexpr size_t kAtATime = 8;
   std::vector<Request> expired;
-  while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
+  while (!deadlines_.empty() && NextDeadline() <= now && expired.size() < kAtATime) {
     const Ticket ticket = deadlines_.begin()->second;
     Request& request = requests_.at(ticket);
     if (request.stage == Stage::kWaiting || request.stage == Stage::kForwarded) {

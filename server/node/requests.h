@@ -74,6 +74,7 @@ struct Request {
   bool maybe_applied = false;                // A try was lost: it may have been applied.
   bool relayed = false;                      // The last forward went by way of another node.
   bool own_id = false;                       // Its request id is the node's, not the client's.
+  bool met_damage = false;                   // The replica here cannot serve it.
   bool answered = false;                     // Its time was up while the disk was at it.
   std::optional<Duration> stale_by = {};
 
@@ -153,7 +154,7 @@ class Requests {
 
   // What is to be answered because its deadline is at or before `now`, in order of deadline. What
   // the disk is at stays, answered, until that is done: it still holds memory, which must be
-  // counted. The rest is taken out.
+  // counted. The rest is taken out. These are copies, so they come a few at a time.
   [[nodiscard]] std::vector<Request> Expire(Instant now);
 
   // Everything that waits, in order of ticket; or what waits for one partition.

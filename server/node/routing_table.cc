@@ -95,6 +95,15 @@ RoutingTable::Server RoutingTable::GuessServer(PartitionId partition, bool stale
   return on(ring.front().node);
 }
 
+// Not NextLeader(): an owner that was just elected has heard no follower yet.
+bool RoutingTable::HasSuccessor(PartitionId partition) const {
+  const raft::Replica* replica = replicas_->Find(partition);
+  const auto may_lead = [this](const raft::ReplicaDescriptor& voter) {
+    return voter.node != context_.self && peers_->MayLead(voter.node);
+  };
+  return replica != nullptr && std::ranges::any_of(replica->configuration().voters, may_lead);
+}
+
 bool RoutingTable::ServesStaleReads(PartitionId partition) const {
   const LocalReplica* here = replicas_->Get(partition);
   // A node that has just started reaches nobody yet. It waits for its links instead.

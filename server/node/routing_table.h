@@ -56,6 +56,9 @@ class RoutingTable {
   using Server = std::pair<NodeId, uint32_t>;
   [[nodiscard]] Server GuessServer(PartitionId partition, bool stale) const;
 
+  // Whether the replica here knows a voter elsewhere that is fit to own the partition.
+  [[nodiscard]] bool HasSuccessor(PartitionId partition) const;
+
   // Whether a follower on this node answers stale reads of the partition.
   [[nodiscard]] bool ServesStaleReads(PartitionId partition) const;
 

@@ -42,7 +42,7 @@ void ScanExecutor::OnPart(Ticket ticket) {
     const raft::ReadId id{next_read_id_ + part.sources.size()};
     auto source = Prepare(asked, partition, id);
     if (!source) continue;
-    source->arrived = expiry_.Now(partition);
+    source->arrived = expiry_.NowForReads(partition);
     part.sources.push_back(*source);
   }
   Wait(std::move(part));
@@ -127,12 +127,7 @@ bool ScanExecutor::TryRead(Part& part) {
 void ScanExecutor::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read) {
   Part part = std::move(reading_.at(ticket));
   reading_.erase(ticket);
-  if (!read.ok()) {
-    return router_.Finish(
-        ticket, Refusal{.reason = Reason::kDataDamaged,
-                        .message = fmt::format("the disk of {0}: {1}; replace the data of {0}",
-                                               context_.card.name, Message(read.status()))});
-  }
+  if (!read.ok()) return router_.OnDamaged(ticket, read.status());
   if (read->obstacle != partition::ScanRead::Obstacle::kNone) {
     return router_.Finish(ticket, SnapshotRefusal(read->obstacle, part.sources.front().partition,
                                                   context_.card.name));
@@ -171,7 +166,8 @@ void ScanExecutor::CatchUp(Part& part) {
 void ScanExecutor::SetTimesLeft(ScanPage& page) const {
   for (ScanEntry& entry : page.entries) {
     if (entry.expires_at == 0) continue;
-    const UnixMillis now = expiry_.Now(context_.topology->key_placement().PartitionOf(entry.key));
+    const UnixMillis now =
+        expiry_.NowForReads(context_.topology->key_placement().PartitionOf(entry.key));
     const uint64_t left = now < entry.expires_at ? entry.expires_at - now : 1;
     entry.expires_in_ms = std::min(entry.expires_in_ms, left);
   }

@@ -57,7 +57,7 @@ class ScanExecutor {
     PartitionId partition;
     Term term = 0;                      // In which it is led here. 0: a stale read of a follower.
     std::optional<Index> applied = {};  // What the read must see. nullopt: not confirmed yet.
-    UnixMillis arrived = 0;             // Expiry::Now() when the part arrived.
+    UnixMillis arrived = 0;             // Expiry::NowForReads() when the part arrived.
     UnixMillis awaited = 0;             // The time that the read must see.
   };
   struct Part {

@@ -53,6 +53,11 @@ class Snapshots {
   void OnChunk(NodeId peer, SnapshotChunk chunk);
   void OnChunkWritten(partition::StreamId stream, NodeId peer, bool ok);
 
+  // Its replica is not here. The sender is told, because its other streams wait for this one.
+  void Refuse(NodeId peer, const SnapshotChunk& chunk) {
+    acks_.emplace_back(peer, SnapshotAck{.stream = chunk.stream, .sequence = chunk.sequence});
+  }
+
   void OnLinkDown(NodeId peer);
 
   // What this replica was sending ends: to all, or to one node.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/node/node.h"
+#include "server/node/request_base.h"
 
 namespace kvd::node {
 namespace {
@@ -143,6 +144,8 @@ ClusterView Node::ViewCluster(Instant now) const {
     view.leaderless += routes_.IsUnserved(PartitionId{p}, now) ? 1 : 0;
   }
   view.weakened = heartbeats_.FindWeakened();
+  view.cut_links = cut_links_.Find();
+  view.base = IssueBase(context_, clocks_);
   return view;
 }
 

@@ -38,6 +38,9 @@ struct NodeView {
   std::optional<std::chrono::milliseconds> clock_ahead = {};  // See Clocks::LeadOf().
 };
 
+// Two nodes that are up and cannot reach each other, by their names in order. See CutLinks.
+using CutLink = std::pair<std::string, std::string>;
+
 struct ClusterView {
   std::string cluster;
   Uuid cluster_id;
@@ -62,6 +65,9 @@ struct ClusterView {
 
   // Of the whole cluster, as far as this node was told.
   Weakened weakened = {};
+  std::vector<CutLink> cut_links = {};  // In order.
+
+  uint64_t base = 0;  // For request ids, see request_base.h; 0: there is none.
 
   // What a restore has to know of its target. 0 before founding.
   Index first_index = 0;

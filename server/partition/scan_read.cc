@@ -45,7 +45,9 @@ class PageReader {
     return reader.Visit(applied.generation, [&](const storage::RangeRecord& record) {
       Step(record);
       if (record.head && page_.Reaches(record.key)) Take(source.partition, applied.time, record);
-      return page_.Reaches(record.key);
+      if (!page_.Reaches(record.key)) return false;
+      if (record.head && query_.snapshot) read_.stored.Add(record.key);
+      return true;
     });
   }
 

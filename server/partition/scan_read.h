@@ -45,6 +45,9 @@ struct ScanRead {
   std::map<PartitionId, UnixMillis> earliest_ends = {};
   uint64_t records = 0;                 // That were looked at.
   Obstacle obstacle = Obstacle::kNone;  // Why nothing was read.
+
+  // Of a snapshot: the keys of the page, and expired ones among them.
+  storage::KeyCount stored = {};
 };
 
 // REQUIRES: the range is not empty, `sources` ascend, and a count has at most one.

@@ -3,7 +3,16 @@
 #include <algorithm>
 #include <optional>
 
+#include "common/hash.h"
+#include "server/partition/snapshot.h"
+
 namespace kvd::partition {
+namespace {
+
+// Of one snapshot. A page that is asked for again leaves a place behind.
+constexpr size_t kMaxPlaces = 1024;
+
+}  // namespace
 
 StatusOr<ScanRead> ScanSnapshots::Read(const ScanQuery& query, std::span<const ScanSource> sources,
                                        const ScanPace& pace, Instant now) {
@@ -13,9 +22,7 @@ StatusOr<ScanRead> ScanSnapshots::Read(const ScanQuery& query, std::span<const S
   const std::optional<Index> index = query.snapshot->index;
   const auto found = index ? held_.find({partition, *index}) : held_.end();
   if (found == held_.end()) return OpenAndRead(query, sources.front(), pace, now);
-  KVD_ASSIGN_OR_RETURN(ScanRead read, ReadPage(*found->second.snapshot, partition, query, pace));
-  NoteRead(found->second, read.page, now);
-  return read;
+  return ReadFrom(found->second, partition, query, pace, now);
 }
 
 // A snapshot that was released is opened again if nothing was applied since.
@@ -27,29 +34,50 @@ StatusOr<ScanRead> ScanSnapshots::OpenAndRead(const ScanQuery& query, const Scan
   if (query.snapshot->index.value_or(index) != index) {
     return ScanRead{.obstacle = ScanRead::Obstacle::kSnapshotLost};
   }
-  KVD_ASSIGN_OR_RETURN(ScanRead read, ReadPage(*snapshot, source.partition, query, pace));
+  if (const auto shared = held_.find({source.partition, index}); shared != held_.end()) {
+    shared->second.opened = now;
+    return ReadFrom(shared->second, source.partition, query, pace, now);
+  }
+
+  Held held{.snapshot = std::move(snapshot), .opened = now};
+  KVD_ASSIGN_OR_RETURN(ScanRead read, ReadFrom(held, source.partition, query, pace, now));
   const bool is_only_page = !query.snapshot->index && read.page.next.empty();
   if (is_only_page) return read;
-  if (!held_.contains({source.partition, index}) && !MakeRoom()) {
-    return ScanRead{.obstacle = ScanRead::Obstacle::kTooManySnapshots};
-  }
-  Held held{.snapshot = std::move(snapshot), .opened = now};
-  NoteRead(held, read.page, now);
-  held_.insert_or_assign({source.partition, index}, std::move(held));
+  if (!MakeRoom()) return ScanRead{.obstacle = ScanRead::Obstacle::kTooManySnapshots};
+  held_.emplace(std::pair(source.partition, index), std::move(held));
   return read;
 }
 
-void ScanSnapshots::NoteRead(Held& held, const ScanPage& page, Instant now) {
-  held.finished = page.next.empty();
-  held.until = std::min(now + (held.finished ? kMaxIdleFinished : kMaxIdle), held.opened + kMaxAge);
+StatusOr<ScanRead> ScanSnapshots::ReadFrom(Held& held, PartitionId partition,
+                                           const ScanQuery& query, const ScanPace& pace,
+                                           Instant now) {
+  KVD_ASSIGN_OR_RETURN(ScanRead read, ReadPage(*held.snapshot, partition, query, pace));
+  const auto from = held.places.find(Hash64(query.range.start));
+  std::optional<storage::KeyCount> found;
+  if (from != held.places.end()) found = from->second.before;
+  if (query.range.start.empty()) found.emplace();
+  if (found) *found = {found->all + read.stored.all, found->sample + read.stored.sample};
+  if (found && read.page.next.empty() && query.range.end.empty()) {
+    KVD_RETURN_IF_ERROR(CheckComplete(partition, held.snapshot->applied(), *found));
+  }
+
+  if (from != held.places.end() && --from->second.readers == 0) held.places.erase(from);
+  if (!read.page.next.empty() && held.places.size() < kMaxPlaces) {
+    Place& next = held.places[Hash64(read.page.next)];
+    ++next.readers;
+    if (found) next.before = found;
+  }
+  const Duration idle = held.is_finished() ? kMaxIdleFinished : kMaxIdle;
+  held.until = std::min(now + idle, held.opened + kMaxAge);
+  return read;
 }
 
 bool ScanSnapshots::MakeRoom() {
   if (held_.size() < kMaxHeld) return true;
   const auto oldest = std::ranges::min_element(held_, {}, [](const auto& each) {
-    return std::pair(!each.second.finished, each.second.until);
+    return std::pair(!each.second.is_finished(), each.second.until);
   });
-  if (!oldest->second.finished) return false;
+  if (!oldest->second.is_finished()) return false;
   held_.erase(oldest);
   return true;
 }

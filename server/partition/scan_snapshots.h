@@ -5,6 +5,9 @@
 // number of snapshots and their lifetime are bounded. It stays readable when its replica is
 // replaced or deleted.
 //
+// Readers have no names. They are told apart by the key at which their next page begins. The last
+// page of a reader fails if its pages together have fewer keys than the partition has counted.
+//
 // Pure. Threading: confined to one thread, which may wait for the disk.
 #pragma once
 
@@ -46,18 +49,28 @@ class ScanSnapshots {
   [[nodiscard]] size_t size() const { return held_.size(); }
 
  private:
+  // The readers whose next page begins at one key.
+  struct Place {
+    uint32_t readers = 0;
+    std::optional<storage::KeyCount> before = {};  // All keys below it; nullopt: not known.
+  };
+
   struct Held {
     std::unique_ptr<storage::PartitionSnapshot> snapshot;
     Instant opened;
     Instant until = {};
+    std::map<uint64_t, Place> places = {};  // By the hash of the key.
 
-    // Its last page was read. That answer may get lost, so it stays unless its place is needed.
-    bool finished = false;
+    // Its readers have had their last pages. Such an answer may get lost, so the snapshot stays
+    // unless its room is needed.
+    [[nodiscard]] bool is_finished() const { return places.empty(); }
   };
 
   [[nodiscard]] StatusOr<ScanRead> OpenAndRead(const ScanQuery& query, const ScanSource& source,
                                                const ScanPace& pace, Instant now);
-  static void NoteRead(Held& held, const ScanPage& page, Instant now);
+  [[nodiscard]] static StatusOr<ScanRead> ReadFrom(Held& held, PartitionId partition,
+                                                   const ScanQuery& query, const ScanPace& pace,
+                                                   Instant now);
 
   // False: all places are taken by unfinished reads.
   [[nodiscard]] bool MakeRoom();

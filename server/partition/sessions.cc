@@ -93,7 +93,7 @@ Status Sessions::Restore(const storage::StoredSession& stored, Index applied) {
 }
 
 void Sessions::Expire(Index now) {
-  while (!by_touched_.empty() && by_touched_.begin()->first + kForgetAfter <= now) {
+  while (!by_touched_.empty() && by_touched_.begin()->first + forget_after_ <= now) {
     ForgetOldestClient();
   }
 }

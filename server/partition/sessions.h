@@ -70,6 +70,9 @@ class Sessions {
   // Forgets the clients whose time is over at entry `now`. To be called for every entry, first.
   void Expire(Index now);
 
+  // For the simulator, whose clusters have to grow old in seconds. All replicas need the same.
+  void set_forget_after(Index entries) { forget_after_ = entries; }
+
   // The request is new: execute it, then Record().
   struct Execute {};
   // Decided before, by entry `index`.
@@ -118,6 +121,7 @@ class Sessions {
   void Raise(Index floor);
 
   Index floor_;
+  Index forget_after_ = kForgetAfter;
   std::map<uint64_t, Client> clients_;
   size_t records_ = 0;                    // Of all clients.
   std::map<Index, uint64_t> by_touched_;  // An entry touches one client at most.

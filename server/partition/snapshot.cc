@@ -84,6 +84,15 @@ class Digest {
 
 }  // namespace
 
+Status CheckComplete(PartitionId partition, const storage::AppliedRecord& applied,
+                     const storage::KeyCount& found) {
+  if (!applied.size_estimate.IsMoreThan(found)) return OkStatus();
+  return MakeStatus(StatusCode::kDataLoss,
+                    fmt::format("partition {} has {}{} keys, and only {} can be read",
+                                partition.value, applied.size_estimate.all ? "" : "about ",
+                                applied.size_estimate.total().keys, found.all));
+}
+
 SnapshotReader::SnapshotReader(PartitionId partition,
                                std::unique_ptr<storage::PartitionSnapshot> stored)
     : partition_(partition), stored_(std::move(stored)) {}
@@ -130,11 +139,12 @@ StatusOr<std::string> SnapshotReader::Next(uint64_t max_bytes) {
     if (!fits(values_.front())) return EncodeChunk(chunk);
     chunk.values.push_back(std::move(values_.front()));
     values_.pop_front();
-    sent_.keys += 1;
-    sent_.bytes += BytesOf(chunk.values.back());
+    sent_keys_.Add(chunk.values.back().key);
+    sent_bytes_ += BytesOf(chunk.values.back());
   }
-  chunk.end = ChunkContents::End{.keys = sent_.keys,
-                                 .value_bytes = sent_.bytes,
+  KVD_RETURN_IF_ERROR(CheckComplete(partition_, point(), sent_keys_));
+  chunk.end = ChunkContents::End{.keys = sent_keys_.all,
+                                 .value_bytes = sent_bytes_,
                                  .sessions = sent_sessions_,
                                  .floor = point().floor,
                                  .configuration = point().configuration,

@@ -33,6 +33,10 @@
 
 namespace kvd::partition {
 
+// DATA_LOSS if a read of the whole partition has found fewer keys than its record has counted.
+[[nodiscard]] Status CheckComplete(PartitionId partition, const storage::AppliedRecord& applied,
+                                   const storage::KeyCount& found);
+
 // One chunk, taken apart. Sessions come in order of client, all before the first value; values in
 // order of key.
 struct ChunkContents {
@@ -88,7 +92,8 @@ class SnapshotReader {
   std::unique_ptr<storage::PartitionSnapshot> stored_;
   uint32_t sequence_ = 0;
   uint64_t sent_sessions_ = 0;
-  storage::DataSize sent_;
+  storage::KeyCount sent_keys_;
+  uint64_t sent_bytes_ = 0;
   bool done_ = false;
 
   // Read and not yet sent; where reading goes on, nullopt at the end.

@@ -84,7 +84,7 @@ StatusOr<std::vector<StateMachines::Opened>> StateMachines::Open(
       return Annotate(sessions.status(), fmt::format("open partition {}", partition.value));
     }
     opened.push_back({.partition = partition, .clients = sessions->clients()});
-    appliers_.try_emplace(partition, Applier(partition, *std::move(record), *std::move(sessions)));
+    AddApplier(partition, *std::move(record), *std::move(sessions));
   }
   if (dropped) KVD_RETURN_IF_ERROR(store_.Flush());
   return opened;
@@ -115,9 +115,16 @@ uint64_t StateMachines::session_bytes() const {
 Applier& StateMachines::ApplierOf(const ApplyJob& job) {
   const auto it = appliers_.find(job.partition);
   if (it != appliers_.end()) return it->second;
-  Applier blank(job.partition, {.index = job.first_index, .floor = job.first_index},
-                Sessions(job.first_index));
-  return appliers_.try_emplace(job.partition, std::move(blank)).first->second;
+  return AddApplier(job.partition, {.index = job.first_index, .floor = job.first_index},
+                    Sessions(job.first_index));
+}
+
+Applier& StateMachines::AddApplier(PartitionId partition, storage::AppliedRecord record,
+                                   Sessions sessions) {
+  sessions.set_forget_after(forget_after_);
+  return appliers_
+      .try_emplace(partition, Applier(partition, std::move(record), std::move(sessions)))
+      .first->second;
 }
 
 StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jobs,
@@ -188,7 +195,7 @@ Status StateMachines::SwitchTo(PartitionId partition, const storage::AppliedReco
   batch.Add(storage::StoreBatch::DropGeneration{partition, before.generation});
   KVD_RETURN_IF_ERROR(store_.Write(std::move(batch)));
   appliers_.erase(partition);
-  appliers_.try_emplace(partition, Applier(partition, received, std::move(sessions)));
+  AddApplier(partition, received, std::move(sessions));
   return OkStatus();
 }
 

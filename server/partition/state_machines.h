@@ -44,7 +44,9 @@ struct Applied {
 
 class StateMachines {
  public:
-  explicit StateMachines(storage::Store& store) : store_(store) {}
+  // `forget_after`: see Sessions::set_forget_after().
+  explicit StateMachines(storage::Store& store, Index forget_after = Sessions::kForgetAfter)
+      : store_(store), forget_after_(forget_after) {}
 
   // Opens every partition of the store, as it stands there: to be called once, first. Entries above
   // the applied record stay in the log until Raft commits them (see recovery.h). `extents` are the
@@ -126,8 +128,10 @@ class StateMachines {
 
  private:
   [[nodiscard]] Applier& ApplierOf(const ApplyJob& job);
+  Applier& AddApplier(PartitionId partition, storage::AppliedRecord record, Sessions sessions);
 
   storage::Store& store_;
+  const Index forget_after_;
   LookupMap<PartitionId, Applier> appliers_;
 };
 

@@ -45,6 +45,9 @@ class Progress {
   // An answer came, of any kind.
   void Heard(Instant now);
 
+  // Nothing is to be sent before the follower has answered: its link may be down.
+  [[nodiscard]] bool is_paused() const { return mode_ == Mode::kProbe && probing_; }
+
   // Whether a request may go out now.
   [[nodiscard]] bool CanSend(uint64_t window_bytes) const;
 

@@ -48,7 +48,7 @@ bool Followers::SendNext(Fed& one) {
   Progress& progress = one.progress;
   if (progress.mode() == Progress::Mode::kSnapshot) return false;
   if (progress.next() < log.first()) {
-    if (one.held) return false;
+    if (one.held || progress.is_paused()) return false;
     progress.BeginSnapshot();
     snapshots_.push_back({one.member});
     return false;

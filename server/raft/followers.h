@@ -36,6 +36,9 @@ class Followers {
   [[nodiscard]] const Progress* Find(ReplicaId member) const;
   [[nodiscard]] const Progress* FindOn(NodeId node) const;
 
+  // See Replica::HoldBack(). REQUIRES: it is fed.
+  [[nodiscard]] bool IsHeld(ReplicaId member) const { return fed_.at(member).held; }
+
   // Whether `holds` is true of some member, or of all.
   template <typename Holds>
   [[nodiscard]] bool Any(const Holds& holds) const {

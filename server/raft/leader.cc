@@ -155,11 +155,19 @@ bool Leader::IsQuiet() const {
   });
 }
 
-uint64_t Leader::BehindOn(NodeId node) const {
+Lag Leader::LagOn(NodeId node) const {
   const Progress* progress = followers_.FindOn(node);
-  if (progress == nullptr) return 0;
+  if (progress == nullptr) return {};
+  const Index forgotten = log_.entries().first() - 1;
   // A recovered group's log begins far above what a new member has.
-  return log_.last() - std::clamp(progress->match(), log_.entries().first() - 1, log_.last());
+  return {.entries = log_.last() - std::clamp(progress->match(), forgotten, log_.last()),
+          .snapshots = progress->match() < forgotten ? 1U : 0U};
+}
+
+bool Leader::IsCatchingUpFrom(Index index) const {
+  return followers_.Any([&](ReplicaId member, const Progress& progress) {
+    return progress.match() < index && IsActive(member) && !followers_.IsHeld(member);
+  });
 }
 
 bool Leader::Transfer(ReplicaId to) {

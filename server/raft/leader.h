@@ -49,7 +49,8 @@ class Leader {
   [[nodiscard]] bool WantsBeat() const;
   [[nodiscard]] bool IsQuietWith(NodeId node) const;
   [[nodiscard]] bool IsQuiet() const;
-  [[nodiscard]] uint64_t BehindOn(NodeId node) const;
+  [[nodiscard]] Lag LagOn(NodeId node) const;
+  [[nodiscard]] bool IsCatchingUpFrom(Index index) const;
   [[nodiscard]] bool Transfer(ReplicaId to);
   [[nodiscard]] bool IsTransferring() const { return transfer_.has_value(); }
   [[nodiscard]] bool IsServing() const { return HasCommittedInTerm() && !IsTransferring(); }

@@ -248,8 +248,12 @@ bool Replica::IsQuiet() const {
   return state_->office && state_->office->IsQuiet();
 }
 
-uint64_t Replica::BehindOn(NodeId node) const {
-  return state_->office ? state_->office->BehindOn(node) : 0;
+Lag Replica::LagOn(NodeId node) const {
+  return state_->office ? state_->office->LagOn(node) : Lag{};
+}
+
+bool Replica::IsCatchingUpFrom(Index index) const {
+  return state_->office && state_->office->IsCatchingUpFrom(index);
 }
 
 bool Replica::Transfer(ReplicaId to, Instant now) {

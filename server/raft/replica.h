@@ -99,6 +99,20 @@ struct SnapshotWanted {
   ReplicaDescriptor follower;
 };
 
+// What a follower, or all followers on one node, have yet to receive.
+struct Lag {
+  uint64_t entries = 0;    // That are in the leader's log.
+  uint32_t snapshots = 0;  // In the place of entries that are not.
+
+  Lag& operator+=(const Lag& other) {
+    entries += other.entries;
+    snapshots += other.snapshots;
+    return *this;
+  }
+
+  friend bool operator==(const Lag&, const Lag&) = default;
+};
+
 // Why an election was begun.
 enum class ElectionCause : uint8_t {
   kSuspicion,  // The leader's node was suspected.
@@ -205,8 +219,11 @@ class Replica {
   [[nodiscard]] bool IsQuietWith(NodeId node) const;
   [[nodiscard]] bool IsQuiet() const;
 
-  // Entries that the member on `node` has yet to receive; 0: not the leader, or no member there.
-  [[nodiscard]] uint64_t BehindOn(NodeId node) const;
+  // What the member on `node` is not known to have; nothing: not the leader, or no member there.
+  [[nodiscard]] Lag LagOn(NodeId node) const;
+
+  // Whether a member that this leader hears, and does not hold back, has yet to get entry `index`.
+  [[nodiscard]] bool IsCatchingUpFrom(Index index) const;
 
   // Gives the leadership to `to`, once it has caught up. False: not the leader, `to` is no voter or
   // this replica, or a transfer is under way.

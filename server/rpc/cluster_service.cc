@@ -20,6 +20,7 @@ grpc::Status Fill(const runtime::CollectedView& seen, pb::PingResponse& response
   response.set_node_uuid(view.self.uuid.ToBytes());
   response.set_version(KVD_VERSION);
   response.set_feature_level(view.feature_level);
+  response.set_base(view.base);
   return grpc::Status::OK;
 }
 

@@ -345,6 +345,11 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
   out.set_max_value_bytes(view.max_value_bytes);
   out.set_weakened_partitions(view.weakened.partitions);
   out.set_weakened_system_group(view.weakened.system_group);
+  for (const auto& [first, second] : view.cut_links) {
+    pb::CutLink& cut = *out.add_cut_links();
+    cut.set_first(first);
+    cut.set_second(second);
+  }
   for (const node::NodeView& node : view.nodes) {
     pb::NodeStatus& status = *out.add_nodes();
     status.set_name(node.card.name);
@@ -359,7 +364,7 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
     status.set_replicas(node.replicas);
     if (node.clock_ahead) status.set_clock_ahead_ms(node.clock_ahead->count());
     if (!node.load) continue;
-    status.set_behind(node.load->behind);
+    status.set_behind(node.load->lag.entries);
     status.mutable_load()->set_keys(node.load->keys);
     status.mutable_load()->set_disk_bytes(node.load->disk_bytes);
     status.mutable_load()->set_uptime_ms(ToMilliseconds(node.load->uptime));
@@ -370,6 +375,9 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
     status.mutable_load()->set_disk_stalled(node.load->disk_stalled);
     status.mutable_load()->set_largest_partition(node.load->largest.partition.value);
     status.mutable_load()->set_largest_partition_keys(node.load->largest.keys);
+    status.mutable_load()->set_awaited_snapshots(node.load->lag.snapshots);
+    status.mutable_load()->set_damaged(node.load->damaged);
+    status.mutable_load()->set_wall_clock_ahead_ms(node.load->wall_clock_ahead.count());
   }
 }
 
@@ -379,6 +387,7 @@ void ToProto(const node::RingView& view, pb::GetRingResponse& out) {
   out.set_epoch(view.cluster.epoch.value);
   out.set_replication(view.cluster.replication);
   out.set_key_tags(view.key_tags);
+  out.set_base(view.cluster.base);
   for (const node::NodeView& node : view.cluster.nodes) {
     pb::RingNode& member = *out.add_nodes();
     member.set_name(node.card.name);

@@ -47,27 +47,30 @@ topology::ClusterTerms Read(const peer_pb::ClusterTerms& in) {
 std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
   const node::Shard shard{.index = in.shard(), .count = std::max(in.shards(), 1U)};
   if (shard.index >= shard.count || shard.count > node::kMaxShards) return std::nullopt;
-  node::Heartbeat out{.shard = shard,
-                      .heard_ago = std::nullopt,
-                      .load = {.keys = in.keys(),
-                               .disk_bytes = in.disk_bytes(),
-                               .behind = in.behind(),
-                               .disk_stalled = in.disk_stalled(),
-                               .uptime = FromMilliseconds(in.uptime_ms()),
-                               .version = in.version(),
-                               .disk_free_bytes = in.disk_free_bytes(),
-                               .disk_capacity_bytes = in.disk_capacity_bytes(),
-                               .disk_full = in.disk_full(),
-                               .largest = {.keys = in.largest_partition_keys(),
-                                           .partition = PartitionId{in.largest_partition()}}},
-                      .behind = in.you_are_behind(),
-                      .sent = in.sent(),
-                      .seen = in.seen(),
-                      .settled = in.settled(),
-                      .draining = in.draining(),
-                      .unfit = in.unfit(),
-                      .weakened = {.partitions = in.weakened_partitions(),
-                                   .system_group = in.weakened_system_group()}};
+  node::Heartbeat out{
+      .shard = shard,
+      .heard_ago = std::nullopt,
+      .load = {.keys = in.keys(),
+               .disk_bytes = in.disk_bytes(),
+               .lag = {.entries = in.behind(), .snapshots = in.snapshots()},
+               .disk_stalled = in.disk_stalled(),
+               .uptime = FromMilliseconds(in.uptime_ms()),
+               .version = in.version(),
+               .disk_free_bytes = in.disk_free_bytes(),
+               .disk_capacity_bytes = in.disk_capacity_bytes(),
+               .disk_full = in.disk_full(),
+               .largest = {.keys = in.largest_partition_keys(),
+                           .partition = PartitionId{in.largest_partition()}},
+               .damaged = in.damaged(),
+               .wall_clock_ahead = std::chrono::milliseconds(in.wall_clock_ahead_ms())},
+      .lag = {.entries = in.you_are_behind(), .snapshots = in.you_need_snapshots()},
+      .sent = in.sent(),
+      .seen = in.seen(),
+      .settled = in.settled(),
+      .draining = in.draining(),
+      .unfit = in.unfit(),
+      .weakened = {.partitions = in.weakened_partitions(),
+                   .system_group = in.weakened_system_group()}};
   if (in.has_heard_ms_ago()) out.heard_ago = FromMilliseconds(in.heard_ms_ago());
   if (in.has_seen_ms_ago()) out.seen_ago = FromMilliseconds(in.seen_ms_ago());
   if (in.has_takes_up_to()) out.takes_up_to = in.takes_up_to();
@@ -87,8 +90,12 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   out.set_largest_partition(in.load.largest.partition.value);
   out.set_largest_partition_keys(in.load.largest.keys);
   out.set_disk_bytes(in.load.disk_bytes);
-  out.set_behind(in.load.behind);
-  out.set_you_are_behind(in.behind);
+  out.set_behind(in.load.lag.entries);
+  out.set_snapshots(in.load.lag.snapshots);
+  out.set_you_are_behind(in.lag.entries);
+  out.set_you_need_snapshots(in.lag.snapshots);
+  out.set_damaged(in.load.damaged);
+  out.set_wall_clock_ahead_ms(in.load.wall_clock_ahead.count());
   out.set_sent(in.sent);
   out.set_seen(in.seen);
   out.set_settled(in.settled);

@@ -94,15 +94,7 @@ Status ApplierThread::Work(std::vector<Jobs> pending) {
   Done done;
   if (!all.applies.empty()) KVD_RETURN_IF_ERROR(DoApplies(all.applies, done));
   KVD_RETURN_IF_ERROR(DoInstalls(all.installs, done));
-  uint64_t value_bytes = 0;
-  for (const node::ReadJob& job : all.reads) {
-    ReadResult read = DoRead(job);
-    if (read.value.ok() && *read.value) value_bytes += (*read.value)->value.size();
-    done.emplace_back(std::move(read));
-    if (value_bytes < kEnoughValueBytes) continue;
-    callbacks_.on_done(std::exchange(done, {}));
-    value_bytes = 0;
-  }
+  DoReads(all.reads, done);
   for (const node::FetchJob& job : all.fetches) {
     KVD_ASSIGN_OR_RETURN(auto fetched, DoFetch(job));
     done.emplace_back(std::move(fetched));
@@ -195,6 +187,18 @@ std::optional<storage::KnownValue> ApplierThread::Peek(const node::ReadJob& job)
   });
   if (found && found->value && job.omit_value) found->value->value.clear();
   return found;
+}
+
+void ApplierThread::DoReads(const std::vector<node::ReadJob>& jobs, Done& done) {
+  for (const node::ReadJob& job : jobs) {
+    ReadResult read = DoRead(job);
+    if (read.value.ok() && *read.value) unhandled_bytes_ += (*read.value)->value.size();
+    done.emplace_back(std::move(read));
+    if (unhandled_bytes_ < kEnoughValueBytes) continue;
+    callbacks_.on_done(std::exchange(done, {}));
+    callbacks_.await_handled();
+    unhandled_bytes_ = 0;
+  }
 }
 
 ApplierThread::ReadResult ApplierThread::DoRead(const node::ReadJob& job) {

@@ -36,6 +36,7 @@ struct DiskUsage {
   uint64_t used_bytes = 0;   // By this node.
   topology::Disk disk = {};  // The whole it is on, by anybody.
   node::Room room = {};
+  Status damage = {};  // That the store has found.
 };
 
 // Of values that are read before they are handed over, about: however many are asked for at a time.
@@ -93,6 +94,9 @@ class ApplierThread {
 
     // Of each batch of entries: how long it took to apply them.
     std::function<void(Duration)> on_applied = {};
+
+    // Returns when what on_done was given has been dealt with. No more values are read meanwhile.
+    std::function<void()> await_handled = [] {};
   };
 
   // When the log may forget. Whichever comes first.
@@ -136,6 +140,7 @@ class ApplierThread {
   [[nodiscard]] Status DoApplies(const std::vector<partition::ApplyJob>& jobs, Done& done);
   [[nodiscard]] Status DoInstalls(const std::vector<node::InstallJob>& jobs, Done& done);
   [[nodiscard]] Status DoTransfers(const Jobs& jobs, Done& done);
+  void DoReads(const std::vector<node::ReadJob>& jobs, Done& done);
   [[nodiscard]] ReadResult DoRead(const node::ReadJob& job);
   [[nodiscard]] StatusOr<FetchResult> DoFetch(const node::FetchJob& job) const;
   [[nodiscard]] partition::AfterExpiredKey YieldWhileIdle(Yielder& yielder);
@@ -159,6 +164,7 @@ class ApplierThread {
   uint64_t measure_after_ = 0;        // or when so much more was written.
   uint64_t unmeasured_bytes_ = 0;     // Of what was, since then.
   uint64_t unflushed_bytes_ = 0;      // Of what was applied since the last flush began.
+  uint64_t unhandled_bytes_ = 0;      // Of the values read since await_handled.
   Done unflushed_;                    // To be told after a flush that has yet to begin,
   Instant tell_at_ = Instant::max();  // which is due then.
   Instant truncate_at_;               // Another is due then, after which the log may forget.

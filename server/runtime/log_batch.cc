@@ -24,15 +24,21 @@ void MergeInto(Merged& merged, std::vector<raft::Write> writes) {
   }
 }
 
-LogAppend AppendOf(Merged&& merged) {
+void AddAppends(Merged&& merged, std::vector<LogStep>& steps) {
   LogAppend append;
   append.durable.reserve(merged.size());
   append.writes.reserve(merged.size());
+  uint64_t bytes = 0;
   for (auto& [group, write] : merged) {
+    if (bytes >= kEnoughAppendBytes) {
+      steps.emplace_back(std::exchange(append, {}));
+      bytes = 0;
+    }
+    for (const storage::LogEntry& entry : write.write.entries) bytes += entry.payload.size();
     append.durable.emplace_back(group, write.number);
     append.writes.push_back(std::move(write.write));
   }
-  return append;
+  steps.emplace_back(std::move(append));
 }
 
 }  // namespace
@@ -62,7 +68,7 @@ std::vector<LogStep> StepsOf(std::vector<LogJob> jobs) {
     const auto written = merged.find(each.group);
     return written != merged.end() && written->second.write.remove.has_value();
   });
-  if (!merged.empty()) steps.emplace_back(AppendOf(std::move(merged)));
+  if (!merged.empty()) AddAppends(std::move(merged), steps);
   if (newest) steps.emplace_back(*std::move(newest));
   if (!truncations.empty()) steps.emplace_back(std::move(truncations));
   for (std::function<void()>& done : told) steps.emplace_back(std::move(done));

@@ -35,6 +35,9 @@ using LogTruncations = std::vector<storage::Log::Prefix>;
 using LogJob = std::variant<std::vector<raft::Write>, topology::Binding, topology::Topology,
                             IncarnationsRecord, LogTruncations, std::function<void()>>;
 
+// The log copies a batch before it writes it. From this size on, groups go into the next one.
+inline constexpr uint64_t kEnoughAppendBytes = uint64_t{8} << 20U;
+
 // One write per group, and the number of the last one of each that is durable with them.
 struct LogAppend {
   std::vector<storage::GroupWrite> writes;

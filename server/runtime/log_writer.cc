@@ -72,6 +72,7 @@ Status LogWriter::Do(const IncarnationsRecord& incarnations) {
 
 Status LogWriter::Do(LogAppend& append) {
   KVD_RETURN_IF_ERROR(Annotate(log_.Append(append.writes), "write the log"));
+  append.writes.clear();  // Their memory is not kept while the next steps wait for the disk.
   callbacks_.on_durable(std::move(append.durable));
   return OkStatus();
 }

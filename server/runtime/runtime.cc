@@ -1,6 +1,7 @@
 #include "server/runtime/runtime.h"
 
 #include <algorithm>
+#include <future>
 #include <iterator>
 #include <utility>
 #include <vector>
@@ -158,6 +159,14 @@ void Runtime::PostToAll(const std::function<void(node::Node&, Instant)>& event) 
   PostEach(std::move(events));
 }
 
+// The promise is broken with the last copy of the event: after its round, or when the shards stop.
+void Runtime::AwaitPosted() {
+  auto posted = std::make_shared<std::promise<void>>();
+  const std::future<void> handled = posted->get_future();
+  PostToAll([posted = std::move(posted)](node::Node& /*node*/, Instant /*now*/) {});
+  handled.wait();
+}
+
 // Has each shard handle those of `items` that are for it.
 template <typename T, typename ShardOf, typename Handle>
 void Runtime::Deal(std::vector<T> items, const ShardOf& shard_of, const Handle& handle) {
@@ -308,6 +317,7 @@ void Runtime::Dispatch(std::span<node::Effects> wanted) {
   if (!frames.empty()) transport_->Send(std::move(frames));
   for (const node::Effects& effects : wanted) {
     if (effects.removed && options_.on_removed) options_.on_removed();
+    if (effects.renew && options_.on_renew) options_.on_renew();
   }
 }
 
@@ -383,11 +393,13 @@ ApplierThread::Callbacks Runtime::ApplierCallbacks() {
                 disk_full_ = disk.room.full;
                 PostToAll([disk](node::Node& node, Instant now) {
                   node.OnDisk(disk.used_bytes, disk.disk, disk.room, now);
+                  if (node.shard().is_first()) node.OnDamage(disk.damage, now);
                 });
               },
           .measure_disk = options_.measure_disk,
-          .on_fatal = [this](const Status& status) { Fatal(status); },
-          .on_applied = options_.on_applied};
+          .on_fatal = [this](const Status& status) { OnApplierFailed(status); },
+          .on_applied = options_.on_applied,
+          .await_handled = [this] { AwaitPosted(); }};
 }
 
 void Runtime::OnScanned(node::Ticket ticket, StatusOr<partition::ScanRead> read) {
@@ -395,6 +407,16 @@ void Runtime::OnScanned(node::Ticket ticket, StatusOr<partition::ScanRead> read)
        [ticket, done = std::move(read)](node::Node& node, Instant now) mutable {
          node.OnScanned(ticket, std::move(done), now);
        });
+}
+
+// Nothing is applied any more. After damage the node still has the time to hand over and, if the
+// cluster can do without it, to be renewed.
+void Runtime::OnApplierFailed(const Status& status) {
+  if (status.code() == StatusCode::kDataLoss) {
+    PostToFirst([status](node::Node& node, Instant now) { node.OnDamage(status, now); });
+    absl::SleepFor(absl::FromChrono(3 * node::Damage::kAnnouncedFor));
+  }
+  Fatal(status);
 }
 
 void Runtime::Fatal(const Status& status) {

@@ -64,6 +64,9 @@ class Runtime final : public Watch {
     // The node is no member of its cluster any more: the process should stop, in order. On any
     // thread.
     std::function<void()> on_removed;
+
+    // See node::Effects::renew. On any thread.
+    std::function<void()> on_renew = {};
   };
 
   // Everything referred to must outlive the runtime. `machines` has recovered.
@@ -164,6 +167,7 @@ class Runtime final : public Watch {
   template <typename T, typename ShardOf, typename Handle>
   void Deal(std::vector<T> items, const ShardOf& shard_of, const Handle& handle);
   void RunShard(Shard& shard);
+  void AwaitPosted();
   void RoundOf(Shard& shard);
   void Round(std::span<Shard* const> shards);
   void Run(Shard& shard, Wanted& wanted);
@@ -173,6 +177,7 @@ class Runtime final : public Watch {
                               const std::function<bool(const node::Node&)>& predicate);
   void Dispatch(std::span<node::Effects> wanted);
   void DispatchToDisk(std::span<node::Effects> wanted);
+  void OnApplierFailed(const Status& status);
   void Fatal(const Status& status);
   [[nodiscard]] LogWriter::Callbacks WriterCallbacks();
   [[nodiscard]] ApplierThread::Callbacks ApplierCallbacks();

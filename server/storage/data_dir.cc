@@ -27,9 +27,13 @@ constexpr std::string_view kIdentity = "IDENTITY";
 constexpr std::string_view kCondemned = "CONDEMNED";
 constexpr std::string_view kLock = "LOCK";
 constexpr std::string_view kClean = "CLEAN";
+constexpr std::string_view kSetAside = "DAMAGED";
+constexpr std::string_view kBeingSetAside = "DAMAGED.tmp";
+constexpr std::string_view kBeingDeleted = "DAMAGED.deleted";
 
 // What a process that died before it had an identity left.
-constexpr std::array<std::string_view, 3> kLeftBehind = {kLock, "IDENTITY.tmp", "RESERVE"};
+constexpr std::array<std::string_view, 5> kLeftBehind = {kLock, "IDENTITY.tmp", "RESERVE",
+                                                         kSetAside, kBeingSetAside};
 
 std::string In(const std::string& path, std::string_view name) {
   return (std::filesystem::path(path) / name).string();
@@ -102,6 +106,35 @@ StatusOr<std::optional<NodeIdentity>> ReadIdentity(const std::string& path,
       fmt::format("data directory {}: holds {} but no IDENTITY, so it is not known whose data this "
                   "is; move it away to start with an empty data directory, or correct data_dir",
                   path, Quoted(**data)));
+}
+
+Status Move(const std::string& from, const std::string& to) {
+  return rename(from.c_str(), to.c_str()) == 0 ? OkStatus() : ErrnoStatus("rename " + from);
+}
+
+Status DeleteFolder(const std::string& path) {
+  std::error_code error;
+  std::filesystem::remove_all(path, error);
+  if (!error) return OkStatus();
+  return MakeStatus(StatusCode::kInternal, fmt::format("delete {}: {}", path, error.message()));
+}
+
+// IDENTITY goes last, so that a start that dies half-way leaves no data without one.
+Status FinishSetAside(const std::string& path) {
+  KVD_RETURN_IF_ERROR(DeleteFolder(In(path, kBeingDeleted)));
+  const std::string aside = In(path, kBeingSetAside);
+  if (access(aside.c_str(), F_OK) != 0) return OkStatus();
+  KVD_ASSIGN_OR_RETURN(std::vector<std::string> names, ListFolder(path));
+  std::ranges::stable_partition(names, [](const std::string& name) { return name != kIdentity; });
+  for (const std::string& name : names) {
+    const bool stays = std::ranges::find(kLeftBehind, name) != kLeftBehind.end();
+    if (stays || machine::IsIgnoredEntry(name)) continue;
+    KVD_RETURN_IF_ERROR(Move(In(path, name), In(aside, name)));
+    KVD_RETURN_IF_ERROR(SyncFolder(aside));
+    KVD_RETURN_IF_ERROR(SyncFolder(path));
+  }
+  KVD_RETURN_IF_ERROR(Move(aside, In(path, kSetAside)));
+  return SyncFolder(path);
 }
 
 std::string HostName() {
@@ -180,6 +213,7 @@ StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path, Condem
 
   // What root left here before is its owner's, too.
   machine::LeaveAllToOwner(path);
+  if (const Status moved = FinishSetAside(path); !moved.ok()) return AsDataDirError(moved, path);
   KVD_ASSIGN_OR_RETURN(state->identity, ReadIdentity(path, condemned));
   state->was_clean = !state->identity || access(In(path, kClean).c_str(), F_OK) == 0;
   return std::unique_ptr<DataDir>(new DataDir(std::move(state)));
@@ -220,6 +254,22 @@ bool DataDir::is_condemned() const {
 Status DataDir::Absolve() {
   const Status removed = RemoveFile(In(state_->path, kCondemned));
   return removed.ok() ? removed : AsDataDirError(removed, state_->path);
+}
+
+Status DataDir::BeginSetAside() const {
+  return CreateFolder(In(state_->path, kBeingSetAside));
+}
+
+StatusOr<std::optional<std::string>> DataDir::ReadSetAside() const {
+  const std::string aside = In(state_->path, kSetAside);
+  if (access(aside.c_str(), F_OK) != 0) return std::nullopt;
+  KVD_ASSIGN_OR_RETURN(std::string record, ReadFile(In(aside, FileOf(KeptRecord::kTopology))));
+  return record;
+}
+
+Status DataDir::DeleteSetAside() const {
+  KVD_RETURN_IF_ERROR(Move(In(state_->path, kSetAside), In(state_->path, kBeingDeleted)));
+  return DeleteFolder(In(state_->path, kBeingDeleted));
 }
 
 bool DataDir::was_clean() const {

@@ -7,6 +7,7 @@
 //   CONDEMNED why the directory must not be used again; only then present
 //   CLEAN     present after a clean stop; removed, durably, before anything is written
 //   RESERVE   space that is released when the disk is full, see reserve.h
+//   DAMAGED/  what the directory held before it was set aside, see BeginSetAside()
 //   log/ data/   the log and the database
 //
 // Blank means that the directory is missing, or has only entries that new volumes have, such as
@@ -91,6 +92,14 @@ class DataDir {
   [[nodiscard]] Status Condemn(std::string_view why) const;
   [[nodiscard]] bool is_condemned() const;
   [[nodiscard]] Status Absolve();  // Takes it back; likewise.
+
+  // The next Open() moves everything into the folder DAMAGED, and finds the directory blank.
+  // Durable on return. Thread-safe, as are the next two. REQUIRES: nothing is set aside yet.
+  [[nodiscard]] Status BeginSetAside() const;
+
+  // The record of the topology in that folder; nullopt: there is no such folder.
+  [[nodiscard]] StatusOr<std::optional<std::string>> ReadSetAside() const;
+  [[nodiscard]] Status DeleteSetAside() const;
 
   // True if the directory was blank or the last process stopped cleanly: then nothing may be torn.
   [[nodiscard]] bool was_clean() const;

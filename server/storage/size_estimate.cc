@@ -28,6 +28,11 @@ void Leave(DataSize& data_size, uint64_t bytes) {
 
 }  // namespace
 
+void KeyCount::Add(std::string_view key) {
+  ++all;
+  if (IsInSample(key)) ++sample;
+}
+
 SizeEstimate SizeEstimate::Of(const DataSize& all) {
   return {.all = all, .sample = {.keys = all.keys / kStandsFor, .bytes = all.bytes / kStandsFor}};
 }

@@ -20,6 +20,14 @@ struct DataSize {
   friend bool operator==(const DataSize&, const DataSize&) = default;
 };
 
+// The keys that a read of a whole partition has found so far.
+struct KeyCount {
+  uint64_t all = 0;
+  uint64_t sample = 0;
+
+  void Add(std::string_view key);
+};
+
 struct SizeEstimate {
   std::optional<DataSize> all = DataSize{};  // nullopt: there are, or have been, too many.
   DataSize sample;
@@ -33,6 +41,12 @@ struct SizeEstimate {
 
   // Of keys that were counted without a sample, which is then a guess.
   [[nodiscard]] static SizeEstimate Of(const DataSize& all);
+
+  // Whether keys that were counted are missing in `found`. In a large partition a gap of 200 keys
+  // goes unnoticed three times in a million.
+  [[nodiscard]] bool IsMoreThan(const KeyCount& found) const {
+    return all ? found.all < all->keys : found.sample < sample.keys;
+  }
 
   // Of all keys: counted, or estimated.
   [[nodiscard]] DataSize total() const;

@@ -23,6 +23,8 @@ struct Sizing {
   uint64_t level_bytes = uint64_t{256} << 20U;  // Of the first level.
   uint64_t file_bytes = uint64_t{64} << 20U;    // Of one merged file.
 
+  uint64_t kept_log_bytes = uint64_t{2} << 30U;  // At most, for replicas that catch up.
+
   // What is written of memory and log when nothing is put any more, and after a crash.
   [[nodiscard]] uint64_t flush_bytes() const;
 

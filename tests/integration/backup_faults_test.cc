@@ -171,7 +171,8 @@ TEST_F(BackupFaultsTest, EachPartitionIsRestoredAsItWasAtOneMomentOfTheBackup) {
   Backup first;
   Backup further;
   {
-    Cluster source({.nodes = 4, .founders = 3, .partitions = kPartitions, .divided = true});
+    Cluster source(
+        {.nodes = 4, .founders = 3, .partitions = kPartitions, .divided = true, .aged = true});
     PutContents(source, initial_);
     const CheckedWriters writers(source, checker_, random_);
     writers.AwaitMore();

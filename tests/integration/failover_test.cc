@@ -44,7 +44,7 @@ void KillEachUnderTraffic(Cluster& cluster) {
 }
 
 TEST(FailoverTest, NobodyNoticesThatNodesAreKilled) {
-  Cluster cluster;
+  Cluster cluster({.partitions = 32, .aged = true});
   KillEachUnderTraffic(cluster);
 }
 
@@ -54,7 +54,7 @@ TEST(FailoverTest, NobodyNoticesThatNodesInDifferentlyManyShardsAreKilled) {
 }
 
 TEST(FailoverTest, NobodyNoticesThatNodesFreeze) {
-  Cluster cluster;
+  Cluster cluster({.partitions = 32, .aged = true});
   Traffic traffic(cluster, kClients);
   for (int victim = 1; victim <= 3; ++victim) {
     traffic.Await(kAWhile);
@@ -66,8 +66,16 @@ TEST(FailoverTest, NobodyNoticesThatNodesFreeze) {
   Conclude(traffic, cluster);
 }
 
+TEST(FailoverTest, TheFirstWriteOfANewClientOutlivesItsOwnerInAnOldCluster) {
+  Cluster cluster({.partitions = 16, .aged = true});
+  const int owner = std::stoi(cluster.ClientOf(1).Get("visits")->served.owner.substr(1));
+  cluster.Freeze(owner);
+  const Finished incr = cluster.KvctlAt(owner % 3 + 1, {"incr", "visits"});
+  EXPECT_EQ(incr.out, "1\n") << incr;
+}
+
 TEST(FailoverTest, NobodyNoticesARollingRestart) {
-  Cluster cluster;
+  Cluster cluster({.partitions = 32, .aged = true});
   Traffic traffic(cluster, kClients);
   for (int round = 0; round < 2; ++round) {
     for (int node = 1; node <= 3; ++node) {

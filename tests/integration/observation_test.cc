@@ -131,8 +131,8 @@ TEST_F(ObservationTest, EveryNodeOfAWholeClusterLivesAndIsReady) {
     EXPECT_EQ(Get(node, "/livez?verbose").body, "node: ok\nlive\n");
     EXPECT_TRUE(Eventually([&] { return Get(node, "/readyz").code == 200; }));
     EXPECT_EQ(Get(node, "/readyz?verbose").body,
-              "node: ok\nmember: ok\nserving: ok\nreplicas: ok\nowners: ok\ncaught_up: ok\ndisk: "
-              "ok\nready\n");
+              "node: ok\nmember: ok\nserving: ok\nreplicas: ok\nowners: ok\ncaught_up: ok\n"
+              "links: ok\ndisk: ok\ndata: ok\nready\n");
     const std::string page = Metrics(node);
     for (const char* line :
          {"kvd_runtime_shard_answering{shard=\"0\"} 1", "kvd_topology_nodes{state=\"up\"} 3",

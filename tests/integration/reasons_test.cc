@@ -1,6 +1,5 @@
 // Reasons that a cluster gives only when something has gone far: nobody who confirms a write, a
-// partition that has forgotten old requests, a disk that gives back other bytes, two changes that
-// want the same node.
+// partition that has forgotten old requests, two changes that want the same node.
 
 #include <gmock/gmock.h>
 #include <grpcpp/client_context.h>
@@ -13,7 +12,6 @@
 #include <string>
 
 #include "client/translate.h"
-#include "common/random.h"
 #include "kvd/v1/kv.grpc.pb.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
@@ -82,42 +80,6 @@ TEST(ReasonsTest, WriteThatNobodyConfirmsIsUnknownAndAppliedOnceWhenRepeated) {
   for (int i = 0; i < 2; ++i) {
     EXPECT_EQ(cluster.Kvctl({"incr", "visits", "--request-id", id}).out, "1\n");
   }
-}
-
-TEST(ReasonsTest, ValueThatTheDiskChangedIsDamagedAndTheOthersAreNot) {
-  Cluster cluster({.nodes = 1, .partitions = 16});
-  Random random(1);
-  std::string value(100'000, '\0');  // Several blocks, that no compression makes smaller.
-  for (char& byte : value) byte = static_cast<char>(random.Below(256));
-  // What the node reads to start stands before and behind a partition's keys: in other blocks, if
-  // there are more keys on either side.
-  for (int i = 0; i < 100; ++i) {
-    for (const char* side : {"a", "z"}) {
-      const std::string filler = value.substr(0, 10'000);
-      ASSERT_TRUE(cluster.ClientOf(1).Put(side + std::to_string(i), filler).ok());
-    }
-  }
-  ASSERT_TRUE(cluster.ClientOf(1).Put("key", value).ok());
-  ASSERT_TRUE(cluster.ClientOf(1).Put("other", "v").ok());
-  EXPECT_EQ(cluster.Stop(1), 0);
-  bool found = false;
-  for (const auto& file : std::filesystem::directory_iterator(cluster.data_dir(1) / "data")) {
-    if (file.path().extension() != ".sst") continue;
-    std::string bytes = ReadWholeFile(file.path());
-    const size_t at = bytes.find(value.substr(50'000, 100));
-    if (at == std::string::npos) continue;
-    found = true;
-    bytes[at] = static_cast<char>(bytes[at] ^ 1);
-    WriteWholeFile(file.path(), bytes);
-  }
-  ASSERT_TRUE(found) << "the value is in no file of the data";
-
-  cluster.Start(1);
-  cluster.AwaitReady();
-  const Finished get = cluster.Kvctl({"get", "key", "-o", "json"});
-  EXPECT_EQ(get.code, 11) << get;
-  EXPECT_THAT(get.err, HasSubstr("\"reason\":\"DATA_DAMAGED\""));
-  EXPECT_EQ(cluster.Kvctl({"get", "other"}).out, "v");
 }
 
 // What a client without kvd's library sends, and gRPC would refuse in words of its own.

@@ -205,6 +205,21 @@ void Clients::Name(Client& client, Asked& asked) {
                                .sequence = client.sequence,
                                .done_below = client.sequence,
                                .base = placement.BaseFromIndex(key, known)};
+  // The others are clients of earlier releases.
+  if (around_.swarm.is_aged() && client.id % 4 != 0) command.id->base = AskForBase();
+}
+
+uint64_t Clients::AskForBase() {
+  Process* process = AnyMachine().process();
+  return process == nullptr ? 0 : process->node().ViewCluster(process->Now()).base;
+}
+
+// False: the request may have been applied, and nobody can tell any more.
+bool Clients::TakeNamedBase(Asked& asked, const Refusal& refusal) {
+  auto& id = std::get<node::Command>(asked.operation).id;
+  if (!id || (asked.maybe_applied && around_.sabotage != Sabotage::kRenewBase)) return false;
+  id->base = std::stoull(refusal.metadata.at("base"));
+  return true;
 }
 
 void Clients::AskSomething(Client& client) {
@@ -294,18 +309,20 @@ void Clients::Answered(const AskedPtr& asked, uint32_t attempt,
     return End(asked);
   }
   last_refusal_ = refusal->message;
-  const bool absurd =
-      refusal->reason == Reason::kDataDamaged || refusal->reason == Reason::kInternal ||
-      refusal->reason == Reason::kStaleRequest || refusal->reason == Reason::kBaseTooOld ||
-      refusal->reason == Reason::kBadRequest ||
-      (refusal->reason == Reason::kNodeTooOld && !around_.swarm.begins_old) ||
-      (refusal->reason == Reason::kRequestIdReused && !asked->reuses);
+  const bool absurd = refusal->reason == Reason::kDataDamaged ||
+                      refusal->reason == Reason::kInternal ||
+                      refusal->reason == Reason::kStaleRequest ||
+                      (refusal->reason == Reason::kBaseTooOld && !around_.swarm.is_aged()) ||
+                      refusal->reason == Reason::kBadRequest ||
+                      (refusal->reason == Reason::kNodeTooOld && !around_.swarm.begins_old) ||
+                      (refusal->reason == Reason::kRequestIdReused && !asked->reuses);
   if (absurd) {
     around_.world.Fail(FailureKind::kWrong,
                        Describe(history_[asked->first]) + ": " + refusal->message);
   }
-  asked->is_over =
-      refusal->reason == Reason::kRequestIdReused || refusal->reason == Reason::kNodeTooOld;
+  asked->is_over = refusal->reason == Reason::kRequestIdReused ||
+                   refusal->reason == Reason::kNodeTooOld ||
+                   (refusal->reason == Reason::kBaseTooOld && !TakeNamedBase(*asked, *refusal));
   Refused(asked, attempt, refusal->reason == Reason::kOutcomeUnknown);
 }
 

@@ -63,6 +63,8 @@ class Clients {
   [[nodiscard]] std::string NewValue();
   [[nodiscard]] bool MustLearnOutcome(const node::Operation& operation) const;
   void Name(Client& client, Asked& asked);
+  [[nodiscard]] uint64_t AskForBase();
+  [[nodiscard]] bool TakeNamedBase(Asked& asked, const Refusal& refusal);
 
   void Begin(const AskedPtr& asked, Machine& machine);
   void Try(const AskedPtr& asked, Machine& machine);

@@ -41,7 +41,7 @@ Process::Process(const Surroundings& around, Options options, Disk& disk)
       options_(std::move(options)),
       name_(options_.founding.self.name),
       disk_(disk),
-      machines_(disk.store()),
+      machines_(disk.store(), around.swarm.forget_after),
       life_(around.world) {}
 
 std::unique_ptr<Process> Process::Start(const Surroundings& around, Options options, Disk& disk) {
@@ -285,6 +285,9 @@ void Process::OnFrame(NodeId peer, const node::Frame& frame) {
   }
   if (around_.sabotage == Sabotage::kAssumeNeighbours && taken.heartbeat) {
     taken.heartbeat->seen_ago.reset();
+  }
+  if (around_.sabotage == Sabotage::kReadyBeforeSnapshots && taken.heartbeat) {
+    taken.heartbeat->lag.snapshots = 0;
   }
   if (taken.heartbeat) TrustOwnClock(*taken.heartbeat);
   Abstain(taken);

@@ -38,20 +38,34 @@ std::string PeerAddressOf(const std::string& name) {
   return name + ".test:7401";
 }
 
+// Some rules matter only under a fault that few seeds would draw.
+std::string_view FaultFor(const RunOptions& options) {
+  switch (options.sabotage) {
+    case Sabotage::kTrustSlowClock:
+      return "wrong-clocks";
+    case Sabotage::kReadyBeforeSnapshots:
+    case Sabotage::kReadyWithCutLink:
+      return "readiness";
+    case Sabotage::kRenewBase:
+      return "aged";
+    default:
+      return options.fault;
+  }
+}
+
 // These are not drawn with the rest, which is as it was before there were any: so that seeds stay.
 // The first release answers a request id without a look at what it comes with.
 Swarm SwarmFor(const RunOptions& options, Random& random) {
-  // A slow clock does harm only at the first owner of a partition, which few seeds would draw.
-  const bool needs_wrong_clocks = options.sabotage == Sabotage::kTrustSlowClock;
   Swarm swarm = DrawSwarm(random, {.seed = options.seed,
                                    .nemesis = options.nemesis,
-                                   .fault = needs_wrong_clocks ? "wrong-clocks" : options.fault,
+                                   .fault = FaultFor(options),
                                    .is_long = options.is_long});
   const bool forgets = options.sabotage == Sabotage::kForgetPurposes;
   if (options.seed % 4 == 0) swarm.max_shards = 3;
   swarm.pauses_heartbeats = options.seed >= kFirstPausingSeed && options.seed % 7 == 0;
   swarm.begins_old = options.seed % 5 == 1 || forgets;
   if (!swarm.begins_old || forgets) swarm.reused_ppm = 100'000;
+  if (swarm.is_aged()) swarm.reused_ppm = 0;  // A forgotten id may be used again.
   return swarm;
 }
 
@@ -225,7 +239,7 @@ class Simulation {
 
   // Behind each the cluster has to be whole again.
   void UnderTrial() {
-    for (const auto trial : {&Trials::CutPair, &Trials::LoseOwner}) {
+    for (const auto trial : {&Trials::CutPair, &Trials::LoseOwner, &Trials::StopWhenReady}) {
       if (!world_.failure() && (trials_.*trial)()) Recover();
     }
   }

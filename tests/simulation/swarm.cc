@@ -148,6 +148,14 @@ void DrawWrongClocks(Draw& draw, Swarm& swarm) {
   swarm.clock_jumps = {draw.Between(milliseconds(500), seconds(10)), off};
 }
 
+void DrawAged(Draw& draw, Swarm& swarm) {
+  swarm.forget_after = draw.Between(2, 40);
+}
+
+void DrawReadiness(Draw& /*draw*/, Swarm& swarm) {
+  swarm.tries_readiness = true;
+}
+
 // Each is drawn from chance of its own, and then with a likelihood of one in four. A new one is a
 // line here, a function above, fields of the swarm, and whoever strikes: nemesis.cc, if it strikes
 // now and then.
@@ -163,6 +171,8 @@ constexpr std::array kFaults = {
     Fault{"tags", DrawTags},
     Fault{"expiry", DrawExpiry},
     Fault{"wrong-clocks", DrawWrongClocks},
+    Fault{"aged", DrawAged},
+    Fault{"readiness", DrawReadiness},
 };
 
 void DrawFaults(const SwarmOptions& options, Swarm& swarm) {
@@ -211,6 +221,7 @@ Swarm DrawSwarm(Random& random, const SwarmOptions& options) {
   if (draw.Ppm(3) == 1) swarm.replicas.max_uncommitted_bytes = draw.Between(1, 1000);
   if (draw.Coin()) swarm.replicas.cache_bytes = draw.Between(0, 1000);
   swarm.replicas.flushes_kept = 1;
+  swarm.replicas.flushes_kept_at_most = options.seed % 3 == 0 ? 1 : 8;
   if (draw.Coin()) swarm.max_chunk_bytes = draw.Between(1, 500);
   DrawClients(draw, swarm);
   if (options.nemesis == NemesisKind::kReconfigure) DrawSteps(draw, swarm);
@@ -260,6 +271,9 @@ constexpr std::array kNames = {
     Named{Sabotage::kScanPastShortPart, "scan-past-short-part"},
     Named{Sabotage::kReadPastSnapshot, "read-past-snapshot"},
     Named{Sabotage::kCountLearners, "count-learners", kMembers},
+    Named{Sabotage::kReadyBeforeSnapshots, "ready-before-snapshots"},
+    Named{Sabotage::kReadyWithCutLink, "ready-with-cut-link"},
+    Named{Sabotage::kRenewBase, "renew-base"},
     Named{Sabotage::kExpireWithoutLog, "expire-without-log"},
     Named{Sabotage::kExpireByCompaction, "expire-by-compaction"},
     Named{Sabotage::kExpireByReadersClock, "expire-by-readers-clock"},

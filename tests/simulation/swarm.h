@@ -14,6 +14,7 @@
 #include "common/random.h"
 #include "server/heartbeat/handback.h"
 #include "server/node/replicas.h"
+#include "server/partition/sessions.h"
 
 namespace kvd::simulation {
 
@@ -78,6 +79,12 @@ struct Swarm {
   node::Replicas::Options replicas = {};
   uint64_t max_chunk_bytes = 256U << 10U;
 
+  // Partitions forget a client after so many entries, as those of an old cluster do all the time.
+  Index forget_after = partition::Sessions::kForgetAfter;
+  [[nodiscard]] bool is_aged() const { return forget_after < partition::Sessions::kForgetAfter; }
+
+  bool tries_readiness = false;  // See Trials::StopWhenReady().
+
   // Who is where: steps of the oracle, and the time after which it wants something else.
   Plague steps = {};
 
@@ -128,7 +135,8 @@ struct SwarmOptions {
 [[nodiscard]] Swarm DrawSwarm(Random& random, const SwarmOptions& options);
 
 // Faults that are drawn for themselves, so that one more changes no seed that is without it:
-// "pair-cuts", "overload", "distance", "disk-changes", "tags", "expiry", "wrong-clocks".
+// "pair-cuts", "overload", "distance", "disk-changes", "tags", "expiry", "wrong-clocks",
+// "aged", "readiness".
 [[nodiscard]] std::vector<std::string> FaultNames();
 
 // A rule that is broken on purpose: by the driver, or in a room itself. A rig that does not
@@ -149,17 +157,20 @@ enum class Sabotage : uint8_t {
   kIgnoreReplicaIds,       // A message is taken by whatever replica of its group is there.
   kCreateBeforeSync,       // A replica starts when its record is written, not when it is synced.
   kSendStaleSnapshot,      // A snapshot is of a replica that lags, and named as though it did not.
-  kRollBackUnnoticed,   // A disk that is rolled back counts on, its incarnations and its batches.
-  kPutBackUnnoticed,    // Likewise, but only its batches.
-  kForwardOnce,         // Nobody hands on what a node cannot forward to the owner itself.
-  kAbstainWhenStalled,  // Who had a slow disk lately takes no part in elections.
-  kAssumeNeighbours,    // Nobody measures how far away the others are.
-  kForgetPurposes,      // What a request id was used for is not remembered.
-  kOverstateLevel,      // Who runs the first release says that it knows what this one does.
-  kVoteWhenWiped,       // Who lost its disk goes on under its old name, with its replicas blank.
-  kScanPastShortPart,   // A page of a scan goes on behind the key at which a part stopped.
-  kReadPastSnapshot,    // Later pages of a snapshot show the latest data.
-  kCountLearners,       // The operator takes a node for whole whose replicas do not vote yet.
+  kRollBackUnnoticed,     // A disk that is rolled back counts on, its incarnations and its batches.
+  kPutBackUnnoticed,      // Likewise, but only its batches.
+  kForwardOnce,           // Nobody hands on what a node cannot forward to the owner itself.
+  kAbstainWhenStalled,    // Who had a slow disk lately takes no part in elections.
+  kAssumeNeighbours,      // Nobody measures how far away the others are.
+  kForgetPurposes,        // What a request id was used for is not remembered.
+  kOverstateLevel,        // Who runs the first release says that it knows what this one does.
+  kVoteWhenWiped,         // Who lost its disk goes on under its old name, with its replicas blank.
+  kScanPastShortPart,     // A page of a scan goes on behind the key at which a part stopped.
+  kReadPastSnapshot,      // Later pages of a snapshot show the latest data.
+  kCountLearners,         // The operator takes a node for whole whose replicas do not vote yet.
+  kReadyBeforeSnapshots,  // Nodes are not told that they need snapshots.
+  kReadyWithCutLink,      // The operator takes a node for whole that knows of a cut link.
+  kRenewBase,             // A client repeats a write with a new base.
 
   // Rules of expiry.
   kExpireWithoutLog,    // The owner deletes expired keys from its own store, and proposes nothing.

@@ -7,6 +7,8 @@
 #include <set>
 #include <variant>
 
+#include "server/node/readiness.h"
+
 namespace kvd::simulation {
 namespace {
 
@@ -44,11 +46,18 @@ bool Trials::HasGroupOf(size_t voters) const {
 }
 
 bool Trials::CutPair() {
-  // Until both have noticed, and what was asked before has gone another way.
+  if (!around_.swarm.pair_cuts.strikes() || Running().size() < 3) return false;
+  if (HasGroupOf(2)) return false;  // Both have to hear each other.
+  CutAnyPair();
+  ExpectServedEverywhere();
+  around_.network.Heal();
+  return true;
+}
+
+// Until both have noticed, and what was asked before has gone another way.
+void Trials::CutAnyPair() {
   constexpr Duration kNoticed = std::chrono::seconds(2);
   const std::vector<Machine*> running = Running();
-  if (!around_.swarm.pair_cuts.strikes() || running.size() < 3) return false;
-  if (HasGroupOf(2)) return false;  // Both have to hear each other.
   World& world = around_.world;
   const size_t a = world.random().Below(running.size());
   const size_t b = (a + 1 + world.random().Below(running.size() - 1)) % running.size();
@@ -58,9 +67,85 @@ bool Trials::CutPair() {
   around_.network.Cut(running[a]->host(), running[b]->host());
   if (!one_way) around_.network.Cut(running[b]->host(), running[a]->host());
   world.RunFor(Allow(kNoticed));
-  ExpectServedEverywhere();
-  around_.network.Heal();
+}
+
+bool Trials::StopWhenReady() {
+  constexpr Duration kLookEvery = std::chrono::milliseconds(5);
+  constexpr Duration kCutFor = std::chrono::seconds(3);
+  constexpr Duration kStoppedFor = std::chrono::seconds(5);
+  if (!around_.swarm.tries_readiness || HasGroupOf(1) || HasGroupOf(2)) return false;
+  if (around_.swarm.steps.strikes()) return false;  // Replicas are not where the ring wants them.
+  World& world = around_.world;
+  if (world.random().Chance(500'000)) {
+    LetOneFallBehind();
+  } else {
+    CutAnyPair();
+    world.After(kCutFor, [this] { around_.network.Heal(); });
+    world.RunFor(std::chrono::milliseconds(500));  // A cut has to last before it counts.
+  }
+
+  const Duration give_up_at = world.now() + std::chrono::minutes(1);
+  while (!AreAllReady() && !world.failure()) {
+    if (world.now() > give_up_at) world.Fail(FailureKind::kNoProgress, "a node is never ready");
+    world.RunFor(kLookEvery);
+  }
+  if (const std::string why = WhyNotReady(); !why.empty()) {
+    world.Fail(FailureKind::kWrong, "all nodes say that they are ready, and " + why);
+  }
+  if (world.failure()) return true;
+
+  Running()[world.random().Below(Running().size())]->Crash(kStoppedFor);
+  Machine& asked = *Running().front();
+  // Reads first: until a new owner has committed an entry, it may have no room for a write.
+  for (const OpKind kind : {OpKind::kGet, OpKind::kPut}) {
+    for (const std::string& key : clients_.registers()) {
+      ExpectDone(asked, key, kind, Allow(3 * kPromptly), "all nodes were ready");
+    }
+  }
+  world.RunFor(kStoppedFor);
   return true;
+}
+
+void Trials::LetOneFallBehind() {
+  World& world = around_.world;
+  Machine& away = *Running()[world.random().Below(Running().size())];
+  away.TurnOff();
+  world.RunFor(Allow(std::chrono::seconds(1)));
+  for (const std::string& key : clients_.registers()) {
+    clients_.Ask(*Running().front(), key, OpKind::kPut, std::chrono::seconds(2));
+    clients_.Await();
+  }
+  world.RunFor(std::min<Duration>(4 * around_.swarm.flush_every, std::chrono::seconds(10)));
+  away.TurnOn();
+  away.Start();
+}
+
+bool Trials::AreAllReady() const {
+  const auto is_ready = [this](const Machine* machine) {
+    node::ClusterView view = machine->process()->View();
+    if (around_.sabotage == Sabotage::kReadyWithCutLink) view.cut_links.clear();
+    return std::ranges::all_of(node::CheckReadiness(view),
+                               [](const node::Check& check) { return check.wrong.empty(); });
+  };
+  return std::ranges::all_of(Running(), is_ready);
+}
+
+// By what the simulator sees. Empty: they are.
+std::string Trials::WhyNotReady() const {
+  if (!around_.network.IsWhole()) return "a link is cut";
+  for (uint32_t p = 0; p < around_.swarm.partitions; ++p) {
+    Index first = 0;
+    for (const Machine* machine : Running()) {
+      const raft::Replica* replica = machine->FindReplica(PartitionId{p});
+      if (replica != nullptr && replica->IsServing()) first = replica->first();
+    }
+    for (const Machine* machine : Running()) {
+      const raft::Replica* replica = machine->FindReplica(PartitionId{p});
+      if (replica == nullptr || replica->last() + 1 >= first) continue;
+      return fmt::format("{} needs a snapshot of partition {}", machine->name(), p);
+    }
+  }
+  return "";
 }
 
 bool Trials::LoseOwner() {
@@ -120,24 +205,28 @@ bool Trials::IsServedWithout(const Machine& lost, PartitionId partition) const {
 
 void Trials::ExpectServedEverywhere() {
   for (Machine* machine : Running()) {
-    for (const std::string& key : clients_.registers()) ExpectDone(*machine, key, OpKind::kPut);
-    for (const std::string& key : clients_.registers()) ExpectDone(*machine, key, OpKind::kGet);
-    for (const std::string& key : clients_.counters()) {
-      ExpectDone(*machine, key, OpKind::kIncrement);
-    }
+    const auto expect = [&](const std::vector<std::string>& keys, OpKind kind) {
+      for (const std::string& key : keys) {
+        ExpectDone(*machine, key, kind, Allow(kPromptly), "a third node hears both");
+      }
+    };
+    expect(clients_.registers(), OpKind::kPut);
+    expect(clients_.registers(), OpKind::kGet);
+    expect(clients_.counters(), OpKind::kIncrement);
     ExpectJobs(*machine);
   }
 }
 
-void Trials::ExpectDone(Machine& machine, const std::string& key, OpKind kind) {
+void Trials::ExpectDone(Machine& machine, const std::string& key, OpKind kind, Duration within,
+                        std::string_view though) {
   if (around_.world.failure()) return;
   const size_t at = clients_.history().size();
-  clients_.Ask(machine, key, kind, Allow(kPromptly));
+  clients_.Ask(machine, key, kind, within);
   clients_.Await();
   const Op& op = clients_.history()[at];
   if (op.state == OpState::kDone) return;
-  around_.world.Fail(FailureKind::kNoProgress, "though a third node hears both, " + Describe(op) +
-                                                   ": " + clients_.last_refusal());
+  around_.world.Fail(FailureKind::kNoProgress, fmt::format("though {}, {}: {}", though,
+                                                           Describe(op), clients_.last_refusal()));
 }
 
 void Trials::ExpectJobs(Machine& machine) {

@@ -33,12 +33,22 @@ class Trials {
   // has other owners soon.
   [[nodiscard]] bool LoseOwner();
 
+  // A node misses what the logs forget, or a link is cut for some seconds. At the first moment at
+  // which all nodes say that they are ready, that is true: any one is stopped, and every key is
+  // served without it.
+  [[nodiscard]] bool StopWhenReady();
+
  private:
   [[nodiscard]] Duration Allow(Duration near) const;
   [[nodiscard]] std::vector<Machine*> Running() const;
   [[nodiscard]] bool HasGroupOf(size_t voters) const;
+  void CutAnyPair();
   void ExpectServedEverywhere();
-  void ExpectDone(Machine& machine, const std::string& key, OpKind kind);
+  void ExpectDone(Machine& machine, const std::string& key, OpKind kind, Duration within,
+                  std::string_view though);
+  void LetOneFallBehind();
+  [[nodiscard]] bool AreAllReady() const;
+  [[nodiscard]] std::string WhyNotReady() const;
   void ExpectJobs(Machine& machine);
   void WriteUnderPressure();
   [[nodiscard]] bool IsServedWithout(const Machine& lost, PartitionId partition) const;

@@ -18,6 +18,7 @@ Cluster::Cluster(const Options& options)
     : founders_(options.founders == 0 ? options.nodes : options.founders),
       partitions_(options.partitions),
       divided_(options.divided),
+      aged_(options.aged),
       shards_(options.shards),
       http_listen_(options.http ? "127.0.0.1:0" : ""),
       tls_(options.tls),
@@ -25,9 +26,27 @@ Cluster::Cluster(const Options& options)
   WriteWholeFile(file(), FileText(options.settings));
   WriteWholeFile(file_of_joiners(), ListOf(size(), options.settings));
   if (!options.start) return;
-  StartAll();
+  aged_ ? StartAged(options.settings) : StartAll();
   AwaitReady();
   AwaitPreferredOwners();
+}
+
+// n1 founds the cluster alone, and the other founders join it.
+void Cluster::StartAged(const std::string& settings) {
+  WriteWholeFile(file(), ListOf(1, settings));
+  Start(1);
+  AwaitReady();
+  WriteWholeFile(file(), FileText(settings));
+  for (int node = 2; node <= founders_; ++node) Start(node);
+  const Finished grown =
+      KvctlAt(1, {"wait", "--ready", "--nodes", std::to_string(founders_), "--timeout", "60s"});
+  EXPECT_EQ(grown.code, 0) << grown;
+
+  constexpr int kKeys = 110;  // Enough for a dozen flushes.
+  const client::Client client = ClientOf(1);
+  const std::string value(128U << 10U, 'v');
+  for (int i = 0; i < kKeys; ++i) EXPECT_TRUE(client.Put(fmt::format("old{}", i), value).ok());
+  for (int i = 0; i < kKeys; ++i) EXPECT_TRUE(client.Delete(fmt::format("old{}", i)).ok());
 }
 
 Cluster::~Cluster() {
@@ -178,7 +197,9 @@ std::string Cluster::FileText(const std::string& settings) const {
 }
 
 std::string Cluster::ListOf(int nodes, const std::string& settings) const {
-  const std::string more = partitions_ == 0 ? "" : fmt::format(", partitions: {}", partitions_);
+  std::string more = partitions_ == 0 ? "" : fmt::format(", partitions: {}", partitions_);
+  // A partition treats request ids of before its first index as forgotten.
+  if (aged_) more += ", first_index: 1000000";
   std::string text = fmt::format("version: 1\ncluster: {{ name: demo{} }}\nnodes:\n", more);
   for (int node = 1; node <= nodes; ++node) {
     const std::string shards = divided_ ? fmt::format(", shards: {}", node) : "";
@@ -187,6 +208,7 @@ std::string Cluster::ListOf(int nodes, const std::string& settings) const {
   }
   text += fmt::format("defaults: {{ data_dir: '{}/${{node}}', http_listen: \"{}\", shards: {} }}\n",
                       folder().string(), http_listen_, shards_);
+  if (aged_) text += "storage: { write_buffer: 1MiB }\n";
   return text + settings;
 }
 

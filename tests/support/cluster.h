@@ -33,6 +33,11 @@ class Cluster {
     std::string settings = kQuickStop;
     std::optional<client::Tls> tls = {};  // Of the clients and kvctls it hands out.
     bool http = false;  // Whether nodes serve /metrics and their state, on ports of their choice.
+
+    // As after long use, once it has started: replicas have moved, clients are forgotten, logs are
+    // truncated and files merged. It has no keys. `settings` must have no section `storage`.
+    bool aged = false;
+
     bool start = true;  // Every founder, and wait until all are up and own what they should.
   };
   static constexpr const char* kQuickStop = "timeouts: { drain_delay: 0s }\n";
@@ -103,12 +108,14 @@ class Cluster {
   [[nodiscard]] const Node& At(int node) const { return nodes_.at(static_cast<size_t>(node - 1)); }
   [[nodiscard]] std::filesystem::path log_path(int node) const;
   [[nodiscard]] std::string ListOf(int nodes, const std::string& settings) const;
+  void StartAged(const std::string& settings);
   [[nodiscard]] bool AllSeenAsTheyAre() const;
   [[nodiscard]] bool AllOwnedAsPreferred() const;
 
   const int founders_;
   const int partitions_;
   const bool divided_;
+  const bool aged_;
   const int shards_;
   const std::string http_listen_;
   const std::optional<client::Tls> tls_;

@@ -37,22 +37,6 @@ Status Convert(const rocksdb::Status& status, std::string_view doing, std::strin
   return MakeStatus(CodeOf(status), std::move(message));
 }
 
-// Background threads have nobody to return an error to.
-class FatalErrors : public rocksdb::EventListener {
- public:
-  FatalErrors(std::string path, std::shared_ptr<FirstError> first_error)
-      : path_(std::move(path)), first_error_(std::move(first_error)) {}
-
-  void OnBackgroundError(rocksdb::BackgroundErrorReason /*reason*/,
-                         rocksdb::Status* error) override {
-    first_error_->Fail(Convert(*error, "flush or compact " + path_, kMustStop));
-  }
-
- private:
-  const std::string path_;
-  const std::shared_ptr<FirstError> first_error_;
-};
-
 // RocksDB fails when its files reach the bound that it is given, and puts merges off that would
 // reach it, with a buffer to spare. This buffer is more than any disk has: it only puts merges off.
 constexpr uint64_t kBeyondAnyDisk = uint64_t{1} << 60U;
@@ -84,6 +68,31 @@ std::string_view View(const rocksdb::Slice& slice) {
 }
 
 }  // namespace
+
+// Background threads have nobody to return an error to.
+class Errors : public rocksdb::EventListener {
+ public:
+  Errors(std::string path, Database::OnFatal on_fatal)
+      : fatal(std::move(on_fatal)), path_(std::move(path)) {}
+
+  // A merge that meets damage has changed nothing, so the database can go on without it.
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
+    const Status converted = Convert(*error, "flush or compact " + path_, kMustStop);
+    if (reason != rocksdb::BackgroundErrorReason::kCompaction || !error->IsCorruption()) {
+      return fatal.Fail(converted);
+    }
+    damage.Fail(converted);
+    has_merge_failed = true;
+    *error = rocksdb::Status::OK();
+  }
+
+  FirstError fatal;
+  FirstError damage{nullptr};
+  std::atomic<bool> has_merge_failed = false;
+
+ private:
+  const std::string path_;
+};
 
 class EventCounters : public rocksdb::EventListener {
  public:
@@ -153,9 +162,9 @@ rocksdb::Options SafeOptions(bool must_exist) {
 StatusOr<std::unique_ptr<Database>> Database::Open(rocksdb::Options options,
                                                    const std::string& path, OnFatal on_fatal,
                                                    std::optional<uint64_t> room) {
-  auto first_error = std::make_shared<FirstError>(std::move(on_fatal));
+  auto errors = std::make_shared<Errors>(path, std::move(on_fatal));
   auto event_counters = std::make_shared<EventCounters>();
-  options.listeners.push_back(std::make_shared<FatalErrors>(path, first_error));
+  options.listeners.push_back(errors);
   options.listeners.push_back(event_counters);
   options.statistics = event_counters->statistics();
   options.env = FilesOfTheOwner();
@@ -166,7 +175,7 @@ StatusOr<std::unique_ptr<Database>> Database::Open(rocksdb::Options options,
   std::unique_ptr<rocksdb::DB> db;
   const rocksdb::Status opened = compat::OpenRocksDb(options, path, db);
   if (opened.ok()) {
-    return std::unique_ptr<Database>(new Database(path, std::move(first_error),
+    return std::unique_ptr<Database>(new Database(path, std::move(errors),
                                                   std::move(event_counters),
                                                   options.sst_file_manager, std::move(db)));
   }
@@ -179,11 +188,11 @@ StatusOr<std::unique_ptr<Database>> Database::Open(rocksdb::Options options,
                  opened.IsNotSupported() ? "start the newer kvd that wrote it" : kCheckTheDisk);
 }
 
-Database::Database(std::string path, std::shared_ptr<FirstError> first_error,
+Database::Database(std::string path, std::shared_ptr<Errors> errors,
                    std::shared_ptr<const EventCounters> event_counters,
                    std::shared_ptr<rocksdb::SstFileManager> files, std::unique_ptr<rocksdb::DB> db)
     : path_(std::move(path)),
-      first_error_(std::move(first_error)),
+      errors_(std::move(errors)),
       event_counters_(std::move(event_counters)),
       files_(std::move(files)),
       db_(std::move(db)) {}
@@ -195,12 +204,16 @@ Database::~Database() {
 }
 
 Status Database::Check() const {
-  return first_error_->Check();
+  return errors_->fatal.Check();
+}
+
+Status Database::damage() const {
+  return errors_->damage.Check();
 }
 
 Status Database::Fatal(const rocksdb::Status& status, std::string_view doing) const {
   Status error = Convert(status, fmt::format("{} {}", doing, path_), kMustStop);
-  first_error_->Fail(error);
+  errors_->fatal.Fail(error);
   return error;
 }
 
@@ -208,7 +221,9 @@ Status Database::ReadError(const rocksdb::Status& status) const {
   // RocksDB 7.8 may lose data if it goes on after the disk failed to be read; damage it has noticed
   // stays where it is.
   if (!status.IsCorruption()) return Fatal(status, "read");
-  return Convert(status, "read " + path_, "");
+  Status error = Convert(status, "read " + path_, "");
+  errors_->damage.Fail(error);
+  return error;
 }
 
 Status Database::Write(const rocksdb::WriteOptions& options, rocksdb::WriteBatch& batch) {
@@ -354,10 +369,12 @@ Status Database::Merge(const std::string& from, const std::string& to) {
     return MakeStatus(StatusCode::kResourceExhausted, "no room to merge files");
   }
   if (merged.IsIncomplete()) return MakeStatus(StatusCode::kCancelled, "merging was stopped");
-  return Fatal(merged, "merge files of");
+  return merged.IsCorruption() ? ReadError(merged) : Fatal(merged, "merge files of");
 }
 
+// A merge that has met damage would meet it again and again.
 void Database::SetRoomToMerge(uint64_t bytes) {
+  if (errors_->has_merge_failed) bytes = 0;
   files_->SetMaxAllowedSpaceUsage(files_->GetTotalSize() + bytes + kBeyondAnyDisk);
 }
 

@@ -27,8 +27,8 @@ namespace kvd::storage {
 // The options that were found safe, whatever is stored.
 [[nodiscard]] rocksdb::Options SafeOptions(bool must_exist);
 
-// The first fatal error, told once.
-class FirstError;
+// The first fatal error, and the first damage.
+class Errors;
 
 // What background threads have done.
 class EventCounters;
@@ -55,6 +55,10 @@ class Database {
   // The error that made the database unusable; OK until then. Every command and query below checks
   // it first.
   [[nodiscard]] Status Check() const;
+
+  // The first damage that a read or a merge has met; OK until then. The rest can still be read and
+  // written.
+  [[nodiscard]] Status damage() const;
 
   // Any error is fatal.
   [[nodiscard]] Status Write(const rocksdb::WriteOptions& options, rocksdb::WriteBatch& batch);
@@ -124,7 +128,8 @@ class Database {
 
   // Merges the files that hold [from, to), level by level, so that nothing that is deleted or
   // overwritten is left of it. Takes as long as writing that much. RESOURCE_EXHAUSTED, CANCELLED:
-  // there is no room for that, or no time, and part of it may be done; any other error is fatal.
+  // there is no room for that, or no time, and part of it may be done. Any other error but damage
+  // is fatal.
   [[nodiscard]] Status Merge(const std::string& from, const std::string& to);
 
   // Merges take so many bytes of the disk at most, of all that is free now. One for which that is
@@ -146,7 +151,7 @@ class Database {
   [[nodiscard]] RocksFigures figures() const;
 
  private:
-  Database(std::string path, std::shared_ptr<FirstError> first_error,
+  Database(std::string path, std::shared_ptr<Errors> errors,
            std::shared_ptr<const EventCounters> event_counters,
            std::shared_ptr<rocksdb::SstFileManager> files, std::unique_ptr<rocksdb::DB> db);
 
@@ -161,7 +166,7 @@ class Database {
   [[nodiscard]] Status ReadError(const rocksdb::Status& status) const;
 
   const std::string path_;
-  const std::shared_ptr<FirstError> first_error_;
+  const std::shared_ptr<Errors> errors_;
   const std::shared_ptr<const EventCounters> event_counters_;
   const std::shared_ptr<rocksdb::SstFileManager> files_;
   const std::unique_ptr<rocksdb::DB> db_;

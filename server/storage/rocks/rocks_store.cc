@@ -31,6 +31,10 @@ constexpr uint32_t kTableFormat = 5;
 constexpr double kFilterBitsPerKey = 10;
 constexpr double kMemtableFilterShare = 0.02;
 
+// Few shards, because earlier releases wrote the index of a file as one block, which must fit one.
+constexpr int kCacheShardBits = 2;
+constexpr double kCacheShareOfIndexes = 0.75;  // Blocks of data do not evict them from so much.
+
 // Adds each kind of change to a batch.
 class BatchBuilder {
  public:
@@ -224,6 +228,7 @@ class RocksStore : public StoreOnDisk {
     return OkStatus();
   }
   [[nodiscard]] uint64_t disk_bytes() const override { return db_->disk_bytes(); }
+  [[nodiscard]] Status damage() const override { return db_->damage(); }
   [[nodiscard]] RocksFigures figures() const override { return db_->figures(); }
   void SetRoom(uint64_t free_bytes) override {
     db_->SetRoomToMerge(free_bytes - std::min(free_bytes, sizing_.flush_bytes()));
@@ -352,7 +357,12 @@ rocksdb::Options StoreOptions(const RocksStoreOptions& options) {
   rocksdb::BlockBasedTableOptions table;
   table.format_version = kTableFormat;
   table.checksum = rocksdb::kXXH3;
-  table.block_cache = rocksdb::NewLRUCache(options.block_cache_bytes);
+  table.block_cache = rocksdb::NewLRUCache(options.block_cache_bytes, kCacheShardBits,
+                                           /*strict_capacity_limit=*/false, kCacheShareOfIndexes);
+  // Indexes and filters grow with the data, so they are in the cache too, in small parts.
+  table.cache_index_and_filter_blocks = true;
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kFilterBitsPerKey));
   rocks.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return rocks;

@@ -40,6 +40,10 @@ class StoreOnDisk : public Store {
   // Thread-safe; waits for no disk.
   [[nodiscard]] virtual RocksFigures figures() const = 0;
 
+  // The first damaged block that a read or a merge has met; OK until then. After such a merge
+  // there is no further one.
+  [[nodiscard]] virtual Status damage() const = 0;
+
   // The disk has so much free: files are merged only if that leaves enough for new ones.
   virtual void SetRoom(uint64_t free_bytes) = 0;
 

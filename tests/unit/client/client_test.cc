@@ -290,6 +290,23 @@ TEST(ClientTest, WritesAreNumberedAndSayWhatIsDone) {
   }
 }
 
+TEST(ClientTest, TheFirstWriteHasTheIssuedBaseAndOutlivesALostAnswer) {
+  FakeKvd node({.base = 9});
+  node.SetFloor(7);
+  node.HangNext(1);
+  const auto put = OpenAt({node.address()}).Put("k", "v");
+  ASSERT_TRUE(put.ok()) << put.error().message;
+  EXPECT_THAT(node.ids(), ::testing::ElementsAre(::testing::Field(&FakeKvd::SeenId::base, 9U)));
+}
+
+TEST(ClientTest, AnIssuedBaseThatWasRefusedIsNotUsedAgain) {
+  FakeKvd node({.base = 5});
+  node.SetFloor(7);
+  const Client client = OpenAt({node.address()});
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(client.Put("k", "v").ok());
+  EXPECT_EQ(std::ranges::count(node.ids(), 5U, &FakeKvd::SeenId::base), 1);
+}
+
 TEST(ClientTest, BaseThatIsTooOldAtFirstIsFetched) {
   FakeKvd node;
   node.SetFloor(7);

@@ -186,6 +186,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     response->set_node_uuid(UuidOf(1));
     response->set_version("0.1.0");
     response->set_feature_level(options_.feature_level);
+    response->set_base(options_.base);
     return grpc::Status::OK;
   }
 
@@ -232,6 +233,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     response->set_cluster("demo");
     response->set_epoch(1);
     response->set_key_tags(options_.key_tags);
+    response->set_base(options_.base);
     response->set_replication(1);
     for (const std::string& name : options_.nodes) {
       auto* node = response->add_nodes();

@@ -36,6 +36,7 @@ class FakeKvd {
     uint32_t feature_level = kFeatureLevel;
     uint8_t cluster_id = 99;
     uint64_t clock_ahead_ms = 0;  // Of the other nodes' clocks, by which keys expire.
+    uint64_t base = 0;            // That Ping and GetRing issue.
   };
 
   // A request id as it arrived.

@@ -340,6 +340,16 @@ TEST(PipelineTest, WritesAreNumberedAndSayWhatIsDone) {
   }
 }
 
+// A write waits for it only so long, and a busy machine may be slower.
+TEST(PipelineTest, TheFirstWriteHasTheIssuedBaseAlsoIfTheFirstEndpointIsLost) {
+  const FakeKvd node({.base = 9});
+  const RawServer lost(RawServer::Behaviour::kNeverAnswers);
+  EXPECT_TRUE(Eventually([&] {
+    const auto put = PipelineAt({lost.address(), node.address()}).Put("k", "v").get();
+    return put.ok() && node.ids().back().base == 9;
+  }));
+}
+
 TEST(PipelineTest, BaseThatIsTooOldIsRaised) {
   FakeKvd node;
   node.SetFloor(40);

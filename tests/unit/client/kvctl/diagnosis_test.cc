@@ -171,5 +171,19 @@ TEST_F(DiagnosisTest, ClockThatIsASecondOffIsNamedAlsoIfItsNodeAnswers) {
   EXPECT_EQ(On("clocks").what, "n1 is 1.0 s behind n2");
 }
 
+TEST_F(DiagnosisTest, ClocksThatAgreeAreNotFineAfterASuspend) {
+  for (auto& node : found_.status.nodes) {
+    node.clock_ahead = std::chrono::milliseconds(0);
+    node.load->wall_clock_ahead = std::chrono::hours(8);
+  }
+  EXPECT_THAT(On("clocks").what, StartsWith("n1 is 28800.0 s behind its machine's clock"));
+}
+
+TEST_F(DiagnosisTest, WithACutLinkNoFailureIsPromisedToBeSurvived) {
+  found_.status.cut_links = {{"n1", "n2"}};
+  EXPECT_EQ(On("majority").meaning, "one more failure may stop keys");
+  EXPECT_THAT(RenderFindings(Diagnose(found_), false), HasSubstr("n1 and n2 cannot reach"));
+}
+
 }  // namespace
 }  // namespace kvd::kvctl

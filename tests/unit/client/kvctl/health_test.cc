@@ -210,6 +210,18 @@ TEST_F(HealthTest, WhatANodeThatIsDownTakesAlongIsNoProblemOfItsOwn) {
   EXPECT_EQ(Judged().meaning, before.meaning);
 }
 
+TEST_F(HealthTest, NodesThatAreUpMayStillBeUnwell) {
+  Build(3, {});
+  status_.cut_links = {{"n1", "n2"}};
+  status_.nodes[1].load.emplace().awaited_snapshots = 2;
+  status_.nodes[2].load.emplace().damaged = true;
+  const Health health = Judged();
+  EXPECT_EQ(health.state, Health::State::kDegraded);
+  EXPECT_THAT(health.problems, ElementsAre(Says("n2 has yet to get 2 snapshots"),
+                                           Says("n1 and n2 cannot reach each other"),
+                                           Says("the data of n3 is damaged")));
+}
+
 TEST_F(HealthTest, WithoutTheRingNothingIsForetold) {
   Build(3, {2});
   const Health health = JudgeHealth(status_);

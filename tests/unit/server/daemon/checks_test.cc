@@ -122,10 +122,10 @@ TEST(ChecksTest, WhoseDiskIsStalledIsNotReady) {
 
 TEST(ChecksTest, WhatIsUnderwayIsNotBehind) {
   NodeFacts facts = Whole();
-  facts.view.nodes[0].load->behind = node::kUnderway + 1;
-  facts.view.nodes[1].load->behind = node::kUnderway;
+  facts.view.nodes[0].load->lag.entries = node::kUnderway + 1;
+  facts.view.nodes[1].load->lag.entries = node::kUnderway;
   EXPECT_THAT(NotReady(facts), IsEmpty());
-  ++facts.view.nodes[1].load->behind;
+  ++facts.view.nodes[1].load->lag.entries;
   EXPECT_THAT(NotReady(facts), ElementsAre("caught_up"));
 }
 

@@ -41,7 +41,7 @@ NodeFacts SomeFacts() {
   facts.view.nodes[0].owned = 1;
   facts.view.nodes[2].card = facts.view.self;
   facts.view.nodes[2].owned = 85;
-  facts.view.nodes[2].load = node::Load{.keys = 1000, .behind = 3, .version = ""};
+  facts.view.nodes[2].load = node::Load{.keys = 1000, .lag = {.entries = 3}, .version = ""};
   facts.view.nodes[0].card.uuid = Uuid::FromBytes(std::string(16, '\2')).value();
   facts.view.nodes[0].card.name = "n1";
   facts.view.nodes[0].suspicions = 5;

@@ -143,6 +143,29 @@ TEST_F(NodeExpiryTest, WallClocksThatJumpUnderRunningNodesMoveNothing) {
   ExpectEndAt(world_.now() + 3s);
 }
 
+TEST_F(NodeExpiryTest, ANodeTellsHowFarItsWallClockHasJumped) {
+  world_.SetWallClock(kN2, 8h);
+  world_.Pass(1s);
+  const auto nodes = world_.at(kN1).ViewCluster(world_.now()).nodes;
+  EXPECT_EQ(nodes[0].load->wall_clock_ahead, 0s);
+  EXPECT_GT(nodes[1].load->wall_clock_ahead, 8h - 1s);
+}
+
+TEST_F(NodeExpiryTest, AKeyThatWasSeenGoneDoesNotComeBackAtANodeThatStartsAlone) {
+  Set(3s);
+  world_.Pass(500ms);
+  world_.Flush(kN3);
+  world_.Kill(kN3);
+  world_.Pass(3s);
+  ASSERT_EQ(Read(), "absent");
+  for (const NodeId node : {kN1, kN2}) world_.Kill(node);
+  world_.Restart(kN3);
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_THAT(world_.InTime(world_.Call(kN3, Get{.key = key_, .stale = true}, 3s)),
+                ::testing::Not(StartsWith("found")));
+  }
+}
+
 TEST_F(NodeExpiryTest, TtlsStillEndWhenTheLogIsAheadOfAllClocks) {
   Set(1s);
   for (const NodeId node : world_.nodes()) StartWithClock(node, -48h);

@@ -76,6 +76,7 @@ TEST(FirstIndexTest, ABlankReplicaCatchesUpByASnapshot) {
   World world(World::Options{.first_index = kHighStart});
   const std::string key = world.KeyOf(kN1);
   world.Kill(kN3);
+  world.Pass(std::chrono::seconds(3));
   for (int i = 0; i < 3; ++i) {
     (void)world.Await(world.Increment(kN1, key));
     world.Flush(kN1);

@@ -270,14 +270,14 @@ TEST_F(PeersTest, OfAPeerInShardsEachTellsItsPart) {
     Heartbeat heartbeat;
     heartbeat.shard = shard;
     heartbeat.load.keys = keys;
-    heartbeat.behind = keys;
+    heartbeat.lag.entries = keys;
     heartbeat.unfit = unfit;
     Hear(kN2, heartbeat, At(10));
   };
   hear({.index = 0, .count = 2}, 5, false);
   hear({.index = 1, .count = 2}, 7, true);
   EXPECT_EQ(View(kN2, 10).load->keys, 12U);
-  EXPECT_EQ(peers_.Behind(), 12U);
+  EXPECT_EQ(peers_.OwnLag().entries, 12U);
   EXPECT_FALSE(peers_.IsFit(kN2)) << "one shard is unfit";
   hear({.index = 1, .count = 2}, 8, false);
   EXPECT_EQ(View(kN2, 10).load->keys, 13U) << "the latest of each counts";

@@ -143,5 +143,30 @@ TEST(RelayOfManyTest, ANodeServesWhatOnlyOneNeighbourReaches) {
   }
 }
 
+TEST_F(RelayTest, EveryNodeNamesTheCutAndNoneIsReadyWhileItLasts) {
+  CutPair();
+  world_.Pass(1s);
+  for (const NodeId node : world_.nodes()) {
+    EXPECT_THAT(world_.at(node).ViewCluster(world_.now()).cut_links, ElementsAre(Pair("n1", "n2")));
+    EXPECT_NE(world_.WhyNotReady(node), "");
+  }
+  EXPECT_EQ(world_.WhyNotReady(kN3), "links: n1 and n2 cannot reach each other");
+  world_.Heal();
+  EXPECT_LE(world_.PassUntil([this] { return world_.WhyNotReady(kN3).empty(); }), Duration(1s));
+}
+
+TEST_F(RelayTest, ANodeThatStopsOrReturnsIsNoCut) {
+  const auto expect_no_cut = [this] {
+    for (int i = 0; i < 60; ++i) {
+      world_.Pass(50ms);
+      ASSERT_THAT(world_.at(kN1).ViewCluster(world_.now()).cut_links, ::testing::IsEmpty());
+    }
+  };
+  world_.Freeze(kN3);
+  expect_no_cut();
+  world_.Restart(kN3);
+  expect_no_cut();
+}
+
 }  // namespace
 }  // namespace kvd::node

@@ -399,11 +399,11 @@ TEST_F(ReplicasTest, LogIsKeptForSoManyFlushes) {
   Settle(0);
   for (int i = 0; i < 9; ++i) (void)replicas_->Change(kP4)->Propose("x", At(0));
   Settle(10);
-  EXPECT_EQ(replicas_->OnFlushed(kP4, 4), 0U);
-  EXPECT_EQ(replicas_->OnFlushed(kP4, 8), 0U);
-  EXPECT_EQ(replicas_->OnFlushed(kP4, 8), 4U);
-  EXPECT_EQ(replicas_->OnFlushed(kP4, 8), 8U);
-  EXPECT_EQ(replicas_->OnFlushed(kP4, 8), 0U) << "it is given up";
+  EXPECT_EQ(replicas_->OnFlushed(kP4, 4, /*is_disk_full=*/false), 0U);
+  EXPECT_EQ(replicas_->OnFlushed(kP4, 8, /*is_disk_full=*/false), 0U);
+  EXPECT_EQ(replicas_->OnFlushed(kP4, 8, /*is_disk_full=*/false), 4U);
+  EXPECT_EQ(replicas_->OnFlushed(kP4, 8, /*is_disk_full=*/false), 8U);
+  EXPECT_EQ(replicas_->OnFlushed(kP4, 8, /*is_disk_full=*/false), 0U) << "it is given up";
   EXPECT_EQ(replicas_->Find(kP4)->first(), 9U);
 }
 

@@ -87,6 +87,12 @@ TEST_F(RequestsTest, ExpiryIsInOrderOfDeadlineAndAtIt) {
   EXPECT_EQ(requests_.NextDeadline(), At(30));
 }
 
+TEST_F(RequestsTest, ManyThatExpireAtOnceAreNotCopiedAllAtOnce) {
+  for (uint64_t call = 0; call < 100; ++call) (void)AddIn(Stage::kLog, CallDue(call, 10));
+  EXPECT_LT(requests_.Expire(At(10)).size(), 10U);
+  EXPECT_EQ(requests_.NextDeadline(), At(10));
+}
+
 TEST_F(RequestsTest, WhatTheDiskIsAtIsCountedUntilItIsDone) {
   for (const Stage stage : {Stage::kLog, Stage::kConfirming, Stage::kReading}) {
     const Ticket ticket = AddIn(stage, CallDue(1, 10));

@@ -252,10 +252,11 @@ TEST_F(ScanTest, AStaleCountLeavesOutKeysThatAreOver) {
             ScanPage());
 }
 
-TEST_F(ScanTest, DamageFailsThePage) {
+TEST_F(ScanTest, APageThatMeetsDamageIsServedByAnotherReplica) {
+  const std::string whole = world_.InTime(world_.Call(kN1, ScanOf()));
   const PartitionId damaged = world_.PartitionOfKey("k33");
   world_.store(*world_.ServerOf(damaged)).DamageValue(damaged, 1, "k33");
-  EXPECT_THAT(world_.InTime(world_.Call(kN1, ScanOf())), StartsWith("DATA_DAMAGED"));
+  EXPECT_EQ(world_.InTime(world_.Call(kN1, ScanOf())), whole);
 }
 
 }  // namespace

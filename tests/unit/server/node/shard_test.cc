@@ -41,7 +41,7 @@ Frame HeartbeatOf(Shard shard) {
   Frame frame;
   Heartbeat& heartbeat = frame.heartbeat.emplace();
   heartbeat.shard = shard;
-  heartbeat.behind = 5;
+  heartbeat.lag.entries = 5;
   heartbeat.sent = 6;
   heartbeat.seen = 7;
   heartbeat.settled = 8;
@@ -113,7 +113,7 @@ TEST(ShardTest, AHeartbeatIsForTheFirstAndForItsOwn) {
   const auto parts = Split(HeartbeatOf(kSecondOfTwo), 2);
   ASSERT_THAT(parts, ElementsAre(Key(0), Key(1)));
   EXPECT_EQ(parts.at(1).heartbeat->settled, 8U);
-  EXPECT_EQ(parts.at(0).heartbeat->behind, 5U);
+  EXPECT_EQ(parts.at(0).heartbeat->lag.entries, 5U);
   EXPECT_EQ(parts.at(0).heartbeat->settled, 0U) << "the stamps are not of its groups";
   EXPECT_THAT(Split(HeartbeatOf({.index = 0, .count = 2}), 2), ElementsAre(Key(0)));
 }
@@ -122,7 +122,7 @@ TEST(ShardTest, AHeartbeatOfANodeThatIsDividedOtherwiseIsForAllAndMeasuresTheWay
   const auto parts = Split(HeartbeatOf({.index = 0, .count = 1}), 3);
   ASSERT_THAT(parts, SizeIs(3));
   for (const auto& [shard, part] : parts) {
-    EXPECT_EQ(part.heartbeat->behind, 5U);
+    EXPECT_EQ(part.heartbeat->lag.entries, 5U);
     EXPECT_EQ(part.heartbeat->sent, 6U);
     EXPECT_EQ(part.heartbeat->seen, 7U);
     EXPECT_EQ(part.heartbeat->settled, 0U) << "nothing is said of the groups of one shard";

@@ -29,6 +29,7 @@ class SnapshotTransferTest : public ::testing::Test {
   // n3 is away while keys [0, 20) are written and the logs give up what wrote them.
   void MissMuch() {
     world_.Kill(kN3);
+    world_.Pass(3s);
     Write(0, 20);
     for (const NodeId node : {kN1, kN2}) world_.Flush(node);
     Write(0, 1);
@@ -37,6 +38,23 @@ class SnapshotTransferTest : public ::testing::Test {
 
   [[nodiscard]] bool IsCaughtUp() const {
     return world_.DigestOf(kN3, partition()) == world_.DigestOf(kN2, partition());
+  }
+
+  // Transfers to n3 begin, and stand still until SetFilter({}).
+  void StallTransfers() {
+    world_.SetFilter([](World::Sent& sent) {
+      if (sent.from == kN3) sent.frame.chunk_acks.clear();
+      return true;
+    });
+  }
+
+  // Returns where the owner's log begins afterwards.
+  Index WriteAndFlush(size_t times) {
+    for (size_t i = 0; i < times; ++i) {
+      Write(0, 1);
+      world_.Flush(kN2);
+    }
+    return world_.at(kN2).replicas()->Find(partition())->first();
   }
 
   World world_{3};
@@ -88,10 +106,7 @@ TEST_F(SnapshotTransferTest, LostChunkIsSentAgainInTheEnd) {
 
 TEST_F(SnapshotTransferTest, SenderThatDiesIsReplaced) {
   MissMuch();
-  world_.SetFilter([](World::Sent& sent) {
-    if (sent.from == kN3) sent.frame.chunk_acks.clear();
-    return true;
-  });
+  StallTransfers();
   world_.Restart(kN3);
   world_.Pass(100ms);
   EXPECT_FALSE(IsCaughtUp());
@@ -104,14 +119,58 @@ TEST_F(SnapshotTransferTest, SenderThatDiesIsReplaced) {
 
 TEST_F(SnapshotTransferTest, WritesGoOnMeanwhile) {
   MissMuch();
-  world_.SetFilter([](World::Sent& sent) {
-    if (sent.from == kN3) sent.frame.chunk_acks.clear();
-    return true;
-  });
+  StallTransfers();
   world_.Restart(kN3);
   Write(20, 30);
   world_.SetFilter({});
   (void)world_.PassUntil([this] { return IsCaughtUp(); });
+}
+
+TEST_F(SnapshotTransferTest, ANodeIsNotReadyBeforeItsSnapshotsHaveCome) {
+  MissMuch();
+  StallTransfers();
+  world_.Restart(kN3);
+  world_.Pass(2s);
+  EXPECT_THAT(world_.WhyNotReady(kN3), ::testing::ContainsRegex("^caught_up: .* snapshot"));
+  EXPECT_GT(world_.at(kN1).ViewCluster(world_.now()).weakened.partitions, 0U);
+  world_.SetFilter({});
+  (void)world_.PassUntil([this] { return world_.WhyNotReady(kN3).empty(); });
+  EXPECT_TRUE(IsCaughtUp());
+}
+
+TEST_F(SnapshotTransferTest, NoneBeginsWhileTheFollowerIsAwaySoNoneHasToTimeOut) {
+  MissMuch();
+  world_.Pass(1s);
+  Write(0, 1);
+  world_.Restart(kN3);
+  EXPECT_LE(world_.PassUntil([this] { return IsCaughtUp(); }), Duration(1s));
+}
+
+TEST_F(SnapshotTransferTest, AChunkThatNoReplicaTakesIsRefusedAtOnce) {
+  MissMuch();
+  int left = 1;
+  world_.SetFilter([&left](World::Sent& sent) {
+    if (!sent.frame.chunks.empty() && left-- > 0) sent.frame.chunks.front().to = ReplicaId{99};
+    return true;
+  });
+  world_.Restart(kN3);
+  EXPECT_LE(world_.PassUntil([this] { return IsCaughtUp(); }), Duration(3s));
+}
+
+TEST_F(SnapshotTransferTest, TheLogIsKeptForItUpToABound) {
+  MissMuch();
+  StallTransfers();
+  world_.Restart(kN3);
+  world_.Pass(500ms);
+  const Index first = WriteAndFlush(0);
+  EXPECT_EQ(WriteAndFlush(5), first);
+  EXPECT_GT(WriteAndFlush(Replicas::Options{}.flushes_kept_at_most), first);
+}
+
+TEST_F(SnapshotTransferTest, TheLogIsNotKeptForANodeThatIsAway) {
+  MissMuch();
+  const Index first = WriteAndFlush(0);
+  EXPECT_GT(WriteAndFlush(2), first);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 
 #include "common/bytes.h"
 #include "common/check.h"
+#include "server/node/readiness.h"
 #include "server/node/recovery.h"
 #include "server/storage/merge.h"
 #include "tests/unit/server/topology/cards.h"
@@ -304,6 +305,13 @@ bool World::IsServedAsDesired() const {
   return true;
 }
 
+std::string World::WhyNotReady(NodeId node) {
+  for (const Check& check : CheckReadiness(at(node).ViewCluster(now_))) {
+    if (!check.wrong.empty()) return std::string(check.name) + ": " + check.wrong;
+  }
+  return "";
+}
+
 uint64_t World::DigestOf(NodeId node, PartitionId partition) const {
   return machines_.at(node).state->Digest(partition).value();
 }
@@ -422,6 +430,7 @@ void World::Collect(NodeId id, Machine& machine) {
   Append(machine.truncations, effects.truncations);
   Append(machine.lines, effects.log);
   machine.is_removed = machine.is_removed || effects.removed;
+  machine.wants_renewal = machine.wants_renewal || effects.renew;
   if (effects.condemned) machine.condemned = std::move(effects.condemned);
   if (effects.founding.store) machine.node->OnTopologyStored(now_);
   if (effects.incarnations) machine.written_incarnations = std::move(effects.incarnations);

@@ -201,6 +201,12 @@ class World {
   // Whether the node said that it is no member any more. It runs on here.
   [[nodiscard]] bool IsRemoved(NodeId node) const { return machines_.at(node).is_removed; }
 
+  // Whether the node has asked for an empty data directory. It runs on here.
+  [[nodiscard]] bool WantsRenewal(NodeId node) const { return machines_.at(node).wants_renewal; }
+
+  // Why it is not ready, as "links: n1 and n2 cannot reach each other"; empty: it is.
+  [[nodiscard]] std::string WhyNotReady(NodeId node);
+
   // As founded.
   [[nodiscard]] const topology::Topology& topology() const { return topology_; }
   [[nodiscard]] std::vector<LogLine> TakeLogOf(NodeId node) {
@@ -246,6 +252,7 @@ class World {
     std::vector<storage::Log::Prefix> truncations;
     std::vector<LogLine> lines;
     bool is_removed = false;
+    bool wants_renewal = false;
     Duration clock_ahead{};
   };
 

@@ -23,7 +23,8 @@ class ScanSnapshotsTest : public ::testing::Test {
     const Index index = ++source_.applied;
     storage::StoreBatch batch;
     batch.Add(storage::StoreBatch::Put{source_.partition, 1, key, {index, value, end}});
-    batch.Add(storage::StoreBatch::SetApplied{source_.partition, {.index = index, .time = 100}});
+    batch.Add(storage::StoreBatch::SetApplied{
+        source_.partition, {.index = index, .size_estimate = counted_, .time = 100}});
     ASSERT_TRUE(store_.Write(batch).ok());
   }
 
@@ -33,6 +34,7 @@ class ScanSnapshotsTest : public ::testing::Test {
     return snapshots_.Read(query_, std::span(&source_, 1), {}, now_).value();
   }
 
+  storage::SizeEstimate counted_;
   storage::MemoryStore store_;
   ScanSnapshots snapshots_{store_};
   ScanSource source_{PartitionId{0}};
@@ -104,10 +106,33 @@ TEST_F(ScanSnapshotsTest, OnlyFinishedSnapshotsMakeRoomForOthers) {
     Set("c", "new");
   }
   EXPECT_EQ(Read().obstacle, ScanRead::Obstacle::kTooManySnapshots);
-  (void)Read(9, "c");
+  for (const char* from : {"b", "c"}) (void)Read(9, from);
   EXPECT_EQ(Read().page.index, source_.applied);
   EXPECT_EQ(Read(3, "c").page.entries.at(0).value, "old");
   EXPECT_EQ(snapshots_.size(), ScanSnapshots::kMaxHeld);
+}
+
+TEST_F(ScanSnapshotsTest, AReaderThatFinishesDoesNotEndAnothersSnapshot) {
+  for (int reader = 0; reader < 2; ++reader) (void)Read();
+  Set("c", "new");
+  (void)Read(3, "b");
+  ASSERT_EQ(Read(3, "c").page.next, "");
+  snapshots_.Advance(now_ += ScanSnapshots::kMaxIdleFinished);
+  EXPECT_EQ(Read(3, "b").page.next, "c");
+}
+
+TEST_F(ScanSnapshotsTest, TheLastPageFailsIfThePartitionHasCountedMoreKeys) {
+  for (const uint64_t keys : {4, 5}) {
+    counted_.all = {.keys = keys};
+    Set("d", "over", 100);
+    const Index index = Read().page.index;
+    (void)Read(index, "b");
+    query_.limit = 9;
+    query_.range.start = "c";
+    EXPECT_EQ(snapshots_.Read(query_, std::span(&source_, 1), {}, now_).status().code(),
+              keys == 4 ? StatusCode::kOk : StatusCode::kDataLoss);
+    query_.limit = 1;
+  }
 }
 
 }  // namespace

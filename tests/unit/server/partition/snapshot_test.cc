@@ -115,6 +115,14 @@ TEST_F(SnapshotTest, AnInstalledSnapshotIsTheSendersState) {
   }
 }
 
+TEST_F(SnapshotTest, ASenderThatFindsFewerKeysThanItHasCountedFails) {
+  storage::StoreBatch gap;
+  gap.Add(storage::StoreBatch::Delete{kP5, 1, "counter"});
+  ASSERT_TRUE(sender_.store->Write(gap).ok());
+  const Status read = sender_.machines->ReadSnapshot(kP5).value().Next(1U << 20U).status();
+  EXPECT_EQ(read.code(), StatusCode::kDataLoss) << read;
+}
+
 TEST_F(SnapshotTest, ChunksAreBoundedAndHoldAtLeastOneRecord) {
   EXPECT_EQ(Chunks(1U << 20U).size(), 1U);
   const auto chunks = Chunks(0);

@@ -46,14 +46,16 @@ node::Frame SomeFrame() {
                                     .heard_ago = 120ms,
                                     .load = {.keys = 1,
                                              .disk_bytes = 2,
-                                             .behind = 3,
+                                             .lag = {.entries = 3, .snapshots = 4},
                                              .disk_stalled = true,
                                              .uptime = 4s,
                                              .version = "0.1",
                                              .disk_free_bytes = 6,
                                              .disk_capacity_bytes = 7,
-                                             .disk_full = true},
-                                    .behind = 5,
+                                             .disk_full = true,
+                                             .damaged = true,
+                                             .wall_clock_ahead = -8s},
+                                    .lag = {.entries = 5, .snapshots = 6},
                                     .seen_ago = 30ms,
                                     .draining = true,
                                     .unfit = true,
@@ -130,14 +132,16 @@ TEST(ConvertPeerTest, FrameComesBackAsItWas) {
   EXPECT_EQ(back->heartbeat->heard_ago, Duration(120ms));
   EXPECT_EQ(back->heartbeat->load.keys, 1U);
   EXPECT_EQ(back->heartbeat->load.disk_bytes, 2U);
-  EXPECT_EQ(back->heartbeat->load.behind, 3U);
+  EXPECT_EQ(back->heartbeat->load.lag, (raft::Lag{.entries = 3, .snapshots = 4}));
   EXPECT_EQ(back->heartbeat->load.uptime, Duration(4s));
   EXPECT_EQ(back->heartbeat->load.version, "0.1");
   EXPECT_EQ(back->heartbeat->load.disk_free_bytes, 6U);
   EXPECT_EQ(back->heartbeat->load.disk_capacity_bytes, 7U);
   EXPECT_TRUE(back->heartbeat->load.disk_full);
   EXPECT_TRUE(back->heartbeat->load.disk_stalled);
-  EXPECT_EQ(back->heartbeat->behind, 5U);
+  EXPECT_EQ(back->heartbeat->lag, (raft::Lag{.entries = 5, .snapshots = 6}));
+  EXPECT_TRUE(back->heartbeat->load.damaged);
+  EXPECT_EQ(back->heartbeat->load.wall_clock_ahead, -8s);
   EXPECT_EQ(back->heartbeat->seen_ago, Duration(30ms));
   EXPECT_TRUE(back->heartbeat->draining);
   EXPECT_TRUE(back->heartbeat->unfit);

@@ -80,7 +80,8 @@ class ApplierThreadTest : public ::testing::Test {
                 },
             .on_disk = [this](DiskUsage disk) { disks_.push_back(disk.used_bytes); },
             .measure_disk = [] { return DiskUsage{.used_bytes = 4711}; },
-            .on_fatal = [this](const Status& status) { fatal_.push_back(Message(status)); }});
+            .on_fatal = [this](const Status& status) { fatal_.push_back(Message(status)); },
+            .await_handled = [this] { awaited_after_.push_back(reads_); }});
   }
 
   // Ends the thread: everything below may be read.
@@ -110,7 +111,8 @@ class ApplierThreadTest : public ::testing::Test {
   storage::MemoryStore store_;
   partition::StateMachines machines_{store_};
   ApplierThread::Done done_;
-  std::atomic<int> reads_ = 0;  // Among them.
+  std::atomic<int> reads_ = 0;      // Among them.
+  std::vector<int> awaited_after_;  // So many reads.
   std::vector<Index> flushed_;
   std::vector<uint64_t> disks_;
   std::vector<std::string> fatal_;
@@ -130,6 +132,14 @@ TEST_F(ApplierThreadTest, EntriesAreAppliedInOrder) {
   ASSERT_THAT(outcomes, SizeIs(100));
   for (Index i = 1; i <= 100; ++i) EXPECT_EQ(outcomes[i - 1].index, i);
   EXPECT_EQ(store_.Get(kP5, 1, "k").value()->value, "100");
+}
+
+TEST_F(ApplierThreadTest, ItReadsNoFurtherAheadThanEnoughValues) {
+  Start();
+  Apply(PutAt(1, "k", std::string(kEnoughValueBytes / 4, 'v')));
+  for (int i = 0; i < 9; ++i) AwaitRead({.ticket = {}, .partition = kP5, .key = "k"});
+  End();
+  EXPECT_THAT(awaited_after_, ElementsAre(4, 8));
 }
 
 // Whoever looks at this clock finds it a millisecond further.

@@ -59,5 +59,19 @@ TEST(LogBatchTest, OfARemovedReplicaNothingIsTruncated) {
   EXPECT_THAT(StepsOf(std::move(jobs)), SizeIs(1));
 }
 
+TEST(LogBatchTest, GroupsBeyondEnoughBytesGoIntoTheNextAppend) {
+  std::vector<LogJob> jobs;
+  for (uint32_t p = 0; p < 5; ++p) {
+    std::vector<raft::Write> writes = OneEntry(PartitionId{p}, 1, 1);
+    writes[0].write.entries[0].payload = std::string(kEnoughAppendBytes / 2, 'x');
+    jobs.emplace_back(std::move(writes));
+  }
+  std::vector<size_t> groups;
+  for (const LogStep& step : StepsOf(std::move(jobs))) {
+    groups.push_back(std::get<LogAppend>(step).writes.size());
+  }
+  EXPECT_THAT(groups, ElementsAre(2, 2, 1));
+}
+
 }  // namespace
 }  // namespace kvd::runtime

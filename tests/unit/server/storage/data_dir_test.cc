@@ -224,5 +224,29 @@ TEST_F(DataDirTest, APathUnderAFileIsRefused) {
   EXPECT_THAT(Message(refused), HasSubstr("data_dir must be a folder"));
 }
 
+TEST_F(DataDirTest, WhatIsSetAsideLeavesItBlankAndStaysUntilItIsDeleted) {
+  Settle();
+  Touch("TOPOLOGY", "the record");
+  ASSERT_TRUE(DataDir::Open(path_).value()->BeginSetAside().ok());
+  for (int start = 0; start < 2; ++start) {
+    const auto dir = DataDir::Open(path_).value();
+    EXPECT_EQ(dir->identity(), std::nullopt);
+    EXPECT_EQ(dir->ReadSetAside().value(), "the record");
+  }
+  const auto dir = DataDir::Open(path_).value();
+  ASSERT_TRUE(dir->DeleteSetAside().ok());
+  EXPECT_EQ(dir->ReadSetAside().value(), std::nullopt);
+  EXPECT_THAT(NamesIn(path_), ::testing::ElementsAre("LOCK"));
+}
+
+TEST_F(DataDirTest, AStartThatDiedWhileItSetThingsAsideIsFinishedByTheNext) {
+  Settle();
+  ASSERT_TRUE(DataDir::Open(path_).value()->BeginSetAside().ok());
+  Touch("DAMAGED.tmp/TOPOLOGY", "the record");
+  const auto dir = DataDir::Open(path_).value();
+  EXPECT_EQ(dir->identity(), std::nullopt);
+  EXPECT_EQ(dir->ReadSetAside().value(), "the record");
+}
+
 }  // namespace
 }  // namespace kvd::storage

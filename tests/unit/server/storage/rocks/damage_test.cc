@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <string>
 #include <vector>
@@ -18,6 +19,18 @@
 
 namespace kvd::storage {
 namespace {
+
+void FlipBit(const std::string& path, size_t at) {
+  std::string bytes = ReadFile(path).value();
+  bytes[at] = static_cast<char>(bytes[at] ^ 1);
+  ASSERT_TRUE(ReplaceFile(path, bytes).ok());
+}
+
+std::string FirstTableIn(const std::string& folder) {
+  const std::vector<std::string> names = NamesIn(folder);
+  const auto is_table = [](const std::string& name) { return name.ends_with(".sst"); };
+  return folder + "/" + *std::ranges::find_if(names, is_table);
+}
 
 class DamagedBlockTest : public ::testing::Test {
  protected:
@@ -62,6 +75,15 @@ class DamagedBlockTest : public ::testing::Test {
     EXPECT_TRUE(!scanned.ok() || *scanned == keys_) << scanned->size() << " keys";
   }
 
+  void DamageAndRead(const std::string& folder, const std::string& name, size_t at) const {
+    SCOPED_TRACE(fmt::format("{} at {}", name, at));
+    std::filesystem::remove_all(dir_ / "damaged");
+    std::filesystem::copy(dir_ / folder, dir_ / "damaged");
+    FlipBit(dir_ / ("damaged/" + name), at);
+    const auto store = OpenRocksStore(dir_ / "damaged", {.on_fatal = {}});
+    if (store.ok()) ExpectErrorsOrRightData(**store);
+  }
+
   const TempDir dir_;
   std::vector<StoredKey> keys_;
 };
@@ -71,19 +93,42 @@ TEST_F(DamagedBlockTest, IsAnErrorAndNeverAGap) {
   for (const std::string& name : NamesIn(dir_ / "whole")) {
     if (!name.ends_with(".sst")) continue;
     ++tables;
-    const std::string whole = ReadFile(dir_ / ("whole/" + name)).value();
-    for (size_t at = 200; at < whole.size(); at += kValueBytes) {
-      SCOPED_TRACE(fmt::format("{} at {}", name, at));
-      std::filesystem::remove_all(dir_ / "damaged");
-      std::filesystem::copy(dir_ / "whole", dir_ / "damaged");
-      std::string damaged = whole;
-      damaged[at] = static_cast<char>(damaged[at] ^ 1);
-      ASSERT_TRUE(ReplaceFile(dir_ / ("damaged/" + name), damaged).ok());
-      const auto store = OpenRocksStore(dir_ / "damaged", {.on_fatal = {}});
-      if (store.ok()) ExpectErrorsOrRightData(**store);
-    }
+    const size_t size = std::filesystem::file_size(dir_ / ("whole/" + name));
+    for (size_t at = 200; at < size; at += kValueBytes) DamageAndRead("whole", name, at);
   }
   EXPECT_GT(tables, 2U);
+}
+
+// The values compress, so that the file is mostly filters, indexes and properties.
+TEST_F(DamagedBlockTest, OfAnIndexOrAFilterIsNoGapEither) {
+  {
+    const auto store = OpenRocksStore(dir_ / "own", {.on_fatal = {}}).value();
+    StoreBatch batch;
+    for (const auto& [key, value] : keys_) batch.Add(StoreBatch::Put{kPartition, 1, key, value});
+    ASSERT_TRUE(store->Write(batch).ok());
+    ASSERT_TRUE(store->Flush().ok());
+  }
+  const std::filesystem::path table = FirstTableIn(dir_ / "own");
+  const size_t size = std::filesystem::file_size(table);
+  for (size_t back = 1; back < std::min<size_t>(size, 2500); back += 43) {
+    DamageAndRead("own", table.filename(), size - back);
+  }
+}
+
+TEST_F(DamagedBlockTest, ThatAMergeMeetsIsToldAndTheDatabaseGoesOn) {
+  FlipBit(FirstTableIn(dir_ / "whole"), kValueBytes + 200);
+  const auto db = Database::Open(SafeOptions(/*must_exist=*/true), dir_ / "whole", {}, {}).value();
+  const auto write_around_all_keys = [&db] {
+    rocksdb::WriteBatch batch;
+    for (const char* key : {"a", "z"}) EXPECT_TRUE(batch.Put(DataKey(kPartition, 1, key), "").ok());
+    EXPECT_TRUE(db->Write({}, batch).ok());
+    EXPECT_TRUE(db->Flush().ok());
+  };
+  write_around_all_keys();
+  EXPECT_TRUE(db->damage().ok());
+  EXPECT_FALSE(db->Merge(AppliedKey(kPartition), EndOfPartition(kPartition)).ok());
+  EXPECT_EQ(db->damage().code(), StatusCode::kDataLoss);
+  write_around_all_keys();
 }
 
 }  // namespace
