@@ -94,6 +94,54 @@ groups:
           next: >-
             kvctl nodes, and kvctl ring for what moves. Its disk or its network is slower than what is
             written; compare KvdFsyncSlow, and the dashboard's disk.
+      - alert: KvdSnapshotsAwaited
+        expr: kvd_raft_awaited_snapshots > 0 unless delta(kvd_raft_awaited_snapshots[15m]) < 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} replicas of {{ $labels.instance }} wait for a snapshot, and get none"
+          description: >-
+            They do not count until they have one: the loss of another node may stop writes.
+          next: >-
+            kvctl status, and the logs of the owners. Is its disk full, or is more written than its network
+            can carry?
+      - alert: KvdLinkCut
+        expr: max by (cluster) (kvd_topology_cut_links) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} pairs of nodes are up and cannot reach each other"
+          description: >-
+            A third node passes requests on. Replicas behind the cut fall behind, and the loss of that third
+            node may stop keys.
+          next: >-
+            kvctl status names the nodes. Look at routes and firewalls between their peer addresses, and stop
+            no node meanwhile.
+      # A node may mend itself between two scrapes.
+      - alert: KvdDataDamaged
+        expr: >-
+          kvd_storage_damaged > 0
+          or (kvd_storage_renewed > 0 and time() - process_start_time_seconds < 3600)
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has found damage in its data"
+          description: >-
+            Its disk returned other bytes than were written. With three replicas of each key the others serve
+            everything, and the node copies its data anew. With fewer, some keys may be unreadable.
+          next: >-
+            kvctl status says whether it is mended. Look at its disk (dmesg, smartctl) in any case, and at
+            "Replace a disk, or damaged data" in deploy/operations.md.
+      - alert: KvdClockAdrift
+        expr: abs(kvd_node_wall_clock_ahead_seconds) > 5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "the time of {{ $labels.instance }} is {{ $value | humanizeDuration }} off its machine's clock"
+          description: >-
+            The machine was suspended, or its clock was set. If most nodes are off, keys with an absolute end
+            expire at the wrong time.
+          next: >-
+            kvctl doctor compares the clocks. If the machine's clock is right, restart the node.
       - alert: KvdJobStuck
         expr: >-
           max by (cluster, kind) (kvd_topology_jobs) > 0

@@ -158,6 +158,61 @@ tests:
           - labels: 'ALERTS{alertname="KvdCertificateExpires", alertstate="firing", severity="warning", cluster="c", instance="n1"}'
             value: 1
 
+  - name: snapshots that do not come; a node that gets one after the other is fine
+    interval: 1m
+    input_series:
+      - { series: 'kvd_raft_awaited_snapshots{cluster="c", instance="n1"}', values: "9x30" }
+      - { series: 'kvd_raft_awaited_snapshots{cluster="c", instance="n2"}', values: "200-1x30" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 14m, exp_samples: [] }
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 20m
+        exp_samples:
+          - labels: 'ALERTS{alertname="KvdSnapshotsAwaited", alertstate="firing", severity="warning", cluster="c", instance="n1"}'
+            value: 1
+
+  - name: a cut link, of which only some nodes know
+    interval: 1m
+    input_series:
+      - { series: 'kvd_topology_cut_links{cluster="c", instance="n1"}', values: "0 0 1x5" }
+      - { series: 'kvd_topology_cut_links{cluster="c", instance="n2"}', values: "0x7" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 2m, exp_samples: [] }
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 4m
+        exp_samples:
+          - labels: 'ALERTS{alertname="KvdLinkCut", alertstate="firing", severity="warning", cluster="c"}'
+            value: 1
+
+  - name: damage, and the hour after a node has mended it
+    interval: 1m
+    input_series:
+      - { series: 'kvd_storage_damaged{cluster="c", instance="n1"}', values: "0 0 1 1 0x70" }
+      - { series: 'kvd_storage_renewed{cluster="c", instance="n1"}', values: "0x3 1x70" }
+      - { series: 'process_start_time_seconds{cluster="c", instance="n1"}', values: "0x3 240x70" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 1m, exp_samples: [] }
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 30m
+        exp_samples:
+          - labels: 'ALERTS{alertname="KvdDataDamaged", alertstate="firing", severity="warning", cluster="c", instance="n1"}'
+            value: 1
+      - { expr: 'count(ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: [{ labels: "{}", value: 1 }] }
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 70m, exp_samples: [] }
+
+  - name: a node that slept; a clock that was set a little is followed
+    interval: 1m
+    input_series:
+      - { series: 'kvd_node_wall_clock_ahead_seconds{cluster="c", instance="n1"}', values: "28800x20" }
+      - { series: 'kvd_node_wall_clock_ahead_seconds{cluster="c", instance="n2"}', values: "-2x20" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 9m, exp_samples: [] }
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 11m
+        exp_samples:
+          - labels: 'ALERTS{alertname="KvdClockAdrift", alertstate="firing", severity="warning", cluster="c", instance="n1"}'
+            value: 1
+
   - name: slow requests; scans and what operators ask may take their time
     interval: 1m
     input_series:
