@@ -3,10 +3,10 @@
 Of every release kept beside this file: its data, backups and exports open, whole, and a program
 written against its C++ library runs.
 
-With the programs of a release: a cluster of it is upgraded node by node under writes, and one node
-goes back meanwhile; new features wait for the last node; a backup of the upgraded cluster restores
-into both releases; its kvctl works on a cluster with key tags; everything that people and programs
-see of it is still there.
+With the programs of a release: an aged cluster of it is upgraded node by node under writes, and one
+node goes back meanwhile; new features wait for the last node; a backup of the upgraded cluster
+restores into both releases; its kvctl works on a cluster with key tags; everything that people and
+programs see of it is still there.
 
 Ends with 0, or says what was not so.
 """
@@ -26,7 +26,7 @@ import surface
 from cluster import Cluster, await_that
 from key_tags import check_key_tags
 from programs import programs_of
-from release import CLUSTERS, PARTITIONS, all_releases, ask, compare, expected_of, unpack
+from release import CLUSTERS, PARTITIONS, all_releases, ask, compare, expected_of, run, unpack
 from writer import Writer
 
 UPGRADED = ("n1", "n2", "n3")
@@ -72,7 +72,16 @@ def check_both_clients(clients: tuple[Path, ...], endpoint: str) -> None:
                 sys.exit(f"{kvctl} {command}: {ran.stderr}")
 
 
-def upgrade(cluster: Cluster, old: Path, new: Path, backup: Path) -> int:
+def age(kvctl: Path, cluster: Cluster) -> None:
+    """A dozen flushes truncate the logs, and make the nodes merge their files."""
+    keys = [f"old-{number}" for number in range(110)]
+    for key in keys:
+        run(kvctl, cluster.endpoints(), "put", key, "x" * 120_000).check_returncode()
+    for key in keys:
+        run(kvctl, cluster.endpoints(), "del", key).check_returncode()
+
+
+def upgrade(cluster: Cluster, old: Path, new: Path, backup: Path, writer: Writer) -> int:
     """Node by node, with a change of mind and a lost disk on the way.
 
     Answers how often the clients have added 1 to the key `both`.
@@ -107,9 +116,13 @@ def upgrade(cluster: Cluster, old: Path, new: Path, backup: Path) -> int:
             cluster.start(node, new / "kvd")
             await_that(f"{node} is upgraded again", is_whole)
         if node == "n2":
+            # Below feature level 5, the first write of a client does not outlive a crash of its
+            # owner if the partition has forgotten clients.
+            writer.may_be_unknown = not gains_backups
             cluster.wipe("n3")
             cluster.start("n3", old / "kvd")
             await_that("n3, not upgraded yet, has a new disk", is_whole)
+            writer.may_be_unknown = False
         check_both_clients(clients, cluster.endpoints(node))
         found = features.read_kept(new / "kvctl", cluster.endpoints(node), "version", "partition")
         if found != kept:
@@ -126,14 +139,18 @@ def upgrade(cluster: Cluster, old: Path, new: Path, backup: Path) -> int:
 def check_upgrade(old: Path, new: Path, folder: Path) -> None:
     """No write fails, and none is lost."""
     clients = (old / "kvctl", new / "kvctl")
-    cluster = Cluster(folder, UPGRADED, "upgraded", PARTITIONS)
+    # Partitions treat request ids of before their first index as forgotten. It came with backups.
+    first_index = 1_000_000 if features.has_command(old / "kvctl", "backup") else 0
+    cluster = Cluster(folder, UPGRADED, "upgraded", PARTITIONS, first_index,
+                      "storage: { write_buffer: 1MiB }")
     try:
         for node in UPGRADED:
             cluster.start(node, old / "kvd")
         await_that("the release before serves", cluster.is_ready)
+        age(old / "kvctl", cluster)
         writer = Writer(clients, cluster.endpoints())
         try:
-            both = upgrade(cluster, old, new, folder / "backup")
+            both = upgrade(cluster, old, new, folder / "backup", writer)
         finally:
             writer.end()
         if writer.failed:

@@ -50,13 +50,16 @@ def await_that(what: str, holds: Callable[[], Any]) -> None:
 class Cluster:
     """Its processes end with the check: with end(), or when one is told to before."""
 
-    def __init__(self, folder: Path, nodes: tuple[str, ...], name: str, partitions: int) -> None:
+    def __init__(self, folder: Path, nodes: tuple[str, ...], name: str, partitions: int,
+                 first_index: int = 0, settings: str = "") -> None:
         self.nodes = nodes
         self._folder = folder
         self._file = folder / "cluster.yaml"
         self._ports = {node: (Port(), Port(), Port()) for node in nodes}
         self._running: dict[str, subprocess.Popen] = {}
-        lines = ["version: 1", f"cluster: {{ name: {name}, partitions: {partitions} }}", "nodes:"]
+        more = f", first_index: {first_index}" if first_index else ""
+        lines = ["version: 1", f"cluster: {{ name: {name}, partitions: {partitions}{more} }}",
+                 settings, "nodes:"]
         for node, (client, peer, http) in self._ports.items():
             lines.append(f'  - {{ name: {node}, address: "{client.address}", peer_address: '
                          f'"{peer.address}", http_listen: "{http.address}" }}')
