@@ -152,6 +152,8 @@ TEST_F(NodeExpiryTest, ANodeTellsHowFarItsWallClockHasJumped) {
 }
 
 TEST_F(NodeExpiryTest, AKeyThatWasSeenGoneDoesNotComeBackAtANodeThatStartsAlone) {
+  const std::string lasting = world_.KeyIn(home(), 1);
+  (void)world_.Put(kN1, lasting, "v");
   Set(3s);
   world_.Pass(500ms);
   world_.Flush(kN3);
@@ -160,10 +162,13 @@ TEST_F(NodeExpiryTest, AKeyThatWasSeenGoneDoesNotComeBackAtANodeThatStartsAlone)
   ASSERT_EQ(Read(), "absent");
   for (const NodeId node : {kN1, kN2}) world_.Kill(node);
   world_.Restart(kN3);
-  for (int i = 0; i < 3; ++i) {
-    EXPECT_THAT(world_.InTime(world_.Call(kN3, Get{.key = key_, .stale = true}, 3s)),
-                ::testing::Not(StartsWith("found")));
-  }
+  for (const NodeId node : {kN1, kN2}) world_.at(kN3).OnRefused(node, world_.now());
+  world_.Pass(3s);
+  const auto read_stale = [this](const std::string& key) {
+    return world_.InTime(world_.Call(kN3, Get{.key = key, .stale = true}));
+  };
+  EXPECT_THAT(read_stale(lasting), StartsWith("found"));
+  EXPECT_THAT(read_stale(key_), StartsWith("NO_MAJORITY"));
 }
 
 TEST_F(NodeExpiryTest, TtlsStillEndWhenTheLogIsAheadOfAllClocks) {

@@ -149,8 +149,10 @@ TEST_F(SnapshotTransferTest, NoneBeginsWhileTheFollowerIsAwaySoNoneHasToTimeOut)
 TEST_F(SnapshotTransferTest, AChunkThatNoReplicaTakesIsRefusedAtOnce) {
   MissMuch();
   int left = 1;
-  world_.SetFilter([&left](World::Sent& sent) {
-    if (!sent.frame.chunks.empty() && left-- > 0) sent.frame.chunks.front().to = ReplicaId{99};
+  world_.SetFilter([this, &left](World::Sent& sent) {
+    for (SnapshotChunk& chunk : sent.frame.chunks) {
+      if (chunk.group == GroupOf(partition()) && left-- > 0) chunk.to = ReplicaId{99};
+    }
     return true;
   });
   world_.Restart(kN3);
