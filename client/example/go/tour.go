@@ -81,7 +81,9 @@ func isLost(err error, info *errdetails.ErrorInfo) bool {
 // A client calls any of its endpoints, and another one if that fails. For one goroutine.
 type client struct {
 	kvd.KVClient
-	number, writes uint64
+	cluster              kvd.ClusterClient
+	number, writes, base uint64
+	baseUntil            time.Time
 }
 
 func dial(endpoints string) (*client, error) {
@@ -99,13 +101,25 @@ func dial(endpoints string) (*client, error) {
 	if _, err := rand.Read(number[:]); err != nil {
 		return nil, err
 	}
-	return &client{KVClient: kvd.NewKVClient(conn), number: binary.BigEndian.Uint64(number[:])}, nil
+	return &client{KVClient: kvd.NewKVClient(conn), cluster: kvd.NewClusterClient(conn),
+		number: binary.BigEndian.Uint64(number[:])}, nil
 }
 
 // once names a write, so that it is applied at most once however often it is sent.
-func (c *client) once() *kvd.RequestId {
+func (c *client) once(ctx context.Context) (*kvd.RequestId, error) {
+	if time.Now().After(c.baseUntil) {
+		err := retry(ctx, nil, func(ctx context.Context) error {
+			answer, err := c.cluster.Ping(ctx, &kvd.PingRequest{})
+			c.base = answer.GetBase()
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		c.baseUntil = time.Now().Add(10 * time.Second)
+	}
 	c.writes++ // All before it are answered, or given up.
-	return &kvd.RequestId{Client: c.number, Sequence: c.writes, DoneBelow: c.writes}
+	return &kvd.RequestId{Client: c.number, Sequence: c.writes, DoneBelow: c.writes, Base: c.base}, nil
 }
 
 // retry repeats a call until a node has answered it, or ctx is done. Writes need the id they carry;
@@ -139,9 +153,13 @@ func retry(ctx context.Context, id *kvd.RequestId, call func(context.Context) er
 }
 
 func (c *client) put(ctx context.Context, request *kvd.PutRequest) (*kvd.PutResponse, error) {
-	request.RequestId = c.once()
+	id, err := c.once(ctx)
+	if err != nil {
+		return nil, err
+	}
+	request.RequestId = id
 	var answer *kvd.PutResponse
-	err := retry(ctx, request.RequestId, func(ctx context.Context) (err error) {
+	err = retry(ctx, request.RequestId, func(ctx context.Context) (err error) {
 		answer, err = c.Put(ctx, request)
 		return err
 	})
@@ -158,9 +176,13 @@ func (c *client) get(ctx context.Context, key []byte) (*kvd.GetResponse, error) 
 }
 
 func (c *client) increment(ctx context.Context, key []byte) (int64, error) {
-	request := &kvd.IncrementRequest{Key: key, RequestId: c.once()}
+	id, err := c.once(ctx)
+	if err != nil {
+		return 0, err
+	}
+	request := &kvd.IncrementRequest{Key: key, RequestId: id}
 	var answer *kvd.IncrementResponse
-	err := retry(ctx, request.RequestId, func(ctx context.Context) (err error) {
+	err = retry(ctx, request.RequestId, func(ctx context.Context) (err error) {
 		answer, err = c.Increment(ctx, request)
 		return err
 	})

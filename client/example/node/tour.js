@@ -14,7 +14,8 @@ const grpc = require('@grpc/grpc-js');
 const protoLoader = require('@grpc/proto-loader');
 
 const definitions = protoLoader.loadSync(
-    ['kvd/v1/kv.proto', 'google/rpc/status.proto', 'google/rpc/error_details.proto'], {
+    ['kvd/v1/kv.proto', 'kvd/v1/cluster.proto', 'google/rpc/status.proto',
+     'google/rpc/error_details.proto'], {
       includeDirs: [path.join(__dirname, '../../../proto')],
       longs: String,
       defaults: true,
@@ -55,24 +56,33 @@ function refusalOf(error) {
 class Client {
   constructor(endpoints) {
     this.kv = new kvd.v1.KV(`ipv4:${endpoints}`, grpc.credentials.createInsecure(), OPTIONS);
+    this.cluster = new kvd.v1.Cluster(
+        '', grpc.credentials.createInsecure(), {channelOverride: this.kv.getChannel()});
+    this.baseUntil = 0;
     this.number = randomBytes(8).readBigUInt64BE().toString();
     this.writes = 0;
   }
 
   // Names a write, so that it is applied at most once however often it is sent.
-  once(write) {
+  async once(write) {
+    if (performance.now() >= this.baseUntil) {
+      this.base = (await this.call('ping', {})).base;
+      this.baseUntil = performance.now() + 10_000;
+    }
     const sequence = ++this.writes;  // All before it are answered, or given up.
-    return {...write, requestId: {client: this.number, sequence, doneBelow: sequence, base: 0}};
+    const requestId = {client: this.number, sequence, doneBelow: sequence, base: this.base};
+    return {...write, requestId};
   }
 
   // Repeats the call for `timeout` milliseconds, until a node has answered it. Writes need once().
   async call(method, request, timeout = 10_000) {
     const deadline = Date.now() + timeout;
+    const service = method === 'ping' ? this.cluster : this.kv;
     let lost = false;  // Whether an earlier sending may have been applied.
     for (;;) {
       try {
         return await new Promise((resolve, reject) => {
-          this.kv[method](request, {deadline: Date.now() + 2000},
+          service[method](request, {deadline: Date.now() + 2000},
                           (error, answer) => error ? reject(error) : resolve(answer));
         });
       } catch (error) {
@@ -108,7 +118,7 @@ class Client {
 async function tour(client) {
   const key = Buffer.from('tour/greeting');
   const value = Buffer.from('hello\0world\xff', 'latin1');
-  const put = await client.call('put', client.once({key, value}));
+  const put = await client.call('put', await client.once({key, value}));
   console.log(`put       version ${put.version}`);
 
   const got = await client.call('get', {key});
@@ -117,15 +127,16 @@ async function tour(client) {
 
   // Version 0: only if the key is absent. A condition that does not hold is an answer, too.
   const again = await client.call(
-      'put', client.once({key, value: Buffer.from('again'), ifVersion: 0}));
+      'put', await client.once({key, value: Buffer.from('again'), ifVersion: 0}));
   assert(!again.written);
   console.log(`put       not written, the key is at version ${again.actualVersion}`);
 
-  const count = await client.call('increment', client.once({key: Buffer.from('tour/count')}));
+  const count = await client.call(
+      'increment', await client.once({key: Buffer.from('tour/count')}));
   console.log(`count     ${count.value}`);
 
   try {
-    await client.call('increment', client.once({key}));
+    await client.call('increment', await client.once({key}));
   } catch (error) {
     const info = refusalOf(error);
     if (!info) throw error;

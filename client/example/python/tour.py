@@ -3,7 +3,7 @@ breaks, a refusal, and a pipeline.
 
     ../run python 127.0.0.1:7400,127.0.0.1:7410
 
-generates the three modules imported below from the proto files, and runs this.
+generates the modules imported below from the proto files, and runs this.
 """
 
 import secrets
@@ -13,7 +13,7 @@ from typing import Any, Callable
 
 import grpc
 from google.rpc import error_details_pb2, status_pb2
-from kvd.v1 import kv_pb2 as kv, kv_pb2_grpc
+from kvd.v1 import cluster_pb2, cluster_pb2_grpc, kv_pb2 as kv, kv_pb2_grpc
 
 # Refusals that pass. Nothing was applied, so that anything may be sent again.
 PASSING = {"NO_MAJORITY", "NODE_DRAINING", "NODE_JOINING", "NOT_OWNER", "OVERLOADED"}
@@ -53,10 +53,16 @@ class Client:
         self.kv = kv_pb2_grpc.KVStub(self.channel)
         self.number = secrets.randbits(64)
         self.writes = 0
+        self.ping = cluster_pb2_grpc.ClusterStub(self.channel).Ping
+        self.base, self.base_until = 0, 0.0
 
     def once(self, write: Any) -> Any:
         """Names a write, so that it is applied at most once however often it is sent."""
+        if time.monotonic() >= self.base_until:
+            self.base = self.call(self.ping, cluster_pb2.PingRequest()).base
+            self.base_until = time.monotonic() + 10
         self.writes += 1
+        write.request_id.base = self.base
         write.request_id.client = self.number
         write.request_id.sequence = self.writes
         write.request_id.done_below = self.writes  # All before it are answered, or given up.
