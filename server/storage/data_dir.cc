@@ -125,7 +125,7 @@ Status FinishSetAside(const std::string& path) {
   const std::string aside = In(path, kBeingSetAside);
   if (access(aside.c_str(), F_OK) != 0) return OkStatus();
   KVD_ASSIGN_OR_RETURN(std::vector<std::string> names, ListFolder(path));
-  std::ranges::stable_partition(names, [](const std::string& name) { return name != kIdentity; });
+  std::ranges::sort(names, {}, [](const std::string& name) { return name == kIdentity; });
   for (const std::string& name : names) {
     const bool stays = std::ranges::find(kLeftBehind, name) != kLeftBehind.end();
     if (stays || machine::IsIgnoredEntry(name)) continue;

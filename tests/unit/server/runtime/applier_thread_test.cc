@@ -78,7 +78,7 @@ class ApplierThreadTest : public ::testing::Test {
                 [this](auto truncations) {
                   for (const auto& one : truncations) flushed_.push_back(one.through);
                 },
-            .on_disk = [this](DiskUsage disk) { disks_.push_back(disk.used_bytes); },
+            .on_disk = [this](const DiskUsage& disk) { disks_.push_back(disk.used_bytes); },
             .measure_disk = [] { return DiskUsage{.used_bytes = 4711}; },
             .on_fatal = [this](const Status& status) { fatal_.push_back(Message(status)); },
             .await_handled = [this] { awaited_after_.push_back(reads_); }});
@@ -161,7 +161,7 @@ TEST(ApplierThreadTimeTest, EveryBatchThatIsAppliedIsTimed) {
       machines, log, clock, ApplierThread::FlushEvery{.interval = 1h},
       ApplierThread::Callbacks{.on_done = [](const auto&) {},
                                .on_flushed = [](const auto&) {},
-                               .on_disk = [](DiskUsage) {},
+                               .on_disk = [](const DiskUsage&) {},
                                .measure_disk = [] { return DiskUsage(); },
                                .on_fatal = [](const Status& status) { FAIL() << status; },
                                .on_applied = [&](Duration one) { took.push_back(one); }});
@@ -307,7 +307,7 @@ TEST(ApplierThreadFlushTest, WorkGoesOnWhileTheDataIsFlushed) {
   ApplierThread thread(machines, log, clock, ApplierThread::FlushEvery{.interval = 0s},
                        {.on_done = [&](const ApplierThread::Done&) { applied.set_value(); },
                         .on_flushed = [](const auto&) {},
-                        .on_disk = [](DiskUsage) {},
+                        .on_disk = [](const DiskUsage&) {},
                         .measure_disk = [] { return DiskUsage{}; },
                         .on_fatal = [](const Status&) {}});
   store.AwaitFlush();
@@ -334,7 +334,7 @@ TEST(ApplierThreadFlushTest, ADropIsToldWhenItIsDurable) {
                                 is_drop ? dropped.store(true) : applied.set_value();
                               },
                           .on_flushed = [](const auto&) {},
-                          .on_disk = [](DiskUsage) {},
+                          .on_disk = [](const DiskUsage&) {},
                           .measure_disk = [] { return DiskUsage{}; },
                           .on_fatal = [](const Status&) {}});
     store.AwaitFlush();
@@ -363,7 +363,7 @@ TEST(ApplierThreadFlushTest, SoManyBytesAreFlushedAtOnce) {
                               // Another one follows when the thread ends.
                               if (std::exchange(is_first, false)) flushed.set_value(truncations);
                             },
-                        .on_disk = [](DiskUsage) {},
+                        .on_disk = [](const DiskUsage&) {},
                         .measure_disk = [] { return DiskUsage{}; },
                         .on_fatal = [](const Status&) {}});
   thread.Do(Of(&Jobs::applies, {PutAt(1, "k", std::string(100, 'v'))}));
@@ -456,7 +456,7 @@ class SnapshotThreadTest : public ApplierThreadTest {
                if (is_write) written.set_value();
              },
          .on_flushed = [](const auto&) {},
-         .on_disk = [](DiskUsage) {},
+         .on_disk = [](const DiskUsage&) {},
          .measure_disk = [] { return DiskUsage{}; },
          .on_fatal = [this](const Status& status) { fatal_.push_back(Message(status)); }});
     receiver.Do(Of(&Jobs::chunk_writes, {{kStream, kP5, NodeId{2}, bytes}}));
