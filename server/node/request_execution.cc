@@ -102,6 +102,8 @@ void RequestRouter::ExecuteWrite(Ticket ticket, Instant now) {
   if (auto refusal = expiry_.Refuse(partition, command.mutation))
     return refuse(*std::move(refusal));
   command.now = expiry_.Now(partition);
+  // This node's own id may have got its base from a wrong clock, before the node was the owner.
+  if (request.own_id && !request.maybe_applied) command.id->base = AppliedOf(partition);
   if (command.id && IsIssuedBase(command.id->base)) {
     if (waiters_[partition].timeline.empty()) return Wait(ticket, now);
     if (auto refusal = RefuseBase(request)) return refuse(*std::move(refusal));
