@@ -66,7 +66,6 @@ StatusOr<std::unique_ptr<Renewal>> Renewal::Open(const storage::DataDir& dir, Lo
 }
 
 void Renewal::Try(bool has_room) {
-  const absl::MutexLock lock(&mu_);
   const Status why_not = SetAsideAndRestart(has_room);
   if (std::exchange(has_told_, true)) return;
   logger_.Write({LogLevel::kError,

@@ -2,7 +2,7 @@
 // starts itself anew. It then joins its cluster as a node whose disk was replaced. What was set
 // aside is deleted when the cluster has made all replicas anew, and not before.
 //
-// Threading: Open() first, Tend() on one thread, Try() on any.
+// Threading: Open() first, Tend() on one thread, Try() in rounds of the first shard.
 
 #pragma once
 
@@ -11,7 +11,6 @@
 #include <memory>
 #include <optional>
 
-#include "absl/synchronization/mutex.h"
 #include "common/log.h"
 #include "common/status.h"
 #include "common/uuid.h"
@@ -49,8 +48,7 @@ class Renewal {
   Logger& logger_;
   std::optional<topology::Topology> before_;
   std::atomic<bool> is_underway_ = false;
-  absl::Mutex mu_;  // Another thread that meets the damage must not end the process meanwhile.
-  bool has_told_ ABSL_GUARDED_BY(mu_) = false;
+  bool has_told_ = false;
   std::future<void> deleting_;
 };
 
