@@ -113,6 +113,7 @@ void Replica::State::OnVoteRequest(const VoteRequest& request, const Message& me
   const bool covered = log.entries().IsCoveredBy({request.last_index, request.last_term}) ||
                        IsBroken(RaftRule::kVoteWithoutLogCheck);
   if (GoesBefore(request, message)) {
+    timer.OnWentBefore();
     Send(message.from, node, VoteReply{.pre = true, .granted = false});
     // The rival ignored this replica's first request if it still heard the leader then.
     return AskVoter({message.from, node}, {.pre = true}, term + 1);
@@ -145,12 +146,12 @@ bool Replica::State::MayVoteFor(const VoteRequest& request, const Message& messa
 }
 
 // If two replicas campaign at the same time, each votes for itself and neither wins. The replica
-// with the smaller id therefore refuses the other's pre-vote, but only during its first campaign:
-// it may hear too few voters to win.
+// with the smaller id therefore refuses the other's pre-vote, but only during one campaign between
+// two elections: it may hear too few voters to win.
 bool Replica::State::GoesBefore(const VoteRequest& rival, const Message& message) const {
   const bool equal = rival.last_index == log.last() && rival.last_term == log.entries().last_term();
   return rival.pre && equal && message.term == term + 1 && role == Role::kPreCandidate &&
-         timer.IsFirstCampaign() && id() < message.from && configuration().IsVoter(message.from);
+         timer.MayGoBefore() && id() < message.from && configuration().IsVoter(message.from);
 }
 
 void Replica::State::OnVoteReply(const VoteReply& reply, const Message& message) {

@@ -20,6 +20,7 @@ void ElectionTimer::OnCampaign() {
 
 void ElectionTimer::OnVote() {
   ++elections_;
+  went_before_.reset();
   Retry();
 }
 
@@ -27,6 +28,7 @@ void ElectionTimer::OnElected() {
   suspected_ = false;
   elections_ = 0;
   campaigns_ = 0;
+  went_before_.reset();
 }
 
 Duration ElectionTimer::DrawTimeout() {

@@ -53,8 +53,9 @@ class ElectionTimer {
   void OnVote();
   void OnElected();
 
-  // Whether it asked for pre-votes once since a leader was last heard.
-  [[nodiscard]] bool IsFirstCampaign() const { return campaigns_ == 1; }
+  // It may refuse the pre-vote of a rival during one campaign, and again after an election.
+  [[nodiscard]] bool MayGoBefore() const { return went_before_.value_or(campaigns_) == campaigns_; }
+  void OnWentBefore() { went_before_ = campaigns_; }
 
  private:
   [[nodiscard]] Duration DrawTimeout();
@@ -68,8 +69,9 @@ class ElectionTimer {
   Instant heard_at_ = Instant::min();
   Instant campaign_at_;
   bool suspected_ = false;
-  uint32_t elections_ = 0;  // Since a leader was last heard.
-  uint32_t campaigns_ = 0;  // Pre-votes that this replica asked for since then.
+  uint32_t elections_ = 0;               // Since a leader was last heard.
+  uint32_t campaigns_ = 0;               // Pre-votes that this replica asked for since then.
+  std::optional<uint32_t> went_before_;  // In which of these campaigns.
 };
 
 }  // namespace kvd::raft
