@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(kvd VERSION 0.3.0 DESCRIPTION "A distributed key-value store" LANGUAGES C CXX)
+project(kvd VERSION 0.4.0 DESCRIPTION "A distributed key-value store" LANGUAGES C CXX)
 
 if(NOT CMAKE_SYSTEM_NAME STREQUAL Linux)
   message(FATAL_ERROR "kvd needs Linux, and this is ${CMAKE_SYSTEM_NAME}")
@@ -86,7 +86,6 @@ if(KVD_PROGRAMS)
 else()
   add_compile_options(-w)  # Users of the client have compilers, and a -Werror, that we do not know.
 endif()
-target_compile_definitions(kvd_options INTERFACE KVD_VERSION="${PROJECT_VERSION}")
 
 # ThreadSanitizer's witness is the first library of whatever is linked: it stands in for others. Its
 # options are asked of the program itself.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include "common/release.h"
 
 namespace kvd {
 namespace {
@@ -80,7 +81,7 @@ ManualPage::ManualPage(const Title& title) {
   std::ranges::transform(name, name.begin(),
                          [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
   text_ = fmt::format(".TH {} {} {} \"kvd {}\"\n.SH NAME\n{} \\- {}\n", name, title.section,
-                      title.date, KVD_VERSION, Escaped(title.name), Escaped(title.text));
+                      title.date, ReleaseVersion(), Escaped(title.name), Escaped(title.text));
 }
 
 void ManualPage::Section(std::string_view name) {

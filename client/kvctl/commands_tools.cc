@@ -7,13 +7,14 @@
 #include "client/kvctl/help.h"
 #include "client/kvctl/layout.h"
 #include "common/features.h"
+#include "common/release.h"
 #include "common/version/commit.h"
 
 namespace kvd::kvctl {
 
 ExitCode ShowVersion(Session& session, const CommandLine& line) {
   nlohmann::ordered_json object{
-      {"kvctl", KVD_VERSION}, {"commit", version::Commit()}, {"feature_level", kFeatureLevel}};
+      {"kvctl", ReleaseVersion()}, {"commit", version::Commit()}, {"feature_level", kFeatureLevel}};
   std::string text = fmt::format("kvctl {}\n", version::VersionAndCommit());
   if (line.Has("server")) {
     const client::Client* cluster = session.Cluster();

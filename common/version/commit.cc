@@ -1,5 +1,6 @@
 #include "common/version/commit.h"
 
+#include "common/release.h"
 #include "common/version/generated.h"
 
 namespace kvd::version {
@@ -9,7 +10,7 @@ std::string_view Commit() {
 }
 
 std::string VersionAndCommit() {
-  return KVD_VERSION " (commit " KVD_COMMIT ")";
+  return std::string(ReleaseVersion()) + " (commit " KVD_COMMIT ")";
 }
 
 }  // namespace kvd::version

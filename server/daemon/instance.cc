@@ -6,6 +6,7 @@
 #include <csignal>
 #include <utility>
 
+#include "common/release.h"
 #include "config/facts.h"
 #include "server/daemon/ports.h"
 #include "server/daemon/reach.h"
@@ -230,7 +231,7 @@ std::optional<ExitError> Instance::BeObserved() {
 void Instance::SayServes() const {
   LogLine line{LogLevel::kInfo,
                "daemon",
-               "kvd " KVD_VERSION " serves",
+               fmt::format("kvd {} serves", ReleaseVersion()),
                {{"cluster", setup_.file.cluster.name},
                 {"address", setup_.node.listen.ToString()},
                 {"peer_address", setup_.node.peer_listen.ToString()},

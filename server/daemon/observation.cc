@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "common/release.h"
 #include "server/daemon/checks.h"
 #include "server/observability/metrics_page.h"
 #include "server/observability/process_metrics.h"
@@ -53,7 +54,8 @@ HttpResponse Observation::Answer(const HttpRequest& request) {
 
 HttpResponse Observation::Metrics() {
   MetricsPage page;
-  page.AddGauge("kvd_build_info", "1; the version is the label.", 1, {{"version", KVD_VERSION}});
+  page.AddGauge("kvd_build_info", "1; the version is the label.", 1,
+                {{"version", ReleaseVersion()}});
   // Before the probe, which waits until it is empty.
   for (uint32_t i = 0; i < sources_.runtime.shards(); ++i) {
     page.AddGauge("kvd_runtime_mailbox_depth", "Events that the shard has yet to take.",

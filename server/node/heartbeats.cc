@@ -2,6 +2,7 @@
 
 #include <tuple>
 #include <vector>
+#include "common/release.h"
 
 namespace kvd::node {
 namespace {
@@ -80,7 +81,7 @@ Load Heartbeats::LoadAt(Instant now) const {
           .lag = peers_ && context_.shard.is_first() ? peers_->OwnLag() : raft::Lag{},
           .disk_stalled = leadership_.IsDiskStalled(now),
           .uptime = now - started_at_,
-          .version = KVD_VERSION,
+          .version = ReleaseVersion(),
           .disk_free_bytes = disk.capacity_bytes - disk.used_bytes,
           .disk_capacity_bytes = disk.capacity_bytes,
           .disk_full = disk_.room().full,

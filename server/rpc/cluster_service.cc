@@ -5,6 +5,7 @@
 #include <optional>
 #include <type_traits>
 
+#include "common/release.h"
 #include "server/rpc/convert.h"
 #include "server/rpc/unary_call.h"
 #include "server/runtime/collect_view.h"
@@ -18,7 +19,7 @@ grpc::Status Fill(const runtime::CollectedView& seen, pb::PingResponse& response
   response.set_node(view.self.name);
   if (!view.cluster_id.is_nil()) response.set_cluster_id(view.cluster_id.ToBytes());
   response.set_node_uuid(view.self.uuid.ToBytes());
-  response.set_version(KVD_VERSION);
+  response.set_version(ReleaseVersion());
   response.set_feature_level(view.feature_level);
   response.set_base(view.base);
   return grpc::Status::OK;

@@ -12,6 +12,7 @@
 
 #include "common/bytes.h"
 #include "common/hash.h"
+#include "common/release.h"
 #include "tests/support/binaries.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
@@ -328,7 +329,7 @@ TEST(CommandLineTest, AMissingFileIsNamed) {
 TEST(CommandLineTest, HelpVersionAndChecksEndWithZero) {
   EXPECT_EQ(RunKvd({"--help"}).code, 0);
   EXPECT_THAT(RunKvd({"--version"}).out,
-              ::testing::MatchesRegex("kvd " KVD_VERSION
+              ::testing::MatchesRegex(std::string("kvd ") + ReleaseVersion() +
                                       R"( \(commit ([0-9a-f]{7,}(-dirty)?|unknown)\).)"));
   const Cluster cluster({.start = false});
   const Finished check = RunKvd({"--config", cluster.file().string(), "--check-config"});

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include "common/release.h"
 
 namespace kvd {
 namespace {
@@ -14,8 +15,8 @@ class ManualPageTest : public ::testing::Test {
 };
 
 TEST_F(ManualPageTest, TitleNamesSectionDateAndVersion) {
-  EXPECT_EQ(page_.text(),
-            ".TH KVCTL 1 2026-12-18 \"kvd " KVD_VERSION "\"\n.SH NAME\nkvctl \\- a client\n");
+  EXPECT_EQ(page_.text(), std::string(".TH KVCTL 1 2026-12-18 \"kvd ") + ReleaseVersion() +
+                              "\"\n.SH NAME\nkvctl \\- a client\n");
 }
 
 TEST_F(ManualPageTest, TextIsNeverARequest) {

@@ -1,0 +1,9 @@
+#include "common/release.h"
+
+namespace kvd {
+
+const char* ReleaseVersion() {
+  return KVD_VERSION;
+}
+
+}  // namespace kvd
