@@ -13,6 +13,7 @@ std::string WrongIf(bool wrong, std::string why) {
 }
 
 std::string DescribeLag(const raft::Lag& lag) {
+  if (lag.snapshots == 1) return "1 replica waits for a snapshot";
   if (lag.snapshots > 0) return fmt::format("{} replicas wait for a snapshot", lag.snapshots);
   return fmt::format("{} entries have yet to arrive", lag.entries);
 }
@@ -33,6 +34,7 @@ std::vector<Check> CheckReadiness(const ClusterView& view) {
   const Load load = self != view.nodes.end() ? self->load.value_or(Load{}) : Load{};
   const std::string member =
       view.joining ? "joining, not all of its replicas have come" : view.waiting_for;
+  // A few entries that are not even under way count: the next owner may have dropped them.
   return {
       {"member", member},
       {"serving", WrongIf(drains, "draining, the node is about to stop")},
@@ -42,7 +44,7 @@ std::vector<Check> CheckReadiness(const ClusterView& view) {
       {"owners", WrongIf(view.leaderless > 0, fmt::format("{} of {} replicas have no owner within "
                                                           "reach",
                                                           view.leaderless, view.replicas))},
-      {"caught_up", WrongIf(!IsCaughtUp(load.lag), DescribeLag(load.lag))},
+      {"caught_up", WrongIf(!IsCaughtUp(load.lag) || load.lag.probed > 0, DescribeLag(load.lag))},
       {"links", DescribeCuts(view.cut_links)},
       {"disk", WrongIf(load.disk_stalled, "stalled, writes to the log take too long")},
       {"data", WrongIf(load.damaged, "damaged, see the log")},

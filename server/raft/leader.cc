@@ -159,9 +159,11 @@ Lag Leader::LagOn(NodeId node) const {
   const Progress* progress = followers_.FindOn(node);
   if (progress == nullptr) return {};
   const Index forgotten = log_.entries().first() - 1;
+  const bool is_probed = progress->mode() == Progress::Mode::kProbe;
   // A recovered group's log begins far above what a new member has.
   return {.entries = log_.last() - std::clamp(progress->match(), forgotten, log_.last()),
-          .snapshots = progress->match() < forgotten ? 1U : 0U};
+          .snapshots = progress->match() < forgotten ? 1U : 0U,
+          .probed = is_probed && progress->match() < log_.commit() ? 1U : 0U};
 }
 
 bool Leader::IsCatchingUpFrom(Index index) const {

@@ -103,10 +103,12 @@ struct SnapshotWanted {
 struct Lag {
   uint64_t entries = 0;    // That are in the leader's log.
   uint32_t snapshots = 0;  // In the place of entries that are not.
+  uint32_t probed = 0;  // Followers that lack committed entries, and are not being sent them yet.
 
   Lag& operator+=(const Lag& other) {
     entries += other.entries;
     snapshots += other.snapshots;
+    probed += other.probed;
     return *this;
   }
 

@@ -63,7 +63,9 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
                            .partition = PartitionId{in.largest_partition()}},
                .damaged = in.damaged(),
                .wall_clock_ahead = std::chrono::milliseconds(in.wall_clock_ahead_ms())},
-      .lag = {.entries = in.you_are_behind(), .snapshots = in.you_need_snapshots()},
+      .lag = {.entries = in.you_are_behind(),
+              .snapshots = in.you_need_snapshots(),
+              .probed = in.you_are_probed()},
       .sent = in.sent(),
       .seen = in.seen(),
       .settled = in.settled(),
@@ -94,6 +96,7 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   out.set_snapshots(in.load.lag.snapshots);
   out.set_you_are_behind(in.lag.entries);
   out.set_you_need_snapshots(in.lag.snapshots);
+  out.set_you_are_probed(in.lag.probed);
   out.set_damaged(in.load.damaged);
   out.set_wall_clock_ahead_ms(in.load.wall_clock_ahead.count());
   out.set_sent(in.sent);

@@ -129,6 +129,12 @@ TEST(ChecksTest, WhatIsUnderwayIsNotBehind) {
   EXPECT_THAT(NotReady(facts), ElementsAre("caught_up"));
 }
 
+TEST(ChecksTest, OneEntryThatIsNotUnderwayIsBehind) {
+  NodeFacts facts = Whole();
+  facts.view.nodes[1].load->lag = {.entries = 1, .probed = 1};
+  EXPECT_THAT(NotReady(facts), ElementsAre("caught_up"));
+}
+
 TEST(ReportTest, OneFailureIsEnough) {
   const std::vector<Check> checks = {{"node"}, {"owners", "3 of 16"}, {"serving"}};
   const auto report = Report("ready", checks, /*verbose=*/false);

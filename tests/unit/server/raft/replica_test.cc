@@ -268,7 +268,7 @@ TEST_F(ReplicaTest, NobodyIsFurtherBehindThanTheLogIsLong) {
     if (effects.write) leader.OnDurable(effects.write->number, Instant{});
   }
   ASSERT_EQ(leader.role(), Role::kLeader);
-  EXPECT_EQ(leader.LagOn(kNode2), (Lag{.entries = 1, .snapshots = 1}));
+  EXPECT_EQ(leader.LagOn(kNode2), (Lag{.entries = 1, .snapshots = 1, .probed = 1}));
 }
 
 TEST_F(ReplicaTest, LearnerNeverCampaigns) {

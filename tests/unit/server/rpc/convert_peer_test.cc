@@ -55,7 +55,7 @@ node::Frame SomeFrame() {
                                              .disk_full = true,
                                              .damaged = true,
                                              .wall_clock_ahead = -8s},
-                                    .lag = {.entries = 5, .snapshots = 6},
+                                    .lag = {.entries = 5, .snapshots = 6, .probed = 7},
                                     .seen_ago = 30ms,
                                     .draining = true,
                                     .unfit = true,
@@ -139,7 +139,7 @@ TEST(ConvertPeerTest, FrameComesBackAsItWas) {
   EXPECT_EQ(back->heartbeat->load.disk_capacity_bytes, 7U);
   EXPECT_TRUE(back->heartbeat->load.disk_full);
   EXPECT_TRUE(back->heartbeat->load.disk_stalled);
-  EXPECT_EQ(back->heartbeat->lag, (raft::Lag{.entries = 5, .snapshots = 6}));
+  EXPECT_EQ(back->heartbeat->lag, (raft::Lag{.entries = 5, .snapshots = 6, .probed = 7}));
   EXPECT_TRUE(back->heartbeat->load.damaged);
   EXPECT_EQ(back->heartbeat->load.wall_clock_ahead, -8s);
   EXPECT_EQ(back->heartbeat->seen_ago, Duration(30ms));
