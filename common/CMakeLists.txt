@@ -1,6 +1,6 @@
 kvd_room(common
   SOURCES bytes.cc check.cc hash.cc key_placement.cc manual_page.cc names.cc refusal.cc
-          release.cc uuid.cc
+          release.cc text.cc uuid.cc
   DEPS absl::node_hash_map absl::status absl::statusor
   PRIVATE fmt::fmt PkgConfig::XXHASH)
 target_compile_definitions(kvd_common PRIVATE KVD_VERSION="${PROJECT_VERSION}")

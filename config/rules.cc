@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 
+#include "common/text.h"
 #include "config/identity_pattern.h"
 #include "config/node_settings.h"
 
@@ -62,10 +63,9 @@ void CheckPartitions(const ClusterFile& file, Reading& reading) {
   // A hundred per node, rounded down to a power of two: the default of 256 is right for 3 nodes.
   const auto wanted = std::min<size_t>(kMaxPartitions, std::bit_floor(100 * file.nodes.size()));
   if (partitions >= wanted) return;
-  reading.Warn(place,
-               fmt::format("cluster.partitions is {}, too few to spread evenly over {} nodes; "
-                           "it cannot be changed later: write {} or more",
-                           partitions, file.nodes.size(), wanted));
+  reading.Warn(place, fmt::format("cluster.partitions is {}, too few to spread evenly over {}; "
+                                  "it cannot be changed later: write {} or more",
+                                  partitions, Plural(file.nodes.size(), "node"), wanted));
 }
 
 void CheckNames(const ClusterFile& file, Reading& reading) {

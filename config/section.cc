@@ -225,8 +225,9 @@ std::optional<Duration> Section::Interval(std::string_view key, DurationRange ra
 std::optional<bool> Section::Boolean(std::string_view key) {
   const YamlNode* node = TakeScalar(key, KeyKind::kBoolean);
   if (node == nullptr) return std::nullopt;
-  if (!node->quoted && node->text == "true") return true;
-  if (!node->quoted && node->text == "false") return false;
+  const std::string& text = node->text;
+  if (!node->quoted && (text == "true" || text == "True" || text == "TRUE")) return true;
+  if (!node->quoted && (text == "false" || text == "False" || text == "FALSE")) return false;
   Wrong(*node,
         fmt::format("{} must be true or false, without quotes, not {}", key, InQuotes(node->text)));
   return std::nullopt;

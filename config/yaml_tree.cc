@@ -1,6 +1,7 @@
 #include "config/yaml_tree.h"
 
 #include <fmt/format.h>
+#include <yaml-cpp/depthguard.h>
 #include <yaml-cpp/eventhandler.h>
 #include <yaml-cpp/exceptions.h>
 #include <yaml-cpp/parser.h>
@@ -202,6 +203,9 @@ YamlTree ReadYaml(std::string_view text) {
     std::istringstream in{std::string(text)};
     YAML::Parser parser(in);
     if (parser.HandleNextDocument(builder)) parser.HandleNextDocument(builder);
+  } catch (const YAML::DeepRecursion& e) {
+    return {std::nullopt,
+            {Error(PlaceOf(e.mark), 1, "this nests too deep; is a bracket not closed?")}};
   } catch (const YAML::Exception& e) {
     return {std::nullopt, {WhyNoYaml(text, e)}};
   }

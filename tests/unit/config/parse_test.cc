@@ -242,12 +242,20 @@ TEST(ParseTest, NumbersAreDecimalAndUnquoted) {
 }
 
 TEST(ParseTest, BooleansAreTrueOrFalse) {
-  for (const char* value : {"yes", "on", "y", "True", "1", "'true'", "~"}) {
+  for (const char* value : {"yes", "on", "y", "tRue", "1", "'true'", "~"}) {
     EXPECT_THAT(Said(MinimalAnd("tls: { allow_insecure: " + std::string(value) + " }\n")),
                 ElementsAre(HasSubstr("true or false, without quotes")))
         << value;
   }
-  EXPECT_TRUE(Accepted(MinimalAnd("tls: { allow_insecure: true }\n")).tls.allow_insecure);
+  for (const std::string value : {"true", "True", "TRUE", "false", "False", "FALSE"}) {
+    EXPECT_EQ(Accepted(MinimalAnd("tls: { allow_insecure: " + value + " }\n")).tls.allow_insecure,
+              value.size() == 4);
+  }
+}
+
+TEST(ParseTest, NestingThatIsTooDeepIsNamed) {
+  EXPECT_THAT(Said(MinimalAnd("x: " + std::string(3000, '[') + std::string(3000, ']'))),
+              ElementsAre(HasSubstr("too deep")));
 }
 
 TEST(ParseTest, KeysOfEarlierReleasesWithoutEffectAreAcceptedAndTold) {
