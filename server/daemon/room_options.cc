@@ -24,7 +24,7 @@ std::vector<topology::Founding::Peer> PeersOf(const Setup& setup) {
   for (size_t i = 0; i < setup.file.nodes.size(); ++i) {
     const config::NodeSettings node = config::Resolve(setup.file, i);
     if (node.name == setup.node.name) continue;
-    peers.push_back({node.name, node.peer_address.ToString()});
+    peers.push_back({node.name, node.peer_address.ToString(), node.address.ToString()});
   }
   return peers;
 }

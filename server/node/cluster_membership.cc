@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "common/text.h"
 
 namespace kvd::node {
 namespace {
@@ -51,8 +52,8 @@ bool ClusterMembership::AdoptNext(Instant now) {
   const topology::Topology& topology = *context_.topology;
   outbox_.LogOnce({LogLevel::kInfo,
                    "topology",
-                   fmt::format("the cluster is at epoch {}, {} nodes", topology.epoch.value,
-                               topology.members.size()),
+                   fmt::format("the cluster is at epoch {}, {}", topology.epoch.value,
+                               Plural(topology.members.size(), "node")),
                    {}});
   if (topology.Find(context_.self) == nullptr) {
     Leave();

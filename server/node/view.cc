@@ -13,16 +13,17 @@ namespace kvd::node {
 namespace {
 
 // Before founding the cluster file is all there is to show.
-std::vector<NodeView> ListedNodes(const topology::Founding::Options& founding) {
-  std::vector<NodeView> nodes = {{.card = founding.self}};
-  for (const auto& peer : founding.peers) {
+std::vector<NodeView> ListedNodes(const topology::Founding::Options& options,
+                                  const topology::Founding& founding) {
+  std::vector<NodeView> nodes = {{.card = options.self}};
+  for (const auto& peer : options.peers) {
     nodes.push_back({
         .card = {.name = peer.name,
                  .uuid = {},
-                 .address = {},
+                 .address = peer.address,
                  .peer_address = peer.peer_address,
                  .zone = {}},
-
+        .state = founding.HasHeard(peer.name) ? NodeState::kJoining : NodeState::kDown,
     });
   }
   std::ranges::sort(nodes, {}, [](const NodeView& node) { return node.card.name; });
@@ -113,7 +114,7 @@ ClusterView Node::ViewCluster(Instant now) const {
                    .nodes = {},
                    .waiting_for = founding_.WaitingFor()};
   if (topology == nullptr) {
-    view.nodes = ListedNodes(options_.founding);
+    view.nodes = ListedNodes(options_.founding, founding_);
     return view;
   }
   view.cluster_id = topology->cluster_id;

@@ -15,6 +15,7 @@ namespace kvd::topology {
 struct Peer {
   std::string name;
   std::string peer_address;
+  std::string address{};  // For clients, if the cluster file has it. It is only shown.
 
   friend bool operator==(const Peer&, const Peer&) = default;
 };

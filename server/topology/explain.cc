@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "common/check.h"
+#include "common/text.h"
 #include "server/topology/decision.h"
 #include "server/topology/desired_placement.h"
 #include "server/topology/silence.h"
@@ -94,9 +95,9 @@ Refusal Explain(const Rejection& rejection, const Topology& now) {
       return InTheWay(rejection, fmt::format("{} does that already", job));
     case Rejection::Why::kFewerCopies:
       return Unsafe(
-          fmt::format("{} nodes would remain and there are {} replicas; use replace, or "
+          fmt::format("{} would remain and there are {} replicas; use replace, or "
                       "accept fewer",
-                      Placeable(now).size() - 1, now.replication));
+                      Plural(Placeable(now).size() - 1, "node"), now.replication));
     case Rejection::Why::kNobodyLeft:
       return Unsafe("no node would be left to hold the data");
     case Rejection::Why::kStillDesired:

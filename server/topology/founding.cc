@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "common/text.h"
 
 namespace kvd::topology {
 namespace {
@@ -156,7 +157,8 @@ void Founding::FoundIfComplete() {
   std::vector<NodeCard> cards = {options_.self};
   for (const auto& [name, card] : bound_) cards.push_back(card);
   Say(LogLevel::kInfo,
-      fmt::format("founding cluster {}, all {} nodes answered", options_.terms.name, cards.size()));
+      fmt::format("founding cluster {}{}", options_.terms.name,
+                  cards.size() == 1 ? "" : fmt::format(", all {} nodes answered", cards.size())));
   Store(FoundTopology(binding_.cluster_id, options_.terms, std::move(cards)));
 }
 
@@ -185,11 +187,12 @@ void Founding::OnStored() {
   hello_at_ = Instant::min();  // The founder hands epoch 1 on at once.
   const std::string& name = topology_->cluster_name;
   Say(LogLevel::kInfo,
-      fmt::format("{}, epoch {}, {} nodes, {} partitions",
+      fmt::format("{}, epoch {}, {}, {}",
                   topology_->epoch == kFoundingEpoch
                       ? fmt::format("cluster {} is founded", name)
                       : fmt::format("{} is a member of cluster {}", options_.self.name, name),
-                  topology_->epoch.value, topology_->members.size(), topology_->partitions()));
+                  topology_->epoch.value, Plural(topology_->members.size(), "node"),
+                  Plural(topology_->partitions(), "partition")));
 }
 
 // A copy of this disk that was started at another address has said so of this node.

@@ -129,6 +129,9 @@ class Founding {
   // What is waited for, as a sentence for people; empty when done.
   [[nodiscard]] std::string WaitingFor() const;
 
+  // Whether a listed node has answered a Hello of this process.
+  [[nodiscard]] bool HasHeard(const std::string& name) const { return heard_.contains(name); }
+
   // When Advance() has something to do; Instant::max() when done.
   [[nodiscard]] Instant NextWakeAt() const;
 

@@ -36,7 +36,8 @@ TEST(ViewTest, BeforeFoundingTheFileIsShown) {
   for (uint8_t n = 1; n <= 3; ++n) {
     EXPECT_EQ(view.nodes[n - 1U].card.name, topology::NameOfNode(n));
     EXPECT_EQ(view.nodes[n - 1U].card.peer_address, topology::CardOf(n).peer_address);
-    EXPECT_EQ(view.nodes[n - 1U].state, NodeState::kJoining);
+    EXPECT_EQ(view.nodes[n - 1U].state, n == 2 ? NodeState::kJoining : NodeState::kDown)
+        << "only the node itself is known to run";
   }
 }
 
