@@ -1,8 +1,9 @@
 kvd_room(server/daemon
-  SOURCES access.cc certificates.cc checks.cc data_claim.cc dev.cc disk_monitor.cc fitness.cc
-          instance.cc manual.cc node_data.cc node_metrics.cc node_probe.cc observation.cc options.cc
-          ports.cc reach.cc recover.cc recover_report.cc renewal.cc rights.cc room_options.cc
-          service_manager.cc setup.cc stack.cc survivor.cc timeout_extender.cc watchdog.cc
+  SOURCES access.cc background.cc certificates.cc checks.cc data_claim.cc dev.cc disk_monitor.cc
+          fitness.cc help.cc instance.cc manual.cc node_data.cc node_metrics.cc node_probe.cc
+          observation.cc options.cc pid_file.cc ports.cc reach.cc recover.cc recover_report.cc
+          renewal.cc rights.cc room_options.cc service_manager.cc setup.cc stack.cc survivor.cc
+          timeout_extender.cc watchdog.cc
   DEPS kvd::common kvd::config kvd::machine kvd::node kvd::observability kvd::partition kvd::rpc kvd::runtime
        kvd::rocks kvd::security kvd::storage kvd::topology
   PRIVATE kvd::raft kvd::segments kvd::version absl::failure_signal_handler absl::stacktrace

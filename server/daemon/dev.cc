@@ -28,8 +28,6 @@
 namespace kvd::daemon {
 namespace {
 
-constexpr int kFirstPort = 7400;
-
 // A node, and the end of a pipe in which a byte comes once it serves. If it ends, the pipe does.
 struct Node {
   pid_t pid = -1;
@@ -51,16 +49,6 @@ void IgnorePausedChildren() {
   sigaction(SIGCHLD, &action, nullptr);
 }
 
-// Where clients reach each node; --listen moves the first port.
-std::vector<std::string> Addresses(const NodeCommandLine& line) {
-  const int first = line.overrides.listen ? line.overrides.listen->port : kFirstPort;
-  std::vector<std::string> addresses;
-  for (int i = 0; i < line.dev_nodes; ++i) {
-    addresses.push_back(fmt::format("127.0.0.1:{}", first + i * kDevPortStep));
-  }
-  return addresses;
-}
-
 void WriteClusterFile(const std::filesystem::path& dir, const std::vector<std::string>& addresses) {
   std::ofstream file(dir / "cluster.yaml");
   file << "version: 1\ncluster: { name: dev }\nnodes:\n";
@@ -78,7 +66,7 @@ void Explain(const std::filesystem::path& dir, const std::vector<std::string>& a
   std::string text = fmt::format("kvd: {} on {}, data in {} until you stop it (Ctrl-C)\n",
                                  nodes == 1 ? "one node" : fmt::format("{} nodes", nodes),
                                  endpoints, dir.string());
-  const bool usual = addresses.front() == fmt::format("127.0.0.1:{}", kFirstPort);
+  const bool usual = addresses.front() == fmt::format("127.0.0.1:{}", kFirstDevPort);
   text += fmt::format("try: {}kvctl put greeting hello && kvctl get greeting && kvctl status\n",
                       usual ? "" : fmt::format("export KVCTL_ENDPOINTS={} && ", endpoints));
   observability::Tell(STDOUT_FILENO, text);
@@ -92,7 +80,7 @@ std::optional<Node> Spawn(const NodeCommandLine& line, RunNode run) {
     prctl(PR_SET_PDEATHSIG, SIGTERM);  // No orphans, however the parent ends.
     setpgid(0, 0);                     // Ctrl-C reaches the parent, which tells the nodes.
     close(ends[0]);
-    _exit(run(line, [fd = ends[1]] { (void)!write(fd, "", 1); }));
+    _exit(run(line, [fd = ends[1]](const std::string&) { (void)!write(fd, "", 1); }));
   }
   close(ends[1]);
   if (pid > 0) return Node{pid, ends[0]};
@@ -106,6 +94,7 @@ std::vector<Node> SpawnAll(const NodeCommandLine& line, const std::string& dir, 
   for (int i = 0; i < line.dev_nodes; ++i) {
     NodeCommandLine node = line;
     node.action = NodeCommandLine::Action::kRun;
+    node.starts_with_all = true;
     node.config_path = dir + "/cluster.yaml";
     node.node_flag = fmt::format("n{}", i + 1);
     node.overrides = {.log_level = line.overrides.log_level,
@@ -137,10 +126,11 @@ bool AwaitServing(const std::vector<Node>& nodes) {
 }
 
 // Waits until a child ends by itself or a signal asks to stop. Returns the code to end with.
-int Watch(const std::vector<Node>& nodes) {
+int Watch(const std::vector<Node>& nodes, bool in_background) {
   const sigset_t signals = WatchedSignals();
   int signal = 0;
-  sigwait(&signals, &signal);
+  // Without a terminal SIGHUP is no hangup, and there is no file to read again.
+  while (sigwait(&signals, &signal) == 0 && signal == SIGHUP && in_background) continue;
   for (const Node& node : nodes) kill(node.pid, SIGTERM);
   int code = kOk;
   for (const Node& node : nodes) {
@@ -155,22 +145,34 @@ int Watch(const std::vector<Node>& nodes) {
 
 }  // namespace
 
-int RunDev(const NodeCommandLine& line, RunNode run) {
+std::vector<std::string> DevAddresses(const NodeCommandLine& line) {
+  const int first = line.overrides.listen ? line.overrides.listen->port : kFirstDevPort;
+  std::vector<std::string> addresses;
+  for (int i = 0; i < line.dev_nodes; ++i) {
+    addresses.push_back(fmt::format("127.0.0.1:{}", first + i * kDevPortStep));
+  }
+  return addresses;
+}
+
+int RunDev(const NodeCommandLine& line, RunNode run, const OnStarted& started) {
   std::error_code error;
   std::string dir = (std::filesystem::temp_directory_path(error) / "kvd-dev-XXXXXX").string();
   if (error || mkdtemp(dir.data()) == nullptr) {
     fmt::print(stderr, "kvd: cannot create {}: is TMPDIR writable?\n", dir);
     return kCannotCreate;
   }
-  const std::vector<std::string> addresses = Addresses(line);
+  const std::vector<std::string> addresses = DevAddresses(line);
   WriteClusterFile(dir, addresses);
   IgnorePausedChildren();
   const sigset_t watched = WatchedSignals();
   sigprocmask(SIG_BLOCK, &watched, nullptr);
   const std::vector<Node> nodes = SpawnAll(line, dir, run);
   const bool complete = std::cmp_equal(nodes.size(), line.dev_nodes);
-  if (complete && AwaitServing(nodes)) Explain(dir, addresses);
-  const int code = Watch(nodes);
+  if (complete && AwaitServing(nodes)) {
+    if (!line.in_background) Explain(dir, addresses);
+    if (started) started("");
+  }
+  const int code = Watch(nodes, line.in_background);
   std::filesystem::remove_all(dir, error);
   return complete ? code : std::max<int>(code, kInternal);
 }

@@ -3,18 +3,25 @@
 #pragma once
 
 #include <functional>
+#include <string>
+#include <vector>
 
 #include "server/daemon/options.h"
 
 namespace kvd::daemon {
 
-// Runs one node until it is stopped, and returns its exit code; calls `serving` once its ports are
-// bound.
-using RunNode = int (*)(const NodeCommandLine& line, const std::function<void()>& serving);
+// Called once the ports are bound, with what the node needs of others to serve; empty: nothing.
+using OnStarted = std::function<void(const std::string& awaited)>;
 
-// Runs until interrupted; returns the exit code. Each node is a process of its own. Says on stdout
-// how to connect once all of them serve, and nothing if one cannot.
+// Runs one node until it is stopped, and returns its exit code. `started` may be empty.
+using RunNode = int (*)(const NodeCommandLine& line, const OnStarted& started);
+
+// Where clients reach each node; --listen moves the first port.
+[[nodiscard]] std::vector<std::string> DevAddresses(const NodeCommandLine& line);
+
+// Runs until interrupted; returns the exit code. Each node is a process of its own. Once all of
+// them serve it calls `started`, and in the foreground says on stdout how to connect.
 // REQUIRES: no thread was started.
-[[nodiscard]] int RunDev(const NodeCommandLine& line, RunNode run);
+[[nodiscard]] int RunDev(const NodeCommandLine& line, RunNode run, const OnStarted& started);
 
 }  // namespace kvd::daemon

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <csignal>
+#include <future>
+#include <thread>
 #include <utility>
 
 #include "common/release.h"
@@ -42,6 +44,11 @@ bool IsSentAway(const topology::Topology& topology, const Uuid& node) {
       std::find_if(topology.jobs.rbegin(), topology.jobs.rend(),
                    [&](const topology::Job& job) { return job.Concerns(removed->id); });
   return latest != topology.jobs.rend() && latest->kind != topology::JobKind::kRemove;
+}
+
+std::string WhatIsAwaited(const node::ClusterView& view) {
+  if (!view.waiting_for.empty() || view.leaderless == 0) return view.waiting_for;
+  return "waiting for a majority of the nodes";
 }
 
 // A renewed node never founds a cluster, whatever its file lists.
@@ -296,6 +303,21 @@ Status Instance::Stop(Duration grace) {
 bool Instance::WasSentAway() const {
   const auto topology = data_.ReadTopology();
   return topology && IsSentAway(*topology, data_.identity().node_uuid);
+}
+
+std::string Instance::AwaitService(Duration limit) {
+  const Instant until = clock_.Now() + limit;
+  while (true) {
+    std::promise<std::string> told;
+    std::future<std::string> answer = told.get_future();
+    runtime::CollectView(*runtime_, /*with_ring=*/false,
+                         [told = std::move(told)](const auto& seen) mutable {
+                           told.set_value(seen ? WhatIsAwaited(seen->cluster) : "busy");
+                         });
+    std::string awaited = answer.get();
+    if (awaited.empty() || clock_.Now() >= until) return awaited;
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
 }
 
 void Instance::LogState() {

@@ -48,6 +48,10 @@ class Instance {
   // The timeouts in force, which Reload() may change.
   [[nodiscard]] const config::TimeoutSettings& timeouts() const { return setup_.file.timeouts; }
 
+  // Waits until the node is a member and its partitions have owners, for `limit` at most. Returns
+  // what it still waits for; empty: nothing.
+  [[nodiscard]] std::string AwaitService(Duration limit);
+
   // Writes what this node sees of the cluster to the log.
   void LogState();
 

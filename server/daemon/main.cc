@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sched.h>
+#include <sys/ioctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -18,11 +19,14 @@
 #include <thread>
 
 #include "absl/synchronization/mutex.h"
+#include "common/text.h"
+#include "server/daemon/background.h"
 #include "server/daemon/dev.h"
 #include "server/daemon/huge_pages.h"
 #include "server/daemon/instance.h"
 #include "server/daemon/manual.h"
 #include "server/daemon/options.h"
+#include "server/daemon/pid_file.h"
 #include "server/daemon/recover.h"
 #include "server/daemon/service_manager.h"
 #include "server/daemon/setup.h"
@@ -35,18 +39,30 @@
 namespace kvd::daemon {
 namespace {
 
+// Breaks lines between words. Diagnostics of several lines keep their columns.
+std::string FitForTerminal(const std::string& error) {
+  winsize size{};
+  if (!error.starts_with("kvd") || ioctl(STDERR_FILENO, TIOCGWINSZ, &size) != 0) return error;
+  return Fold(error, size.ws_col == 0 ? 80 : size.ws_col);
+}
+
 int Report(const Ended& ended) {
   const bool printed = std::fputs(ended.out.c_str(), stdout) >= 0 && std::fflush(stdout) == 0;
-  std::fputs(ended.error.c_str(), stderr);
+  std::fputs(FitForTerminal(ended.error).c_str(), stderr);
   return printed ? ended.code : kIoError;
 }
 
 // Signals are blocked by now: whoever does not read this must not keep kvd from ending.
 int Report(const ExitError& failure) {
   const bool several_lines = failure.message.ends_with('\n');
-  observability::Tell(STDERR_FILENO,
-                      several_lines ? failure.message : "kvd: " + failure.message + "\n");
+  observability::Tell(STDERR_FILENO, several_lines
+                                         ? failure.message
+                                         : FitForTerminal("kvd: " + failure.message + "\n"));
   return failure.code;
+}
+
+int Report(const OrFailure<Ended>& outcome) {
+  return std::visit([](const auto& one) { return Report(one); }, outcome);
 }
 
 // Terminals that a session of systemd started have the variable too: it names what is the journal.
@@ -127,6 +143,7 @@ void AwaitStop(const NodeCommandLine& line, Instance& instance, observability::L
 [[noreturn]] void StopAtOnce(Logger& logger, LogLevel level, const std::string& why) {
   logger.Write({level, "daemon", why + ", stopping at once", {}});
   observability::AwaitLines();
+  RemovePidFile();
   _exit(kOk);
 }
 
@@ -192,7 +209,13 @@ class StopsWhileStarting {
   while (true) pause();
 }
 
-int Serve(const NodeCommandLine& line, const Setup& setup, const std::function<void()>& serving) {
+// Whoever starts the nodes of a cluster one after the other must get to the next one.
+Duration PatienceFor(const NodeCommandLine& line, const Setup& setup) {
+  const bool is_alone = setup.file.nodes.size() == 1 && setup.join.empty();
+  return std::chrono::seconds(line.starts_with_all || is_alone ? 30 : 2);
+}
+
+int Serve(const NodeCommandLine& line, const Setup& setup, const OnStarted& started) {
   auto logger = observability::LineLogger::Open(
       {.node = setup.node.name,
        .format = FormatOf(setup.node.log_format, !setup.file.log.file.empty()),
@@ -202,13 +225,20 @@ int Serve(const NodeCommandLine& line, const Setup& setup, const std::function<v
   if (!logger.ok()) return Report(ExitError{kCannotCreate, Message(logger.status())});
   const rpc::LibraryLog libraries(**logger);
   const auto manager = ServiceManager::FromEnvironment();
-  auto started = [&] {
+  auto made = [&] {
     const StopsWhileStarting stops(**logger);
     return Instance::Start(setup, **logger, manager);
   }();
-  if (const auto* failure = std::get_if<ExitError>(&started)) return Report(*failure);
-  Instance& instance = *std::get<std::unique_ptr<Instance>>(started);
-  serving();
+  if (const auto* failure = std::get_if<ExitError>(&made)) return Report(*failure);
+  Instance& instance = *std::get<std::unique_ptr<Instance>>(made);
+  if (started) {
+    const std::string awaited = [&] {
+      const StopsWhileStarting stops(**logger);
+      return instance.AwaitService(PatienceFor(line, setup));
+    }();
+    started(awaited);
+  }
+
   AwaitStop(line, instance, **logger, manager);
   StopAtOnceOnNextSignal(**logger);
   (*logger)->Write({LogLevel::kInfo, "daemon", "draining, asked to stop", {}});
@@ -220,6 +250,7 @@ int Serve(const NodeCommandLine& line, const Setup& setup, const std::function<v
   (*logger)->Write({LogLevel::kInfo, "daemon", "stopped", {}});
   if (setup.stays && instance.WasSentAway()) Stay(setup.node, **logger);
   observability::AwaitLines();
+  RemovePidFile();
   // The thread that waits for a second signal may still write to the logger.
   _exit(kOk);
 }
@@ -240,7 +271,7 @@ void RaiseFileLimit() {
   (void)setrlimit(RLIMIT_NOFILE, &files);  // It works with what there is.
 }
 
-int Run(const NodeCommandLine& line, const std::function<void()>& serving) {
+int Run(const NodeCommandLine& line, const OnStarted& started) {
   PreferBatchesToSwitches();
   // Every thread inherits this; signals are taken by sigwait alone.
   const sigset_t signals = HandledSignals();
@@ -250,7 +281,12 @@ int Run(const NodeCommandLine& line, const std::function<void()>& serving) {
   if (const auto* failure = std::get_if<ExitError>(&setup)) return Report(*failure);
   const auto& made = std::get<Setup>(setup);
   if (!made.warnings.empty()) observability::Tell(STDERR_FILENO, made.warnings);
-  return Serve(line, made, serving);
+  return Serve(line, made, started);
+}
+
+int RunAsTold(const NodeCommandLine& line, const OnStarted& started) {
+  return line.action == NodeCommandLine::Action::kDev ? RunDev(line, Run, started)
+                                                      : Run(line, started);
 }
 
 // A descriptor that was closed would be given to the next file opened, and what is meant for the
@@ -286,9 +322,10 @@ int Main(int argc, const char* const* argv) {
     case NodeCommandLine::Action::kPrintSample:
       return Report(PrintConfig(line));
     case NodeCommandLine::Action::kDev:
-      return RunDev(line, Run);
     case NodeCommandLine::Action::kRun:
-      return Run(line, [] {});
+      if (line.stops) return Report(StopInBackground(line));
+      if (line.in_background) return Report(StartInBackground(line, RunAsTold));
+      return RunAsTold(line, /*started=*/{});
   }
   return kInternal;
 }

@@ -31,8 +31,8 @@ std::string DaemonPage(std::string_view date) {
                    .date = date,
                    .text = "a node of a distributed key-value store"});
   page.Section("SYNOPSIS");
-  page.Typed("kvd [--config FILE] [--node NAME] [OPTIONS]");
-  page.Typed("kvd --dev [--nodes N]");
+  page.Typed("kvd [--config FILE] [--node NAME] [--background | --stop] [OPTIONS]");
+  page.Typed("kvd --dev [--nodes N] [--background | --stop]");
   page.Typed("kvd recover --data-dir DIR ... [--accept-data-loss]");
   page.Section("DESCRIPTION");
   page.Text(
@@ -61,6 +61,8 @@ std::string DaemonPage(std::string_view date) {
   page.Section("FILES");
   page.Item("/etc/kvd/cluster.yaml",
             "The cluster file, if there is no cluster.yaml in the working directory.");
+  page.Item("~/.local/state/kvd/",
+            "The pid files and logs of --background; $XDG_STATE_HOME moves them.");
   page.Item("/var/lib/kvd/", "The nodes' data directories, unless the cluster file has others.");
   page.Section("EXIT STATUS");
   for (const auto& [code, text] : kExitCodes) page.Item(std::to_string(code), text);

@@ -32,7 +32,9 @@ OrFailure<NodeData::Recovered> NodeData::Open() {
 // Who started it once as another user left files that say no more than "permission denied".
 ExitError NodeData::FailureOf(const Status& status) const {
   if (auto why = WhatIsAnothers(setup_.node.data_dir)) return {kCannotCreate, *std::move(why)};
-  return StorageFailure(status);
+  ExitError failure = StorageFailure(status);
+  if (failure.code == kCannotCreate) failure.message += "; --data-dir names another";
+  return failure;
 }
 
 // With what helps. An old copy does not, beside nodes that have heard this one since.

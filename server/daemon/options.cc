@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/machine/user_path.h"
 #include "common/version/commit.h"
 #include "config/choices.h"
 #include "config/host_port.h"
@@ -18,22 +19,34 @@
 namespace kvd::daemon {
 namespace {
 
-constexpr std::string_view kFooter = R"(Examples:
-  kvd --dev                                  one node, no file, in a temporary directory
-  kvd --config cluster.yaml --node n1        node n1 of a cluster
-  kvd --config cluster.yaml --check-config   is the file right?
-  kvd --config new.yaml --check-access client/billing
-                                             what would its rules allow?
-  kvd --config n4.yaml --join 10.0.0.1:7401  node n4 joins the cluster of the node at that
-                                             peer_address
-  kvd recover --help                         when a majority is lost for good
+constexpr std::string_view kDescription = R"(kvd: one node of a distributed key-value store.
 
-Environment, where the flag is not given: KVD_CONFIG, KVD_NODE, KVD_DATA_DIR, KVD_LISTEN,
-KVD_PEER_LISTEN, KVD_HTTP_LISTEN, KVD_LOG_LEVEL, KVD_LOG_FORMAT.
-Signals: TERM and INT stop cleanly (a second one stops at once), HUP reads the file again.
-Exit codes: 0 clean stop, 64 usage, 65 data damaged, 69 port in use, 73 cannot create the data
-directory, 74 I/O error, 75 data directory locked, 77 rights, 78 configuration.
-Documentation: README.md)";
+To begin:
+  kvd --dev --background                    a node to try, with temporary data
+  kvd --dev --stop                          stop it
+  kvd -c cluster.yaml -n n1 --background    node n1 of a cluster
+  systemctl enable --now kvd@n1             the same as a service of systemd,
+                                            with /etc/kvd/cluster.yaml)";
+
+constexpr std::string_view kFooter = R"(More examples:
+  kvd -c cluster.yaml --check-config        is the file right?
+  kvd -c new.yaml --check-access client/billing
+                                            what would its rules allow?
+  kvd -c n4.yaml --join 10.0.0.1:7401       join the cluster of the node at that
+                                            peer_address
+  kvd recover --help                        when a majority is lost for good
+
+Environment, where the flag is not given: KVD_CONFIG, KVD_NODE, KVD_DATA_DIR,
+KVD_LISTEN, KVD_PEER_LISTEN, KVD_HTTP_LISTEN, KVD_LOG_LEVEL, KVD_LOG_FORMAT.
+
+Signals: TERM and INT stop cleanly (a second one stops at once), HUP reads the
+file again.
+
+Exit codes: 0 clean stop, 64 usage, 65 data damaged, 69 port in use, 73 cannot
+create the data directory, 74 I/O error, 75 data directory locked, 77 rights,
+78 configuration.
+
+Documentation: man kvd, README.md)";
 
 // A value as typed, and where, so that a mistake is reported where it was made.
 struct Typed {
@@ -52,6 +65,9 @@ struct Texts {
   bool dev = false;
   int nodes = 1;
   bool stay = false;
+  bool background = false;
+  bool stop = false;
+  std::string pid_file, log_file;
 };
 
 // What has both a flag and a variable.
@@ -86,6 +102,17 @@ void Describe(CLI::App& app, Texts& texts) {
   for (const Setting& each : kSettings) {
     app.add_option(each.flags, (texts.*each.text).text, each.help)->option_text(each.placeholder);
   }
+  app.add_flag("--background", texts.background,
+               "Return when the node serves, or with its error and exit code");
+  app.add_flag("--stop", texts.stop,
+               "Stop what the same options started in the background, and wait for its end");
+  app.add_option("--pid-file", texts.pid_file,
+                 "With --background or --stop (default: ~/.local/state/kvd/NODE-PORT.pid)")
+      ->option_text("FILE");
+  app.add_option(
+         "--log-file", texts.log_file,
+         "Instead of log.file (default with --background: ~/.local/state/kvd/NODE-PORT.log)")
+      ->option_text("FILE");
   app.add_option(
          "--join", texts.join,
          "Blank node: ask the cluster of the nodes at these peer addresses to take this one "
@@ -214,6 +241,33 @@ std::optional<std::string> ContradictsDev(const Texts& texts, const NodeCommandL
       kDevPortStep, texts.listen.source, listen->ToString());
 }
 
+// The first mistake in the options of the background, if any.
+std::optional<std::string> ReadBackground(const CLI::App& app, const Texts& texts,
+                                          NodeCommandLine& line) {
+  line.in_background = texts.background;
+  line.stops = texts.stop;
+  if (app.count("--pid-file") > 0) line.pid_file = texts.pid_file;
+  if (app.count("--log-file") > 0) line.log_file = texts.log_file;
+  const bool is_of_background = line.in_background || line.stops;
+  if (line.pid_file && !is_of_background) return "--pid-file goes with --background or --stop";
+  if (is_of_background && line.action != NodeCommandLine::Action::kRun) {
+    return "--background and --stop neither check nor print; leave one of the options out";
+  }
+  if (line.pid_file == "" || line.log_file == "") return "the name of a file is empty";
+  return std::nullopt;
+}
+
+std::optional<std::string> ResolvePaths(NodeCommandLine& line) {
+  const char* home = std::getenv("HOME");
+  for (auto* path : {&line.config_path, &line.overrides.data_dir, &line.pid_file, &line.log_file}) {
+    if (!*path || (*path)->starts_with("${node}")) continue;
+    auto resolved = machine::ResolveUserPath(**path, home == nullptr ? "" : home);
+    if (!resolved.ok()) return Message(resolved.status());
+    *path = *std::move(resolved);
+  }
+  return std::nullopt;
+}
+
 Ended UsageError(const std::string& message) {
   return {.code = kUsage, .out = {}, .error = fmt::format("kvd: {}. See kvd --help.\n", message)};
 }
@@ -221,11 +275,13 @@ Ended UsageError(const std::string& message) {
 }  // namespace
 
 std::variant<NodeCommandLine, Ended> ParseCommandLine(int argc, const char* const* argv) {
-  CLI::App app("kvd: one node of a distributed key-value store", "kvd");
+  CLI::App app(std::string(kDescription), "kvd");
   Texts texts;
   Describe(app, texts);
   try {
     app.parse(argc, argv);
+  } catch (const CLI::CallForHelp&) {
+    return Ended{.out = HelpOf(app), .error = {}};
   } catch (const CLI::ParseError& error) {
     std::ostringstream out;
     std::ostringstream mistake;
@@ -255,6 +311,8 @@ std::variant<NodeCommandLine, Ended> ParseCommandLine(int argc, const char* cons
   if (app.count("--join") > 0) {
     if (const auto wrong = ReadJoin(texts.join, line.join)) return UsageError(*wrong);
   }
+  if (const auto wrong = ReadBackground(app, texts, line)) return UsageError(*wrong);
+  if (const auto wrong = ResolvePaths(line)) return UsageError(*wrong);
   if (!texts.dev) return line;
   if (const auto wrong = ContradictsDev(texts, line)) return UsageError(*wrong);
   line.action = Action::kDev;
@@ -265,16 +323,7 @@ std::vector<OptionText> OptionHelp() {
   CLI::App app;
   Texts texts;
   Describe(app, texts);
-  std::vector<OptionText> found;
-  for (const CLI::Option* option : app.get_options()) {
-    std::string typed = option->get_name(/*positional=*/false, /*all_options=*/true);
-    if (const size_t comma = typed.find(','); comma != std::string::npos)
-      typed.insert(comma + 1, " ");
-    const std::string value = option->get_option_text();
-    if (!value.empty()) typed += (value.starts_with('[') ? "" : " ") + value;
-    found.push_back({std::move(typed), option->get_description()});
-  }
-  return found;
+  return OptionsOf(app);
 }
 
 }  // namespace kvd::daemon

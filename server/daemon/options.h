@@ -9,8 +9,12 @@
 #include "config/host_port.h"
 #include "config/node_settings.h"
 #include "server/daemon/failure.h"
+#include "server/daemon/help.h"
 
 namespace kvd::daemon {
+
+// With --dev: the first port of clients, unless --listen says otherwise.
+inline constexpr int kFirstDevPort = 7400;
 
 // With --dev: how far apart the clients' ports of two nodes are.
 inline constexpr int kDevPortStep = 10;
@@ -26,6 +30,11 @@ struct NodeCommandLine {
   std::vector<config::HostPort> join;  // Peer addresses of the cluster to ask; empty: not given.
   bool stays = false;  // Once removed, it waits to be stopped, or joins anew, where it would end.
   int dev_nodes = 1;
+  bool starts_with_all = false;  // The other nodes are being started, too.
+  bool in_background = false;
+  bool stops = false;  // Stops the process that runs in the background, instead.
+  std::optional<std::string> pid_file;
+  std::optional<std::string> log_file;    // Instead of log.file.
   std::string access_of;                  // With kCheckAccess: whose.
   std::optional<std::string> access_key;  // Likewise; not given: to all keys.
 };
@@ -41,10 +50,6 @@ struct Ended {
                                                                     const char* const* argv);
 
 // The options as --help has them: what is typed, and what it means.
-struct OptionText {
-  std::string typed;  // "-c, --config FILE"
-  std::string text;
-};
 [[nodiscard]] std::vector<OptionText> OptionHelp();
 
 }  // namespace kvd::daemon

@@ -15,6 +15,7 @@
 #include "config/cluster_id.h"
 #include "config/load.h"
 #include "server/daemon/failure.h"
+#include "server/daemon/help.h"
 #include "server/daemon/recover_report.h"
 #include "server/daemon/survivor.h"
 #include "server/daemon/system_random.h"
@@ -212,7 +213,7 @@ bool IsUnfinished(const Gathered& gathered) {
 }  // namespace
 
 std::variant<RecoverLine, Ended> ParseRecoverLine(int argc, const char* const* argv) {
-  CLI::App app("kvd recover: a cluster again of what is left, after a majority is lost for good",
+  CLI::App app("kvd recover: a cluster again of what is left, after a majority is lost for good.",
                "kvd recover");
   app.footer(std::string(kRecoverFooter));
   RecoverLine line;
@@ -226,10 +227,9 @@ std::variant<RecoverLine, Ended> ParseRecoverLine(int argc, const char* const* a
                "Do it: writes that only lost nodes held are lost");
   try {
     app.parse(argc, argv);
+  } catch (const CLI::CallForHelp&) {
+    return Ended{.out = HelpOf(app), .error = {}};
   } catch (const CLI::ParseError& error) {
-    std::ostringstream out;
-    std::ostringstream mistake;
-    if (app.exit(error, out, mistake) == 0) return Ended{.out = out.str(), .error = {}};
     return Ended{.code = kUsage,
                  .out = {},
                  .error = fmt::format("kvd recover: {}. See kvd recover --help.\n", error.what())};

@@ -87,8 +87,10 @@ std::optional<std::string> WhatIsOutOfReach(const Setup& setup) {
     return fmt::format("data_dir of {}: {}", setup.node.name, *why);
   }
   if (const auto why = WhyNoFolder(setup.node.data_dir)) {
-    return fmt::format("data_dir of {}: {}; create {} and give it to the user kvd runs as",
-                       setup.node.name, *why, setup.node.data_dir);
+    return fmt::format(
+        "data_dir of {}: {}; create {} and give it to the user kvd runs as, or name another folder "
+        "with --data-dir",
+        setup.node.name, *why, setup.node.data_dir);
   }
   if (setup.file.log.file.empty()) return std::nullopt;
   if (const auto why = WhyNoFile(setup.file.log.file)) {

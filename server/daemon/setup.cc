@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/text.h"
 #include "config/diagnostic.h"
 #include "config/load.h"
 #include "config/parse.h"
@@ -133,6 +134,7 @@ OrFailure<Setup> MakeSetup(const NodeCommandLine& line) {
               .join = line.join,
               .stays = line.stays,
               .warnings = rendered};
+  if (line.log_file) setup.file.log.file = *line.log_file;
   setup.node = config::Resolve(setup.file, *index, line.overrides);
   if (const Status fits = config::CheckOverridden(setup.file, setup.node); !fits.ok()) {
     return Misconfigured(Message(fits));
@@ -165,9 +167,9 @@ Ended CheckConfig(const NodeCommandLine& line) {
       if (refused) ended.error += fmt::format("{}: warning: {}\n", made.path, *refused);
     }
   }
-  ended.out = fmt::format("{}: ok, cluster {}, {} nodes, {} partitions\n", file.path,
-                          file.parsed.file->cluster.name, file.parsed.file->nodes.size(),
-                          file.parsed.file->cluster.partitions);
+  ended.out = fmt::format("{}: ok, cluster {}, {}, {}\n", file.path, file.parsed.file->cluster.name,
+                          Plural(file.parsed.file->nodes.size(), "node"),
+                          Plural(file.parsed.file->cluster.partitions, "partition"));
   return ended;
 }
 

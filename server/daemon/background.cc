@@ -1,0 +1,234 @@
+#include "server/daemon/background.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <climits>
+#include <csignal>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "common/machine/owner.h"
+#include "common/text.h"
+#include "server/daemon/pid_file.h"
+#include "server/daemon/setup.h"
+#include "server/observability/line_writer.h"
+#include "server/storage/files.h"
+
+namespace kvd::daemon {
+namespace {
+
+// What is to run in the background.
+struct Service {
+  std::string title{};    // "node n1", "3 nodes"
+  std::string address{};  // For clients.
+  bool has_tls = false;
+  std::string data{};
+  std::string warnings{};
+  std::string pid_file{};
+  std::string log_file{};
+};
+
+bool IsOwnFolder(const std::filesystem::path& folder) {
+  std::error_code ignored;
+  struct stat info {};
+  // Not in the home of another user, which sudo and setpriv may leave in HOME.
+  std::filesystem::path there = folder;
+  while (!std::filesystem::exists(there, ignored) && there.has_relative_path()) {
+    there = there.parent_path();
+  }
+  if (stat(there.c_str(), &info) != 0 || info.st_uid != geteuid()) return false;
+  std::filesystem::create_directories(folder, ignored);
+  return access(folder.c_str(), W_OK) == 0;
+}
+
+// Not the data directory, which may not exist yet, and which --dev deletes.
+OrFailure<std::filesystem::path> FindStateFolder() {
+  for (const auto& [variable, below] :
+       {std::pair("XDG_STATE_HOME", "kvd"), std::pair("HOME", ".local/state/kvd")}) {
+    const char* base = std::getenv(variable);
+    if (base == nullptr || *base != '/') continue;
+    if (auto folder = std::filesystem::path(base) / below; IsOwnFolder(folder)) return folder;
+  }
+  std::error_code error;
+  const auto folder =
+      std::filesystem::temp_directory_path(error) / fmt::format("kvd-{}", geteuid());
+  if (!error) mkdir(folder.c_str(), S_IRWXU);
+  if (!error && std::filesystem::is_directory(std::filesystem::symlink_status(folder, error)) &&
+      IsOwnFolder(folder)) {
+    return folder;
+  }
+  return ExitError{kCannotCreate,
+                   "neither HOME nor TMPDIR has room for the pid file and the log; name them with "
+                   "--pid-file and --log-file"};
+}
+
+OrFailure<Service> WithFiles(Service service, const std::string& name) {
+  if (!service.pid_file.empty() && !service.log_file.empty()) return service;
+  const auto folder = FindStateFolder();
+  if (const auto* failure = std::get_if<ExitError>(&folder)) return *failure;
+  const std::string& address = service.address;
+  const std::string stem = std::get<std::filesystem::path>(folder) /
+                           fmt::format("{}-{}", name, address.substr(address.rfind(':') + 1));
+  if (service.pid_file.empty()) service.pid_file = stem + ".pid";
+  if (service.log_file.empty()) service.log_file = stem + ".log";
+  return service;
+}
+
+OrFailure<Service> ServiceOf(const NodeCommandLine& line) {
+  if (line.action == NodeCommandLine::Action::kDev) {
+    return WithFiles({.title = Plural(static_cast<uint64_t>(line.dev_nodes), "node"),
+                      .address = DevAddresses(line).front(),
+                      .data = "temporary, until it stops",
+                      .pid_file = line.pid_file.value_or(""),
+                      .log_file = line.log_file.value_or("")},
+                     "dev");
+  }
+  const auto made = MakeSetup(line);
+  if (const auto* failure = std::get_if<ExitError>(&made)) return *failure;
+  const auto& setup = std::get<Setup>(made);
+  return WithFiles({.title = "node " + setup.node.name,
+                    .address = setup.node.address.ToString(),
+                    .has_tls = setup.file.tls.mode != config::TlsMode::kDisabled,
+                    .data = setup.node.data_dir,
+                    .warnings = setup.warnings,
+                    .pid_file = line.pid_file.value_or(""),
+                    .log_file = setup.file.log.file},
+                   setup.node.name);
+}
+
+std::string Welcome(const Service& service, pid_t pid, const std::string& awaited) {
+  const std::string& address = service.address;
+  const bool is_default = address == fmt::format("127.0.0.1:{}", kFirstDevPort);
+  return fmt::format(
+      "kvd runs in the background: {} at {}\n{}"
+      "  try   kvctl {}{}put foo bar\n"
+      "  data  {}\n"
+      "  log   {}\n"
+      "  pid   {}\n"
+      "  stop  kill {}, or the same command with --stop\n",
+      service.title, address,
+      awaited.empty() ? "" : Fold("  it does not serve yet: " + awaited + "\n", 80),
+      is_default ? "" : "-e " + address + " ",
+      service.has_tls ? "--cacert CA --cert CERT --key KEY " : "", service.data, service.log_file,
+      service.pid_file, pid);
+}
+
+// A caller that reads a pipe to its end, as $(...) does, must not wait for the node.
+void LeaveCallersFiles(int log, int serving) {
+  const int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
+  dup2(nothing, STDIN_FILENO);
+  dup2(log, STDOUT_FILENO);
+  dup2(log, STDERR_FILENO);
+  const auto open_files = storage::ListFolder("/proc/self/fd");
+  for (const std::string& name : open_files.ok() ? *open_files : std::vector<std::string>()) {
+    const int fd = std::stoi(name);
+    if (fd > STDERR_FILENO && fd != serving) close(fd);
+  }
+}
+
+[[noreturn]] void BeService(const NodeCommandLine& line, const Service& service, RunNode run,
+                            int log, int serving) {
+  setsid();
+  LeaveCallersFiles(log, serving);
+  if (const auto failure = ClaimPidFile(service.pid_file)) {
+    observability::Tell(STDERR_FILENO, "kvd: " + failure->message + "\n");
+    _exit(failure->code);
+  }
+  std::signal(SIGPIPE, SIG_IGN);  // The caller may be gone.
+  const int code = run(line, [serving](const std::string& awaited) {
+    (void)!write(serving, awaited.c_str(), std::min<size_t>(awaited.size() + 1, PIPE_BUF));
+  });
+  RemovePidFile();
+  _exit(code);
+}
+
+// The line in which the process said why it ends; failing that, its last one.
+ExitError WhyItEnded(const Service& service, off_t log_offset, int status) {
+  std::ifstream log(service.log_file);
+  log.seekg(log_offset);
+  const bool has_code = WIFEXITED(status) && WEXITSTATUS(status) != kOk;
+  const auto code = has_code ? static_cast<ExitCode>(WEXITSTATUS(status)) : kInternal;
+  constexpr std::string_view kError = "kvd: ";
+  std::string last;
+  for (std::string line; std::getline(log, line); last = ": " + line) {
+    if (line.starts_with(kError)) return {code, line.substr(kError.size())};
+  }
+  return {code, fmt::format("it ended before it served{}; see {}", last, service.log_file)};
+}
+
+bool HasEnded(pid_t pid) {
+  std::ifstream stat(fmt::format("/proc/{}/stat", pid));
+  std::string text;
+  return !std::getline(stat, text) || text.substr(text.rfind(')')).starts_with(") Z");
+}
+
+}  // namespace
+
+OrFailure<Ended> StartInBackground(NodeCommandLine line, RunNode run) {
+  const auto found = ServiceOf(line);
+  if (const auto* failure = std::get_if<ExitError>(&found)) return *failure;
+  const auto& service = std::get<Service>(found);
+  line.log_file = service.log_file;
+  const int log = open(service.log_file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+  if (log < 0) {
+    return ExitError{kCannotCreate, fmt::format("log file {}: {}; name another with --log-file",
+                                                service.log_file, std::strerror(errno))};
+  }
+  machine::LeaveToOwner(service.log_file);
+  const off_t log_offset = lseek(log, 0, SEEK_END);
+
+  std::signal(SIGCHLD, SIG_DFL);  // The caller may ignore it.
+  std::array<int, 2> serving{};
+  const pid_t pid = pipe2(serving.data(), O_CLOEXEC) == 0 ? fork() : -1;
+  if (pid < 0)
+    return ExitError{kInternal, fmt::format("start a process: {}", std::strerror(errno))};
+  if (pid == 0) BeService(line, service, run, log, serving[1]);
+  close(serving[1]);
+  std::array<char, PIPE_BUF + 1> awaited{};
+  if (TEMP_FAILURE_RETRY(read(serving[0], awaited.data(), PIPE_BUF)) > 0) {
+    return Ended{.out = Welcome(service, pid, awaited.data()), .error = service.warnings};
+  }
+  int status = 0;
+  waitpid(pid, &status, 0);
+  return WhyItEnded(service, log_offset, status);
+}
+
+OrFailure<Ended> StopInBackground(const NodeCommandLine& line) {
+  const auto service = line.pid_file ? Service{.pid_file = *line.pid_file} : ServiceOf(line);
+  if (const auto* failure = std::get_if<ExitError>(&service)) {
+    const bool has_lines = failure->message.ends_with('\n');
+    return ExitError{failure->code,
+                     fmt::format("{}{}kvd --stop --pid-file FILE needs no cluster file{}",
+                                 failure->message, has_lines ? "" : "; ", has_lines ? "\n" : "")};
+  }
+  const std::string& pid_file = std::get<Service>(service).pid_file;
+  const auto holder = FindHolderOfPidFile(pid_file);
+  if (const auto* failure = std::get_if<ExitError>(&holder)) return *failure;
+  const auto pid = std::get<std::optional<pid_t>>(holder);
+  if (!pid)
+    return Ended{
+        .out = fmt::format("nothing is stopped: no process has the pid file {}\n", pid_file),
+        .error = {}};
+  // 0 is a process of another namespace.
+  if (*pid <= 0 || kill(*pid, SIGTERM) != 0) {
+    return ExitError{kNoPermission, fmt::format("the kvd of {} runs as another user, or in another "
+                                                "container; stop it there",
+                                                pid_file)};
+  }
+  while (!HasEnded(*pid)) std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  return Ended{.out = fmt::format("kvd has stopped (pid {})\n", *pid), .error = {}};
+}
+
+}  // namespace kvd::daemon

@@ -1,0 +1,24 @@
+// The --help of kvd and of kvd recover, which fits 80 columns.
+//
+// Threading: values.
+#pragma once
+
+#include <string>
+#include <vector>
+
+namespace CLI {
+class App;
+}  // namespace CLI
+
+namespace kvd::daemon {
+
+struct OptionText {
+  std::string typed;  // "-c, --config FILE"
+  std::string text;
+};
+[[nodiscard]] std::vector<OptionText> OptionsOf(const CLI::App& app);
+
+// The description, the options and the footer.
+[[nodiscard]] std::string HelpOf(const CLI::App& app);
+
+}  // namespace kvd::daemon
