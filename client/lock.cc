@@ -27,44 +27,102 @@ Error TtlTooShort(const Lease& lease) {
           .timed_out = true};
 }
 
-// Puts the key if it is absent; false: it exists. After a late answer the lock may be over, or
-// nearly so. It is then given back and taken anew.
-Result<bool> TakeLease(const Client& client, Lease& lease) {
-  for (int late = 0; late < kMostLateAnswers; ++late) {
-    lease.sent_at = TimeSinceBoot();
-    const auto put =
-        client.Put(lease.key, lease.value, {.if_exists = false, .expiry = Expiry::Ttl(lease.ttl)});
-    if (!put.ok()) return put.error();
-    if (!put->written()) return false;
-    lease.token = lease.version = put->version;
-    if (TimeSinceBoot() - lease.sent_at < Duration(lease.ttl) / 2) return true;
-    const auto deleted = client.Delete(lease.key, {.if_version = lease.version});
-    if (!deleted.ok()) return deleted.error();
-  }
-  return TtlTooShort(lease);
-}
-
 bool IsOutage(const Error& error) {
   return error.kind == ErrorKind::kUnreachable || error.kind == ErrorKind::kTimedOut ||
-         error.reason == Reason::kNoMajority || error.reason == Reason::kNodeDraining ||
-         error.reason == Reason::kNodeJoining || error.reason == Reason::kOverloaded;
+         error.kind == ErrorKind::kOutcomeUnknown || error.reason == Reason::kNoMajority ||
+         error.reason == Reason::kNodeDraining || error.reason == Reason::kNodeJoining ||
+         error.reason == Reason::kOverloaded;
 }
 
-// False: the wait is over first. It reads, because a put that fails costs an entry in the log.
-Result<bool> AwaitAbsence(const Client& client, std::string_view key, const LockOptions& options,
-                          Duration began) {
-  Random random(DrawClientNumber());
-  while (true) {
-    const Duration waited = TimeSinceBoot() - began;
-    if (waited >= options.wait || (options.keep_waiting && !options.keep_waiting())) return false;
-    const Duration pause = std::chrono::milliseconds(random.Between(20, 100));
-    std::this_thread::sleep_for(std::min(pause, options.wait - waited));
-    const auto exists = client.Exists(key);
-    if (!exists.ok() && IsOutage(exists.error())) continue;  // A standby outlasts it.
-    if (!exists.ok()) return exists.error();
-    if (!exists->version) return true;
+// One call of Lock::Acquire().
+class Acquisition {
+ public:
+  Acquisition(const Client& client, const LockOptions& options, Lease& lease)
+      : client_(client), options_(options), lease_(lease) {}
+
+  // False: somebody else holds the lock.
+  Result<bool> Run() {
+    while (true) {
+      auto taken = TakeLease();
+      if (late_answers_ == kMostLateAnswers) return TtlTooShort(lease_);
+      if (taken.ok() ? *taken : !IsOutage(taken.error())) return taken;
+      outage_ = taken.ok() ? std::nullopt : std::optional(taken.error());
+      may_be_own_ = may_be_own_ || outage_.has_value();
+      const auto absent = AwaitAbsence();
+      if (!absent.ok()) return absent.error();
+      if (!*absent) return outage_ ? taken : Result<bool>(false);
+    }
   }
-}
+
+ private:
+  // Puts the key if it is absent; false: it exists. After a late answer the lock may be over, or
+  // nearly so. It is then given back and taken anew.
+  Result<bool> TakeLease() {
+    for (late_answers_ = 0; late_answers_ < kMostLateAnswers; ++late_answers_) {
+      lease_.sent_at = TimeSinceBoot();
+      const auto put = client_.Put(
+          lease_.key, lease_.value,
+          {.timeout = CallTimeout(), .if_exists = false, .expiry = Expiry::Ttl(lease_.ttl)});
+      if (!put.ok()) return put.error();
+      if (!put->written()) return false;
+      lease_.token = lease_.version = put->version;
+      if (TimeSinceBoot() - lease_.sent_at < Duration(lease_.ttl) / 2) return true;
+      const auto deleted = GiveBack(lease_.version);
+      if (!deleted.ok()) return deleted.error();
+    }
+    return false;
+  }
+
+  // False: the wait is over first. A standby outlasts an outage.
+  Result<bool> AwaitAbsence() {
+    Random random(DrawClientNumber());
+    while (TimeLeft() > Duration::zero() && (!options_.keep_waiting || options_.keep_waiting())) {
+      if (options_.on_wait) options_.on_wait(outage_);
+      const Duration pause = std::chrono::milliseconds(random.Between(20, 100));
+      std::this_thread::sleep_for(std::min(pause, TimeLeft()));
+      auto absent = IsAbsent();
+      if (absent.ok() ? *absent : !IsOutage(absent.error())) return absent;
+      outage_ = absent.ok() ? std::nullopt : std::optional(absent.error());
+    }
+    return false;
+  }
+
+  // It reads, because a put that fails costs an entry in the log.
+  Result<bool> IsAbsent() {
+    if (!may_be_own_) {
+      const auto exists = client_.Exists(lease_.key, {.timeout = CallTimeout()});
+      if (!exists.ok()) return exists.error();
+      return !exists->version;
+    }
+    const auto get = client_.Get(lease_.key, {.timeout = CallTimeout()});
+    if (!get.ok()) return get.error();
+    if (!get->entry || get->entry->value != lease_.value) return !get->entry;
+    const auto deleted = GiveBack(get->entry->version);
+    if (!deleted.ok()) return deleted.error();
+    return true;
+  }
+
+  Result<DeleteAnswer> GiveBack(Version version) {
+    return client_.Delete(lease_.key, {.timeout = CallTimeout(), .if_version = version});
+  }
+
+  [[nodiscard]] Duration TimeLeft() const { return options_.wait - (TimeSinceBoot() - began_); }
+
+  // A call must not outlast a long wait by much. nullopt: that of the client.
+  [[nodiscard]] std::optional<Duration> CallTimeout() const {
+    constexpr Duration kShortest = std::chrono::seconds(1);
+    if (options_.wait < kShortest) return std::nullopt;
+    return std::clamp<Duration>(TimeLeft(), kShortest, std::chrono::seconds(5));
+  }
+
+  const Client& client_;
+  const LockOptions& options_;
+  Lease& lease_;
+  const Duration began_ = TimeSinceBoot();
+  int late_answers_ = 0;
+  std::optional<Error> outage_;  // Of the latest call.
+  bool may_be_own_ = false;      // A put that failed may have been applied.
+};
 
 }  // namespace
 
@@ -80,18 +138,12 @@ Result<std::optional<Lock>> Lock::Acquire(const Client& client, std::string_view
                                   FormatBytesBeside(options.holder.size(), kMaxHolderBytes),
                                   FormatBytes(kMaxHolderBytes)));
   }
-  const Duration began = TimeSinceBoot();
   Lease lease{.key = std::string(key),
               .value = fmt::format("{} {:016x}", options.holder, DrawClientNumber()),
               .ttl = options.ttl};
-  while (true) {
-    const auto taken = TakeLease(client, lease);
-    if (!taken.ok()) return taken.error();
-    if (*taken) break;
-    const auto absent = AwaitAbsence(client, key, options, began);
-    if (!absent.ok()) return absent.error();
-    if (!*absent) return std::optional<Lock>();
-  }
+  const auto taken = Acquisition(client, options, lease).Run();
+  if (!taken.ok()) return taken.error();
+  if (!*taken) return std::optional<Lock>();
   return std::optional(Lock(
       std::make_unique<LockKeeper>(client.core_, std::move(lease), std::move(options.on_lost))));
 }

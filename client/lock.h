@@ -13,9 +13,9 @@
 // A process can be paused between held() and what it does next. The protected resource should
 // therefore refuse a token() that is lower than one it has seen.
 //
-// A lock needs the rights to read and to write its key. It shares the connections of a Client,
-// which may be destroyed before it. A partition that refuses puts for a full disk refuses renewals,
-// too.
+// A lock needs the right to write its key, and to wait for it also the right to read. It shares the
+// connections of a Client, which may be destroyed before it. A partition that refuses puts for a
+// full disk refuses renewals, too.
 #pragma once
 
 #include <chrono>
@@ -37,8 +37,8 @@ struct LockOptions {
   // failover.
   std::chrono::milliseconds ttl = std::chrono::seconds(10);
 
-  // How long to wait while somebody else holds the lock. Duration::max(): without limit. Waiters
-  // are not served in order.
+  // How long to wait while somebody else holds the lock, or the cluster does not serve it.
+  // Duration::max(): without limit. Waiters are not served in order.
   Duration wait{};
 
   // For people who get the key: its value is this text, a space and a random number. At most 1 KiB.
@@ -50,6 +50,10 @@ struct LockOptions {
   // Called at most once, on the lock's thread, as soon as the lock is lost, with one line that says
   // why. It must neither release nor destroy the lock.
   std::function<void(const std::string& why)> on_lost{};
+
+  // Called several times a second while Acquire() waits, with the error if the cluster did not
+  // serve the latest call. nullopt: somebody else holds the lock.
+  std::function<void(const std::optional<Error>& outage)> on_wait{};
 };
 
 class LockKeeper;

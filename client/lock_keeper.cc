@@ -69,8 +69,12 @@ Result<bool> LockKeeper::Release() {
   const Duration ttl = lease_.ttl;
   const Duration timeout =
       core_->timeout() == Duration::zero() ? ttl : std::min(core_->timeout(), ttl);
-  const WriteOptions options{.timeout = timeout, .if_value = lease_.value};
-  const auto deleted = core_->WriteKey(MakeDeleteWrite(lease_.key, options), options);
+  WriteOptions options{.timeout = timeout, .if_value = lease_.value};
+  auto deleted = core_->WriteKey(MakeDeleteWrite(lease_.key, options), options);
+  if (!deleted.ok() && deleted.error().reason == Reason::kPermissionDenied) {
+    options = {.timeout = timeout, .if_version = lease_.version};  // It needs no right to read.
+    deleted = core_->WriteKey(MakeDeleteWrite(lease_.key, options), options);
+  }
   if (!deleted.ok()) return deleted.error();
   return deleted->response.written();
 }

@@ -79,6 +79,19 @@ TEST_F(ClientLockTest, WaiterGoesOnWaitingWhileTheClusterIsAway) {
   EXPECT_EQ(looks, 2);
 }
 
+TEST_F(ClientLockTest, AWaitOutlastsAnOutageAtItsStart) {
+  const Client client = *Client::Open({.endpoints = {node_.address()}, .timeout = 100ms});
+  node_.Hang();
+  LockOptions waiting{.ttl = 1h, .wait = 900ms};
+  EXPECT_FALSE(Lock::Acquire(client, "other", waiting).ok()) << "nobody was seen to hold it";
+
+  waiting.wait = kTimeout;
+  waiting.on_wait = [&](const std::optional<Error>& outage) {
+    if (outage) node_.Resume();
+  };
+  EXPECT_TRUE(Lock::Acquire(client, "lock", waiting)->has_value());
+}
+
 TEST_F(ClientLockTest, OutlivesItsTtlDespiteRefusalsAndLostAnswers) {
   Lock lock = Hold(4s);
   node_.RefuseNext(1, {.reason = Reason::kInternal, .message = "no"});
