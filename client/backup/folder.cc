@@ -82,13 +82,16 @@ Status RemoveFile(const std::string& file) {
 
 StatusOr<std::string> ReadRegularFile(const std::string& name, size_t limit) {
   std::error_code error;
-  const fs::file_type type = fs::symlink_status(name, error).type();
-  if (type == fs::file_type::not_found)
-    return MakeStatus(StatusCode::kDataLoss, name + ": missing");
+  const fs::file_type type = fs::status(name, error).type();
+  if (type == fs::file_type::not_found) {
+    const bool is_link = fs::is_symlink(name, error);
+    return MakeStatus(StatusCode::kDataLoss,
+                      name + (is_link ? ": a symbolic link to a missing file" : ": missing"));
+  }
   if (!error && type != fs::file_type::regular) return Annotate(Damaged("no regular file"), name);
   const uint64_t size = files::SizeOfFile(name);
   files::File file;
-  KVD_RETURN_IF_ERROR(file.Open(name, O_RDONLY | O_NOFOLLOW));
+  KVD_RETURN_IF_ERROR(file.Open(name, O_RDONLY));
   std::string bytes;
   if (size <= limit) bytes.reserve(size);
   while (size <= limit && bytes.size() <= limit) {
@@ -116,7 +119,9 @@ Status CheckIsFolder(const std::string& path) {
                                   fs::path(path).stem().string()));
   }
   return MakeStatus(StatusCode::kInvalidArgument,
-                    path + " is not a folder; for a backup in one file, name - and redirect it");
+                    path +
+                        " is not a folder; an export is read by kvctl import, and for a backup in "
+                        "one file, name - and redirect it");
 }
 
 }  // namespace
@@ -155,7 +160,15 @@ Status Folder::Lock(Access access) {
   using Mode = files::File::LockMode;
   KVD_RETURN_IF_ERROR(writer_lock_.Open(path_, O_RDONLY | O_DIRECTORY));
   if (access != Access::kRead) KVD_RETURN_IF_ERROR(writer_lock_.Lock());
-  Status opened = reader_lock_.Open(PathOfFile(kPiecesFolder), O_RDONLY | O_DIRECTORY | O_NOFOLLOW);
+  const std::string pieces = PathOfFile(kPiecesFolder);
+  std::error_code ignored;
+  if (access != Access::kRead && fs::is_symlink(pieces, ignored)) {
+    return MakeStatus(StatusCode::kUnknown,
+                      pieces +
+                          " is a symbolic link, and other backups may need what it leads to; "
+                          "copy the folder with cp -rL, and use the copy");
+  }
+  Status opened = reader_lock_.Open(pieces, O_RDONLY | O_DIRECTORY);
   if (opened.code() == StatusCode::kNotFound) return OkStatus();  // Some tools skip empty folders.
   if (!opened.ok()) return opened;
   return reader_lock_.Lock(access == Access::kPrune ? Mode::kExclusive : Mode::kShared);
@@ -163,7 +176,7 @@ Status Folder::Lock(Access access) {
 
 Status Folder::FindManifests(Access access) {
   KVD_ASSIGN_OR_RETURN(std::vector<std::string> names, NamesIn(path_));
-  std::erase(names, "lost+found");
+  std::erase_if(names, machine::IsIgnoredEntry);
   std::vector<std::string> others;
   for (const std::string& name : names) {
     if (!AddIfWellNamed(name, names)) others.push_back(name);
@@ -209,10 +222,13 @@ bool Folder::AddIfWellNamed(const std::string& name, const std::vector<std::stri
 StatusOr<bool> Folder::IsRenamedManifest(const std::string& name, Access access) const {
   std::error_code ignored;
   const std::string path = PathOfFile(name);
-  if (name == kTemporaryFile || machine::IsIgnoredEntry(name)) return false;
-  if (!fs::is_regular_file(fs::symlink_status(path, ignored))) return false;
+  if (name == kTemporaryFile || !fs::is_regular_file(path, ignored)) return false;
+  // A link such as "latest" is a second name of a backup, and does not keep it.
+  const fs::path target = fs::read_symlink(path, ignored);
+  const fs::path folder_of_target = (fs::path(path_) / target).parent_path();
+  if (!target.empty() && fs::equivalent(folder_of_target, path_, ignored)) return false;
   files::File file;
-  const Status opened = file.Open(path, O_RDONLY | O_NOFOLLOW);
+  const Status opened = file.Open(path, O_RDONLY);
   if (!opened.ok() && access != Access::kPrune) return false;
   KVD_RETURN_IF_ERROR(Annotate(opened, "nothing was removed, because this may be a manifest"));
   KVD_ASSIGN_OR_RETURN(const std::string head, file.ReadSome());

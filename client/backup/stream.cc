@@ -63,9 +63,10 @@ StatusOr<Manifest> StreamReader::ReadAll(const Visitor& visit) {
 Status StreamReader::ReadMagic() {
   KVD_ASSIGN_OR_RETURN(const std::string magic, ReadUpTo(kStreamMagic.size()));
   if (magic == kStreamMagic) return OkStatus();
-  return MakeStatus(StatusCode::kFailedPrecondition,
-                    fmt::format("{} {}; give it what kvctl backup create - wrote", name_,
-                                magic.empty() ? "is empty" : "does not begin like a backup"));
+  return MakeStatus(
+      StatusCode::kFailedPrecondition,
+      fmt::format("{} {}; give it what kvctl backup create - wrote, and an export to kvctl import",
+                  name_, magic.empty() ? "is empty" : "does not begin like a backup"));
 }
 
 StatusOr<Manifest> StreamReader::ReadFrames(const Visitor& visit) {

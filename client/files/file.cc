@@ -1,6 +1,7 @@
 #include "client/files/file.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -27,6 +28,28 @@ StatusCode CodeOfErrno(int error) {
   return error == ENOENT ? StatusCode::kNotFound : StatusCode::kUnknown;
 }
 
+// Another program may have left a pipe or a terminal in O_NONBLOCK. True: repeat the call.
+bool AwaitIfBusy(int fd, int16_t event) {
+  if (errno != EAGAIN) return errno == EINTR;
+  pollfd ready{.fd = fd, .events = event, .revents = 0};
+  return poll(&ready, 1, /*timeout=*/-1) >= 0 || errno == EINTR;
+}
+
+// A file that is a mount can be written, but not replaced.
+Status MoveIntoMount(const std::string& from, const std::string& to) {
+  File source;
+  File target;
+  KVD_RETURN_IF_ERROR(source.Open(from, O_RDONLY));
+  KVD_RETURN_IF_ERROR(target.Open(to, O_WRONLY | O_TRUNC));
+  while (true) {
+    KVD_ASSIGN_OR_RETURN(const std::string bytes, source.ReadSome());
+    if (bytes.empty()) break;
+    KVD_RETURN_IF_ERROR(target.Write(bytes));
+  }
+  KVD_RETURN_IF_ERROR(target.Finish());
+  return StatusOfCall(unlink(from.c_str()), "remove", from);
+}
+
 }  // namespace
 
 Status ErrnoStatus(int error) {
@@ -38,7 +61,7 @@ Status ErrnoStatus(int error) {
 Status WriteAll(int fd, std::string_view bytes) {
   while (!bytes.empty()) {
     const ssize_t written = write(fd, bytes.data(), bytes.size());
-    if (written < 0 && errno == EINTR) continue;
+    if (written < 0 && AwaitIfBusy(fd, POLLOUT)) continue;
     if (written < 0) return ErrnoStatus(errno);
     bytes.remove_prefix(static_cast<size_t>(written));
   }
@@ -57,7 +80,10 @@ Status FinishWriting(int fd, const std::string& name) {
 
 StatusOr<std::string> ReadChunk(int fd, const std::string& name) {
   std::string bytes(64 * 1024, '\0');
-  const ssize_t got = TEMP_FAILURE_RETRY(read(fd, bytes.data(), bytes.size()));
+  ssize_t got = 0;
+  do {
+    got = read(fd, bytes.data(), bytes.size());
+  } while (got < 0 && AwaitIfBusy(fd, POLLIN));
   KVD_RETURN_IF_ERROR(StatusOfCall(static_cast<int>(got), "read", name));
   bytes.resize(static_cast<size_t>(got));
   return bytes;
@@ -111,7 +137,9 @@ Status File::Sync() {
 
 Status File::CommitAs(const std::string& name) {
   KVD_RETURN_IF_ERROR(Finish());
-  return StatusOfCall(std::rename(name_.c_str(), name.c_str()), "write", name);
+  const int renamed = std::rename(name_.c_str(), name.c_str());
+  if (renamed != 0 && errno == EBUSY) return MoveIntoMount(name_, name);
+  return StatusOfCall(renamed, "write", name);
 }
 
 Status SyncFolder(const std::string& name) {

@@ -54,7 +54,8 @@ class File {
   // As FinishWriting(). Nothing may be written afterwards.
   [[nodiscard]] Status Finish() { return FinishWriting(fd_, name_); }
 
-  // Finishes the file, and then replaces the file `name` in one step.
+  // Finishes the file, and then replaces the file `name` in one step. If that is a mount, it is
+  // overwritten instead.
   [[nodiscard]] Status CommitAs(const std::string& name);
 
  private:

@@ -6,9 +6,10 @@
 #include <array>
 #include <utility>
 
-#include "client/kvctl/encoding.h"
+#include "client/formats/encoding.h"
 #include "client/kvctl/render_entry.h"
 #include "client/kvctl/ttl.h"
+#include "common/machine/user_path.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -110,6 +111,30 @@ std::optional<Failure> TakeRange(const CommandLine& line, const std::string* pre
 
 }  // namespace
 
+std::optional<Failure> ResolvePaths(CommandLine& line, std::string_view home) {
+  if (line.command == nullptr) return std::nullopt;
+  std::vector<std::string*> paths;
+  for (const auto options : {GlobalOptions(), std::span(line.command->options)}) {
+    for (const OptionSpec& option : options) {
+      const auto given = line.options.find(option.name);
+      if (option.value == "FILE" && given != line.options.end()) paths.push_back(&given->second);
+    }
+  }
+  const bool ends_in_path = line.command->choices.ends_with("FILE") && !line.command->runs_command;
+  if (ends_in_path && !line.arguments.empty()) paths.push_back(&line.arguments.back());
+  for (std::string* path : paths) {
+    auto resolved = machine::ResolveUserPath(*path, home);
+    if (!resolved.ok()) return UsageFailure(Message(resolved.status()));
+    *path = *std::move(resolved);
+  }
+  return std::nullopt;
+}
+
+bool LacksValue(const CommandLine& line) {
+  return line.command->name == "put" && line.arguments.size() < 2 && !line.Has("file") &&
+         !line.Has("empty");
+}
+
 std::variant<std::string, Failure> KeyOf(const std::string& argument, const CommandLine& line) {
   const std::string* encoding = line.Value("key-encoding");
   if (encoding == nullptr) return argument;
@@ -117,7 +142,7 @@ std::variant<std::string, Failure> KeyOf(const std::string& argument, const Comm
     return UsageFailure(
         fmt::format("--key-encoding: {} is not one of hex, base64", config::InQuotes(*encoding)));
   }
-  auto key = *encoding == "hex" ? FromHex(argument) : FromBase64(argument);
+  auto key = *encoding == "hex" ? formats::FromHex(argument) : formats::FromBase64(argument);
   if (!key.ok()) return UsageFailure("key " + Message(key.status()));
   return *std::move(key);
 }
@@ -167,7 +192,7 @@ std::variant<RangeQuery, Failure> RangeQueryOf(const CommandLine& line, client::
   query.options.want = want;
   if (auto failure = TakeRange(line, prefix, query.range)) return *std::move(failure);
   if (const std::string* text = line.Value("after")) {
-    auto token = FromBase64(*text);
+    auto token = formats::FromBase64(*text);
     if (!token.ok()) {
       return BadOption(
           "after", config::Refused(*text, "is no token of a scan; to begin at a key, use --from"));

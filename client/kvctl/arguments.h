@@ -1,7 +1,7 @@
 // From the words of a command to the library's keys, ranges and options. Every failure is a usage
 // error that names the option.
 //
-// Pure. Threading: values.
+// Pure, but for ResolvePaths(). Threading: values.
 #pragma once
 
 #include <cstdint>
@@ -17,8 +17,11 @@
 
 namespace kvd::kvctl {
 
-// No cluster takes a longer key.
-inline constexpr uint64_t kMaxKeyBytes = 4096;
+// Passes every FILE and DIR of the line through machine::ResolveUserPath().
+[[nodiscard]] std::optional<Failure> ResolvePaths(CommandLine& line, std::string_view home);
+
+// The line is a put without its value.
+[[nodiscard]] bool LacksValue(const CommandLine& line);
 
 // The bytes of a KEY argument, decoded as --key-encoding says.
 [[nodiscard]] std::variant<std::string, Failure> KeyOf(const std::string& argument,

@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "common/bytes.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -41,7 +42,7 @@ BackupSource::BackupSource(Session& session, const backup::Manifest& head, uint6
 
 void BackupSource::Begin(uint32_t partition, Index known) {
   if (std::exchange(partition_, partition) != partition) lost_snapshots_ = 0;
-  SleepUntil(next_page_at_);
+  AwaitTurn(next_page_at_);
   const uint64_t page = rate_ == 0 ? kMaxBackupPage : rate_ / kBackupPagesPerSecond;
   const client::PartitionReadOptions options{
       .prefix = prefix_,
@@ -52,7 +53,7 @@ void BackupSource::Begin(uint32_t partition, Index known) {
 }
 
 StatusOr<std::optional<client::PartitionPage>> BackupSource::NextPage() {
-  SleepUntil(std::min(next_page_at_, steady_clock::now() + kMaxSnapshotIdle));
+  AwaitTurn(std::min(next_page_at_, steady_clock::now() + kMaxSnapshotIdle));
   KVD_RETURN_IF_ERROR(CheckTimeLeft(session_));
   const Time asked_at = steady_clock::now();
   for (bool is_first = true;; is_first = false) {
@@ -89,6 +90,20 @@ void BackupSource::Count(const client::PartitionPage& page, Time asked_at) {
   if (rate_ == 0) return;
   // Lost time is not made up for, because that would be a burst.
   next_page_at_ = std::max(next_page_at_, asked_at) + Duration(cost * std::nano::den / rate_);
+}
+
+void BackupSource::AwaitTurn(Time turn) {
+  constexpr Duration kWorthTelling = std::chrono::seconds(2);
+  const bool has_told = held_back_ >= kWorthTelling;
+  if (const Time now = steady_clock::now(); turn > now) held_back_ += turn - now;
+  if (!has_told && held_back_ >= kWorthTelling) {
+    progress_.Erase();
+    session_.Note(
+        fmt::format("--rate holds the backup back to {} per second, to spare the nodes; "
+                    "--rate 0 is as fast as they are",
+                    FormatBytes(rate_)));
+  }
+  SleepUntil(turn);
 }
 
 void BackupSource::SleepUntil(Time end) {

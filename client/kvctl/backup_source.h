@@ -32,6 +32,7 @@ class BackupSource final : public backup::Source {
   using Time = std::chrono::steady_clock::time_point;
 
   void Count(const client::PartitionPage& page, Time asked_at);
+  void AwaitTurn(Time turn);
   void SleepUntil(Time end);
   [[nodiscard]] Status GiveUp(const client::Error& error);
 
@@ -44,6 +45,7 @@ class BackupSource final : public backup::Source {
   uint32_t partition_ = 0;
   uint32_t lost_snapshots_ = 0;  // Of this partition.
   Time next_page_at_{};
+  Duration held_back_{};  // By the rate, in all.
   uint64_t keys_ = 0;
   uint64_t bytes_ = 0;
   std::optional<Failure> failure_;

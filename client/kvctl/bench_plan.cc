@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "client/formats/record.h"
 #include "client/kvctl/arguments.h"
 #include "client/kvctl/ttl.h"
 #include "common/bytes.h"
@@ -103,12 +104,13 @@ class PlanMaker {
           fmt::format("--prefix: {} does not begin with {}, which keeps your own keys apart",
                       config::InQuotes(format.prefix), load::RecordFormat::kRoot));
     }
-    if (least > kMaxKeyBytes) return Fail("--prefix is too long for a key");
+    if (least > formats::kMaxKeyBytes) return Fail("--prefix is too long for a key");
     format.key_bytes = std::max(format.key_bytes, least);
     if (auto size = TakeSize("key-size")) {
-      if (*size < least || *size > kMaxKeyBytes) {
+      if (*size < least || *size > formats::kMaxKeyBytes) {
         return Fail(fmt::format("--key-size: {} is not from {} (the prefix and {} digits) to {}",
-                                *size, least, load::RecordFormat::kMinDigits, kMaxKeyBytes));
+                                *size, least, load::RecordFormat::kMinDigits,
+                                formats::kMaxKeyBytes));
       }
       format.key_bytes = *size;
     }

@@ -49,7 +49,7 @@ Status CheckTimeLeft(const Session& session) {
 
 ExitCode PrintSummary(Session& session, std::string_view summary) {
   if (session.settings().quiet && !session.json()) return ExitCode::kDone;
-  return session.Print(summary, "the command is done");
+  return session.Print(Fold(summary, session.columns()), "the command is done");
 }
 
 Failure BulkFailure(const Session& session, const client::Error& error) {

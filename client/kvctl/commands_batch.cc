@@ -9,12 +9,13 @@
 #include <variant>
 #include <vector>
 
+#include "client/formats/encoding.h"
+#include "client/formats/gzip.h"
+#include "client/formats/words.h"
 #include "client/kvctl/arguments.h"
 #include "client/kvctl/commands_data.h"
 #include "client/kvctl/grammar_data.h"
-#include "client/kvctl/input_lines.h"
 #include "client/kvctl/interrupt.h"
-#include "client/kvctl/line_reader.h"
 #include "client/kvctl/render_entry.h"
 #include "common/bytes.h"
 #include "config/units.h"
@@ -36,6 +37,21 @@ std::variant<CommandLine, Failure> ParseItem(const std::vector<std::string>& wor
                                     name, command->usage));
   }
   return ParseItemLine(words, *command);
+}
+
+// An item has no operators and no variables. A word that begins with # is a word if it is needed.
+std::optional<formats::Command> ReadItem(formats::Cursor& in) {
+  constexpr size_t kMaxItemWords = 32;
+  const auto judge_hash = [](const formats::Words& words) {
+    const auto parsed = ParseItem(words);
+    const auto* line = std::get_if<CommandLine>(&parsed);
+    return line == nullptr || LacksValue(*line) ? formats::Hash::kWord : formats::Hash::kComment;
+  };
+  while (auto item =
+             formats::ReadCommand(in, {.max_words = kMaxItemWords, .judge_hash = judge_hash})) {
+    if (item->flaw || !item->words.empty()) return item;
+  }
+  return std::nullopt;
 }
 
 std::optional<Failure> TakeItemValue(const CommandLine& line, client::BatchItem& item) {
@@ -71,11 +87,11 @@ std::optional<Failure> TakeItemAction(const CommandLine& line, client::BatchItem
 // Collects the items of a batch, and stops at the first one that is wrong or exceeds a limit.
 class BatchReader {
  public:
-  explicit BatchReader(const CommandLine& batch) : batch_(batch) {}
+  BatchReader(const CommandLine& batch, std::string home) : batch_(batch), home_(std::move(home)) {}
 
   std::optional<Failure> ReadArguments() {
     for (size_t i = 0; i < batch_.arguments.size(); ++i) {
-      if (auto failure = AddText(batch_.arguments[i])) {
+      if (auto failure = AddArgument(batch_.arguments[i])) {
         return Placed(fmt::format("item {}", i + 1), *std::move(failure));
       }
     }
@@ -83,13 +99,15 @@ class BatchReader {
   }
 
   std::optional<Failure> ReadLines(Console& console, const std::string& file) {
-    InputLines lines(console, file);
+    formats::Cursor in(formats::SavedText(OpenInput(console, file)));
     while (true) {
-      const auto text = lines.Next();
-      if (!text.ok()) return LocalFailure(text.status());
-      if (!*text) return std::nullopt;
-      if (auto failure = AddText(std::string(**text))) {
-        return Placed(lines.place(), *std::move(failure));
+      const auto item = ReadItem(in);
+      if (!in.status().ok()) return LocalFailure(in.status());
+      if (!item) return std::nullopt;
+      if (item->flaw) return Unreadable(file, *item);
+      if (auto failure = AddWords(item->words)) {
+        return Placed(fmt::format("{}, line {}", NameOfInput(file), item->line),
+                      *std::move(failure));
       }
     }
   }
@@ -102,22 +120,32 @@ class BatchReader {
     return failure;
   }
 
-  std::optional<Failure> AddText(const std::string& text) {
-    const size_t first = text.find_first_not_of(" \t");
-    const bool is_one_line = text.find_first_of("\r\n") == std::string::npos;
-    if (first == std::string::npos || (text[first] == '#' && is_one_line)) return std::nullopt;
-    const auto words = SplitWords(text);
-    if (!words) return UsageFailure("a quote is open; close it, or write \\ before it");
-    // Words end at a newline outside quotes. What follows it must not get lost.
-    if (words->empty() || (!is_one_line && words == SplitWords(text + " more"))) {
+  static Failure Unreadable(const std::string& file, const formats::Command& item) {
+    const std::string message =
+        fmt::format("batch: {}, {}", NameOfInput(file), item.flaw->ToString());
+    return item.is_no_line ? Failure{.reason = "LOCAL_FILE", .message = message}
+                           : UsageFailure(message);
+  }
+
+  std::optional<Failure> AddArgument(const std::string& text) {
+    formats::Cursor in(formats::SourceOf(text));
+    const auto item = ReadItem(in);
+    if (!item) return std::nullopt;
+    if (item->flaw) return UsageFailure(item->flaw->why);
+    if (ReadItem(in)) {
       return UsageFailure("has several lines; give each item as an argument of its own");
     }
-    auto parsed = ParseItem(*words);
+    return AddWords(item->words);
+  }
+
+  std::optional<Failure> AddWords(const formats::Words& words) {
+    auto parsed = ParseItem(words);
     if (auto* failure = std::get_if<Failure>(&parsed)) return std::move(*failure);
     auto& line = std::get<CommandLine>(parsed);
     if (const std::string* encoding = batch_.Value("key-encoding")) {
       line.options.emplace("key-encoding", *encoding);
     }
+    if (auto failure = ResolvePaths(line, home_)) return failure;
     return AddItem(line);
   }
 
@@ -134,6 +162,10 @@ class BatchReader {
                            .expiry = write.expiry,
                            .if_end = write.if_end};
     if (auto failure = TakeItemAction(line, item)) return failure;
+    if (item.if_value && item.if_value->size() > client::kMaxIfValueBytes) {
+      return UsageFailure(fmt::format("--if-value takes {} at most; use --if-version",
+                                      FormatBytes(client::kMaxIfValueBytes)));
+    }
     bytes_ += item.key.size() + (item.value ? item.value->size() : 0);
     if (items_.size() == client::kMaxBatchItems || bytes_ > client::kMaxBatchBytes) {
       return Failure{
@@ -147,6 +179,7 @@ class BatchReader {
   }
 
   const CommandLine& batch_;
+  const std::string home_;
   std::vector<client::BatchItem> items_;
   uint64_t bytes_ = 0;
 };
@@ -173,7 +206,10 @@ ExitCode ReportBatch(Session& session, const CommandLine& line,
       wanted = {.if_version = item->if_version, .if_value = item->if_value, .if_end = item->if_end};
     }
     Failure failure = NotWritten("written", answer.failed_key, wanted, *answer.actual_version);
-    failure.metadata["failed_key"] = answer.failed_key;
+    const bool is_text = IsUtf8(answer.failed_key);
+    failure.metadata["failed_key"] =
+        is_text ? answer.failed_key : formats::ToBase64(answer.failed_key);
+    failure.metadata["encoding"] = is_text ? "utf-8" : "base64";
     return session.Fail(failure);
   }
   const std::string done = fmt::format("the batch was written (version {})", answer.version);
@@ -185,7 +221,7 @@ ExitCode ReportBatch(Session& session, const CommandLine& line,
 }  // namespace
 
 ExitCode Batch(Session& session, const CommandLine& line) {
-  BatchReader reader(line);
+  BatchReader reader(line, session.settings().home);
   if (const auto failure = ReadBatch(session, line, reader)) return session.Fail(*failure);
   if (reader.items().empty()) {
     return session.Fail(UsageFailure(

@@ -138,7 +138,11 @@ ExitCode ShowRing(Session& session, const CommandLine& line) {
   const client::Client* cluster = session.Cluster();
   if (cluster == nullptr) return ExitCode::kUsage;
   const auto ring = cluster->GetRing({.timeout = session.TimeLeft()});
-  if (!ring.ok()) return session.Fail(ring.error());
+  if (!ring.ok()) {
+    const bool is_founding = ring.error().reason == Reason::kNodeJoining;
+    if (is_founding && !key && !session.json()) ShowNodes(session, line);
+    return session.Fail(ring.error());
+  }
 
   const bool colour = session.settings().out_colour;
   if (key) {

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <filesystem>
 #include <optional>
@@ -14,19 +15,13 @@
 #include "client/kvctl/arguments.h"
 #include "client/kvctl/bulk.h"
 #include "client/kvctl/export_file.h"
+#include "client/kvctl/export_format.h"
 #include "client/kvctl/interrupt.h"
 #include "client/kvctl/layout.h"
-#include "client/kvctl/render_entry.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
 namespace {
-
-std::string ExportLines(const client::ScanPage& page) {
-  std::string lines;
-  for (const client::ScanEntry& entry : page.entries) lines += ExportLine(entry);
-  return lines;
-}
 
 std::optional<Failure> FailureUnlessOk(const Status& status) {
   if (status.ok()) return std::nullopt;
@@ -47,7 +42,10 @@ std::optional<std::string> FileToReplace(const std::string& name) {
     path = folder / fs::read_symlink(path, ignored);
   }
   const auto status = fs::symlink_status(path, ignored);
-  if (fs::exists(status) && !fs::is_regular_file(status)) return std::nullopt;
+  if (!fs::exists(status)) return path.string();
+  // In a container, a mounted file may be all that can be written.
+  const bool has_room_beside = access(fs::absolute(path, ignored).parent_path().c_str(), W_OK) == 0;
+  if (!fs::is_regular_file(status) || !has_room_beside) return std::nullopt;
   return path.string();
 }
 
@@ -58,24 +56,28 @@ std::optional<Failure> CheckExportName(const std::string& name) {
       "export: FILE {0} looks like a prefix; did you mean --prefix {0}?", config::InQuotes(name)));
 }
 
-ExitCode ExportToStream(Session& session, const RangeQuery& query, const std::string& name) {
+ExitCode ExportToStream(Session& session, const RangeQuery& query, const ExportFormat& format,
+                        const std::string& name) {
   static constexpr std::string_view kIncomplete = "the export is incomplete";
   files::File file;
   uint64_t keys = 0;
   ExitCode printed = ExitCode::kDone;
+  bool is_first = true;
+  const bool shows_lines = name == "-" && session.console().out_is_terminal();
   const auto write = [&](const client::ScanPage& page,
                          const client::PartitionWalk&) -> std::optional<Failure> {
     keys += page.entries.size();
+    std::string part = format.Encode(page.entries, std::exchange(is_first, false));
+    if (shows_lines) part = format.delimiter ? TextOnTerminal(part) : JsonOnTerminal(part);
     if (name == "-") {
-      printed = session.Print(ExportLines(page), kIncomplete);
+      printed = session.Print(part, kIncomplete);
       return printed == ExitCode::kDone ? std::nullopt : std::optional(Failure{});
     }
     const Status opened =
         file.is_open() ? OkStatus() : file.Open(name, O_WRONLY | O_CREAT | O_TRUNC);
-    return FailureUnlessOk(opened.ok() ? file.Write(ExportLines(page)) : opened);
+    return FailureUnlessOk(opened.ok() ? file.Write(part) : opened);
   };
   const LastWords words(InterruptedText(session, kIncomplete));
-  const bool shows_lines = name == "-" && session.console().out_is_terminal();
   auto failure = WalkRange(session, query, shows_lines ? "" : "exporting", write);
   if (printed != ExitCode::kDone) return printed;  // Print() has reported it.
   if (!failure)
@@ -88,10 +90,12 @@ ExitCode ExportToStream(Session& session, const RangeQuery& query, const std::st
   return ExitCode::kDone;
 }
 
-ExitCode ExportToFile(Session& session, RangeQuery query, ExportFile& file) {
+ExitCode ExportToFile(Session& session, RangeQuery query, const ExportFormat& format,
+                      ExportFile& file) {
   query.options.after = file.position();
   const auto write = [&](const client::ScanPage& page, const client::PartitionWalk& walk) {
-    return FailureUnlessOk(file.Append(ExportLines(page), page.entries.size(), walk.position()));
+    const std::string part = format.Encode(page.entries, /*is_first=*/file.position().empty());
+    return FailureUnlessOk(file.Append(part, page.entries.size(), walk.position()));
   };
   const LastWords words(InterruptedText(session, "to continue: --resume"));
   auto failure = WalkRange(session, query, "exporting", write);
@@ -104,7 +108,7 @@ ExitCode ExportToFile(Session& session, RangeQuery query, ExportFile& file) {
   if (failure) return session.Fail(*failure);
   const std::string done = "exported " + Plural(file.keys(), "key") + " to " + file.name();
   if (session.json()) return session.Print(fmt::format("{{\"exported\":{}}}\n", file.keys()), done);
-  return session.settings().quiet ? ExitCode::kDone : session.Print(Visible(done) + "\n", done);
+  return PrintSummary(session, Visible(done) + "\n");
 }
 
 }  // namespace
@@ -116,18 +120,24 @@ ExitCode Export(Session& session, const CommandLine& line) {
   session.LiftDefaultTimeout();
   const std::string name = line.arguments.empty() ? "-" : line.arguments[0];
   if (const auto failure = CheckExportName(name)) return session.Fail(*failure);
+  const auto chosen = ExportFormatOf(line, name);
+  if (const auto* failure = std::get_if<Failure>(&chosen)) return session.Fail(*failure);
+  const auto& format = std::get<ExportFormat>(chosen);
+  if (name.ends_with(".json"))
+    session.Note("the file has a JSON object per line; jq -s makes an array of them");
   const auto target = FileToReplace(name);
   if (!target) {
-    if (!line.Has("resume")) return ExportToStream(session, std::get<RangeQuery>(query), name);
+    if (!line.Has("resume"))
+      return ExportToStream(session, std::get<RangeQuery>(query), format, name);
     return session.Fail(UsageFailure("export: --resume goes with a regular FILE"));
   }
   const auto ping = session.Cluster()->Ping({.timeout = session.TimeLeft()});
   if (!ping.ok()) return session.Fail(ping.error());
-  ExportFile file(*target, ping->cluster_id.value_or(Uuid{}).ToString());
+  ExportFile file(*target, ping->cluster_id.value_or(Uuid{}).ToString(), format.name());
   if (line.Has("resume")) {
     if (const auto failure = FailureUnlessOk(file.Resume())) return session.Fail(*failure);
   }
-  return ExportToFile(session, std::get<RangeQuery>(query), file);
+  return ExportToFile(session, std::get<RangeQuery>(query), format, file);
 }
 
 }  // namespace kvd::kvctl

@@ -47,6 +47,7 @@ ExitCode WriteEntry(Session& session, const CommandLine& line, const EntryView& 
   }
   const bool as_line = to_terminal || (out == nullptr && line.arguments.size() > 1);
   const std::string value = RenderValue(*entry.value, format, as_line);
+  if (to_terminal) return session.Print(TextOnTerminal(value));
   const bool may_lack_newline = format == Format::kText && out == nullptr && !as_line;
   return may_lack_newline ? session.PrintValue(value) : session.Print(value);
 }

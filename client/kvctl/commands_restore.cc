@@ -24,17 +24,9 @@
 namespace kvd::kvctl {
 namespace {
 
-std::string VersionWarning(bool is_own_cluster) {
-  const std::string fact = "cluster.first_index is not above the backup's versions";
-  if (is_own_cluster) {
-    return fact +
-           ", which is harmless in the backup's own cluster unless it was started from old copies "
-           "of its data directories";
-  }
-  return fact +
-         ", so an old version may match by accident; restart clients that hold versions or locks, "
-         "or see restore --plan";
-}
+constexpr std::string_view kVersionWarning =
+    "cluster.first_index is not above the backup's versions, so an old version may match by "
+    "accident; restart clients that hold versions or locks, or see restore --plan";
 
 // Two clusters may have one name.
 std::string ClusterName(std::string_view name, const Uuid& id) {
@@ -167,8 +159,10 @@ class Restoration {
 
   void WarnOf(const backup::RestorePlan& plan, const backup::Series& series, Index index) {
     if (plan.keys == 0) return;
-    if (target_.first_index <= index && !std::exchange(versions_may_repeat_, true)) {
-      session_.Warn("VERSIONS_MAY_REPEAT", VersionWarning(target_.cluster_id == series.cluster_id));
+    // The backup's own cluster goes on with higher versions.
+    if (target_.first_index <= index && !std::exchange(versions_may_repeat_, true) &&
+        target_.cluster_id != series.cluster_id) {
+      session_.Warn("VERSIONS_MAY_REPEAT", kVersionWarning);
     }
     if (IsTight(plan, target_) && !std::exchange(is_tight_, true)) {
       session_.Warn(
@@ -181,7 +175,7 @@ class Restoration {
     client::Pipeline* pipeline = session_.Pipeline();
     if (pipeline == nullptr) return ExitCode::kUsage;
     const LastWords words(InterruptedText(session_, "run it again to restore the rest"));
-    ImportWriter writer(session_, *pipeline, !line_.Has("overwrite"), ImportWriter::kNoLine);
+    ImportWriter writer(session_, *pipeline, !line_.Has("overwrite"), /*first_line=*/0);
     BulkProgress progress(session_, "restoring");
     const Status read = Read([&](const backup::Position& at, const Records& records) {
       progress.Show(sent_.keys, at.partition, at.partition_count, sent_.bytes);
@@ -215,9 +209,9 @@ class Restoration {
       WarnOf(sent_, at.series, at.index);
     }
     for (const backup::Record& record : wanted) {
-      ImportRecord put{.key = std::string(record.key), .value = std::string(record.value)};
+      formats::Record put{.key = std::string(record.key), .value = std::string(record.value)};
       if (record.expires_at != 0) put.expiry = client::Expiry::At(record.expires_at);
-      writer.Put(std::move(put), ImportWriter::kNoLine);
+      writer.Put(std::move(put));
       if (writer.failure()) return MakeStatus(StatusCode::kCancelled, writer.failure()->message);
     }
     return CheckTimeLeft(session_);

@@ -8,9 +8,9 @@
 #include <utility>
 #include <variant>
 
+#include "client/formats/encoding.h"
 #include "client/kvctl/arguments.h"
 #include "client/kvctl/bulk.h"
-#include "client/kvctl/encoding.h"
 #include "client/kvctl/follow.h"
 #include "client/kvctl/render_entry.h"
 
@@ -23,30 +23,49 @@ const std::string* PrefixArgument(const CommandLine& line) {
 
 void NoteToken(Session& session, const std::string& token) {
   if (session.json()) {
-    return session.console().WriteErr(fmt::format("{{\"next\":\"{}\"}}\n", ToBase64(token)));
+    return session.console().WriteErr(
+        fmt::format("{{\"next\":\"{}\"}}\n", formats::ToBase64(token)));
   }
-  session.Note("more keys may follow; to continue: --after " + ToBase64(token));
+  session.Note("more keys may follow; to continue: --after " + formats::ToBase64(token));
 }
 
 // `token` is behind what this run has printed; empty: nothing was printed.
 ExitCode FailScan(Session& session, Failure failure, const std::string& token) {
   if (!token.empty()) {
-    failure.metadata["next"] = ToBase64(token);
-    failure.message += ". To continue: --after " + ToBase64(token);
+    failure.metadata["next"] = formats::ToBase64(token);
+    failure.message += ". To continue: --after " + formats::ToBase64(token);
   }
   return session.Fail(failure);
 }
 
-ExitCode PrintEntries(Session& session, const client::ScanPage& page, bool keys_only) {
-  Format format = session.settings().output;
-  if (format == Format::kRaw && session.console().out_is_terminal()) format = Format::kText;
+ScanStyle ScanStyleOf(Session& session, const CommandLine& line) {
+  ScanStyle style{.format = session.settings().output,
+                  .keys_only = line.command->name == "keys" || line.Has("keys-only"),
+                  .on_terminal = session.console().out_is_terminal(),
+                  .end = line.Has("null") ? '\0' : '\n'};
+  if (line.Has("null") && style.format == Format::kText) style.format = Format::kRaw;
+  if (style.on_terminal && style.format == Format::kRaw) style.format = Format::kText;
+  return style;
+}
+
+ExitCode PrintEntries(Session& session, const client::ScanPage& page, const ScanStyle& style) {
   std::string out;
-  for (const client::ScanEntry& entry : page.entries) out += ScanLine(entry, format, keys_only);
+  for (const client::ScanEntry& entry : page.entries) {
+    const std::string line = ScanLine(entry, style);
+    if (style.end == '\0' && line.find('\0') + 1 < line.size()) {
+      session.Print(out);
+      return session.Fail({.reason = "NOT_TEXT",
+                           .message = fmt::format("key {} has a NUL byte, and would pass for two "
+                                                  "keys; add -o hex",
+                                                  ShowKey(entry.key))});
+    }
+    out += line;
+  }
   return session.Print(out);
 }
 
 // No page is larger than what is left of `limit`, so that the last token skips no key.
-ExitCode PrintRange(Session& session, RangeQuery query, uint64_t limit) {
+ExitCode PrintRange(Session& session, RangeQuery query, uint64_t limit, const ScanStyle& style) {
   std::string token;
   for (uint64_t keys = 0; keys < limit;) {
     if (session.IsOutOfTime()) return FailScan(session, NotDoneInTime(), token);
@@ -57,8 +76,7 @@ ExitCode PrintRange(Session& session, RangeQuery query, uint64_t limit) {
     if (!page.ok()) return FailScan(session, BulkFailure(session, page.error()), token);
     keys += page->entries.size();
     if (token.empty() && !page->next.empty() && keys < limit) LookAround(session);
-    const ExitCode printed =
-        PrintEntries(session, *page, query.options.want == client::Want::kKeys);
+    const ExitCode printed = PrintEntries(session, *page, style);
     if (keys == 0 && page->next.empty()) NoteIfPattern(session, query.range);
     if (printed != ExitCode::kDone || page->next.empty()) return printed;
     query.options.after = token = page->next;
@@ -70,15 +88,18 @@ ExitCode PrintRange(Session& session, RangeQuery query, uint64_t limit) {
 }  // namespace
 
 ExitCode Scan(Session& session, const CommandLine& line) {
-  const bool keys_only = line.command->name == "keys" || line.Has("keys-only");
-  const auto query = RangeQueryOf(line, keys_only ? client::Want::kKeys : client::Want::kValues,
-                                  PrefixArgument(line));
+  if (line.Has("null") && session.json()) {
+    return session.Fail(UsageFailure("keys: -0 does not go with -o json; give one of them"));
+  }
+  const ScanStyle style = ScanStyleOf(session, line);
+  const auto query = RangeQueryOf(
+      line, style.keys_only ? client::Want::kKeys : client::Want::kValues, PrefixArgument(line));
   if (const auto* failure = std::get_if<Failure>(&query)) return session.Fail(*failure);
   const auto limit = PositiveNumberOf(line, "limit", std::numeric_limits<uint64_t>::max());
   if (const auto* failure = std::get_if<Failure>(&limit)) return session.Fail(*failure);
   if (session.Cluster() == nullptr) return ExitCode::kUsage;
   session.LiftDefaultTimeout();
-  return PrintRange(session, std::get<RangeQuery>(query), std::get<uint64_t>(limit));
+  return PrintRange(session, std::get<RangeQuery>(query), std::get<uint64_t>(limit), style);
 }
 
 ExitCode CountKeys(Session& session, const CommandLine& line) {

@@ -12,7 +12,9 @@
 #include "client/kvctl/grouped_puts.h"
 #include "client/kvctl/interrupt.h"
 #include "client/kvctl/line_reader.h"
+#include "client/kvctl/shell_syntax.h"
 #include "common/compat.h"
+#include "config/units.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -35,55 +37,19 @@ std::vector<std::string> Joined(std::vector<std::string> words,
   return words;
 }
 
-// Lines of a script, without what Windows puts around them: a mark before the first one, and a
-// carriage return after each.
-class Script {
- public:
-  explicit Script(Console& console) : console_(console) {}
-
-  StatusOr<std::optional<std::string>> Read() {
-    constexpr std::string_view kMark = "\xEF\xBB\xBF";
-    auto line = console_.ReadLine();
-    if (!line.ok() || !*line) return line;
-    std::string& text = **line;
-    if (std::exchange(is_first_, false) && text.starts_with(kMark)) text.erase(0, kMark.size());
-    while (text.ends_with('\r')) text.pop_back();
-    return line;
-  }
-
- private:
-  Console& console_;
-  bool is_first_ = true;
-};
-
 class Interpreter {
  public:
-  Interpreter(Session& session, const CommandLine& line, const ShellWorld& world)
-      : session_(session), options_(OptionsFor(line)), world_(world) {}
+  Interpreter(const CommandLine& line, const ShellWorld& world)
+      : options_(OptionsFor(line)), world_(world) {}
 
-  // The words of a command, of which there may be none; or why the line is none.
-  using Words = std::variant<std::vector<std::string>, Failure>;
-
-  static Words Split(const std::string& typed) {
-    if (typed.find('\0') != std::string::npos) {
-      return UsageFailure("a line has a NUL character; save the script as UTF-8");
-    }
-    auto words = SplitWords(typed);
-    if (!words) return UsageFailure("a quote is open; close it, or write \\ before it");
-    if (!words->empty() && words->front() == "kvctl") words->erase(words->begin());
-    if (!words->empty() && words->front().starts_with('#')) words->clear();
-    return *std::move(words);
-  }
-
-  // False: the line ends the shell.
-  bool Run(const Words& split) {
-    if (const auto* failure = std::get_if<Failure>(&split)) {
-      code_ = session_.Fail(*failure);
-      return true;
-    }
-    const auto& words = std::get<std::vector<std::string>>(split);
+  // False: the words end the shell.
+  bool Run(const formats::Words& words) {
     if (words.empty()) return true;
-    if (words.front() == "exit" || words.front() == "quit") return false;
+    if (words.front() == "exit" || words.front() == "quit") {
+      const auto code = config::ParseNumber(words.back());
+      if (code.ok() && *code <= UINT8_MAX) code_ = static_cast<ExitCode>(*code);
+      return false;
+    }
     // gRPC looked at its environment when the first command used it.
     if (std::ranges::find(words, "--debug") != words.end()) {
       compat::EnableGrpcDebugLog();
@@ -95,7 +61,7 @@ class Interpreter {
   // REQUIRES: the group is not empty.
   void Run(GroupedPuts& group) {
     code_ = world_.run(Joined(options_, {"put", "key", "value"}),
-                       [&](Session& session) { return group.Send(session); });
+                       [&](Session& session) { return group.Send(session, world_.state); });
   }
 
   [[nodiscard]] const std::vector<std::string>& options() const { return options_; }
@@ -103,7 +69,6 @@ class Interpreter {
   void set_code(ExitCode code) { code_ = code; }
 
  private:
-  Session& session_;
   const std::vector<std::string> options_;
   const ShellWorld& world_;
   ExitCode code_ = ExitCode::kDone;  // Of the last command.
@@ -112,77 +77,103 @@ class Interpreter {
 // So many puts without options may follow each other before a script counts as a bulk load.
 constexpr size_t kOrderedPuts = 100;
 
-// Runs a script line by line, and bulk loads in groups. An interrupted script says how far it came.
+// Runs a script command by command, and bulk loads in groups. A line that cannot be read ends it,
+// because the lines after it may belong to that one. An interrupted script says how far it came.
 class ScriptRunner {
  public:
-  ScriptRunner(Session& session, Interpreter& interpreter, const ShellState& state, bool unordered)
+  ScriptRunner(Session& session, Interpreter& interpreter, ShellState& state,
+               const CommandLine& line)
       : session_(session),
         interpreter_(interpreter),
         state_(state),
-        unordered_(unordered),
-        script_(session.console()) {}
+        unordered_(line.Has("unordered")),
+        stops_on_error_(line.Has("stop-on-error")),
+        script_([&session] { return session.console().ReadSomeOfLine(); }) {}
 
   ExitCode Run() {
     while (!state_.input_is_taken) {
-      const auto line = Read();
-      if (!line.ok()) {
-        SendGroup();
-        return session_.Fail({.exit_code = ExitCode::kError,
-                              .reason = "LOCAL_FILE",
-                              .message = Message(line.status())});
-      }
-      if (!*line || !RunLine(**line)) break;
+      auto command = Read();
+      if (!script_.status().ok()) return Stop(LocalFailure(script_.status()));
+      if (command && command->flaw) return Stop(Unreadable(*command->flaw));
+      if (!command || !RunCommand(*std::move(command))) break;
     }
     SendGroup();
     return interpreter_.code();
   }
 
  private:
-  StatusOr<std::optional<std::string>> Read() {
-    const LastWords words(fmt::format("kvctl: interrupted after line {}\n", lines_done_));
-    return script_.Read();
+  static Failure Unreadable(const formats::Flaw& flaw) {
+    Failure failure = UsageFailure(flaw.ToString() + ". The rest of the script is not run");
+    failure.metadata["script_line"] = std::to_string(flaw.place.line);
+    return failure;
   }
 
-  bool RunLine(const std::string& line) {
-    Interpreter::Words split = Interpreter::Split(line);
-    auto* words = std::get_if<std::vector<std::string>>(&split);
-    puts_in_a_row_ = words != nullptr && GroupedPuts::Takes(*words) ? puts_in_a_row_ + 1 : 0;
+  ExitCode Stop(const Failure& failure) {
+    SendGroup();
+    state_.script_line = 0;
+    return session_.Fail(failure);
+  }
+
+  std::optional<formats::Command> Read() {
+    const uint64_t next = group_.size() > 0 ? group_.first_line() : script_.place().line;
+    const LastWords words(fmt::format("kvctl: interrupted after line {}\n", next - 1));
+    return ReadShellCommand(script_, session_.settings().home);
+  }
+
+  // False: the script ends here.
+  bool RunCommand(formats::Command command) {
+    const bool may_join = !stops_on_error_ && GroupedPuts::Takes(command.words);
+    puts_in_a_row_ = may_join ? puts_in_a_row_ + 1 : 0;
     if (puts_in_a_row_ > (unordered_ ? 0 : kOrderedPuts)) {
-      if (!group_.HasRoomFor(*words)) SendGroup();
-      group_.Add(std::move(*words));
+      if (!group_.HasRoomFor(command.words)) SendGroup();
+      group_.Add(std::move(command));
       // Whoever writes the script may be waiting for the answer.
       if (!session_.console().has_more_in()) SendGroup();
       return true;
     }
     SendGroup();
-    const LastWords last(fmt::format("kvctl: interrupted in line {}\n", ++lines_done_));
-    return interpreter_.Run(split);
+    state_.script_line = command.line;
+    const LastWords last(fmt::format("kvctl: interrupted in line {}\n", command.line));
+    return interpreter_.Run(command.words) &&
+           (!stops_on_error_ || interpreter_.code() == ExitCode::kDone);
   }
 
   void SendGroup() {
     if (group_.size() == 0) return;
-    const size_t first = std::exchange(lines_done_, lines_done_ + group_.size()) + 1;
     const LastWords last(fmt::format(
         "kvctl: interrupted in lines {} to {}; each of these writes may or may not be applied\n",
-        first, lines_done_));
+        group_.first_line(), group_.last_line()));
     interpreter_.Run(group_);
   }
 
   Session& session_;
   Interpreter& interpreter_;
-  const ShellState& state_;
+  ShellState& state_;
   const bool unordered_;
-  Script script_;
+  const bool stops_on_error_;
+  formats::Cursor script_;
   GroupedPuts group_;
   size_t puts_in_a_row_ = 0;
-  size_t lines_done_ = 0;  // Without those of the group.
 };
+
+// False: the shell ends.
+bool RunTypedCommand(Session& session, Interpreter& interpreter, LineReader& reader) {
+  bool is_first = true;
+  formats::Cursor typed([&] {
+    return reader.Read(std::exchange(is_first, false) ? "kvctl> " : std::string(kNextLinePrompt));
+  });
+  const auto command = ReadShellCommand(typed, session.settings().home);
+  if (!typed.status().ok()) return true;
+  if (!command || !command->flaw) return command && interpreter.Run(command->words);
+  const std::string rest = LineReader::DropPasted() ? ". The lines after it are not run" : "";
+  interpreter.set_code(session.Fail(UsageFailure(command->flaw->why + rest)));
+  return true;
+}
 
 // Ctrl-C is for the command alone.
 ExitCode RunTyped(Session& session, Interpreter& interpreter, bool goes_on) {
   const Settings& settings = session.settings();
-  LineReader reader({.prompt = "kvctl> ",
-                     .history_file = settings.on_terminal ? settings.history_file : "",
+  LineReader reader({.history_file = settings.on_terminal ? settings.history_file : "",
                      .complete = [&](const std::vector<std::string>& words) {
                        return FindCompletion(session, words);
                      }});
@@ -190,22 +181,25 @@ ExitCode RunTyped(Session& session, Interpreter& interpreter, bool goes_on) {
     session.console().WriteErr("\n");
     interpreter.set_code(static_cast<ExitCode>(128 + SIGINT));
   } else if (settings.on_terminal) {
-    session.Note("commands as usual, without kvctl; Tab completes, help lists them, Ctrl-D ends");
+    session.Note("Tab completes, help lists the commands, Ctrl-D ends");
   }
   const NewBeginning on_interrupt(
-      Joined({std::string(kShellGoesOn)}, Joined(interpreter.options(), {"shell"})));
-  while (const auto line = reader.Read()) {
-    if (!interpreter.Run(Interpreter::Split(*line))) break;
-  }
+      Joined({std::string(kShellGoesOn)}, Joined(interpreter.options(), {"shell"})), goes_on);
+  while (RunTypedCommand(session, interpreter, reader)) continue;
   return interpreter.code();
 }
 
 }  // namespace
 
 ExitCode Shell(Session& session, const CommandLine& line, const ShellWorld& world) {
-  Interpreter interpreter(session, line, world);
+  if (line.Has("unordered") && line.Has("stop-on-error")) {
+    return session.Fail(UsageFailure(
+        "shell: --unordered sends puts before earlier ones are answered, so it cannot stop at an "
+        "error; leave out one of the two options"));
+  }
+  Interpreter interpreter(line, world);
   if (session.console().in_is_terminal()) return RunTyped(session, interpreter, world.goes_on);
-  return ScriptRunner(session, interpreter, world.state, line.Has("unordered")).Run();
+  return ScriptRunner(session, interpreter, world.state, line).Run();
 }
 
 }  // namespace kvd::kvctl

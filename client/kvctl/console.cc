@@ -10,24 +10,24 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <climits>
+#include <memory>
+#include <thread>
 #include <utility>
 
 #include "client/files/file.h"
+#include "client/kvctl/interrupt.h"
+#include "common/text.h"
 
 namespace kvd::kvctl {
 namespace {
 
-StatusOr<std::string> ReadAll(int fd, size_t limit) {
+StatusOr<std::string> ReadAll(int fd, const std::string& name, size_t limit) {
   std::string bytes;
   while (bytes.size() <= limit) {
-    constexpr size_t kChunk = 64 * 1024;
-    const size_t have = bytes.size();
-    bytes.resize(std::min(have + kChunk, limit + 1));
-    const ssize_t got = read(fd, bytes.data() + have, bytes.size() - have);
-    bytes.resize(have + static_cast<size_t>(std::max<ssize_t>(got, 0)));
-    if (got < 0 && errno == EINTR) continue;
-    if (got < 0) return files::ErrnoStatus(errno);
-    if (got == 0) break;
+    KVD_ASSIGN_OR_RETURN(const std::string chunk, files::ReadChunk(fd, name));
+    if (chunk.empty()) break;
+    bytes.append(chunk, 0, limit + 1 - bytes.size());
   }
   return bytes;
 }
@@ -66,34 +66,33 @@ StatusOr<std::string> StandardConsole::ReadIn(size_t limit) {
   KVD_RETURN_IF_ERROR(CheckInputIsLeft());
   std::string ahead = std::exchange(ahead_, {}).substr(std::exchange(ahead_from_, 0));
   if (ahead.size() > limit) return ahead.substr(0, limit + 1);
-  auto bytes = ReadAll(STDIN_FILENO, limit - ahead.size());
-  if (!bytes.ok()) return Annotate(bytes.status(), "read standard input");
-  return ahead + *bytes;
+  KVD_ASSIGN_OR_RETURN(const std::string rest,
+                       ReadAll(STDIN_FILENO, "standard input", limit - ahead.size()));
+  return ahead + rest;
 }
 
-StatusOr<std::optional<std::string>> StandardConsole::ReadLine() {
-  KVD_RETURN_IF_ERROR(CheckInputIsLeft());
-  constexpr size_t kChunk = 64 * 1024;
-  size_t seen = ahead_from_;
-  while (true) {
-    const size_t end = ahead_.find('\n', seen);
-    if (end != std::string::npos) {
-      std::string line = ahead_.substr(ahead_from_, end - ahead_from_);
-      ahead_from_ = end + 1;
-      return line;
-    }
-    ahead_.erase(0, std::exchange(ahead_from_, 0));
-    seen = ahead_.size();
-    ahead_.resize(seen + kChunk);
-    const ssize_t got = read(STDIN_FILENO, ahead_.data() + seen, kChunk);
-    const int error = errno;
-    ahead_.resize(seen + static_cast<size_t>(std::max<ssize_t>(got, 0)));
-    if (got < 0 && error == EINTR) continue;
-    if (got < 0) return Annotate(files::ErrnoStatus(error), "read standard input");
-    if (got > 0) continue;
-    if (ahead_.empty()) return std::nullopt;
-    return std::exchange(ahead_, {});
+StatusOr<std::string> StandardConsole::ReadSomeOfLine() {
+  if (ahead_from_ == ahead_.size()) {
+    KVD_ASSIGN_OR_RETURN(ahead_, ReadSome());
   }
+  const size_t end = std::min(ahead_.find('\n', ahead_from_), ahead_.size() - 1) + 1;
+  const size_t start = std::exchange(ahead_from_, std::min(end, ahead_.size()));
+  return ahead_.substr(start, end - start);
+}
+
+std::optional<char> StandardConsole::AwaitKey(Duration time) {
+  const auto until = std::chrono::steady_clock::now() + time;
+  const KeptTerminal terminal;
+  pollfd in{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
+  const auto ms = std::chrono::ceil<std::chrono::milliseconds>(time).count();
+  char key = 0;
+  if (terminal.ReadSingleKeys() &&
+      poll(&in, 1, static_cast<int>(std::min<int64_t>(ms, INT_MAX))) > 0 &&
+      read(STDIN_FILENO, &key, 1) == 1) {
+    return key;
+  }
+  std::this_thread::sleep_until(until);
+  return std::nullopt;
 }
 
 StatusOr<std::string> StandardConsole::ReadSome() {
@@ -125,11 +124,27 @@ size_t StandardConsole::err_columns() const {
   return ColumnsOf(STDERR_FILENO);
 }
 
+std::string FitForErr(const Console& console, std::string_view text) {
+  return console.err_is_terminal() ? Fold(text, console.err_columns()) : std::string(text);
+}
+
+formats::Source OpenInput(Console& console, const std::string& name) {
+  if (name == "-") return [&console] { return console.ReadSome(); };
+  return [name, file = std::make_shared<files::File>()]() -> StatusOr<std::string> {
+    if (!file->is_open()) KVD_RETURN_IF_ERROR(file->Open(name, O_RDONLY));
+    return file->ReadSome();
+  };
+}
+
+std::string NameOfInput(const std::string& name) {
+  return name == "-" ? "standard input" : name;
+}
+
 StatusOr<std::string> FileOfStandardInput() {
   constexpr size_t kMost = 64U << 20U;
   if (!file_of_standard_input.empty()) return file_of_standard_input;
-  const auto bytes = ReadAll(STDIN_FILENO, kMost);
-  if (!bytes.ok()) return Annotate(bytes.status(), "read standard input");
+  const auto bytes = ReadAll(STDIN_FILENO, "standard input", kMost);
+  if (!bytes.ok()) return bytes.status();
   const int fd = memfd_create("standard input", MFD_CLOEXEC);
   if (fd < 0) return Annotate(files::ErrnoStatus(errno), "keep standard input");
   KVD_RETURN_IF_ERROR(Annotate(files::WriteAll(fd, *bytes), "keep standard input"));
@@ -145,9 +160,8 @@ std::string HostName() {
 StatusOr<std::string> ReadFile(const std::string& file, size_t limit) {
   const int fd = open(file.c_str(), O_RDONLY | O_CLOEXEC);  // NOLINT
   if (fd < 0) return Annotate(files::ErrnoStatus(errno), "read " + file);
-  auto bytes = ReadAll(fd, limit);
+  auto bytes = ReadAll(fd, file, limit);
   close(fd);
-  if (!bytes.ok()) return Annotate(bytes.status(), "read " + file);
   return bytes;
 }
 

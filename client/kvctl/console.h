@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "client/formats/cursor.h"
+#include "common/clock.h"
 #include "common/status.h"
 
 namespace kvd::kvctl {
@@ -27,8 +29,12 @@ class Console {
   // Standard input to its end, but no more than `limit` + 1 bytes.
   [[nodiscard]] virtual StatusOr<std::string> ReadIn(size_t limit) = 0;
 
-  // The next line of standard input, without its end; nullopt if there is none.
-  [[nodiscard]] virtual StatusOr<std::optional<std::string>> ReadLine() = 0;
+  // As ReadSome(), but nothing behind a newline.
+  [[nodiscard]] virtual StatusOr<std::string> ReadSomeOfLine() = 0;
+
+  // Waits for `time`, or until a key is pressed on the terminal, which is not shown.
+  // REQUIRES: in_is_terminal().
+  [[nodiscard]] virtual std::optional<char> AwaitKey(Duration time) = 0;
 
   // The next bytes of standard input, as soon as there are any; empty at its end.
   [[nodiscard]] virtual StatusOr<std::string> ReadSome() = 0;
@@ -52,7 +58,8 @@ class StandardConsole final : public Console {
   [[nodiscard]] Status FinishOut() override;
   void WriteErr(std::string_view text) override;
   [[nodiscard]] StatusOr<std::string> ReadIn(size_t limit) override;
-  [[nodiscard]] StatusOr<std::optional<std::string>> ReadLine() override;
+  [[nodiscard]] StatusOr<std::string> ReadSomeOfLine() override;
+  [[nodiscard]] std::optional<char> AwaitKey(Duration time) override;
   [[nodiscard]] StatusOr<std::string> ReadSome() override;
   [[nodiscard]] bool has_more_in() const override;
   [[nodiscard]] bool in_is_terminal() const override;
@@ -65,6 +72,15 @@ class StandardConsole final : public Console {
   std::string ahead_;      // Of standard input: what was read behind a line,
   size_t ahead_from_ = 0;  // from here on.
 };
+
+// Sentences for standard error. On a terminal their lines are broken between words.
+[[nodiscard]] std::string FitForErr(const Console& console, std::string_view text);
+
+// The bytes of a file, or of standard input if `name` is -. Errors name the file.
+[[nodiscard]] formats::Source OpenInput(Console& console, const std::string& name);
+
+// The file, or "standard input".
+[[nodiscard]] std::string NameOfInput(const std::string& name);
 
 // A name under which standard input can be read like a file, and again; for whoever takes only
 // names. It is read to its end, which leaves nothing for others: they get an error.

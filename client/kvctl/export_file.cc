@@ -31,6 +31,9 @@ Status ExportFile::Resume() {
       format != kCheckpointFormat) {
     return refuse(checkpoint_name() + " is damaged");
   }
+  std::string format_of_lines;
+  words >> format_of_lines;
+  if (format_of_lines != format_) return refuse(partial_name() + " has another format");
   if (cluster_id != cluster_id_) {
     return refuse(fmt::format("{} is from another cluster ({}, not {})", partial_name(), cluster_id,
                               cluster_id_));
@@ -54,8 +57,8 @@ Status ExportFile::Checkpoint() {
   files::File next;
   KVD_RETURN_IF_ERROR(
       next.Open(checkpoint_name() + ".new", O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW));
-  KVD_RETURN_IF_ERROR(next.Write(
-      fmt::format("{} {} {} {} {}\n", kCheckpointFormat, cluster_id_, bytes_, keys_, position_)));
+  KVD_RETURN_IF_ERROR(next.Write(fmt::format("{} {} {} {} {} {}\n", kCheckpointFormat, cluster_id_,
+                                             bytes_, keys_, position_, format_)));
   KVD_RETURN_IF_ERROR(next.CommitAs(checkpoint_name()));
   is_begun_ = true;
   next_checkpoint_at_ = std::chrono::steady_clock::now() + std::chrono::seconds(1);

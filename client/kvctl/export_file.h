@@ -1,8 +1,9 @@
 // The file of an export, which appears under its name only when it is complete.
 //
 // Lines go to NAME.partial. About once a second that file is synced, and NAME.resume gets a
-// checkpoint: the cluster's id, the size of the file and the position of the walk. A resumed export
-// cuts the file to that size, so every key is in it once, however the earlier run ended.
+// checkpoint: the cluster's id, the size of the file, the position of the walk and the format. A
+// resumed export cuts the file to that size, so every key is in it once, however the earlier run
+// ended.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -20,8 +21,9 @@ namespace kvd::kvctl {
 
 class ExportFile {
  public:
-  ExportFile(std::string name, std::string cluster_id)
-      : name_(std::move(name)), cluster_id_(std::move(cluster_id)) {}
+  // `format` is one word, or empty.
+  ExportFile(std::string name, std::string cluster_id, std::string format = {})
+      : name_(std::move(name)), cluster_id_(std::move(cluster_id)), format_(std::move(format)) {}
 
   // Reads the checkpoint of an earlier run on the same cluster. Without this call the export begins
   // anew.
@@ -52,6 +54,7 @@ class ExportFile {
 
   const std::string name_;
   const std::string cluster_id_;
+  const std::string format_;
   files::File partial_;
   uint64_t bytes_ = 0;
   uint64_t keys_ = 0;

@@ -9,6 +9,7 @@
 
 #include "client/kvctl/layout.h"
 #include "client/kvctl/render_entry.h"
+#include "common/bytes.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -37,8 +38,8 @@ std::string ReasonOf(const client::Error& error) {
 // The metadata that the protocol defines as numbers; an owner called "7" stays a string.
 bool IsNumeric(const std::string& field) {
   constexpr std::array kFields = {
-      "actual_version", "base",      "done_below", "epoch",        "job",     "limit",
-      "line",           "from_line", "partition",  "records_left", "replica", "term"};
+      "actual_version", "base",      "column",    "done_below",   "epoch",   "job",         "limit",
+      "line",           "from_line", "partition", "records_left", "replica", "script_line", "term"};
   return std::ranges::find(kFields, field) != kFields.end();
 }
 
@@ -74,7 +75,7 @@ Failure FromError(const client::Error& error) {
   }
   // What newcomers see first.
   if (error.message.ends_with("connection refused")) {
-    failure.message += ". Is kvd running? Try: kvd --dev";
+    failure.message += ". Is kvd running? Try: kvd --dev --background";
   }
   return failure;
 }
@@ -87,6 +88,13 @@ Failure NotFound(std::string_view key) {
   return {.exit_code = ExitCode::kNotFound,
           .reason = "NOT_FOUND",
           .message = fmt::format("key {} not found", ShowKey(key))};
+}
+
+Failure InScript(Failure failure, uint64_t line) {
+  if (line == 0) return failure;
+  failure.message = fmt::format("line {}: {}", line, failure.message);
+  failure.metadata["script_line"] = std::to_string(line);
+  return failure;
 }
 
 Failure NotDoneInTime() {
@@ -119,7 +127,7 @@ std::string FailureJson(const Failure& failure) {
     if (IsNumeric(field) && number.ok()) {
       error[field] = *number;
     } else {
-      error[Visible(field)] = Visible(value);
+      error[Visible(field)] = IsUtf8(value) ? value : Visible(value);
     }
   }
   return ordered_json{{"error", error}}.dump() + "\n";

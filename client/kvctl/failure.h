@@ -26,6 +26,9 @@ struct Failure {
 [[nodiscard]] Failure LocalFailure(const Status& status);
 [[nodiscard]] Failure NotFound(std::string_view key);
 
+// With the line of the script that has the command; 0: there is no script.
+[[nodiscard]] Failure InScript(Failure failure, uint64_t line);
+
 // --timeout ended a command that has no time limit by default.
 [[nodiscard]] Failure NotDoneInTime();
 

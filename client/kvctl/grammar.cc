@@ -1,6 +1,7 @@
 #include "client/kvctl/grammar.h"
 
 #include <algorithm>
+#include <array>
 
 #include "client/kvctl/grammar_backup.h"
 #include "client/kvctl/grammar_data.h"
@@ -42,14 +43,15 @@ std::vector<CommandSpec> ClusterCommands() {
                "gets as much of the nodes as fits into a line, -o json everything. rc 0 if it is\n"
                "healthy, 12 if it is degraded, 5 if nobody answers.",
        .examples = {"kvctl status", "kvctl status --watch"},
-       .options = {{"watch", 0, "", "", "again every second, until --timeout or Ctrl-C"}}},
+       .options = {{"watch", 0, "", "", "again every second, until --timeout, q or Ctrl-C"}}},
       {.name = "top",
        .alias = "",
        .usage = "[--interval DUR] [--count N]",
        .text = "what the nodes are doing, live",
        .more = "Reads per second by the node that was asked, writes by the one that owns their\n"
                "partition, and how long half of them and 99% took at most, about; how much the\n"
-               "nodes hold, how fast that grows, and the partitions that are written most.",
+               "nodes hold, how fast that grows, and the partitions that are written most.\n"
+               "q ends it.",
        .examples = {"kvctl top", "kvctl top --interval 5s --count 12 -o json"},
        .options = {{"interval", 0, "DUR", "", "between two looks, default 1s"},
                    {"count", 0, "N", "", "stop after N pages"}}},
@@ -65,9 +67,10 @@ std::vector<CommandSpec> ClusterCommands() {
       {.name = "ring",
        .alias = "locate",
        .usage = "[KEY]",
-       .text = "who owns every partition, or where a key lives",
-       .more = "One letter per partition, in order: letter and colour are the owner's, red if\n"
-               "it is down. -o table prints one line per partition, -o json one object.",
+       .text = "the members and what they own, or where a key lives",
+       .more = "The members, then a map with one letter per partition: letter and colour are\n"
+               "the owner's, red if it is down. -o table prints one line per partition, -o json\n"
+               "one object.",
        .examples = {"kvctl ring", "kvctl ring greeting", "kvctl ring -o json"},
        .max_arguments = 1,
        .choices = "KEY",
@@ -250,7 +253,10 @@ std::vector<CommandSpec> ToolCommands() {
        .usage = "",
        .text = "one command after the other, with completion",
        .more = "Commands as usual, without kvctl before them; what was said to the shell of\n"
-               "where the cluster is goes for all of them. Quotes are those of other shells.\n"
+               "where the cluster is goes for all of them. Quotes, backslashes, comments and ~\n"
+               "are those of sh. Its operators, such as ; and |, and $NAME are refused, and end\n"
+               "a script.\n"
+               "\n"
                "Each line of a script waits for the one before. If more than 100 puts without\n"
                "options follow each other, the further ones are sent together and applied in\n"
                "any order, which takes a fraction of the time; with --unordered all of them.\n"
@@ -258,8 +264,10 @@ std::vector<CommandSpec> ToolCommands() {
                "Lines are remembered, values too: in $XDG_STATE_HOME/kvctl/history, which only\n"
                "you may read. rc is that of the last command.",
        .examples = {"kvctl shell -e 10.0.0.1:7400", "echo status | kvctl shell",
-                    "cat puts.txt | kvctl shell -q"},
-       .options = {{"unordered", 0, "", "", "send puts of a script together, in any order"}}},
+                    "cat puts.txt | kvctl shell -q", "kvctl shell --stop-on-error < puts.txt"},
+       .options = {{"stop-on-error", 0, "", "",
+                    "end a script at the first command whose rc is not 0"},
+                   {"unordered", 0, "", "", "send puts of a script together, in any order"}}},
       {.name = "context",
        .alias = "",
        .usage = "add NAME -e HOST:PORT[,..] ... | use NAME | list | rm NAME",
@@ -308,10 +316,22 @@ std::vector<CommandSpec> ToolCommands() {
 }
 
 std::vector<CommandSpec> MakeCommands() {
-  std::vector<CommandSpec> all = DataCommands();
-  for (auto* family : {&CoordinationCommands, &RangeCommands, &BackupCommands, &ClusterCommands,
-                       &ChangeCommands, &ToolCommands}) {
-    for (CommandSpec& command : family()) all.push_back(std::move(command));
+  constexpr auto kGroups =
+      std::to_array<std::pair<std::string_view, std::vector<CommandSpec> (*)()>>({
+          {"Keys", DataCommands},
+          {"Keys", CoordinationCommands},
+          {"Many keys", RangeCommands},
+          {"Backups", BackupCommands},
+          {"State of the cluster", ClusterCommands},
+          {"Changes of the cluster", ChangeCommands},
+          {"Tools", ToolCommands},
+      });
+  std::vector<CommandSpec> all;
+  for (const auto& [group, commands] : kGroups) {
+    for (CommandSpec& command : commands()) {
+      command.group = group;
+      all.push_back(std::move(command));
+    }
   }
   return all;
 }

@@ -42,6 +42,8 @@ struct CommandSpec {
   // there are, any other word in capitals for nothing that is known.
   std::string_view choices{};
   std::vector<OptionSpec> options;
+
+  std::string_view group{};  // Its heading in the help.
 };
 
 // Understood anywhere on the command line.

@@ -98,7 +98,8 @@ std::vector<CommandSpec> DataCommands() {
        .usage = "KEY...",
        .text = "read values",
        .more = "Writes exactly the bytes that were put, and a newline only on a terminal. What\n"
-               "is not text is not written to a terminal. rc 3 if a key does not exist.\n"
+               "is not text is not written to a terminal, and control characters are escaped\n"
+               "there. rc 3 if a key does not exist.\n"
                "Of several keys, and in a shell, each value ends in a newline; not with -o raw.\n"
                "A key that does not exist has no line, unless there is a --default.",
        .examples = {"kvctl get greeting", "kvctl get a b c", "kvctl get photo:1 --out cat.jpg",
@@ -193,7 +194,7 @@ std::vector<CommandSpec> CoordinationCommands() {
                "  ttl KEY --set TTL   or --expires-at, --clear; the key must exist\n"
                "  check KEY           writes nothing; its conditions must hold\n"
                "Conditions are --if-absent, --if-exists, --if-version N and --if-value TEXT.\n"
-               "Quotes are those of shells. Empty lines and lines that begin with # are skipped.\n"
+               "Quotes and comments are those of shells.\n"
                "\n"
                "A batch has up to 1000 different keys of one partition. Keys share a partition\n"
                "if they have the same tag in braces. rc 4 if a condition did not hold: then\n"
@@ -219,14 +220,20 @@ std::vector<CommandSpec> CoordinationCommands() {
                "children get SIGTERM, and SIGKILL a twentieth of the TTL later. There is no time\n"
                "limit unless --timeout is given. rc is that of COMMAND; 4 if somebody else holds\n"
                "the lock, 12 if it was lost or time ran out, 126 or 127 if COMMAND cannot run.\n"
-               "KVCTL_TIMEOUT limits neither the wait nor COMMAND.",
+               "KVCTL_TIMEOUT limits neither the wait nor COMMAND. After Ctrl-C, kvctl releases\n"
+               "the lock and dies of that signal, so that a script around it stops.",
        .examples = {"kvctl lock locks/report -- ./report.sh",
-                    "kvctl lock locks/deploy --wait --ttl 1m -- make deploy"},
+                    "kvctl lock locks/deploy --wait --ttl 1m -- make deploy",
+                    "kvctl lock locks/report --wait-timeout 10s -E 0 -- ./report.sh"},
        .min_arguments = 2,
        .max_arguments = CommandSpec::kAnyNumber,
        .runs_command = true,
        .choices = "KEY FILE",
-       .options = {{"wait", 0, "", "", "wait while somebody else holds the lock"},
+       .options = {{"wait", 0, "", "", "wait for the lock, and through outages"},
+                   {"wait-timeout", 0, "DUR", "", "as --wait, for so long; COMMAND has no limit"},
+                   {"conflict-exit-code", 'E', "N", "", "rc if the lock is held; default 4"},
+                   {"wait-for-children", 0, "", "",
+                    "hold it until all that COMMAND began has ended"},
                    {"ttl", 0, "TTL", "", "how long it outlives a dead kvctl; default 10s"},
                    kKeyEncoding}},
   };
@@ -239,10 +246,17 @@ std::vector<CommandSpec> RangeCommands() {
        .usage = "[PREFIX] [--from KEY] [--to KEY] [--limit N]",
        .text = "list keys, in order",
        .more = "The same as scan --keys-only. PREFIX is plain bytes, not a pattern.",
-       .examples = {"kvctl keys user:", "kvctl keys --limit 20"},
+       .examples = {"kvctl keys user:", "kvctl keys --limit 20",
+                    "kvctl keys user: -0 | xargs -0 kvctl get --"},
        .max_arguments = 1,
        .choices = "KEY",
-       .options = {kKeyPrefix, kFromKey, kToKey, kKeyLimit, kAfterToken, kConsistency,
+       .options = {kKeyPrefix,
+                   kFromKey,
+                   kToKey,
+                   kKeyLimit,
+                   kAfterToken,
+                   {"null", '0', "", "", "exact bytes, each ending in NUL: for xargs -0"},
+                   kConsistency,
                    kKeyEncoding}},
       {.name = "scan",
        .alias = "",
@@ -275,47 +289,60 @@ std::vector<CommandSpec> RangeCommands() {
        .options = {kKeyPrefix, kFromKey, kToKey, kConsistency, kKeyEncoding}},
       {.name = "export",
        .alias = "",
-       .usage = "[FILE|-] [--prefix PREFIX] [--resume]",
-       .text = "write keys and values as JSON lines",
-       .more = "Writes an object per key, in no order, to FILE or standard output. A key that\n"
-               "exists throughout comes exactly once, but an export is no snapshot.\n"
+       .usage = "[FILE|-] [--prefix PREFIX] [--format FORMAT] [--resume]",
+       .text = "write keys and values to a file",
+       .more = "Writes a line per key, in no order, to FILE or standard output: CSV or TSV if\n"
+               "FILE ends in .csv or .tsv, else JSON lines. A further .gz compresses it. A key\n"
+               "that exists throughout comes exactly once, but an export is no snapshot.\n"
                "\n"
                "FILE appears when it is complete, and only you may read it. Until then there are\n"
                "FILE.partial and FILE.resume, from which --resume continues after any\n"
                "interruption. There is no time limit unless --timeout is given: rc 12 if it is\n"
                "over.",
        .examples = {"kvctl export all.jsonl", "kvctl export all.jsonl --resume",
-                    "kvctl export --prefix user: -"},
+                    "kvctl export --prefix user: -", "kvctl export users.csv.gz --prefix user:"},
        .max_arguments = 1,
        .choices = "FILE",
        .options = {kKeyPrefix,
                    kFromKey,
                    kToKey,
+                   {"format", 0, "FORMAT", "", "jsonl csv tsv; default by the name of FILE", false,
+                    "jsonl|csv|tsv"},
                    {"resume", 0, "", "", "continue an interrupted export to FILE"},
                    kConsistency,
                    kKeyEncoding}},
       {.name = "import",
        .alias = "",
-       .usage = "FILE|- [--if-absent] [--dry-run] [--from-line N]",
-       .text = "put the keys of JSON lines",
-       .more =
-           "Reads what export writes, an object per line:\n"
-           "  {\"key\":\"a\",\"value\":\"1\"}\n"
-           "  {\"key\":\"/w==\",\"value\":\"AA==\",\"encoding\":\"base64\"}\n"
-           "  {\"key\":\"b\",\"value\":\"2\",\"expires_at_ms\":1896091200000}      or \"ttl_ms\"\n"
-           "Of several lines with one key the last wins, with --if-absent the first. Lines\n"
-           "that have expired by the cluster's clock are left out and counted. If the last\n"
-           "line of a key has expired, the key keeps the value of the earlier line.\n"
-           "\n"
-           "A file is checked first, and a bad line means rc 11 with nothing written. A pipe\n"
-           "is imported up to its first bad line. An import that stops names the line for\n"
-           "--from-line. There is no time limit unless --timeout is given: rc 12 if it is\n"
-           "over. A cluster's lower limits on keys and values show only while writing.",
-       .examples = {"kvctl import all.jsonl", "zcat all.jsonl.gz | kvctl import -"},
+       .usage = "FILE|- [--format FORMAT] [--if-absent] [--dry-run]",
+       .text = "put the keys of a file: JSON, CSV, .env, etcd, Consul",
+       .more = "Tells the format from the name and the content, also of a gzipped file:\n"
+               "  jsonl   {\"key\":\"a\",\"value\":\"1\"}, one after the other, as export writes\n"
+               "  json    the same, in an array\n"
+               "  object  {\"a\":\"1\",\"b\":2}\n"
+               "  csv tsv rows of a key and a value, or a header with the names of the fields\n"
+               "  env     NAME=VALUE\n"
+               "  etcd    the output of etcdctl get --prefix -w json\n"
+               "  consul  the output of consul kv export\n"
+               "Further fields are ttl_ms or expires_at_ms, and encoding (utf-8 or base64).\n"
+               "Of several lines with one key the last wins, with --if-absent the first. Lines\n"
+               "that have expired by the cluster's clock are left out and counted. If the last\n"
+               "line of a key has expired, the key keeps the value of the earlier line.\n"
+               "\n"
+               "A file is checked first, and a bad line means rc 11 with nothing written. A pipe\n"
+               "is imported up to its first bad line. An import that stops names the line for\n"
+               "--from-line. There is no time limit unless --timeout is given: rc 12 if it is\n"
+               "over. A cluster's lower limits on keys and values show only while writing.",
+       .examples = {"kvctl import all.jsonl", "zcat all.jsonl.gz | kvctl import -",
+                    "kvctl import users.csv.gz --dry-run"},
        .min_arguments = 1,
        .max_arguments = 1,
        .choices = "FILE",
-       .options = {{"if-absent", 0, "", "", "leave keys that exist as they are"},
+       .options = {{"format", 0, "FORMAT", "", "one of those above", false,
+                    "jsonl|json|object|csv|tsv|env|etcd|consul"},
+                   {"delimiter", 0, "SIGN", "", "of a table; default: comma, semicolon or tab"},
+                   {"header", 0, "", "", "the first row of a table is no key"},
+                   {"no-header", 0, "", "", "the first row of a table is a key"},
+                   {"if-absent", 0, "", "", "leave keys that exist as they are"},
                    {"dry-run", 0, "", "", "check the lines, and write nothing"},
                    {"from-line", 0, "N", "", "skip the lines before line N"}}},
   };

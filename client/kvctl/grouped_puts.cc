@@ -23,27 +23,31 @@ bool GroupedPuts::HasRoomFor(const Words& put) const {
   return puts_.size() < kMaxGroupPuts && bytes_ < kMaxGroupBytes && !keys_.contains(put[1]);
 }
 
-void GroupedPuts::Add(Words put) {
-  keys_.insert(put[1]);
-  bytes_ += put[2].size();
+void GroupedPuts::Add(formats::Command put) {
+  keys_.insert(put.words[1]);
+  bytes_ += put.words[2].size();
   puts_.push_back(std::move(put));
 }
 
-ExitCode GroupedPuts::Send(Session& session) {
-  const std::vector<Words> puts = std::exchange(puts_, {});
+ExitCode GroupedPuts::Send(Session& session, ShellState& shell) {
+  const std::vector<formats::Command> puts = std::exchange(puts_, {});
   keys_.clear();
   bytes_ = 0;
+  shell.script_line = puts.front().line;
   client::Pipeline* pipeline = session.Pipeline();
   if (pipeline == nullptr) return ExitCode::kUsage;
 
   std::vector<std::future<client::Result<client::PutAnswer>>> answers;
   answers.reserve(puts.size());
-  for (const Words& put : puts) {
+  for (const formats::Command& put : puts) {
     if (&put == &puts.back()) std::ranges::for_each(answers, [](auto& one) { one.wait(); });
-    answers.push_back(pipeline->Put(put[1], put[2]));
+    answers.push_back(pipeline->Put(put.words[1], put.words[2]));
   }
   ExitCode last = ExitCode::kDone;
-  for (size_t i = 0; i < puts.size(); ++i) last = ReportPut(session, puts[i][1], answers[i].get());
+  for (size_t i = 0; i < puts.size(); ++i) {
+    shell.script_line = puts[i].line;
+    last = ReportPut(session, puts[i].words[1], answers[i].get());
+  }
   return last;
 }
 

@@ -9,13 +9,14 @@
 #include <string>
 #include <vector>
 
+#include "client/formats/words.h"
 #include "client/kvctl/session.h"
 
 namespace kvd::kvctl {
 
 class GroupedPuts {
  public:
-  using Words = std::vector<std::string>;  // Of one command.
+  using Words = formats::Words;
 
   // The command is put KEY VALUE, without options.
   [[nodiscard]] static bool Takes(const Words& words);
@@ -24,16 +25,20 @@ class GroupedPuts {
   [[nodiscard]] bool HasRoomFor(const Words& put) const;
 
   // REQUIRES: Takes(put) and HasRoomFor(put).
-  void Add(Words put);
+  void Add(formats::Command put);
 
   [[nodiscard]] size_t size() const { return puts_.size(); }
 
+  // In the script. REQUIRES: size() > 0.
+  [[nodiscard]] uint64_t first_line() const { return puts_.front().line; }
+  [[nodiscard]] uint64_t last_line() const { return puts_.back().line; }
+
   // Sends the puts, waits for the answers, and reports them in the order of the script. Returns the
   // exit code of the last put. The group is empty afterwards. REQUIRES: size() > 0.
-  ExitCode Send(Session& session);
+  ExitCode Send(Session& session, ShellState& shell);
 
  private:
-  std::vector<Words> puts_;
+  std::vector<formats::Command> puts_;
   std::set<std::string> keys_;
   size_t bytes_ = 0;  // Of the values.
 };

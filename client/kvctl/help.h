@@ -9,7 +9,7 @@
 
 namespace kvd::kvctl {
 
-// Every command with an example, and the global options.
+// The common commands, then all of them in groups, and the global options.
 [[nodiscard]] std::string GeneralHelp();
 
 // One command: usage, options, examples.

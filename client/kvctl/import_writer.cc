@@ -22,17 +22,17 @@ bool HasForgottenId(const client::Error& error) {
 
 }  // namespace
 
-void ImportWriter::Put(ImportRecord record, uint64_t line) {
+void ImportWriter::Put(formats::Record record) {
   while (!pending_.empty() && (!HasRoomFor(record.key) || IsOldestAnswered())) AwaitOldest();
   if (failure_) return;
   auto answer = Send(record);
   const size_t bytes = record.key.size() + record.value.size();
   pending_bytes_ += bytes;
   pending_keys_.insert(record.key);
-  pending_.push_back({line, std::move(record), bytes, std::move(answer)});
+  pending_.push_back({std::move(record), bytes, std::move(answer)});
 }
 
-std::future<client::Result<client::PutAnswer>> ImportWriter::Send(const ImportRecord& record) {
+std::future<client::Result<client::PutAnswer>> ImportWriter::Send(const formats::Record& record) {
   client::WriteOptions options{.timeout = BulkTimeout(session_), .expiry = record.expiry};
   if (if_absent_) options.if_version = 0;
   return pipeline_.Put(record.key, record.value, options);
@@ -65,15 +65,15 @@ void ImportWriter::AwaitOldest() {
   const auto answer = sends_again ? Send(put.record).get() : std::move(first);
   if (answer.ok()) ++(answer->written() ? written_ : existing_);
   if (failure_) return;
-  next_line_ = answer.ok() ? put.line + 1 : put.line;
+  next_line_ = answer.ok() ? put.record.next_line : put.record.line;
   if (answer.ok()) return;
   failure_ = BulkFailure(session_, answer.error());
-  if (put.line == kNoLine) {
+  if (put.record.line == 0) {
     failure_->message = fmt::format("key {}: {}", ShowKey(put.record.key), failure_->message);
     return;
   }
-  failure_->message = fmt::format("line {}: {}", put.line, failure_->message);
-  failure_->metadata["line"] = std::to_string(put.line);
+  failure_->message = fmt::format("line {}: {}", put.record.line, failure_->message);
+  failure_->metadata["line"] = std::to_string(put.record.line);
 }
 
 }  // namespace kvd::kvctl

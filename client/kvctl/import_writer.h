@@ -12,22 +12,19 @@
 #include <string>
 #include <unordered_set>
 
-#include "client/kvctl/import_record.h"
+#include "client/formats/record.h"
 #include "client/kvctl/session.h"
 
 namespace kvd::kvctl {
 
 class ImportWriter {
  public:
-  // For input without lines. A failure then names the key.
-  static constexpr uint64_t kNoLine = 0;
-
   ImportWriter(const Session& session, client::Pipeline& pipeline, bool if_absent,
                uint64_t first_line)
       : session_(session), pipeline_(pipeline), if_absent_(if_absent), next_line_(first_line) {}
 
   // Waits for room, and sends the put unless an earlier one has failed.
-  void Put(ImportRecord record, uint64_t line);
+  void Put(formats::Record record);
   void AwaitAll();
 
   // Of the first line whose put failed.
@@ -41,13 +38,12 @@ class ImportWriter {
 
  private:
   struct Pending {
-    uint64_t line = 0;
-    ImportRecord record;
+    formats::Record record;
     size_t bytes = 0;
     std::future<client::Result<client::PutAnswer>> answer;
   };
 
-  [[nodiscard]] std::future<client::Result<client::PutAnswer>> Send(const ImportRecord& record);
+  [[nodiscard]] std::future<client::Result<client::PutAnswer>> Send(const formats::Record& record);
   [[nodiscard]] bool HasRoomFor(const std::string& key) const;
   [[nodiscard]] bool IsOldestAnswered() const;
   void AwaitOldest();

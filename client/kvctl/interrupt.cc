@@ -1,5 +1,6 @@
 #include "client/kvctl/interrupt.h"
 
+#include <termios.h>
 #include <unistd.h>
 
 #include <array>
@@ -40,16 +41,24 @@ bool Note(int signal) {
   return before == Duration::zero() || now - before < kOneSignal;
 }
 
-// Everything here may be called from a signal handler.
-void EndBy(int signal) {
-  if (char* const* arguments = new_beginning.load(); arguments != nullptr && signal == SIGINT) {
-    std::signal(SIGINT, SIG_IGN);  // Until the new one listens: nobody means to end the shell.
-    execve("/proc/self/exe", arguments, environ);
+bool ignores_broken_pipe = false;
+
+termios terminal_before{};
+std::atomic<bool> is_terminal_kept = false;
+
+// A process that was sent to the background meanwhile would be stopped for it.
+void RestoreTerminal() {
+  if (is_terminal_kept.exchange(false) && tcgetpgrp(STDIN_FILENO) == getpgrp()) {
+    tcsetattr(STDIN_FILENO, TCSANOW, &terminal_before);
   }
-  std::signal(signal, SIG_DFL);
-  raise(signal);
 }
 
+bool IsIgnored(int signal) {
+  struct sigaction action {};
+  return sigaction(signal, nullptr, &action) == 0 && action.sa_handler == SIG_IGN;
+}
+
+// Everything here may be called from a signal handler.
 void OnSignal(int signal) {
   if (Note(signal)) return;
   if (const std::string* words = last_words.load(); words != nullptr) {
@@ -62,7 +71,7 @@ void OnSignal(int signal) {
     [[maybe_unused]] const auto written =
         write(STDERR_FILENO, text.data(), static_cast<size_t>(end - text.data()));
   }
-  EndBy(signal);
+  EndBySignal(signal);
 }
 
 void HandleSignal(int signal) {
@@ -76,9 +85,43 @@ void HandleSignal(int signal) {
 }  // namespace
 
 void HandleSignals() {
+  ignores_broken_pipe = IsIgnored(SIGPIPE);
   std::signal(SIGPIPE, SIG_IGN);
-  HandleSignal(SIGINT);
-  HandleSignal(SIGTERM);
+  for (const int signal : {SIGINT, SIGTERM}) {
+    if (!IsIgnored(signal)) HandleSignal(signal);
+  }
+}
+
+bool CallerIgnoresBrokenPipe() {
+  return ignores_broken_pipe;
+}
+
+void EndBySignal(int signal) {
+  RestoreTerminal();
+  if (char* const* arguments = new_beginning.load(); arguments != nullptr && signal == SIGINT) {
+    std::signal(SIGINT, SIG_IGN);  // Until the new one listens: nobody means to end the shell.
+    if (!ignores_broken_pipe) std::signal(SIGPIPE, SIG_DFL);
+    execve("/proc/self/exe", arguments, environ);
+  }
+  std::signal(signal, SIG_DFL);
+  raise(signal);
+  _exit(128 + signal);  // The first process of a container does not die of its own signal.
+}
+
+KeptTerminal::KeptTerminal() {
+  is_terminal_kept =
+      tcgetpgrp(STDIN_FILENO) == getpgrp() && tcgetattr(STDIN_FILENO, &terminal_before) == 0;
+}
+
+KeptTerminal::~KeptTerminal() {
+  RestoreTerminal();
+}
+
+bool KeptTerminal::ReadSingleKeys() const {
+  termios keys = terminal_before;
+  keys.c_lflag &= ~static_cast<tcflag_t>(ICANON | ECHO);
+  keys.c_cc[VMIN] = 1;
+  return is_terminal_kept && tcsetattr(STDIN_FILENO, TCSANOW, &keys) == 0;
 }
 
 LastWords::LastWords(const std::string& text)
@@ -103,11 +146,13 @@ void LastNumber::Set(uint64_t number) {
   last_number = number;
 }
 
-NewBeginning::NewBeginning(std::vector<std::string> words) : words_(std::move(words)) {
+NewBeginning::NewBeginning(std::vector<std::string> words, bool follows_one)
+    : words_(std::move(words)) {
   words_.insert(words_.begin(), "kvctl");
   for (std::string& word : words_) arguments_.push_back(word.data());
   arguments_.push_back(nullptr);
   before_ = new_beginning.exchange(arguments_.data());
+  if (follows_one) HandleSignal(SIGINT);
 }
 
 NewBeginning::~NewBeginning() {
@@ -129,8 +174,7 @@ int Interruption::signal() const {
 }
 
 void Interruption::EndProcess() const {
-  EndBy(noted.load());
-  std::abort();
+  EndBySignal(noted.load());
 }
 
 }  // namespace kvd::kvctl

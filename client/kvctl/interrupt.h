@@ -11,8 +11,28 @@
 namespace kvd::kvctl {
 
 // Ignores SIGPIPE, so that a reader that goes away is an error of write(), and watches SIGINT and
-// SIGTERM.
+// SIGTERM, unless the caller ignores them.
 void HandleSignals();
+
+// Whether SIGPIPE was ignored before HandleSignals().
+[[nodiscard]] bool CallerIgnoresBrokenPipe();
+
+// The process dies of the signal, or begins anew.
+[[noreturn]] void EndBySignal(int signal);
+
+// Restores the modes of standard input's terminal at its end, or when a signal ends the process.
+// REQUIRES: there is no other.
+class KeptTerminal {
+ public:
+  KeptTerminal();
+  ~KeptTerminal();
+  KeptTerminal(const KeptTerminal&) = delete;
+  KeptTerminal& operator=(const KeptTerminal&) = delete;
+
+  // The terminal gives single keys, and does not show them. False: the process is in the
+  // background, and may not read it.
+  [[nodiscard]] bool ReadSingleKeys() const;
+};
 
 // While one exists, its text is what an interrupted process says on standard error, after the texts
 // of those that were there before it. They end in the opposite order.
@@ -48,7 +68,8 @@ class LastNumber {
 // counts; they end in the opposite order.
 class NewBeginning {
  public:
-  explicit NewBeginning(std::vector<std::string> words);
+  // `follows_one`: this process is such a beginning.
+  NewBeginning(std::vector<std::string> words, bool follows_one);
   ~NewBeginning();
   NewBeginning(const NewBeginning&) = delete;
   NewBeginning& operator=(const NewBeginning&) = delete;

@@ -6,7 +6,6 @@
 #include <array>
 #include <chrono>
 
-#include "common/bytes.h"
 #include "common/check.h"
 
 namespace kvd::kvctl {
@@ -33,40 +32,6 @@ std::string Clip(std::string text, size_t columns) {
   return text;
 }
 
-// How many bytes of `line` fit into `columns`, and end where a fact or else a word does; 0: there
-// is no such place behind the first `indent`. Colours take no column.
-size_t FindBreak(std::string_view line, size_t columns, size_t indent) {
-  size_t word = 0;
-  size_t fact = 0;
-  size_t width = 0;
-  for (size_t i = 0; i < line.size() && width <= columns; ++i) {
-    if (line[i] == '\x1b') {
-      i = std::min(line.find('m', i), line.size());
-      continue;
-    }
-    if (i > indent && line[i] == ' ' && line[i - 1] != ' ') {
-      word = i;
-      if (line.substr(i).starts_with("   ")) fact = i;
-    }
-    width += DisplayWidth(line.substr(i, 1));
-  }
-  if (width <= columns) return line.size();
-  return fact > 0 ? fact : word;
-}
-
-std::string FoldLine(std::string_view line, size_t columns) {
-  const size_t indent = std::min(line.find_first_not_of(' '), line.size());
-  const std::string next_indent(indent + 2, ' ');
-  std::string out;
-  std::string rest(line);
-  while (true) {
-    const size_t end = FindBreak(rest, columns, out.empty() ? indent : indent + 2);
-    if (end == 0 || end == rest.size()) return out + rest;
-    out += rest.substr(0, end) + "\n";
-    rest = next_indent + rest.substr(std::min(rest.find_first_not_of(' ', end), rest.size()));
-  }
-}
-
 }  // namespace
 
 std::string Paint(std::string_view text, Tint tint, bool colour) {
@@ -79,30 +44,6 @@ std::string PaintNth(std::string_view text, size_t n, bool colour) {
   constexpr std::array kCodes = {"36", "33", "35", "32", "34", "96", "93", "95", "92", "94"};
   if (!colour || text.empty()) return std::string(text);
   return fmt::format("\x1b[{}m{}\x1b[0m", kCodes.at(n % kCodes.size()), text);
-}
-
-std::string Visible(std::string_view text) {
-  const bool utf8 = IsUtf8(text);
-  std::string out;
-  out.reserve(text.size());
-  for (size_t i = 0; i < text.size(); ++i) {
-    const auto byte = static_cast<unsigned char>(text[i]);
-    // C1 controls (U+0080 to U+009F) are C2 80 to C2 9F.
-    const bool c1 =
-        byte == 0xC2 && i + 1 < text.size() && static_cast<unsigned char>(text[i + 1]) < 0xA0;
-    if (byte < 0x20 || byte == 0x7F || (byte >= 0x80 && (!utf8 || c1))) {
-      out += fmt::format("\\x{:02x}", byte);
-      if (utf8 && c1) out += fmt::format("\\x{:02x}", static_cast<unsigned char>(text[++i]));
-    } else {
-      out += text[i];
-    }
-  }
-  return out;
-}
-
-size_t DisplayWidth(std::string_view text) {
-  return static_cast<size_t>(std::ranges::count_if(
-      text, [](char c) { return (static_cast<unsigned char>(c) & 0xC0U) != 0x80U; }));
 }
 
 std::string FormatCount(uint64_t count) {
@@ -132,21 +73,6 @@ std::string FormatLatency(Duration took) {
   const double ms = static_cast<double>(took.count()) / 1e6;
   if (ms >= 1000) return fmt::format("{:.2f} s", ms / 1000);
   return fmt::format("{:.{}f} ms", ms, ms < 10 ? 2 : 1);
-}
-
-std::string Plural(uint64_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
-
-std::string Fold(std::string_view page, size_t columns) {
-  std::string out;
-  while (!page.empty()) {
-    const size_t end = std::min(page.find('\n'), page.size());
-    out += FoldLine(page.substr(0, end), columns);
-    if (end < page.size()) out += '\n';
-    page.remove_prefix(std::min(end + 1, page.size()));
-  }
-  return out;
 }
 
 std::string BarLine(const std::string& title, uint64_t percent, const std::string& figures,

@@ -4,13 +4,14 @@
 #pragma once
 
 #include <cstdint>
-#include <limits>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "client/kvctl/escape.h"
 #include "common/clock.h"
+#include "common/text.h"
 
 namespace kvd::kvctl {
 
@@ -22,13 +23,6 @@ enum class Tint : uint8_t { kNone, kBold, kGreen, kYellow, kRed };
 // `text` in a colour that tells the `n`th of several things from its neighbours; never red.
 [[nodiscard]] std::string PaintNth(std::string_view text, size_t n, bool colour);
 
-// `text` with control characters and what is not UTF-8 as \xNN: what a node says cannot move the
-// cursor.
-[[nodiscard]] std::string Visible(std::string_view text);
-
-// The columns `text` takes on a terminal, one per code point. REQUIRES: UTF-8.
-[[nodiscard]] size_t DisplayWidth(std::string_view text);
-
 // "812", "12.3K", "1.20M".
 [[nodiscard]] std::string FormatCount(uint64_t count);
 
@@ -37,17 +31,6 @@ enum class Tint : uint8_t { kNone, kBold, kGreen, kYellow, kRed };
 
 // "0.42 ms", "12.3 ms", "1.52 s".
 [[nodiscard]] std::string FormatLatency(Duration took);
-
-// "1 node", "2 nodes".
-[[nodiscard]] std::string Plural(uint64_t count, std::string_view noun);
-
-// Where nobody looks at it on a terminal, a line may be as wide as it likes.
-inline constexpr size_t kAnyWidth = std::numeric_limits<size_t>::max();
-
-// `page` with its lines no wider than `columns`: the rest of a line follows on the next one, a
-// little to the right. Lines are broken between facts, which three spaces separate, or else between
-// words; a longer word stays whole. REQUIRES: UTF-8.
-[[nodiscard]] std::string Fold(std::string_view page, size_t columns);
 
 // The title, a bar that is full at 100, the figures: never wider than `columns`. The bar gives way
 // first. REQUIRES: UTF-8.

@@ -2,21 +2,31 @@
 
 #include <fmt/format.h>
 #include <histedit.h>
+#include <poll.h>
+#include <termios.h>
+#include <unistd.h>
 
 #include <algorithm>
-#include <clocale>
 #include <cstdio>
 #include <filesystem>
 #include <span>
 #include <system_error>
 
+#include "client/formats/words.h"
+#include "client/kvctl/interrupt.h"
 #include "client/kvctl/layout.h"
+#include "client/kvctl/typed_bytes.h"
 #include "common/bytes.h"
 
 namespace kvd::kvctl {
 namespace {
 
 constexpr int kHistoryLines = 1000;
+
+bool IsPasted(int within_ms) {
+  pollfd in{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
+  return poll(&in, 1, within_ms) > 0 && in.revents == POLLIN;
+}
 
 std::string ListOf(const std::vector<Candidate>& candidates) {
   size_t width = 0;
@@ -32,22 +42,10 @@ std::string ListOf(const std::vector<Candidate>& candidates) {
 
 }  // namespace
 
-std::optional<std::vector<std::string>> SplitWords(const std::string& line) {
-  const std::unique_ptr<Tokenizer, decltype(&tok_end)> tokenizer(tok_init(nullptr), tok_end);
-  int count = 0;
-  const char** words = nullptr;
-  if (tok_str(tokenizer.get(), line.c_str(), &count, &words) != 0) return std::nullopt;
-  return std::vector<std::string>(words, words + count);
-}
-
 std::string TextToInsert(const std::vector<Candidate>& candidates, const std::string& typed) {
   std::string shared = SharedBeginning(candidates).substr(typed.size());
   while (!IsUtf8(shared)) shared.pop_back();  // The candidates differ within a character.
-  std::string text;
-  for (const char c : shared) {
-    if (c == ' ' || c == '\'' || c == '"' || c == '\\') text += '\\';
-    text += c;
-  }
+  const std::string text = formats::EscapeWord(shared);
   return candidates.size() == 1 ? text + ' ' : text;
 }
 
@@ -55,9 +53,9 @@ class LineReader::Editor {
  public:
   explicit Editor(Options options)
       : options_(std::move(options)),
+        is_utf8_(ChooseCharacterSet()),
         history_(history_init(), history_end),
         editor_(el_init("kvctl", stdin, stderr, stderr), el_end) {
-    std::setlocale(LC_CTYPE, "");
     HistEvent event{};
     history(history_.get(), &event, H_SETSIZE, kHistoryLines);
     history(history_.get(), &event, H_SETUNIQUE, 1);
@@ -69,26 +67,32 @@ class LineReader::Editor {
     el_set(editor, EL_PROMPT, &Editor::Prompt);
     el_set(editor, EL_HIST, history, history_.get());
     el_set(editor, EL_EDITOR, "emacs");
-    el_set(editor, EL_SIGNAL, 1);  // A terminal is left as it was found.
     el_set(editor, EL_ADDFN, "kvctl-complete", "Complete what is being typed", &Editor::OnTab);
     el_set(editor, EL_BIND, "^I", "kvctl-complete", nullptr);
     el_set(editor, EL_BIND, "^R", "em-inc-search-prev", nullptr);
     // Ctrl-C gives up the line, not the shell.
     el_set(editor, EL_SETTY, "-d", "-isig", nullptr);
-    el_set(editor, EL_BIND, "^C", "em-kill-line", nullptr);
+    el_set(editor, EL_ADDFN, "kvctl-give-up", "Give up the command", &Editor::OnCtrlC);
+    el_set(editor, EL_BIND, "^C", "kvctl-give-up", nullptr);
+    if (is_utf8_) el_wset(editor, EL_GETCFN, &Editor::ReadCharacter);
   }
 
   Editor(const Editor&) = delete;
   Editor& operator=(const Editor&) = delete;
 
-  std::optional<std::string> Read() {
+  StatusOr<std::string> Read(std::string prompt) {
+    prompt_ = std::move(prompt);
+    // Instead of libedit's signal handlers, which crash on the threads of gRPC.
+    const KeptTerminal kept;
+    el_resize(editor_.get());
     int length = 0;
     const char* text = el_gets(editor_.get(), &length);
-    if (text == nullptr || length <= 0) return std::nullopt;
+    if (std::exchange(is_given_up_, false)) return MakeStatus(StatusCode::kCancelled, "Ctrl-C");
+    if (text == nullptr || length <= 0) return std::string();
     std::string line(text, static_cast<size_t>(length));
     if (line.ends_with('\n')) line.pop_back();
     if (line.find_first_not_of(' ') != std::string::npos) Remember(line);
-    return line;
+    return (is_utf8_ ? WithoutStandIns(line) : line) + "\n";
   }
 
  private:
@@ -109,19 +113,40 @@ class LineReader::Editor {
     return *static_cast<Editor*>(self);
   }
 
-  static char* Prompt(EditLine* editor) { return Of(editor).options_.prompt.data(); }
+  static char* Prompt(EditLine* editor) { return Of(editor).prompt_.data(); }
+
+  static int ReadCharacter(EditLine* editor, wchar_t* character) {
+    const std::optional<wchar_t> typed = Of(editor).characters_.Read();
+    *character = typed.value_or(0);
+    return typed ? 1 : 0;
+  }
+
+  static unsigned char OnCtrlC(EditLine* editor, int /*key*/) {
+    Of(editor).is_given_up_ = true;
+    std::fputs("^C\n", stderr);
+    return CC_NEWLINE;
+  }
+
+  static unsigned char InsertTab(EditLine* editor) {
+    return el_insertstr(editor, "\t") == 0 ? CC_REFRESH : CC_ERROR;
+  }
 
   static unsigned char OnTab(EditLine* editor, int key) {
+    constexpr size_t kMostWords = 1000;
     const LineInfo* line = el_line(editor);
-    const std::string typed(line->buffer, line->cursor);
     // One more character ends the last word, or begins a new one after a blank.
-    auto words = SplitWords(typed + "x");
-    if (!words || words->empty() || !words->back().ends_with('x')) return CC_ERROR;
-    words->back().pop_back();
-    const ShellCompletion found = Of(editor).options_.complete(*words);
+    formats::Cursor typed(formats::SourceOf(std::string(line->buffer, line->cursor) + "x"));
+    auto command =
+        formats::ReadCommand(typed, {.max_words = kMostWords}).value_or(formats::Command{});
+    const bool continues = Of(editor).prompt_ == kNextLinePrompt;
+    if (continues || command.flaw || command.words.empty()) return InsertTab(editor);
+    formats::Words& words = command.words;
+    words.back().pop_back();
+
+    const ShellCompletion found = Of(editor).options_.complete(words);
     if (found.wanted == "FILE") return _el_fn_complete(editor, key);
-    if (found.candidates.empty()) return CC_ERROR;
-    const std::string more = TextToInsert(found.candidates, words->back());
+    if (found.candidates.empty()) return IsPasted(/*within_ms=*/0) ? InsertTab(editor) : CC_ERROR;
+    const std::string more = TextToInsert(found.candidates, words.back());
     if (more.empty()) {
       std::fputs(ListOf(found.candidates).c_str(), stderr);
       return CC_REDISPLAY;
@@ -130,6 +155,10 @@ class LineReader::Editor {
   }
 
   Options options_;
+  const bool is_utf8_;
+  std::string prompt_;
+  bool is_given_up_ = false;
+  TypedCharacters characters_;
   const std::unique_ptr<History, decltype(&history_end)> history_;
   const std::unique_ptr<EditLine, decltype(&el_end)> editor_;
 };
@@ -137,8 +166,14 @@ class LineReader::Editor {
 LineReader::LineReader(const Options& options) : editor_(std::make_unique<Editor>(options)) {}
 LineReader::~LineReader() = default;
 
-std::optional<std::string> LineReader::Read() {
-  return editor_->Read();
+bool LineReader::DropPasted() {
+  bool has_dropped = false;
+  while (IsPasted(/*within_ms=*/50) && tcflush(STDIN_FILENO, TCIFLUSH) == 0) has_dropped = true;
+  return has_dropped;
+}
+
+StatusOr<std::string> LineReader::Read(std::string prompt) {
+  return editor_->Read(std::move(prompt));
 }
 
 }  // namespace kvd::kvctl

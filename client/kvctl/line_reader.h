@@ -6,23 +6,22 @@
 
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "client/kvctl/completion.h"
+#include "common/status.h"
 
 namespace kvd::kvctl {
 
-// The words of a line as a shell would have them: blanks separate, quotes and backslashes do not
-// let them. nullopt: a quote is open.
-[[nodiscard]] std::optional<std::vector<std::string>> SplitWords(const std::string& line);
-
-// What Tab adds to the word `typed`, escaped for SplitWords(). REQUIRES: there are candidates, and
+// What Tab adds to the word `typed`, escaped for the shell. REQUIRES: there are candidates, and
 // they begin with `typed`.
 [[nodiscard]] std::string TextToInsert(const std::vector<Candidate>& candidates,
                                        const std::string& typed);
+
+// For a line that continues a command. Tab completes nothing in it.
+inline constexpr std::string_view kNextLinePrompt = "> ";
 
 class LineReader {
  public:
@@ -30,7 +29,6 @@ class LineReader {
   using Completer = std::function<ShellCompletion(const std::vector<std::string>& words)>;
 
   struct Options {
-    std::string prompt;
     std::string history_file;  // Only its owner may read it. Empty: none.
     Completer complete;
   };
@@ -40,8 +38,12 @@ class LineReader {
   LineReader(const LineReader&) = delete;
   LineReader& operator=(const LineReader&) = delete;
 
-  // The next line, without its end, which is in the history from then on; nullopt if there is none.
-  [[nodiscard]] std::optional<std::string> Read();
+  // The next line with its end, exactly as typed; it is in the history from then on. Empty at the
+  // end of the input, kCancelled after Ctrl-C.
+  [[nodiscard]] StatusOr<std::string> Read(std::string prompt);
+
+  // Drops what was pasted behind the last line. False: there was nothing.
+  static bool DropPasted();
 
  private:
   class Editor;

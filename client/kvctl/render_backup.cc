@@ -8,7 +8,7 @@
 #include <nlohmann/json.hpp>
 #include <string_view>
 
-#include "client/kvctl/encoding.h"
+#include "client/formats/encoding.h"
 #include "client/kvctl/render_entry.h"
 #include "client/kvctl/ttl.h"
 #include "common/bytes.h"
@@ -33,7 +33,7 @@ ordered_json BackupObject(const backup::Backup& backup) {
   return {{"name", Visible(backup.id.name)},
           {"cluster", Visible(manifest.cluster)},
           {"cluster_id", manifest.series.cluster_id.ToString()},
-          {"prefix", IsUtf8(prefix) ? prefix : ToBase64(prefix)},
+          {"prefix", IsUtf8(prefix) ? prefix : formats::ToBase64(prefix)},
           {"encoding", IsUtf8(prefix) ? "utf-8" : "base64"},
           {"started_at_ms", manifest.started_at},
           {"finished_at_ms", manifest.finished_at},
@@ -190,14 +190,15 @@ std::string RenderRestorePlan(const RestorePlanView& view, bool json) {
   const std::string& prefix = manifest.series.prefix;
   return fmt::format(
       "backup: {} of cluster {}{}, begun {}\n"
-      "to restore: {} ({}), without {} expired\n"
+      "to restore: {} ({}){}\n"
       "target: {}\n"
       "Each partition is exact at its own moment, within {} after the beginning.\n"
       "So that no old version matches by accident, found a new cluster with\n"
       "cluster.first_index: {}\n",
       Visible(id.name), Visible(manifest.cluster),
       prefix.empty() ? "" : ", prefix " + ShowKey(prefix), FormatTimestamp(manifest.started_at),
-      Plural(view.plan.keys, "key"), FormatBytes(view.plan.bytes), view.plan.expired,
+      Plural(view.plan.keys, "key"), FormatBytes(view.plan.bytes),
+      view.plan.expired == 0 ? "" : fmt::format(", without {} expired", view.plan.expired),
       Visible(view.target), FormatAge(TimeTaken(manifest)), view.first_index);
 }
 

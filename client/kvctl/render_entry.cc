@@ -5,7 +5,8 @@
 #include <chrono>
 #include <nlohmann/json.hpp>
 
-#include "client/kvctl/encoding.h"
+#include "absl/strings/str_replace.h"
+#include "client/formats/encoding.h"
 #include "client/kvctl/layout.h"
 #include "client/kvctl/ttl.h"
 #include "common/bytes.h"
@@ -17,7 +18,7 @@ using nlohmann::ordered_json;
 
 // One encoding for all byte strings of an object: as they are if all are text, else base64.
 std::string Encode(std::string_view bytes, bool text) {
-  return text ? std::string(bytes) : ToBase64(bytes);
+  return text ? std::string(bytes) : formats::ToBase64(bytes);
 }
 
 std::string_view EncodingName(bool text) {
@@ -33,10 +34,12 @@ void AddServed(ordered_json& object, const client::Served& served) {
   object["owner"] = Visible(served.owner);
 }
 
+// Further lines are indented, so that none passes for a field.
 std::string ShowValue(std::string_view value, Format format) {
-  if (format == Format::kHex) return ToHex(value);
-  if (format == Format::kBase64) return ToBase64(value);
-  return IsUtf8(value) ? std::string(value) : ToBase64(value) + " (base64)";
+  if (format == Format::kHex) return formats::ToHex(value);
+  if (format == Format::kBase64) return formats::ToBase64(value);
+  if (!IsUtf8(value)) return formats::ToBase64(value) + " (base64)";
+  return absl::StrReplaceAll(TextOnTerminal(value), {{"\n", "\n           "}});
 }
 
 void AddExpires(ordered_json& object, const std::optional<client::Expires>& expires) {
@@ -54,26 +57,30 @@ ordered_json KeyObject(std::string_view key, std::optional<std::string_view> val
   return object;
 }
 
-std::string ScanField(std::string_view bytes, Format format) {
-  if (format == Format::kHex) return ToHex(bytes);
-  if (format == Format::kBase64) return ToBase64(bytes);
-  return format == Format::kRaw ? std::string(bytes) : Visible(bytes);
+using Escape = std::string (*)(std::string_view);
+
+std::string ScanField(std::string_view bytes, Format format, Escape escape) {
+  if (format == Format::kHex) return formats::ToHex(bytes);
+  if (format == Format::kBase64) return formats::ToBase64(bytes);
+  return format == Format::kRaw ? std::string(bytes) : escape(bytes);
+}
+
+std::string LineOnTerminal(std::string_view value) {
+  return TextOnTerminal(Visible(value));
 }
 
 }  // namespace
 
 std::string RenderValue(std::string_view value, Format format, bool as_line) {
-  if (format == Format::kHex) return ToHex(value) + "\n";
-  if (format == Format::kBase64) return ToBase64(value) + "\n";
+  if (format == Format::kHex) return formats::ToHex(value) + "\n";
+  if (format == Format::kBase64) return formats::ToBase64(value) + "\n";
   std::string out(value);
   if (format != Format::kRaw && as_line) out += '\n';
   return out;
 }
 
 std::string RenderMeta(const EntryView& entry, Format format) {
-  const bool plain = IsUtf8(entry.key) && Visible(entry.key) == entry.key;
-  std::string out =
-      fmt::format("key        {}\n", plain ? std::string(entry.key) : Quoted(entry.key));
+  std::string out = fmt::format("key        {}\n", KeyInField(entry.key));
   if (entry.value) out += fmt::format("value      {}\n", ShowValue(*entry.value, format));
   out +=
       fmt::format("version    {}\n", entry.version ? std::to_string(*entry.version) : "- (absent)");
@@ -125,10 +132,13 @@ std::string BatchJson(size_t items, const client::BatchAnswer& answer) {
   return object.dump() + "\n";
 }
 
-std::string ScanLine(const client::ScanEntry& entry, Format format, bool keys_only) {
+std::string ScanLine(const client::ScanEntry& entry, const ScanStyle& style) {
+  const auto& [format, keys_only, on_terminal, end] = style;
   if (format != Format::kJson) {
-    if (keys_only) return ScanField(entry.key, format) + "\n";
-    return ScanField(entry.key, format) + "\t" + ScanField(entry.value, format) + "\n";
+    const std::string key = ScanField(entry.key, format, on_terminal ? KeyOnTerminal : EscapedKey);
+    if (keys_only) return key + end;
+    return key + "\t" + ScanField(entry.value, format, on_terminal ? LineOnTerminal : Visible) +
+           end;
   }
   if (keys_only) return KeyObject(entry.key).dump() + "\n";
   ordered_json object = KeyObject(entry.key, entry.value);
@@ -143,9 +153,14 @@ std::string ExportLine(const client::ScanEntry& entry) {
   return object.dump() + "\n";
 }
 
+std::string KeyInField(std::string_view key) {
+  const bool plain = KeyOnTerminal(key) == key && !key.starts_with('"');
+  return plain ? std::string(key) : Quoted(key, key.size());
+}
+
 std::string ShowKey(std::string_view key) {
-  const bool plain = IsUtf8(key) && Visible(key) == key &&
-                     key.find('"') == std::string_view::npos && DisplayWidth(key) <= 64;
+  const bool plain = KeyOnTerminal(key) == key && key.find('"') == std::string_view::npos &&
+                     DisplayWidth(key) <= 64;
   return plain ? fmt::format("\"{}\"", key) : Quoted(key);
 }
 

@@ -48,11 +48,20 @@ struct KeyFact {
 [[nodiscard]] std::string BatchJson(size_t items, const client::BatchAnswer& answer);
 
 // One line of a scan: the key, and unless `keys_only` a tab and the value; or an object.
-[[nodiscard]] std::string ScanLine(const client::ScanEntry& entry, Format format, bool keys_only);
+struct ScanStyle {
+  Format format = Format::kText;
+  bool keys_only = false;
+  bool on_terminal = false;
+  char end = '\n';
+};
+[[nodiscard]] std::string ScanLine(const client::ScanEntry& entry, const ScanStyle& style);
 
-// One line of an export, as import_record.h reads it. It has no version and no relative time, so
+// One line of an export, as import reads it. It has no version and no relative time, so
 // equal data gives equal lines.
 [[nodiscard]] std::string ExportLine(const client::ScanEntry& entry);
+
+// A key after its label: as it is if it can be shown, else between quotes.
+[[nodiscard]] std::string KeyInField(std::string_view key);
 
 // A key in a sentence: between quotes, as it is if it can be shown.
 [[nodiscard]] std::string ShowKey(std::string_view key);

@@ -9,7 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "client/kvctl/encoding.h"
+#include "client/formats/encoding.h"
 #include "client/kvctl/layout.h"
 #include "client/kvctl/render_entry.h"
 #include "client/kvctl/render_status.h"
@@ -26,9 +26,6 @@ using client::RingNode;
 using client::RingPartition;
 using nlohmann::ordered_json;
 
-// Where the legend wraps at the latest.
-constexpr size_t kLegendColumns = 120;
-
 // Groups that are shown one by one, beside the picture.
 constexpr size_t kMovingShown = 8;
 
@@ -40,7 +37,7 @@ struct Share {
 std::vector<Share> SharesOf(const Ring& ring) {
   std::vector<Share> shares(ring.nodes.size());
   for (const RingPartition& partition : ring.partitions) {
-    ++shares[partition.owner].owned;
+    if (!partition.leaderless) ++shares[partition.owner].owned;
     for (const uint32_t replica : partition.replicas) ++shares[replica].replicas;
   }
   return shares;
@@ -71,38 +68,35 @@ std::string Strip(const Ring& ring, bool colour) {
   return out + "\n";
 }
 
-std::string Balance(const std::vector<Share>& shares, size_t partitions) {
-  const auto fullest = std::ranges::max_element(shares, {}, &Share::owned);
-  const double mean = static_cast<double>(partitions) / static_cast<double>(shares.size());
-  return fmt::format("fullest/mean {:.2f}", static_cast<double>(fullest->owned) / mean);
-}
-
-std::string Legend(const Ring& ring, bool colour, size_t columns) {
+std::string MemberTable(const Ring& ring, bool colour, size_t columns) {
+  Table table;
+  for (const char* name : {"NODE", "STATE", "ADDRESS", "ZONE"}) table.AddColumn(name);
+  for (const char* name : {"SHARE", "OWNS", "REPLICAS"})
+    table.AddColumn(name, Table::Align::kRight);
+  table.AddColumn("MAP");
   const std::vector<Share> shares = SharesOf(ring);
-  std::string out;
-  size_t column = 0;
-  const auto add = [&](const std::string& text, const std::string& painted) {
-    const size_t width = DisplayWidth(text);
-    if (column > 0 && column + 4 + width > std::min(columns, kLegendColumns)) {
-      out += "\n";
-      column = 0;
-    }
-    if (column > 0) out += "    ";
-    out += painted;
-    column += width + (column > 0 ? 4 : 0);
-  };
   for (size_t i = 0; i < ring.nodes.size(); ++i) {
     const RingNode& node = ring.nodes[i];
-    std::string text = fmt::format("{} {}  {} owned {}", NodeLetters(i, ring.nodes.size()),
-                                   Visible(node.name), shares[i].owned, shares[i].replicas);
-    if (i == 0) text += shares[i].replicas == 1 ? " replica" : " replicas";
-    if (node.state != NodeState::kUp) text += fmt::format(" ({})", StateOf(node));
-    add(text, node.state == NodeState::kUp ? PaintNth(text, i, colour)
-                                           : Paint(text, TintOf(node.state), colour));
+    const double percent =
+        100.0 * static_cast<double>(shares[i].owned) / static_cast<double>(ring.partitions.size());
+    table.AddRow({{node.name},
+                  {StateOf(node), TintOf(node.state)},
+                  {node.address},
+                  {node.zone},
+                  {fmt::format("{:.1f}%", percent)},
+                  {std::to_string(shares[i].owned)},
+                  {std::to_string(shares[i].replicas)},
+                  {NodeLetters(i, ring.nodes.size())}});
   }
-  const std::string balance = Balance(shares, ring.partitions.size());
-  add(balance, balance);
-  return out + "\n";
+  table.Fit(columns, std::to_array<std::string_view>({"REPLICAS", "OWNS"}));
+  return table.Render(colour);
+}
+
+std::string MapTitle(const Ring& ring) {
+  const bool has_orphans = std::ranges::any_of(ring.partitions, &RingPartition::leaderless);
+  return fmt::format(
+      "A key hashes to one of {}. {}\n", Plural(ring.partitions.size(), "partition"),
+      has_orphans ? "Its letter is its owner, - is none:" : "Each is shown by its owner's letter:");
 }
 
 // The owner, then the other replicas in ring order.
@@ -232,12 +226,11 @@ std::string NodeLetters(size_t position, size_t nodes) {
 
 std::string RingPicture(const Ring& ring, bool colour, const std::vector<Group>& moving,
                         size_t columns) {
-  std::string out =
-      fmt::format("cluster {}   epoch {}   {}   {}   {} each\n", Visible(ring.cluster),
-                  ring.epoch.value, Plural(ring.partitions.size(), "partition"),
-                  Plural(ring.nodes.size(), "node"), Plural(ring.replication, "replica"));
-  return out + Strip(ring, colour) + Legend(ring, colour, columns) +
-         MovingLines(moving, ring.partitions.size());
+  const std::string title = fmt::format("cluster {}   {}   {} of each key   epoch {}\n",
+                                        Visible(ring.cluster), Plural(ring.nodes.size(), "node"),
+                                        Plural(ring.replication, "replica"), ring.epoch.value);
+  return title + "\n" + MemberTable(ring, colour, columns) + "\n" + MapTitle(ring) +
+         Strip(ring, colour) + MovingLines(moving, ring.partitions.size());
 }
 
 std::string RingTable(const Ring& ring, bool colour) {
@@ -279,13 +272,9 @@ std::string KeyPlace(const Ring& ring, std::string_view key, bool colour,
                      const std::optional<Group>& group) {
   const uint32_t number = ring.key_placement().PartitionOf(key).value;
   const auto tag = ring.key_placement().TagOf(key);
-  const bool plain = IsUtf8(key) && Visible(key) == key;
-  const auto show = [plain](std::string_view text) {
-    return plain ? std::string(text) : Quoted(text);
-  };
   std::string out =
-      fmt::format("key {}{}   hash 0x{:016x}   partition {}\n", show(key),
-                  tag ? "   tag " + show(*tag) : "", Hash64(tag.value_or(key)), number);
+      fmt::format("key {}{}   hash 0x{:016x}   partition {}\n", KeyInField(key),
+                  tag ? "   tag " + KeyInField(*tag) : "", Hash64(tag.value_or(key)), number);
   if (!tag && KeyTagOf(key))
     out += "  the whole key is hashed: this cluster was founded without key tags\n";
   const RingPartition& partition = ring.partitions[number];
@@ -316,9 +305,9 @@ std::string KeyPlaceJson(const Ring& ring, std::string_view key,
   const RingNode& owner = ring.nodes[ring.partitions[number].owner];
   const bool text = IsUtf8(key);
   ordered_json object;
-  object["key"] = text ? std::string(key) : ToBase64(key);
+  object["key"] = text ? std::string(key) : formats::ToBase64(key);
   object["encoding"] = text ? "utf-8" : "base64";
-  if (tag) object["tag"] = text ? std::string(*tag) : ToBase64(*tag);
+  if (tag) object["tag"] = text ? std::string(*tag) : formats::ToBase64(*tag);
   object["hash"] = fmt::format("0x{:016x}", Hash64(tag.value_or(key)));
   object.update(PartitionObject(ring, number));
   object["owner_address"] = Visible(owner.address);

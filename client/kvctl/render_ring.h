@@ -17,9 +17,9 @@ namespace kvd::kvctl {
 // A to Z and a to z name up to 52 nodes, beyond that AA, AB, ...: as many letters as it takes.
 [[nodiscard]] std::string NodeLetters(size_t position, size_t nodes);
 
-// The picture, with a legend of what each node owns and holds. Partitions of a node that is down
-// are red if `colour`, and the legend says so. `moving`: the groups that are not as desired, a line
-// for each of the first ones. The legend wraps at `columns`, and at 120.
+// The members, as much of each as fits into `columns`, and then the picture. Partitions of a node
+// that is down are red if `colour`. `moving`: the groups that are not as desired, a line for each
+// of the first ones.
 [[nodiscard]] std::string RingPicture(const client::Ring& ring, bool colour,
                                       const std::vector<client::Group>& moving = {},
                                       size_t columns = kAnyWidth);

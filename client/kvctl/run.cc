@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "client/kvctl/arguments.h"
 #include "client/kvctl/command_line.h"
 #include "client/kvctl/commands_backup.h"
 #include "client/kvctl/commands_batch.h"
@@ -135,11 +136,11 @@ ExitCode RunIn(ShellState* shell, const std::vector<std::string>& words, const W
   const bool goes_on = !words.empty() && words[0] == kShellGoesOn;
   const auto fail_early = [&](const Failure& failure) {
     const bool as_json = AsksForJson(words) || environment("KVCTL_OUTPUT") == "json";
-    console.WriteErr(as_json ? FailureJson(failure) : FailureText(failure, /*colour=*/false));
+    ReportFailure(console, InScript(failure, shell != nullptr ? shell->script_line : 0),
+                  {.as_json = as_json});
     return failure.exit_code;
   };
-  const auto parsed =
-      ParseCommandLine(goes_on ? std::vector(words.begin() + 1, words.end()) : words);
+  auto parsed = ParseCommandLine(goes_on ? std::vector(words.begin() + 1, words.end()) : words);
   if (const auto* failure = std::get_if<Failure>(&parsed)) {
     // What follows in a script may be the value that the command was meant to read.
     if (shell != nullptr && std::ranges::find(words, "-") != words.end()) {
@@ -147,7 +148,10 @@ ExitCode RunIn(ShellState* shell, const std::vector<std::string>& words, const W
     }
     return fail_early(*failure);
   }
-  const auto& line = std::get<CommandLine>(parsed);
+  auto& line = std::get<CommandLine>(parsed);
+  if (const auto failure = ResolvePaths(line, environment("HOME").value_or(""))) {
+    return fail_early(*failure);
+  }
 
   const auto settings = SettingsOf(line, environment, console);
   if (const auto* failure = std::get_if<Failure>(&settings)) return fail_early(*failure);

@@ -16,6 +16,7 @@ bool IsYes(std::string answer) {
   std::ranges::transform(answer, answer.begin(), [](char c) {
     return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
   });
+  answer.erase(answer.find_last_not_of(" \r\n") + 1);
   return answer == "y" || answer == "yes";
 }
 
@@ -44,6 +45,11 @@ bool AreSame(const client::Options& a, const client::Options& b) {
   };
   return a.endpoints == b.endpoints && a.timeout == b.timeout && a.insecure == b.insecure &&
          files(a) == files(b);
+}
+
+void ReportFailure(Console& console, const Failure& failure, FailureStyle style) {
+  console.WriteErr(style.as_json ? JsonOnTerminal(FailureJson(failure))
+                                 : FitForErr(console, FailureText(failure, style.colour)));
 }
 
 Session::Session(Settings settings, Console& console, ShellState* shell)
@@ -108,7 +114,8 @@ ExitCode Session::Print(std::string_view result, std::string_view done) {
   if (shell_ != nullptr && std::exchange(shell_->is_after_value, false)) {
     (void)console_.WriteOut("\n").ok();  // If this fails, so does the next.
   }
-  const Status written = console_.WriteOut(result);
+  const bool escapes = json() && console_.out_is_terminal();
+  const Status written = console_.WriteOut(escapes ? JsonOnTerminal(result) : result);
   if (written.ok()) return ExitCode::kDone;
   if (written.code() == StatusCode::kCancelled) return ExitCode::kError;
   std::string message = Message(written);
@@ -127,9 +134,9 @@ void Session::TakeInput() {
 }
 
 bool Session::Confirm(std::string_view question) {
-  if (Print(fmt::format("{} [y/N] ", question)) != ExitCode::kDone) return false;
-  const auto answer = console_.ReadLine();
-  return answer.ok() && *answer && IsYes(**answer);
+  if (PrintPage(fmt::format("{} [y/N] ", question)) != ExitCode::kDone) return false;
+  const auto answer = console_.ReadSomeOfLine();
+  return answer.ok() && IsYes(*answer);
 }
 
 size_t Session::columns() const {
@@ -141,18 +148,20 @@ ExitCode Session::PrintPage(std::string_view page) {
 }
 
 ExitCode Session::Fail(const Failure& failure) {
-  console_.WriteErr(json() ? FailureJson(failure) : FailureText(failure, settings_.err_colour));
+  ReportFailure(console_, InScript(failure, shell_ != nullptr ? shell_->script_line : 0),
+                {.as_json = json(), .colour = settings_.err_colour});
   return failure.exit_code;
 }
 
 void Session::Note(std::string_view text) {
-  if (!settings_.quiet && !json()) console_.WriteErr(fmt::format("kvctl: {}\n", Visible(text)));
+  if (settings_.quiet || json()) return;
+  console_.WriteErr(FitForErr(console_, fmt::format("kvctl: {}\n", Visible(text))));
 }
 
 void Session::Warn(std::string_view reason, std::string_view message) {
-  console_.WriteErr(json() ? WarningJson(reason, message)
-                           : fmt::format("{}kvctl: warning: {}\n",
-                                         settings_.animated ? "\r\x1b[K" : "", Visible(message)));
+  if (json()) return console_.WriteErr(WarningJson(reason, message));
+  console_.WriteErr((settings_.animated ? "\r\x1b[K" : "") +
+                    FitForErr(console_, fmt::format("kvctl: warning: {}\n", Visible(message))));
 }
 
 void Session::Trace(std::string_view operation, const client::Served& served) {

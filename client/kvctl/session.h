@@ -48,7 +48,16 @@ struct ShellState {
 
   // A command took the rest of standard input as its value. No commands follow in it.
   bool input_is_taken = false;
+
+  uint64_t script_line = 0;  // Where the running command begins; 0: it was typed.
 };
+
+// On standard error; also before there is a session.
+struct FailureStyle {
+  bool as_json = false;
+  bool colour = false;
+};
+void ReportFailure(Console& console, const Failure& failure, FailureStyle style);
 
 class Session {
  public:

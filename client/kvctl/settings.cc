@@ -8,6 +8,7 @@
 
 #include "client/kvctl/contexts.h"
 #include "client/kvctl/layout.h"
+#include "common/machine/user_path.h"
 #include "config/diagnostic.h"
 #include "config/load.h"
 #include "config/parse.h"
@@ -97,6 +98,7 @@ class SettingsMaker {
     settings_.verbose = line_.Has("verbose");
     settings_.yes = line_.Has("yes");
     settings_.asked_by = WhoAsks(around_);
+    settings_.home = around_.environment("HOME").value_or("");
     TakeContext();
     settings_.client.insecure = line_.Has("insecure") || context_.contains("insecure");
     TakeOutput();
@@ -122,8 +124,9 @@ class SettingsMaker {
 
   // The name of the file, of which - is standard input; empty after a failure.
   std::string FileOf(const Given& given) {
-    if (given.value != "-" || !around_.input_file) return given.value;
-    auto file = around_.input_file();
+    auto file = given.value == "-" && around_.input_file
+                    ? around_.input_file()
+                    : machine::ResolveUserPath(given.value, settings_.home);
     if (file.ok()) return *std::move(file);
     Fail(given.source + ": " + Message(file.status()));
     return {};

@@ -33,6 +33,7 @@ struct Settings {
   bool may_ask = false;       // And may be asked.
   bool animated = false;      // Lines on standard error may be redrawn.
   std::string asked_by;       // USER@HOST, as jobs show it: at most 128 bytes.
+  std::string home;           // Empty: HOME is not set.
   std::string contexts_file;  // Empty: there is no place for one.
   std::string history_file;   // Of `kvctl shell`; likewise.
 };

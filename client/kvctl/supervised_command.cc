@@ -16,6 +16,8 @@
 #include <fstream>
 
 #include "client/boot_time.h"
+#include "client/kvctl/descendants.h"
+#include "client/kvctl/interrupt.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -24,6 +26,8 @@ namespace {
 constexpr std::array kForwardedSignals = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
 
 std::atomic<int> supervisor_socket = -1;
+std::atomic<bool> has_got_sigint = false;
+std::atomic<Duration::rep> ctrl_c_at = 0;  // As client::TimeSinceBoot(); 0: never.
 
 void SendOrder(int socket, SupervisorOrder order) {
   send(socket, &order, sizeof(order), MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -31,17 +35,19 @@ void SendOrder(int socket, SupervisorOrder order) {
 
 void ForwardSignal(int signal, siginfo_t* info, void* /*context*/) {
   const int saved = errno;
-  // A hangup goes to the leader of the session alone, and Ctrl-C to the whole process group.
-  const bool delivered = info->si_code == SI_KERNEL && signal != SIGHUP;
-  SendOrder(supervisor_socket, {.signal = signal, .delivered = delivered ? 1 : 0});
+  if (signal == SIGINT) has_got_sigint = true;
+  if (signal == SIGINT && info->si_code == SI_KERNEL) ctrl_c_at = client::TimeSinceBoot().count();
+  SendOrder(supervisor_socket, {.signal = signal});
   errno = saved;
 }
 
-// While one exists, signals go to the supervisor. A signal that nohup(1) ignores stays ignored.
+// While one exists, signals go to the supervisor. A signal that the caller ignores stays ignored.
 class SignalForwarding {
  public:
   explicit SignalForwarding(int socket) {
     supervisor_socket = socket;
+    has_got_sigint = false;
+    ctrl_c_at = 0;
     struct sigaction action {};
     action.sa_sigaction = ForwardSignal;
     action.sa_flags = SA_SIGINFO | SA_RESTART;
@@ -77,8 +83,10 @@ std::vector<std::string> EnvironmentWith(const std::string& variable) {
 
 // Returns an errno, or 0.
 int SpawnSupervisor(const SupervisedCommand& command, int socket, pid_t& supervisor) {
-  std::vector<std::string> words = {"lock-supervisor", std::string(kSuperviseWord),
-                                    std::to_string(socket), config::FormatDuration(command.grace)};
+  std::vector<std::string> words = {
+      "lock-supervisor", std::string(kSuperviseWord), std::to_string(socket),
+      config::FormatDuration(command.grace),
+      std::string(command.awaits_children ? kAwaitChildrenWord : "command")};
   words.insert(words.end(), command.words.begin(), command.words.end());
   std::vector<std::string> variables = EnvironmentWith(command.variable);
 
@@ -93,7 +101,11 @@ int SpawnSupervisor(const SupervisedCommand& command, int socket, pid_t& supervi
   sigset_t all;
   sigfillset(&all);
   posix_spawnattr_setsigmask(&attributes, &all);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+  sigset_t restored;
+  sigemptyset(&restored);
+  if (!CallerIgnoresBrokenPipe()) sigaddset(&restored, SIGPIPE);
+  posix_spawnattr_setsigdefault(&attributes, &restored);
+  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
   const int error = posix_spawn(&supervisor, "/proc/self/exe", &files, &attributes,
                                 ExecArray(words).data(), ExecArray(variables).data());
   posix_spawnattr_destroy(&attributes);
@@ -117,21 +129,31 @@ void GrantTimeUntilReport(int socket, Duration grace, const TimeToRun& time_to_r
   }
 }
 
-CommandEnd AwaitReport(int socket) {
+// nullopt: the supervisor was killed.
+std::optional<CommandEnd> AwaitReport(int socket) {
   while (true) {
     CommandEnd end;
     const ssize_t got = recv(socket, &end, sizeof(end), 0);
     if (got > 0) return end;
     // ECONNRESET precedes the report if the supervisor has left an order unread.
     if (got < 0 && (errno == EINTR || errno == ECONNRESET)) continue;
-    return {CommandEnd::Kind::kExited, 128 + SIGKILL};  // The command dies with its supervisor.
+    return std::nullopt;
   }
+}
+
+// A program such as psql takes Ctrl-C for its own ends, goes on, and succeeds.
+bool IsInterrupted(const CommandEnd& end) {
+  if (end.kind == CommandEnd::Kind::kKilled && end.number == SIGINT) return has_got_sigint;
+  if (ctrl_c_at == 0) return false;
+  const bool has_gone_on = client::TimeSinceBoot() - Duration(ctrl_c_at) > std::chrono::seconds(1);
+  return end.kind != CommandEnd::Kind::kExited || end.number != 0 || !has_gone_on;
 }
 
 // Closes `theirs`.
 CommandEnd RunOverSockets(const SupervisedCommand& command, int ours, int theirs,
                           const TimeToRun& time_to_run) {
   const SignalForwarding forwarding(ours);
+  const Descendants descendants;
   GrantTime(ours, time_to_run);
   pid_t supervisor = -1;
   const int error = SpawnSupervisor(command, theirs, supervisor);
@@ -139,22 +161,25 @@ CommandEnd RunOverSockets(const SupervisedCommand& command, int ours, int theirs
   if (error != 0) return {CommandEnd::Kind::kNotStarted, error};
   GrantTimeUntilReport(ours, command.grace, time_to_run);
   shutdown(ours, SHUT_WR);
-  const CommandEnd end = AwaitReport(ours);
+  const std::optional<CommandEnd> end = AwaitReport(ours);
   waitpid(supervisor, nullptr, 0);
-  return end;
+  if (end) return *end;
+  // The command dies with its supervisor, and what it began is now below kvctl.
+  descendants.End(command.grace);
+  return {CommandEnd::Kind::kKilled, SIGKILL};
 }
 
 }  // namespace
 
-CommandEnd RunSupervised(const SupervisedCommand& command, const TimeToRun& time_to_run) {
-  if (time_to_run() <= Duration::zero()) return {CommandEnd::Kind::kEnded, 0};
+SupervisedEnd RunSupervised(const SupervisedCommand& command, const TimeToRun& time_to_run) {
+  if (time_to_run() <= Duration::zero()) return {{CommandEnd::Kind::kEnded, 0}};
   std::array<int, 2> sockets{};
   if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, sockets.data()) != 0) {
-    return {CommandEnd::Kind::kNotStarted, errno};
+    return {{CommandEnd::Kind::kNotStarted, errno}};
   }
   const CommandEnd end = RunOverSockets(command, sockets[0], sockets[1], time_to_run);
   close(sockets[0]);
-  return end;
+  return {end, IsInterrupted(end)};
 }
 
 }  // namespace kvd::kvctl

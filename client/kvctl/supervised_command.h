@@ -14,9 +14,18 @@ namespace kvd::kvctl {
 
 struct SupervisedCommand {
   std::vector<std::string> words{};
-  std::string variable{};   // NAME=VALUE, beside the environment that kvctl was started with.
-  bool reads_input = true;  // False: its standard input is empty.
-  Duration grace{};         // Between SIGTERM and SIGKILL.
+  std::string variable{};        // NAME=VALUE, beside the environment that kvctl was started with.
+  bool reads_input = true;       // False: its standard input is empty.
+  Duration grace{};              // Between SIGTERM and SIGKILL.
+  bool awaits_children = false;  // It has ended only when all that it began have.
+};
+
+struct SupervisedEnd {
+  CommandEnd end;
+
+  // Ctrl-C or SIGINT has ended the command. A shell stops its script only if kvctl
+  // dies of that signal, too.
+  bool is_interrupted = false;
 };
 
 // For how long the command may go on, even if kvctl is suspended meanwhile.
@@ -24,7 +33,7 @@ using TimeToRun = std::function<Duration()>;
 
 // Returns when the command has ended. `time_to_run` is asked several times within `grace`. When
 // that time is over, the command and its descendants are ended. REQUIRES: this program is kvctl.
-[[nodiscard]] CommandEnd RunSupervised(const SupervisedCommand& command,
-                                       const TimeToRun& time_to_run);
+[[nodiscard]] SupervisedEnd RunSupervised(const SupervisedCommand& command,
+                                          const TimeToRun& time_to_run);
 
 }  // namespace kvd::kvctl

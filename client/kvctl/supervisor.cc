@@ -13,90 +13,62 @@
 #include <cerrno>
 #include <chrono>
 #include <csignal>
-#include <filesystem>
-#include <map>
 #include <optional>
-#include <sstream>
 #include <system_error>
 
 #include "client/boot_time.h"
-#include "client/kvctl/console.h"
+#include "client/kvctl/descendants.h"
 #include "client/kvctl/exit_code.h"
+#include "client/kvctl/signal_relay.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
 namespace {
 
-// All processes, by their parents.
-std::multimap<pid_t, pid_t> ProcessTree() {
-  std::multimap<pid_t, pid_t> children;
-  std::error_code error;
-  for (std::filesystem::directory_iterator it("/proc", error), end; it != end;
-       it.increment(error)) {
-    const auto pid = config::ParseNumber(it->path().filename().string());
-    if (!pid.ok()) continue;
-    const auto text = ReadFile(it->path() / "stat", /*limit=*/256);  // "PID (NAME) STATE PARENT"
-    if (!text.ok()) continue;
-    std::istringstream fields(text->substr(text->rfind(')') + 1));
-    char state = 0;
-    pid_t parent = 0;
-    if (fields >> state >> parent) children.emplace(parent, static_cast<pid_t>(*pid));
-  }
-  return children;
-}
-
-void SignalDescendants(int signal) {
-  auto children = ProcessTree();
-  std::vector<pid_t> parents = {getpid()};
-  while (!parents.empty()) {
-    const auto child = children.extract(parents.back());
-    if (child.empty()) {
-      parents.pop_back();
-      continue;
-    }
-    kill(child.mapped(), signal);
-    parents.push_back(child.mapped());
-  }
-}
-
 class Supervisor {
  public:
-  Supervisor(int socket, Duration grace) : socket_(socket), grace_(grace) {}
+  Supervisor(int socket, Duration grace, bool awaits_children)
+      : socket_(socket), grace_(grace), awaits_children_(awaits_children) {}
 
   void Run(std::vector<std::string> command) {
     if (!Start(ExecArray(command))) return Report({CommandEnd::Kind::kNotStarted, errno});
-    AwaitCommand();
-    if (!status_) {
-      EndDescendants();
-      return Report({CommandEnd::Kind::kEnded, 0});
-    }
+    bool is_in_time = AwaitWhile([&] { return !status_; });
+    relay_.reset();
+    const auto is_broken_off = [&] { return interrupted_by_ != 0 || WIFSIGNALED(*status_); };
+    const bool awaits_children = is_in_time && awaits_children_ && !is_broken_off();
+    if (awaits_children) is_in_time = AwaitWhile([&] { return !is_broken_off() && Reap(); });
     // A command that ends by itself may leave a daemon behind. Work that was broken off may not.
-    const int status = *status_;
-    if (is_interrupted_ || WIFSIGNALED(status)) EndDescendants();
-    Report({CommandEnd::Kind::kExited,
-            WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status)});
+    if (!is_in_time || is_broken_off()) descendants_.End(grace_);
+    if (!is_in_time) return Report({CommandEnd::Kind::kEnded, 0});
+    if (awaits_children && is_broken_off())
+      return Report({CommandEnd::Kind::kKilled, interrupted_by_});
+    if (WIFSIGNALED(*status_)) return Report({CommandEnd::Kind::kKilled, WTERMSIG(*status_)});
+    Report({CommandEnd::Kind::kExited, WEXITSTATUS(*status_)});
   }
 
  private:
   static Duration Now() { return client::TimeSinceBoot(); }
 
   bool Start(const std::vector<char*>& arguments) {
-    // kvctl ignores the first, and its caller may ignore the second.
-    std::signal(SIGPIPE, SIG_DFL);
-    std::signal(SIGCHLD, SIG_DFL);
+    const auto callers_handler = std::signal(SIGCHLD, SIG_DFL);
     sigset_t child_ended;
     sigemptyset(&child_ended);
     sigaddset(&child_ended, SIGCHLD);
     signals_ = signalfd(-1, &child_ended, SFD_CLOEXEC | SFD_NONBLOCK);
     if (signals_ < 0 || fcntl(socket_, F_SETFD, FD_CLOEXEC) != 0) return false;
-    if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) return false;
     const pid_t supervisor = getpid();
     command_ = fork();
     if (command_ < 0) return false;
-    if (command_ == 0) Execute(arguments, supervisor);
-    // Whoever kills kvctl by its name or by its process group leaves the supervisor alive.
+    if (command_ == 0) {
+      std::signal(SIGCHLD, callers_handler);
+      Execute(arguments, supervisor);
+    }
+    // Whoever kills kvctl by its name or by its process group leaves the supervisor alive. From
+    // another group of the same session it would keep kvctl's group from being orphaned, and the
+    // kernel would hang up on that group when the command ends.
     prctl(PR_SET_NAME, "lock-supervisor");
-    setpgid(0, 0);
+    relay_.emplace(command_, socket_);
+    setsid();
     return true;
   }
 
@@ -111,15 +83,18 @@ class Supervisor {
     _exit(1);
   }
 
-  // Returns when the command has ended, or must be ended.
-  void AwaitCommand() {
+  // False: the time is over first, or kvctl is gone.
+  template <typename Predicate>
+  bool AwaitWhile(const Predicate& goes_on) {
     // poll() does not count the time for which the machine is suspended.
     constexpr Duration kLongestWait = std::chrono::milliseconds(100);
-    while (!status_ && TakeOrders() && Now() < run_until_) {
-      AwaitEvent(socket_, std::min(run_until_ - Now(), kLongestWait));
+    while (goes_on()) {
+      if (!TakeOrders() || Now() >= run_until_) return false;
+      AwaitEvent(std::min(run_until_ - Now(), kLongestWait));
       Reap();
     }
     TakeOrders();  // The signal that ended the command may have come meanwhile.
+    return true;
   }
 
   // False: kvctl has closed the socket.
@@ -132,25 +107,15 @@ class Supervisor {
         run_until_ = order.run_until;
         continue;
       }
-      if (order.signal != SIGUSR1 && order.signal != SIGUSR2) is_interrupted_ = true;
-      if (order.delivered == 0 && !status_) kill(command_, order.signal);
+      const auto signal = static_cast<int>(order.signal);
+      if (signal != SIGUSR1 && signal != SIGUSR2) interrupted_by_ = signal;
+      if (!status_) relay_->Forward(signal);
     }
   }
 
-  void EndDescendants() {
-    const auto kill_at = Now() + grace_;
-    SignalDescendants(SIGTERM);
-    while (Reap() && Now() < kill_at) AwaitEvent(-1, kill_at - Now());
-    // A process can fork while the others are being listed.
-    while (Reap()) {
-      SignalDescendants(SIGKILL);
-      AwaitEvent(-1, std::chrono::milliseconds(100));
-    }
-  }
-
-  // Waits for the end of a child, or for input on `fd` unless that is -1. May return early.
-  void AwaitEvent(int fd, Duration timeout) const {
-    std::array<pollfd, 2> watched = {{{signals_, POLLIN, 0}, {fd, POLLIN, 0}}};
+  // Waits for the end of a child, or for an order. May return early.
+  void AwaitEvent(Duration timeout) const {
+    std::array<pollfd, 2> watched = {{{signals_, POLLIN, 0}, {socket_, POLLIN, 0}}};
     const int64_t ms = std::chrono::ceil<std::chrono::milliseconds>(timeout).count();
     poll(watched.data(), watched.size(), static_cast<int>(std::clamp<int64_t>(ms, 0, 60'000)));
     signalfd_siginfo info{};
@@ -171,21 +136,25 @@ class Supervisor {
 
   const int socket_;
   const Duration grace_;
+  const bool awaits_children_;
+  const Descendants descendants_;
+  std::optional<SignalRelay> relay_;  // While the command runs.
   int signals_ = -1;
   pid_t command_ = -1;
   std::optional<int> status_;  // Of the command, as waitpid() gives it.
-  bool is_interrupted_ = false;
+  int interrupted_by_ = 0;     // A signal; 0: none.
   Duration run_until_{};
 };
 
 }  // namespace
 
 int Supervise(std::span<const std::string> words) {
-  if (words.size() < 3) return static_cast<int>(ExitCode::kUsage);
+  if (words.size() < 4) return static_cast<int>(ExitCode::kUsage);
   const auto socket = config::ParseNumber(words[0]);
   const auto grace = config::ParseDuration(words[1]);
   if (!socket.ok() || !grace.ok()) return static_cast<int>(ExitCode::kUsage);
-  Supervisor(static_cast<int>(*socket), *grace).Run({words.begin() + 2, words.end()});
+  Supervisor(static_cast<int>(*socket), *grace, words[2] == kAwaitChildrenWord)
+      .Run({words.begin() + 3, words.end()});
   return 0;
 }
 

@@ -2,8 +2,8 @@
 // command, so the supervisor does: when its socket to kvctl closes, or when the time that kvctl
 // has granted is over. kvctl extends that time, but never beyond the end of its lock.
 //
-// The command stays in the process group of kvctl, so it can use the terminal. The supervisor is a
-// subreaper, which lets it find all descendants, also those in other process groups or sessions.
+// The command stays in the process group of kvctl, so it can use the terminal. The supervisor has a
+// session of its own.
 //
 // Threading: a process of its own, with one thread.
 #pragma once
@@ -18,20 +18,21 @@
 
 namespace kvd::kvctl {
 
-// kvctl __supervise SOCKET GRACE COMMAND [ARGUMENT...]
+// kvctl __supervise SOCKET GRACE children|command COMMAND [ARGUMENT...]
 inline constexpr std::string_view kSuperviseWord = "__supervise";
+inline constexpr std::string_view kAwaitChildrenWord = "children";
 
 // From kvctl to the supervisor.
 struct SupervisorOrder {
   Duration run_until{};  // As client::TimeSinceBoot(). Counts only without a signal.
-  int32_t signal = 0;
-  int32_t delivered = 0;  // Not 0: the terminal has sent the signal to the command, too.
+  int64_t signal = 0;
 };
 
 // From the supervisor to kvctl. The first one counts.
 struct CommandEnd {
   enum class Kind : int {
-    kExited,      // `number` is the exit code, or 128 + the signal.
+    kExited,      // `number` is the exit code.
+    kKilled,      // `number` is the signal.
     kNotStarted,  // `number` is an errno.
     kEnded,       // By the supervisor.
   };

@@ -55,6 +55,20 @@ Look Described(const Session& session, const client::Error& error) {
           .exit_code = failure.exit_code};
 }
 
+// False: somebody pressed q.
+bool AwaitNextLook(Session& session, Duration interval) {
+  if (!session.settings().on_terminal) {
+    Rest(session, interval);
+    return true;
+  }
+  const Duration pause = std::min(interval, session.TimeLeft().value_or(interval));
+  for (const Stopwatch waited; waited.Elapsed() < pause;) {
+    const std::optional<char> key = session.console().AwaitKey(pause - waited.Elapsed());
+    if (key == 'q' || key == 'Q') return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 ExitCode Watch(Session& session, Duration interval, const std::function<Look()>& look) {
@@ -75,7 +89,7 @@ ExitCode Watch(Session& session, Duration interval, const std::function<Look()>&
     }
     if (seen.is_last || session.IsOutOfTime()) return seen.exit_code;
     last = seen.exit_code;
-    Rest(session, interval);
+    if (!AwaitNextLook(session, interval)) return last;
   }
 }
 

@@ -21,7 +21,7 @@ struct Look {
   std::optional<client::Error> error{};  // Instead of a page: nobody answered.
 };
 
-// Until a look is the last one, or the command's time is over, which it need not ever be. The exit
+// Until a look is the last one, q is pressed, or the command's time is over. The exit
 // code is that of the last look, or that of a page that could not be printed. Whoever watches wants
 // to see the cluster return: that nobody answers is a page like any other, unless it is the first
 // one, or time will not mend it.

@@ -138,7 +138,8 @@ TEST(CrashTest, TheOthersShowWhoIsDownAndLaterThatItIsBack) {
     EXPECT_EQ(object.at("problems").at(0).at("node"), "n2");
 
     EXPECT_THAT(cluster.KvctlAt(asked, {"nodes"}).out, HasSubstr("n2    down"));
-    EXPECT_THAT(cluster.KvctlAt(asked, {"ring"}).out, HasSubstr("B n2  0 owned 256 (down"));
+    EXPECT_THAT(cluster.KvctlAt(asked, {"ring"}).out,
+                ::testing::ContainsRegex("n2 +down [^\n]* 0.0% +0 +256  B"));
     const Finished ping = cluster.KvctlAt(asked, {"ping", "n2"});
     EXPECT_EQ(ping.code, 5) << ping;
   }

@@ -95,16 +95,15 @@ TEST(KvctlClusterTest, EveryNodeDrawsTheSameRing) {
   EXPECT_EQ(cluster.KvctlAt(2, {"ring"}).out, ring.out);
   EXPECT_EQ(cluster.KvctlAt(3, {"ring"}).out, ring.out);
   const auto lines = LinesOf(ring.out);
-  ASSERT_EQ(lines.size(), 6U) << ring.out;
-  EXPECT_EQ(lines[0], "cluster demo   epoch 1   256 partitions   3 nodes   3 replicas each");
+  ASSERT_EQ(lines.size(), 12U) << ring.out;
+  EXPECT_EQ(lines[0], "cluster demo   3 nodes   3 replicas of each key   epoch 1");
   std::string letters;
-  for (size_t i = 1; i <= 4; ++i) letters += lines[i].substr(4);
+  for (size_t i = 8; i < 12; ++i) letters += lines[i].substr(4);
   for (const char letter : {'A', 'B', 'C'}) {
     EXPECT_THAT(std::ranges::count(letters, letter), AnyOf(85, 86)) << letter;
   }
-  EXPECT_THAT(
-      lines[5],
-      ContainsRegex("^A n1  8[56] owned 256 replicas    B n2  8[56] owned 256    C n3  8[56] "));
+  EXPECT_THAT(lines[3],
+              ContainsRegex("^n1 +up +" + cluster.address(1) + " .* 33\\..% +8[56] +256  A$"));
 
   // As json it is the same, partition by partition.
   const auto objects = LinesOf(cluster.Kvctl({"ring", "-o", "json"}).out);

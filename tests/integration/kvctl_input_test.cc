@@ -63,7 +63,8 @@ TEST(KvctlInputTest, NobodyThereIsSaidAtOnceWithWhatToDo) {
     const Finished refused = Kvctl(command);
     EXPECT_EQ(refused.code, 5) << refused;
     EXPECT_THAT(refused.err, HasSubstr(nobody.address()));
-    EXPECT_THAT(refused.err, HasSubstr("connection refused. Is kvd running? Try: kvd --dev\n"));
+    EXPECT_THAT(refused.err,
+                HasSubstr("connection refused. Is kvd running? Try: kvd --dev --background\n"));
   }
   // Each had 25 s, and none may have waited for them.
   EXPECT_LT(std::chrono::steady_clock::now() - begin, std::chrono::seconds(25));

@@ -60,14 +60,11 @@ TEST(KvctlShellTest, CommandsGoToTheClusterOfTheShell) {
       "\n"
       "# a comment\n"
       "kvctl get a\\ key --with-meta\n"
-      "get 'open\n"
       "get nosuch\n";
   const Finished finished = RunToEnd(shell);
   EXPECT_EQ(finished.code, 3) << "that of the last command";
   EXPECT_THAT(finished.out, StartsWith("OK\nkey        a key\nvalue      two  words\n"));
-  EXPECT_EQ(finished.err,
-            "kvctl: a quote is open; close it, or write \\ before it\n"
-            "kvctl: key \"nosuch\" not found\n");
+  EXPECT_EQ(finished.err, "kvctl: line 5: key \"nosuch\" not found\n");
 }
 
 }  // namespace

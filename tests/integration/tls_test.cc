@@ -330,5 +330,20 @@ TEST_F(TlsTest, FilesThatWillNotDoAreRefusedAtTheStartAndByTheCheck) {
   EXPECT_FALSE(std::filesystem::exists(cluster.data_dir(1)));
 }
 
+TEST_F(TlsTest, AClientThatMayOnlyWriteReleasesItsLock) {
+  const std::string rules =
+      "auth: { rules: [ { identity: 'kvd://demo/client/*', allow: [write] },\n"
+      "                 { identity: '*', allow: [read] } ] }\n";
+  const Cluster cluster({.nodes = 1,
+                         .partitions = 16,
+                         .settings = Settings("mutual", rules),
+                         .tls = FilesOf("root")});
+  for (int round = 0; round < 2; ++round) {
+    const Finished locked = KvctlWith(FilesOf("alice"), cluster.address(1),
+                                      {"lock", "job", "--ttl", "1h", "--", "true"});
+    EXPECT_EQ(locked.code, 0) << locked;
+  }
+}
+
 }  // namespace
 }  // namespace kvd::testing

@@ -22,7 +22,7 @@ LAYERS = (
 )
 # Of the client's rooms, each beside what all of them may use.
 CLIENT_MAY_USE = {"common", "common/machine", "common/version", "config", "client"}
-CLIENT_ROOMS = {"client/kvctl": {"client/backup", "client/files", "client/load"},
+CLIENT_ROOMS = {"client/kvctl": {"client/backup", "client/files", "client/formats", "client/load"},
                 "client/backup": {"client/files"}}
 
 

@@ -12,6 +12,10 @@ REASONS = "common/refusal.cc"
 CODES = "server/rpc/errors.cc"
 EXIT_CODES = {"kvctl": "client/kvctl/exit_code.h", "kvd": "server/daemon/exit_code.h"}
 
+# The reason of a Failure, with or without the name of the field, or of a warning.
+KVCTL_REASON = re.compile(r'(?:\.reason =|ExitCode::k\w+,|Warn\()\s*"([A-Z_]+)"')
+FAILURES = "client/kvctl/failure.cc"
+
 # How a shell has the end by a signal; no code of ours names it.
 BY_SIGNAL = {"kvctl": {130, 143}, "kvd": {134}}
 
@@ -69,6 +73,19 @@ def _check_reasons(texts: dict[str, str]) -> Iterator[Finding]:
             yield Finding(REASONS, 1, f"no test meets {name}")
 
 
+def _check_reasons_of_kvctl(texts: dict[str, str]) -> Iterator[Finding]:
+    sources = "".join(text for path, text in sorted(texts.items())
+                      if path.startswith("client/kvctl/") and path.endswith(".cc"))
+    made = set(KVCTL_REASON.findall(sources) + re.findall(r'return "([A-Z_]+)";', texts[FAILURES]))
+    told = {title: {name for _, cells in _rows(texts[CATALOGUE], title)
+                    for name in re.findall(r"`([A-Z_]+)`", cells[0])}
+            for title in ("Reasons", "Reasons of kvctl")}
+    for name in sorted(made - told["Reasons"] - told["Reasons of kvctl"]):
+        yield Finding(CATALOGUE, 1, f"kvctl's {name} is missing")
+    for name in sorted(told["Reasons of kvctl"] - made):
+        yield Finding(CATALOGUE, 1, f"{name} is no reason of kvctl")
+
+
 def _check_exit_codes(texts: dict[str, str]) -> Iterator[Finding]:
     for program, header in EXIT_CODES.items():
         made = {int(code) for code in re.findall(r"^  k\w+ = (\d+),", texts[header], re.MULTILINE)}
@@ -82,4 +99,4 @@ def _check_exit_codes(texts: dict[str, str]) -> Iterator[Finding]:
 
 
 def check(texts: dict[str, str]) -> list[Finding]:
-    return [*_check_reasons(texts), *_check_exit_codes(texts)]
+    return [*_check_reasons(texts), *_check_reasons_of_kvctl(texts), *_check_exit_codes(texts)]

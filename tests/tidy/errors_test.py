@@ -10,7 +10,11 @@ TEXTS = {
                    "  return grpc::StatusCode::UNAVAILABLE;\n"),
     errors.EXIT_CODES["kvctl"]: "  kDone = 0,\n  kLate = 6,  // For now.\n",
     errors.EXIT_CODES["kvd"]: "  kOk = 0,\n",
+    errors.FAILURES: 'return "USAGE";',
+    "client/kvctl/a.cc": ('{.reason = "HELD"}; {ExitCode::kLate, "BUSY"}; Warn(\n"TIGHT", text);'
+                          '{.reason = "LATE"};'),
     errors.CATALOGUE: ("## Reasons\n| `LATE`, `LOST` | UNAVAILABLE | no |\n"
+                       "## Reasons of kvctl\n| `USAGE`, `HELD`, `BUSY`, `TIGHT` | |\n"
                        "## Exit codes of kvctl\n| 0 | |\n| 6 | |\n| 130, 143 | |\n"
                        "## Exit codes of kvd\n| 0 | |\n| 134 | |\n"),
     "tests/integration/a_test.cc": 'EXPECT_EQ(reason, Reason::kLate);\nEXPECT_EQ(name, "LOST");\n',
@@ -38,6 +42,11 @@ class ErrorsTest(unittest.TestCase):
     def test_a_reason_is_met_by_a_test(self):
         self.assertEqual(self.found("tests/integration/a_test.cc", "kLate", "kLater"),
                          ["no test meets LATE"])
+
+    def test_the_reasons_of_kvctl_are_the_same_on_both_sides(self):
+        for name in ("USAGE", "HELD", "BUSY", "TIGHT"):
+            self.assertEqual(self.found(errors.CATALOGUE, name, "NEVER"),
+                             [f"kvctl's {name} is missing", "NEVER is no reason of kvctl"])
 
     def test_exit_codes_are_the_same_on_both_sides(self):
         self.assertEqual(self.found(errors.CATALOGUE, "| 6 | |\n", ""),

@@ -1,4 +1,4 @@
-// What people and scripts give kvctl as text: bytes, a request id, a TTL, a line of an import, or
+// What people and scripts give kvctl as text: bytes, a request id, a TTL, or
 // the file of contexts. The first byte of the input chooses which, the rest is the text.
 //
 // What must hold: what is accepted, written again, means the same; what is refused is refused in
@@ -11,11 +11,9 @@
 #include <string>
 #include <string_view>
 
+#include "client/formats/encoding.h"
 #include "client/kvctl/console.h"
 #include "client/kvctl/contexts.h"
-#include "client/kvctl/encoding.h"
-#include "client/kvctl/import_record.h"
-#include "client/kvctl/render_entry.h"
 #include "client/kvctl/ttl.h"
 #include "client/request_id.h"
 #include "common/bytes.h"
@@ -60,23 +58,14 @@ void TryTtl(std::string_view text) {
   if (ttl.ok()) KVD_CHECK(ParseTtl(std::to_string(ttl->count()) + "ms") == ttl, Quoted(text));
 }
 
-void TryImportRecord(std::string_view text) {
-  const auto record = ParseImportRecord(text, /*now=*/0);
-  if (!record.ok()) return;
-  const auto again =
-      ParseImportRecord(ExportLine({.key = record->key, .value = record->value}), /*now=*/0);
-  KVD_CHECK(again.ok() && again->key == record->key && again->value == record->value, Quoted(text));
-}
-
 void Try(uint8_t choice, std::string_view text) {
   switch (choice % 4) {
     case 0:
-      return TryEncoding(text, FromHex, ToHex);
+      return TryEncoding(text, formats::FromHex, formats::ToHex);
     case 1:
-      return TryEncoding(text, FromBase64, ToBase64);
+      return TryEncoding(text, formats::FromBase64, formats::ToBase64);
     case 2:
       TryTtl(text);
-      TryImportRecord(text);
       return TryRequestId(text);
     default:
       return TryContexts(text);

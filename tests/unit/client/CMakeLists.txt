@@ -16,6 +16,10 @@ kvd_test(backup_files_test
 target_compile_definitions(backup_files_test
   PRIVATE KVD_FORMAT1="${CMAKE_CURRENT_SOURCE_DIR}/backup/format1")
 
+kvd_test(formats_test
+  SOURCES formats/encoding_test.cc formats/import_input_test.cc formats/words_test.cc
+  DEPS kvd::formats kvd_test_support)
+
 kvd_test(load_test
   SOURCES load/histogram_test.cc load/key_choice_test.cc load/mix_test.cc load/pace_test.cc
           load/record_scan_test.cc load/records_test.cc load/run_test.cc load/schedule_test.cc
@@ -25,7 +29,7 @@ kvd_test(load_test
 kvd_test(kvctl_test
   SOURCES kvctl/bench_plan_test.cc kvctl/command_line_test.cc kvctl/completion_test.cc
           kvctl/crowding_test.cc
-          kvctl/diagnosis_test.cc kvctl/encoding_test.cc kvctl/failure_test.cc kvctl/health_test.cc
+          kvctl/diagnosis_test.cc kvctl/escape_test.cc kvctl/failure_test.cc kvctl/health_test.cc
           kvctl/layout_test.cc kvctl/manual_test.cc kvctl/progress_test.cc
           kvctl/render_bench_test.cc kvctl/render_jobs_test.cc kvctl/render_plan_test.cc
           kvctl/render_ring_test.cc kvctl/render_status_test.cc kvctl/render_top_test.cc

@@ -104,7 +104,7 @@ TEST(HelpTest, EveryPageFitsEightyColumnsAndHasAnExample) {
   std::vector<std::string> pages{GeneralHelp()};
   for (const CommandSpec& command : Commands()) {
     ASSERT_FALSE(command.examples.empty()) << command.name;
-    EXPECT_THAT(pages[0], HasSubstr(std::string(command.examples.front())));
+    EXPECT_THAT(pages[0], HasSubstr(std::string(command.text)));
     pages.push_back(CommandHelp(command));
   }
   for (const std::string& page : pages) {
@@ -121,7 +121,8 @@ TEST(HelpTest, EveryExampleParses) {
     for (const std::string_view example : command.examples) {
       std::vector<std::string> words;
       std::string rest(example.substr(example.find("kvctl ") + 6));
-      rest = rest.substr(0, rest.find(" &&"));
+      for (const char* end : {" &&", " |", " <"})
+        rest.resize(std::min(rest.find(end), rest.size()));
       for (size_t at = 0; at != std::string::npos;) {
         const bool quoted = rest[at] == '"';
         const size_t end = rest.find(quoted ? '"' : ' ', at + 1);

@@ -33,13 +33,18 @@ client::Ring RingOf(size_t nodes, size_t partitions) {
   return ring;
 }
 
-TEST(RenderRingTest, PictureHasOneLetterPerPartition) {
+TEST(RenderRingTest, MembersComeBeforeAMapWithOneLetterPerPartition) {
   EXPECT_EQ(RingPicture(RingOf(3, 128), /*colour=*/false),
-            "cluster demo   epoch 5   128 partitions   3 nodes   1 replica each\n"
+            "cluster demo   3 nodes   1 replica of each key   epoch 5\n"
+            "\n"
+            "NODE  STATE  ADDRESS        ZONE  SHARE  OWNS  REPLICAS  MAP\n"
+            "n1    up     10.0.0.1:7400  -     33.6%    43        43  A\n"
+            "n2    up     10.0.0.1:7400  -     33.6%    43        43  B\n"
+            "n3    up     10.0.0.1:7400  -     32.8%    42        42  C\n"
+            "\n"
+            "A key hashes to one of 128 partitions. Each is shown by its owner's letter:\n"
             "  0 ABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCA\n"
-            " 64 BCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCAB\n"
-            "A n1  43 owned 43 replicas    B n2  43 owned 43    C n3  42 owned 42    "
-            "fullest/mean 1.01\n");
+            " 64 BCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCABCAB\n");
 }
 
 TEST(RenderRingTest, NodesNeverShareLetters) {
@@ -67,7 +72,7 @@ TEST(RenderRingTest, NodeThatIsDownIsNamed) {
   client::Ring ring = RingOf(2, 16);
   ring.nodes[1].state = client::NodeState::kDown;
   ring.nodes[1].silent = std::chrono::seconds(252);
-  EXPECT_THAT(RingPicture(ring, /*colour=*/false), HasSubstr("B n2  8 owned 8 (down 4m12s)"));
+  EXPECT_THAT(RingPicture(ring, /*colour=*/false), HasSubstr("n2    down 4m12s  10.0.0.1:7400"));
   EXPECT_THAT(RingPicture(ring, /*colour=*/true),
               HasSubstr("\x1b[36mA\x1b[0m\x1b[31mB\x1b[0m\x1b[36mA\x1b[0m"));
 }
@@ -121,7 +126,7 @@ client::Group MovingGroup() {
 
 TEST(RenderRingTest, PictureSaysWhatIsNotAsDesired) {
   EXPECT_THAT(RingPicture(RingOf(4, 16), /*colour=*/false, {MovingGroup()}),
-              HasSubstr("fullest/mean 1.00\n"
+              HasSubstr("ABCD\n"
                         "1 of 16 partitions not as desired yet:\n"
                         "    3  n1 n2 -> n1 n4 n3   n3 is silent; partition 3 waits for it\n"));
 }

@@ -109,7 +109,7 @@ TEST_F(RunBackupTest, APinnedBackupStaysUntilItIsUnpinned) {
 }
 
 TEST_F(RunBackupTest, RestoreWarnsOfOldVersionsBeforeItWrites) {
-  const client::FakeKvd plain;
+  const client::FakeKvd plain({.cluster_id = 7});
   BackUpAndTurnTo(plain);
   console_.on_err = [&] { EXPECT_TRUE(plain.ids().empty()); };
   EXPECT_EQ(Out({"restore", dir_, "-q"}), "");
@@ -235,6 +235,36 @@ TEST_F(RunBackupTest, WrongUsageCreatesNothing) {
   Err(ExitCode::kUsage, {"backup", "create", "-"});
   Err(ExitCode::kUsage, {"restore", "-"});
   EXPECT_FALSE(std::filesystem::exists(dir_));
+}
+
+TEST_F(RunBackupTest, ARestoreIntoTheOwnClusterWarnsOfNothing) {
+  Out({"backup", "create", dir_});
+  Out({"restore", dir_});
+  EXPECT_EQ(console_.err, "");
+}
+
+TEST_F(RunBackupTest, FoldersOfTheStorageAreNoOtherFiles) {
+  std::filesystem::create_directories(dir_ + "/.snapshot");
+  EXPECT_THAT(Out({"backup", "create", dir_}), HasSubstr("backed up 3 keys"));
+}
+
+TEST_F(RunBackupTest, ABackupOfSymbolicLinksIsRead) {
+  namespace fs = std::filesystem;
+  Out({"backup", "create", dir_});
+  const std::string links = temp_.path() / "links";
+  fs::create_directories(links + "/pieces");
+  for (const auto& file : fs::recursive_directory_iterator(dir_)) {
+    if (!file.is_directory()) fs::create_symlink(file, links / fs::relative(file, dir_));
+  }
+  EXPECT_THAT(Out({"backup", "verify", links}), HasSubstr("no damage in 1 backup"));
+}
+
+TEST_F(RunBackupTest, ARateThatHoldsABackupBackIsNamed) {
+  Out({"backup", "create", dir_});
+  EXPECT_EQ(console_.err, "");
+  Out({"put", "large", std::string(4000, 'x')});
+  Do({"backup", "create", "-", "--rate", "1KiB", "--timeout", "3s"});
+  EXPECT_THAT(console_.err, HasSubstr("--rate holds the backup back"));
 }
 
 }  // namespace

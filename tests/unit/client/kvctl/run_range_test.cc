@@ -151,5 +151,51 @@ TEST_F(RunRangeTest, DeletingAPatternGivesAHint) {
   EXPECT_THAT(console_.err, HasSubstr("no pattern"));
 }
 
+class RunTextTest : public RunWorld {};
+
+TEST_F(RunTextTest, ATerminalGetsNoControlSequenceAndAPipeEveryByte) {
+  const std::string value = "\x1b[2J\u009b2J";
+  Out({"put", "k" + value, value});
+  EXPECT_EQ(Out({"get", "k" + value}), value);
+  console_.terminal = true;
+  for (const std::string command : {"get", "scan", "keys", "ring"}) {
+    for (const std::string format : {"text", "json", "table"}) {
+      const std::string out = Out({command, "k" + value, "-o", format});
+      EXPECT_EQ(out.find_first_of("\x1b\x9b"), std::string::npos) << command << format;
+    }
+  }
+  EXPECT_EQ(Out({"export", "--format", "csv"}).find_first_of("\x1b\x9b"), std::string::npos);
+  EXPECT_EQ(Out({"export"}).find_first_of("\x1b\x9b"), std::string::npos);
+}
+
+TEST_F(RunTextTest, NoLineOfAValuePassesForAField) {
+  Out({"put", "k", "a\nversion    999"});
+  EXPECT_THAT(Out({"get", "k", "--with-meta"}),
+              HasSubstr("a\n           version    999\nversion "));
+}
+
+TEST_F(RunTextTest, KeysForXargsAreExactOrRefused) {
+  using namespace std::string_literals;
+  Out({"put", "a\n\xff", "1"});
+  EXPECT_EQ(Out({"keys", "-0"}), "a\n\xff\0"s);
+  Out({"put", "b\0keep"s, "1"});
+  EXPECT_THAT(Err(ExitCode::kError, {"keys", "-0"}), HasSubstr("NUL"));
+  EXPECT_EQ(console_.out, "a\n\xff\0"s);
+}
+
+TEST_F(RunTextTest, TheFailedKeyInJsonIsTheKey) {
+  EXPECT_THAT(Err(ExitCode::kNotWritten, {"batch", "check 'a\tb' --if-exists", "-o", "json"}),
+              HasSubstr(R"("failed_key":"a\tb")"));
+  EXPECT_THAT(Err(ExitCode::kNotWritten, {"batch", "check \xff --if-exists", "-o", "json"}),
+              HasSubstr(R"("encoding":"base64","failed_key":"/w==")"));
+}
+
+TEST_F(RunTextTest, MessagesBreakBetweenWordsOnATerminal) {
+  console_.err_terminal = true;
+  Do({"export", "a.xlsx", "--color", "never"});
+  EXPECT_LE(console_.err.find('\n'), console_.err_columns());
+  EXPECT_THAT(console_.err, HasSubstr("\n  "));
+}
+
 }  // namespace
 }  // namespace kvd::kvctl

@@ -11,6 +11,7 @@
 #include <filesystem>
 
 #include "client/kvctl/interrupt.h"
+#include "tests/support/files.h"
 #include "tests/unit/client/kvctl/run_world.h"
 
 namespace kvd::kvctl {
@@ -60,13 +61,61 @@ TEST_F(RunShellTest, ScriptsOfWindowsAreTaken) {
   EXPECT_EQ(ValueOf("c"), "three\r\n") << "standard input keeps every byte";
 }
 
-TEST_F(RunShellTest, ExitCodeIsThatOfTheLastCommand) {
-  EXPECT_EQ(Shell("get 'open\np\0u\0t\0\nget nosuch\nexit\nput a b\n"s), ExitCode::kNotFound);
+TEST_F(RunShellTest, ExitCodeIsThatOfTheLastCommandAndErrorsNameTheirLine) {
+  EXPECT_EQ(Shell("put a 'one\ntwo'\nnonsense\nget nosuch\nexit\nput b 1\n"), ExitCode::kNotFound);
   EXPECT_EQ(console_.err,
-            "kvctl: a quote is open; close it, or write \\ before it\n"
-            "kvctl: a line has a NUL character; save the script as UTF-8\n"
-            "kvctl: key \"nosuch\" not found\n");
-  EXPECT_EQ(Do({"exists", "a"}), ExitCode::kNotFound);
+            "kvctl: line 3: unknown command 'nonsense'. See kvctl --help.\n"
+            "kvctl: line 4: key \"nosuch\" not found\n");
+  EXPECT_EQ(Do({"exists", "b"}), ExitCode::kNotFound);
+  EXPECT_EQ(Shell("exit 3"), ExitCode::kNotFound);
+}
+
+TEST_F(RunShellTest, NoKeyIsDeletedThatNoCommandNames) {
+  Out({"put", "keep", "1"});
+  for (const std::string& script :
+       {"del old # keep"s, "del old #or keep"s, "del #or keep"s, "set -e\nget no\ndel keep"s,
+        "del old; get keep"s, "del old;get keep"s, "del old && get keep"s, "del old > keep"s,
+        "put k 'a\ndel keep\n'"s, "put k \"open\ndel keep\n"s, "put k - <<EOF\ndel keep\nEOF\n"s,
+        "get a \\\ndel keep"s, "if exists x\nthen\ndel keep\nfi\n"s, "get $(\ndel keep\n)"s,
+        "p\0u\0t\0\ndel keep"s}) {
+    Shell(script);
+    EXPECT_EQ(Do({"exists", "keep"}), ExitCode::kDone) << script;
+  }
+}
+
+TEST_F(RunShellTest, ALineThatCannotBeReadEndsTheScript) {
+  EXPECT_EQ(Shell("put a 1\n# load\rput b 2\nput c 3\n"), ExitCode::kUsage);
+  EXPECT_EQ(console_.err,
+            "kvctl: line 2: has a carriage return inside; end lines with LF or CRLF. The rest of "
+            "the script is not run\n");
+  EXPECT_EQ(Out({"keys"}), "a\n");
+}
+
+TEST_F(RunShellTest, AHashIsAWordWhereTheCommandNeedsOne) {
+  EXPECT_EQ(Shell("put colour #f00 #red, isn't it\nput #tag #1 --if-absent\nget #tag\nkeys #t"),
+            ExitCode::kDone);
+  EXPECT_EQ(console_.out, "OK\nOK\n#1\n#tag\n");
+  EXPECT_EQ(ValueOf("colour"), "#f00");
+  Shell("put url http://h/?a=1&b=2");
+  EXPECT_EQ(ValueOf("url"), "http://h/?a=1&b=2");
+}
+
+TEST_F(RunShellTest, StopOnErrorEndsEvenABulkLoadAtItsFirstError) {
+  std::string script;
+  for (int i = 0; i < 110; ++i) script += fmt::format("put k{} v\n", i);
+  EXPECT_EQ(Shell(script + "put '' v\nput after v\n", {"--stop-on-error"}), ExitCode::kUsage);
+  EXPECT_EQ(Do({"exists", "after"}), ExitCode::kNotFound);
+}
+
+TEST_F(RunShellTest, NoFolderIsNamedAfterWhatAShellWouldHaveExpanded) {
+  const testing::TempFolder home;
+  variables_["HOME"] = home.path();
+  Shell("put a 1\nexport ~/one\nget a --out=~/two\nbackup create '$HOME/three'");
+  for (const char* name : {"one", "two", "three"}) {
+    EXPECT_TRUE(std::filesystem::exists(home.path() / name)) << name << console_.err;
+  }
+  EXPECT_THAT(Err(ExitCode::kUsage, {"backup", "create", "$UNSET/b"}),
+              ::testing::HasSubstr("not expanded"));
 }
 
 TEST_F(RunShellTest, ValueOnStandardInputIsNeverTakenForCommands) {
@@ -100,7 +149,7 @@ TEST_F(RunShellTest, ManyPutsInARowAreSentTogetherAndTheLastWaitsForThem) {
 TEST_P(RunShellBothWaysTest, PutThatFailsIsToldOfAndTheOthersAreDone) {
   EXPECT_EQ(Shell("put a 1\nput '' 2\nput b 3\nput a 4\n", GetParam()), ExitCode::kDone);
   EXPECT_EQ(console_.out, "OK\nOK\nOK\n");
-  EXPECT_EQ(console_.err, "kvctl: the key is empty; a key has at least 1 byte\n");
+  EXPECT_EQ(console_.err, "kvctl: line 2: the key is empty; a key has at least 1 byte\n");
   EXPECT_EQ(ValueOf("a"), "4");
   EXPECT_EQ(ValueOf("b"), "3");
   EXPECT_EQ(Shell("put a 1\nput '' 2\n", GetParam()), ExitCode::kUsage) << "that of the last";

@@ -233,7 +233,7 @@ TEST_F(RunTest, NobodyReachedIsFive) {
   endpoints_ = dead.address();
   EXPECT_EQ(Do({"put", "k", "v"}), ExitCode::kUnreachable);
   EXPECT_EQ(console_.err, "kvctl: no endpoint answered: " + dead.address() +
-                              " connection refused. Is kvd running? Try: kvd --dev\n");
+                              " connection refused. Is kvd running? Try: kvd --dev --background\n");
   EXPECT_EQ(Do({"status"}), ExitCode::kUnreachable);
   // Nobody waits for a cluster that was never there.
   EXPECT_EQ(Do({"status", "--watch"}), ExitCode::kUnreachable);

@@ -11,7 +11,6 @@
 #include <string>
 
 #include "client/kvctl/export_file.h"
-#include "client/kvctl/import_record.h"
 #include "tests/support/files.h"
 #include "tests/unit/client/kvctl/run_world.h"
 
@@ -116,7 +115,7 @@ TEST_F(RunTransferTest, AFailedExportToAStreamSaysThatItIsIncomplete) {
 TEST_F(RunTransferTest, TheCheckRefusesAKeyThatNoClusterTakes) {
   console_.in = Record(std::string(4096, 'k'), "1") + Record(std::string(4097, 'k'), "2");
   EXPECT_THAT(Err(ExitCode::kDamaged, {"import", "-", "--dry-run"}),
-              HasSubstr("line 2: \"key\" is larger"));
+              HasSubstr("line 2, column 8: \"key\" is larger"));
 }
 
 TEST_F(RunTransferTest, AnImportStartsAtMostOneLineAfterTheLast) {
@@ -139,8 +138,8 @@ TEST_F(RunTransferTest, TheLastLineOfAKeyWinsEvenIfTheFirstIsRetried) {
 
 TEST_F(RunTransferTest, WhatIsLeftOutIsCounted) {
   Out({"put", "a", "old"});
-  console_.in =
-      Record("a", "1") + Record("b", "2") + R"({"key":"c","value":"3","expires_at_ms":1000})";
+  console_.in = Record("a", "1") + Record("b", "2") +
+                R"({"key":"c","value":"3","expires_at_ms":1000000000000})";
   EXPECT_EQ(Out({"import", "-", "--if-absent"}),
             "imported 1 key, left out 1 expired, kept 1 existing\n");
   EXPECT_EQ(Out({"scan"}), "a\told\nb\t2\n");
@@ -150,7 +149,7 @@ TEST_F(RunTransferTest, AFileWithBadLinesWritesNothing) {
   testing::WriteWholeFile(file_, Record("a", "1") + "\nnonsense\n" + Record("", "2"));
   EXPECT_EQ(Do({"import", file_}), ExitCode::kDamaged);
   EXPECT_THAT(console_.err, HasSubstr("keys.jsonl, line 3: "));
-  EXPECT_THAT(console_.err, HasSubstr("keys.jsonl, line 4: "));
+  EXPECT_THAT(console_.err, HasSubstr("keys.jsonl, line 4, column 8: "));
   EXPECT_EQ(node_.calls(), 0);
 }
 
@@ -163,30 +162,37 @@ TEST_F(RunTransferTest, APipeStopsAtItsBadLineAndCanBeContinued) {
   EXPECT_EQ(Out({"scan"}), "a\t1\nb\t2\nc\t3\n");
 }
 
-TEST_F(RunTransferTest, AnEndlessLineIsRefused) {
-  EXPECT_THAT(Err(ExitCode::kDamaged, {"import", "/dev/zero"}), HasSubstr("line 1: is longer"));
+TEST_F(RunTransferTest, AnExportIsWhatItsNamePromisesAndComesBackTheSame) {
+  Out({"put", "=1+1", "two\r\nlines, \"quoted\"", "--expires-at", "2100-01-01T00:00:00Z"});
+  Out({"put", "\xff", "--empty"});
+  const std::string before = Out({"export"});
+  const std::map<std::string, std::string> beginnings = {{"a.csv", "key,value,"},
+                                                         {"a.TSV", "key\tvalue\t"},
+                                                         {"a.csv.gz", "\x1f\x8b"},
+                                                         {"a.gz", "\x1f\x8b"}};
+  for (const auto& [name, beginning] : beginnings) {
+    const std::string file = folder_.path() / name;
+    Out({"export", file});
+    EXPECT_THAT(testing::ReadWholeFile(file), ::testing::StartsWith(beginning));
+    Out({"del", "=1+1", "\xff"});
+    Out({"import", file});
+    EXPECT_THAT(console_.err, HasSubstr("read " + file + " as "));
+    EXPECT_EQ(Out({"export"}), before) << name;
+  }
+  EXPECT_THAT(Err(ExitCode::kUsage, {"export", file_ + ".xlsx"}), HasSubstr("writes no .xlsx"));
 }
 
-TEST(ImportRecordTest, NothingIsGuessed) {
-  const std::map<std::string, std::string> refusals = {
-      {R"("value":"v","ttl":5)", "\"ttl\" is not one of"},
-      {R"("value":"v","ttl_ms":0)", "1 ms to 100 years"},
-      {R"("value":"v","ttl_ms":1,"expires_at_ms":1)", "give one"},
-      {R"("value":"v","expires_in_ms":5)", "sets no end"},
-      {R"("value":"v","expires_at_ms":1e30)", "100 years ahead"},
-      {R"("value":"v","value":"w")", "twice"},
-      {R"("value":"v","encoding":"hex")", "not one of utf-8"},
-      {R"("value":"v","encoding":"base64")", "not base64"},
-      {R"("value":1.50)", "no string"},
-      {R"("value":null)", "has no \"value\""},
-      {R"("value":{"a":[1]})", "an object or an array"},
-      {"\"value\":" + std::string(100'000, '['), "an object or an array"},
-      {"\"value\":\"\xE9\"", "not UTF-8"},
-  };
-  for (const auto& [fields, why] : refusals) {
-    EXPECT_THAT(Message(ParseImportRecord(R"({"key":"k",)" + fields + "}", 0).status()),
-                HasSubstr(why));
-  }
+TEST_F(RunTransferTest, AnExportIsNotResumedInAnotherFormat) {
+  ASSERT_TRUE(ExportFile(file_, "id", "csv").Append("one\n", 1, "behind-one").ok());
+  EXPECT_THAT(Message(ExportFile(file_, "id").Resume()), HasSubstr("another format"));
+}
+
+TEST_F(RunTransferTest, ImportAndRestorePointToEachOther) {
+  Out({"export", file_});
+  EXPECT_THAT(Err(ExitCode::kUsage, {"restore", file_}), HasSubstr("kvctl import"));
+  EXPECT_THAT(Err(ExitCode::kError, {"import", folder_.path()}), HasSubstr("kvctl restore"));
+  console_.in = Out({"backup", "create", "-"});
+  EXPECT_THAT(Err(ExitCode::kDamaged, {"import", "-"}), HasSubstr("kvctl restore"));
 }
 
 TEST_F(RunTransferTest, PutsThatWaitForRoomDoNotGetTheTimeoutAgain) {

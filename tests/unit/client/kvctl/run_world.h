@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -42,12 +43,13 @@ class MemoryConsole final : public Console {
     in.erase(0, limit + 1);
     return bytes;
   }
-  [[nodiscard]] StatusOr<std::optional<std::string>> ReadLine() override {
-    if (in.empty()) return std::nullopt;
-    const size_t end = std::min(in.find('\n'), in.size());
-    std::string line = in.substr(0, end);
-    in.erase(0, end + 1);
-    return line;
+  [[nodiscard]] StatusOr<std::string> ReadSomeOfLine() override {
+    return ReadIn(std::min(in.find('\n'), in.size()));
+  }
+  [[nodiscard]] std::optional<char> AwaitKey(Duration time) override {
+    if (!in.empty()) return ReadIn(0)->front();
+    std::this_thread::sleep_for(time);
+    return std::nullopt;
   }
   [[nodiscard]] StatusOr<std::string> ReadSome() override { return ReadIn(1000); }
   [[nodiscard]] bool has_more_in() const override { return !in.empty(); }

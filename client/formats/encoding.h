@@ -8,7 +8,7 @@
 
 #include "common/status.h"
 
-namespace kvd::kvctl {
+namespace kvd::formats {
 
 [[nodiscard]] std::string ToHex(std::string_view bytes);
 [[nodiscard]] std::string ToBase64(std::string_view bytes);
@@ -19,4 +19,4 @@ namespace kvd::kvctl {
 // Padding may be left out; nothing else may deviate.
 [[nodiscard]] StatusOr<std::string> FromBase64(std::string_view text);
 
-}  // namespace kvd::kvctl
+}  // namespace kvd::formats

@@ -1,10 +1,10 @@
-#include "client/kvctl/encoding.h"
+#include "client/formats/encoding.h"
 
 #include <gtest/gtest.h>
 
 #include "common/random.h"
 
-namespace kvd::kvctl {
+namespace kvd::formats {
 namespace {
 
 using namespace std::string_literals;
@@ -40,4 +40,4 @@ TEST(EncodingTest, WhatIsNotEncodedIsRefused) {
 }
 
 }  // namespace
-}  // namespace kvd::kvctl
+}  // namespace kvd::formats

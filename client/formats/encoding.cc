@@ -1,4 +1,4 @@
-#include "client/kvctl/encoding.h"
+#include "client/formats/encoding.h"
 
 #include <fmt/format.h>
 
@@ -6,7 +6,7 @@
 
 #include "common/bytes.h"
 
-namespace kvd::kvctl {
+namespace kvd::formats {
 namespace {
 
 constexpr std::string_view kHex = "0123456789abcdef";
@@ -91,4 +91,4 @@ StatusOr<std::string> FromBase64(std::string_view text) {
   return out;
 }
 
-}  // namespace kvd::kvctl
+}  // namespace kvd::formats

@@ -1,0 +1,73 @@
+// The records of a file, in any format that an import reads. The format is told from the first
+// bytes and from the name. Where that fails, the first item is a flaw that says why.
+//
+// Pure. Threading: confined to its owner.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "client/formats/cursor.h"
+#include "client/formats/record.h"
+#include "client/formats/table_records.h"
+#include "common/clock.h"
+#include "common/status.h"
+
+namespace kvd::formats {
+
+enum class FileFormat : uint8_t { kJsonLines, kJson, kObject, kCsv, kTsv, kEnv, kEtcd, kConsul };
+
+// As --format names it.
+[[nodiscard]] std::optional<FileFormat> FileFormatNamed(std::string_view name);
+
+// What a file's name says.
+struct NameOfFile {
+  std::string extension;  // Before any .gz, in lower case: "csv". Empty: none.
+  bool is_gzip = false;
+};
+[[nodiscard]] NameOfFile ReadNameOfFile(std::string_view path);
+
+class ImportInput {
+ public:
+  struct Options {
+    std::string name{};
+    std::optional<FileFormat> format{};
+    TableOptions table{};
+    uint64_t first_line = 1;  // Records and flaws before it are skipped.
+    UnixMillis now = 0;
+  };
+
+  ImportInput(Source source, Options options);
+  ImportInput(const ImportInput&) = delete;
+  ImportInput& operator=(const ImportInput&) = delete;
+
+  // After a final flaw comes the end. The Status is that of the source.
+  [[nodiscard]] StatusOr<Item> Next();
+
+  // As of RecordReader; empty until the format is known.
+  [[nodiscard]] std::string description() const;
+  [[nodiscard]] std::vector<std::string> caveats() const;
+
+  // Those that were read.
+  [[nodiscard]] uint64_t lines() const;
+
+ private:
+  [[nodiscard]] Item Read();
+  [[nodiscard]] std::optional<Flaw> Open();
+  [[nodiscard]] std::optional<Flaw> OpenAs(FileFormat format);
+
+  // Or why it cannot be told.
+  [[nodiscard]] std::variant<FileFormat, std::string> GuessFormat();
+
+  const Options options_;
+  Cursor in_;
+  std::unique_ptr<RecordReader> reader_;
+  bool has_ended_ = false;
+};
+
+}  // namespace kvd::formats

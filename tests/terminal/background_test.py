@@ -1,0 +1,91 @@
+"""kvd --background and --stop, and the first screens that a new user sees."""
+
+import os
+import random
+import re
+import signal
+import unittest
+
+from cluster import Cluster
+from world import HomeTest
+
+NODE = "kvd --config cluster.yaml --node n1"
+
+
+class BackgroundTest(HomeTest):
+    def setUp(self):
+        super().setUp()
+        self.cluster = Cluster(self.home, ("n1",), "demo", 16)
+        self.environment["KVCTL_ENDPOINTS"] = self.cluster.endpoints()
+        self.addCleanup(self.sh, f"{NODE} --stop")
+
+    def pid_files(self):
+        return list(self.home.glob(".local/state/kvd/*.pid"))
+
+    def test_it_returns_when_the_node_serves_and_stop_when_it_has_ended(self):
+        said = self.out(f"{NODE} --background 3>&1")  # No pipe of the caller stays open.
+        self.assertEqual(self.out("kvctl -t 1m put foo bar && kvctl get foo"), "OK\nbar")
+        (pid_file,) = self.pid_files()
+        self.assertIn(str(pid_file), said)
+        self.assertIn(f"kill {int(pid_file.read_text())},", said)
+        self.assertIn(" serves", pid_file.with_suffix(".log").read_text())
+
+        second = self.sh(f"{NODE} --background")
+        self.assertEqual(second.returncode, 75)
+        self.assertIn("runs already", second.stderr)
+
+        self.assertIn("has stopped", self.out(f"{NODE} --stop"))
+        self.assertEqual(self.pid_files(), [])
+        self.out(f"{NODE} --background && kvctl -t 1m get foo")
+
+    def test_the_error_and_the_exit_code_are_the_nodes(self):
+        (self.home / "file").touch()
+        for options in ("--data-dir file/data", "--node nosuch"):
+            command = f"kvd --config cluster.yaml {options}"
+            there, here = self.sh(f"{command} --background"), self.sh(command)
+            self.assertNotEqual(there.returncode, 0)
+            self.assertEqual(there.returncode, here.returncode)
+            self.assertEqual(there.stderr.splitlines()[-1], here.stderr.splitlines()[-1])
+        self.assertEqual(self.pid_files(), [])
+
+    def test_a_node_that_needs_others_says_so_and_shows_them_as_down(self):
+        self.cluster = Cluster(self.home, ("n1", "n2"), "demo", 16)
+        self.environment["KVCTL_ENDPOINTS"] = self.cluster.endpoints("n1")
+        self.assertIn("waiting for n2", self.out(f"{NODE} --background"))
+        self.assertRegex(self.sh("kvctl ring").stdout, f"n2 +down +{self.cluster.endpoints('n2')}")
+
+    def test_a_pid_file_that_outlived_its_process_names_nobody(self):
+        other = self.start("sleep", "600")
+        (self.home / "old.pid").write_text(f"{other.pid}\n")
+        self.assertIn("nothing is stopped", self.out("kvd --stop --pid-file old.pid"))
+        self.assertIsNone(other.poll())
+        self.out(f"{NODE} --background --pid-file old.pid && kvd --stop --pid-file old.pid")
+
+    def test_another_file_is_not_taken_for_the_pid(self):
+        before = (self.home / "cluster.yaml").read_text()
+        self.assertEqual(self.sh(f"{NODE} --background --pid-file cluster.yaml").returncode, 73)
+        self.assertEqual((self.home / "cluster.yaml").read_text(), before)
+
+    def test_dev_leaves_nothing_but_its_log(self):
+        ports = random.Random(os.getpid())
+        while True:  # --dev takes no port 0.
+            address = f"127.0.0.1:{ports.randrange(10000, 30000)}"
+            started = self.sh(f"kvd --dev --nodes 2 --listen {address} --background")
+            if started.returncode != 69:
+                break
+        self.addCleanup(self.sh, f"kvd --dev --listen {address} --stop")
+        self.out(f"kvctl -e {address} -t 1m put foo bar")  # It is founded.
+        os.kill(int(re.search(r"kill (\d+)", started.stdout)[1]), signal.SIGTERM)
+        self.eventually(lambda: not self.pid_files())
+        self.assertEqual(list(self.home.glob("kvd-dev-*")), [])
+
+    def test_help_fits_a_terminal_and_begins_with_what_is_common(self):
+        for command, first in (("kvd", "systemctl"), ("kvd recover", "--data-dir"),
+                               ("kvctl", "kvctl ring")):
+            lines = self.out(f"{command} --help").splitlines()
+            self.assertLessEqual(max(map(len, lines)), 80, command)
+            self.assertIn(first, "".join(lines[:24]))
+
+
+if __name__ == "__main__":
+    unittest.main()
