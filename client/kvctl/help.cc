@@ -40,17 +40,20 @@ std::string GeneralHelp() {
       "usage: kvctl [OPTIONS] COMMAND [ARGUMENTS]\n"
       "\n"
       "To begin:\n"
-      "  kvd --dev --background    start a node to try\n"
-      "  kvctl put foo bar         write a value\n"
-      "  kvctl get foo             read it\n"
-      "  kvctl ring                the members of the cluster\n"
-      "  kvctl keys                list the keys\n"
-      "  kvctl status              is the cluster healthy?\n"
-      "  kvctl help COMMAND        the options of a command, and examples\n";
+      "  $ kvd --dev --background    start a node to try\n"
+      "  $ kvctl put foo bar         write a value\n"
+      "  $ kvctl get foo             read it\n"
+      "  $ kvctl ring                the members of the cluster\n"
+      "  $ kvctl keys                list the keys\n"
+      "  $ kvctl status              is the cluster healthy?\n"
+      "  $ kvctl help COMMAND        the options of a command, and examples\n"
+      "\n"
+      "Commands, with an example each.\n";
   std::string_view group;
   for (const CommandSpec& command : Commands()) {
     if (std::exchange(group, command.group) != command.group) out += fmt::format("\n{}:\n", group);
-    out += fmt::format("  {:<10}  {}\n", command.name, command.text);
+    out += fmt::format("  {:<10} {}\n             $ {}\n", command.name, command.text,
+                       command.examples.front());
   }
   out += "\nOptions, before or after the command:\n" + OptionList(GlobalOptions());
   out += "\nVariables, where the option is not given:\n";

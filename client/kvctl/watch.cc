@@ -63,7 +63,7 @@ bool AwaitNextLook(Session& session, Duration interval) {
   }
   const Duration pause = std::min(interval, session.TimeLeft().value_or(interval));
   for (const Stopwatch waited; waited.Elapsed() < pause;) {
-    const std::optional<char> key = session.console().AwaitKey(pause - waited.Elapsed());
+    const char key = session.console().AwaitKey(pause - waited.Elapsed()).value_or('\0');
     if (key == 'q' || key == 'Q') return false;
   }
   return true;

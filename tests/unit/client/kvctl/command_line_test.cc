@@ -104,7 +104,7 @@ TEST(HelpTest, EveryPageFitsEightyColumnsAndHasAnExample) {
   std::vector<std::string> pages{GeneralHelp()};
   for (const CommandSpec& command : Commands()) {
     ASSERT_FALSE(command.examples.empty()) << command.name;
-    EXPECT_THAT(pages[0], HasSubstr(std::string(command.text)));
+    EXPECT_THAT(pages[0], HasSubstr(std::string(command.examples.front())));
     pages.push_back(CommandHelp(command));
   }
   for (const std::string& page : pages) {
