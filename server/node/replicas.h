@@ -110,6 +110,7 @@ class Replicas {
 
   // To the farthest node.
   void SetRoundTrip(Duration longest);
+  [[nodiscard]] Duration longest_round_trip() const { return longest_round_trip_; }
 
   // A message of `peer`, as LocalReplica::Step(). False: it is for a replica that is not here.
   bool Step(NodeId peer, const GroupMessage& message, Instant settled, Instant now);

@@ -46,6 +46,8 @@ std::string_view FaultFor(const RunOptions& options) {
     case Sabotage::kReadyBeforeSnapshots:
     case Sabotage::kReadyWithCutLink:
       return "readiness";
+    case Sabotage::kAssumeNeighbours:
+      return "distance";
     case Sabotage::kRenewBase:
       return "aged";
     default:

@@ -156,6 +156,7 @@ bool Trials::LoseOwner() {
   constexpr Duration kLookEvery = std::chrono::milliseconds(10);
   constexpr Duration kLostFor = std::chrono::seconds(5);
   World& world = around_.world;
+  if (is_far) ExpectDistanceKnown();
   if (is_overloaded) WriteUnderPressure();
   Machine& lost = *Running()[world.random().Below(Running().size())];
   world.random().Chance(500'000) ? lost.Crash(kLostFor) : lost.Pause(kLostFor);
@@ -177,6 +178,16 @@ bool Trials::LoseOwner() {
   }
   world.RunFor(kLostFor);
   return true;
+}
+
+// Elections that do not allow for the distance are only slower, which few histories show.
+void Trials::ExpectDistanceKnown() {
+  const auto knows = [this](const Machine* machine) {
+    const node::Replicas* replicas = machine->process()->node().replicas();
+    return replicas != nullptr && replicas->longest_round_trip() >= around_.swarm.distance;
+  };
+  if (std::ranges::any_of(Running(), knows)) return;
+  around_.world.Fail(FailureKind::kWrong, "no node knows how far away the others are");
 }
 
 // It is over when the writes are answered, but not forgotten.

@@ -50,6 +50,7 @@ class Trials {
   [[nodiscard]] bool AreAllReady() const;
   [[nodiscard]] std::string WhyNotReady() const;
   void ExpectJobs(Machine& machine);
+  void ExpectDistanceKnown();
   void WriteUnderPressure();
   [[nodiscard]] bool IsServedWithout(const Machine& lost, PartitionId partition) const;
 
