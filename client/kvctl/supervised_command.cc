@@ -14,6 +14,7 @@
 #include <chrono>
 #include <csignal>
 #include <fstream>
+#include <optional>
 
 #include "client/boot_time.h"
 #include "client/kvctl/descendants.h"
