@@ -308,14 +308,16 @@ bool Instance::WasSentAway() const {
 std::string Instance::AwaitService(Duration limit) {
   const Instant until = clock_.Now() + limit;
   while (true) {
-    std::promise<std::string> told;
-    std::future<std::string> answer = told.get_future();
-    runtime::CollectView(*runtime_, /*with_ring=*/false,
-                         [told = std::move(told)](const auto& seen) mutable {
-                           told.set_value(seen ? WhatIsAwaited(seen->cluster) : "busy");
-                         });
-    std::string awaited = answer.get();
-    if (awaited.empty() || clock_.Now() >= until) return awaited;
+    std::promise<std::optional<runtime::CollectedView>> told;
+    auto answer = told.get_future();
+    runtime::CollectView(
+        *runtime_, /*with_ring=*/false,
+        [told = std::move(told)](auto seen) mutable { told.set_value(std::move(seen)); });
+    const auto seen = answer.get();
+    std::string awaited = seen ? WhatIsAwaited(seen->cluster) : "it is busy";
+    // Right after a founding it serves, but the first ring would show uneven shares.
+    const bool is_settled = awaited.empty() && seen && !seen->cluster.settling;
+    if (is_settled || clock_.Now() >= until) return awaited;
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
 }
