@@ -38,7 +38,8 @@ TEST_P(DevTest, ServesUntilInterruptedAndLeavesNothingBehind) {
   const Finished status = RunToEnd(KvctlCommand(
       {"-e", ports.address(nodes), "wait", "--ready", "--nodes", std::to_string(nodes)}));
   EXPECT_EQ(status.code, 0) << status;
-  EXPECT_THAT(dev.out(), HasSubstr(ports.address(nodes)));
+  EXPECT_TRUE(
+      Eventually([&] { return dev.out().find(ports.address(nodes)) != std::string::npos; }));
   EXPECT_FALSE(std::filesystem::is_empty(tmp.path()));
 
   dev.Signal(SIGINT);
