@@ -7,7 +7,7 @@ kvd_room(server/node
           readiness.cc recovery.cc refusals.cc replica_lifecycle.cc replica_registry.cc replicas.cc
           request_answers.cc request_base.cc request_execution.cc request_router.cc requests.cc
           routing_table.cc scan.cc scan_executor.cc scan_gatherer.cc shard.cc slow_log.cc
-          snapshots.cc system_group.cc system_group_client.cc transfer_budget.cc view.cc
+          snapshots.cc system_group.cc system_group_client.cc timeline.cc transfer_budget.cc view.cc
   DEPS kvd::common kvd::heartbeat kvd::partition kvd::raft kvd::storage kvd::topology
        absl::btree absl::inlined_vector
   PRIVATE fmt::fmt)

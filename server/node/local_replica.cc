@@ -17,7 +17,9 @@ LocalReplica::LocalReplica(const raft::Replica::Options& options, const Recovere
       settled_(found.restored.configuration),
       applied_(found.restored.applied),
       size_{.keys = found.keys},
-      heard_at_(now) {}
+      heard_at_(now) {
+  timeline_.Add({applied_, found.time});
+}
 
 bool LocalReplica::Step(const raft::Message& message, NodeId peer, Instant settled, Instant now) {
   raft_.Step(message, peer, now);
@@ -57,11 +59,12 @@ void LocalReplica::OnDurable(uint64_t number, Instant now) {
   writes_.erase(writes_.begin(), write);
 }
 
-void LocalReplica::OnApplied(Index index) {
-  applied_ = index;
-  proposals_.Apply(index);
-  raft_.OnApplied(index);
-  if (!as_of_at_ || as_of_at_->first > index) return;
+void LocalReplica::OnApplied(LogTime applied) {
+  applied_ = applied.index;
+  timeline_.Add(applied);
+  proposals_.Apply(applied_);
+  raft_.OnApplied(applied_);
+  if (!as_of_at_ || as_of_at_->first > applied_) return;
   as_of_ = as_of_at_->second;
   as_of_at_.reset();
 }
@@ -74,6 +77,7 @@ void LocalReplica::OnSnapshotSent(ReplicaId follower, std::optional<raft::Snapsh
 void LocalReplica::OnInstalled(const raft::SnapshotPoint& snapshot) {
   flushed_.clear();
   applied_ = snapshot.index;
+  timeline_ = {};
   raft_.OnInstalled(snapshot);
 }
 

@@ -20,6 +20,7 @@
 #include "server/node/counts.h"
 #include "server/node/messages.h"
 #include "server/node/recovery.h"
+#include "server/node/timeline.h"
 #include "server/raft/replica.h"
 
 namespace kvd::node {
@@ -49,6 +50,13 @@ class LocalReplica {
   void SetSize(Size size) { size_ = size; }
   [[nodiscard]] const Size& size() const { return size_; }
 
+  // The last entry that was applied here.
+  [[nodiscard]] Index applied() const { return applied_; }
+
+  // Empty from a snapshot until the next entry or landmark.
+  [[nodiscard]] const Timeline& timeline() const { return timeline_; }
+  [[nodiscard]] Timeline& timeline() { return timeline_; }
+
   // The configuration that the group began with.
   [[nodiscard]] const raft::Configuration& initial() const { return initial_; }
 
@@ -68,7 +76,7 @@ class LocalReplica {
   // Reports, as raft::Replica has them. A snapshot point without a configuration is one from before
   // the group's first change: the one it began with is in force there.
   void OnDurable(uint64_t number, Instant now);
-  void OnApplied(Index index);
+  void OnApplied(LogTime applied);
   void OnSnapshotSent(ReplicaId follower, std::optional<raft::SnapshotPoint> sent);
   void OnInstalled(const raft::SnapshotPoint& snapshot);
 
@@ -161,6 +169,7 @@ class LocalReplica {
   absl::InlinedVector<Writing, 3> writes_;  // Not durable yet.
   Proposals proposals_;
   Index applied_;
+  Timeline timeline_;
   Size size_;
   std::optional<Instant> as_of_;                       // Of what is applied.
   std::optional<std::pair<Index, Instant>> as_of_at_;  // Once this much is applied.

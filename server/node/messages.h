@@ -161,10 +161,19 @@ struct Heartbeat {
   std::vector<NodeId> missed = {};
 };
 
+// After the entry at `index`, the time of its partition was `time`.
+struct LogTime {
+  Index index = 0;
+  UnixMillis time = 0;
+
+  friend bool operator==(const LogTime&, const LogTime&) = default;
+};
+
 // A message of consensus, and the group it belongs to.
 struct GroupMessage {
   GroupId group;
   raft::Message message;
+  LogTime landmark = {};  // For the Timeline of a new leader; index 0: none.
 
   friend bool operator==(const GroupMessage&, const GroupMessage&) = default;
 };

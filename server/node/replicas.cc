@@ -136,6 +136,7 @@ bool Replicas::Step(NodeId peer, const GroupMessage& message, Instant settled, I
   const LocalReplica* found = Get(partition);
   if (found == nullptr || found->raft().self().id != message.message.to) return false;
   Slot& slot = SlotOf(partition);
+  if (message.landmark.index != 0) slot.replica->timeline().Insert(message.landmark);
   if (slot.replica->Step(message.message, peer, settled, now)) Touch(slot);
   return true;
 }
@@ -147,8 +148,8 @@ void Replicas::OnLinkDown(NodeId peer) {
   }
 }
 
-void Replicas::OnApplied(PartitionId partition, Index index) {
-  if (Get(partition) != nullptr) SlotOf(partition).replica->OnApplied(index);
+void Replicas::OnApplied(PartitionId partition, LogTime applied) {
+  if (Get(partition) != nullptr) SlotOf(partition).replica->OnApplied(applied);
 }
 
 void Replicas::SetSize(PartitionId partition, LocalReplica::Size size) {
@@ -224,7 +225,10 @@ void Replicas::CollectOne(Slot& slot, Effects& effects,
   raft::ReplicaEffects wanted = replica.TakeEffects(now_, counts_);
   if (wanted.write) effects.appends.push_back(*std::move(wanted.write));
   for (raft::Outgoing& out : wanted.messages) {
-    frame_to(out.node).raft.push_back({GroupOf(partition), std::move(out.message)});
+    const bool elects = std::holds_alternative<raft::VoteReply>(out.message.body) ||
+                        std::holds_alternative<raft::TimeoutNow>(out.message.body);
+    const LogTime landmark = elects ? replica.timeline().Landmark() : LogTime();
+    frame_to(out.node).raft.push_back({GroupOf(partition), std::move(out.message), landmark});
   }
   if (!wanted.committed.empty()) {
     effects.applies.push_back({partition, std::move(wanted.committed), replica.first_index()});

@@ -119,7 +119,7 @@ class Replicas {
 
   // Reports of which nothing follows at once; ignored if the replica was removed meanwhile. For
   // OnFlushed() see LocalReplica.
-  void OnApplied(PartitionId partition, Index index);
+  void OnApplied(PartitionId partition, LogTime applied);
   void SetSize(PartitionId partition, LocalReplica::Size size);
   [[nodiscard]] Index OnFlushed(PartitionId partition, Index through, bool is_disk_full);
 

@@ -7,14 +7,14 @@
 //
 // An owner proposes such a request only with a time that is not before its base. All entries of an
 // earlier time are therefore below every entry of the request, and the owner writes the index of
-// one of them into the log. A wrong clock can thus make a base useless, and never unsafe.
+// one of them into the log (timeline.h). A wrong clock can thus make a base useless, and never
+// unsafe.
 //
 // Pure. Threading: values.
 
 #pragma once
 
 #include <cstdint>
-#include <vector>
 
 #include "common/types.h"
 #include "common/uuid.h"
@@ -33,25 +33,5 @@ namespace kvd::node {
 
 // 0: another cluster has issued it. REQUIRES: IsIssuedBase().
 [[nodiscard]] UnixMillis TimeOfBase(uint64_t base, const Uuid& cluster_id);
-
-// Which index the log of a partition had at which time. Recent times are known more exactly.
-class Timeline {
- public:
-  // The partition's time is `time` behind entry `index`. REQUIRES: neither falls.
-  void Add(UnixMillis time, Index index);
-
-  // An entry behind which the time was still before `time`; 0: none is known.
-  [[nodiscard]] Index IndexBefore(UnixMillis time) const;
-
-  [[nodiscard]] bool empty() const { return points_.empty(); }
-
- private:
-  struct Point {
-    UnixMillis time = 0;
-    Index index = 0;
-  };
-
-  std::vector<Point> points_;
-};
 
 }  // namespace kvd::node

@@ -105,7 +105,7 @@ void RequestRouter::ExecuteWrite(Ticket ticket, Instant now) {
   // This node's own id may have got its base from a wrong clock, before the node was the owner.
   if (request.own_id && !request.maybe_applied) command.id->base = AppliedOf(partition);
   if (command.id && IsIssuedBase(command.id->base)) {
-    if (waiters_[partition].timeline.empty()) return Wait(ticket, now);
+    if (replicas_->Get(partition)->timeline().empty()) return Wait(ticket, now);
     if (auto refusal = RefuseBase(request)) return refuse(*std::move(refusal));
   }
   const bool has_purpose = command.id && context_.topology->Permits(Feature::kRequestPurpose);
@@ -147,8 +147,10 @@ std::optional<Refusal> RequestRouter::RefuseBase(const Request& request) const {
 std::string RequestRouter::EncodeForLog(Command& command, PartitionId partition) const {
   if (!command.id || !IsIssuedBase(command.id->base)) return partition::EncodeCommand(command);
   const UnixMillis time = TimeOfBase(command.id->base, context_.topology->cluster_id);
-  const uint64_t issued =
-      std::exchange(command.id->base, waiters_.at(partition).timeline.IndexBefore(time));
+  const LocalReplica& replica = *replicas_->Get(partition);
+  const Index index =
+      time == 0 ? 0 : std::max(replica.first_index(), replica.timeline().IndexBefore(time));
+  const uint64_t issued = std::exchange(command.id->base, index);
   std::string payload = partition::EncodeCommand(command);
   command.id->base = issued;
   return payload;
@@ -248,8 +250,7 @@ void RequestRouter::OnApplied(const partition::Applied& applied, Instant now) {
     if (outcome.duplicate) ++counts_.duplicates;
     waiters.applied = outcome.index;
   }
-  waiters.timeline.Add(applied.time, waiters.applied);
-  replicas_->OnApplied(applied.partition, waiters.applied);
+  replicas_->OnApplied(applied.partition, {waiters.applied, applied.time});
   while (!waiters.confirmed.empty() && waiters.confirmed.begin()->first <= waiters.applied) {
     const Ticket ticket = waiters.confirmed.extract(waiters.confirmed.begin()).mapped();
     if (requests_.Find(ticket) != nullptr) ReadHere(ticket);
@@ -303,7 +304,6 @@ void RequestRouter::AnswerWrite(Ticket ticket, PartitionId partition,
 void RequestRouter::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot,
                                 Instant now) {
   waiters_[partition].applied = snapshot.index;
-  waiters_[partition].timeline = {};
   expiry_.OnInstalled(partition);
   GiveUpWrites(partition, snapshot.index, now);
   TryOlderAgain(partition, snapshot.term, now);
@@ -329,7 +329,6 @@ void RequestRouter::GiveUpWrites(PartitionId partition, Index through, Instant n
 void RequestRouter::AddPartition(PartitionId partition, Index applied, UnixMillis time) {
   expiry_.AddPartition(partition, time);
   waiters_[partition].applied = applied;
-  waiters_[partition].timeline.Add(time, applied);
 }
 
 // Requests that wait for the replica are served elsewhere.

@@ -151,7 +151,6 @@ class RequestRouter {
     std::multimap<Index, Ticket> confirmed;        // Reads, by what must be applied first.
     Index applied = 0;
     Term applied_term = 0;  // Of the last entry applied since the start.
-    Timeline timeline;      // Empty from a snapshot until the next entry.
   };
 
   // Routing (request_router.cc).

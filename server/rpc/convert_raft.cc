@@ -184,7 +184,8 @@ bool ReadRaft(peer_pb::Frame& in, std::vector<node::GroupMessage>& out) {
                             .message = {.from = ReplicaId{message.from()},
                                         .to = ReplicaId{message.to()},
                                         .term = message.term(),
-                                        .body = {}}};
+                                        .body = {}},
+                            .landmark = {message.landmark_index(), message.landmark_time_ms()}};
     if (!ReadBody(message, read.message)) return false;
     out.push_back(std::move(read));
   }
@@ -203,6 +204,8 @@ void Write(node::GroupMessage in, peer_pb::Frame& out) {
   message.set_from(in.message.from.value);
   message.set_to(in.message.to.value);
   message.set_term(in.message.term);
+  message.set_landmark_index(in.landmark.index);
+  message.set_landmark_time_ms(in.landmark.time);
   std::visit(WriteBody{message}, in.message.body);
 }
 

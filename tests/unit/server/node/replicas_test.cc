@@ -57,7 +57,7 @@ class ReplicasTest : public ::testing::Test {
           replicas_->Change(PartitionOf(write.write.group))->OnDurable(write.number, At(ms));
       }
       for (const auto& job : effects.applies) {
-        replicas_->OnApplied(job.partition, job.entries.back().index);
+        replicas_->OnApplied(job.partition, {.index = job.entries.back().index});
       }
     }
   }

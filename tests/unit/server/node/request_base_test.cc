@@ -66,6 +66,19 @@ TEST_F(RequestBaseTest, ABaseOfBeforeWhatWasForgottenIsRefusedAndALaterOneIsNot)
   EXPECT_EQ(world_.InTime(Add(kN2, BaseFrom(kN2), /*client=*/8)), "incremented to 1");
 }
 
+TEST_F(RequestBaseTest, ABaseOutlivesARollingRestart) {
+  ForgetRequests();
+  world_.Pass(20s);
+  const uint64_t base = BaseFrom(kN2);
+  for (const NodeId node : world_.nodes()) {
+    EXPECT_THAT(world_.InTime(world_.Increment(kN2, key_)), StartsWith("incremented"));
+    world_.Flush(node);
+    world_.Restart(node);
+    world_.PassUntil([&] { return world_.IsServedAsDesired(); });
+    EXPECT_THAT(world_.InTime(Add(kN2, base, node.value)), StartsWith("incremented"));
+  }
+}
+
 TEST_F(RequestBaseTest, ABaseFromTheFutureIsRefusedWithOneThatWorks) {
   const CallId refused = Add(kN2, BaseFrom(kN2) + 1000);
   ASSERT_THAT(world_.InTime(refused), StartsWith("BASE_TOO_OLD"));
@@ -95,7 +108,7 @@ TEST(RequestBaseUpgradeTest, NoneIsIssuedBeforeEveryNodeCanReadIt) {
 TEST(TimelineTest, AnIndexIsNeverTooHighAndCloseForRecentTimes) {
   Timeline timeline;
   for (UnixMillis now = 1; now < 100'000; now += 7) {
-    timeline.Add(now, now);
+    timeline.Add({now, now});
     for (const UnixMillis ago : {0, 1, 500, 3000, 50'000}) {
       if (ago >= now) continue;
       const Index index = timeline.IndexBefore(now - ago);

@@ -81,6 +81,14 @@ TEST(ConvertRaftTest, EveryMessageComesBackAsItWas) {
   }
 }
 
+TEST(ConvertRaftTest, AVoteCarriesItsLandmark) {
+  node::GroupMessage vote = MessageOf(3, raft::VoteReply{.pre = false, .granted = true});
+  vote.landmark = {.index = 41, .time = 1'700'000'000'000};
+  const auto back = FromProto(MessagesOnWire({vote}));
+  ASSERT_TRUE(back);
+  EXPECT_THAT(back->raft, ElementsAre(vote));
+}
+
 // The order of one group's messages counts for little, that of the lines is kept.
 TEST(ConvertRaftTest, LinesOfManyGroupsComeBackInOrder) {
   const auto back = FromProto(MessagesOnWire(LinesOfBeats()));
