@@ -1,17 +1,27 @@
 kvd_room(client/kvctl
-  SOURCES arguments.cc backup_source.cc bench_plan.cc bulk.cc cluster_clock.cc command_line.cc
-          commands_backup.cc commands_batch.cc commands_bench.cc commands_change.cc
-          commands_cluster.cc commands_completion.cc commands_context.cc commands_data.cc
-          commands_doctor.cc commands_export.cc commands_import.cc commands_jobs.cc commands_lock.cc
-          commands_node.cc commands_read.cc commands_restore.cc commands_scan.cc commands_shell.cc
-          commands_tools.cc commands_top.cc completion.cc console.cc contexts.cc crowding.cc
-          delete_prefix.cc descendants.cc diagnosis.cc escape.cc exit_code.cc export_file.cc
-          export_format.cc failure.cc follow.cc grammar.cc grammar_backup.cc grammar_data.cc
-          grouped_puts.cc guards.cc health.cc help.cc import_writer.cc interrupt.cc layout.cc
-          line_reader.cc live_line.cc manual.cc outlook.cc progress.cc render_backup.cc
-          render_bench.cc render_entry.cc render_jobs.cc render_plan.cc render_ring.cc
-          render_status.cc render_top.cc run.cc session.cc settings.cc shell_syntax.cc
-          signal_relay.cc supervised_command.cc supervisor.cc ttl.cc typed_bytes.cc watch.cc
+  SOURCES run.cc
+          bench/bench_plan.cc bench/commands_bench.cc bench/render_bench.cc
+          cli/arguments.cc cli/command_line.cc cli/contexts.cc cli/exit_code.cc cli/failure.cc
+          cli/grammar.cc cli/grammar_backup.cc cli/grammar_data.cc cli/guards.cc cli/help.cc
+          cli/live_line.cc cli/manual.cc cli/render_entry.cc cli/session.cc cli/settings.cc
+          cli/ttl.cc
+          jobs/commands_change.cc jobs/commands_jobs.cc jobs/follow.cc jobs/progress.cc
+          jobs/refresh.cc jobs/render_jobs.cc jobs/render_plan.cc
+          keys/bulk.cc keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
+          keys/commands_scan.cc keys/delete_prefix.cc
+          lock/commands_lock.cc lock/descendants.cc lock/signal_relay.cc
+          lock/supervised_command.cc lock/supervisor.cc
+          shell/commands_completion.cc shell/commands_context.cc shell/commands_shell.cc
+          shell/commands_tools.cc shell/completion.cc shell/grouped_puts.cc shell/line_reader.cc
+          shell/shell_syntax.cc
+          status/commands_cluster.cc status/commands_doctor.cc status/commands_node.cc
+          status/commands_top.cc status/crowding.cc status/diagnosis.cc status/health.cc
+          status/outlook.cc status/render_ring.cc status/render_status.cc status/render_top.cc
+          term/console.cc term/escape.cc term/interrupt.cc term/layout.cc term/typed_bytes.cc
+          transfer/backup_source.cc transfer/cluster_clock.cc transfer/commands_backup.cc
+          transfer/commands_export.cc transfer/commands_import.cc transfer/commands_restore.cc
+          transfer/export_file.cc transfer/export_format.cc transfer/import_writer.cc
+          transfer/render_backup.cc
   DEPS kvd::backup kvd::client kvd::common kvd::config kvd::files kvd::formats kvd::load
   PRIVATE kvd::machine kvd::version absl::strings fmt::fmt
           nlohmann_json::nlohmann_json PkgConfig::EDIT)

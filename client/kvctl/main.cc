@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
-#include "client/kvctl/console.h"
-#include "client/kvctl/interrupt.h"
+#include "client/kvctl/lock/supervisor.h"
 #include "client/kvctl/run.h"
-#include "client/kvctl/supervisor.h"
+#include "client/kvctl/term/console.h"
+#include "client/kvctl/term/interrupt.h"
 
 namespace {
 

@@ -13,8 +13,8 @@
 #include <string_view>
 #include <vector>
 
-#include "client/kvctl/console.h"
-#include "client/kvctl/exit_code.h"
+#include "client/kvctl/cli/exit_code.h"
+#include "client/kvctl/term/console.h"
 
 namespace kvd::kvctl {
 

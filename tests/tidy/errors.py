@@ -10,11 +10,11 @@ from tree import Finding, line_of
 CATALOGUE = "deploy/errors.md"
 REASONS = "common/refusal.cc"
 CODES = "server/rpc/errors.cc"
-EXIT_CODES = {"kvctl": "client/kvctl/exit_code.h", "kvd": "server/daemon/exit_code.h"}
+EXIT_CODES = {"kvctl": "client/kvctl/cli/exit_code.h", "kvd": "server/daemon/exit_code.h"}
 
 # The reason of a Failure, with or without the name of the field, or of a warning.
 KVCTL_REASON = re.compile(r'(?:\.reason =|ExitCode::k\w+,|Warn\()\s*"([A-Z_]+)"')
-FAILURES = "client/kvctl/failure.cc"
+FAILURES = "client/kvctl/cli/failure.cc"
 
 # How a shell has the end by a signal; no code of ours names it.
 BY_SIGNAL = {"kvctl": {130, 143}, "kvd": {134}}

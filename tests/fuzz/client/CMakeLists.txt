@@ -3,9 +3,11 @@ kvd_fuzz_part(fuzz_formats OF client/formats
           record.cc table.cc table_records.cc unicode.cc words.cc
   DEPS kvd::common absl::any_invocable absl::strings fmt::fmt PkgConfig::ZLIB)
 kvd_fuzz_part(fuzz_kvctl OF client/kvctl
-  SOURCES console.cc contexts.cc crowding.cc diagnosis.cc escape.cc exit_code.cc failure.cc health.cc
-          interrupt.cc layout.cc outlook.cc progress.cc render_entry.cc render_jobs.cc render_plan.cc
-          render_ring.cc render_status.cc render_top.cc ttl.cc
+  SOURCES cli/contexts.cc cli/exit_code.cc cli/failure.cc cli/render_entry.cc cli/ttl.cc
+          jobs/progress.cc jobs/render_jobs.cc jobs/render_plan.cc
+          status/crowding.cc status/diagnosis.cc status/health.cc status/outlook.cc
+          status/render_ring.cc status/render_status.cc status/render_top.cc
+          term/console.cc term/escape.cc term/interrupt.cc term/layout.cc
   DEPS fuzz_client fuzz_formats kvd::common kvd::config kvd::files fmt::fmt
        nlohmann_json::nlohmann_json)
 kvd_fuzz(answer_fuzz SOURCES answer_fuzz.cc DEPS fuzz_kvctl fuzz_client kvd_proto kvd::common)

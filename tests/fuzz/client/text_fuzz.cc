@@ -12,9 +12,9 @@
 #include <string_view>
 
 #include "client/formats/encoding.h"
-#include "client/kvctl/console.h"
-#include "client/kvctl/contexts.h"
-#include "client/kvctl/ttl.h"
+#include "client/kvctl/cli/contexts.h"
+#include "client/kvctl/cli/ttl.h"
+#include "client/kvctl/term/console.h"
 #include "client/request_id.h"
 #include "common/bytes.h"
 #include "common/check.h"

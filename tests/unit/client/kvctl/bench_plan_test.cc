@@ -1,6 +1,6 @@
 // Command lines of bench, as people type them, and what becomes of them.
 
-#include "client/kvctl/bench_plan.h"
+#include "client/kvctl/bench/bench_plan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

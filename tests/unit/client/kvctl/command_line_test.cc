@@ -1,9 +1,9 @@
-#include "client/kvctl/command_line.h"
+#include "client/kvctl/cli/command_line.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/kvctl/help.h"
+#include "client/kvctl/cli/help.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -1,9 +1,9 @@
-#include "client/kvctl/completion.h"
+#include "client/kvctl/shell/completion.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/kvctl/grammar.h"
+#include "client/kvctl/cli/grammar.h"
 
 namespace kvd::kvctl {
 namespace {

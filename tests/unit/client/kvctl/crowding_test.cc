@@ -1,4 +1,4 @@
-#include "client/kvctl/crowding.h"
+#include "client/kvctl/status/crowding.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // A doctor is shown three nodes of three zones, healthy but for one thing.
 
-#include "client/kvctl/diagnosis.h"
+#include "client/kvctl/status/diagnosis.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

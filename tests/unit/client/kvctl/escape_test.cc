@@ -1,4 +1,4 @@
-#include "client/kvctl/escape.h"
+#include "client/kvctl/term/escape.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "client/kvctl/failure.h"
+#include "client/kvctl/cli/failure.h"
 
 #include <gtest/gtest.h>
 

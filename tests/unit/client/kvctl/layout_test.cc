@@ -1,4 +1,4 @@
-#include "client/kvctl/layout.h"
+#include "client/kvctl/term/layout.h"
 
 #include <gtest/gtest.h>
 

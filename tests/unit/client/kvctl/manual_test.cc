@@ -1,9 +1,9 @@
-#include "client/kvctl/manual.h"
+#include "client/kvctl/cli/manual.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/kvctl/grammar.h"
+#include "client/kvctl/cli/grammar.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -1,6 +1,6 @@
 // Progress is told of one look after another; the tests are timelines, and no time passes.
 
-#include "client/kvctl/progress.h"
+#include "client/kvctl/jobs/progress.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "client/kvctl/render_bench.h"
+#include "client/kvctl/bench/render_bench.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

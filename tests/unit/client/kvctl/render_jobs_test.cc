@@ -1,9 +1,9 @@
-#include "client/kvctl/render_jobs.h"
+#include "client/kvctl/jobs/render_jobs.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/kvctl/layout.h"
+#include "client/kvctl/term/layout.h"
 
 namespace kvd::kvctl {
 namespace {

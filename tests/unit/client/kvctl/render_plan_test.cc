@@ -1,4 +1,4 @@
-#include "client/kvctl/render_plan.h"
+#include "client/kvctl/jobs/render_plan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

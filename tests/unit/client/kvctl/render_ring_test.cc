@@ -1,4 +1,4 @@
-#include "client/kvctl/render_ring.h"
+#include "client/kvctl/status/render_ring.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

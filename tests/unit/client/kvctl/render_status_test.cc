@@ -1,4 +1,4 @@
-#include "client/kvctl/render_status.h"
+#include "client/kvctl/status/render_status.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "client/kvctl/render_top.h"
+#include "client/kvctl/status/render_top.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -9,7 +9,7 @@
 #include <memory>
 #include <thread>
 
-#include "client/kvctl/interrupt.h"
+#include "client/kvctl/term/interrupt.h"
 #include "tests/unit/client/kvctl/run_world.h"
 #include "tests/unit/client/raw_server.h"
 

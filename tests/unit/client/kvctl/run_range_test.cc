@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "client/kvctl/line_reader.h"
+#include "client/kvctl/shell/line_reader.h"
 #include "tests/unit/client/kvctl/run_world.h"
 
 namespace kvd::kvctl {

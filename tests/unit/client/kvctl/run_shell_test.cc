@@ -10,7 +10,7 @@
 #include <csignal>
 #include <filesystem>
 
-#include "client/kvctl/interrupt.h"
+#include "client/kvctl/term/interrupt.h"
 #include "tests/support/files.h"
 #include "tests/unit/client/kvctl/run_world.h"
 

@@ -10,7 +10,7 @@
 #include <map>
 #include <string>
 
-#include "client/kvctl/export_file.h"
+#include "client/kvctl/transfer/export_file.h"
 #include "tests/support/files.h"
 #include "tests/unit/client/kvctl/run_world.h"
 

@@ -15,8 +15,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/kvctl/console.h"
 #include "client/kvctl/run.h"
+#include "client/kvctl/term/console.h"
 #include "tests/unit/client/fake_kvd.h"
 
 namespace kvd::kvctl {

@@ -7,7 +7,7 @@
 #include <string>
 #include <variant>
 
-#include "client/kvctl/commands_lock.h"
+#include "client/kvctl/lock/commands_lock.h"
 #include "tests/unit/client/kvctl/run_world.h"
 
 namespace kvd::kvctl {

@@ -1,4 +1,4 @@
-#include "client/kvctl/settings.h"
+#include "client/kvctl/cli/settings.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

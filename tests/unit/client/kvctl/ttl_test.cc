@@ -1,4 +1,4 @@
-#include "client/kvctl/ttl.h"
+#include "client/kvctl/cli/ttl.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,0 +1,83 @@
+#include "client/kvctl/cli/contexts.h"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <system_error>
+
+#include "client/kvctl/term/console.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using nlohmann::json;
+
+constexpr size_t kMaxFileBytes = size_t{1} << 20U;
+
+// nullopt if it is something else.
+std::optional<Contexts> Parse(const std::string& text) {
+  const json object = json::parse(text, nullptr, /*allow_exceptions=*/false);
+  if (!object.is_object()) return std::nullopt;
+  Contexts contexts;
+  for (const auto& [key, value] : object.items()) {
+    if (key == "current" && value.is_string()) {
+      contexts.current = value;
+    } else if (key == "contexts" && value.is_object()) {
+      for (const auto& [name, options] : value.items()) {
+        if (!options.is_object()) return std::nullopt;
+        Contexts::Options& saved = contexts.saved[name];
+        for (const auto& [option, text_of] : options.items()) {
+          if (!text_of.is_string()) return std::nullopt;
+          saved[option] = text_of;
+        }
+      }
+    } else {
+      return std::nullopt;
+    }
+  }
+  return contexts;
+}
+
+// As the XDG Base Directory Specification has it.
+std::string FileAt(const Variables& environment, std::string_view variable,
+                   std::string_view in_home, std::string_view file) {
+  const std::string folder = environment(variable).value_or("");
+  if (!folder.empty()) return fmt::format("{}/kvctl/{}", folder, file);
+  const std::string home = environment("HOME").value_or("");
+  return home.empty() ? "" : fmt::format("{}/{}/kvctl/{}", home, in_home, file);
+}
+
+}  // namespace
+
+std::string ContextsFile(const Variables& environment) {
+  return FileAt(environment, "XDG_CONFIG_HOME", ".config", "contexts.json");
+}
+
+std::string HistoryFile(const Variables& environment) {
+  return FileAt(environment, "XDG_STATE_HOME", ".local/state", "history");
+}
+
+StatusOr<Contexts> LoadContexts(const std::string& file) {
+  std::error_code ignored;
+  if (file.empty() || !std::filesystem::exists(file, ignored)) return Contexts{};
+  const auto text = ReadFile(file, kMaxFileBytes);
+  if (!text.ok()) return text.status();
+  auto contexts = Parse(*text);
+  if (contexts) return *std::move(contexts);
+  return MakeStatus(StatusCode::kInvalidArgument,
+                    fmt::format("{} is not what kvctl wrote; correct it or remove it", file));
+}
+
+Status SaveContexts(const std::string& file, const Contexts& contexts) {
+  std::error_code error;
+  std::filesystem::create_directories(std::filesystem::path(file).parent_path(), error);
+  const json object = {{"current", contexts.current}, {"contexts", contexts.saved}};
+  const std::string next = file + ".new";
+  if (Status written = WriteFile(next, object.dump(2) + "\n"); !written.ok()) return written;
+  std::filesystem::rename(next, file, error);
+  if (!error) return OkStatus();
+  return MakeStatus(StatusCode::kUnknown, fmt::format("write {}: {}", file, error.message()));
+}
+
+}  // namespace kvd::kvctl

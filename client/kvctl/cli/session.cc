@@ -1,0 +1,176 @@
+#include "client/kvctl/cli/session.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "client/kvctl/term/layout.h"
+#include "config/host_port.h"
+
+namespace kvd::kvctl {
+namespace {
+
+bool IsYes(std::string answer) {
+  std::ranges::transform(answer, answer.begin(), [](char c) {
+    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  });
+  answer.erase(answer.find_last_not_of(" \r\n") + 1);
+  return answer == "y" || answer == "yes";
+}
+
+bool IsLoopback(const std::string& address) {
+  const auto at = config::HostPort::Parse(address);
+  return at.ok() && at->is_loopback();
+}
+
+// Whether an endpoint leads to a node's own loopback port. Behind a tunnel, the loopback addresses
+// of a cluster would name other servers on this machine.
+bool IsOnThisMachine(const client::ClusterStatus& status, const client::Options& options) {
+  const auto port_of = [](const std::string& at) { return at.substr(at.rfind(':') + 1); };
+  return std::ranges::any_of(status.nodes, [&](const client::NodeStatus& node) {
+    return std::ranges::any_of(options.endpoints, [&](const std::string& endpoint) {
+      return IsLoopback(endpoint) && port_of(endpoint) == port_of(node.address);
+    });
+  });
+}
+
+}  // namespace
+
+bool AreSame(const client::Options& a, const client::Options& b) {
+  const auto files = [](const client::Options& options) {
+    const client::Tls tls = options.tls.value_or(client::Tls{});
+    return std::tuple(options.tls.has_value(), tls.ca_file, tls.cert_file, tls.key_file);
+  };
+  return a.endpoints == b.endpoints && a.timeout == b.timeout && a.insecure == b.insecure &&
+         files(a) == files(b);
+}
+
+void ReportFailure(Console& console, const Failure& failure, FailureStyle style) {
+  console.WriteErr(style.as_json ? JsonOnTerminal(FailureJson(failure))
+                                 : FitForErr(console, FailureText(failure, style.colour)));
+}
+
+Session::Session(Settings settings, Console& console, ShellState* shell)
+    : settings_(std::move(settings)),
+      console_(console),
+      started_at_(std::chrono::steady_clock::now()),
+      access_(settings_.client),
+      shell_(shell) {}
+
+const client::Client* Session::Cluster() {
+  if (client_ != nullptr) return client_.get();
+  Kept<client::Client> own;
+  auto opened = (shell_ != nullptr ? shell_->client : own).Open(access_);
+  if (!opened.ok()) {
+    Fail(opened.error());
+    return nullptr;
+  }
+  client_ = *std::move(opened);
+  return client_.get();
+}
+
+client::Pipeline* Session::Pipeline() {
+  auto opened = (shell_ != nullptr ? shell_->pipeline : pipeline_).Open(access_);
+  if (opened.ok()) return opened->get();
+  Fail(opened.error());
+  return nullptr;
+}
+
+void Session::Widen(const client::ClusterStatus& status) {
+  client::Options options = settings_.client;
+  const bool is_local = IsOnThisMachine(status, options);
+  for (const client::NodeStatus& node : status.nodes) {
+    if (!is_local && IsLoopback(node.address)) continue;
+    const bool is_new =
+        std::ranges::find(options.endpoints, node.address) == options.endpoints.end();
+    client::Options alone = settings_.client;
+    alone.endpoints = {node.address};
+    if (is_new && client::Client::Open(alone).ok()) options.endpoints.push_back(node.address);
+  }
+  if (options.endpoints.size() == settings_.client.endpoints.size()) return;
+  auto opened = client::Client::Open(options);
+  if (!opened.ok()) return;
+  client_ = std::make_shared<const client::Client>(*std::move(opened));
+  access_ = std::move(options);
+}
+
+std::optional<Duration> Session::TimeLeft() const {
+  const Duration timeout = settings_.client.timeout;
+  if (!limited_ || timeout == Duration::zero()) return std::nullopt;
+  const Duration spent = std::chrono::steady_clock::now() - started_at_;
+  // Zero would mean "no limit".
+  return std::max<Duration>(timeout - spent, std::chrono::milliseconds(1));
+}
+
+bool Session::IsOutOfTime() const {
+  const Duration timeout = settings_.client.timeout;
+  return limited_ && timeout != Duration::zero() &&
+         std::chrono::steady_clock::now() - started_at_ >= timeout;
+}
+
+ExitCode Session::Print(std::string_view result, std::string_view done) {
+  if (shell_ != nullptr && std::exchange(shell_->is_after_value, false)) {
+    (void)console_.WriteOut("\n").ok();  // If this fails, so does the next.
+  }
+  const bool escapes = json() && console_.out_is_terminal();
+  const Status written = console_.WriteOut(escapes ? JsonOnTerminal(result) : result);
+  if (written.ok()) return ExitCode::kDone;
+  if (written.code() == StatusCode::kCancelled) return ExitCode::kError;
+  std::string message = Message(written);
+  if (!done.empty()) message += fmt::format("; {}", done);
+  return Fail({.exit_code = ExitCode::kError, .reason = "LOCAL_FILE", .message = message});
+}
+
+ExitCode Session::PrintValue(std::string_view value) {
+  const ExitCode printed = Print(value);
+  if (shell_ != nullptr) shell_->is_after_value = true;
+  return printed;
+}
+
+void Session::TakeInput() {
+  if (shell_ != nullptr) shell_->input_is_taken = true;
+}
+
+bool Session::Confirm(std::string_view question) {
+  if (PrintPage(fmt::format("{} [y/N] ", question)) != ExitCode::kDone) return false;
+  const auto answer = console_.ReadSomeOfLine();
+  return answer.ok() && IsYes(*answer);
+}
+
+size_t Session::columns() const {
+  return console_.out_is_terminal() && !json() ? console_.out_columns() : kAnyWidth;
+}
+
+ExitCode Session::PrintPage(std::string_view page) {
+  return Print(Fold(page, columns()));
+}
+
+ExitCode Session::Fail(const Failure& failure) {
+  ReportFailure(console_, InScript(failure, shell_ != nullptr ? shell_->script_line : 0),
+                {.as_json = json(), .colour = settings_.err_colour});
+  return failure.exit_code;
+}
+
+void Session::Note(std::string_view text) {
+  if (settings_.quiet || json()) return;
+  console_.WriteErr(FitForErr(console_, fmt::format("kvctl: {}\n", Visible(text))));
+}
+
+void Session::Warn(std::string_view reason, std::string_view message) {
+  if (json()) return console_.WriteErr(WarningJson(reason, message));
+  console_.WriteErr((settings_.animated ? "\r\x1b[K" : "") +
+                    FitForErr(console_, fmt::format("kvctl: warning: {}\n", Visible(message))));
+}
+
+void Session::Trace(std::string_view operation, const client::Served& served) {
+  if (!settings_.verbose) return;
+  console_.WriteErr(
+      Visible(fmt::format("kvctl: {} at {} in {}: partition {}, owner {}, {}", operation,
+                          served.endpoint, FormatLatency(served.took), served.partition.value,
+                          served.owner, Plural(served.hops, "hop"))) +
+      "\n");
+}
+
+}  // namespace kvd::kvctl

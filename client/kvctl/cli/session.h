@@ -1,0 +1,147 @@
+// One run of a command: its settings, its streams, the time it has left, and the cluster.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "client/client.h"
+#include "client/kvctl/cli/exit_code.h"
+#include "client/kvctl/cli/failure.h"
+#include "client/kvctl/cli/settings.h"
+#include "client/kvctl/term/console.h"
+#include "client/pipeline.h"
+
+namespace kvd::kvctl {
+
+// Both reach the same cluster in the same way.
+[[nodiscard]] bool AreSame(const client::Options& a, const client::Options& b);
+
+// A client::Client or client::Pipeline that is opened anew only if the options have changed.
+template <typename Connection>
+class Kept {
+ public:
+  client::Result<std::shared_ptr<Connection>> Open(const client::Options& options) {
+    if (connection_ != nullptr && AreSame(options, options_)) return connection_;
+    auto opened = Connection::Open(options);
+    if (!opened.ok()) return opened.error();
+    options_ = options;
+    return connection_ = std::make_shared<Connection>(*std::move(opened));
+  }
+
+ private:
+  client::Options options_;
+  std::shared_ptr<Connection> connection_;
+};
+
+// What the commands of one shell share.
+struct ShellState {
+  Kept<client::Client> client;
+  Kept<client::Pipeline> pipeline;
+
+  // The last output was the value of a key, without a newline. The next output starts with one.
+  bool is_after_value = false;
+
+  // A command took the rest of standard input as its value. No commands follow in it.
+  bool input_is_taken = false;
+
+  uint64_t script_line = 0;  // Where the running command begins; 0: it was typed.
+};
+
+// On standard error; also before there is a session.
+struct FailureStyle {
+  bool as_json = false;
+  bool colour = false;
+};
+void ReportFailure(Console& console, const Failure& failure, FailureStyle style);
+
+class Session {
+ public:
+  // The time of the whole command starts now. `shell`: the shell that runs the command; null if
+  // there is none.
+  Session(Settings settings, Console& console, ShellState* shell = nullptr);
+
+  [[nodiscard]] const Settings& settings() const { return settings_; }
+  [[nodiscard]] Console& console() { return console_; }
+  [[nodiscard]] bool json() const { return settings_.output == Format::kJson; }
+
+  // The cluster at the endpoints of the settings; null after a failure, which has been reported.
+  [[nodiscard]] const client::Client* Cluster();
+
+  // As Cluster(), for operations that are sent together.
+  [[nodiscard]] client::Pipeline* Pipeline();
+
+  // From now on Cluster() also asks the nodes that `status` lists, after the endpoints: whoever
+  // answers now may be about to stop. Those that the settings do not permit are left out.
+  void Widen(const client::ClusterStatus& status);
+
+  // How Cluster() reaches the cluster, for whoever opens something else.
+  [[nodiscard]] const client::Options& access() const { return access_; }
+
+  // The time of the whole command starts anew: until now it waited for its input.
+  void StartClock() { started_at_ = std::chrono::steady_clock::now(); }
+
+  // The command takes as long as it takes, unless it was given a time. One call still has the
+  // default.
+  void LiftDefaultTimeout() { limited_ = settings_.timeout_given; }
+
+  // As LiftDefaultTimeout(), even if a time was given.
+  void LiftTimeout() { limited_ = false; }
+
+  // For the next call: what is left of the command's time; nullopt: it has no limit.
+  [[nodiscard]] std::optional<Duration> TimeLeft() const;
+  [[nodiscard]] bool IsOutOfTime() const;
+
+  // Writes a result. kError, reported, if standard output does not take it; `done` is what has been
+  // done nevertheless ("the value was written"). A reader that went away is not worth a message.
+  ExitCode Print(std::string_view result, std::string_view done = {});
+
+  // As Print(), for the value of a key as it is stored. In a shell, a newline separates it from the
+  // next output.
+  ExitCode PrintValue(std::string_view value);
+
+  // The command reads standard input to its end. If it fails before, a shell must not take what is
+  // left for commands.
+  void TakeInput();
+
+  // Standard input holds the further commands of a shell.
+  [[nodiscard]] bool in_script() const { return shell_ != nullptr && !console_.in_is_terminal(); }
+
+  // Asks on standard output; true if the answer is yes. REQUIRES: settings().may_ask.
+  [[nodiscard]] bool Confirm(std::string_view question);
+
+  // The width of what people look at; kAnyWidth if nobody does.
+  [[nodiscard]] size_t columns() const;
+
+  // Writes a result of sentences and tables, no wider than the terminal.
+  ExitCode PrintPage(std::string_view page);
+
+  // Reports what went wrong; returns its exit code.
+  ExitCode Fail(const Failure& failure);
+  ExitCode Fail(const client::Error& error) { return Fail(FromError(error)); }
+
+  // What people may want to know meanwhile, on standard error; not with --quiet, nor for programs.
+  void Note(std::string_view text);
+
+  // A risk that does not stop the command, on standard error; also with --quiet, and for programs.
+  void Warn(std::string_view reason, std::string_view message);
+
+  // With --verbose: how an operation was served.
+  void Trace(std::string_view operation, const client::Served& served);
+
+ private:
+  Settings settings_;
+  Console& console_;
+  std::chrono::steady_clock::time_point started_at_;
+  bool limited_ = true;
+  client::Options access_;
+  ShellState* const shell_;
+  std::shared_ptr<const client::Client> client_;
+  Kept<client::Pipeline> pipeline_;  // Outside a shell.
+};
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,275 @@
+#include "client/kvctl/cli/settings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "client/kvctl/cli/contexts.h"
+#include "client/kvctl/term/layout.h"
+#include "common/machine/user_path.h"
+#include "config/diagnostic.h"
+#include "config/load.h"
+#include "config/parse.h"
+#include "config/units.h"
+
+namespace kvd::kvctl {
+namespace {
+
+// An option's value and where it comes from, for errors.
+struct Given {
+  std::string value;
+  std::string source;  // "--timeout" or "KVCTL_TIMEOUT".
+  bool by_flag = false;
+};
+
+std::optional<Given> Find(std::string_view option, const CommandLine& line,
+                          const Surroundings& around) {
+  if (const std::string* value = line.Value(option)) {
+    return Given{*value, fmt::format("--{}", option), true};
+  }
+  const auto global = GlobalOptions();
+  const auto spec = std::ranges::find(global, option, &OptionSpec::name);
+  if (spec == global.end() || spec->environment.empty()) return std::nullopt;
+  const auto value = around.environment(spec->environment);
+  if (!value || value->empty()) return std::nullopt;
+  return Given{*value, std::string(spec->environment), false};
+}
+
+constexpr std::array<std::pair<std::string_view, Format>, 6> kFormats = {{
+    {"text", Format::kText},
+    {"json", Format::kJson},
+    {"table", Format::kTable},
+    {"raw", Format::kRaw},
+    {"hex", Format::kHex},
+    {"base64", Format::kBase64},
+}};
+
+bool IsForValues(Format format) {
+  return format == Format::kRaw || format == Format::kHex || format == Format::kBase64;
+}
+
+bool PrintsBytes(const CommandSpec& command) {
+  return command.name == "get" || command.name == "keys" || command.name == "scan";
+}
+
+// At commas, and at spaces: addresses are pasted from all kinds of lists.
+std::vector<std::string> SplitEndpoints(std::string_view text) {
+  std::vector<std::string> parts;
+  while (true) {
+    const size_t end = text.find_first_of(", \t\r\n");
+    if (end != 0 && !text.empty()) parts.emplace_back(text.substr(0, end));
+    if (end == std::string_view::npos) return parts;
+    text.remove_prefix(end + 1);
+  }
+}
+
+// NO_COLOR (no-color.org) beats CLICOLOR_FORCE, which beats what the stream is.
+bool IsColourful(bool is_terminal, const Surroundings& around) {
+  const auto is_set = [&](std::string_view name) {
+    const auto value = around.environment(name);
+    return value && !value->empty() && !(name == "CLICOLOR_FORCE" && *value == "0");
+  };
+  if (is_set("NO_COLOR")) return false;
+  if (is_set("CLICOLOR_FORCE")) return true;
+  return is_terminal && around.environment("TERM").value_or("") != "dumb";
+}
+
+// Cut where a character begins.
+std::string WhoAsks(const Surroundings& around) {
+  constexpr size_t kMaxBytes = 128;
+  const auto user = around.environment("USER");
+  std::string who = Visible(fmt::format("{}@{}", user && !user->empty() ? *user : "somebody",
+                                        around.host.empty() ? "somewhere" : around.host));
+  size_t end = std::min(who.size(), kMaxBytes);
+  while (end < who.size() && (static_cast<unsigned char>(who[end]) & 0xC0U) == 0x80U) --end;
+  who.resize(end);
+  return who;
+}
+
+class SettingsMaker {
+ public:
+  SettingsMaker(const CommandLine& line, const Surroundings& around)
+      : line_(line), around_(around) {}
+
+  std::variant<Settings, Failure> Run() {
+    settings_.quiet = line_.Has("quiet");
+    settings_.verbose = line_.Has("verbose");
+    settings_.yes = line_.Has("yes");
+    settings_.asked_by = WhoAsks(around_);
+    settings_.home = around_.environment("HOME").value_or("");
+    TakeContext();
+    settings_.client.insecure = line_.Has("insecure") || context_.contains("insecure");
+    TakeOutput();
+    TakeColour();
+    TakeTerminal();
+    TakeTimeout();
+    TakeClusterFile();
+    TakeEndpoints();
+    TakeTls();
+    if (failure_) return *std::move(failure_);
+    return std::move(settings_);
+  }
+
+ private:
+  [[nodiscard]] std::optional<Given> Find(std::string_view option) const {
+    if (context_.empty() || line_.Has(option) || !IsOfContexts(option)) {
+      return kvctl::Find(option, line_, around_);
+    }
+    const auto saved = context_.find(option);
+    if (saved == context_.end()) return std::nullopt;
+    return Given{saved->second, fmt::format("{} of the context", option), false};
+  }
+
+  // The name of the file, of which - is standard input; empty after a failure.
+  std::string FileOf(const Given& given) {
+    auto file = given.value == "-" && around_.input_file
+                    ? around_.input_file()
+                    : machine::ResolveUserPath(given.value, settings_.home);
+    if (file.ok()) return *std::move(file);
+    Fail(given.source + ": " + Message(file.status()));
+    return {};
+  }
+
+  static bool IsOfContexts(std::string_view option) {
+    return std::ranges::find(kContextOptions, option) != kContextOptions.end();
+  }
+
+  // One that is named stands in for the environment. The current one is for those who say nothing
+  // of where the cluster is.
+  void TakeContext() {
+    settings_.contexts_file = ContextsFile(around_.environment);
+    settings_.history_file = HistoryFile(around_.environment);
+    if (line_.command != nullptr && line_.command->name == "context") return;
+    const auto named = Find("context");
+    const bool is_said = std::ranges::any_of(kContextOptions, [&](std::string_view option) {
+      return Find(option) || line_.Has(option);
+    });
+    if (!named && is_said) return;
+    const auto contexts = LoadContexts(settings_.contexts_file);
+    if (!contexts.ok()) return Fail(Message(contexts.status()));
+    const std::string& name = named ? named->value : contexts->current;
+    const auto it = contexts->saved.find(name);
+    if (it != contexts->saved.end()) {
+      context_ = it->second;
+    } else if (named) {
+      Fail(fmt::format("{}: there is no context {}; kvctl context list shows them", named->source,
+                       config::InQuotes(name)));
+    }
+  }
+
+  void Fail(std::string message) {
+    if (!failure_) failure_ = UsageFailure(std::move(message));
+  }
+
+  void TakeOutput() {
+    const auto given = Find("output");
+    if (!given) return;
+    const auto* it =
+        std::ranges::find(kFormats, given->value, &std::pair<std::string_view, Format>::first);
+    if (it == kFormats.end()) {
+      return Fail(fmt::format("{}: {} is not one of text, json, table, raw, hex, base64",
+                              given->source, config::InQuotes(given->value)));
+    }
+    const bool fits =
+        !IsForValues(it->second) || line_.command == nullptr || PrintsBytes(*line_.command);
+    if (fits) {
+      settings_.output = it->second;
+    } else if (given->by_flag) {
+      Fail(fmt::format("{} has no {} output; use text, table or json", line_.command->name,
+                       given->value));
+    }
+  }
+
+  void TakeColour() {
+    settings_.out_colour = IsColourful(around_.out_is_terminal, around_);
+    settings_.err_colour = IsColourful(around_.err_is_terminal, around_);
+    const std::string* when = line_.Value("color");
+    if (when == nullptr || *when == "auto") return;
+    if (*when != "always" && *when != "never") {
+      return Fail(
+          fmt::format("--color: {} is not one of auto, always, never", config::InQuotes(*when)));
+    }
+    settings_.out_colour = settings_.err_colour = *when == "always";
+  }
+
+  // REQUIRES: the output is taken.
+  void TakeTerminal() {
+    settings_.on_terminal = around_.in_is_terminal && around_.out_is_terminal;
+    settings_.may_ask =
+        settings_.on_terminal && !line_.Has("no-input") && settings_.output != Format::kJson;
+    settings_.animated =
+        around_.err_is_terminal && around_.environment("TERM").value_or("") != "dumb";
+  }
+
+  void TakeTimeout() {
+    const auto given = Find("timeout");
+    if (!given) return;
+    const auto timeout = config::ParseDuration(given->value);
+    if (!timeout.ok()) return Fail(given->source + ": " + Message(timeout.status()));
+    settings_.client.timeout = *timeout;
+    settings_.timeout_given = true;
+  }
+
+  void TakeClusterFile() {
+    const auto given = Find("cluster-file");
+    if (!given) return;
+    const std::string name = FileOf(*given);
+    if (failure_) return;
+    const auto text = config::Load(name);
+    if (!text.ok()) return Fail(given->source + ": " + Message(text.status()));
+    const auto parsed = config::Parse(*text);
+    if (!parsed.file) {
+      return Fail(
+          fmt::format("{}: {} is not a valid cluster file; kvd --config {} --check-config "
+                      "says why",
+                      given->source, given->value, given->value));
+    }
+    settings_.client.endpoints.clear();
+    for (const auto& node : parsed.file->nodes) {
+      settings_.client.endpoints.push_back(node.address.ToString());
+    }
+    const auto& tls = parsed.file->tls;
+    if (tls.mode == config::TlsMode::kDisabled) {
+      settings_.client.insecure |= tls.allow_insecure;
+    } else {
+      settings_.client.tls = client::Tls{.ca_file = tls.ca_file};
+    }
+  }
+
+  void TakeEndpoints() {
+    const auto given = Find("endpoints");
+    if (!given) return;
+    settings_.client.endpoints = SplitEndpoints(given->value);
+    if (settings_.client.endpoints.empty()) Fail(given->source + " names no endpoint");
+  }
+
+  void TakeTls() {
+    const std::array<std::pair<std::string_view, std::string client::Tls::*>, 3> files = {{
+        {"cacert", &client::Tls::ca_file},
+        {"cert", &client::Tls::cert_file},
+        {"key", &client::Tls::key_file},
+    }};
+    for (const auto& [option, member] : files) {
+      const auto given = Find(option);
+      if (!given) continue;
+      if (!settings_.client.tls) settings_.client.tls.emplace();
+      (*settings_.client.tls).*member = FileOf(*given);
+    }
+  }
+
+  const CommandLine& line_;
+  const Surroundings& around_;
+  Contexts::Options context_;
+  Settings settings_;
+  std::optional<Failure> failure_;
+};
+
+}  // namespace
+
+std::variant<Settings, Failure> MakeSettings(const CommandLine& line, const Surroundings& around) {
+  return SettingsMaker(line, around).Run();
+}
+
+}  // namespace kvd::kvctl

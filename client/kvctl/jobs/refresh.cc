@@ -1,0 +1,96 @@
+#include "client/kvctl/jobs/refresh.h"
+
+#include <optional>
+#include <utility>
+
+#include "client/kvctl/jobs/follow.h"
+#include "client/kvctl/jobs/progress.h"
+#include "client/kvctl/term/layout.h"
+
+namespace kvd::kvctl {
+namespace {
+
+// Each line replaces the one that was there, so that nothing flickers.
+std::string InPlace(const std::string& page, bool first) {
+  std::string out = first ? "\x1b[H\x1b[2J" : "\x1b[H";
+  for (const char c : page) {
+    if (c == '\n') out += "\x1b[K";
+    out += c;
+  }
+  return out + "\x1b[J";
+}
+
+class Screen {
+ public:
+  explicit Screen(Session& session)
+      : session_(session),
+        redraws_(session.settings().animated && session.settings().on_terminal && !session.json()) {
+  }
+
+  ExitCode Show(const Look& look) {
+    const Duration now = stopwatch_.Elapsed();
+    const bool first = !shown_at_;
+    if (!redraws_ && !first && look.state == state_ && now - *shown_at_ < Milestones::kEvery) {
+      return ExitCode::kDone;
+    }
+    shown_at_ = now;
+    state_ = look.state;
+    const std::string page = Fold(look.page, session_.columns());
+    return session_.Print(redraws_ ? InPlace(page, first) : page);
+  }
+
+ private:
+  Session& session_;
+  const bool redraws_;
+  Stopwatch stopwatch_;
+  std::optional<Duration> shown_at_;
+  std::string state_;
+};
+
+Look Described(const Session& session, const client::Error& error) {
+  const Failure failure = FromError(error);
+  return {.page = session.json() ? FailureJson(failure)
+                                 : FailureText(failure, session.settings().out_colour),
+          .state = failure.reason,
+          .exit_code = failure.exit_code};
+}
+
+// False: somebody pressed q.
+bool AwaitNextLook(Session& session, Duration interval) {
+  if (!session.settings().on_terminal) {
+    Rest(session, interval);
+    return true;
+  }
+  const Duration pause = std::min(interval, session.TimeLeft().value_or(interval));
+  for (const Stopwatch waited; waited.Elapsed() < pause;) {
+    const char key = session.console().AwaitKey(pause - waited.Elapsed()).value_or('\0');
+    if (key == 'q' || key == 'Q') return false;
+  }
+  return true;
+}
+
+}  // namespace
+
+ExitCode Watch(Session& session, Duration interval, const std::function<Look()>& look) {
+  session.LiftDefaultTimeout();
+  LookAround(session);
+  Screen screen(session);
+  ExitCode last = ExitCode::kDone;
+  for (bool first = true; true; first = false) {
+    Look seen = look();
+    if (seen.error) {
+      if (first || !IsPassing(*seen.error)) return session.Fail(*seen.error);
+      // A look that was cut short by the end of the time says less than the one before it.
+      if (session.IsOutOfTime()) return last;
+      seen = Described(session, *seen.error);
+    }
+    if (!seen.page.empty()) {
+      if (const ExitCode shown = screen.Show(seen); shown != ExitCode::kDone) return shown;
+    }
+    if (seen.is_last || session.IsOutOfTime()) return seen.exit_code;
+    last = seen.exit_code;
+    if (!AwaitNextLook(session, interval)) return last;
+  }
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,130 @@
+#include "client/kvctl/keys/bulk.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+#include "client/kvctl/jobs/follow.h"
+#include "client/kvctl/term/layout.h"
+#include "common/bytes.h"
+
+namespace kvd::kvctl {
+namespace {
+
+constexpr Duration kBulkTimeout = std::chrono::seconds(30);
+constexpr Duration kPageTimeout = std::chrono::seconds(5);
+constexpr Duration kBulkInterval = std::chrono::milliseconds(100);
+
+// A walk has one timeout for all its pages. That one is short, and a page is asked for again.
+client::Result<std::optional<client::ScanPage>> AwaitPage(const Session& session,
+                                                          client::PartitionWalk& walk) {
+  const auto asked_at = std::chrono::steady_clock::now();
+  const Duration patience = BulkTimeout(session).value_or(Duration::max());
+  while (true) {
+    auto page = walk.NextPage();
+    if (page.ok() || std::chrono::steady_clock::now() - asked_at >= patience) return page;
+    if (!IsPassing(page.error()) || page.error().reason == Reason::kKeyTooLarge) return page;
+    std::this_thread::sleep_for(kBulkInterval);
+  }
+}
+
+}  // namespace
+
+std::optional<Duration> BulkTimeout(const Session& session) {
+  return session.settings().timeout_given ? session.TimeLeft() : kBulkTimeout;
+}
+
+UnixMillis WallClockNow() {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return static_cast<UnixMillis>(
+      std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
+}
+
+Status CheckTimeLeft(const Session& session) {
+  if (!session.IsOutOfTime()) return OkStatus();
+  return MakeStatus(StatusCode::kDeadlineExceeded, NotDoneInTime().message);
+}
+
+ExitCode PrintSummary(Session& session, std::string_view summary) {
+  if (session.settings().quiet && !session.json()) return ExitCode::kDone;
+  return session.Print(Fold(summary, session.columns()), "the command is done");
+}
+
+Failure BulkFailure(const Session& session, const client::Error& error) {
+  if (session.IsOutOfTime()) {
+    Failure late = NotDoneInTime();
+    late.message += ": " + error.message;
+    return late;
+  }
+  Failure failure = FromError(error);
+  // The command is repeated, not one request of it.
+  if (failure.exit_code == ExitCode::kOutcomeUnknown) failure.message = error.message;
+  failure.metadata.erase("request_id");
+  return failure;
+}
+
+BulkProgress::BulkProgress(Session& session, std::string_view title)
+    : session_(session), title_(title), line_(session) {}
+
+void BulkProgress::Show(uint64_t keys, uint64_t done, uint64_t total,
+                        std::optional<uint64_t> bytes) {
+  const Duration now = std::chrono::steady_clock::now() - started_at_;
+  if (title_.empty() || now < next_look_) return;
+  next_look_ = now + kBulkInterval;
+  const uint64_t percent = total == 0 ? 0 : std::min(done, total) * 100 / total;
+  const auto rate = static_cast<uint64_t>(speedometer_.OnLook(bytes.value_or(keys), now));
+  std::string figures =
+      fmt::format("{}{} keys   {}/s", total == 0 ? "" : fmt::format("{}%   ", percent),
+                  FormatCount(keys), bytes ? FormatBytes(rate) : FormatCount(rate));
+  if (bytes && done > 0 && done < total) {
+    figures += fmt::format("   {} left", FormatAge(Duration(now.count() / done * (total - done))));
+  }
+  const std::string plain = title_ + "  " + figures;
+  const size_t columns = session_.console().err_columns();
+  line_.Show(total == 0 ? plain : BarLine(title_ + "  ", percent, figures, columns), plain,
+             milestones_.OnLook(percent, now));
+}
+
+std::string InterruptedText(const Session& session, std::string_view advice) {
+  return fmt::format("{}kvctl: interrupted; {}\n", session.settings().animated ? "\r\x1b[K" : "",
+                     advice);
+}
+
+void NoteIfPattern(Session& session, const client::KeyRange& range) {
+  if (range.prefix.ends_with('*')) session.Note("a prefix is no pattern; try it without the *");
+}
+
+std::optional<Failure> WalkRange(Session& session, RangeQuery query, std::string_view title,
+                                 const PageVisitor& visit) {
+  LookAround(session);
+  query.options.timeout = std::min(session.TimeLeft().value_or(kPageTimeout), kPageTimeout);
+  auto walk = client::PartitionWalk::Open(*session.Cluster(), query.range, query.options);
+  if (!walk.ok()) return FromError(walk.error());
+  BulkProgress progress(session, title);
+  uint64_t keys = 0;
+  while (true) {
+    const auto page = AwaitPage(session, *walk);
+    if (!page.ok()) return BulkFailure(session, page.error());
+    if (!*page) return std::nullopt;
+    if (session.IsOutOfTime()) return NotDoneInTime();
+    if (auto failure = visit(**page, *walk)) return failure;
+    keys += (*page)->count;
+    progress.Show(keys, walk->partitions_done(), walk->partitions() > 1 ? walk->partitions() : 0);
+  }
+}
+
+std::variant<uint64_t, Failure> CountRange(Session& session, RangeQuery query) {
+  query.options.want = client::Want::kCount;
+  uint64_t count = 0;
+  const auto add = [&](const client::ScanPage& page, const client::PartitionWalk&) {
+    count += page.count;
+    return std::optional<Failure>();
+  };
+  const std::string_view title = session.settings().animated ? "counting" : "";
+  if (auto failure = WalkRange(session, std::move(query), title, add)) return *std::move(failure);
+  return count;
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,82 @@
+// What the commands over many keys share: their timeouts, their progress, and the walk over all
+// partitions.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "client/kvctl/cli/arguments.h"
+#include "client/kvctl/cli/live_line.h"
+#include "client/kvctl/cli/session.h"
+#include "client/kvctl/jobs/progress.h"
+#include "client/scan.h"
+
+namespace kvd::kvctl {
+
+// For one page or one write: what is left of --timeout, or else time for several failovers.
+[[nodiscard]] std::optional<Duration> BulkTimeout(const Session& session);
+
+[[nodiscard]] UnixMillis WallClockNow();
+
+// kDeadlineExceeded once --timeout is over.
+[[nodiscard]] Status CheckTimeLeft(const Session& session);
+
+// Prints what a command has done. --quiet leaves out text, but not JSON.
+ExitCode PrintSummary(Session& session, std::string_view summary);
+
+// Why a command stops after this error of one page or one write.
+[[nodiscard]] Failure BulkFailure(const Session& session, const client::Error& error);
+
+// Shows on standard error how far a command is. A command that is done within a second shows
+// nothing. The line is gone with this object.
+class BulkProgress {
+ public:
+  // An empty title shows nothing.
+  BulkProgress(Session& session, std::string_view title);
+  ~BulkProgress() { line_.Erase(); }
+  BulkProgress(const BulkProgress&) = delete;
+  BulkProgress& operator=(const BulkProgress&) = delete;
+
+  // `done` of `total` is in any unit. A total of 0 is unknown. With `bytes`, it shows their rate
+  // and the time left.
+  void Show(uint64_t keys, uint64_t done, uint64_t total, std::optional<uint64_t> bytes = {});
+
+  // Makes room for another line.
+  void Erase() { line_.Erase(); }
+
+ private:
+  Session& session_;
+  const std::string title_;
+  const std::chrono::steady_clock::time_point started_at_ = std::chrono::steady_clock::now();
+  Duration next_look_ = std::chrono::seconds(1);
+  LiveLine line_;
+  Milestones milestones_;
+  Speedometer speedometer_;
+};
+
+// For LastWords: "kvctl: interrupted; `advice`", in place of a line of progress.
+[[nodiscard]] std::string InterruptedText(const Session& session, std::string_view advice);
+
+// After no key was found: a hint if the prefix looks like a pattern.
+void NoteIfPattern(Session& session, const client::KeyRange& range);
+
+// A failure ends the walk. The walk's position is behind the page.
+using PageVisitor = std::function<std::optional<Failure>(const client::ScanPage& page,
+                                                         const client::PartitionWalk& walk)>;
+
+// Visits every page of a range, in no order, and shows the progress under `title`.
+// REQUIRES: session.Cluster() is not null.
+[[nodiscard]] std::optional<Failure> WalkRange(Session& session, RangeQuery query,
+                                               std::string_view title, const PageVisitor& visit);
+
+// REQUIRES: as WalkRange().
+[[nodiscard]] std::variant<uint64_t, Failure> CountRange(Session& session, RangeQuery query);
+
+}  // namespace kvd::kvctl

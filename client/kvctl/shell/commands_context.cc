@@ -1,0 +1,159 @@
+#include "client/kvctl/shell/commands_context.h"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <utility>
+#include <vector>
+
+#include "client/kvctl/cli/contexts.h"
+#include "client/kvctl/term/layout.h"
+#include "common/bytes.h"
+#include "config/units.h"
+
+namespace kvd::kvctl {
+namespace {
+
+Failure FileFailure(const Status& status) {
+  return {.exit_code = ExitCode::kError, .reason = "LOCAL_FILE", .message = Message(status)};
+}
+
+// Files are named as they are seen from anywhere.
+Contexts::Options OptionsOf(const CommandLine& line) {
+  Contexts::Options options;
+  for (const std::string_view name : kContextOptions) {
+    const std::string* value = line.Value(name);
+    if (value == nullptr) continue;
+    const bool is_file = !value->empty() && name != "endpoints";
+    options.emplace(
+        name, is_file ? std::filesystem::absolute(*value).lexically_normal().string() : *value);
+  }
+  return options;
+}
+
+std::string AsTyped(const Contexts::Options& options) {
+  std::string text;
+  for (const auto& [name, value] : options) {
+    text +=
+        fmt::format("{}--{}{}{}", text.empty() ? "" : " ", name, value.empty() ? "" : " ", value);
+  }
+  return text;
+}
+
+std::string ListText(const Contexts& contexts, bool colour) {
+  if (contexts.saved.empty()) return "no contexts; kvctl help context says how to add one\n";
+  Table table;
+  table.AddColumn("CURRENT");
+  table.AddColumn("NAME");
+  table.AddColumn("OPTIONS");
+  for (const auto& [name, options] : contexts.saved) {
+    table.AddRow({{name == contexts.current ? "*" : " "}, {name}, {AsTyped(options)}});
+  }
+  return table.Render(colour);
+}
+
+std::string ListJson(const Contexts& contexts) {
+  std::string out;
+  for (const auto& [name, options] : contexts.saved) {
+    nlohmann::ordered_json object = {{"name", Visible(name)},
+                                     {"current", name == contexts.current}};
+    for (const auto& [option, value] : options) object[Visible(option)] = Visible(value);
+    out += object.dump() + "\n";
+  }
+  return out;
+}
+
+class Editor {
+ public:
+  Editor(Session& session, const CommandLine& line, Contexts contexts)
+      : session_(session), line_(line), contexts_(std::move(contexts)) {}
+
+  ExitCode Run() {
+    const std::string& what = line_.arguments[0];
+    if (what == "list") {
+      return session_.Print(session_.json() ? ListJson(contexts_)
+                                            : ListText(contexts_, session_.settings().out_colour));
+    }
+    if (what != "add" && what != "use" && what != "rm") {
+      return Wrong(fmt::format("{} is not one of add, use, list, rm", config::InQuotes(what)));
+    }
+    if (line_.arguments.size() < 2)
+      return Wrong(fmt::format("which one? kvctl context {} NAME", what));
+    const std::string& name = line_.arguments[1];
+    if (what == "add") return Add(name);
+    if (!contexts_.saved.contains(name)) {
+      return session_.Fail(
+          {.exit_code = ExitCode::kNotFound,
+           .reason = "NOT_FOUND",
+           .message = fmt::format("there is no context {}; kvctl context list shows "
+                                  "them",
+                                  config::InQuotes(name))});
+    }
+    return what == "use" ? Use(name) : Remove(name);
+  }
+
+ private:
+  ExitCode Wrong(const std::string& why) { return session_.Fail(UsageFailure("context: " + why)); }
+
+  // The file of contexts is JSON.
+  ExitCode NotText(const std::string& value) {
+    return Wrong(fmt::format("{} is not UTF-8, and cannot be saved; give it another name",
+                             config::InQuotes(value)));
+  }
+
+  ExitCode Add(const std::string& name) {
+    if (name.empty()) return Wrong("the name is empty");
+    Contexts::Options options = OptionsOf(line_);
+    if (!options.contains("endpoints") && !options.contains("cluster-file")) {
+      return Wrong(fmt::format("where is it? kvctl context add {} -e HOST:PORT", name));
+    }
+    if (!IsUtf8(name)) return NotText(name);
+    for (const auto& [option, value] : options) {
+      if (!IsUtf8(value)) return NotText(value);
+      if (*line_.Value(option) == "-") {
+        return Wrong(fmt::format("--{}: standard input (-) cannot be saved; name a file", option));
+      }
+    }
+    contexts_.saved[name] = std::move(options);
+    return Save(fmt::format("saved; kvctl context use {} makes it the current one", name));
+  }
+
+  ExitCode Use(const std::string& name) {
+    contexts_.current = name;
+    return Save(fmt::format("{} is asked from now on", name));
+  }
+
+  ExitCode Remove(const std::string& name) {
+    contexts_.saved.erase(name);
+    if (contexts_.current == name) contexts_.current.clear();
+    return Save("removed");
+  }
+
+  ExitCode Save(const std::string& done) {
+    const Status saved = SaveContexts(session_.settings().contexts_file, contexts_);
+    if (!saved.ok()) return session_.Fail(FileFailure(saved));
+    session_.Note(done);
+    return ExitCode::kDone;
+  }
+
+  Session& session_;
+  const CommandLine& line_;
+  Contexts contexts_;
+};
+
+}  // namespace
+
+ExitCode Context(Session& session, const CommandLine& line) {
+  const std::string& file = session.settings().contexts_file;
+  if (file.empty()) {
+    return session.Fail({.exit_code = ExitCode::kError,
+                         .reason = "LOCAL_FILE",
+                         .message = "nowhere to save contexts: set HOME or XDG_CONFIG_HOME"});
+  }
+  auto contexts = LoadContexts(file);
+  if (!contexts.ok()) return session.Fail(FileFailure(contexts.status()));
+  return Editor(session, line, *std::move(contexts)).Run();
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,13 @@
+// context: clusters saved under names.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include "client/kvctl/cli/command_line.h"
+#include "client/kvctl/cli/session.h"
+
+namespace kvd::kvctl {
+
+ExitCode Context(Session& session, const CommandLine& line);
+
+}  // namespace kvd::kvctl

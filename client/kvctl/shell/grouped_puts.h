@@ -1,0 +1,46 @@
+// Puts of a script that are sent together, without waiting for each other's answers. They are
+// applied in any order, with two exceptions: a group has each key once, so that two puts of one key
+// keep their order, and its last put waits for the others, so that it can mark a load as complete.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "client/formats/words.h"
+#include "client/kvctl/cli/session.h"
+
+namespace kvd::kvctl {
+
+class GroupedPuts {
+ public:
+  using Words = formats::Words;
+
+  // The command is put KEY VALUE, without options.
+  [[nodiscard]] static bool Takes(const Words& words);
+
+  // False: the group must be sent first.
+  [[nodiscard]] bool HasRoomFor(const Words& put) const;
+
+  // REQUIRES: Takes(put) and HasRoomFor(put).
+  void Add(formats::Command put);
+
+  [[nodiscard]] size_t size() const { return puts_.size(); }
+
+  // In the script. REQUIRES: size() > 0.
+  [[nodiscard]] uint64_t first_line() const { return puts_.front().line; }
+  [[nodiscard]] uint64_t last_line() const { return puts_.back().line; }
+
+  // Sends the puts, waits for the answers, and reports them in the order of the script. Returns the
+  // exit code of the last put. The group is empty afterwards. REQUIRES: size() > 0.
+  ExitCode Send(Session& session, ShellState& shell);
+
+ private:
+  std::vector<formats::Command> puts_;
+  std::set<std::string> keys_;
+  size_t bytes_ = 0;  // Of the values.
+};
+
+}  // namespace kvd::kvctl

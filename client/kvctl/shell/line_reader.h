@@ -1,0 +1,53 @@
+// Lines that are typed on a terminal, with editing, history and completion, by libedit. What is
+// typed is echoed on standard error: standard output is for results.
+//
+// Threading: confined to the main thread, and there is one at a time.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/kvctl/shell/completion.h"
+#include "common/status.h"
+
+namespace kvd::kvctl {
+
+// What Tab adds to the word `typed`, escaped for the shell. REQUIRES: there are candidates, and
+// they begin with `typed`.
+[[nodiscard]] std::string TextToInsert(const std::vector<Candidate>& candidates,
+                                       const std::string& typed);
+
+// For a line that continues a command. Tab completes nothing in it.
+inline constexpr std::string_view kNextLinePrompt = "> ";
+
+class LineReader {
+ public:
+  // What could be the last of the words.
+  using Completer = std::function<ShellCompletion(const std::vector<std::string>& words)>;
+
+  struct Options {
+    std::string history_file;  // Only its owner may read it. Empty: none.
+    Completer complete;
+  };
+
+  explicit LineReader(const Options& options);
+  ~LineReader();
+  LineReader(const LineReader&) = delete;
+  LineReader& operator=(const LineReader&) = delete;
+
+  // The next line with its end, exactly as typed; it is in the history from then on. Empty at the
+  // end of the input, kCancelled after Ctrl-C.
+  [[nodiscard]] StatusOr<std::string> Read(std::string prompt);
+
+  // Drops what was pasted behind the last line. False: there was nothing.
+  static bool DropPasted();
+
+ private:
+  class Editor;
+  std::unique_ptr<Editor> editor_;
+};
+
+}  // namespace kvd::kvctl

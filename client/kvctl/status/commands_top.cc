@@ -1,0 +1,177 @@
+#include "client/kvctl/status/commands_top.h"
+
+#include <algorithm>
+#include <chrono>
+#include <future>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "client/kvctl/jobs/follow.h"
+#include "client/kvctl/jobs/refresh.h"
+#include "client/kvctl/status/render_top.h"
+#include "config/units.h"
+
+namespace kvd::kvctl {
+namespace {
+
+constexpr Duration kShortest = std::chrono::milliseconds(100);
+
+// Rates need two looks, and people something to see.
+constexpr Duration kFirstPage = std::chrono::milliseconds(300);
+
+// Timeout for asking one node, beside what the way there takes. A node that does not answer is
+// skipped for a while.
+constexpr Duration kAskLimit = std::chrono::seconds(1);
+constexpr Duration kSkipped = std::chrono::seconds(10);
+
+// Takes samples of the whole cluster. Each node counts the requests of its own clients, and knows
+// how far a partition is only if it holds a replica. So every node is asked, all at the same time.
+class Sampler {
+ public:
+  explicit Sampler(Session& session) : session_(session) {}
+
+  client::Result<Sample> Take() {
+    const Duration began = stopwatch_.Elapsed();
+    auto status = session_.Cluster()->GetStatus({.timeout = LookTime(session_)});
+    if (!status.ok()) return status.error();
+    const Duration status_at = stopwatch_.Elapsed();
+    auto ring = session_.Cluster()->GetRing({.timeout = LookTime(session_)});
+    if (!ring.ok()) return ring.error();
+    Sample sample{
+        .status = *std::move(status), .ring = *std::move(ring), .at = stopwatch_.Elapsed()};
+    if (sample.status.traffic) {
+      sample.traffic[sample.status.answered_by] = {*sample.status.traffic, status_at};
+    }
+    // The first answer took connecting, too, as those of the others will.
+    AskOthers(sample, std::min(LookTime(session_), kAskLimit + 2 * (status_at - began)));
+    sample.crowding = FindCrowding(sample.status);
+    if (sample.crowding) sample.crowding->tag = TagOf(*sample.crowding);
+    return sample;
+  }
+
+ private:
+  // What one node says.
+  struct Told {
+    std::optional<client::ClusterStatus> status;  // nullopt: no answer.
+    Duration at{};
+    std::optional<client::Ring> ring{};  // Only if it was asked for.
+  };
+
+  static bool IsComplete(const client::Ring& ring) {
+    return std::ranges::none_of(ring.partitions,
+                                [](const auto& partition) { return partition.base == 0; });
+  }
+
+  void AskOthers(Sample& sample, Duration limit) {
+    const bool with_ring = !IsComplete(sample.ring);
+    std::map<std::string, std::future<Told>> asked;
+    for (const client::NodeStatus& node : sample.status.nodes) {
+      if (node.state != client::NodeState::kUp || node.name == sample.status.answered_by) continue;
+      const auto silent = silent_since_.find(node.name);
+      if (silent != silent_since_.end() && sample.at - silent->second < kSkipped) continue;
+      const client::Client* client = ClientOf(node.address);
+      if (client == nullptr) continue;
+      asked[node.name] = std::async(
+          std::launch::async, [=, this] { return Ask(*client, with_ring, {.timeout = limit}); });
+    }
+    for (auto& [node, answer] : asked) {
+      const Told told = answer.get();
+      if (!told.status) silent_since_[node] = sample.at;
+      if (told.status && told.status->traffic) {
+        sample.traffic[node] = {*told.status->traffic, told.at};
+      }
+      if (told.ring) Complete(sample.ring, *told.ring);
+    }
+  }
+
+  [[nodiscard]] Told Ask(const client::Client& node, bool with_ring,
+                         const client::CallOptions& options) const {
+    auto status = node.GetStatus(options);
+    if (!status.ok()) return {};
+    Told told{.status = *std::move(status), .at = stopwatch_.Elapsed()};
+    if (!with_ring) return told;
+    auto ring = node.GetRing(options);
+    if (ring.ok()) told.ring = *std::move(ring);
+    return told;
+  }
+
+  static void Complete(client::Ring& ring, const client::Ring& theirs) {
+    if (theirs.partitions.size() != ring.partitions.size()) return;
+    for (size_t p = 0; p < ring.partitions.size(); ++p) {
+      ring.partitions[p].base = std::max(ring.partitions[p].base, theirs.partitions[p].base);
+    }
+  }
+
+  // Each partition is scanned once: watching must not add to its load.
+  std::optional<std::string> TagOf(const Crowding& crowding) {
+    const auto [known, is_new] = tags_.try_emplace(crowding.partition);
+    if (is_new) known->second = SampleTag(*session_.Cluster(), crowding, LookTime(session_));
+    return known->second;
+  }
+
+  const client::Client* ClientOf(const std::string& address) {
+    const auto known = clients_.find(address);
+    if (known != clients_.end()) return &known->second;
+    client::Options options = session_.settings().client;
+    options.endpoints = {address};
+    auto opened = client::Client::Open(options);
+    if (!opened.ok()) return nullptr;
+    return &clients_.emplace(address, *std::move(opened)).first->second;
+  }
+
+  Session& session_;
+  std::map<std::string, client::Client> clients_;
+  std::map<std::string, Duration> silent_since_;  // By the stopwatch.
+  std::map<PartitionId, std::optional<std::string>> tags_;
+  Stopwatch stopwatch_;
+};
+
+std::variant<Duration, Failure> IntervalOf(const CommandLine& line) {
+  const std::string* text = line.Value("interval");
+  if (text == nullptr) return Duration(std::chrono::seconds(1));
+  const auto interval = config::ParseDuration(*text);
+  if (!interval.ok()) return UsageFailure("--interval: " + Message(interval.status()));
+  if (*interval < kShortest) return UsageFailure("--interval: 100ms at least");
+  return *interval;
+}
+
+std::variant<uint64_t, Failure> CountOf(const CommandLine& line) {
+  const std::string* text = line.Value("count");
+  if (text == nullptr) return uint64_t{0};
+  const auto count = config::ParseNumber(*text);
+  if (!count.ok()) return UsageFailure("--count: " + Message(count.status()));
+  if (*count == 0) return UsageFailure("--count: 1 at least");
+  return *count;
+}
+
+}  // namespace
+
+ExitCode Top(Session& session, const CommandLine& line) {
+  const auto interval = IntervalOf(line);
+  if (const auto* failure = std::get_if<Failure>(&interval)) return session.Fail(*failure);
+  const auto count = CountOf(line);
+  if (const auto* failure = std::get_if<Failure>(&count)) return session.Fail(*failure);
+  if (session.Cluster() == nullptr) return ExitCode::kUsage;
+
+  Sampler sampler(session);
+  auto first = sampler.Take();
+  if (!first.ok()) return session.Fail(first.error());
+  Sample before = *std::move(first);
+  Rest(session, std::min(std::get<Duration>(interval), kFirstPage));
+  uint64_t pages = 0;
+  return Watch(session, std::get<Duration>(interval), [&]() -> Look {
+    auto now = sampler.Take();
+    if (!now.ok()) return {.error = now.error()};
+    const Sample earlier = std::exchange(before, *std::move(now));
+    ++pages;
+    return {.page = session.json() ? TopJson(earlier, before)
+                                   : RenderTop(earlier, before, session.settings().out_colour,
+                                               session.columns()),
+            .state = std::to_string(pages),
+            .is_last = pages == std::get<uint64_t>(count)};
+  });
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,13 @@
+// top: what the nodes are doing, live.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include "client/kvctl/cli/command_line.h"
+#include "client/kvctl/cli/session.h"
+
+namespace kvd::kvctl {
+
+ExitCode Top(Session& session, const CommandLine& line);
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,448 @@
+#include "client/kvctl/status/diagnosis.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cmath>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <utility>
+
+#include "client/kvctl/jobs/render_jobs.h"
+#include "client/kvctl/status/health.h"
+#include "client/kvctl/status/outlook.h"
+#include "client/kvctl/term/layout.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using client::NodeState;
+using client::Ring;
+using Grade = Finding::Grade;
+
+// From then on a node is slower than the cluster writes, and not only a moment late.
+constexpr uint64_t kFarBehind = 10'000;
+
+// What the fullest node holds, in percent of the mean, that a rebalance may make better.
+constexpr uint64_t kUneven = 130;
+
+class Examiner {
+ public:
+  explicit Examiner(const Examination& found) : found_(found) {}
+
+  std::vector<Finding> Run() {
+    ExamineEndpoints();
+    ExamineHealth();
+    if (!found_.status.waiting_for.empty()) return std::move(findings_);  // Nothing else is there.
+    ExamineReach();
+    ExamineDisks();
+    ExamineVersions();
+    ExamineClocks();
+    if (found_.ring) {
+      ExamineMajorities(*found_.ring);
+      ExamineZones(*found_.ring);
+      ExamineBalance(*found_.ring);
+    }
+    ExamineCrowding();
+    ExamineReplicas();
+    ExamineJobs();
+    return std::move(findings_);
+  }
+
+ private:
+  void Add(Finding finding) { findings_.push_back(std::move(finding)); }
+  void AddFine(std::string_view subject, std::string what) {
+    Add({.subject = subject, .what = std::move(what)});
+  }
+
+  void ExamineEndpoints() {
+    std::vector<std::string> silent;
+    std::set<std::string> clusters;
+    for (const Probe& probe : found_.endpoints) {
+      if (!probe.answer) {
+        silent.push_back(fmt::format("{} ({})", probe.address, probe.error));
+      } else if (probe.answer->cluster_id) {
+        clusters.insert(probe.answer->cluster);
+      }
+    }
+    const size_t all = found_.endpoints.size();
+    if (clusters.size() > 1) {
+      Add({.grade = Grade::kWrong,
+           .subject = "endpoints",
+           .what = fmt::format("they belong to different clusters: {}", fmt::join(clusters, ", ")),
+           .meaning = "which keys you see depends on who answers first",
+           .next = "name the nodes of one cluster only: --endpoints, KVCTL_ENDPOINTS"});
+    } else if (silent.empty()) {
+      AddFine("endpoints", all == 1 ? "it answers" : fmt::format("all {} answer", all));
+    } else {
+      Add({.grade = Grade::kAdvice,
+           .subject = "endpoints",
+           .what = fmt::format("{} of {} {} not answer: {}", silent.size(), all,
+                               silent.size() == 1 ? "does" : "do", fmt::join(silent, ", ")),
+           .meaning = "clients that ask there first lose time, and fail if they know no other",
+           .next = "start these nodes, or take them out of --endpoints and KVCTL_ENDPOINTS"});
+    }
+  }
+
+  // As `status` has it, problem by problem.
+  void ExamineHealth() {
+    const Health health = JudgeHealth(found_.status, found_.ring ? &*found_.ring : nullptr);
+    if (health.state == Health::State::kHealthy) {
+      return AddFine("nodes", fmt::format("all {} are up", health.nodes_up));
+    }
+    std::vector<std::string> what;
+    for (const Problem& problem : health.problems) what.push_back(problem.message);
+    Add({.grade = Grade::kWrong,
+         .subject = "nodes",
+         .what = fmt::format("{}", fmt::join(what, "; ")),
+         .meaning = fmt::format("{}", fmt::join(health.meaning, "; ")),
+         .next = fmt::format("{}", fmt::join(health.next, "; "))});
+  }
+
+  // Nodes may reach each other where clients do not.
+  void ExamineReach() {
+    std::vector<std::string> unreachable;
+    for (const Probe& probe : found_.nodes) {
+      if (!probe.answer) {
+        unreachable.push_back(fmt::format("{} at {} ({})", probe.node, probe.address, probe.error));
+      } else if (probe.answer->node != probe.node) {
+        unreachable.push_back(fmt::format("{} at {} (there answers {})", probe.node, probe.address,
+                                          probe.answer->node));
+      }
+    }
+    if (unreachable.empty()) {
+      return AddFine("addresses", "from here every node that is up answers at its address");
+    }
+    Add({.grade = Grade::kAdvice,
+         .subject = "addresses",
+         .what = fmt::format("up, but not reached from here: {}", fmt::join(unreachable, ", ")),
+         .meaning = "clients on this machine take a detour through other nodes",
+         .next = "compare nodes[].address in the cluster file with names, routes and firewalls"});
+  }
+
+  // One that is full is among the problems above.
+  void ExamineDisks() {
+    std::vector<std::string> low;
+    std::optional<uint64_t> least;
+    for (const auto& node : found_.status.nodes) {
+      if (node.state != NodeState::kUp || !node.load) continue;
+      const auto free = node.load->disk_free_percent();
+      if (!free) continue;
+      least = std::min(least.value_or(*free), *free);
+      if (IsDiskLow(*node.load)) low.push_back(fmt::format("{} has {} % left", node.name, *free));
+    }
+    if (!least) return;
+    if (low.empty()) {
+      return AddFine("disks", fmt::format("{} % and more of each are free", *least));
+    }
+    Add({.grade = Grade::kAdvice,
+         .subject = "disks",
+         .what = fmt::format("{}", fmt::join(low, ", ")),
+         .meaning = "a node that has less left than it keeps free refuses puts to what it owns",
+         .next = "make room there, or add a node that takes a share: kvctl help join"});
+  }
+
+  void ExamineVersions() {
+    std::map<std::string, std::vector<std::string>> nodes;
+    for (const auto& node : found_.status.nodes) {
+      if (node.load && !node.load->version.empty()) nodes[node.load->version].push_back(node.name);
+    }
+    if (nodes.empty()) return;
+    if (nodes.size() == 1) {
+      return AddFine("versions", fmt::format("every node runs {}", nodes.begin()->first));
+    }
+    std::vector<std::string> what;
+    for (const auto& [version, names] : nodes) {
+      what.push_back(fmt::format("{} on {}", version, fmt::join(names, ", ")));
+    }
+    Add({.grade = Grade::kAdvice,
+         .subject = "versions",
+         .what = fmt::format("{}", fmt::join(what, "; ")),
+         .meaning = "they work together, but what only the newest knows waits for the others",
+         .next = "finish the upgrade, one node after the other: kvctl wait --ready in between"});
+  }
+
+  // Clocks are compared with their median, because the answering node may have the wrong one.
+  void ExamineClocks() {
+    std::vector<std::pair<double, std::string>> clocks;  // Seconds ahead, and the node.
+    for (const auto& node : found_.status.nodes) {
+      if (node.state != NodeState::kUp || !node.clock_ahead) continue;
+      clocks.emplace_back(std::chrono::duration<double>(*node.clock_ahead).count(), node.name);
+    }
+    const bool is_adrift = ExamineWallClocks();
+    if (clocks.size() < 2) return;
+    std::ranges::sort(clocks);
+    const auto& [median, reference] = clocks[(clocks.size() - 1) / 2];
+    std::vector<std::string> off;
+    for (const auto& [ahead, name] : clocks) {
+      const double seconds = std::abs(ahead - median);
+      if (seconds < 1) continue;
+      off.push_back(fmt::format("{} is {:.1f} s {} {}", name, seconds,
+                                ahead > median ? "ahead of" : "behind", reference));
+    }
+    if (off.empty() && is_adrift) return;
+    if (off.empty()) return AddFine("clocks", "none is off by a second");
+    Add({.grade = Grade::kAdvice,
+         .subject = "clocks",
+         .what = fmt::format("{}", fmt::join(off, ", ")),
+         .meaning = "keys expire at the wrong time if most replicas have a wrong clock",
+         .next = "correct the clock of that machine (NTP), then restart its node"});
+  }
+
+  // After a suspend of their machine all nodes may agree on a wrong time. True if one is off.
+  bool ExamineWallClocks() {
+    std::vector<std::string> off;
+    for (const auto& node : found_.status.nodes) {
+      if (node.state != NodeState::kUp || !node.load) continue;
+      const double lead = std::chrono::duration<double>(node.load->wall_clock_ahead).count();
+      if (std::abs(lead) < 1) continue;
+      off.push_back(fmt::format("{} is {:.1f} s {} its machine's clock", node.name, std::abs(lead),
+                                lead > 0 ? "behind" : "ahead of"));
+    }
+    if (off.empty()) return false;
+    Add({.grade = Grade::kAdvice,
+         .subject = "clocks",
+         .what = fmt::format("{}", fmt::join(off, ", ")),
+         .meaning = "the machine slept or its clock was set; keys expire by the node's own time",
+         .next = "if the machine's clock is right, restart its node"});
+    return true;
+  }
+
+  void ExamineCrowding() {
+    if (!found_.crowding) return;
+    Add({.grade = Grade::kAdvice,
+         .subject = "tags",
+         .what = DescribeCrowding(*found_.crowding),
+         .meaning = "one node serves all keys of a tag, however many nodes the cluster has",
+         .next = "share a tag only between keys that a batch writes together, such as one user's"});
+  }
+
+  // Although its nodes are up, which is all that the ring shows.
+  [[nodiscard]] bool IsWeakened() const {
+    const auto lacks_data = [](const client::NodeStatus& node) {
+      return node.load && (node.load->awaited_snapshots > 0 || node.load->damaged);
+    };
+    return !found_.status.cut_links.empty() || found_.status.weakened_partitions > 0 ||
+           std::ranges::any_of(found_.status.nodes, lacks_data);
+  }
+
+  void ExamineMajorities(const Ring& ring) {
+    const Outlook outlook = LookAhead(ring);
+    if (outlook.served < outlook.partitions) {
+      return Add(
+          {.grade = Grade::kWrong,
+           .subject = "majority",
+           .what = fmt::format("{} of {} partitions have no majority of their replicas up",
+                               outlook.partitions - outlook.served, outlook.partitions),
+           .meaning = "their keys can be neither read nor written (rc 6)",
+           .next = "start the nodes that are down; kvctl ring -o table shows which partitions"});
+    }
+    const auto* growth =
+        found_.jobs ? FindGrowth(*found_.jobs, ring.nodes.size(), ring.replication) : nullptr;
+    if (growth != nullptr) {
+      return Add({.grade = Grade::kAdvice,
+                  .subject = "majority",
+                  .what = fmt::format("every partition has one; job {} still creates replicas",
+                                      growth->id),
+                  .meaning = "until it is done, one more failure may stop keys",
+                  .next = fmt::format("stop no node before: kvctl wait --job {}", growth->id)});
+    }
+    if (outlook.weakest.empty() && IsWeakened()) {
+      return Add({.grade = Grade::kAdvice,
+                  .subject = "majority",
+                  .what = "every partition has one, but not every replica can be counted on",
+                  .meaning = "one more failure may stop keys",
+                  .next = "stop no node before: kvctl wait --ready"});
+    }
+    if (outlook.weakest.empty()) {
+      return AddFine("majority", "every partition has one, also if any one node fails");
+    }
+    const bool alone = ring.replication < 3;
+    Add({.grade = Grade::kAdvice,
+         .subject = "majority",
+         .what = fmt::format("if {} fails, {} of {} partitions have none",
+                             outlook.any_stops_as_much ? "any node" : outlook.weakest,
+                             outlook.stopped_with_it, outlook.partitions),
+         .meaning = "their keys could then be neither read nor written",
+         .next = alone ? "three nodes and three replicas bear the loss of any one: kvctl help join"
+                       : "bring the missing nodes back before you stop another one"});
+  }
+
+  void ExamineZones(const Ring& ring) {
+    std::set<std::string> zones;
+    for (const auto& node : ring.nodes) zones.insert(node.zone);
+    if (zones == std::set<std::string>{""}) {
+      return AddFine("zones", "none are named: each node counts as one of its own");
+    }
+    std::map<std::string, uint32_t> stopped;  // By the loss of a zone.
+    for (const auto& partition : ring.partitions) {
+      std::map<std::string, size_t> copies;
+      for (const uint32_t node : partition.replicas) ++copies[ring.nodes[node].zone];
+      for (const auto& [zone, count] : copies) {
+        if (!zone.empty() &&
+            partition.replicas.size() - count < partition.replicas.size() / 2 + 1) {
+          ++stopped[zone];
+        }
+      }
+    }
+    const auto worst =
+        std::ranges::max_element(stopped, {}, [](const auto& each) { return each.second; });
+    if (worst == stopped.end()) {
+      return AddFine("zones", "every partition keeps a majority if any one zone is lost");
+    }
+    Add({.grade = Grade::kAdvice,
+         .subject = "zones",
+         .what = fmt::format("the loss of zone {} would stop {} of {} partitions", worst->first,
+                             worst->second, ring.partitions.size()),
+         .meaning = "replicas share a zone because there are too few of them, or too few nodes",
+         .next =
+             "have nodes in three zones or more, as even as can be; then: kvctl rebalance --plan"});
+  }
+
+  void ExamineBalance(const Ring& ring) {
+    std::vector<uint64_t> held(ring.nodes.size());
+    uint64_t all = 0;
+    for (const auto& partition : ring.partitions) {
+      for (const uint32_t node : partition.replicas) {
+        ++held[node];
+        ++all;
+      }
+    }
+    const auto fullest = std::ranges::max_element(held);
+    if (all == 0 || *fullest * ring.nodes.size() * 100 <= all * kUneven) {
+      return AddFine("balance", "the nodes hold about as many replicas each");
+    }
+    Add({.grade = Grade::kAdvice,
+         .subject = "balance",
+         .what = fmt::format("{} holds {} replicas, the mean is {}",
+                             ring.nodes[static_cast<size_t>(fullest - held.begin())].name, *fullest,
+                             all / ring.nodes.size()),
+         .meaning =
+             "it is the first to be out of disk or breath; zones of unequal size do that too",
+         .next = "kvctl rebalance --plan shows what can be gained"});
+  }
+
+  void ExamineReplicas() {
+    const auto& status = found_.status;
+    bool fine = true;
+    const auto add = [&](Grade grade, std::string what, std::string meaning, std::string next) {
+      fine = false;
+      Add({grade, "replicas", std::move(what), std::move(meaning), std::move(next)});
+    };
+    if (status.replication < status.replication_wished) {
+      add(Grade::kAdvice,
+          fmt::format("each key has {}, cluster.replication asks for {}",
+                      Plural(status.replication, "replica"), status.replication_wished),
+          status.replication < 3 ? "the loss of one node stops the keys it holds"
+                                 : "the cluster survives fewer failures than it should",
+          "start more nodes with --join: kvctl help join");
+    }
+    if (found_.moving && !found_.moving->empty()) {
+      const std::string& reason = found_.moving->front().reason;
+      add(Grade::kAdvice,
+          fmt::format("{} not where they should be yet{}{}",
+                      found_.moving->size() == 1
+                          ? "those of 1 partition are"
+                          : fmt::format("those of {} partitions are", found_.moving->size()),
+                      reason.empty() ? "" : ": ", reason),
+          "every key is served meanwhile, but another failure may cost more than usual",
+          "kvctl jobs shows how far it is, kvctl ring where they are going");
+    }
+    for (const auto& node : status.nodes) {
+      if (node.state != NodeState::kUp || node.behind.value_or(0) < kFarBehind) continue;
+      add(Grade::kAdvice,
+          fmt::format("those of {} are {} entries behind", node.name, FormatCount(*node.behind)),
+          "until it has caught up it counts for no majority of what is new",
+          "if it does not shrink (kvctl top), its disk or its network is slower than the others'");
+    }
+    fine = fine && !IsWeakened() && std::ranges::all_of(status.nodes, [](const auto& node) {
+             return node.state == NodeState::kUp;
+           });
+    if (fine) AddFine("replicas", fmt::format("{} of each key, all in place", status.replication));
+  }
+
+  void ExamineJobs() {
+    if (!found_.jobs) {
+      return Add(
+          {.grade = Grade::kAdvice,
+           .subject = "jobs",
+           .what = "nobody could say which are under way",
+           .meaning = "the cluster may not be able to change: its system group has no leader now",
+           .next = "try again in a few seconds; kvctl jobs says why"});
+    }
+    size_t running = 0;
+    bool waits = false;
+    for (const client::Job& job : *found_.jobs) {
+      if (!job.has_ended()) ++running;
+      if (job.state != client::JobState::kWaiting) continue;
+      waits = true;
+      Add({.grade = Grade::kAdvice,
+           .subject = "jobs",
+           .what = fmt::format("{} waits: {}", JobTitle(job), job.reason),
+           .meaning = "the change goes on by itself once it can",
+           .next = job.id == 0
+                       ? fmt::format("start {}, or withdraw it: kvctl jobs --node {} --abort",
+                                     job.nodes.back(), job.nodes.back())
+                       : fmt::format("remove what is in its way, or undo it: kvctl jobs {} --abort",
+                                     job.id)});
+    }
+    if (!waits) AddFine("jobs", running == 0 ? "none" : fmt::format("{} under way", running));
+  }
+
+  const Examination& found_;
+  std::vector<Finding> findings_;
+};
+
+std::string_view GradeName(Grade grade) {
+  switch (grade) {
+    case Grade::kFine:
+      return "fine";
+    case Grade::kAdvice:
+      return "advice";
+    case Grade::kWrong:
+      return "WRONG";
+  }
+  return "WRONG";
+}
+
+}  // namespace
+
+std::vector<Finding> Diagnose(const Examination& found) {
+  return Examiner(found).Run();
+}
+
+std::string RenderFindings(const std::vector<Finding>& findings, bool colour) {
+  std::string out;
+  for (const Finding& finding : findings) {
+    const Tint tint = finding.grade == Grade::kFine     ? Tint::kGreen
+                      : finding.grade == Grade::kAdvice ? Tint::kYellow
+                                                        : Tint::kRed;
+    const std::string grade = fmt::format("{:<6}", GradeName(finding.grade));
+    out += fmt::format("{}  {:<9}  {}\n", Paint(grade, tint, colour), finding.subject,
+                       Visible(finding.what));
+    if (!finding.meaning.empty())
+      out += fmt::format("        means: {}\n", Visible(finding.meaning));
+    if (!finding.next.empty()) out += fmt::format("        next:  {}\n", Visible(finding.next));
+  }
+  return out;
+}
+
+std::string FindingsJson(const std::vector<Finding>& findings) {
+  constexpr std::array kGrades = {"fine", "advice", "wrong"};
+  std::string out;
+  for (const Finding& finding : findings) {
+    nlohmann::ordered_json object;
+    object["subject"] = finding.subject;
+    object["grade"] = kGrades.at(static_cast<size_t>(finding.grade));
+    object["what"] = Visible(finding.what);
+    object["meaning"] = Visible(finding.meaning);
+    object["next"] = Visible(finding.next);
+    out += object.dump() + "\n";
+  }
+  return out;
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,376 @@
+#include "client/kvctl/status/health.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "client/kvctl/status/outlook.h"
+#include "client/kvctl/term/layout.h"
+#include "common/bytes.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using client::ClusterStatus;
+using client::Job;
+using client::JobKind;
+using client::JobState;
+using client::NodeState;
+using client::NodeStatus;
+using client::Ring;
+
+// "n1", "n1 and n2", "n1, n2 and 4 others".
+std::string Listed(const std::vector<std::string>& names) {
+  constexpr size_t kShown = 3;
+  if (names.size() == 1) return names[0];
+  if (names.size() > kShown + 1) {
+    const std::vector<std::string> first(names.begin(), names.begin() + kShown);
+    return fmt::format("{} and {} others", fmt::join(first, ", "), names.size() - kShown);
+  }
+  const std::vector<std::string> first(names.begin(), names.end() - 1);
+  return fmt::format("{} and {}", fmt::join(first, ", "), names.back());
+}
+
+// A name that no member has, like theirs: "n4" after "n3".
+std::string NextName(const ClusterStatus& status) {
+  std::string stem;
+  uint64_t highest = 0;
+  for (const NodeStatus& node : status.nodes) {
+    const size_t digits = node.name.find_last_not_of("0123456789") + 1;
+    if (digits == node.name.size() || node.name.size() - digits > 9) continue;
+    const uint64_t number = std::stoull(node.name.substr(digits));
+    if (number < highest) continue;
+    highest = number;
+    stem = node.name.substr(0, digits);
+  }
+  return stem.empty() ? "NEW" : fmt::format("{}{}", stem, highest + 1);
+}
+
+class Judge {
+ public:
+  Judge(const ClusterStatus& status, const Ring* ring, std::span<const Job> jobs)
+      : status_(status), ring_(ring), jobs_(jobs) {}
+
+  Health Run() {
+    for (const NodeStatus& node : status_.nodes) {
+      if (node.state == NodeState::kUp) ++health_.nodes_up;
+    }
+    if (!status_.waiting_for.empty()) {
+      JudgeFounding();
+      return std::move(health_);
+    }
+    for (const NodeStatus& node : status_.nodes) JudgeNode(node);
+    JudgeUnserved();
+    JudgeWeakened();
+    JudgeLinks();
+    for (const NodeStatus& node : status_.nodes) JudgeDisk(node);
+    if (!status_.halted.empty()) Add({}, status_.halted);
+    if (!health_.problems.empty() || status_.nodes.empty()) {
+      health_.state = Health::State::kDegraded;
+    }
+    SayWhatItMeans();
+    SayWhatNext();
+    return std::move(health_);
+  }
+
+ private:
+  // A node that waits may be a new one, or one that lost its disk: in both cases it goes on by
+  // itself as soon as it reaches the others.
+  void JudgeFounding() {
+    health_.state = Health::State::kFounding;
+    Add({}, status_.waiting_for);
+    health_.next.push_back(
+        fmt::format("start the nodes it waits for, each with the same cluster file; {} goes on by "
+                    "itself once it reaches them (kvctl wait --ready)",
+                    status_.answered_by.empty() ? "it" : status_.answered_by));
+  }
+
+  void Add(const std::string& node, std::string message) {
+    health_.problems.push_back({.node = node, .message = std::move(message)});
+  }
+
+  void JudgeNode(const NodeStatus& node) {
+    const auto add = [&](const std::string& text) { Add(node.name, node.name + " " + text); };
+    switch (node.state) {
+      case NodeState::kUp:
+        return;
+      case NodeState::kSuspect:
+        return add(fmt::format("is silent{}; requests for its {} may wait", ForHowLong(node),
+                               Plural(node.owned, "partition")));
+      case NodeState::kDown:
+        if (status_.replication <= 1) health_.partitions_unavailable += node.owned;
+        return add(fmt::format("is unreachable{}; {}", ForHowLong(node), WhatItOwned(node)));
+      case NodeState::kJoining:
+        return add("has not been founded yet" + ForHowLong(node));
+      case NodeState::kDraining:
+        return add(status_.replication > 1 ? "is stopping, and hands its partitions over"
+                                           : fmt::format("is stopping; its {} will be unavailable",
+                                                         Plural(node.owned, "partition")));
+      case NodeState::kUnknown:
+        return add("is in a state this kvctl does not know; a newer kvctl does");
+    }
+  }
+
+  static std::string ForHowLong(const NodeStatus& node) {
+    std::string text;
+    if (node.silent > Duration::zero()) (text += " for ").append(FormatAge(node.silent));
+    if (!node.silent_reason.empty()) text += fmt::format(" ({})", node.silent_reason);
+    return text;
+  }
+
+  // What a missing owner means. With more replicas than one, the others take over.
+  [[nodiscard]] std::string WhatItOwned(const NodeStatus& node) const {
+    if (status_.replication > 1) {
+      if (status_.leaderless > 0) return "not all of its partitions have an owner";
+      const Takeover left = ring_ != nullptr ? TakeoverOf(*ring_, node.name) : Takeover{};
+      if (left.successors.empty()) return "other nodes own its partitions";
+      return fmt::format("{} {} its {}", Listed(left.successors),
+                         left.successors.size() == 1 ? "owns" : "own",
+                         Plural(left.partitions, "partition"));
+    }
+    if (node.owned == 0) return "it owns no partition";
+    return fmt::format("its {} {} unavailable until it is back", Plural(node.owned, "partition"),
+                       node.owned == 1 ? "is" : "are");
+  }
+
+  // The node that answers knows what has no owner only where it holds a replica itself. What only
+  // one node has is counted with that node.
+  void JudgeUnserved() {
+    uint64_t unserved = status_.leaderless;
+    if (ring_ != nullptr && status_.replication > 1) {
+      const Outlook outlook = LookAhead(*ring_);
+      unserved = std::max<uint64_t>(unserved, outlook.partitions - outlook.served);
+    }
+    if (unserved == 0) return;
+    health_.partitions_unavailable = std::max(health_.partitions_unavailable, unserved);
+    Add({}, fmt::format("{} without an owner: too few of their replicas are up, or an election is "
+                        "under way",
+                        Plural(unserved, "partition")));
+  }
+
+  // Where a node is missing, it is the reason, and said already.
+  void JudgeWeakened() {
+    if (health_.nodes_up < status_.nodes.size()) return;
+    const uint64_t partitions = status_.weakened_partitions;
+    makes_copies_ = partitions > 0 || status_.weakened_system_group;
+    if (partitions > 0) {
+      const bool are_held_back = std::ranges::any_of(status_.nodes, HasFullDisk);
+      Add({},
+          fmt::format("{} {} fewer than {} up to date: replicas are {}",
+                      Plural(partitions, "partition"), partitions == 1 ? "has" : "have",
+                      Plural(status_.replication, "replica"),
+                      are_held_back ? "held back until a full disk has room" : "being created"));
+    }
+    if (partitions == 0) JudgeSnapshots();
+    if (status_.weakened_system_group) {
+      Add({}, "the group that decides who is a member has yet to get all its voters");
+    }
+  }
+
+  // A node hears of these from owners that do not know yet how much it lacks.
+  void JudgeSnapshots() {
+    for (const NodeStatus& node : status_.nodes) {
+      if (!node.load || node.load->awaited_snapshots == 0) continue;
+      makes_copies_ = true;
+      Add(node.name, fmt::format("{} has yet to get {}", node.name,
+                                 Plural(node.load->awaited_snapshots, "snapshot")));
+    }
+  }
+
+  void JudgeLinks() {
+    for (const auto& [first, second] : status_.cut_links) {
+      Add({}, fmt::format("{} and {} cannot reach each other", first, second));
+    }
+    if (status_.cut_links.empty()) return;
+    health_.meaning.emplace_back(
+        "replicas behind a cut fall behind, and the loss of a third node may stop keys");
+    health_.next.emplace_back(
+        "look at routes and firewalls between their peer addresses; stop no node meanwhile");
+  }
+
+  static bool HasFullDisk(const NodeStatus& node) {
+    return node.state == NodeState::kUp && node.load && node.load->disk_full;
+  }
+
+  void JudgeDisk(const NodeStatus& node) {
+    if (node.state != NodeState::kUp || !node.load) return;
+    if (node.load->disk_stalled) {
+      Add(node.name, fmt::format("the disk of {} is stalled: writes to its log take too long; it "
+                                 "gives its partitions to other nodes",
+                                 node.name));
+      health_.next.push_back(fmt::format(
+          "look at the disk of {} (dmesg, smartctl, iostat); stop no other node meanwhile",
+          node.name));
+    }
+    if (node.load->damaged) JudgeDamage(node.name);
+    if (!HasFullDisk(node)) return;
+    full_disks_.push_back(node.name);
+    unwritable_ += node.owned;
+    Add(node.name, fmt::format("the disk of {} is full: {} of {} are free, less than it keeps free",
+                               node.name, FormatBytes(node.load->disk_free_bytes),
+                               FormatBytes(node.load->disk_capacity_bytes)));
+  }
+
+  void JudgeDamage(const std::string& node) {
+    Add(node, fmt::format("the data of {} is damaged", node));
+    health_.next.push_back(fmt::format(
+        "look at the disk of {}; {}", node,
+        status_.replication >= 3 ? "it copies its data anew, or its log says what it waits for"
+                                 : "there are too few replicas to mend it: restore a backup"));
+  }
+
+  void SayWhatItMeans() {
+    const uint64_t unavailable = health_.partitions_unavailable;
+    if (unavailable > 0) {
+      health_.meaning.push_back(
+          unavailable >= status_.partitions
+              ? "no key is served: reads and writes are refused (rc 6)"
+              : fmt::format("{} of {} partitions are served; keys in the others are refused (rc 6)",
+                            status_.partitions - unavailable, status_.partitions));
+    } else if (status_.replication > 1 && health_.nodes_up < status_.nodes.size()) {
+      health_.meaning.push_back("every key is served" + WhatOneMoreFailureDoes());
+    }
+    if (unavailable == 0 && status_.halted.empty() && ring_ != nullptr &&
+        !CanDoWithoutTheDown(*ring_)) {
+      const std::vector<std::string> down = NamesOf(NodeState::kDown);
+      if (!down.empty()) {
+        health_.meaning.push_back(fmt::format(
+            "replicas of {} cannot be rebuilt: no other node can take them", Listed(down)));
+      }
+    }
+    if (const Job* job = FindGrowth(jobs_, status_.nodes.size(), status_.replication)) {
+      health_.meaning.push_back(fmt::format(
+          "job {} still creates replicas: until it is done, one more failure may stop keys",
+          job->id));
+    } else if (makes_copies_) {
+      health_.meaning.emplace_back(
+          "until that is done, one more failure may stop keys, or changes");
+    }
+    if (status_.replication_wished > status_.replication) {
+      health_.meaning.push_back(
+          fmt::format("each key has {}, cluster.replication asks for {}: that needs more nodes",
+                      Plural(status_.replication, "replica"), status_.replication_wished));
+    }
+    if (unwritable_ > 0) {
+      health_.meaning.push_back(
+          fmt::format("puts to {} of {} partitions are refused (rc 9); reads and deletes go on",
+                      unwritable_, status_.partitions));
+    } else if (status_.replication > 1 && full_disks_.size() * 2 >= status_.replication) {
+      health_.meaning.emplace_back(
+          "puts are refused (rc 9) where no majority has room; reads and deletes go on");
+    } else if (!full_disks_.empty()) {
+      health_.meaning.emplace_back("every key can be written: nodes with room own the partitions");
+    }
+  }
+
+  [[nodiscard]] std::string WhatOneMoreFailureDoes() const {
+    if (ring_ == nullptr) return "";
+    const Outlook outlook = LookAhead(*ring_);
+    if (outlook.weakest.empty()) return ", and would be if one more node failed";
+    if (outlook.any_stops_as_much && outlook.stopped_with_it == outlook.partitions) {
+      return "; if one more node fails, no key is";
+    }
+    return fmt::format("; if {} fails too, {} of {} partitions are not", outlook.weakest,
+                       outlook.stopped_with_it, outlook.partitions);
+  }
+
+  [[nodiscard]] std::vector<std::string> NamesOf(NodeState state) const {
+    std::vector<std::string> names;
+    for (const NodeStatus& node : status_.nodes) {
+      if (node.state == state) names.push_back(node.name);
+    }
+    return names;
+  }
+
+  void SayWhatNext() {
+    std::vector<std::string> lost = NamesOf(NodeState::kDown);
+    std::ranges::copy(NamesOf(NodeState::kJoining), std::back_inserter(lost));
+    for (const std::string& node : lost) {
+      if (const Job* job = FindRemovalOf(node); job != nullptr) {
+        const std::string& by = job->nodes.back();
+        health_.next.push_back(
+            job->id != 0 ? fmt::format("nothing for {}: job {} takes it out (kvctl jobs {})", node,
+                                       job->id, job->id)
+                         : fmt::format("start {}, which takes the place of {} then; kvctl jobs "
+                                       "--node {} --abort withdraws that",
+                                       by, node, by));
+        continue;
+      }
+      health_.next.push_back(
+          fmt::format("start {} (journalctl -u kvd@{} says why it stopped){}", node, node,
+                      health_.partitions_unavailable == 0 ? IfItIsLost(node) : ""));
+    }
+    if (!lost.empty() && health_.partitions_unavailable > 0 && status_.replication > 1) {
+      health_.next.emplace_back("if a majority is lost for good: kvd recover --help");
+    }
+    if (makes_copies_) {
+      health_.next.emplace_back("stop no node before it is done: kvctl wait --ready");
+    }
+    if (lost.empty() && health_.partitions_unavailable > 0) {
+      health_.next.emplace_back(
+          "look again in a second (kvctl status --watch); an election is short");
+    }
+    if (!full_disks_.empty()) {
+      health_.next.push_back(fmt::format(
+          "make room on the {} of {}: delete keys or other files, or add a node that "
+          "takes a share (kvctl join {}); {}",
+          full_disks_.size() == 1 ? "disk" : "disks", Listed(full_disks_), NextName(status_),
+          status_.weakened_partitions > 0 ? "large partitions may want a larger disk, too"
+                                          : "the rest happens by itself"));
+    }
+  }
+
+  // The job under way after which the cluster is without the node.
+  [[nodiscard]] const Job* FindRemovalOf(const std::string& node) const {
+    const auto it = std::ranges::find_if(jobs_, [&](const Job& job) {
+      const bool removes = job.kind == JobKind::kRemove || job.kind == JobKind::kReplace;
+      return removes && job.state != JobState::kAborting && !job.has_ended() &&
+             !job.nodes.empty() && job.nodes.front() == node;
+    });
+    return it != jobs_.end() ? &*it : nullptr;
+  }
+
+  [[nodiscard]] std::string IfItIsLost(const std::string& node) const {
+    if (status_.replication <= 1) return "";
+    const bool can_shrink = ring_ != nullptr && CanDoWithoutTheDown(*ring_);
+    return ", or if it is lost: " +
+           (can_shrink ? fmt::format("kvctl remove {} --confirm {}", node, node)
+                       : fmt::format("kvctl replace {} {}", node, NextName(status_)));
+  }
+
+  const ClusterStatus& status_;
+  const Ring* const ring_;
+  const std::span<const Job> jobs_;
+  std::vector<std::string> full_disks_;  // Their nodes.
+  uint64_t unwritable_ = 0;              // Partitions whose owner has no room.
+  bool makes_copies_ = false;            // All nodes are up, and not all replicas are there yet.
+  Health health_;
+};
+
+}  // namespace
+
+bool IsDiskLow(const client::NodeLoad& load) {
+  constexpr uint64_t kLowPercent = 15;  // As the alert KvdDiskLow has it.
+  return load.disk_free_percent().value_or(100) < kLowPercent;
+}
+
+Health JudgeHealth(const ClusterStatus& status, const Ring* ring, std::span<const Job> jobs) {
+  return Judge(status, ring, jobs).Run();
+}
+
+std::string_view HealthName(Health::State state) {
+  switch (state) {
+    case Health::State::kHealthy:
+      return "healthy";
+    case Health::State::kFounding:
+      return "founding";
+    case Health::State::kDegraded:
+      return "degraded";
+  }
+  return "degraded";
+}
+
+}  // namespace kvd::kvctl

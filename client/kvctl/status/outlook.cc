@@ -1,0 +1,85 @@
+#include "client/kvctl/status/outlook.h"
+
+#include <algorithm>
+#include <set>
+
+namespace kvd::kvctl {
+namespace {
+
+using client::NodeState;
+using client::Ring;
+using client::RingPartition;
+
+// One that stops still counts, until it has stopped.
+bool IsUp(const Ring& ring, uint32_t node) {
+  const NodeState state = ring.nodes[node].state;
+  return state == NodeState::kUp || state == NodeState::kDraining;
+}
+
+// How many more replicas could fail; below zero: it is not served.
+int Spare(const Ring& ring, const RingPartition& partition) {
+  const auto up =
+      std::ranges::count_if(partition.replicas, [&](uint32_t node) { return IsUp(ring, node); });
+  return static_cast<int>(up) - static_cast<int>(partition.replicas.size() / 2 + 1);
+}
+
+}  // namespace
+
+Outlook LookAhead(const Ring& ring) {
+  Outlook outlook{.partitions = static_cast<uint32_t>(ring.partitions.size())};
+  std::vector<uint32_t> stops(ring.nodes.size());  // Partitions that need the node.
+  for (const RingPartition& partition : ring.partitions) {
+    const int spare = Spare(ring, partition);
+    if (spare >= 0) ++outlook.served;
+    if (spare != 0) continue;
+    for (const uint32_t node : partition.replicas) {
+      if (IsUp(ring, node)) ++stops[node];
+    }
+  }
+  const auto worst = std::ranges::max_element(stops);
+  if (worst == stops.end() || *worst == 0) return outlook;
+  outlook.stopped_with_it = *worst;
+  outlook.weakest = ring.nodes[static_cast<size_t>(worst - stops.begin())].name;
+  outlook.any_stops_as_much = true;
+  for (uint32_t node = 0; node < stops.size(); ++node) {
+    if (IsUp(ring, node) && stops[node] != *worst) outlook.any_stops_as_much = false;
+  }
+  return outlook;
+}
+
+Takeover TakeoverOf(const Ring& ring, std::string_view node) {
+  Takeover found;
+  std::set<uint32_t> successors;
+  for (const RingPartition& partition : ring.partitions) {
+    if (partition.replicas.empty()) continue;
+    if (ring.nodes[partition.replicas.front()].name != node) continue;
+    ++found.partitions;
+    if (!partition.leaderless && ring.nodes[partition.owner].name != node) {
+      successors.insert(partition.owner);
+    }
+  }
+  for (const uint32_t successor : successors) {
+    found.successors.push_back(ring.nodes[successor].name);
+  }
+  return found;
+}
+
+const client::Job* FindGrowth(std::span<const client::Job> jobs, uint64_t nodes,
+                              uint32_t replication) {
+  const auto it = std::ranges::find_if(jobs, [&](const client::Job& job) {
+    if (job.has_ended() || job.copies_left == 0) return false;
+    const bool replaces =
+        job.kind == client::JobKind::kRemove || job.kind == client::JobKind::kReplace;
+    return replaces ||
+           (job.kind == client::JobKind::kJoin && nodes < replication + job.nodes.size());
+  });
+  return it != jobs.end() ? &*it : nullptr;
+}
+
+bool CanDoWithoutTheDown(const Ring& ring) {
+  const auto there = std::ranges::count_if(
+      ring.nodes, [](const auto& node) { return node.state != NodeState::kDown; });
+  return static_cast<uint32_t>(there) >= ring.replication;
+}
+
+}  // namespace kvd::kvctl

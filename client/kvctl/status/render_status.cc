@@ -1,0 +1,168 @@
+#include "client/kvctl/status/render_status.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <nlohmann/json.hpp>
+
+#include "common/bytes.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using client::ClusterStatus;
+using client::NodeState;
+using client::NodeStatus;
+using nlohmann::ordered_json;
+
+std::string JobsText(JobCount jobs) {
+  if (!jobs) return "jobs unknown";
+  return *jobs == 0 ? "no jobs" : Plural(*jobs, "job");
+}
+
+std::string Summary(const ClusterStatus& status, const Health& health, JobCount jobs, bool colour) {
+  std::string name(HealthName(health.state));
+  if (health.state != Health::State::kHealthy) {
+    std::ranges::transform(name, name.begin(), [](char c) { return static_cast<char>(c - 32); });
+  }
+  const Tint tint = health.state == Health::State::kHealthy    ? Tint::kGreen
+                    : health.state == Health::State::kFounding ? Tint::kYellow
+                                                               : Tint::kRed;
+  const std::string out =
+      fmt::format("cluster {}   {}", Visible(status.cluster), Paint(name, tint, colour));
+  if (health.state == Health::State::kFounding) {
+    return out + fmt::format("   {} in the cluster file\n", Plural(status.nodes.size(), "node"));
+  }
+  return out + fmt::format("   {}/{} nodes up", health.nodes_up, status.nodes.size()) +
+         fmt::format("   epoch {}   {} x {}   {}\n", status.epoch.value,
+                     Plural(status.partitions, "partition"), Plural(status.replication, "replica"),
+                     JobsText(jobs));
+}
+
+// Of the whole disk, as `df` would say.
+Table::Cell FreeOf(const std::optional<client::NodeLoad>& load) {
+  const auto percent = load ? load->disk_free_percent() : std::nullopt;
+  if (!percent) return {""};
+  const Tint tint = load->disk_full ? Tint::kRed : IsDiskLow(*load) ? Tint::kYellow : Tint::kNone;
+  return {fmt::format("{}%", *percent), tint};
+}
+
+std::string Line(std::string_view lead, const std::string& text) {
+  return fmt::format("{}{}\n", lead, Visible(text));
+}
+
+}  // namespace
+
+Tint TintOf(NodeState state) {
+  switch (state) {
+    case NodeState::kUp:
+      return Tint::kGreen;
+    case NodeState::kDown:
+      return Tint::kRed;
+    default:
+      return Tint::kYellow;
+  }
+}
+
+std::string RenderStatus(const ClusterStatus& status, const Health& health, JobCount jobs,
+                         bool colour, size_t columns) {
+  std::string out = Summary(status, health, jobs, colour);
+  for (const Problem& problem : health.problems) out += Line("  ", problem.message);
+  for (const std::string& meaning : health.meaning) out += Line("  ", meaning);
+  for (const std::string& next : health.next) out += Line("  next: ", next);
+  return out + NodesTable(status, colour, columns);
+}
+
+std::string StatusJson(const ClusterStatus& status, const Health& health, JobCount jobs) {
+  ordered_json object;
+  object["cluster"] = Visible(status.cluster);
+  object["state"] = HealthName(health.state);
+  object["epoch"] = status.epoch.value;
+  object["partitions"] = status.partitions;
+  object["replication"] = status.replication;
+  object["replication_wished"] = status.replication_wished;
+  object["nodes_up"] = health.nodes_up;
+  object["nodes"] = status.nodes.size();
+  object["jobs"] = jobs ? ordered_json(*jobs) : ordered_json(nullptr);
+  object["partitions_unavailable"] = health.partitions_unavailable;
+  object["answered_by"] = Visible(status.answered_by);
+  object["problems"] = ordered_json::array();
+  for (const Problem& problem : health.problems) {
+    object["problems"].push_back(
+        {{"node", Visible(problem.node)}, {"message", Visible(problem.message)}});
+  }
+  for (const std::string& meaning : health.meaning) object["meaning"].push_back(Visible(meaning));
+  for (const std::string& next : health.next) object["next"].push_back(Visible(next));
+  return object.dump() + "\n";
+}
+
+std::string NodesTable(const ClusterStatus& status, bool colour, size_t columns) {
+  using Align = Table::Align;
+  Table table;
+  for (const auto& [name, align] :
+       {std::pair{"NODE", Align::kLeft}, std::pair{"STATE", Align::kLeft},
+        std::pair{"ADDRESS", Align::kLeft}, std::pair{"ZONE", Align::kLeft},
+        std::pair{"OWNS", Align::kRight}, std::pair{"REPLICAS", Align::kRight},
+        std::pair{"KEYS", Align::kRight}, std::pair{"DISK", Align::kRight},
+        std::pair{"FREE", Align::kRight}, std::pair{"BEHIND", Align::kRight},
+        std::pair{"UPTIME", Align::kRight}, std::pair{"VERSION", Align::kLeft}}) {
+    table.AddColumn(name, align);
+  }
+  for (const NodeStatus& node : status.nodes) {
+    const bool up = node.state == NodeState::kUp;
+    std::string state(client::StateName(node.state));
+    if (!up && node.silent > Duration::zero()) (state += ' ').append(FormatAge(node.silent));
+    const auto& load = node.load;
+    table.AddRow({{node.name},
+                  {state, TintOf(node.state)},
+                  {node.address},
+                  {node.zone},
+                  {std::to_string(node.owned)},
+                  {std::to_string(node.replicas)},
+                  {load ? FormatCount(load->keys) : ""},
+                  {load ? FormatBytes(load->disk_bytes) : ""},
+                  FreeOf(load),
+                  {node.behind ? FormatCount(*node.behind) : ""},
+                  {load && up ? FormatAge(load->uptime) : ""},
+                  {load ? load->version : ""}});
+  }
+  constexpr std::array<std::string_view, 9> kDispensable = {
+      "VERSION", "UPTIME", "REPLICAS", "BEHIND", "ZONE", "FREE", "DISK", "KEYS", "ADDRESS"};
+  table.Fit(columns, kDispensable);
+  return table.Render(colour);
+}
+
+std::string NodesJson(const ClusterStatus& status) {
+  std::string out;
+  for (const NodeStatus& node : status.nodes) {
+    ordered_json object;
+    object["name"] = Visible(node.name);
+    object["state"] = client::StateName(node.state);
+    object["uuid"] = node.uuid ? node.uuid->ToString() : "";
+    object["address"] = Visible(node.address);
+    object["peer_address"] = Visible(node.peer_address);
+    object["zone"] = Visible(node.zone);
+    object["owned"] = node.owned;
+    object["replicas"] = node.replicas;
+    object["version"] = node.load ? Visible(node.load->version) : "";
+    object["silent_ms"] = Milliseconds(node.silent);
+    object["silent_reason"] = Visible(node.silent_reason);
+    if (node.load) {
+      object["keys"] = node.load->keys;
+      object["disk_bytes"] = node.load->disk_bytes;
+      object["disk_free_bytes"] = node.load->disk_free_bytes;
+      object["disk_capacity_bytes"] = node.load->disk_capacity_bytes;
+      object["disk_full"] = node.load->disk_full;
+      object["disk_stalled"] = node.load->disk_stalled;
+      object["damaged"] = node.load->damaged;
+      object["awaited_snapshots"] = node.load->awaited_snapshots;
+      object["uptime_ms"] = Milliseconds(node.load->uptime);
+    }
+    if (node.behind) object["behind"] = *node.behind;
+    out += object.dump() + "\n";
+  }
+  return out;
+}
+
+}  // namespace kvd::kvctl

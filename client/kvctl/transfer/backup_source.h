@@ -1,0 +1,54 @@
+// Reads the partitions of a cluster for a backup, one page at a time. It spaces the pages evenly,
+// waits for a partition that has no owner, and shows the progress.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "client/backup/copy.h"
+#include "client/kvctl/cli/session.h"
+#include "client/kvctl/keys/bulk.h"
+#include "client/partition_reader.h"
+
+namespace kvd::kvctl {
+
+class BackupSource final : public backup::Source {
+ public:
+  // `rate` is in bytes per second; 0: no limit. REQUIRES: session.Cluster() is not null.
+  BackupSource(Session& session, const backup::Manifest& head, uint64_t rate);
+
+  void Begin(uint32_t partition, Index known) override;
+  [[nodiscard]] StatusOr<std::optional<client::PartitionPage>> NextPage() override;
+  [[nodiscard]] UnixMillis Now() const override { return WallClockNow(); }
+
+  // Set if the cluster is why NextPage() failed for good.
+  [[nodiscard]] const std::optional<Failure>& failure() const { return failure_; }
+
+ private:
+  using Time = std::chrono::steady_clock::time_point;
+
+  void Count(const client::PartitionPage& page, Time asked_at);
+  void AwaitTurn(Time turn);
+  void SleepUntil(Time end);
+  [[nodiscard]] Status GiveUp(const client::Error& error);
+
+  Session& session_;
+  const std::string prefix_;
+  const uint32_t partition_count_;
+  const uint64_t rate_;
+  BulkProgress progress_;
+  std::optional<client::PartitionReader> reader_;
+  uint32_t partition_ = 0;
+  uint32_t lost_snapshots_ = 0;  // Of this partition.
+  Time next_page_at_{};
+  Duration held_back_{};  // By the rate, in all.
+  uint64_t keys_ = 0;
+  uint64_t bytes_ = 0;
+  std::optional<Failure> failure_;
+};
+
+}  // namespace kvd::kvctl

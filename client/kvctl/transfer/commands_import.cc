@@ -1,0 +1,286 @@
+#include "client/kvctl/transfer/commands_import.h"
+
+#include <fmt/format.h>
+
+#include <cctype>
+#include <filesystem>
+#include <functional>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "client/files/file.h"
+#include "client/formats/import_input.h"
+#include "client/kvctl/cli/arguments.h"
+#include "client/kvctl/jobs/follow.h"
+#include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/term/interrupt.h"
+#include "client/kvctl/term/layout.h"
+#include "client/kvctl/transfer/cluster_clock.h"
+#include "client/kvctl/transfer/import_writer.h"
+#include "config/units.h"
+
+namespace kvd::kvctl {
+namespace {
+
+constexpr size_t kMaxBadLines = 10;
+
+using InputOptions = formats::ImportInput::Options;
+
+std::optional<Failure> TakeTableOptions(const CommandLine& line, formats::TableOptions& table) {
+  if (line.Has("header") && line.Has("no-header")) {
+    return UsageFailure("import: give one of --header and --no-header");
+  }
+  if (line.Has("header") || line.Has("no-header")) table.has_header = line.Has("header");
+  const std::string* text = line.Value("delimiter");
+  if (text == nullptr) return std::nullopt;
+  const std::string delimiter = *text == "tab" || *text == "\\t" ? "\t" : *text;
+  const auto byte = static_cast<unsigned char>(delimiter[0]);
+  if (delimiter.size() != 1 || byte == '"' ||
+      (std::ispunct(byte) == 0 && std::isblank(byte) == 0)) {
+    return UsageFailure(fmt::format("--delimiter: {} is neither one sign, such as ; or |, nor tab",
+                                    config::InQuotes(*text)));
+  }
+  table.delimiter = delimiter[0];
+  return std::nullopt;
+}
+
+std::variant<InputOptions, Failure> InputOptionsOf(const CommandLine& line) {
+  const auto from = PositiveNumberOf(line, "from-line", 1);
+  if (const auto* failure = std::get_if<Failure>(&from)) return *failure;
+  InputOptions options{
+      .name = line.arguments[0], .first_line = std::get<uint64_t>(from), .now = WallClockNow()};
+  if (auto failure = TakeTableOptions(line, options.table)) return *std::move(failure);
+  std::error_code ignored;
+  if (options.name != "-" && std::filesystem::is_directory(options.name, ignored)) {
+    return Failure{.reason = "LOCAL_FILE",
+                   .message = options.name + " is a folder; a backup is read by kvctl restore"};
+  }
+  const std::string* format = line.Value("format");
+  if (format == nullptr) return options;
+  options.format = formats::FileFormatNamed(*format);
+  if (options.format) return options;
+  return UsageFailure(
+      fmt::format("--format: {} is not one of jsonl, json, object, csv, tsv, env, etcd, consul",
+                  config::InQuotes(*format)));
+}
+
+// Asks the cluster for its time when the first record with an end needs it.
+class ImportClock {
+ public:
+  ImportClock(Session& session, bool needs_cluster)
+      : session_(session), needs_cluster_(needs_cluster) {}
+
+  // A pipe may bring the first such record during an outage, which only puts would outlast.
+  void AskEarly() {
+    if (clock_) return;
+    const auto status = session_.Cluster()->GetStatus({.timeout = LookTime(session_)});
+    if (status.ok()) clock_.emplace(*status);
+  }
+
+  std::variant<UnixMillis, Failure> Now() {
+    if (clock_) return clock_->Now();
+    const auto status = session_.Cluster()->GetStatus({.timeout = BulkTimeout(session_)});
+    if (!status.ok() && needs_cluster_) return BulkFailure(session_, status.error());
+    return clock_.emplace(status.ok() ? *status : client::ClusterStatus{}).Now();
+  }
+
+ private:
+  Session& session_;
+  const bool needs_cluster_;
+  std::optional<ClusterClock> clock_;
+};
+
+// One pass over the records of the input that have not expired.
+class ImportPass {
+ public:
+  // Gives up after `max_failures` bad lines.
+  ImportPass(Session& session, ImportClock& clock, const InputOptions& options, size_t max_failures)
+      : session_(session),
+        clock_(clock),
+        name_(NameOfInput(options.name)),
+        size_(options.name == "-" ? 0 : files::SizeOfFile(options.name)),
+        first_line_(options.first_line),
+        max_failures_(max_failures),
+        input_(Counted(OpenInput(session.console(), options.name)), options) {}
+
+  // Ends early if `take` returns false.
+  void ReadAll(std::string_view title, const std::function<bool(formats::Record)>& take) {
+    BulkProgress progress(session_, title);
+    while (auto record = NextRecord()) {
+      const bool has_end = record->expiry.kind == client::Expiry::Kind::kAt;
+      const auto now = has_end ? clock_.Now() : UnixMillis{0};
+      if (const auto* failure = std::get_if<Failure>(&now)) return failures_.push_back(*failure);
+      const bool has_expired =
+          has_end && std::cmp_less_equal(record->expiry.milliseconds, std::get<UnixMillis>(now));
+      ++(has_expired ? expired_ : records_);
+      if (!has_expired && !take(*std::move(record))) return;
+      progress.Show(records_, bytes_read_, size_);
+    }
+  }
+
+  // For the end of a failure's message. JSON lines need no mention.
+  [[nodiscard]] std::string HowItWasRead() const {
+    const std::string format = input_.description();
+    return format.empty() || format == "JSON lines" ? "" : ". It was read as " + format;
+  }
+
+  void TellFormatAndCaveats() const {
+    session_.Note(fmt::format("read {} as {}", name_, input_.description()));
+    for (const std::string& caveat : input_.caveats()) session_.Warn("IMPORT_CAVEAT", caveat);
+  }
+
+  [[nodiscard]] std::string format() const { return input_.description(); }
+  [[nodiscard]] bool can_be_read_twice() const { return size_ > 0; }
+  [[nodiscard]] bool starts_beyond_end() const { return starts_beyond_end_; }
+  [[nodiscard]] const std::vector<Failure>& failures() const { return failures_; }
+  [[nodiscard]] uint64_t records() const { return records_; }
+  [[nodiscard]] uint64_t expired() const { return expired_; }
+
+ private:
+  formats::Source Counted(formats::Source source) {
+    return [this, source = std::move(source)] {
+      auto bytes = source();
+      if (bytes.ok()) bytes_read_ += bytes->size();
+      return bytes;
+    };
+  }
+
+  std::optional<formats::Record> NextRecord() {
+    while (failures_.size() < max_failures_) {
+      auto item = input_.Next();
+      if (!item.ok()) return Stop(LocalFailure(item.status()));
+      if (std::holds_alternative<formats::End>(*item)) return StopAtEnd();
+      if (session_.IsOutOfTime()) return Stop(NotDoneInTime());
+      if (auto* record = std::get_if<formats::Record>(&*item)) return std::move(*record);
+      failures_.push_back(BadLine(std::get<formats::Flaw>(*item)));
+    }
+    return std::nullopt;
+  }
+
+  std::nullopt_t Stop(Failure failure) {
+    failures_.push_back(std::move(failure));
+    return std::nullopt;
+  }
+
+  std::nullopt_t StopAtEnd() {
+    starts_beyond_end_ = failures_.empty() && input_.lines() + 1 < first_line_;
+    if (!starts_beyond_end_) return std::nullopt;
+    return Stop(
+        UsageFailure(fmt::format("--from-line: {} is beyond the end of the input, which has {}",
+                                 first_line_, Plural(input_.lines(), "line"))));
+  }
+
+  [[nodiscard]] Failure BadLine(const formats::Flaw& flaw) const {
+    return {.exit_code = ExitCode::kDamaged,
+            .reason = "DATA_DAMAGED",
+            .message = name_ + ", " + flaw.ToString(),
+            .metadata = {{"line", std::to_string(flaw.place.line)},
+                         {"column", std::to_string(flaw.place.column)}}};
+  }
+
+  Session& session_;
+  ImportClock& clock_;
+  const std::string name_;
+  const uint64_t size_;
+  const uint64_t first_line_;
+  const size_t max_failures_;
+  uint64_t bytes_read_ = 0;
+  formats::ImportInput input_;
+  std::vector<Failure> failures_;
+  uint64_t records_ = 0;
+  uint64_t expired_ = 0;
+  bool starts_beyond_end_ = false;
+};
+
+struct ImportTotals {
+  uint64_t imported = 0;
+  uint64_t expired = 0;
+  uint64_t existing = 0;
+  bool dry_run = false;
+};
+
+ExitCode ReportImport(Session& session, const ImportPass& pass, const ImportTotals& totals) {
+  pass.TellFormatAndCaveats();
+  std::string done =
+      (totals.dry_run ? "would import " : "imported ") + Plural(totals.imported, "key");
+  if (totals.expired > 0) done += fmt::format(", left out {} expired", totals.expired);
+  if (totals.existing > 0) done += fmt::format(", kept {} existing", totals.existing);
+  if (session.json()) {
+    const nlohmann::ordered_json object{{"imported", totals.imported},
+                                        {"expired", totals.expired},
+                                        {"existing", totals.existing},
+                                        {"dry_run", totals.dry_run},
+                                        {"read_as", pass.format()}};
+    return session.Print(object.dump() + "\n", done);
+  }
+  return session.settings().quiet ? ExitCode::kDone : session.Print(done + "\n", done);
+}
+
+ExitCode CheckRecords(Session& session, ImportPass& reader) {
+  const LastWords words(InterruptedText(session, "nothing was written"));
+  reader.ReadAll("checking", [](const formats::Record&) { return true; });
+  std::vector<Failure> failures = reader.failures();
+  if (failures.empty()) return ExitCode::kDone;
+  failures.back().message += reader.HowItWasRead() + ". Nothing was written";
+  for (const Failure& failure : failures) session.Fail(failure);
+  return failures.front().exit_code;
+}
+
+ExitCode WriteRecords(Session& session, ImportPass& reader, ImportWriter& writer) {
+  // A signal ends the process even while it waits for input, so the advice must be ready before.
+  LastNumber advice(InterruptedText(session, "to continue: --from-line"), writer.next_line());
+  reader.ReadAll("importing", [&](formats::Record record) {
+    writer.Put(std::move(record));
+    advice.Set(writer.next_line());
+    return !writer.failure();
+  });
+  writer.AwaitAll();
+  if (!writer.failure() && reader.failures().empty()) {
+    return ReportImport(
+        session, reader,
+        {.imported = writer.written(), .expired = reader.expired(), .existing = writer.existing()});
+  }
+  Failure failure = writer.failure() ? *writer.failure() : reader.failures().front();
+  if (reader.starts_beyond_end()) return session.Fail(failure);
+  failure.message += reader.HowItWasRead();
+  failure.metadata["from_line"] = std::to_string(writer.next_line());
+  if (writer.written() > 0 || writer.next_line() > 1) {
+    failure.message += fmt::format(". Imported {}; to continue: --from-line {}",
+                                   Plural(writer.written(), "key"), writer.next_line());
+  }
+  return session.Fail(failure);
+}
+
+}  // namespace
+
+ExitCode Import(Session& session, const CommandLine& line) {
+  const std::string& name = line.arguments[0];
+  if (name == "-") session.TakeInput();
+  const auto given = InputOptionsOf(line);
+  if (const auto* failure = std::get_if<Failure>(&given)) return session.Fail(*failure);
+  const auto& options = std::get<InputOptions>(given);
+  session.LiftDefaultTimeout();
+  if (session.Cluster() == nullptr) return ExitCode::kUsage;
+
+  ImportClock clock(session, /*needs_cluster=*/!line.Has("dry-run"));
+  ImportPass check(session, clock, options, kMaxBadLines);
+  if (check.can_be_read_twice() || line.Has("dry-run")) {
+    if (const ExitCode code = CheckRecords(session, check); code != ExitCode::kDone) return code;
+  }
+  if (line.Has("dry-run")) {
+    return ReportImport(session, check,
+                        {.imported = check.records(), .expired = check.expired(), .dry_run = true});
+  }
+  client::Pipeline* pipeline = session.Pipeline();
+  if (pipeline == nullptr) return ExitCode::kUsage;
+  if (!check.can_be_read_twice()) clock.AskEarly();
+  ImportPass reader(session, clock, options, /*max_failures=*/1);
+  ImportWriter writer(session, *pipeline, line.Has("if-absent"), options.first_line);
+  return WriteRecords(session, reader, writer);
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,261 @@
+#include "client/kvctl/transfer/commands_restore.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "client/backup/folder.h"
+#include "client/backup/order.h"
+#include "client/backup/read.h"
+#include "client/backup/restore_plan.h"
+#include "client/kvctl/cli/guards.h"
+#include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/term/interrupt.h"
+#include "client/kvctl/transfer/cluster_clock.h"
+#include "client/kvctl/transfer/commands_backup.h"
+#include "client/kvctl/transfer/import_writer.h"
+#include "client/kvctl/transfer/render_backup.h"
+
+namespace kvd::kvctl {
+namespace {
+
+constexpr std::string_view kVersionWarning =
+    "cluster.first_index is not above the backup's versions, so an old version may match by "
+    "accident; restart clients that hold versions or locks, or see restore --plan";
+
+// Two clusters may have one name.
+std::string ClusterName(std::string_view name, const Uuid& id) {
+  return fmt::format("{} ({})", Visible(name), id.ToString().substr(0, 8));
+}
+
+class Restoration {
+ public:
+  Restoration(Session& session, const CommandLine& line, std::string prefix)
+      : session_(session), line_(line), prefix_(std::move(prefix)) {}
+
+  ExitCode Run() {
+    if (const Status opened = Open(); !opened.ok()) return session_.Fail(FaultFailure({opened}));
+    if (session_.Cluster() == nullptr) return ExitCode::kUsage;
+    const std::optional<Failure> unreached = AskTarget();
+    if (line_.Has("plan")) return ShowPlan(unreached);
+    if (unreached) return session_.Fail(*unreached);
+    if (const auto failure = CheckEmptyPrefix()) return session_.Fail(*failure);
+    if (folder_) {
+      if (const auto failure = CheckOrigin(backup_.manifest.series, backup_.manifest.cluster)) {
+        return session_.Fail(*failure);
+      }
+      const auto plan = MakePlan();
+      if (!plan.ok()) return FailAfter(0, FaultFailure({plan.status()}));
+      if (const auto misfit = FindMisfit(*plan, target_, feature_level_))
+        return FailAfter(0, MisfitFailure(*misfit));
+      WarnOf(*plan, backup_.manifest.series, backup_.manifest.highest_index());
+    }
+    return WriteKeys();
+  }
+
+ private:
+  using Records = std::vector<backup::Record>;
+
+  Status Open() {
+    if (line_.arguments[0] == "-") return OkStatus();
+    KVD_RETURN_IF_ERROR(folder_.emplace(line_.arguments[0]).Open(backup::Folder::Access::kRead));
+    const auto name = line_.Has("backup") ? std::optional(*line_.Value("backup")) : std::nullopt;
+    KVD_ASSIGN_OR_RETURN(backup_, backup::ChooseBackup(*folder_, name));
+    return OkStatus();
+  }
+
+  std::optional<Failure> AskTarget() {
+    auto reached = ReachAllNodes(session_);
+    if (const auto* failure = std::get_if<Failure>(&reached)) return *failure;
+    auto& cluster = std::get<ReachedCluster>(reached);
+    target_ = std::move(cluster.status);
+    feature_level_ = cluster.feature_level;
+    clock_ = ClusterClock(target_);
+    return std::nullopt;
+  }
+
+  std::optional<Failure> CheckEmptyPrefix() {
+    const bool overwrites_all = line_.Has("overwrite") && line_.Has("prefix") && prefix_.empty();
+    if (!overwrites_all && !line_.Has("confirm")) return std::nullopt;
+    std::string danger = "an empty prefix overwrites all keys";
+    const backup::Manifest& manifest = backup_.manifest;
+    if (folder_ && target_.cluster_id != manifest.series.cluster_id) {
+      danger += ", and the " + Origins(manifest.series, manifest.cluster);
+    }
+    return ConfirmCluster(session_, line_, danger);
+  }
+
+  [[nodiscard]] std::string Origins(const backup::Series& series, std::string_view cluster) const {
+    return fmt::format("backup is of cluster {}, and would overwrite keys of cluster {}",
+                       ClusterName(cluster, series.cluster_id),
+                       ClusterName(target_.cluster, target_.cluster_id.value_or(Uuid{})));
+  }
+
+  // A backup of another cluster may be a slip: the wrong folder, or the wrong context.
+  std::optional<Failure> CheckOrigin(const backup::Series& series, std::string_view cluster) {
+    if (!line_.Has("overwrite") || target_.cluster_id == series.cluster_id) return std::nullopt;
+    if (line_.Has("confirm") || session_.settings().yes) return std::nullopt;
+    if (!MayHaveKeys(prefix_.size() > series.prefix.size() ? prefix_ : series.prefix)) {
+      return std::nullopt;
+    }
+    const std::string facts = Origins(series, cluster);
+    if (!session_.settings().may_ask || !folder_) {
+      return UsageFailure(fmt::format("restore: the {}; add --yes to go on", facts));
+    }
+    if (!session_.Confirm(fmt::format("The {}. Go on?", facts))) {
+      return Failure{.reason = "DECLINED", .message = "nothing was restored"};
+    }
+    session_.StartClock();
+    return std::nullopt;
+  }
+
+  bool MayHaveKeys(const std::string& prefix) {
+    const auto page = session_.Cluster()->Scan(
+        {.prefix = prefix},
+        {.timeout = BulkTimeout(session_), .want = client::Want::kKeys, .limit = 1});
+    return !page.ok() || !page->entries.empty() || !page->next.empty();
+  }
+
+  Status Read(const backup::Visitor& visit) {
+    if (folder_) return backup::ReadBackup(*folder_, backup_, prefix_, visit);
+    KVD_ASSIGN_OR_RETURN(backup_.manifest, StreamOfInput(session_).ReadAll(visit));
+    return OkStatus();
+  }
+
+  StatusOr<backup::RestorePlan> MakePlan() {
+    const LastWords words(InterruptedText(session_, "nothing was written"));
+    BulkProgress progress(session_, "verifying");
+    backup::RestorePlan plan;
+    const auto add = [&](const backup::Position& at, const Records& records) {
+      plan.Add(records, prefix_, clock_.Now());
+      progress.Show(plan.keys, at.partition, at.partition_count, plan.bytes);
+      return CheckTimeLeft(session_);
+    };
+    KVD_RETURN_IF_ERROR(Read(add));
+    return plan;
+  }
+
+  ExitCode ShowPlan(const std::optional<Failure>& unreached) {
+    const auto plan = MakePlan();
+    if (!plan.ok()) return session_.Fail(FaultFailure({plan.status()}));
+    const auto misfit = unreached ? std::nullopt : FindMisfit(*plan, target_, feature_level_);
+    std::string verdict =
+        fmt::format("cluster {} {} take it", target_.cluster, misfit ? "cannot" : "can");
+    if (!misfit && IsTight(*plan, target_))
+      verdict += ", if the data compresses or is partly there";
+    if (!misfit && target_.max_value_bytes == 0)
+      verdict += "; its release does not tell its limits on keys and values";
+    if (unreached) verdict = "not checked, because no founded cluster told its status";
+    const ExitCode printed = session_.Print(RenderRestorePlan(
+        {backup_, *plan, FirstIndexFor(backup_.manifest, WallClockNow()), !unreached, verdict},
+        session_.json()));
+    return misfit ? session_.Fail(MisfitFailure(*misfit)) : printed;
+  }
+
+  void WarnOf(const backup::RestorePlan& plan, const backup::Series& series, Index index) {
+    if (plan.keys == 0) return;
+    // The backup's own cluster goes on with higher versions.
+    if (target_.first_index <= index && !std::exchange(versions_may_repeat_, true) &&
+        target_.cluster_id != series.cluster_id) {
+      session_.Warn("VERSIONS_MAY_REPEAT", kVersionWarning);
+    }
+    if (IsTight(plan, target_) && !std::exchange(is_tight_, true)) {
+      session_.Warn(
+          "TARGET_TIGHT",
+          "uncompressed, the data is larger than the cluster's free space; watch kvctl status");
+    }
+  }
+
+  ExitCode WriteKeys() {
+    client::Pipeline* pipeline = session_.Pipeline();
+    if (pipeline == nullptr) return ExitCode::kUsage;
+    const LastWords words(InterruptedText(session_, "run it again to restore the rest"));
+    ImportWriter writer(session_, *pipeline, !line_.Has("overwrite"), /*first_line=*/0);
+    BulkProgress progress(session_, "restoring");
+    const Status read = Read([&](const backup::Position& at, const Records& records) {
+      progress.Show(sent_.keys, at.partition, at.partition_count, sent_.bytes);
+      return Send(at, records, writer);
+    });
+    writer.AwaitAll();
+    progress.Erase();
+    if (writer.failure()) {
+      Failure failure = *writer.failure();  // Other puts may have an unknown outcome.
+      failure.message +=
+          fmt::format(". Restored {}; run it again for the rest", Plural(writer.written(), "key"));
+      return session_.Fail(failure);
+    }
+    if (refusal_) return FailAfter(writer.written(), *refusal_);
+    if (!read.ok()) return FailAfter(writer.written(), FaultFailure({read}));
+    // A pipe tells its highest index last.
+    WarnOf(sent_, backup_.manifest.series, backup_.manifest.highest_index());
+    NoteWhatIsAbsent();
+    const RestoreTotals totals{backup_.id.name, writer.written(), writer.existing(), sent_.expired,
+                               versions_may_repeat_};
+    return PrintSummary(session_, RenderRestored(totals, session_.json()));
+  }
+
+  Status Send(const backup::Position& at, const Records& records, ImportWriter& writer) {
+    const Records wanted = sent_.Add(records, prefix_, clock_.Now());
+    if (!folder_) {
+      if (!std::exchange(knows_origin_, true)) refusal_ = CheckOrigin(at.series, at.cluster);
+      if (const auto misfit = FindMisfit(sent_, target_, feature_level_))
+        refusal_ = MisfitFailure(*misfit);
+      if (refusal_) return MakeStatus(StatusCode::kCancelled, refusal_->message);
+      WarnOf(sent_, at.series, at.index);
+    }
+    for (const backup::Record& record : wanted) {
+      formats::Record put{.key = std::string(record.key), .value = std::string(record.value)};
+      if (record.expires_at != 0) put.expiry = client::Expiry::At(record.expires_at);
+      writer.Put(std::move(put));
+      if (writer.failure()) return MakeStatus(StatusCode::kCancelled, writer.failure()->message);
+    }
+    return CheckTimeLeft(session_);
+  }
+
+  void NoteWhatIsAbsent() {
+    const std::string& covered = backup_.manifest.series.prefix;
+    if (!prefix_.starts_with(covered)) {
+      session_.Note("the backup has only the keys that begin with " + ShowKey(covered));
+    } else if (sent_.keys + sent_.expired == 0 && !prefix_.empty()) {
+      session_.Note("no key of the backup begins with " + ShowKey(prefix_));
+      NoteIfPattern(session_, {.prefix = prefix_});
+    }
+  }
+
+  ExitCode FailAfter(uint64_t written, Failure failure) {
+    failure.message += written == 0 ? ". Nothing was written"
+                                    : ". The restore is incomplete, with " + Plural(written, "key");
+    return session_.Fail(failure);
+  }
+
+  Session& session_;
+  const CommandLine& line_;
+  const std::string prefix_;
+  std::optional<backup::Folder> folder_;  // nullopt: a pipe.
+  backup::Backup backup_{.id = {"-"}};
+  client::ClusterStatus target_;
+  uint32_t feature_level_ = 0;
+  ClusterClock clock_;
+  backup::RestorePlan sent_;
+  std::optional<Failure> refusal_;  // Of a pipe.
+  bool knows_origin_ = false;       // Of a pipe.
+  bool versions_may_repeat_ = false;
+  bool is_tight_ = false;
+};
+
+}  // namespace
+
+ExitCode Restore(Session& session, const CommandLine& line) {
+  if (const auto failure = CheckBackupInput(session, line)) return session.Fail(*failure);
+  auto prefix = BackupPrefixOf(line);
+  if (const auto* failure = std::get_if<Failure>(&prefix)) return session.Fail(*failure);
+  session.LiftDefaultTimeout();
+  return Restoration(session, line, std::get<std::string>(std::move(prefix))).Run();
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,87 @@
+#include "client/kvctl/transfer/export_file.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <sstream>
+
+#include "client/kvctl/term/console.h"
+
+namespace kvd::kvctl {
+namespace {
+
+constexpr std::string_view kCheckpointFormat = "kvctl-export-1";
+constexpr size_t kMaxCheckpointBytes = size_t{1} << 20U;
+
+}  // namespace
+
+Status ExportFile::Resume() {
+  const auto refuse = [](const std::string& why) {
+    return MakeStatus(StatusCode::kFailedPrecondition,
+                      fmt::format("cannot resume: {}; export without --resume", why));
+  };
+  const auto text = ReadFile(checkpoint_name(), kMaxCheckpointBytes);
+  if (!text.ok()) return refuse(Message(text.status()));
+  std::istringstream words(*text);
+  std::string format;
+  std::string cluster_id;
+  if (!(words >> format >> cluster_id >> bytes_ >> keys_ >> position_) ||
+      format != kCheckpointFormat) {
+    return refuse(checkpoint_name() + " is damaged");
+  }
+  std::string format_of_lines;
+  words >> format_of_lines;
+  if (format_of_lines != format_) return refuse(partial_name() + " has another format");
+  if (cluster_id != cluster_id_) {
+    return refuse(fmt::format("{} is from another cluster ({}, not {})", partial_name(), cluster_id,
+                              cluster_id_));
+  }
+  if (files::SizeOfFile(partial_name()) < bytes_)
+    return refuse(partial_name() + " is missing or cut short");
+  return OkStatus();
+}
+
+Status ExportFile::Append(std::string_view lines, uint64_t keys, std::string position) {
+  KVD_RETURN_IF_ERROR(OpenPartial());
+  KVD_RETURN_IF_ERROR(partial_.Write(lines));
+  bytes_ += lines.size();
+  keys_ += keys;
+  position_ = std::move(position);
+  return std::chrono::steady_clock::now() < next_checkpoint_at_ ? OkStatus() : Checkpoint();
+}
+
+Status ExportFile::Checkpoint() {
+  KVD_RETURN_IF_ERROR(partial_.Sync());
+  files::File next;
+  KVD_RETURN_IF_ERROR(
+      next.Open(checkpoint_name() + ".new", O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW));
+  KVD_RETURN_IF_ERROR(next.Write(fmt::format("{} {} {} {} {} {}\n", kCheckpointFormat, cluster_id_,
+                                             bytes_, keys_, position_, format_)));
+  KVD_RETURN_IF_ERROR(next.CommitAs(checkpoint_name()));
+  is_begun_ = true;
+  next_checkpoint_at_ = std::chrono::steady_clock::now() + std::chrono::seconds(1);
+  return OkStatus();
+}
+
+Status ExportFile::Finish() {
+  KVD_RETURN_IF_ERROR(OpenPartial());
+  KVD_RETURN_IF_ERROR(partial_.CommitAs(name_));
+  unlink(checkpoint_name().c_str());
+  const std::filesystem::path folder = std::filesystem::path(name_).parent_path();
+  const std::string path = folder.empty() ? "." : folder.string();
+  // A folder that may only be written to cannot be synced.
+  return access(path.c_str(), R_OK) == 0 ? files::SyncFolder(path) : OkStatus();
+}
+
+Status ExportFile::OpenPartial() {
+  if (partial_.is_open()) return OkStatus();
+  KVD_RETURN_IF_ERROR(partial_.Open(partial_name(), O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW));
+  KVD_RETURN_IF_ERROR(partial_.Lock());
+  // The checkpoint of an abandoned export does not describe the new file.
+  if (position_.empty()) unlink(checkpoint_name().c_str());
+  return partial_.Truncate(bytes_);
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,59 @@
+#include "client/kvctl/transfer/export_format.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+
+#include "client/formats/gzip.h"
+#include "client/formats/import_input.h"
+#include "client/formats/table.h"
+#include "client/kvctl/cli/render_entry.h"
+#include "config/units.h"
+
+namespace kvd::kvctl {
+namespace {
+
+constexpr auto kUnwrittenFormats = std::to_array<std::string_view>(
+    {"7z",   "bz2", "env",    "gzip", "html", "lz4", "ods",  "parquet",
+     "rdb",  "sql", "sqlite", "tab",  "tar",  "tgz", "toml", "xls",
+     "xlsx", "xml", "xz",     "yaml", "yml",  "zip", "zst",  "zstd"});
+
+}  // namespace
+
+std::string ExportFormat::Encode(std::span<const client::ScanEntry> entries, bool is_first) const {
+  std::string text = delimiter && is_first ? formats::ExportHeader(*delimiter) : "";
+  for (const client::ScanEntry& entry : entries) {
+    const UnixMillis end = entry.expires ? entry.expires->at : 0;
+    text +=
+        delimiter ? formats::ExportRow(entry.key, entry.value, end, *delimiter) : ExportLine(entry);
+  }
+  return is_gzip && (is_first || !text.empty()) ? formats::Gzip(text) : text;
+}
+
+std::string ExportFormat::name() const {
+  if (!delimiter) return is_gzip ? "jsonl.gz" : "";
+  return fmt::format("{}{}", delimiter == '\t' ? "tsv" : "csv", is_gzip ? ".gz" : "");
+}
+
+std::variant<ExportFormat, Failure> ExportFormatOf(const CommandLine& line,
+                                                   const std::string& file) {
+  const auto [extension, is_gzip] = formats::ReadNameOfFile(file);
+  const std::string* given = line.Value("format");
+  const std::string& name = given != nullptr ? *given : extension;
+  if (name == "csv" || name == "tsv") return ExportFormat{name == "csv" ? ',' : '\t', is_gzip};
+  if (given != nullptr && name != "jsonl") {
+    return UsageFailure(
+        fmt::format("--format: {} is not one of jsonl, csv, tsv", config::InQuotes(name)));
+  }
+  if (std::ranges::find(kUnwrittenFormats, name) == kUnwrittenFormats.end()) {
+    return ExportFormat{.is_gzip = is_gzip};
+  }
+  return UsageFailure(fmt::format(
+      "export writes no .{} files; name the file .jsonl, .csv or .tsv, with .gz to compress it, or "
+      "keep the name and add --format jsonl",
+      name));
+}
+
+}  // namespace kvd::kvctl

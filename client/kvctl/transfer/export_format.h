@@ -1,0 +1,31 @@
+// What an export writes: what --format says, or else what the name of its file promises.
+//
+// Pure. Threading: values.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <variant>
+
+#include "client/answers.h"
+#include "client/kvctl/cli/command_line.h"
+#include "client/kvctl/cli/failure.h"
+
+namespace kvd::kvctl {
+
+struct ExportFormat {
+  std::optional<char> delimiter{};  // nullopt: JSON lines.
+  bool is_gzip = false;
+
+  // The next part of the file. Every part is whole by itself, so the file can be cut after it.
+  [[nodiscard]] std::string Encode(std::span<const client::ScanEntry> entries, bool is_first) const;
+
+  // "csv.gz"; empty for plain JSON lines.
+  [[nodiscard]] std::string name() const;
+};
+
+[[nodiscard]] std::variant<ExportFormat, Failure> ExportFormatOf(const CommandLine& line,
+                                                                 const std::string& file);
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,79 @@
+#include "client/kvctl/transfer/import_writer.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/keys/bulk.h"
+
+namespace kvd::kvctl {
+namespace {
+
+// More than a pipeline has under way, so that one slow partition does not hold up the others.
+constexpr size_t kMaxPendingPuts = 4000;
+constexpr size_t kMaxPendingBytes = size_t{16} << 20U;
+
+// The first puts of a pipeline have ids that may be too old for the cluster to remember. If one of
+// them is tried twice, its outcome is unknown. It can no longer be applied, so it is sent anew.
+bool HasForgottenId(const client::Error& error) {
+  return error.kind == client::ErrorKind::kOutcomeUnknown && error.metadata.contains("base");
+}
+
+}  // namespace
+
+void ImportWriter::Put(formats::Record record) {
+  while (!pending_.empty() && (!HasRoomFor(record.key) || IsOldestAnswered())) AwaitOldest();
+  if (failure_) return;
+  auto answer = Send(record);
+  const size_t bytes = record.key.size() + record.value.size();
+  pending_bytes_ += bytes;
+  pending_keys_.insert(record.key);
+  pending_.push_back({std::move(record), bytes, std::move(answer)});
+}
+
+std::future<client::Result<client::PutAnswer>> ImportWriter::Send(const formats::Record& record) {
+  client::WriteOptions options{.timeout = BulkTimeout(session_), .expiry = record.expiry};
+  if (if_absent_) options.if_version = 0;
+  return pipeline_.Put(record.key, record.value, options);
+}
+
+void ImportWriter::AwaitAll() {
+  while (!pending_.empty()) AwaitOldest();
+}
+
+// The timeout of a put begins when the pipeline has room for it. A command with a deadline
+// therefore waits here, and not in the pipeline.
+bool ImportWriter::HasRoomFor(const std::string& key) const {
+  const size_t max_puts =
+      session_.settings().timeout_given ? client::PipelineOptions{}.max_underway : kMaxPendingPuts;
+  return pending_.size() < max_puts && pending_bytes_ < kMaxPendingBytes &&
+         !pending_keys_.contains(key);
+}
+
+bool ImportWriter::IsOldestAnswered() const {
+  return pending_.front().answer.wait_for(Duration::zero()) == std::future_status::ready;
+}
+
+void ImportWriter::AwaitOldest() {
+  Pending put = std::move(pending_.front());
+  pending_.pop_front();
+  pending_keys_.erase(put.record.key);
+  pending_bytes_ -= put.bytes;
+  auto first = put.answer.get();
+  const bool sends_again = !failure_ && !first.ok() && HasForgottenId(first.error());
+  const auto answer = sends_again ? Send(put.record).get() : std::move(first);
+  if (answer.ok()) ++(answer->written() ? written_ : existing_);
+  if (failure_) return;
+  next_line_ = answer.ok() ? put.record.next_line : put.record.line;
+  if (answer.ok()) return;
+  failure_ = BulkFailure(session_, answer.error());
+  if (put.record.line == 0) {
+    failure_->message = fmt::format("key {}: {}", ShowKey(put.record.key), failure_->message);
+    return;
+  }
+  failure_->message = fmt::format("line {}: {}", put.record.line, failure_->message);
+  failure_->metadata["line"] = std::to_string(put.record.line);
+}
+
+}  // namespace kvd::kvctl

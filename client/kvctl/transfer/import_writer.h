@@ -1,0 +1,63 @@
+// Sends the puts of an import or a restore, many at a time. A put waits for an earlier put of the
+// same key, so the last line wins. Answers are taken in the order of the lines, so one line number
+// says where to continue.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <future>
+#include <optional>
+#include <string>
+#include <unordered_set>
+
+#include "client/formats/record.h"
+#include "client/kvctl/cli/session.h"
+
+namespace kvd::kvctl {
+
+class ImportWriter {
+ public:
+  ImportWriter(const Session& session, client::Pipeline& pipeline, bool if_absent,
+               uint64_t first_line)
+      : session_(session), pipeline_(pipeline), if_absent_(if_absent), next_line_(first_line) {}
+
+  // Waits for room, and sends the put unless an earlier one has failed.
+  void Put(formats::Record record);
+  void AwaitAll();
+
+  // Of the first line whose put failed.
+  [[nodiscard]] const std::optional<Failure>& failure() const { return failure_; }
+
+  // All lines before this one are done.
+  [[nodiscard]] uint64_t next_line() const { return next_line_; }
+
+  [[nodiscard]] uint64_t written() const { return written_; }
+  [[nodiscard]] uint64_t existing() const { return existing_; }  // With `if_absent`.
+
+ private:
+  struct Pending {
+    formats::Record record;
+    size_t bytes = 0;
+    std::future<client::Result<client::PutAnswer>> answer;
+  };
+
+  [[nodiscard]] std::future<client::Result<client::PutAnswer>> Send(const formats::Record& record);
+  [[nodiscard]] bool HasRoomFor(const std::string& key) const;
+  [[nodiscard]] bool IsOldestAnswered() const;
+  void AwaitOldest();
+
+  const Session& session_;
+  client::Pipeline& pipeline_;
+  const bool if_absent_;
+  uint64_t next_line_;
+  std::deque<Pending> pending_;
+  std::unordered_set<std::string> pending_keys_;
+  size_t pending_bytes_ = 0;
+  uint64_t written_ = 0;
+  uint64_t existing_ = 0;
+  std::optional<Failure> failure_;
+};
+
+}  // namespace kvd::kvctl
