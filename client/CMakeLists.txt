@@ -1,9 +1,13 @@
 kvd_room(client
-  SOURCES admin.cc answers.cc bases.cc caller.cc change.cc client.cc connection.cc core.cc
-          credentials.cc dial.cc error.cc failover.cc from_proto.cc handshake.cc key_write.cc
-          lock.cc lock_keeper.cc page_fetcher.cc partition_reader.cc pipeline.cc pipeline_core.cc
-          pipeline_operation.cc pipeline_stream.cc pipeline_streams.cc request_id.cc requests.cc
-          retry.cc routes.cc scan.cc translate.cc walk_position.cc write_ids.cc
+  SOURCES api/admin.cc api/answers.cc api/change.cc api/client.cc api/error.cc api/lock.cc
+          api/lock_keeper.cc api/page_fetcher.cc api/partition_reader.cc api/pipeline.cc
+          api/request_id.cc api/scan.cc
+          codec/from_proto.cc codec/key_write.cc codec/requests.cc codec/translate.cc
+          codec/walk_position.cc
+          engine/bases.cc engine/caller.cc engine/core.cc engine/pipeline_core.cc
+          engine/pipeline_operation.cc engine/pipeline_stream.cc engine/pipeline_streams.cc
+          engine/retry.cc engine/routes.cc engine/write_ids.cc
+          net/connection.cc net/credentials.cc net/dial.cc net/failover.cc net/handshake.cc
   DEPS kvd::common kvd::config kvd::machine absl::any_invocable
   PRIVATE fmt::fmt absl::flat_hash_map absl::strings absl::synchronization kvd_proto
           OpenSSL::Crypto OpenSSL::SSL)

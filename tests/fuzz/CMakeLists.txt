@@ -46,8 +46,9 @@ kvd_fuzz_part(fuzz_convert OF server/rpc
           convert_write.cc errors.cc
   DEPS kvd_proto kvd::common kvd::node kvd::topology fmt::fmt)
 kvd_fuzz_part(fuzz_client OF client
-  SOURCES answers.cc change.cc from_proto.cc key_write.cc request_id.cc requests.cc translate.cc
-          walk_position.cc
+  SOURCES api/answers.cc api/change.cc api/request_id.cc
+          codec/from_proto.cc codec/key_write.cc codec/requests.cc codec/translate.cc
+          codec/walk_position.cc
   DEPS kvd_proto kvd::common kvd::config absl::strings fmt::fmt)
 
 foreach(room client config storage node observability)

@@ -11,7 +11,7 @@
 #include <memory>
 #include <string>
 
-#include "client/translate.h"
+#include "client/codec/translate.h"
 #include "kvd/v1/kv.grpc.pb.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"

@@ -22,7 +22,7 @@ BY_SIGNAL = {"kvctl": {130, 143}, "kvd": {134}}
 # Tests of those who make refusals, not of those who pass them on.
 MAKERS = ("tests/integration/", "tests/unit/server/node/", "tests/unit/server/topology/",
           "tests/unit/server/rpc/links_test.cc")
-UNMADE = {"UNAUTHENTICATED": "made by gRPC, see client/translate.cc",
+UNMADE = {"UNAUTHENTICATED": "made by gRPC, see client/codec/translate.cc",
           "PERMISSION_DENIED": "likewise"}
 
 

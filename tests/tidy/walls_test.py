@@ -7,7 +7,7 @@ import walls
 # what, code, a place where it is refused, a place where it is allowed
 CASES = (
     ("grpc", "#include <grpcpp/grpcpp.h>", "server/node/node.h", "server/rpc/service.h"),
-    ("grpc in the daemon", "grpc::Server* s;", "server/daemon/main.cc", "client/client.cc"),
+    ("grpc in the daemon", "grpc::Server* s;", "server/daemon/main.cc", "client/api/client.cc"),
     ("messages", '#include "kvd/v1/kv.pb.h"', "server/node/node.h", "server/rpc/service.h"),
     ("protobuf", "google::protobuf::Message* m;", "config/parse.cc", "client/kvctl/put.cc"),
     ("compat.h", '#include "common/compat.h"', "server/node/node.cc", "server/rpc/server.cc"),
@@ -19,7 +19,7 @@ CASES = (
     ("a clock", "auto t = std::chrono::steady_clock::now();", "server/raft/raft.cc",
      "server/runtime/clock.cc"),
     ("time()", "seed = time(nullptr);", "common/random.cc", "server/daemon/main.cc"),
-    ("sleep", "usleep(5);", "server/storage/log.cc", "client/retry.cc"),
+    ("sleep", "usleep(5);", "server/storage/log.cc", "client/engine/retry.cc"),
     ("a thread", "std::jthread t(run);", "server/storage/log.cc", "server/runtime/shard.cc"),
     ("<thread>", "#include <thread>", "server/node/node.cc", "server/rpc/server.cc"),
     ("a mutex", "absl::Mutex mu_;", "server/ring/ring.h", "server/storage/write_back.h"),

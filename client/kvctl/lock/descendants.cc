@@ -12,7 +12,7 @@
 #include <thread>
 #include <vector>
 
-#include "client/boot_time.h"
+#include "client/api/boot_time.h"
 #include "client/kvctl/term/console.h"
 #include "config/units.h"
 

@@ -8,7 +8,7 @@
 #include <csignal>
 #include <map>
 
-#include "client/boot_time.h"
+#include "client/api/boot_time.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -16,7 +16,7 @@
 #include <fstream>
 #include <optional>
 
-#include "client/boot_time.h"
+#include "client/api/boot_time.h"
 #include "client/kvctl/lock/descendants.h"
 #include "client/kvctl/term/interrupt.h"
 #include "config/units.h"

@@ -16,7 +16,7 @@
 #include <optional>
 #include <system_error>
 
-#include "client/boot_time.h"
+#include "client/api/boot_time.h"
 #include "client/kvctl/cli/exit_code.h"
 #include "client/kvctl/lock/descendants.h"
 #include "client/kvctl/lock/signal_relay.h"

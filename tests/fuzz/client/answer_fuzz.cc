@@ -15,8 +15,10 @@
 #include <string>
 #include <string_view>
 
-#include "client/from_proto.h"
-#include "client/key_write.h"
+#include "client/codec/from_proto.h"
+#include "client/codec/key_write.h"
+#include "client/codec/requests.h"
+#include "client/codec/translate.h"
 #include "client/kvctl/cli/failure.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/jobs/progress.h"
@@ -27,8 +29,6 @@
 #include "client/kvctl/status/render_status.h"
 #include "client/kvctl/status/render_top.h"
 #include "client/kvctl/term/layout.h"
-#include "client/requests.h"
-#include "client/translate.h"
 #include "common/bytes.h"
 #include "common/check.h"
 #include "common/compat.h"

@@ -11,7 +11,7 @@
 #include <utility>
 #include <variant>
 
-#include "client/from_proto.h"
+#include "client/codec/from_proto.h"
 #include "common/check.h"
 #include "common/compat.h"
 #include "kvd/v1/admin.pb.h"

@@ -1,6 +1,6 @@
 // DialFirst against plain sockets. The deadlines only bound a failing test.
 
-#include "client/dial.h"
+#include "client/net/dial.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

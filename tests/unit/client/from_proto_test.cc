@@ -1,4 +1,4 @@
-#include "client/from_proto.h"
+#include "client/codec/from_proto.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // When what a node has not answered is given up, while it answers other things, or nothing.
 
-#include "client/hearing.h"
+#include "client/net/hearing.h"
 
 #include <gtest/gtest.h>
 

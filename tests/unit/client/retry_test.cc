@@ -1,6 +1,6 @@
 // Retry is told how tries ended, one line each, and asked what is known.
 
-#include "client/retry.h"
+#include "client/engine/retry.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

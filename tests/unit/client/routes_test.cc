@@ -1,6 +1,6 @@
 // Which node a key is sent to, from what is known of the ring.
 
-#include "client/routes.h"
+#include "client/engine/routes.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -7,8 +7,8 @@
 
 #include <algorithm>
 
+#include "client/codec/requests.h"
 #include "client/pipeline.h"
-#include "client/requests.h"
 #include "tests/support/eventually.h"
 #include "tests/unit/client/fake_kvd.h"
 

@@ -1,4 +1,4 @@
-#include "client/translate.h"
+#include "client/codec/translate.h"
 
 #include <gmock/gmock.h>
 #include <grpcpp/support/status.h>

@@ -1,10 +1,10 @@
 // The numbers writes are sent under, and the bases that go with them.
 
-#include "client/write_ids.h"
+#include "client/engine/write_ids.h"
 
 #include <gtest/gtest.h>
 
-#include "client/bases.h"
+#include "client/engine/bases.h"
 #include "common/hash.h"
 
 namespace kvd::client {

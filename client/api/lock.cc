@@ -1,0 +1,171 @@
+#include "client/lock.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+#include "client/api/lock_keeper.h"
+#include "client/codec/own_errors.h"
+#include "client/engine/write_ids.h"
+#include "common/bytes.h"
+#include "common/random.h"
+#include "config/units.h"
+
+namespace kvd::client {
+namespace {
+
+constexpr size_t kMaxHolderBytes = 1024;
+constexpr int kMostLateAnswers = 3;
+
+Error TtlTooShort(const Lease& lease) {
+  return {.kind = ErrorKind::kTimedOut,
+          .message = fmt::format("the cluster answers too slowly to keep the lock {} with a TTL of "
+                                 "{}; choose a longer TTL",
+                                 Quoted(lease.key), config::FormatDuration(lease.ttl)),
+          .timed_out = true};
+}
+
+bool IsOutage(const Error& error) {
+  return error.kind == ErrorKind::kUnreachable || error.kind == ErrorKind::kTimedOut ||
+         error.kind == ErrorKind::kOutcomeUnknown || error.reason == Reason::kNoMajority ||
+         error.reason == Reason::kNodeDraining || error.reason == Reason::kNodeJoining ||
+         error.reason == Reason::kOverloaded;
+}
+
+// One call of Lock::Acquire().
+class Acquisition {
+ public:
+  Acquisition(const Client& client, const LockOptions& options, Lease& lease)
+      : client_(client), options_(options), lease_(lease) {}
+
+  // False: somebody else holds the lock.
+  Result<bool> Run() {
+    while (true) {
+      auto taken = TakeLease();
+      if (late_answers_ == kMostLateAnswers) return TtlTooShort(lease_);
+      if (taken.ok() ? *taken : !IsOutage(taken.error())) return taken;
+      outage_ = taken.ok() ? std::nullopt : std::optional(taken.error());
+      may_be_own_ = may_be_own_ || outage_.has_value();
+      const auto absent = AwaitAbsence();
+      if (!absent.ok()) return absent.error();
+      if (!*absent) return outage_ ? taken : Result<bool>(false);
+    }
+  }
+
+ private:
+  // Puts the key if it is absent; false: it exists. After a late answer the lock may be over, or
+  // nearly so. It is then given back and taken anew.
+  Result<bool> TakeLease() {
+    for (late_answers_ = 0; late_answers_ < kMostLateAnswers; ++late_answers_) {
+      lease_.sent_at = TimeSinceBoot();
+      const auto put = client_.Put(
+          lease_.key, lease_.value,
+          {.timeout = CallTimeout(), .if_exists = false, .expiry = Expiry::Ttl(lease_.ttl)});
+      if (!put.ok()) return put.error();
+      if (!put->written()) return false;
+      lease_.token = lease_.version = put->version;
+      if (TimeSinceBoot() - lease_.sent_at < Duration(lease_.ttl) / 2) return true;
+      const auto deleted = GiveBack(lease_.version);
+      if (!deleted.ok()) return deleted.error();
+    }
+    return false;
+  }
+
+  // False: the wait is over first. A standby outlasts an outage.
+  Result<bool> AwaitAbsence() {
+    Random random(DrawClientNumber());
+    while (TimeLeft() > Duration::zero() && (!options_.keep_waiting || options_.keep_waiting())) {
+      if (options_.on_wait) options_.on_wait(outage_);
+      const Duration pause = std::chrono::milliseconds(random.Between(20, 100));
+      std::this_thread::sleep_for(std::min(pause, TimeLeft()));
+      auto absent = IsAbsent();
+      if (absent.ok() ? *absent : !IsOutage(absent.error())) return absent;
+      outage_ = absent.ok() ? std::nullopt : std::optional(absent.error());
+    }
+    return false;
+  }
+
+  // It reads, because a put that fails costs an entry in the log.
+  Result<bool> IsAbsent() {
+    if (!may_be_own_) {
+      const auto exists = client_.Exists(lease_.key, {.timeout = CallTimeout()});
+      if (!exists.ok()) return exists.error();
+      return !exists->version;
+    }
+    const auto get = client_.Get(lease_.key, {.timeout = CallTimeout()});
+    if (!get.ok()) return get.error();
+    if (!get->entry || get->entry->value != lease_.value) return !get->entry;
+    const auto deleted = GiveBack(get->entry->version);
+    if (!deleted.ok()) return deleted.error();
+    return true;
+  }
+
+  Result<DeleteAnswer> GiveBack(Version version) {
+    return client_.Delete(lease_.key, {.timeout = CallTimeout(), .if_version = version});
+  }
+
+  [[nodiscard]] Duration TimeLeft() const { return options_.wait - (TimeSinceBoot() - began_); }
+
+  // A call must not outlast a long wait by much. nullopt: that of the client.
+  [[nodiscard]] std::optional<Duration> CallTimeout() const {
+    constexpr Duration kShortest = std::chrono::seconds(1);
+    if (options_.wait < kShortest) return std::nullopt;
+    return std::clamp<Duration>(TimeLeft(), kShortest, std::chrono::seconds(5));
+  }
+
+  const Client& client_;
+  const LockOptions& options_;
+  Lease& lease_;
+  const Duration began_ = TimeSinceBoot();
+  int late_answers_ = 0;
+  std::optional<Error> outage_;  // Of the latest call.
+  bool may_be_own_ = false;      // A put that failed may have been applied.
+};
+
+}  // namespace
+
+Lock::Lock(std::unique_ptr<LockKeeper> keeper) : keeper_(std::move(keeper)) {}
+Lock::Lock(Lock&&) noexcept = default;
+Lock& Lock::operator=(Lock&&) noexcept = default;
+Lock::~Lock() = default;
+
+Result<std::optional<Lock>> Lock::Acquire(const Client& client, std::string_view key,
+                                          LockOptions options) {
+  if (options.holder.size() > kMaxHolderBytes) {
+    return BadRequest(fmt::format("the name of the holder is {}, the limit is {}",
+                                  FormatBytesBeside(options.holder.size(), kMaxHolderBytes),
+                                  FormatBytes(kMaxHolderBytes)));
+  }
+  Lease lease{.key = std::string(key),
+              .value = fmt::format("{} {:016x}", options.holder, DrawClientNumber()),
+              .ttl = options.ttl};
+  const auto taken = Acquisition(client, options, lease).Run();
+  if (!taken.ok()) return taken.error();
+  if (!*taken) return std::optional<Lock>();
+  return std::optional(Lock(
+      std::make_unique<LockKeeper>(client.core_, std::move(lease), std::move(options.on_lost))));
+}
+
+Version Lock::token() const {
+  return keeper_->token();
+}
+
+bool Lock::held() const {
+  return !keeper_->AwaitLoss(Duration::zero());
+}
+
+Duration Lock::time_left() const {
+  return keeper_->time_left();
+}
+
+bool Lock::AwaitLoss(Duration timeout) const {
+  return keeper_->AwaitLoss(timeout);
+}
+
+Result<bool> Lock::Release() {
+  return keeper_->Release();
+}
+
+}  // namespace kvd::client

@@ -1,0 +1,126 @@
+#include "client/api/lock_keeper.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/time/time.h"
+#include "client/codec/key_write.h"
+#include "client/engine/core.h"
+#include "common/bytes.h"
+
+namespace kvd::client {
+namespace {
+
+constexpr Duration kRenewalPause = std::chrono::milliseconds(50);
+
+// Waits use another clock than locks do, so they look at the time this often.
+constexpr Duration kLongestNap = std::chrono::milliseconds(250);
+
+std::optional<RequestId> IdToRepeat(const Error& error) {
+  const auto id = error.metadata.find("request_id");
+  return id == error.metadata.end() ? std::nullopt : RequestId::Parse(id->second);
+}
+
+}  // namespace
+
+LockKeeper::LockKeeper(std::shared_ptr<Core> core, Lease lease, OnLost on_lost)
+    : core_(std::move(core)),
+      on_lost_(std::move(on_lost)),
+      lease_(std::move(lease)),
+      valid_until_(lease_.valid_until()),
+      thread_([this] { Run(); }) {}
+
+LockKeeper::~LockKeeper() {
+  (void)Release();  // After an error the key expires.
+}
+
+Duration LockKeeper::time_left() const {
+  const absl::MutexLock lock(&mu_);
+  return ended_ ? Duration::zero() : std::max(valid_until_ - TimeSinceBoot(), Duration::zero());
+}
+
+bool LockKeeper::AwaitLoss(Duration timeout) const {
+  const Duration began = TimeSinceBoot();
+  const absl::MutexLock lock(&mu_);
+  while (true) {
+    const Duration now = TimeSinceBoot();
+    if (ended_ || now >= valid_until_) return true;
+    if (now - began >= timeout) return false;
+    const Duration nap = std::min({timeout - (now - began), valid_until_ - now, kLongestNap});
+    mu_.AwaitWithTimeout(absl::Condition(&ended_), absl::FromChrono(nap));
+  }
+}
+
+Result<bool> LockKeeper::Release() {
+  if (!thread_.joinable()) return false;
+  bool was_held = false;
+  {
+    const absl::MutexLock lock(&mu_);
+    was_held = !ended_ && TimeSinceBoot() < valid_until_;
+    ended_ = true;
+  }
+  released_.request_stop();
+  thread_.join();
+  if (!was_held) return false;
+
+  // A cancelled renewal may have changed the version, so the value is compared.
+  const Duration ttl = lease_.ttl;
+  const Duration timeout =
+      core_->timeout() == Duration::zero() ? ttl : std::min(core_->timeout(), ttl);
+  WriteOptions options{.timeout = timeout, .if_value = lease_.value};
+  auto deleted = core_->WriteKey(MakeDeleteWrite(lease_.key, options), options);
+  if (!deleted.ok() && deleted.error().reason == Reason::kPermissionDenied) {
+    options = {.timeout = timeout, .if_version = lease_.version};  // It needs no right to read.
+    deleted = core_->WriteKey(MakeDeleteWrite(lease_.key, options), options);
+  }
+  if (!deleted.ok()) return deleted.error();
+  return deleted->response.written();
+}
+
+void LockKeeper::Run() {
+  std::optional<std::string> why;
+  while (!why) {
+    (void)AwaitLoss(lease_.renew_at() - TimeSinceBoot());
+    why = Renew();
+  }
+  {
+    const absl::MutexLock lock(&mu_);
+    if (std::exchange(ended_, true)) return;
+  }
+  if (on_lost_) on_lost_(fmt::format("the lock {} is lost: {}", Quoted(lease_.key), *why));
+}
+
+std::optional<std::string> LockKeeper::Renew() {
+  WriteOptions options{.if_version = lease_.version, .expiry = Expiry::Ttl(lease_.ttl)};
+  Duration sent_at{};
+  std::string last_error;
+  for (Duration pause{}; !AwaitLoss(pause); pause = kRenewalPause) {
+    const Duration now = TimeSinceBoot();
+    if (!options.request_id) sent_at = now;
+    // A call that hangs thus ends when the lock is lost. Zero would mean no limit.
+    options.timeout = std::max(lease_.valid_until() - now, Duration(1));
+    const auto touched =
+        core_->WriteKey(MakeTouch(lease_.key, options), options, released_.get_token());
+    if (!touched.ok()) {
+      last_error = fmt::format(" ({})", touched.error().message);
+      if (!options.request_id) options.request_id = IdToRepeat(touched.error());
+      continue;
+    }
+    if (!touched->response.written()) return "its key has expired, or was changed by somebody else";
+    lease_.version = touched->response.version();
+    lease_.sent_at = sent_at;
+    if (Extend(lease_.valid_until())) return std::nullopt;
+  }
+  return "it was not renewed in time" + last_error;
+}
+
+bool LockKeeper::Extend(Duration valid_until) {
+  const absl::MutexLock lock(&mu_);
+  if (TimeSinceBoot() >= valid_until_) return false;
+  valid_until_ = valid_until;
+  return true;
+}
+
+}  // namespace kvd::client

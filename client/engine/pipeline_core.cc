@@ -1,0 +1,363 @@
+#include "client/engine/pipeline_core.h"
+
+#include <grpcpp/alarm.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "client/codec/from_proto.h"
+#include "client/codec/translate.h"
+#include "client/engine/retry.h"
+#include "client/net/grpc_time.h"
+
+namespace kvd::client {
+namespace {
+
+using SteadyClock = std::chrono::steady_clock;
+using Answer = v1::PipelineResponse::Answer;
+
+// How exact pauses and timeouts are.
+constexpr Duration kTick = std::chrono::milliseconds(20);
+
+// Ticks go on for so long when nothing is underway: whoever asks one thing after the other need not
+// wake the thread each time.
+constexpr Duration kStayAwake = std::chrono::seconds(1);
+
+constexpr Duration kRingAtMostEvery = std::chrono::seconds(1);
+
+// How long a write waits for a base, at most: without one it is only less likely to succeed.
+constexpr Duration kAwaitBase = std::chrono::milliseconds(200);
+
+struct WakeUp {
+  grpc::Alarm alarm;
+  CompletionTag step{[this](bool) { delete this; }};
+};
+
+}  // namespace
+
+struct PipelineCore::RingCall {
+  explicit RingCall(PipelineCore& core) : done([&core](bool) { core.OnRing(); }) {}
+
+  grpc::ClientContext context;
+  v1::GetRingResponse response;
+  grpc::Status status;
+  std::unique_ptr<grpc::ClientAsyncResponseReader<v1::GetRingResponse>> reader;
+  CompletionTag done;
+};
+
+PipelineCore::PipelineCore(Access access, const Settings& settings)
+    : settings_(settings),
+      write_ids_(DrawClientNumber),
+      streams_(std::move(access), queue_, *this),
+      thread_([this] { Run(); }) {}
+
+PipelineCore::~PipelineCore() {
+  AwaitAll();
+  {
+    absl::MutexLock lock(&mu_);
+    closing_ = true;
+    if (ring_call_) ring_call_->context.TryCancel();
+    streams_.CancelAll();
+    Wake();
+  }
+  thread_.join();
+}
+
+void PipelineCore::Submit(Operation::Asking asking) {
+  const bool is_mine = IsMine();
+  const Duration timeout = asking.options.timeout.value_or(settings_.timeout);
+  PipelineStream* stream = nullptr;
+  {
+    absl::MutexLock lock(&mu_);
+    if (!is_mine) mu_.Await(absl::Condition(this, &PipelineCore::HasRoom));
+    auto operation = std::make_unique<Operation>(std::move(asking), timeout, settings_.try_timeout,
+                                                 SteadyClock::now());
+    if (operation->owns_id()) operation->id = write_ids_.Begin();
+    const uint64_t tag = ++last_tag_;
+    Operation& added = *operations_.emplace(tag, std::move(operation)).first->second;
+    ++unfinished_;
+    stream = Send(tag, added);
+    if (asleep_) Wake();
+  }
+  // What the core's thread submits it sends when it is through with what it is at.
+  if (!is_mine && stream != nullptr) stream->Flush();
+}
+
+void PipelineCore::AwaitAll() {
+  absl::MutexLock lock(&mu_, absl::Condition(this, &PipelineCore::IsIdle));
+}
+
+void PipelineCore::Run() {
+  while (true) {
+    void* tag = nullptr;
+    bool ok = false;
+    const auto next = queue_.AsyncNext(&tag, &ok, ToGrpc(NextTick()));
+    if (next == grpc::CompletionQueue::SHUTDOWN) return;
+    if (next == grpc::CompletionQueue::GOT_EVENT) static_cast<CompletionTag*>(tag)->Done(ok);
+    TickIfDue();
+    TellFinished();
+    absl::MutexLock lock(&mu_);
+    streams_.FlushAll();
+    if (!closing_ || ring_call_ || !streams_.AreClosed()) continue;
+    if (!std::exchange(shut_down_, true)) queue_.Shutdown();
+  }
+}
+
+Deadline PipelineCore::NextTick() {
+  absl::MutexLock lock(&mu_);
+  if (!finished_.empty()) return SteadyClock::now();
+  asleep_ = operations_.empty() && SteadyClock::now() - idle_since_ > kStayAwake;
+  return asleep_ ? Deadline::max() : tick_at_;
+}
+
+void PipelineCore::Wake() {
+  asleep_ = false;
+  auto* wake = new WakeUp;
+  wake->alarm.Set(&queue_, gpr_now(GPR_CLOCK_MONOTONIC), &wake->step);
+}
+
+void PipelineCore::TickIfDue() {
+  absl::MutexLock lock(&mu_);
+  const Deadline now = SteadyClock::now();
+  if (now < tick_at_) return;
+  tick_at_ = now + kTick;
+  std::vector<uint64_t> due;
+  for (const auto& [tag, operation] : operations_) {
+    if (std::min(operation->next_at, operation->deadline) <= now) due.push_back(tag);
+  }
+  for (const uint64_t tag : due) OnTick(tag, *operations_.at(tag));
+}
+
+void PipelineCore::OnTick(uint64_t tag, Operation& operation) {
+  PipelineStream* at = operation.at;
+  if (at == nullptr || !at->was_open()) {  // It was not sent.
+    if (at != nullptr) operation.passed_over.insert(at);
+    Send(tag, operation);
+    return;
+  }
+  const Deadline now = SteadyClock::now();
+  const Hearing& hearing = streams_.HearingOf(*at);
+  const Duration limit = streams_.TimeoutOf(*at, operation.TryTimeout());
+  const Deadline over_at = hearing.TooLongAt(operation.sent_at, limit, now);
+  if (now < std::min(over_at, operation.deadline)) {
+    operation.next_at = over_at;
+    return;
+  }
+  if (hearing.IsSilent(operation.sent_at, limit, now)) streams_.OnSilence(*at, now);
+  OnError(tag, operation,
+          Translate(grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED, "no answer"),
+                    {.writes = operation.writes(), .endpoint = at->address()}));
+}
+
+void PipelineCore::TellFinished() {
+  std::vector<Told> finished;
+  {
+    absl::MutexLock lock(&mu_);
+    finished.swap(finished_);
+  }
+  if (finished.empty()) return;
+  for (Told& told : finished) {
+    told.operation->asking.finish(std::move(told.result));
+    told.operation.reset();  // What the next callback submits reuses this memory.
+  }
+  absl::MutexLock lock(&mu_);
+  unfinished_ -= finished.size();
+  if (unfinished_ == 0) idle_since_ = SteadyClock::now();
+}
+
+// A stream may close at any time: then the next one is tried.
+PipelineStream* PipelineCore::Send(uint64_t tag, Operation& operation) {
+  operation.at = nullptr;
+  const Deadline now = SteadyClock::now();
+  if (now < operation.deadline) {
+    while (PipelineStream* stream = streams_.Choose(operation.key(), operation.passed_over, now)) {
+      if (!ChooseBase(operation, *stream, now)) return AwaitBase(tag, operation, *stream, now);
+      if (stream->Send(operation.Try(tag, now))) return operation.at = stream;
+      operation.passed_over.insert(stream);
+    }
+  }
+  OnNobody(tag, operation, now);
+  return nullptr;
+}
+
+// The ring brings the base. It is fetched early, so that only a pipeline that was idle has to wait.
+bool PipelineCore::ChooseBase(Operation& operation, PipelineStream& stream, Deadline now) {
+  if (!operation.owns_id() || operation.has_base) return true;
+  const Duration age = bases_.AgeAt(now);
+  if (age >= Bases::kGoodFor / 2 && stream.was_open()) FetchRing(stream);
+  if (age >= Bases::kGoodFor && now < operation.awaits_base_until) return false;
+  operation.id.base = bases_.Of(operation.key());
+  operation.has_base = true;
+  return true;
+}
+
+// Until the stream is open, the write waits there like any other: OnOpen() and OnRing() go on.
+PipelineStream* PipelineCore::AwaitBase(uint64_t tag, Operation& operation, PipelineStream& stream,
+                                        Deadline now) {
+  if (!stream.was_open()) {
+    (void)operation.Try(tag, now);
+    return operation.at = &stream;
+  }
+  const Duration patience = std::min<Duration>(kAwaitBase, (operation.deadline - now) / 4);
+  operation.awaits_base_until = std::min(operation.awaits_base_until, now + patience);
+  operation.next_at = now;
+  return nullptr;
+}
+
+void PipelineCore::SendThoseWithoutBase() {
+  std::vector<uint64_t> waiting;
+  for (const auto& [tag, operation] : operations_) {
+    if (operation->owns_id() && !operation->has_base) waiting.push_back(tag);
+  }
+  std::ranges::sort(waiting);
+  for (const uint64_t tag : waiting) Send(tag, *operations_.at(tag));
+}
+
+// Everybody has been asked in this round, or cannot be reached.
+void PipelineCore::OnNobody(uint64_t tag, Operation& operation, Deadline now) {
+  operation.retry().OnUnreachable(streams_.WhyNobody());
+  const bool may_connect = streams_.has_connected() || streams_.IsAnyOpening();
+  if (now >= operation.deadline || !operation.retry().MayAskAgain(may_connect)) {
+    return GiveUp(tag, operation);
+  }
+  operation.passed_over = operation.never_there;
+  operation.next_at = now + operation.retry().Pause();
+}
+
+void PipelineCore::OnOpen(PipelineStream& stream) {
+  absl::MutexLock lock(&mu_);
+  streams_.OnOpen(stream);
+  if (streams_.routes().empty()) FetchRing(stream);
+  SendThoseWithoutBase();
+}
+
+void PipelineCore::OnAnswers(PipelineStream& stream, v1::PipelineResponse& response) {
+  absl::MutexLock lock(&mu_);
+  finished_.reserve(finished_.size() + response.answers().size());
+  Deadline sent_at{};
+  for (Answer& answer : *response.mutable_answers()) {
+    sent_at = std::max(sent_at, OnAnswer(stream, answer));
+  }
+  streams_.OnAnswers(stream, sent_at, SteadyClock::now());
+}
+
+Deadline PipelineCore::OnAnswer(PipelineStream& stream, Answer& answer) {
+  const auto found = operations_.find(answer.tag());
+  if (found == operations_.end()) return {};
+  Operation& operation = *found->second;
+  const Deadline sent_at = operation.at == &stream ? operation.sent_at : Deadline();
+  if (answer.has_refusal()) {
+    if (operation.at != &stream) return sent_at;  // It speaks of an earlier try alone.
+    const SentCall call{.writes = operation.writes(), .endpoint = stream.address()};
+    OnError(answer.tag(), operation, TranslateRefusal(answer.refusal(), call));
+    return sent_at;
+  }
+  Learn(stream, *operation.asking.kind, answer);
+  if (operation.owns_id()) write_ids_.Finish(operation.id);
+  const uint64_t tag = answer.tag();
+  const Duration took = SteadyClock::now() - operation.sent_at;
+  End(tag, Operation::Answered{.answer = answer, .endpoint = stream.address(), .took = took});
+  return sent_at;
+}
+
+void PipelineCore::OnClosed(PipelineStream& stream, bool was_open, const grpc::Status& status) {
+  absl::MutexLock lock(&mu_);
+  streams_.OnClosed(stream, was_open, status.error_message(), SteadyClock::now());
+  std::vector<uint64_t> there;
+  for (const auto& [tag, operation] : operations_) {
+    if (operation->at == &stream) there.push_back(tag);
+  }
+  for (const uint64_t tag : there) {
+    Operation& operation = *operations_.at(tag);
+    if (!was_open) {
+      operation.passed_over.insert(&stream);
+      Send(tag, operation);
+      continue;
+    }
+    const grpc::Status why =
+        status.ok() ? grpc::Status(grpc::StatusCode::UNAVAILABLE, "the node ended the stream")
+                    : grpc::Status(status.error_code(), status.error_message());
+    OnError(tag, operation,
+            Translate(why, {.writes = operation.writes(), .endpoint = stream.address()}));
+  }
+}
+
+// A try ended so.
+void PipelineCore::OnError(uint64_t tag, Operation& operation, const Error& error) {
+  const Deadline now = SteadyClock::now();
+  Retry& retry = operation.retry();
+  const Retry::Step step = retry.OnError(error);
+  if (step == Retry::Step::kStop || now >= operation.deadline) return GiveUp(tag, operation);
+  switch (step) {
+    case Retry::Step::kNeverHere:
+      operation.never_there.insert(operation.at);
+      [[fallthrough]];
+    case Retry::Step::kElsewhere:
+      operation.passed_over.insert(operation.at);
+      break;
+    case Retry::Step::kNewBase:
+      bases_.ForgetIssued();
+      operation.id.base = BaseNamedBy(error);
+      if (operation.id.base == 0) {
+        FetchRing(*operation.at);
+        operation.has_base = false;
+      }
+      [[fallthrough]];
+    default:
+      operation.at = nullptr;
+      operation.next_at = now + retry.Pause();
+      return;
+  }
+  Send(tag, operation);
+}
+
+void PipelineCore::GiveUp(uint64_t tag, Operation& operation) {
+  const Error error = operation.Conclude();
+  if (operation.owns_id()) {
+    error.kind == ErrorKind::kOutcomeUnknown ? write_ids_.Abandon(operation.id)
+                                             : write_ids_.Finish(operation.id);
+  }
+  End(tag, error);
+}
+
+void PipelineCore::End(uint64_t tag, Result<Operation::Answered> result) {
+  const auto found = operations_.find(tag);
+  finished_.push_back({std::move(found->second), std::move(result)});
+  operations_.erase(found);
+}
+
+void PipelineCore::Learn(PipelineStream& stream, const Operation::Kind& kind,
+                         const Answer& answer) {
+  const v1::Served& served = kind.served(answer);
+  const PartitionId partition{served.partition()};
+  if (const Index index = kind.index(answer); index > 0) bases_.Learn(partition, index);
+  if (served.hops() == 0) return;
+  if (!streams_.routes().Learn(partition, served.owner())) FetchRing(stream);
+}
+
+void PipelineCore::FetchRing(PipelineStream& stream) {
+  const Deadline now = SteadyClock::now();
+  if (closing_ || ring_call_ || now < ring_asked_at_ + kRingAtMostEvery) return;
+  ring_asked_at_ = now;
+  ring_call_ = std::make_unique<RingCall>(*this);
+  ring_call_->context.set_deadline(ToGrpc(now + std::chrono::seconds(2)));
+  ring_call_->reader = stream.cluster().AsyncGetRing(&ring_call_->context, {}, &queue_);
+  ring_call_->reader->Finish(&ring_call_->response, &ring_call_->status, &ring_call_->done);
+}
+
+void PipelineCore::OnRing() {
+  absl::MutexLock lock(&mu_);
+  const std::unique_ptr<RingCall> call = std::move(ring_call_);
+  const auto ring = call->status.ok() ? FromProto(call->response) : std::nullopt;
+  if (ring) {
+    bases_.Learn(*ring);
+    streams_.routes().Learn(*ring);
+  }
+  const grpc::StatusCode code = call->status.error_code();
+  if (code == grpc::StatusCode::UNAVAILABLE || code == grpc::StatusCode::DEADLINE_EXCEEDED) return;
+  bases_.LearnIssued(call->response.base(), SteadyClock::now());
+  SendThoseWithoutBase();
+}
+
+}  // namespace kvd::client

@@ -1,0 +1,155 @@
+#include "client/engine/pipeline_stream.h"
+#include "common/compat.h"
+
+#include <grpcpp/channel.h>
+
+namespace kvd::client {
+namespace {
+
+// Of one message: large enough for none to cost much. A node takes more operations, but what other
+// clients ask for then waits behind them.
+constexpr size_t kMaxOperations = 256;
+constexpr size_t kMessageBytes = size_t{256} << 10U;
+
+}  // namespace
+
+PipelineStream::PipelineStream(std::string address, grpc::CompletionQueue& queue,
+                               PipelineStreamListener& listener)
+    : address_(std::move(address)), queue_(queue), listener_(listener) {}
+
+PipelineStream::State PipelineStream::state() const {
+  absl::MutexLock lock(&mu_);
+  return state_;
+}
+
+bool PipelineStream::was_open() const {
+  absl::MutexLock lock(&mu_);
+  return was_open_;
+}
+
+void PipelineStream::Open(const std::shared_ptr<grpc::Channel>& channel) {
+  {
+    absl::MutexLock lock(&mu_);
+    if (state_ != State::kClosed) return;
+    state_ = State::kOpening;
+    was_open_ = false;
+    call_ = std::make_unique<Call>();
+    ++using_;
+  }
+  kv_ = v1::KV::NewStub(channel);
+  cluster_ = v1::Cluster::NewStub(channel);
+  call_->stream = kv_->PrepareAsyncPipeline(&call_->context, &queue_);
+  call_->stream->StartCall(&started_);
+  End();
+}
+
+bool PipelineStream::Send(std::shared_ptr<Operation> operation) {
+  absl::MutexLock lock(&mu_);
+  if (state_ != State::kOpening && state_ != State::kOpen) return false;
+  queued_.push_back(std::move(operation));
+  return true;
+}
+
+void PipelineStream::Flush() {
+  std::vector<std::shared_ptr<Operation>> operations;
+  {
+    absl::MutexLock lock(&mu_);
+    if (state_ != State::kOpen || writing_ || queued_.empty()) return;
+    writing_ = true;
+    using_ += 2;  // This thread, and the write.
+    operations = TakeMessage();
+  }
+  // The message borrows them: Write() has turned it into bytes when it returns.
+  v1::PipelineRequest request;
+  for (const auto& each : operations) {
+    request.mutable_operations()->UnsafeArenaAddAllocated(each.get());
+  }
+  call_->stream->Write(request, &written_);
+  request.mutable_operations()->UnsafeArenaExtractSubrange(0, request.operations_size(), nullptr);
+  End();
+}
+
+std::vector<std::shared_ptr<PipelineStream::Operation>> PipelineStream::TakeMessage() {
+  std::vector<std::shared_ptr<Operation>> operations;
+  size_t bytes = 0;
+  while (!queued_.empty() && operations.size() < kMaxOperations && bytes < kMessageBytes) {
+    bytes += queued_.front()->ByteSizeLong();
+    operations.push_back(std::move(queued_.front()));
+    queued_.pop_front();
+  }
+  return operations;
+}
+
+void PipelineStream::Cancel() {
+  {
+    absl::MutexLock lock(&mu_);
+    if (state_ != State::kOpening && state_ != State::kOpen) return;
+    ++using_;
+  }
+  call_->context.TryCancel();
+  End();
+}
+
+void PipelineStream::Started(bool ok) {
+  if (!ok) return Read(false);
+  {
+    absl::MutexLock lock(&mu_);
+    state_ = State::kOpen;
+    was_open_ = true;
+  }
+  ReadNext();
+  listener_.OnOpen(*this);
+}
+
+void PipelineStream::ReadNext() {
+  google::protobuf::Arena& arena = call_->arenas.at(call_->reads++ % 2);
+  arena.Reset();
+  call_->response = compat::NewMessage<v1::PipelineResponse>(arena);
+  call_->stream->Read(call_->response, &read_);
+}
+
+void PipelineStream::Read(bool ok) {
+  if (ok) {
+    listener_.OnAnswers(*this, *call_->response);
+    ReadNext();
+    return;
+  }
+  {
+    absl::MutexLock lock(&mu_);
+    state_ = State::kClosing;
+    ++using_;
+  }
+  End();
+}
+
+void PipelineStream::Written() {
+  {
+    absl::MutexLock lock(&mu_);
+    writing_ = false;
+  }
+  End();
+  Flush();
+}
+
+// Whoever is the last to use a stream that is closing ends it.
+void PipelineStream::End() {
+  {
+    absl::MutexLock lock(&mu_);
+    if (--using_ > 0 || state_ != State::kClosing) return;
+  }
+  call_->stream->Finish(&call_->status, &finished_);
+}
+
+void PipelineStream::Finished() {
+  const std::unique_ptr<Call> call = std::move(call_);
+  bool was_open = false;
+  {
+    absl::MutexLock lock(&mu_);
+    was_open = was_open_;
+    queued_.clear();
+    state_ = State::kClosed;
+  }
+  listener_.OnClosed(*this, was_open, call->status);
+}
+
+}  // namespace kvd::client

@@ -1,0 +1,119 @@
+// The streams of a pipeline, one per address, and the choice of one for each operation: the one to
+// the owner of its key, else one that is open, else one that can be opened.
+//
+// Threading: confined to its owner; the streams themselves are thread-safe.
+#pragma once
+
+#include <chrono>
+#include <future>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "client/engine/core.h"
+#include "client/engine/pipeline_stream.h"
+#include "client/engine/routes.h"
+#include "client/net/answer_time.h"
+#include "client/net/handshake.h"
+#include "client/net/hearing.h"
+#include "common/machine/host.h"
+#include "config/host_port.h"
+
+namespace kvd::client {
+
+class PipelineStreams {
+ public:
+  // How long an address is left alone that could not be connected to.
+  static constexpr Duration kLeftAlone = std::chrono::milliseconds(500);
+
+  // How long a node may leave a stream without an answer before the stream is cancelled.
+  static constexpr Duration kBrokenAfter = std::chrono::seconds(1);
+
+  // Queue and listener outlive this.
+  PipelineStreams(Access access, grpc::CompletionQueue& queue, PipelineStreamListener& listener)
+      : access_(std::move(access)), queue_(queue), listener_(listener) {}
+
+  // A stream that is open or opening, and not among `passed_over`. nullptr: there is none, now.
+  [[nodiscard]] PipelineStream* Choose(std::string_view key,
+                                       const std::set<const PipelineStream*>& passed_over,
+                                       Deadline now);
+
+  void OnOpen(const PipelineStream& stream);
+  void OnClosed(const PipelineStream& stream, bool was_open, const std::string& grpc_message,
+                Deadline now);
+
+  // Nothing is heard on the stream. It is then only used if there is no other, and cancelled after
+  // kBrokenAfter.
+  void OnSilence(PipelineStream& stream, Deadline now);
+  // `sent_at`: the latest of what was answered.
+  void OnAnswers(const PipelineStream& stream, Deadline sent_at, Deadline now);
+
+  // What was heard on it.
+  [[nodiscard]] const Hearing& HearingOf(const PipelineStream& stream) {
+    return Find(stream).hearing;
+  }
+
+  // How long the node may be silent, if a near one may be for `limit`.
+  [[nodiscard]] Duration TimeoutOf(const PipelineStream& stream, Duration limit) {
+    return Find(stream).answer_time.Extend(limit);
+  }
+
+  [[nodiscard]] Routes& routes() { return routes_; }
+  [[nodiscard]] bool has_connected() const { return has_connected_; }
+
+  // Somebody may yet answer for the first time, or it is about to be known why nobody does.
+  [[nodiscard]] bool IsAnyOpening() const;
+
+  // Whom nobody could be connected to, and why, as a Client says it: "no endpoint answered:
+  // 127.0.0.1:7400 connection refused, ...".
+  [[nodiscard]] Error WhyNobody() const;
+
+  // Sends what is queued in any.
+  void FlushAll();
+
+  void CancelAll();
+  [[nodiscard]] bool AreClosed() const;
+
+ private:
+  struct Place {
+    Place(const config::HostPort& at, std::unique_ptr<PipelineStream> to)
+        : authority(at.ToString()), host(at.host, at.port), stream(std::move(to)) {}
+
+    const std::string authority;
+    machine::Host host;
+    bool is_sought = false;  // Nobody has answered yet where the host is.
+    std::unique_ptr<PipelineStream> stream;
+    Deadline left_alone_until = Deadline::min();
+    Duration open_timeout = kBrokenAfter;  // Grows while no stream opens.
+    Deadline open_by = {};
+    bool is_redialled = false;  // The stream did not open in time, and was cancelled.
+    std::optional<Deadline> silent_since = {};
+    Hearing hearing = {};
+    AnswerTime answer_time = {};
+    std::string why_closed;  // Empty: that is for `trouble` to say.
+    std::shared_future<Trouble> trouble = {};
+  };
+
+  [[nodiscard]] PipelineStream* Take(const std::string& address,
+                                     const std::set<const PipelineStream*>& passed_over,
+                                     bool silent_too, Deadline now);
+  [[nodiscard]] Place* PlaceAt(const std::string& address);
+  [[nodiscard]] bool Open(Place& place, Deadline now);
+  static void Redial(Place& place);
+  [[nodiscard]] static Trouble WhyNot(const Place& place);
+  [[nodiscard]] Place& Find(const PipelineStream& stream) {
+    return places_.find(stream.address())->second;
+  }
+
+  const Access access_;
+  grpc::CompletionQueue& queue_;
+  PipelineStreamListener& listener_;
+  std::map<std::string, Place> places_;  // By address.
+  Routes routes_;
+  bool has_connected_ = false;
+};
+
+}  // namespace kvd::client

@@ -1,0 +1,40 @@
+#include "client/engine/write_ids.h"
+
+#include <random>
+#include <utility>
+
+namespace kvd::client {
+
+uint64_t DrawClientNumber() {
+  std::random_device device;
+  return uint64_t{device()} << 32U | device();
+}
+
+WriteIds::WriteIds(std::function<uint64_t()> draw) : draw_(std::move(draw)), client_(draw_()) {}
+
+RequestId WriteIds::Begin() {
+  const absl::MutexLock lock(&mu_);
+  const uint64_t sequence = first_ + is_finished_.size();
+  is_finished_.push_back(false);
+  return {.client = client_, .sequence = sequence, .done_below = first_};
+}
+
+void WriteIds::Finish(const RequestId& id) {
+  const absl::MutexLock lock(&mu_);
+  if (id.client != client_ || id.sequence < first_) return;
+  is_finished_[id.sequence - first_] = true;
+  while (!is_finished_.empty() && is_finished_.front()) {
+    is_finished_.pop_front();
+    ++first_;
+  }
+}
+
+void WriteIds::Abandon(const RequestId& id) {
+  const absl::MutexLock lock(&mu_);
+  if (id.client != client_) return;
+  client_ = draw_();
+  first_ = 1;
+  is_finished_.clear();
+}
+
+}  // namespace kvd::client

@@ -1,0 +1,104 @@
+#include "client/net/connection.h"
+
+#include <grpcpp/create_channel.h>
+#include <grpcpp/support/channel_arguments.h>
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include "client/net/grpc_time.h"
+#include "client/net/handshake.h"
+#include "config/host_port.h"
+
+namespace kvd::client {
+namespace {
+
+// Above the largest value with its key; the default, 4 MiB, is not.
+constexpr int kMaxMessageBytes = 5 * 1024 * 1024;
+
+grpc::ChannelArguments Arguments(const ConnectionOptions& options) {
+  grpc::ChannelArguments arguments;
+  arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);
+  arguments.SetMaxSendMessageSize(kMaxMessageBytes);
+  // A connection of our own: no back-off inherited from an earlier channel to the same address.
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
+  arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 1000);
+  // Whoever vanished without a word is noticed; a node allows a ping every 5 s.
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 10000);
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 5000);
+  arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, options.authority);
+  return arguments;
+}
+
+// 10.0.0.1 of 10.0.0.1:7400
+std::string HostOf(const std::string& authority) {
+  const auto at = config::HostPort::Parse(authority);
+  return at.ok() ? at->host : authority;
+}
+
+// nullopt: the handshakes are still under way at `until`.
+std::optional<OpenedChannel> AwaitHandshakes(const std::shared_ptr<grpc::Channel>& channel,
+                                             const ConnectionOptions& options, Deadline until,
+                                             Deadline deadline) {
+  while (true) {
+    const auto state = channel->GetState(/*try_to_connect=*/true);
+    if (state == GRPC_CHANNEL_READY) return OpenedChannel{.channel = channel};
+    if (state == GRPC_CHANNEL_SHUTDOWN)
+      return OpenedChannel{.why = "the TLS files were not accepted"};
+    if (state == GRPC_CHANNEL_TRANSIENT_FAILURE) {
+      const auto soon = std::chrono::steady_clock::now() + std::chrono::milliseconds(500);
+      Trouble trouble = WhyNoHandshake(options.target, HostOf(options.authority),
+                                       options.credentials->tls(), std::min(deadline, soon));
+      return OpenedChannel{.why = std::move(trouble.why),
+                           .not_authenticated = trouble.not_authenticated};
+    }
+    if (!channel->WaitForStateChange(state, ToGrpc(std::min(until, deadline)))) return std::nullopt;
+  }
+}
+
+Deadline FromNow(Duration time) {
+  return std::chrono::steady_clock::now() + time;
+}
+
+// As AwaitHandshakes(). The failure of the fresh one says little: a node limits the connections of
+// one address.
+std::optional<OpenedChannel> RaceAFreshChannel(const std::shared_ptr<grpc::Channel>& first,
+                                               const ConnectionOptions& options, Deadline until,
+                                               Deadline deadline) {
+  constexpr Duration kTurn = std::chrono::milliseconds(20);  // Only an awaited channel advances.
+  const auto fresh = MakeChannel(options);
+  while (std::chrono::steady_clock::now() < std::min(until, deadline)) {
+    if (auto opened = AwaitHandshakes(first, options, FromNow(kTurn), deadline)) return opened;
+    if (fresh->GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_READY) return OpenedChannel{fresh};
+    fresh->WaitForStateChange(GRPC_CHANNEL_CONNECTING, ToGrpc(std::min(FromNow(kTurn), deadline)));
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+bool Connection::IsReady() const {
+  return channel->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY;
+}
+
+std::shared_ptr<grpc::Channel> MakeChannel(const ConnectionOptions& options) {
+  return grpc::CreateCustomChannel(options.target, options.credentials->Current(),
+                                   Arguments(options));
+}
+
+OpenedChannel OpenChannel(const ConnectionOptions& options, Duration redial_after,
+                          Deadline deadline) {
+  const auto first = MakeChannel(options);
+  auto opened = AwaitHandshakes(first, options, FromNow(redial_after), deadline);
+  while (!opened && std::chrono::steady_clock::now() < deadline) {
+    opened = RaceAFreshChannel(first, options, FromNow(redial_after), deadline);
+  }
+  if (opened) return *std::move(opened);
+  return {.why = "connected, but no answer: frozen, or not kvd", .timed_out = true};
+}
+
+}  // namespace kvd::client
