@@ -3,7 +3,7 @@ kvd_room(server/node
           clocks.cc context.cc cut_links.cc damage.cc disk_space.cc expiry.cc
           group_members.cc heard_logs.cc heartbeats.cc job_watch.cc
           leader_selection.cc leadership.cc led_groups.cc liveness_reports.cc local_replica.cc
-          node.cc operation.cc peer_incarnations.cc peer_outbox.cc peers.cc read_confirmations.cc
+          node.cc node_view.cc operation.cc peer_incarnations.cc peer_outbox.cc peers.cc read_confirmations.cc
           readiness.cc recovery.cc refusals.cc replica_lifecycle.cc replica_registry.cc replicas.cc
           request_answers.cc request_base.cc request_execution.cc request_router.cc requests.cc
           routing_table.cc scan.cc scan_executor.cc scan_gatherer.cc shard.cc slow_log.cc

@@ -8,6 +8,7 @@
 
 #include "common/check.h"
 #include "common/hash.h"
+#include "server/node/shard.h"
 
 namespace kvd::node {
 namespace {
@@ -497,6 +498,21 @@ void Node::SettleSystemGroup() {
       requests_.RouteElsewhere(ticket, context_.now);
     }
   }
+}
+
+std::vector<Node::Options> Divide(Node::Options options, uint32_t count) {
+  KVD_CHECK_OP(>, count, 0U);
+  auto recovered = std::exchange(options.recovered, {});
+  const auto tombstones = std::exchange(options.tombstones, {});
+  std::vector<Node::Options> divided(count, options);
+  for (uint32_t index = 0; index < count; ++index) divided[index].shard = {index, count};
+  for (RecoveredReplica& one : recovered) {
+    divided[ShardOf(one.partition, count)].recovered.push_back(std::move(one));
+  }
+  for (const auto& [partition, removed] : tombstones) {
+    divided[ShardOf(partition, count)].tombstones.emplace(partition, removed);
+  }
+  return divided;
 }
 
 }  // namespace kvd::node

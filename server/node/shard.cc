@@ -3,9 +3,6 @@
 #include <utility>
 #include <vector>
 
-#include "common/check.h"
-#include "server/node/node.h"
-
 namespace kvd::node {
 namespace {
 
@@ -70,21 +67,6 @@ bool Shard::Holds(PartitionId partition) const {
 
 uint64_t Shard::NumberAbove(uint64_t number) const {
   return number + 1 + (index + count - ShardOfNumber(number + 1, count)) % count;
-}
-
-std::vector<Node::Options> Divide(Node::Options options, uint32_t count) {
-  KVD_CHECK_OP(>, count, 0U);
-  auto recovered = std::exchange(options.recovered, {});
-  const auto tombstones = std::exchange(options.tombstones, {});
-  std::vector<Node::Options> divided(count, options);
-  for (uint32_t index = 0; index < count; ++index) divided[index].shard = {index, count};
-  for (RecoveredReplica& one : recovered) {
-    divided[ShardOf(one.partition, count)].recovered.push_back(std::move(one));
-  }
-  for (const auto& [partition, removed] : tombstones) {
-    divided[ShardOf(partition, count)].tombstones.emplace(partition, removed);
-  }
-  return divided;
 }
 
 std::map<uint32_t, Frame> Split(Frame frame, uint32_t count) {

@@ -1,0 +1,151 @@
+// What Node shows of itself and of the cluster.
+
+#include "server/node/node.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/node/request_base.h"
+
+namespace kvd::node {
+namespace {
+
+// Before founding the cluster file is all there is to show.
+std::vector<NodeView> ListedNodes(const topology::Founding::Options& options,
+                                  const topology::Founding& founding) {
+  std::vector<NodeView> nodes = {{.card = options.self}};
+  for (const auto& peer : options.peers) {
+    nodes.push_back({
+        .card = {.name = peer.name,
+                 .uuid = {},
+                 .address = peer.address,
+                 .peer_address = peer.peer_address,
+                 .zone = {}},
+        .state = founding.HasHeard(peer.name) ? NodeState::kJoining : NodeState::kDown,
+    });
+  }
+  std::ranges::sort(nodes, {}, [](const NodeView& node) { return node.card.name; });
+  return nodes;
+}
+
+uint32_t PositionOf(const topology::Topology& topology, NodeId id) {
+  return static_cast<uint32_t>(topology.Find(id) - topology.members.data());
+}
+
+// Of every node, how many replicas the ring wants there, and how many partitions of this shard it
+// owns.
+void CountReplicas(const Context& context, const RoutingTable& routes,
+                   std::vector<NodeView>& nodes) {
+  const topology::Topology& topology = *context.topology;
+  for (uint32_t p = 0; p < topology.partitions(); ++p) {
+    for (const raft::ReplicaDescriptor& replica : topology.ring[p]) {
+      nodes[PositionOf(topology, replica.node)].replicas += 1;
+    }
+    if (!context.shard.Holds(PartitionId{p})) continue;
+    const auto hint = routes.OwnerOf(PartitionId{p});
+    const NodeId preferred = topology.ring[p].front().node;
+    const bool is_known = hint && topology.Find(hint->node) != nullptr;
+    const NodeId owner = is_known ? hint->node : preferred;
+    nodes[PositionOf(topology, owner)].owned += 1;
+  }
+}
+
+void CountReplicasHere(const Context& context, const Replicas& replicas, ClusterView& view) {
+  const auto count = [&](PartitionId partition) {
+    if (!context.shard.Holds(partition)) return false;
+    const auto& desired = context.DesiredReplicas(partition);
+    const bool is_desired =
+        std::ranges::find(desired, context.self, &raft::ReplicaDescriptor::node) != desired.end();
+    const LocalReplica* replica = replicas.Get(partition);
+    if (is_desired && (replica == nullptr || !replica->Votes())) ++view.missing;
+    return replica != nullptr;
+  };
+  (void)count(topology::kSystemPartition);
+  for (uint32_t p = 0; p < context.topology->partitions(); ++p) {
+    if (count(PartitionId{p})) ++view.replicas;
+  }
+}
+
+}  // namespace
+
+ClusterView Node::ViewCluster(Instant now) const {
+  const topology::Topology* topology = context_.topology;
+  ClusterView view{.cluster = options_.founding.terms.name,
+                   .cluster_id = founding_.binding().cluster_id,
+                   .partitions = options_.founding.terms.partitions,
+                   .desired_replication = options_.founding.terms.replication,
+                   .self = context_.card,
+                   .nodes = {},
+                   .waiting_for = founding_.WaitingFor()};
+  if (topology == nullptr) {
+    view.nodes = ListedNodes(options_.founding, founding_);
+    return view;
+  }
+  view.cluster_id = topology->cluster_id;
+  view.epoch = topology->epoch;
+  view.feature_level = topology->feature_level;
+  view.replication = topology->replication;
+  view.halted = system_client_.halted();
+  view.settling = leadership_.IsSettling(now);
+  view.first_index = topology->first_index;
+  view.clock = clocks_.Of(context_.self).value_or(0);
+  view.max_key_bytes = admission_.limits().max_key_bytes;
+  view.max_value_bytes = admission_.limits().max_value_bytes;
+  for (const topology::Member& member : topology->members) {
+    NodeView node{.card = member.card};
+    if (member.id == context_.self) {
+      node.state = leadership_.is_draining() ? NodeState::kDraining : NodeState::kUp;
+      node.load = heartbeats_.LoadAt(now);
+      view.joining = member.state == topology::MemberState::kJoining;
+    } else {
+      peers_->Describe(member.id, now, node);
+    }
+    node.clock_ahead = clocks_.LeadOf(member.id);
+    view.nodes.push_back(std::move(node));
+  }
+  CountReplicas(context_, routes_, view.nodes);
+  CountReplicasHere(context_, *replicas_, view);
+  for (uint32_t p = 0; p < topology->partitions(); ++p) {
+    view.leaderless += routes_.IsUnserved(PartitionId{p}, now) ? 1 : 0;
+  }
+  view.weakened = heartbeats_.FindWeakened();
+  view.cut_links = cut_links_.Find();
+  view.base = IssueBase(context_, clocks_);
+  return view;
+}
+
+Counts Node::CountsAt(Instant now) const {
+  Counts counts = requests_.counts();
+  if (!peers_) return counts;
+  counts.groups = replicas_->counts();
+  counts.led = replicas_->CountLed();
+  counts.late = peers_->Late(now);
+  expiry_.AddTo(counts);
+  counts.scan_records = scan_executor_.records();
+  counts.scans_waiting = scan_gatherer_.waiting();
+  return counts;
+}
+
+std::optional<RingView> Node::ViewRing(Instant now) const {
+  const topology::Topology* topology = context_.topology;
+  if (topology == nullptr) return std::nullopt;
+  RingView view{.cluster = ViewCluster(now), .partitions = {}, .key_tags = topology->key_tags};
+  for (uint32_t p = 0; p < topology->partitions(); ++p) {
+    PartitionView partition;
+    for (const raft::ReplicaDescriptor& replica : topology->ring[p]) {
+      partition.replicas.push_back(PositionOf(*topology, replica.node));
+    }
+    partition.owner = partition.replicas.front();
+    const auto hint = routes_.OwnerOf(PartitionId{p});
+    if (hint && topology->Find(hint->node) != nullptr) {
+      partition.owner = PositionOf(*topology, hint->node);
+      partition.term = hint->term;
+    }
+    partition.leaderless = routes_.IsLeaderless(PartitionId{p});
+    partition.base = requests_.AppliedOf(PartitionId{p});
+    view.partitions.push_back(std::move(partition));
+  }
+  return view;
+}
+
+}  // namespace kvd::node
