@@ -1,9 +1,15 @@
 kvd_room(server/daemon
-  SOURCES access.cc background.cc certificates.cc checks.cc data_claim.cc dev.cc disk_monitor.cc
-          fitness.cc help.cc instance.cc manual.cc node_data.cc node_metrics.cc node_probe.cc
-          observation.cc options.cc pid_file.cc ports.cc reach.cc recover.cc recover_report.cc
-          renewal.cc rights.cc room_options.cc service_manager.cc setup.cc stack.cc survivor.cc
-          timeout_extender.cc watchdog.cc
+  SOURCES background.cc instance.cc
+          data/data_claim.cc data/disk_monitor.cc data/fitness.cc data/node_data.cc
+          data/renewal.cc
+          observation/checks.cc observation/node_metrics.cc observation/node_probe.cc
+          observation/observation.cc
+          process/help.cc process/manual.cc process/options.cc process/pid_file.cc
+          process/service_manager.cc process/stack.cc process/timeout_extender.cc
+          process/watchdog.cc
+          recover/recover.cc recover/recover_report.cc recover/survivor.cc
+          setup/access.cc setup/certificates.cc setup/dev.cc setup/module_options.cc
+          setup/ports.cc setup/reach.cc setup/rights.cc setup/setup.cc
   DEPS kvd::common kvd::config kvd::machine kvd::node kvd::observability kvd::partition kvd::rpc kvd::runtime
        kvd::rocks kvd::security kvd::storage kvd::topology
   PRIVATE kvd::raft kvd::segments kvd::version absl::failure_signal_handler absl::stacktrace
@@ -11,7 +17,7 @@ kvd_room(server/daemon
 
 # What one thread allots another frees, in every put: glibc's allocator takes locks for it. The
 # sanitizers bring their own.
-add_library(kvd_allocator STATIC huge_pages.cc)
+add_library(kvd_allocator STATIC process/huge_pages.cc)
 target_link_libraries(kvd_allocator PRIVATE kvd_options)
 if(NOT KVD_SANITIZE)
   find_library(KVD_TCMALLOC tcmalloc_minimal REQUIRED)

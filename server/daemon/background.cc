@@ -21,8 +21,8 @@
 
 #include "common/machine/owner.h"
 #include "common/text.h"
-#include "server/daemon/pid_file.h"
-#include "server/daemon/setup.h"
+#include "server/daemon/process/pid_file.h"
+#include "server/daemon/setup/setup.h"
 #include "server/observability/line_writer.h"
 #include "server/storage/files.h"
 

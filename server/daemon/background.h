@@ -3,8 +3,8 @@
 // Threading: before any thread is started.
 #pragma once
 
-#include "server/daemon/dev.h"
-#include "server/daemon/options.h"
+#include "server/daemon/process/options.h"
+#include "server/daemon/setup/dev.h"
 
 namespace kvd::daemon {
 

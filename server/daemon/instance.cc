@@ -10,12 +10,12 @@
 
 #include "common/release.h"
 #include "config/facts.h"
-#include "server/daemon/ports.h"
-#include "server/daemon/reach.h"
-#include "server/daemon/room_options.h"
-#include "server/daemon/system_random.h"
-#include "server/daemon/timeout_extender.h"
-#include "server/rpc/file_room.h"
+#include "server/daemon/process/system_random.h"
+#include "server/daemon/process/timeout_extender.h"
+#include "server/daemon/setup/module_options.h"
+#include "server/daemon/setup/ports.h"
+#include "server/daemon/setup/reach.h"
+#include "server/rpc/transport/file_budget.h"
 #include "server/runtime/collect_view.h"
 
 namespace kvd::daemon {

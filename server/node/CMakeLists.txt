@@ -1,13 +1,21 @@
 kvd_room(server/node
-  SOURCES admin_requests.cc admin_view.cc admission.cc awaited_changes.cc cluster_membership.cc
-          clocks.cc context.cc cut_links.cc damage.cc disk_space.cc expiry.cc
-          group_members.cc heard_logs.cc heartbeats.cc job_watch.cc
-          leader_selection.cc leadership.cc led_groups.cc liveness_reports.cc local_replica.cc
-          node.cc node_view.cc operation.cc peer_incarnations.cc peer_outbox.cc peers.cc read_confirmations.cc
-          readiness.cc recovery.cc refusals.cc replica_lifecycle.cc replica_registry.cc replicas.cc
-          request_answers.cc request_base.cc request_execution.cc request_router.cc requests.cc
-          routing_table.cc scan.cc scan_executor.cc scan_gatherer.cc shard.cc slow_log.cc
-          snapshots.cc system_group.cc system_group_client.cc timeline.cc transfer_budget.cc view.cc
+  SOURCES heartbeats.cc node.cc node_view.cc readiness.cc replica_lifecycle.cc
+          cluster/admin_requests.cc cluster/admin_view.cc cluster/awaited_changes.cc
+          cluster/cluster_membership.cc cluster/job_watch.cc cluster/system_group.cc
+          cluster/system_group_client.cc cluster/transfer_budget.cc
+          core/context.cc core/liveness_reports.cc core/operation.cc core/request_table.cc
+          core/scan.cc core/shard.cc core/view.cc
+          expiry/expiry.cc
+          peers/clocks.cc peers/cut_links.cc peers/heard_logs.cc peers/peer_incarnations.cc
+          peers/peer_outbox.cc peers/peers.cc
+          replicas/damage.cc replicas/disk_space.cc replicas/group_members.cc
+          replicas/leader_selection.cc replicas/leadership.cc replicas/led_groups.cc
+          replicas/local_replica.cc replicas/recovery.cc replicas/replica_registry.cc
+          replicas/replicas.cc replicas/snapshots.cc replicas/timeline.cc
+          requests/admission.cc requests/read_confirmations.cc requests/refusals.cc
+          requests/request_answers.cc requests/request_base.cc requests/request_execution.cc
+          requests/request_router.cc requests/routing_table.cc requests/slow_log.cc
+          scan/scan_executor.cc scan/scan_gatherer.cc
   DEPS kvd::common kvd::heartbeat kvd::partition kvd::raft kvd::storage kvd::topology
        absl::btree absl::inlined_vector
   PRIVATE fmt::fmt)

@@ -9,15 +9,15 @@
 
 #include "common/clock.h"
 #include "common/types.h"
-#include "server/node/clocks.h"
-#include "server/node/context.h"
-#include "server/node/damage.h"
-#include "server/node/disk_space.h"
-#include "server/node/leadership.h"
-#include "server/node/messages.h"
-#include "server/node/peer_outbox.h"
-#include "server/node/peers.h"
-#include "server/node/replicas.h"
+#include "server/node/core/context.h"
+#include "server/node/core/messages.h"
+#include "server/node/peers/clocks.h"
+#include "server/node/peers/peer_outbox.h"
+#include "server/node/peers/peers.h"
+#include "server/node/replicas/damage.h"
+#include "server/node/replicas/disk_space.h"
+#include "server/node/replicas/leadership.h"
+#include "server/node/replicas/replicas.h"
 
 namespace kvd::node {
 

@@ -8,7 +8,7 @@
 
 #include "common/check.h"
 #include "common/hash.h"
-#include "server/node/shard.h"
+#include "server/node/core/shard.h"
 
 namespace kvd::node {
 namespace {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/node/request_base.h"
+#include "server/node/requests/request_base.h"
 
 namespace kvd::node {
 namespace {

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/node/view.h"
+#include "server/node/core/view.h"
 
 namespace kvd::node {
 

@@ -6,8 +6,8 @@
 #include <iterator>
 #include <utility>
 
-#include "server/node/group_members.h"
-#include "server/node/shard.h"
+#include "server/node/core/shard.h"
+#include "server/node/replicas/group_members.h"
 #include "server/topology/reports.h"
 
 namespace kvd::node {

@@ -1,11 +1,18 @@
 kvd_room(server/rpc
-  SOURCES admin_service.cc authorizer.cc calls.cc channel.cc cluster_service.cc
-          connection_limiter.cc connector.cc convert_admin.cc convert_client.cc convert_forward.cc
-          convert_membership.cc convert_peer.cc convert_raft.cc convert_released_forward.cc
-          convert_scan.cc convert_write.cc credentials.cc directory.cc errors.cc event_loop.cc
-          file_room.cc frame_queue.cc goaway.cc handover.cc health_service.cc hello_client.cc
-          kv_service.cc library_log.cc link.cc links.cc peer_link.cc peer_service.cc pipeline_call.cc
-          pipeline_flow.cc probe.cc refusals.cc request_metrics.cc response_timeout.cc server.cc
+  SOURCES server.cc
+          codec/convert_admin.cc codec/convert_client.cc codec/convert_forward.cc
+          codec/convert_membership.cc codec/convert_peer.cc codec/convert_raft.cc
+          codec/convert_released_forward.cc codec/convert_scan.cc codec/convert_write.cc
+          codec/errors.cc
+          peer/connector.cc peer/directory.cc peer/frame_queue.cc peer/hello_client.cc
+          peer/link.cc peer/links.cc peer/peer_link.cc peer/peer_service.cc peer/probe.cc
+          services/admin_service.cc services/authorizer.cc services/calls.cc
+          services/cluster_service.cc services/health_service.cc services/kv_service.cc
+          services/pipeline_call.cc services/pipeline_flow.cc services/request_metrics.cc
+          transport/channel.cc transport/connection_limiter.cc transport/credentials.cc
+          transport/event_loop.cc transport/file_budget.cc transport/goaway.cc
+          transport/handover.cc transport/library_log.cc transport/refusals.cc
+          transport/response_timeout.cc
   DEPS kvd_proto kvd_health_proto kvd::common kvd::config kvd::machine kvd::node kvd::observability kvd::raft kvd::runtime
        kvd::partition kvd::security kvd::topology absl::flat_hash_map absl::function_ref
        absl::synchronization

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "absl/time/clock.h"
-#include "server/rpc/channel.h"
-#include "server/rpc/goaway.h"
+#include "server/rpc/transport/channel.h"
+#include "server/rpc/transport/goaway.h"
 #include "server/runtime/steady_clock.h"
 
 namespace kvd::rpc {

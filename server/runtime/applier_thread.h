@@ -22,7 +22,7 @@
 #include "common/clock.h"
 #include "common/status.h"
 #include "common/types.h"
-#include "server/node/effects.h"
+#include "server/node/core/effects.h"
 #include "server/partition/state_machines.h"
 #include "server/partition/transfers.h"
 #include "server/runtime/queue.h"

@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "absl/functional/any_invocable.h"
-#include "server/node/view.h"
+#include "server/node/core/view.h"
 #include "server/runtime/runtime.h"
 
 namespace kvd::runtime {

@@ -12,7 +12,7 @@
 
 #include "common/clock.h"
 #include "common/status.h"
-#include "server/node/scan_work.h"
+#include "server/node/core/scan_work.h"
 #include "server/partition/scan_read.h"
 #include "server/partition/scan_snapshots.h"
 #include "server/runtime/queue.h"

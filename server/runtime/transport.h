@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "server/node/effects.h"
-#include "server/node/messages.h"
+#include "server/node/core/effects.h"
+#include "server/node/core/messages.h"
 #include "server/topology/messages.h"
 
 namespace kvd::runtime {

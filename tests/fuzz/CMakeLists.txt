@@ -41,9 +41,10 @@ function(kvd_fuzz_part name)
 endfunction()
 
 kvd_fuzz_part(fuzz_convert OF server/rpc
-  SOURCES convert_admin.cc convert_client.cc convert_forward.cc convert_membership.cc
-          convert_peer.cc convert_raft.cc convert_released_forward.cc convert_scan.cc
-          convert_write.cc errors.cc
+  SOURCES codec/convert_admin.cc codec/convert_client.cc codec/convert_forward.cc
+          codec/convert_membership.cc codec/convert_peer.cc codec/convert_raft.cc
+          codec/convert_released_forward.cc codec/convert_scan.cc codec/convert_write.cc
+          codec/errors.cc
   DEPS kvd_proto kvd::common kvd::node kvd::topology fmt::fmt)
 kvd_fuzz_part(fuzz_client OF client
   SOURCES api/answers.cc api/change.cc api/request_id.cc

@@ -267,7 +267,7 @@ TEST_F(LastOfThreeTest, DirectoriesOfTwoClustersAreRefusedNamingBoth) {
                                HasSubstr("of one cluster only")));
 }
 
-// The process died between two of its steps; see server/daemon/recover.h.
+// The process died between two of its steps; see server/daemon/recover/recover.h.
 TEST_F(LastOfThreeTest, ARunThatDiedIsRefusedByKvdAndDoneByTheNextRun) {
   const fs::path kept = cluster_.folder() / "kept";
   fs::copy(Dir(1), kept, fs::copy_options::recursive);

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "server/node/operation.h"
+#include "server/node/core/operation.h"
 #include "tests/simulation/key_rules.h"
 #include "tests/simulation/surroundings.h"
 

@@ -15,7 +15,7 @@
 #include <string>
 
 #include "common/uuid.h"
-#include "server/node/view.h"
+#include "server/node/core/view.h"
 #include "server/partition/command.h"
 #include "server/partition/state_machines.h"
 #include "server/topology/messages.h"

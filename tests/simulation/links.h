@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "common/uuid.h"
-#include "server/node/effects.h"
+#include "server/node/core/effects.h"
 #include "tests/simulation/network.h"
 
 namespace kvd::simulation {

@@ -15,7 +15,7 @@
 #include <set>
 #include <vector>
 
-#include "server/node/membership.h"
+#include "server/node/core/membership.h"
 #include "tests/simulation/machine.h"
 #include "tests/simulation/surroundings.h"
 

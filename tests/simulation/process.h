@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "server/node/node.h"
-#include "server/node/recovery.h"
+#include "server/node/replicas/recovery.h"
 #include "server/partition/scan_snapshots.h"
 #include "tests/simulation/applier.h"
 #include "tests/simulation/disk.h"

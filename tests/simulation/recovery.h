@@ -5,7 +5,7 @@
 
 #include "common/random.h"
 #include "common/status.h"
-#include "server/node/recovery.h"
+#include "server/node/replicas/recovery.h"
 #include "server/partition/state_machines.h"
 #include "tests/simulation/disk.h"
 #include "tests/simulation/swarm.h"

@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "server/node/messages.h"
+#include "server/node/core/messages.h"
 
 namespace kvd::simulation {
 

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "common/status.h"
-#include "server/node/scan_work.h"
+#include "server/node/core/scan_work.h"
 #include "server/partition/scan_read.h"
 #include "server/partition/scan_snapshots.h"
 #include "server/storage/store.h"

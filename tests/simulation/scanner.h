@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "common/random.h"
-#include "server/node/operation.h"
+#include "server/node/core/operation.h"
 #include "tests/simulation/machine.h"
 #include "tests/simulation/surroundings.h"
 

@@ -13,7 +13,7 @@
 #include "common/clock.h"
 #include "common/random.h"
 #include "server/heartbeat/handback.h"
-#include "server/node/replicas.h"
+#include "server/node/replicas/replicas.h"
 #include "server/partition/sessions.h"
 
 namespace kvd::simulation {

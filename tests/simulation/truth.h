@@ -17,7 +17,7 @@
 #include <variant>
 #include <vector>
 
-#include "server/node/messages.h"
+#include "server/node/core/messages.h"
 #include "server/partition/command.h"
 #include "server/partition/state_machines.h"
 #include "tests/simulation/key_rules.h"

@@ -9,8 +9,8 @@ from tree import Finding, line_of
 
 CATALOGUE = "deploy/errors.md"
 REASONS = "common/refusal.cc"
-CODES = "server/rpc/errors.cc"
-EXIT_CODES = {"kvctl": "client/kvctl/cli/exit_code.h", "kvd": "server/daemon/exit_code.h"}
+CODES = "server/rpc/codec/errors.cc"
+EXIT_CODES = {"kvctl": "client/kvctl/cli/exit_code.h", "kvd": "server/daemon/process/exit_code.h"}
 
 # The reason of a Failure, with or without the name of the field, or of a warning.
 KVCTL_REASON = re.compile(r'(?:\.reason =|ExitCode::k\w+,|Warn\()\s*"([A-Z_]+)"')

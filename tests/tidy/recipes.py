@@ -15,7 +15,7 @@ EXAMPLES = {
 }
 _PATH = re.compile(r"`([\w./-]+/[\w.-]+\.\w+)`")
 # The form in which earlier releases forward operations gets no new ones.
-_NOT_NEEDED = ("client/example/", "config/examples/", "server/rpc/convert_released_forward.cc")
+_NOT_NEEDED = ("client/example/", "config/examples/", "server/rpc/codec/convert_released_forward.cc")
 
 
 def _mentions(path: str, text: str, example: str) -> bool:

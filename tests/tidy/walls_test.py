@@ -13,7 +13,7 @@ CASES = (
     ("compat.h", '#include "common/compat.h"', "server/node/node.cc", "server/rpc/server.cc"),
     ("rocksdb", "#include <rocksdb/db.h>", "server/storage/log.h", "server/storage/rocks/log.h"),
     ("rocksdb's names", "rocksdb::DB* db;", "server/daemon/main.cc", "server/storage/rocks/log.h"),
-    ("openssl", "#include <openssl/x509.h>", "server/rpc/credentials.cc", "server/security/c.cc"),
+    ("openssl", "#include <openssl/x509.h>", "server/rpc/transport/credentials.cc", "server/security/c.cc"),
     ("yaml", "#include <yaml-cpp/yaml.h>", "server/daemon/main.cc", "config/parse.cc"),
     ("prometheus", "prometheus::MetricFamily f;", "server/rpc/m.cc", "server/observability/m.h"),
     ("a clock", "auto t = std::chrono::steady_clock::now();", "server/raft/raft.cc",

@@ -13,8 +13,8 @@
 
 #include "common/check.h"
 #include "kvd/v1/kv.pb.h"
-#include "server/rpc/convert.h"
-#include "server/rpc/wire_frame.h"
+#include "server/rpc/codec/convert.h"
+#include "server/rpc/codec/wire_frame.h"
 #include "server/storage/segments/segment_log.h"
 #include "tests/unit/server/node/world.h"
 

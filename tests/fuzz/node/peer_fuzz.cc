@@ -22,7 +22,7 @@
 #include "common/key_placement.h"
 #include "server/node/node.h"
 #include "server/partition/command.h"
-#include "server/rpc/convert.h"
+#include "server/rpc/codec/convert.h"
 #include "server/topology/topology.h"
 #include "tests/unit/server/rpc/frame_values.h"
 

@@ -16,7 +16,7 @@
 #include "common/compat.h"
 #include "kvd/v1/admin.pb.h"
 #include "kvd/v1/kv.pb.h"
-#include "server/rpc/convert.h"
+#include "server/rpc/codec/convert.h"
 #include "tests/unit/server/node/world.h"
 
 namespace kvd::rpc {

@@ -1,6 +1,6 @@
 // The rules of SECURITY.md's example, and what they come to for each of those it names.
 
-#include "server/daemon/access.h"
+#include "server/daemon/setup/access.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // A node's certificate is replaced while it runs. The watch is asked to look as its thread would,
 // once a second; the test says what time it is.
 
-#include "server/daemon/certificates.h"
+#include "server/daemon/setup/certificates.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

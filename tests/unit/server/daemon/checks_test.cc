@@ -1,6 +1,6 @@
 // Node n2 of a cluster of two, seen by itself, whole but for what a test says.
 
-#include "server/daemon/checks.h"
+#include "server/daemon/observation/checks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

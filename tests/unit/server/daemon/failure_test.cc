@@ -1,6 +1,6 @@
 // Exit codes are a contract with scripts and service managers.
 
-#include "server/daemon/failure.h"
+#include "server/daemon/process/failure.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // What is told of machines that do not suit kvd, and that nothing is told of those that do.
 
-#include "server/daemon/fitness.h"
+#include "server/daemon/data/fitness.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

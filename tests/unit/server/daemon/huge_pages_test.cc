@@ -1,4 +1,4 @@
-#include "server/daemon/huge_pages.h"
+#include "server/daemon/process/huge_pages.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // The names that operators' rules are written with, and where their numbers come from.
 
-#include "server/daemon/node_metrics.h"
+#include "server/daemon/observation/node_metrics.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

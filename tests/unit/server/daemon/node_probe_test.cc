@@ -1,7 +1,7 @@
 // A node that answers when the test lets it, and what a real one says of itself. The timeout is
 // short where the probe should give up, and longer than any test where it should get an answer.
 
-#include "server/daemon/node_probe.h"
+#include "server/daemon/observation/node_probe.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // kvd's command line, typed as a person would. Each test has an environment of its own.
 
-#include "server/daemon/options.h"
+#include "server/daemon/process/options.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // Ports that this very process holds, as another kvd would.
 
-#include "server/daemon/ports.h"
+#include "server/daemon/setup/ports.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

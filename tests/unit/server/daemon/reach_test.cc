@@ -1,7 +1,7 @@
 // Nodes that listen where others do, or do not, get to. What hosts files make of names is for
 // tests/integration.
 
-#include "server/daemon/reach.h"
+#include "server/daemon/setup/reach.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,7 +1,7 @@
 // The command line of `kvd recover`, and what it says before it does anything. What it does to
 // files is for tests/integration.
 
-#include "server/daemon/recover.h"
+#include "server/daemon/recover/recover.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -11,7 +11,7 @@
 #include <sstream>
 #include <vector>
 
-#include "server/daemon/recover_report.h"
+#include "server/daemon/recover/recover_report.h"
 #include "tests/unit/server/topology/cards.h"
 
 namespace kvd::daemon {

@@ -1,12 +1,12 @@
 // What a node finds in its data directory that another user left there.
 
-#include "server/daemon/rights.h"
+#include "server/daemon/setup/rights.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
 
-#include "server/daemon/survivor.h"
+#include "server/daemon/recover/survivor.h"
 #include "tests/support/files.h"
 
 namespace kvd::daemon {

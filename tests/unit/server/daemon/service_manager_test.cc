@@ -1,6 +1,6 @@
 // What a service manager hears, at a socket of the test's own.
 
-#include "server/daemon/service_manager.h"
+#include "server/daemon/process/service_manager.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>

@@ -1,6 +1,6 @@
 // Cluster files on disk, and what a process makes of them before it touches its data.
 
-#include "server/daemon/setup.h"
+#include "server/daemon/setup/setup.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

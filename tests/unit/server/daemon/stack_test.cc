@@ -1,4 +1,4 @@
-#include "server/daemon/stack.h"
+#include "server/daemon/process/stack.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

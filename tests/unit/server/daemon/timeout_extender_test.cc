@@ -1,4 +1,4 @@
-#include "server/daemon/timeout_extender.h"
+#include "server/daemon/process/timeout_extender.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

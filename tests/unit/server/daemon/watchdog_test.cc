@@ -1,6 +1,6 @@
 // A shard and a log writer that answer when the test lets them.
 
-#include "server/daemon/watchdog.h"
+#include "server/daemon/process/watchdog.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // How proposals come along, as their leader sees it: made, durable, committed, applied, in batches
 // that need not be the same.
 
-#include "server/node/counts.h"
+#include "server/node/core/counts.h"
 
 #include <gtest/gtest.h>
 

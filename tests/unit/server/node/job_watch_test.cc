@@ -1,4 +1,4 @@
-#include "server/node/job_watch.h"
+#include "server/node/cluster/job_watch.h"
 
 #include <gtest/gtest.h>
 

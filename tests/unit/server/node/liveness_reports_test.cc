@@ -1,4 +1,4 @@
-#include "server/node/liveness_reports.h"
+#include "server/node/core/liveness_reports.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

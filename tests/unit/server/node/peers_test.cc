@@ -1,6 +1,6 @@
 // n1's view of n2 and n3, as a timeline in milliseconds. Both start unlinked and unheard.
 
-#include "server/node/peers.h"
+#include "server/node/peers/peers.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

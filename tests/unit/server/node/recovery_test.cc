@@ -1,6 +1,6 @@
 // A node's log and topology as a process left them, read by the next one.
 
-#include "server/node/recovery.h"
+#include "server/node/replicas/recovery.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

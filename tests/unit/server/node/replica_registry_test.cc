@@ -1,6 +1,6 @@
 // Which replicas may come to a node: partition 4, group 5, seen through a node's registry.
 
-#include "server/node/replica_registry.h"
+#include "server/node/replicas/replica_registry.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // The replicas of one node, n1 of three, without a node around them: what each test steps in is
 // what peers would say. Times are in milliseconds.
 
-#include "server/node/replicas.h"
+#include "server/node/replicas/replicas.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/node/leader_selection.h"
+#include "server/node/replicas/leader_selection.h"
 #include "tests/unit/server/node/names.h"
 #include "tests/unit/server/node/world.h"
 

@@ -1,6 +1,6 @@
 // New clients of a cluster that has forgotten others, and so refuses base 0. n1 owns the key.
 
-#include "server/node/request_base.h"
+#include "server/node/requests/request_base.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

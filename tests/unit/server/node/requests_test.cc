@@ -1,6 +1,6 @@
 // Requests by hand: times in milliseconds, requests of 100 bytes unless said otherwise.
 
-#include "server/node/requests.h"
+#include "server/node/core/request_table.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "server/node/scan.h"
+#include "server/node/core/scan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

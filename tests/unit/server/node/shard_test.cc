@@ -1,7 +1,7 @@
 // What comes to a node that is divided, and which shard it is for: partitions by their rest, so of
 // two shards the odd ones are the second's.
 
-#include "server/node/shard.h"
+#include "server/node/core/shard.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // What a node says of operations that took long: each test makes one part of their way slow.
 
-#include "server/node/slow_log.h"
+#include "server/node/requests/slow_log.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

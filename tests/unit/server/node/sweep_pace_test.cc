@@ -1,4 +1,4 @@
-#include "server/node/sweep_pace.h"
+#include "server/node/expiry/sweep_pace.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "server/node/system_group.h"
+#include "server/node/cluster/system_group.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

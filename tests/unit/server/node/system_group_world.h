@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/node/system_group.h"
+#include "server/node/cluster/system_group.h"
 #include "tests/unit/server/topology/reported.h"
 #include "tests/unit/server/topology/world.h"
 

@@ -1,6 +1,6 @@
 // What a node shows of the cluster: the file before founding, the topology and its peers after.
 
-#include "server/node/view.h"
+#include "server/node/core/view.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

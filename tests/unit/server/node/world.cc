@@ -5,7 +5,7 @@
 #include "common/bytes.h"
 #include "common/check.h"
 #include "server/node/readiness.h"
-#include "server/node/recovery.h"
+#include "server/node/replicas/recovery.h"
 #include "server/storage/merge.h"
 #include "tests/unit/server/topology/cards.h"
 

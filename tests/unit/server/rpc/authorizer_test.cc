@@ -1,7 +1,7 @@
 // What each operation takes, asked of a client that may read below "r/", write below "w/", do both
 // below "rw/", and no more.
 
-#include "server/rpc/authorizer.h"
+#include "server/rpc/services/authorizer.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // A server behind a connection limiter, in a process that may open few files.
-#include "server/rpc/connection_limiter.h"
+#include "server/rpc/transport/connection_limiter.h"
 
 #include <grpcpp/generic/async_generic_service.h>
 #include <grpcpp/server.h>
@@ -19,7 +19,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "common/log.h"
-#include "server/rpc/event_loop.h"
+#include "server/rpc/transport/event_loop.h"
 #include "server/runtime/steady_clock.h"
 #include "tests/support/eventually.h"
 #include "tests/support/http.h"

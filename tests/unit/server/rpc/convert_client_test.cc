@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "server/rpc/convert.h"
+#include "server/rpc/codec/convert.h"
 #include "tests/unit/server/rpc/frame_values.h"
 
 namespace kvd::rpc {

@@ -6,7 +6,7 @@
 
 #include <limits>
 
-#include "server/rpc/convert.h"
+#include "server/rpc/codec/convert.h"
 #include "tests/support/proto_text.h"
 #include "tests/unit/server/rpc/frame_values.h"
 #include "tests/unit/server/topology/cards.h"

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "server/rpc/convert.h"
-#include "server/rpc/wire_frame.h"
+#include "server/rpc/codec/convert.h"
+#include "server/rpc/codec/wire_frame.h"
 #include "tests/unit/server/rpc/frame_values.h"
 #include "tests/unit/server/topology/cards.h"
 

@@ -2,7 +2,7 @@
 
 #include <variant>
 
-#include "server/rpc/convert.h"
+#include "server/rpc/codec/convert.h"
 #include "tests/unit/server/rpc/frame_values.h"
 
 namespace kvd::rpc {

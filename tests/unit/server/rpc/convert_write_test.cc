@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "server/rpc/convert_frame.h"
+#include "server/rpc/codec/convert_frame.h"
 
 namespace kvd::rpc {
 namespace {

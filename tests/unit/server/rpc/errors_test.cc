@@ -7,7 +7,7 @@
 #include <set>
 
 #include "google/rpc/error_details.pb.h"
-#include "server/rpc/convert.h"
+#include "server/rpc/codec/convert.h"
 
 namespace kvd::rpc {
 namespace {

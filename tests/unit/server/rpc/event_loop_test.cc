@@ -1,4 +1,4 @@
-#include "server/rpc/event_loop.h"
+#include "server/rpc/transport/event_loop.h"
 
 #include <grpcpp/generic/async_generic_service.h>
 #include <grpcpp/server.h>

@@ -1,4 +1,4 @@
-#include "server/rpc/file_room.h"
+#include "server/rpc/transport/file_budget.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // What waits for one peer. Forwards and replies are as large as the value they carry, about.
 
-#include "server/rpc/frame_queue.h"
+#include "server/rpc/peer/frame_queue.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "server/rpc/convert.h"
+#include "server/rpc/codec/convert.h"
 #include "tests/unit/server/topology/cards.h"
 
 namespace kvd::rpc {

@@ -1,4 +1,4 @@
-#include "server/rpc/goaway.h"
+#include "server/rpc/transport/goaway.h"
 
 #include <grpcpp/create_channel.h>
 #include <gtest/gtest.h>
@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include "server/rpc/health_service.h"
+#include "server/rpc/services/health_service.h"
 #include "tests/unit/server/rpc/nothing_is_due.h"
 
 namespace kvd::rpc {

@@ -1,6 +1,6 @@
 // The test accepts connections, and plays the gRPC that begins their handshakes.
 
-#include "server/rpc/handover.h"
+#include "server/rpc/transport/handover.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // The health service on two servers that share one event loop, asked by gRPC's own client.
-#include "server/rpc/health_service.h"
+#include "server/rpc/services/health_service.h"
 
 #include <grpcpp/create_channel.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // The libraries speak, and the log has it.
 
-#include "server/rpc/library_log.h"
+#include "server/rpc/transport/library_log.h"
 
 #include <gmock/gmock.h>
 #include <grpc/grpc.h>

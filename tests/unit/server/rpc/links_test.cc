@@ -1,7 +1,7 @@
 // Members come, go and move while n2 keeps links: n1 dials it, n3 and n4 are dialled. What the
 // other side sees of a link, and what the node is told.
 
-#include "server/rpc/links.h"
+#include "server/rpc/peer/links.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

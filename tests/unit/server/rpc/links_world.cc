@@ -6,7 +6,7 @@
 #include <chrono>
 #include <utility>
 
-#include "server/rpc/convert.h"
+#include "server/rpc/codec/convert.h"
 #include "tests/unit/server/topology/cards.h"
 
 namespace kvd::rpc {

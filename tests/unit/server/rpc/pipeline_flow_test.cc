@@ -1,4 +1,4 @@
-#include "server/rpc/pipeline_flow.h"
+#include "server/rpc/services/pipeline_flow.h"
 
 #include <gtest/gtest.h>
 

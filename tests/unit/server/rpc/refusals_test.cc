@@ -1,6 +1,6 @@
 // A client that asks on and on, and a scanner that comes from everywhere.
 
-#include "server/rpc/refusals.h"
+#include "server/rpc/transport/refusals.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

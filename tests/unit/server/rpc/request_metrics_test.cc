@@ -1,13 +1,13 @@
 // What clients ask, and what the page says of it.
 
-#include "server/rpc/request_metrics.h"
+#include "server/rpc/services/request_metrics.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "server/node/requests.h"
+#include "server/node/core/request_table.h"
 #include "server/observability/metrics_page.h"
 
 namespace kvd::rpc {

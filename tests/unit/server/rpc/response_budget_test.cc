@@ -1,4 +1,4 @@
-#include "server/rpc/response_budget.h"
+#include "server/rpc/services/response_budget.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "server/rpc/response_timeout.h"
+#include "server/rpc/transport/response_timeout.h"
 
 #include <gmock/gmock.h>
 #include <grpcpp/create_channel.h>

@@ -3,7 +3,7 @@
 
 #include <chrono>
 
-#include "server/node/membership.h"
+#include "server/node/core/membership.h"
 #include "tests/unit/server/topology/cards.h"
 
 namespace kvd::rpc {

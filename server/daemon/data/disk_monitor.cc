@@ -1,0 +1,92 @@
+#include "server/daemon/data/disk_monitor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/bytes.h"
+
+namespace kvd::daemon {
+namespace {
+
+// Puts end before what the node needs is touched: others' puts, and those underway, still come.
+uint64_t KeptBytes(uint64_t needed, uint64_t min_free) {
+  return std::max(needed + needed / 4, min_free);
+}
+
+}  // namespace
+
+DiskMonitor::DiskMonitor(std::string folder, const storage::Volume& volume,
+                         const config::ClusterFile& file, Logger& logger)
+    : folder_(std::move(folder)),
+      volume_(volume),
+      sizing_(storage::SizeFor(volume.capacity_bytes, file.storage.write_buffer,
+                               file.limits.max_value_bytes)),
+      kept_bytes_(
+          KeptBytes(sizing_.needed_bytes(), file.storage.min_free.Of(volume.capacity_bytes))),
+      reserve_(folder_, sizing_.flush_bytes()),
+      logger_(&logger) {}
+
+StatusOr<DiskMonitor> DiskMonitor::Begin(std::string folder, const config::ClusterFile& file,
+                                         Logger& logger) {
+  KVD_ASSIGN_OR_RETURN(const storage::Volume volume, storage::VolumeOf(folder));
+  DiskMonitor monitor(std::move(folder), volume, file, logger);
+  logger.Write({LogLevel::kInfo,
+                "storage",
+                "of the disk so much is kept free: puts are refused below that",
+                {{"kept_free_bytes", monitor.kept_bytes_},
+                 {"min_free_bytes", file.storage.min_free.Of(volume.capacity_bytes)},
+                 {"needed_to_work_bytes", monitor.sizing_.needed_bytes()},
+                 {"free_bytes", volume.free_bytes},
+                 {"capacity_bytes", volume.capacity_bytes}}});
+  monitor.Measure(0);
+  return monitor;
+}
+
+void DiskMonitor::Measure(uint64_t passing_bytes) {
+  const auto volume = storage::VolumeOf(folder_);
+  if (!volume.ok()) return;
+  volume_ = *volume;
+  free_bytes_ = volume->free_bytes + passing_bytes;
+  // Room again is a little more than full was, so that it does not change with every file.
+  const uint64_t needed = sizing_.needed_bytes();
+  is_full_ = free_bytes_ < kept_bytes_ + (is_full_ ? needed / 8 : 0);
+  is_cramped_ = free_bytes_ < needed + (is_cramped_ ? needed / 8 : 0);
+  KeepReserve();
+}
+
+bool DiskMonitor::HasRoomFor(uint64_t bytes) const {
+  return free_bytes_ >= kept_bytes_ + bytes;
+}
+
+node::Room DiskMonitor::RoomFor(uint64_t partition_bytes) const {
+  node::Room room{.full = is_full_};
+  if (is_cramped_) room.takes_up_to = sizing_.TakesUpTo(partition_bytes, free_bytes_);
+  return room;
+}
+
+// Votes and deletes must be written even where somebody else filled the disk.
+void DiskMonitor::KeepReserve() {
+  if (reserve_.held_bytes() > 0 && volume_.free_bytes < reserve_.bytes() / 2) {
+    const Status released = reserve_.Release();
+    logger_->Write({LogLevel::kError,
+                    "storage",
+                    released.ok() ? "the disk is full, its reserve is given up: make room"
+                                  : "the disk is full: " + Message(released),
+                    {}});
+    if (const auto now = storage::VolumeOf(folder_); now.ok()) volume_ = *now;
+  } else if (!reserve_.held() && volume_.free_bytes > kept_bytes_ + reserve_.bytes()) {
+    const Status taken = reserve_.Take(kept_bytes_);
+    if (!taken.ok()) logger_->Write({LogLevel::kWarn, "storage", Message(taken), {}});
+  }
+}
+
+Status DiskMonitor::Explain(const Status& status) const {
+  if (status.code() != StatusCode::kResourceExhausted) return status;
+  return MakeStatus(status.code(),
+                    fmt::format("{}; free {} on the disk of {}, and start kvd again",
+                                Message(status), FormatBytes(sizing_.flush_bytes()), folder_));
+}
+
+}  // namespace kvd::daemon

@@ -1,0 +1,223 @@
+#include "server/daemon/data/node_data.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <utility>
+
+#include "server/daemon/data/data_claim.h"
+#include "server/daemon/data/fitness.h"
+#include "server/daemon/process/timeout_extender.h"
+#include "server/daemon/setup/module_options.h"
+#include "server/daemon/setup/rights.h"
+#include "server/node/replicas/damage.h"
+#include "server/observability/line_writer.h"
+#include "server/storage/segments/segment_log.h"
+#include "server/topology/salvage.h"
+
+namespace kvd::daemon {
+
+OrFailure<NodeData::Recovered> NodeData::Open() {
+  auto node = OpenAll();
+  if (!node.ok()) return FailureOf(Explain(node.status()));
+  Recovered recovered{.node = *std::move(node), .incarnations = std::nullopt};
+  if (const auto& topology = recovered.node.topology) {
+    auto incarnations = ReadIncarnations(*topology);
+    if (!incarnations.ok()) return FailureOf(incarnations.status());
+    recovered.incarnations = *std::move(incarnations);
+  }
+  return recovered;
+}
+
+// Who started it once as another user left files that say no more than "permission denied".
+ExitError NodeData::FailureOf(const Status& status) const {
+  if (auto why = WhatIsAnothers(setup_.node.data_dir)) return {kCannotCreate, *std::move(why)};
+  ExitError failure = StorageFailure(status);
+  if (failure.code == kCannotCreate) failure.message += "; --data-dir names another";
+  return failure;
+}
+
+// With what helps. An old copy does not, beside nodes that have heard this one since.
+Status NodeData::Explain(const Status& status) const {
+  if (status.code() != StatusCode::kDataLoss) return disk_ ? disk_->Explain(status) : status;
+  const std::string anew = fmt::format(
+      "move {} away and start {} with an empty data directory: it gets everything anew from the "
+      "other nodes",
+      setup_.node.data_dir, setup_.node.name);
+  const std::string recover =
+      "the other nodes are no majority without this one: kvd recover --help says how to go on from "
+      "what is left, and from copies of data directories";
+  // What is damaged may be the topology, and a file may list fewer nodes than there are.
+  const auto topology = ReadTopology();
+  const std::string remedy =
+      !topology
+          ? fmt::format("check the disk. If each key has three replicas or more, {}. If not, {}",
+                        anew, recover)
+      : topology->replication >= node::kReplicasToRenew ? "check the disk, then " + anew
+                                                        : recover;
+  return MakeStatus(status.code(), fmt::format("{}; {}", Message(status), remedy));
+}
+
+std::optional<topology::Topology> NodeData::ReadTopology() const {
+  if (dir_ == nullptr) return std::nullopt;
+  const auto kept = dir_->Read(storage::KeptRecord::kTopology);
+  if (!kept.ok() || !*kept) return std::nullopt;
+  auto topology = topology::DecodeTopology(**kept);
+  if (!topology.ok()) return std::nullopt;
+  return *std::move(topology);
+}
+
+StatusOr<node::Recovery> NodeData::OpenAll() {
+  KVD_ASSIGN_OR_RETURN(dir_, OpenDataDir(setup_, logger_));
+  const TimeoutExtender extender(manager_, "reading the log", WorkOfProcess);
+  const bool was_clean = dir_->was_clean();
+  KVD_ASSIGN_OR_RETURN(auto disk, DiskMonitor::Begin(dir_->path(), setup_.file, logger_));
+  disk_.emplace(std::move(disk));
+  // One after the other: what is refused is not touched by the next step.
+  KVD_ASSIGN_OR_RETURN(renewal_, Renewal::Open(*dir_, logger_));
+  KVD_ASSIGN_OR_RETURN(identity_, Claim(*dir_, setup_));
+  CloseToOthers(*dir_, logger_);
+  if (const auto line = ExamineClock(clock_)) logger_.Write(*line);
+  if (const auto line = ExamineFolder(dir_->path())) logger_.Write(*line);
+  KVD_RETURN_IF_ERROR(OpenDatabases(was_clean));
+  return Recover();
+}
+
+Status NodeData::OpenDatabases(bool was_clean) {
+  const auto fatal = [this](const Status& status) { Fail(status); };
+  const auto synced = [this](uint64_t bytes, Duration took) { metrics_.NoteSynced(bytes, took); };
+  const bool bound = !identity_.cluster_id.is_nil();
+  KVD_ASSIGN_OR_RETURN(auto opened,
+                       storage::OpenSegmentLog(dir_->log_path(), {.last_stop_was_clean = was_clean,
+                                                                  .must_exist = bound,
+                                                                  .on_fatal = fatal,
+                                                                  .on_synced = synced,
+                                                                  .clock = &clock_}));
+  if (opened.cut) logger_.Write({LogLevel::kWarn, "storage", *opened.cut, {}});
+  log_ = std::move(opened.log);
+  const uint64_t block_bytes = setup_.file.storage.block_cache / 4;  // The rest is for values.
+  KVD_ASSIGN_OR_RETURN(
+      on_disk_,
+      storage::OpenRocksStore(dir_->data_path(), {.must_exist = bound,
+                                                  .sizing = disk_->sizing(),
+                                                  .free_bytes = disk_->volume().free_bytes,
+                                                  .compression = setup_.file.storage.compression,
+                                                  .block_cache_bytes = block_bytes,
+                                                  .on_fatal = fatal}));
+  store_ = std::make_unique<storage::WriteBackStore>(
+      *on_disk_,
+      storage::MemoryLimits{.dirty_bytes = disk_->sizing().write_buffer_bytes,
+                            .cache_bytes = setup_.file.storage.block_cache - block_bytes});
+  machines_ = std::make_unique<partition::StateMachines>(*store_);
+  return OkStatus();
+}
+
+StatusOr<node::Recovery> NodeData::Recover() {
+  const Instant started = clock_.Now();
+  KVD_ASSIGN_OR_RETURN(const auto kept, dir_->Read(storage::KeptRecord::kTopology));
+  auto recovery = node::Recover(*log_, *machines_, kept);
+  if (!recovery.ok()) return Annotate(recovery.status(), dir_->path());
+  logger_.Write({LogLevel::kInfo,
+                 "storage",
+                 "recovered",
+                 {{"partitions", recovery->replicas.size()},
+                  {"entries", recovery->entries},
+                  {"bytes", recovery->bytes},
+                  {"disk_bytes", log_->disk_bytes() + store_->disk_bytes()},
+                  {"ms", (clock_.Now() - started) / std::chrono::milliseconds(1)}}});
+  if (recovery->topology) KVD_RETURN_IF_ERROR(CheckTopology(*recovery->topology));
+  return recovery;
+}
+
+// Whether the node can go on with it, and what the operator should know.
+Status NodeData::CheckTopology(const topology::Topology& topology) const {
+  KVD_RETURN_IF_ERROR(Annotate(topology::CheckTerms(TermsOf(setup_.file), topology), setup_.path));
+  KVD_RETURN_IF_ERROR(CheckMembership(identity_, topology, *dir_));
+  if (topology::WasSalvaged(topology) && !setup_.file.cluster.id) {
+    logger_.Write({LogLevel::kWarn,
+                   "daemon",
+                   "the cluster file has no cluster.id: nodes that kvd recover gave up, and that "
+                   "come back together, go on as the cluster they were; write it into the file of "
+                   "every machine",
+                   {{"file", setup_.path}, {"cluster.id", topology.cluster_id.ToString()}}});
+  }
+  if (setup_.join.empty()) return OkStatus();
+  logger_.Write({LogLevel::kInfo,
+                 "daemon",
+                 "this node is a member of its cluster already, --join is not needed",
+                 {{"cluster", topology.cluster_name}, {"id", topology.cluster_id.ToString()}}});
+  return OkStatus();
+}
+
+// The one record that a node can do without: its errors say so themselves.
+StatusOr<std::optional<topology::IncarnationTable>> NodeData::ReadIncarnations(
+    const topology::Topology& topology) const {
+  KVD_ASSIGN_OR_RETURN(const auto incarnations, dir_->Read(storage::KeptRecord::kIncarnations));
+  if (!incarnations) return std::nullopt;
+  auto decoded = topology::IncarnationTable::Decode(*incarnations, topology.cluster_id);
+  if (!decoded.ok()) return Annotate(decoded.status(), dir_->path() + "/BOOTS");
+  return *std::move(decoded);
+}
+
+runtime::DiskUsage NodeData::Measure() {
+  measuring_.Check();
+  metrics_.NoteSessions(machines_->session_bytes());
+  JudgeDiskOnce();
+  disk_->Measure(on_disk_->passing_bytes());
+  const storage::Volume& disk = disk_->volume();
+  const node::Room room = disk_->RoomFor(machines_->average_bytes());
+  on_disk_->SetRoom(disk.free_bytes);
+  const StorageMetrics::Disk found{.log_bytes = log_->disk_bytes(),
+                                   .data_bytes = store_->disk_bytes(),
+                                   .free_bytes = disk.free_bytes,
+                                   .capacity_bytes = disk.capacity_bytes,
+                                   .full = room.full,
+                                   .renewed = renewal_->before().has_value()};
+  metrics_.NoteDisk(found);
+  has_room_for_copy_ = disk_->HasRoomFor(found.data_bytes + found.log_bytes);
+  const auto topology = renewal_->is_underway() ? ReadTopology() : std::nullopt;
+  if (topology) renewal_->Tend(*topology, identity_.node_uuid);
+  return {.used_bytes = found.log_bytes + found.data_bytes,
+          .disk = {.used_bytes = disk.capacity_bytes - disk.free_bytes,
+                   .capacity_bytes = disk.capacity_bytes},
+          .room = room,
+          .damage = on_disk_->damage()};
+}
+
+// By its first writes, so that no start waits for a trial.
+void NodeData::JudgeDiskOnce() {
+  if (disk_judged_) return;
+  const Durations syncs = metrics_.syncs();
+  if (syncs.count() < kEnoughSyncs) return;
+  disk_judged_ = true;
+  if (const auto line = JudgeDisk(syncs)) logger_.Write(*line);
+}
+
+// Nothing is torn down: that would be something said.
+void NodeData::Fail(const Status& status) const {
+  logger_.Write({LogLevel::kError, "daemon", "stopping at once: " + Message(Explain(status)), {}});
+  observability::AwaitLines();
+  _exit(StorageFailure(status).code);
+}
+
+// The directory itself has to refuse the next start. Each start begins a new incarnation, and other
+// nodes might take that for one of a restarted node.
+void NodeData::Condemn(const std::string& why) const {
+  if (const Status written = dir_->Condemn(why); !written.ok()) {
+    logger_.Write({LogLevel::kError,
+                   "daemon",
+                   "do not start kvd on this directory again: " + Message(written),
+                   {}});
+  }
+  Fail(MakeStatus(StatusCode::kFailedPrecondition, why));
+}
+
+Status NodeData::Close() {
+  machines_.reset();
+  store_.reset();
+  on_disk_.reset();
+  log_.reset();
+  return dir_->MarkClean();
+}
+
+}  // namespace kvd::daemon

@@ -1,0 +1,48 @@
+#include "server/daemon/observation/checks.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+
+namespace kvd::daemon {
+
+std::vector<Check> CheckLife(const std::optional<NodeFacts>& facts, Duration timeout) {
+  Check node{"node"};
+  if (!facts) {
+    node.wrong = fmt::format("has not answered for {} ms", timeout / std::chrono::milliseconds(1));
+  }
+  return {node};
+}
+
+std::vector<Check> CheckReadiness(const std::optional<NodeFacts>& facts, Duration timeout) {
+  std::vector<Check> checks = CheckLife(facts, timeout);
+  if (facts) std::ranges::move(node::CheckReadiness(facts->view), std::back_inserter(checks));
+  return checks;
+}
+
+std::vector<Check> CheckService(const std::optional<NodeFacts>& facts, Duration timeout) {
+  std::vector<Check> checks = CheckReadiness(facts, timeout);
+  const bool reaches_an_owner = facts && facts->view.leaderless < facts->view.replicas;
+  std::erase_if(checks, [&](const Check& check) {
+    if (check.name == "owners") return reaches_an_owner;
+    return check.name != "node" && check.name != "member" && check.name != "serving" &&
+           check.name != "disk";
+  });
+  return checks;
+}
+
+observability::HttpResponse Report(std::string_view word, const std::vector<Check>& checks,
+                                   bool verbose) {
+  std::string text;
+  bool good = true;
+  for (const Check& check : checks) {
+    const bool fails = !check.wrong.empty();
+    good = good && !fails;
+    if (fails || verbose) text += fmt::format("{}: {}\n", check.name, fails ? check.wrong : "ok");
+  }
+  text += fmt::format("{}{}\n", good ? "" : "not ", word);
+  return {.code = good ? 200 : 503, .body = text};
+}
+
+}  // namespace kvd::daemon

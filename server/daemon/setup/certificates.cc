@@ -1,0 +1,165 @@
+#include "server/daemon/setup/certificates.h"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <chrono>
+#include <condition_variable>
+#include <mutex>
+#include <utility>
+
+#include "server/runtime/thread_name.h"
+#include "server/security/identity.h"
+
+namespace kvd::daemon {
+namespace {
+
+using std::chrono::sys_seconds;
+
+sys_seconds Now() {
+  return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+}
+
+ExitCode CodeOf(const Status& refused) {
+  switch (refused.code()) {
+    case StatusCode::kPermissionDenied:
+      return kNoPermission;
+    case StatusCode::kUnavailable:
+      return kNotYet;
+    default:
+      return kConfiguration;
+  }
+}
+
+}  // namespace
+
+OrFailure<MaybeCertificates> CertificatesOf(const Setup& setup) {
+  if (setup.file.tls.mode == config::TlsMode::kDisabled) return MaybeCertificates();
+  auto read = security::ReadCertificates(FilesOf(setup.node), UriOf(setup.node), Now());
+  if (read.ok()) return MaybeCertificates(*std::move(read));
+  return ExitError{CodeOf(read.status()), Message(read.status())};
+}
+
+security::CertificateFiles FilesOf(const config::NodeSettings& node) {
+  return {.authorities = node.ca_file, .certificate = node.cert_file, .key = node.key_file};
+}
+
+std::string UriOf(const config::NodeSettings& node) {
+  return security::NodeUri(node.uri_prefix, node.name);
+}
+
+std::optional<std::string> WhatClientsRefuse(const Setup& setup,
+                                             const security::Certificates& certificates) {
+  const std::string& host = setup.node.address.host;
+  if (security::IsValidFor(certificates, host)) return std::nullopt;
+  return fmt::format(
+      "clients that dial {} will refuse the certificate in {}: add {} to its subject "
+      "alternative names",
+      host, setup.node.cert_file, host);
+}
+
+CertificateWatch::CertificateWatch(Options options, Logger& logger)
+    : uri_(std::move(options.uri)),
+      use_(std::move(options.use)),
+      logger_(logger),
+      files_(std::move(options.files)),
+      in_force_(std::move(options.in_force)) {}
+
+void CertificateWatch::Start() {
+  thread_ = std::jthread([this](const std::stop_token& stop) { Run(stop); });
+}
+
+void CertificateWatch::Run(const std::stop_token& stop) {
+  runtime::NameThread("kvd-certs");
+  std::mutex mutex;
+  std::condition_variable_any stopped;
+  std::unique_lock lock(mutex);
+  while (!stop.stop_requested()) {
+    Look(Now());
+    stopped.wait_for(lock, stop, std::chrono::seconds(1), [] { return false; });
+  }
+}
+
+security::CertificateFiles CertificateWatch::files() const {
+  absl::MutexLock lock(&mu_);
+  return files_;
+}
+
+void CertificateWatch::SetFiles(security::CertificateFiles files) {
+  absl::MutexLock lock(&mu_);
+  files_ = std::move(files);
+}
+
+CertificateWatch::Stamps CertificateWatch::StampsOf(const security::CertificateFiles& files) {
+  Stamps stamps{};
+  size_t i = 0;
+  for (const std::string* path : {&files.authorities, &files.certificate, &files.key}) {
+    Stamp& stamp = stamps.at(i++);
+    struct stat info {};
+    if (stat(path->c_str(), &info) != 0) continue;
+    stamp = {static_cast<int64_t>(info.st_dev),
+             static_cast<int64_t>(info.st_ino),
+             static_cast<int64_t>(info.st_size),
+             info.st_mtim.tv_sec,
+             info.st_mtim.tv_nsec,
+             info.st_ctim.tv_nsec};
+  }
+  return stamps;
+}
+
+void CertificateWatch::Look(sys_seconds now) {
+  const security::CertificateFiles from = files();
+  const Stamps stamps = StampsOf(from);
+  const bool at_rest = std::exchange(seen_, stamps) == stamps;
+  if (at_rest && judged_ != stamps) {
+    judged_ = stamps;
+    Renew(from, now);
+  }
+  NoteExpiry(now);
+}
+
+void CertificateWatch::Renew(const security::CertificateFiles& files, sys_seconds now) {
+  auto read = security::ReadCertificates(files, uri_, now);
+  if (!read.ok()) {
+    // It is not valid yet: the files stay as they are, and time passes.
+    if (read.status().code() == StatusCode::kUnavailable) judged_.reset();
+    if (std::exchange(broken_, Message(read.status())) == broken_) return;
+    return logger_.Write({LogLevel::kError,
+                          "daemon",
+                          "new certificate not used, the old one stays: " + broken_,
+                          {{"expires", security::FormatTime(in_force_.expires)}}});
+  }
+  const bool was_broken = !std::exchange(broken_, "").empty();
+  if (*read == in_force_) {
+    if (was_broken) {
+      logger_.Write(
+          {LogLevel::kInfo, "daemon", "the files of the certificate are whole again", {}});
+    }
+    return;
+  }
+  in_force_ = *std::move(read);
+  use_(in_force_);
+  logger_.Write({LogLevel::kInfo,
+                 "daemon",
+                 "new certificate in use",
+                 {{"expires", security::FormatTime(in_force_.expires)}}});
+}
+
+// Early enough to have a new one issued, and not all the time where they live for a day.
+void CertificateWatch::NoteExpiry(sys_seconds now) {
+  const auto life = in_force_.expires - in_force_.issued;
+  const auto soon = std::min<std::chrono::seconds>(life / 4, std::chrono::days(14));
+  if (now + soon < in_force_.expires) return;
+  const bool over = now >= in_force_.expires;
+  const std::string said = security::FormatTime(in_force_.expires) + (over ? " over" : "");
+  if (std::exchange(expiry_said_, said) == said) return;
+  logger_.Write({over ? LogLevel::kError : LogLevel::kWarn,
+                 "daemon",
+                 over ? "certificate has expired, nobody connects to this node any more; put a new "
+                        "one in its place"
+                      : "certificate expires soon; put a new one in its place",
+                 {{"expires", security::FormatTime(in_force_.expires)}}});
+}
+
+}  // namespace kvd::daemon

@@ -1,0 +1,34 @@
+// Converts the settings of the cluster file to the options of the rooms from which a node is
+// assembled.
+//
+// Threading: values.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "config/cluster_file.h"
+#include "server/daemon/setup/setup.h"
+#include "server/node/node.h"
+#include "server/storage/rocks/rocks_store.h"
+#include "server/topology/founding.h"
+
+namespace kvd::daemon {
+
+// What all nodes must agree on to found a cluster.
+[[nodiscard]] topology::ClusterTerms TermsOf(const config::ClusterFile& file);
+
+// The other nodes of the file, and the addresses of --join.
+[[nodiscard]] std::vector<topology::Founding::Peer> PeersOf(const Setup& setup);
+[[nodiscard]] std::vector<std::string> JoinOf(const Setup& setup);
+
+[[nodiscard]] node::SystemGroup::Options SystemOf(const config::ClusterFile& file);
+[[nodiscard]] node::RequestLimits LimitsOf(const config::ClusterFile& file);
+
+// `requested`: 0 leaves it to the number of CPUs that this process may use.
+[[nodiscard]] uint32_t CountShards(uint32_t requested);
+
+[[nodiscard]] bool ServesReflection(const Setup& setup);
+
+}  // namespace kvd::daemon

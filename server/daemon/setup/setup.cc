@@ -1,0 +1,213 @@
+#include "server/daemon/setup/setup.h"
+
+#include <arpa/inet.h>
+#include <fmt/format.h>
+#include <ifaddrs.h>
+#include <netdb.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/text.h"
+#include "config/diagnostic.h"
+#include "config/load.h"
+#include "config/parse.h"
+#include "config/print.h"
+#include "config/which_node.h"
+#include "server/daemon/setup/access.h"
+#include "server/daemon/setup/certificates.h"
+#include "server/daemon/setup/reach.h"
+#include "server/daemon/setup/rights.h"
+
+namespace kvd::daemon {
+namespace {
+
+// Whether something is meant for one node.
+bool IsForOneNode(const NodeCommandLine& line) {
+  const config::Overrides& overrides = line.overrides;
+  return line.node_flag || line.node_environment || overrides.data_dir || overrides.listen ||
+         overrides.peer_listen || overrides.http_listen;
+}
+
+ExitError Misconfigured(std::string message) {
+  return {kConfiguration, std::move(message)};
+}
+
+std::string ShortHostName() {
+  std::array<char, 256> name{};
+  gethostname(name.data(), name.size() - 1);
+  const std::string full(name.data());
+  return full.substr(0, full.find('.'));
+}
+
+std::string FullHostName() {
+  std::array<char, 256> name{};
+  gethostname(name.data(), name.size() - 1);
+  addrinfo hints{};
+  hints.ai_flags = AI_CANONNAME;
+  addrinfo* list = nullptr;
+  if (getaddrinfo(name.data(), nullptr, &hints, &list) != 0) return name.data();
+  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owned(list, freeaddrinfo);
+  return list->ai_canonname != nullptr ? list->ai_canonname : name.data();
+}
+
+std::vector<std::string> LocalAddresses() {
+  ifaddrs* list = nullptr;
+  if (getifaddrs(&list) != 0) return {};  // A hardened unit cannot list them, and passes --node.
+  const std::unique_ptr<ifaddrs, decltype(&freeifaddrs)> owned(list, freeifaddrs);
+  std::vector<std::string> addresses;
+  for (const ifaddrs* at = list; at != nullptr; at = at->ifa_next) {
+    if (at->ifa_addr == nullptr) continue;
+    const int family = at->ifa_addr->sa_family;
+    if (family != AF_INET && family != AF_INET6) continue;
+    std::array<char, NI_MAXHOST> host{};
+    const socklen_t size = family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
+    if (getnameinfo(at->ifa_addr, size, host.data(), host.size(), nullptr, 0, NI_NUMERICHOST) ==
+        0) {
+      addresses.emplace_back(host.data());
+    }
+  }
+  return addresses;
+}
+
+// Only asked when the file does not answer by itself: a resolver may be slow.
+config::Whereabouts Here(const NodeCommandLine& line, const config::ClusterFile& file) {
+  config::Whereabouts here{.node_flag = line.node_flag, .node_environment = line.node_environment};
+  if (line.node_flag || line.node_environment || file.nodes.size() == 1) return here;
+  here.short_host_name = ShortHostName();
+  here.full_host_name = FullHostName();
+  here.local_addresses = LocalAddresses();
+  return here;
+}
+
+struct Loaded {
+  std::string path;
+  std::string text;
+  config::ParseResult parsed;
+
+  [[nodiscard]] std::string Rendered() const {
+    return config::Render(parsed.diagnostics, text, path);
+  }
+};
+
+Ended Ends(const ExitError& failure) {
+  const bool several_lines = failure.message.ends_with('\n');
+  return {.code = failure.code,
+          .out = {},
+          .error = several_lines ? failure.message : "kvd: " + failure.message + "\n"};
+}
+
+OrFailure<Loaded> LoadFile(const NodeCommandLine& line) {
+  Loaded loaded;
+  if (line.config_path) {
+    loaded.path = *line.config_path;
+  } else {
+    auto found = config::FindDefault();
+    if (!found.ok()) return Misconfigured(Message(found.status()));
+    loaded.path = *std::move(found);
+  }
+  auto text = config::Load(loaded.path);
+  if (!text.ok()) return Misconfigured(Message(text.status()));
+  loaded.text = *std::move(text);
+  loaded.parsed = config::Parse(loaded.text, {.joins = !line.join.empty()});
+  return loaded;
+}
+
+}  // namespace
+
+OrFailure<Setup> MakeSetup(const NodeCommandLine& line) {
+  auto loaded = LoadFile(line);
+  if (auto* failure = std::get_if<ExitError>(&loaded)) return *failure;
+  auto& [path, text, parsed] = std::get<Loaded>(loaded);
+  const std::string rendered = std::get<Loaded>(loaded).Rendered();
+  if (!parsed.file) return Misconfigured(rendered);
+  auto index = config::WhichNode(*parsed.file, path, Here(line, *parsed.file));
+  if (!index.ok()) return Misconfigured(Message(index.status()));
+  Setup setup{.file = *std::move(parsed.file),
+              .node = {},
+              .path = path,
+              .join = line.join,
+              .stays = line.stays,
+              .warnings = rendered};
+  if (line.log_file) setup.file.log.file = *line.log_file;
+  setup.node = config::Resolve(setup.file, *index, line.overrides);
+  if (const Status fits = config::CheckOverridden(setup.file, setup.node); !fits.ok()) {
+    return Misconfigured(Message(fits));
+  }
+  return setup;
+}
+
+Ended CheckConfig(const NodeCommandLine& line) {
+  auto loaded = LoadFile(line);
+  if (const auto* failure = std::get_if<ExitError>(&loaded)) {
+    return Ends(*failure);
+  }
+  const auto& file = std::get<Loaded>(loaded);
+  Ended ended{.code = file.parsed.file ? kOk : kConfiguration, .out = {}, .error = file.Rendered()};
+  if (!file.parsed.file) return ended;
+  if (line.node_flag || line.node_environment) {
+    auto setup = MakeSetup(line);
+    if (const auto* failure = std::get_if<ExitError>(&setup)) return Ends(*failure);
+    const auto& made = std::get<Setup>(setup);
+    if (const auto wrong = WhatIsOutOfReach(made)) return Ends({kConfiguration, *wrong});
+    if (const auto why = WhyNobodyGetsHere(made)) {
+      ended.error += fmt::format("{}: warning: {}\n", made.path, *why);
+    }
+    const auto certificates = CertificatesOf(made);
+    if (const auto* failure = std::get_if<ExitError>(&certificates)) {
+      return Ends({kConfiguration, failure->message});
+    }
+    if (const auto& own = std::get<MaybeCertificates>(certificates)) {
+      const auto refused = WhatClientsRefuse(made, *own);
+      if (refused) ended.error += fmt::format("{}: warning: {}\n", made.path, *refused);
+    }
+  }
+  ended.out = fmt::format("{}: ok, cluster {}, {}, {}\n", file.path, file.parsed.file->cluster.name,
+                          Plural(file.parsed.file->nodes.size(), "node"),
+                          Plural(file.parsed.file->cluster.partitions, "partition"));
+  return ended;
+}
+
+Ended CheckAccess(const NodeCommandLine& line) {
+  auto loaded = LoadFile(line);
+  if (const auto* failure = std::get_if<ExitError>(&loaded)) return Ends(*failure);
+  const auto& file = std::get<Loaded>(loaded);
+  if (!file.parsed.file) return Ends(Misconfigured(file.Rendered()));
+  return {.out = DescribeAccess(*file.parsed.file, line.access_of, line.access_key),
+          .error = file.Rendered()};
+}
+
+namespace {
+
+Ended PrintClusterWide(const NodeCommandLine& line) {
+  auto loaded = LoadFile(line);
+  if (const auto* failure = std::get_if<ExitError>(&loaded)) return Ends(*failure);
+  auto& file = std::get<Loaded>(loaded);
+  const std::string rendered = file.Rendered();
+  if (!file.parsed.file) return Ends(Misconfigured(rendered));
+  config::LogSettings& log = file.parsed.file->log;
+  log.level = line.overrides.log_level.value_or(log.level);
+  log.format = line.overrides.log_format.value_or(log.format);
+  return {.out = config::PrintClusterWide(*file.parsed.file), .error = rendered};
+}
+
+}  // namespace
+
+Ended PrintConfig(const NodeCommandLine& line) {
+  if (line.action == NodeCommandLine::Action::kPrintSample) {
+    return {.out = std::string(config::Sample()), .error = {}};
+  }
+  auto setup = MakeSetup(line);
+  if (const auto* failure = std::get_if<ExitError>(&setup)) {
+    return IsForOneNode(line) ? Ends(*failure) : PrintClusterWide(line);
+  }
+  const auto& made = std::get<Setup>(setup);
+  return {.out = config::PrintEffective(made.file, made.node), .error = made.warnings};
+}
+
+}  // namespace kvd::daemon

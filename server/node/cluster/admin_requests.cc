@@ -1,0 +1,298 @@
+#include "server/node/cluster/admin_requests.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/bytes.h"
+#include "common/hash.h"
+#include "server/node/cluster/admin_view.h"
+#include "server/topology/decision.h"
+#include "server/topology/job_progress.h"
+
+namespace kvd::node {
+namespace {
+
+using topology::Topology;
+
+// Reports that were asked for are there after so long.
+constexpr Duration kForReports = std::chrono::milliseconds(100);
+
+Refusal NotFound(std::string_view field, std::string value, std::string message) {
+  return {.reason = Reason::kNotFound,
+          .message = std::move(message),
+          .metadata = {{std::string(field), std::move(value)}}};
+}
+
+Refusal NoSuchNode(const std::string& name, const Topology& topology) {
+  return NotFound(
+      "node", name,
+      fmt::format("{} is no member of cluster {}", Quoted(name), topology.cluster_name));
+}
+
+Refusal NoSuchJob(topology::JobId job) {
+  return NotFound("job", fmt::to_string(job.value), fmt::format("there is no job {}", job.value));
+}
+
+Refusal NoSuchPartition(PartitionId partition) {
+  return NotFound("partition", fmt::to_string(partition.value),
+                  fmt::format("there is no partition {}", partition.value));
+}
+
+// Of a node that has not called in: good for a plan, and never decided about.
+topology::NodeCard Imagine(const std::string& name, const std::string& zone) {
+  std::string bytes;
+  for (const uint64_t part : {Hash64(name), Hash64(name + "'")}) {
+    for (uint32_t i = 0; i < 8; ++i) bytes += static_cast<char>((part >> (8 * i)) & 0xFFU);
+  }
+  return {.name = name,
+          .uuid = *Uuid::FromBytes(bytes),
+          .address = {},
+          .peer_address = "unknown",
+          .zone = zone};
+}
+
+// The job that runs already and does what is asked: an arrival under way. Departures are told by
+// topology::Decide().
+const topology::Job* FindArrival(const Change& change, const Topology& topology) {
+  const std::string* name = NewcomerOf(change);
+  const topology::Member* member = name != nullptr ? topology.FindName(*name) : nullptr;
+  const topology::Job* job = member != nullptr ? topology.FindJobOf(member->id) : nullptr;
+  if (job == nullptr || member->state != topology::MemberState::kJoining) return nullptr;
+  const auto* replace = std::get_if<ReplaceNode>(&change);
+  if (replace == nullptr) return job;
+  const topology::Member* old = topology.FindName(replace->node);
+  return old != nullptr && job->Concerns(old->id) ? job : nullptr;
+}
+
+using Wanted = std::variant<topology::Command, Refusal>;
+
+// The change as a command on `topology`.
+struct ToCommand {
+  const Topology& topology;
+  const std::set<NodeId>& silent;
+  const std::string& asked_by;
+
+  Wanted operator()(const JoinNode& join) const {
+    return topology::AddMembers{.cards = {Imagine(join.node, join.zone)}, .asked_by = asked_by};
+  }
+  Wanted operator()(const LeaveNode& leave) const {
+    const topology::Member* member = topology.FindName(leave.node);
+    if (member == nullptr) return NoSuchNode(leave.node, topology);
+    return topology::StartLeave{member->id, leave.accept_fewer_copies, asked_by};
+  }
+  Wanted operator()(const RemoveNode& remove) const {
+    const topology::Member* member = topology.FindName(remove.node);
+    if (member == nullptr) return NoSuchNode(remove.node, topology);
+    if (!silent.contains(member->id) && topology.FindJobOf(member->id) == nullptr) {
+      return Refusal{.reason = Reason::kUnsafeChange,
+                     .message = fmt::format("{} is up: let it leave, so that it hands over what it "
+                                            "has, or stop it first",
+                                            remove.node),
+                     .metadata = {{"node", remove.node}}};
+    }
+    return topology::StartRemove{member->id, remove.accept_fewer_copies, asked_by};
+  }
+  Wanted operator()(const ReplaceNode& replace) const {
+    const topology::Member* old = topology.FindName(replace.node);
+    if (old == nullptr) return NoSuchNode(replace.node, topology);
+    return topology::StartReplace{old->id, Imagine(replace.by, replace.zone), asked_by};
+  }
+  Wanted operator()(const Rebalance&) const {
+    return topology::StartRebalance{.asked_by = asked_by};
+  }
+};
+
+GroupView View(PartitionId partition, const AdminRequests::Known& known) {
+  const auto obstacle = known.pass.obstacles.find(partition);
+  const bool is_held = obstacle != known.pass.obstacles.end();
+  return ViewOf(partition, known.topology, known.reports.Of(partition),
+                is_held ? std::optional(obstacle->second) : std::nullopt);
+}
+
+Result FindGroups(const ListGroups& list, const AdminRequests::Known& known) {
+  Groups groups;
+  if (list.partition) {
+    if (list.partition->value >= known.topology.partitions()) {
+      return NoSuchPartition(*list.partition);
+    }
+    groups.groups.push_back(View(*list.partition, known));
+    return groups;
+  }
+  for (uint32_t p = 0; p < known.topology.partitions(); ++p) {
+    if (known.pass.obstacles.contains(PartitionId{p})) {
+      groups.groups.push_back(View(PartitionId{p}, known));
+    }
+  }
+  return groups;
+}
+
+}  // namespace
+
+// Plans count bytes, and groups are shown as they are now: they report first.
+bool AdminRequests::Add(Ticket ticket, Administer asked, Instant now) {
+  const bool needs_reports = std::holds_alternative<PlanChange>(asked.request) ||
+                             std::holds_alternative<ListGroups>(asked.request);
+  asks_.push_back({.ticket = ticket,
+                   .asked = std::move(asked),
+                   .due = needs_reports ? now + kForReports : now});
+  return needs_reports;
+}
+
+std::optional<Topology> AdminRequests::Answer(const Known& known, const std::set<NodeId>& silent,
+                                              const std::optional<std::string>& undecidable,
+                                              Instant now) {
+  while (!asks_.empty() && asks_.front().due <= now) {
+    Ask ask = std::move(asks_.front());
+    asks_.pop_front();
+    Outcome outcome = Decide(ask.asked, known, silent, undecidable, now);
+    if (auto* next = std::get_if<Topology>(&outcome)) {
+      const auto* abort = std::get_if<AbortJob>(&ask.asked.request);
+      const topology::JobId job = abort != nullptr ? abort->job : known.topology.next_job;
+      deciding_ = Deciding{.ask = std::move(ask), .job = job};
+      return std::move(*next);
+    }
+    answers_.emplace_back(ask.ticket, std::get<Result>(std::move(outcome)));
+  }
+  return std::nullopt;
+}
+
+void AdminRequests::OnWritten(const Known& known, Instant now) {
+  if (!deciding_) return;
+  const Deciding decided = *std::exchange(deciding_, std::nullopt);
+  const topology::Job& job = *known.topology.FindJob(decided.job);
+  answers_.emplace_back(decided.ask.ticket, OnlyJob(job, known, now));
+}
+
+void AdminRequests::OnNotWritten() {
+  if (deciding_) asks_.push_front(std::exchange(deciding_, std::nullopt)->ask);
+}
+
+// Nobody else may have decided the change that was being written.
+void AdminRequests::OnDeposed() {
+  if (deciding_) asks_.push_back(std::move(deciding_->ask));
+  deciding_.reset();
+  for (const Ask& ask : std::exchange(asks_, {})) answers_.emplace_back(ask.ticket, std::nullopt);
+  awaited_ = {};
+  watch_ = {};
+}
+
+void AdminRequests::WatchJobs(const Known& known, Instant now) {
+  watch_.Retain(known.topology);
+  for (const topology::Job& job : known.topology.jobs) {
+    if (job.HasEnded()) continue;
+    const auto progress = topology::ProgressOf(job, known.topology, known.reports, known.pass);
+    watch_.Look(job.id, progress.bytes_left, now);
+  }
+}
+
+std::optional<topology::StartReplace> AdminRequests::ReplacementBy(const topology::NodeCard& card,
+                                                                   const Topology& topology,
+                                                                   Instant now) {
+  awaited_.Forget(topology, now);
+  return awaited_.ReplacementBy(card, topology);
+}
+
+AdminRequests::Outcome AdminRequests::Decide(const Administer& asked, const Known& known,
+                                             const std::set<NodeId>& silent,
+                                             const std::optional<std::string>& undecidable,
+                                             Instant now) {
+  if (const auto* list = std::get_if<ListJobs>(&asked.request)) return List(*list, known, now);
+  if (const auto* list = std::get_if<ListGroups>(&asked.request)) return FindGroups(*list, known);
+  if (undecidable) {
+    return Refusal{
+        .reason = Reason::kUnsafeChange,
+        .message = undecidable->empty() ? "the cluster is being founded; try again" : *undecidable};
+  }
+  if (const auto* plan = std::get_if<PlanChange>(&asked.request)) {
+    return MakePlan(plan->change, known, silent);
+  }
+  if (const auto* abort = std::get_if<AbortJob>(&asked.request)) return Abort(*abort, known, now);
+  return Start(std::get<StartChange>(asked.request), known, silent, now);
+}
+
+Result AdminRequests::List(const ListJobs& list, const Known& known, Instant now) {
+  Jobs jobs;
+  if (list.job) {
+    const topology::Job* job = known.topology.FindJob(*list.job);
+    if (job == nullptr) return NoSuchJob(*list.job);
+    return OnlyJob(*job, known, now);
+  }
+  for (const topology::Job& job : known.topology.jobs) jobs.jobs.push_back(View(job, known, now));
+  awaited_.Forget(known.topology, now);
+  awaited_.List(jobs);
+  return jobs;
+}
+
+Result AdminRequests::MakePlan(const Change& change, const Known& known,
+                               const std::set<NodeId>& silent) const {
+  const Topology& topology = known.topology;
+  const auto wanted = std::visit(ToCommand{topology, silent, ""}, change);
+  if (const auto* refusal = std::get_if<Refusal>(&wanted)) return *refusal;
+  const auto& command = std::get<topology::Command>(wanted);
+  const auto decision = topology::Decide(topology, topology.epoch.value + 1, command);
+  const auto* no = std::get_if<topology::Rejection>(&decision);
+  if (no != nullptr && no->why != topology::Rejection::Why::kNothingToDo) {
+    return topology::Explain(*no, topology);
+  }
+  const auto* next = std::get_if<Topology>(&decision);
+  const Topology& after = next != nullptr ? *next : topology;  // Nothing to do: nothing moves.
+  const auto sizes = known.reports.Sizes(topology.partitions());
+  return ViewOf(topology::MakePlan(topology, after, sizes), topology, after, bytes_per_second_);
+}
+
+AdminRequests::Outcome AdminRequests::Start(const StartChange& start, const Known& known,
+                                            const std::set<NodeId>& silent, Instant now) {
+  const Topology& topology = known.topology;
+  if (const topology::Job* job = FindArrival(start.change, topology)) {
+    return OnlyJob(*job, known, now);
+  }
+  const auto wanted = std::visit(ToCommand{topology, silent, start.asked_by}, start.change);
+  if (const auto* refusal = std::get_if<Refusal>(&wanted)) return *refusal;
+  const auto& command = std::get<topology::Command>(wanted);
+  auto decision = topology::Decide(topology, topology.epoch.value + 1, command);
+  if (const auto* no = std::get_if<topology::Rejection>(&decision)) {
+    if (no->why == topology::Rejection::Why::kUnderWay) {
+      return OnlyJob(*topology.FindJob(*no->job), known, now);
+    }
+    return topology::Explain(*no, topology);
+  }
+  if (NewcomerOf(start.change) != nullptr) {
+    awaited_.Forget(topology, now);
+    return awaited_.Await(start, now);
+  }
+  return std::get<Topology>(std::move(decision));
+}
+
+AdminRequests::Outcome AdminRequests::Abort(const AbortJob& abort, const Known& known,
+                                            Instant now) {
+  const Topology& topology = known.topology;
+  if (abort.job == topology::JobId{} && !abort.node.empty()) {
+    awaited_.Forget(topology, now);
+    return awaited_.Withdraw(abort.node, now);
+  }
+  const topology::Job* job = topology.FindJob(abort.job);
+  if (job == nullptr) return NoSuchJob(abort.job);
+  auto decision =
+      topology::Decide(topology, topology.epoch.value + 1, topology::StartAbort{abort.job});
+  if (const auto* no = std::get_if<topology::Rejection>(&decision)) {
+    if (no->why == topology::Rejection::Why::kUnderWay) return OnlyJob(*job, known, now);
+    return topology::Explain(*no, topology);
+  }
+  return std::get<Topology>(std::move(decision));
+}
+
+JobView AdminRequests::View(const topology::Job& job, const Known& known, Instant now) const {
+  std::optional<topology::JobProgress> progress;
+  if (!job.HasEnded()) {
+    progress = topology::ProgressOf(job, known.topology, known.reports, known.pass);
+  }
+  return ViewOf(job, known.topology, progress, watch_.PaceOf(job.id, now));
+}
+
+Result AdminRequests::OnlyJob(const topology::Job& job, const Known& known, Instant now) const {
+  return Jobs{.jobs = {View(job, known, now)}};
+}
+
+}  // namespace kvd::node

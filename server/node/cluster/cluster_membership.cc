@@ -1,0 +1,183 @@
+#include "server/node/cluster/cluster_membership.h"
+
+#include <fmt/format.h>
+
+#include <iterator>
+#include <utility>
+
+#include "common/check.h"
+#include "common/text.h"
+
+namespace kvd::node {
+namespace {
+
+// How long a former member still gets frames, so that it learns that it was removed.
+constexpr Duration kFarewell = std::chrono::seconds(2);
+
+// Between two Hello calls to a member that is not heard.
+constexpr Duration kSeekEvery = std::chrono::seconds(2);
+
+// Between two questions for a newer topology.
+constexpr Duration kFetchEvery = std::chrono::milliseconds(100);
+
+}  // namespace
+
+void ClusterMembership::TakeFoundingEffects() {
+  if (!context_.shard.is_first()) return;
+  topology::FoundingEffects effects = founding_.TakeEffects();
+  const auto append = [](auto& to, auto& from) {
+    to.insert(to.end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
+  };
+  append(effects_.founding.hellos, effects.hellos);
+  append(effects_.founding.answers, effects.answers);
+  append(effects_.log, effects.log);
+  if (effects.bind) effects_.founding.bind = effects.bind;
+  if (effects.store) effects_.founding.store = std::move(effects.store);
+  for (const topology::NodeCard& card : effects.announced) {
+    NoteAddress(card);
+    system_.Announce(card);
+  }
+  if (effects.newer) Supersede(*effects.newer);
+}
+
+void ClusterMembership::Adopt() {
+  context_.topology = founding_.topology();
+  const topology::Member* self = context_.topology->Find(context_.card.uuid);
+  KVD_CHECK(self != nullptr, "a node adopts only topologies of which it is a member");
+  context_.self = self->id;
+  members_ = context_.topology->members;
+}
+
+bool ClusterMembership::AdoptNext(Instant now) {
+  const topology::Topology& topology = *context_.topology;
+  outbox_.LogOnce({LogLevel::kInfo,
+                   "topology",
+                   fmt::format("the cluster is at epoch {}, {}", topology.epoch.value,
+                               Plural(topology.members.size(), "node")),
+                   {}});
+  if (topology.Find(context_.self) == nullptr) {
+    Leave();
+    return false;
+  }
+  for (const topology::Member& member : members_) {
+    if (topology.Find(member.id) != nullptr || member.id == context_.self) continue;
+    context_.departed.insert_or_assign(member.id, Context::Departed{member, now + kFarewell});
+    outbox_.FrameTo(member.id).membership.topology = topology::EncodeTopology(topology);
+  }
+  members_ = topology.members;
+  return true;
+}
+
+// Later topologies may still arrive while the node stops: it says so once.
+void ClusterMembership::Leave() {
+  if (std::exchange(has_left_, true)) return;
+  if (!context_.shard.is_first()) return;
+  outbox_.TellShards([&](ShardMessage& message) { message.topology = *context_.topology; });
+  effects_.log.push_back({LogLevel::kWarn,
+                          "topology",
+                          fmt::format("{} is no member of cluster {} any more and stops; to join "
+                                      "again as a new node, start it with an empty data directory",
+                                      context_.card.name, context_.topology->cluster_name),
+                          {}});
+  effects_.removed = true;
+}
+
+void ClusterMembership::Publish() {
+  if (!context_.shard.is_first()) return;
+  outbox_.TellShards([&](ShardMessage& message) { message.topology = *context_.topology; });
+  effects_.links = MakeLinkSet();
+}
+
+LinkSet ClusterMembership::MakeLinkSet() const {
+  LinkSet links{.cluster_id = context_.topology->cluster_id,
+                .targets = {},
+                .removed = context_.topology->removed};
+  for (const topology::Member& member : context_.topology->members) {
+    if (member.id == context_.self) continue;
+    LinkTarget target{.id = member.id,
+                      .uuid = member.card.uuid,
+                      .name = member.card.name,
+                      .peer_address = member.card.peer_address,
+                      .dial = context_.self < member.id};
+    // The cluster file, and the node itself still more so, may know sooner than the topology that
+    // the node has moved.
+    for (const topology::Peer& listed : listed_) {
+      if (listed.name != member.card.name || listed.peer_address == target.peer_address) continue;
+      target.other_address = listed.peer_address;
+    }
+    const auto said = said_to_be_at_.find(member.id);
+    if (said != said_to_be_at_.end() && said->second != target.peer_address) {
+      target.other_address = said->second;
+    }
+    links.targets.push_back(std::move(target));
+  }
+  for (const auto& [id, departed] : context_.departed) {
+    links.targets.push_back({.id = id,
+                             .uuid = departed.member.card.uuid,
+                             .name = departed.member.card.name,
+                             .peer_address = departed.member.card.peer_address,
+                             .dial = context_.self < id});
+  }
+  return links;
+}
+
+void ClusterMembership::Supersede(const topology::Topology& newer) {
+  founding_.Supersede(newer);
+  TakeFoundingEffects();
+}
+
+// A node that is behind asks for the newer topology, and is answered with its record.
+void ClusterMembership::OnMembership(NodeId peer, const topology::Envelope& envelope,
+                                     const Membership& membership) {
+  if (!context_.shard.is_first()) return;
+  const topology::Topology& ours = *context_.topology;
+  if (membership.topology_wanted && envelope.epoch < ours.epoch) {
+    outbox_.FrameTo(peer).membership.topology = topology::EncodeTopology(ours);
+  }
+  if (!membership.topology.empty()) return OnTopology(peer, membership.topology);
+  if (envelope.epoch <= ours.epoch || context_.now < fetch_at_) return;
+  fetch_at_ = context_.now + kFetchEvery;
+  outbox_.FrameTo(peer).membership.topology_wanted = true;
+}
+
+void ClusterMembership::OnTopology(NodeId peer, const std::string& record) {
+  auto topology = topology::DecodeTopology(record);
+  if (topology.ok() && topology->cluster_id == context_.topology->cluster_id) {
+    return Supersede(*topology);
+  }
+  effects_.log.push_back({LogLevel::kError,
+                          "topology",
+                          "a peer sent a topology that is none of this cluster, it is not used: " +
+                              (topology.ok() ? "it is of cluster " + topology->cluster_id.ToString()
+                                             : Message(topology.status())),
+                          {{"peer", context_.NameOf(peer)}}});
+}
+
+void ClusterMembership::NoteAddress(const topology::NodeCard& card) {
+  const topology::Member* member = context_.topology->Find(card.uuid);
+  if (member == nullptr || member->id == context_.self) return;
+  if (member->card.peer_address == card.peer_address) return;
+  std::string& known = said_to_be_at_[member->id];
+  if (known == card.peer_address) return;
+  known = card.peer_address;
+  effects_.links = MakeLinkSet();
+}
+
+// Of two members only the one with the lower id dials. If it was away while this node moved, it
+// dials the old address, so this node has to call it.
+void ClusterMembership::SeekSilent(Instant now) {
+  if (!context_.shard.is_first() || now < seek_at_) return;
+  seek_at_ = now + kSeekEvery;
+  for (const NodeId peer : peers_->Unreachable()) {
+    if (const topology::Member* member = context_.topology->Find(peer)) founding_.Seek(*member);
+  }
+  TakeFoundingEffects();
+}
+
+void ClusterMembership::ForgetDeparted(Instant now) {
+  const auto gone = std::erase_if(context_.departed,
+                                  [now](const auto& each) { return each.second.until <= now; });
+  if (gone > 0 && context_.shard.is_first()) effects_.links = MakeLinkSet();
+}
+
+}  // namespace kvd::node

@@ -1,0 +1,152 @@
+#include "server/node/core/scan.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "common/bytes.h"
+#include "common/hash.h"
+
+namespace kvd::node {
+namespace {
+
+constexpr uint32_t kDefaultScanLimit = 1000;
+constexpr uint32_t kDefaultScanBytes = 1U << 20U;
+
+// The longest key of any cluster, and one byte more to begin behind it.
+constexpr size_t kMaxBoundBytes = 4096 + 1;
+
+// A token is: format u8 | checksum u64 | key. That of a snapshot has its index u64 before the key.
+constexpr uint8_t kTokenFormat = 1;
+constexpr uint8_t kSnapshotTokenFormat = 2;
+constexpr size_t kTokenHeaderBytes = 9;
+
+Refusal BadScan(std::string_view field, std::string message) {
+  return {.reason = Reason::kBadRequest,
+          .message = std::move(message),
+          .metadata = {{"field", std::string(field)}}};
+}
+
+std::optional<Refusal> RefuseBound(std::string_view field, std::string_view bound) {
+  if (bound.size() <= kMaxBoundBytes) return std::nullopt;
+  return BadScan(field, fmt::format("{} is {} bytes, longer than any key; give at most {}", field,
+                                    bound.size(), kMaxBoundBytes));
+}
+
+std::optional<Refusal> RefuseScanRequest(const ScanRequest& request) {
+  if (auto refusal = RefuseBound("prefix", request.prefix)) return refusal;
+  if (auto refusal = RefuseBound("start", request.start)) return refusal;
+  if (auto refusal = RefuseBound("end", request.end)) return refusal;
+  if (!request.end.empty() && request.end < request.start) {
+    return BadScan("end",
+                   fmt::format("the range is upside down: start {} is after end {}; swap them",
+                               Quoted(request.start), Quoted(request.end)));
+  }
+  if (request.limit > kMaxScanLimit) {
+    return BadScan("limit", fmt::format("limit is {}, a page has at most {} entries; ask for "
+                                        "several pages",
+                                        request.limit, kMaxScanLimit));
+  }
+  if (request.max_bytes <= kMaxScanBytes) return std::nullopt;
+  return BadScan(
+      "max_bytes",
+      fmt::format("max_bytes is {}, a page has at most {}; ask for several pages",
+                  FormatBytesBeside(request.max_bytes, kMaxScanBytes), FormatBytes(kMaxScanBytes)));
+}
+
+uint64_t FingerprintOf(const Scan& scan) {
+  ByteWriter fields;
+  fields.String(scan.query.range.start).String(scan.query.range.end);
+  if (scan.partition) fields.U32(scan.partition->value);
+  return Hash64(fields.bytes());
+}
+
+// Moves the scan to where the token says. False: it is no token of this scan.
+bool ResumeAt(Scan& scan, std::string_view token) {
+  const size_t header = kTokenHeaderBytes + (scan.query.snapshot ? sizeof(Index) : 0);
+  if (token.size() <= header) return false;
+  const std::string_view key = token.substr(header);
+  if (key.size() > kMaxBoundBytes || !scan.query.range.Contains(key)) return false;
+  if (scan.query.snapshot)
+    scan.query.snapshot->index = ByteReader(token.substr(kTokenHeaderBytes)).U64();
+  scan.query.range.start = key;
+  return token == ScanToken(scan, key);
+}
+
+bool Ascend(const std::vector<PartitionId>& partitions) {
+  return std::ranges::adjacent_find(partitions, std::greater_equal<>()) == partitions.end();
+}
+
+}  // namespace
+
+std::variant<Scan, Refusal> MakeScan(const ScanRequest& request) {
+  if (auto refusal = RefuseScanRequest(request)) return *std::move(refusal);
+  Scan scan{
+      .query = {.range = KeyRange::OfPrefix(request.prefix).Intersect({request.start, request.end}),
+                .limit = request.limit != 0 ? request.limit : kDefaultScanLimit,
+                .max_bytes = request.max_bytes != 0 ? request.max_bytes : kDefaultScanBytes,
+                .want = request.want,
+                .snapshot = request.snapshot},
+      .stale = request.stale,
+      .partition = request.partition};
+  if (request.want == ScanWant::kCount) {
+    scan.query.limit = kMaxScanLimit;
+    scan.query.max_bytes = kDefaultScanBytes;
+  }
+  scan.fingerprint = FingerprintOf(scan);
+  if (request.after.empty() || ResumeAt(scan, request.after)) return scan;
+  return BadScan("after",
+                 "the token is of another scan, or damaged; repeat the prefix, start, end and "
+                 "partition that it came from, or begin without a token");
+}
+
+std::string ScanToken(const Scan& scan, std::string_view key) {
+  ByteWriter place;
+  if (scan.query.snapshot) place.U64(*scan.query.snapshot->index);
+  place.Raw(key);
+  ByteWriter token;
+  token.U8(scan.query.snapshot ? kSnapshotTokenFormat : kTokenFormat);
+  return token.U64(scan.fingerprint ^ Hash64(place.bytes())).Raw(place.bytes()).Take();
+}
+
+std::optional<Refusal> RefuseScan(const Scan& scan, const topology::Topology& cluster) {
+  // An owner that knows only scans would ignore the snapshot, and read each page at another moment.
+  if (!cluster.Permits(scan.query.snapshot ? Feature::kReadPartition : Feature::kScan)) {
+    return Refusal{
+        .reason = Reason::kNodeTooOld,
+        .message = fmt::format(
+            "{} are refused until every node runs a release that has them; finish the upgrade",
+            scan.query.snapshot ? "backups" : "scans")};
+  }
+  if (!scan.partition || scan.partition->value < cluster.partitions()) return std::nullopt;
+  return BadScan("partition", fmt::format("there is no partition {}; the cluster has 0 to {}",
+                                          scan.partition->value, cluster.partitions() - 1));
+}
+
+// The feature level is not looked at: the sender may have a newer topology than this node.
+std::optional<Refusal> RefuseScan(const ScanPart& part, const topology::Topology& cluster) {
+  const ScanQuery& query = part.query;
+  const bool has_partitions = !part.partitions.empty() && Ascend(part.partitions) &&
+                              part.partitions.back().value < cluster.partitions();
+  const bool is_bounded = query.limit <= kMaxScanLimit && query.max_bytes <= kMaxScanBytes;
+  const bool needs_one = query.want == ScanWant::kCount || query.snapshot;
+  const bool can_be_cut = !needs_one || part.partitions.size() == 1;
+  if (has_partitions && is_bounded && can_be_cut && !query.range.empty()) return std::nullopt;
+  return BadScan("scan", "a node asked for a malformed part of a scan; not read");
+}
+
+bool IsPageOf(const ScanPart& part, const ScanPage& page) {
+  const auto& snapshot = part.query.snapshot;
+  if (snapshot && snapshot->index && !page.partitions.empty() && page.index != *snapshot->index) {
+    return false;
+  }
+  const KeyRange& range = part.query.range;
+  const auto is_in_range = [&](const ScanEntry& entry) { return range.Contains(entry.key); };
+  const bool moves_on = page.next.empty() || (page.next > range.start && range.Contains(page.next));
+  return moves_on && std::ranges::all_of(page.entries, is_in_range) && Ascend(page.partitions) &&
+         std::ranges::includes(part.partitions, page.partitions);
+}
+
+}  // namespace kvd::node

@@ -1,0 +1,42 @@
+#include "server/node/core/view.h"
+
+#include <algorithm>
+#include <array>
+
+namespace kvd::node {
+
+std::string_view NameOf(NodeState state) {
+  constexpr std::array<std::string_view, kNodeStates> kNames = {"up", "suspect", "down", "joining",
+                                                                "draining"};
+  return kNames.at(static_cast<size_t>(state));
+}
+
+void Merge(ClusterView& first, const ClusterView& other) {
+  first.leaderless += other.leaderless;
+  first.replicas += other.replicas;
+  first.missing += other.missing;
+  first.weakened.partitions += other.weakened.partitions;
+  first.settling = first.settling || other.settling;
+  if (other.epoch != first.epoch) return;
+  for (size_t i = 0; i < first.nodes.size(); ++i) {
+    NodeView& to = first.nodes[i];
+    const NodeView& from = other.nodes[i];
+    to.owned += from.owned;
+    // Of other nodes the first shard was told by all of theirs.
+    const bool is_self = to.card.uuid == first.self.uuid;
+    if (!is_self || !to.load || !from.load) continue;
+    to.load->keys += from.load->keys;
+    to.load->largest = std::max(to.load->largest, from.load->largest);
+    to.load->disk_stalled = to.load->disk_stalled || from.load->disk_stalled;
+  }
+}
+
+void Merge(RingView& first, const RingView& other, const Shard& of) {
+  Merge(first.cluster, other.cluster);
+  if (other.cluster.epoch != first.cluster.epoch) return;
+  for (uint32_t p = 0; p < first.partitions.size(); ++p) {
+    if (of.Holds(PartitionId{p})) first.partitions[p] = other.partitions[p];
+  }
+}
+
+}  // namespace kvd::node

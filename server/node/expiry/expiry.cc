@@ -1,0 +1,282 @@
+#include "server/node/expiry/expiry.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <utility>
+
+#include "server/partition/command.h"
+#include "server/topology/reports.h"
+
+namespace kvd::node {
+namespace {
+
+using partition::kLatestTime;
+using partition::kNothingDue;
+using partition::Lifetime;
+
+// Keys that end within this time share a log entry.
+constexpr Duration kSweepEvery = std::chrono::milliseconds(500);
+constexpr Duration kSweepAfterError = std::chrono::minutes(1);
+
+// A partition with a backlog gets so many sweeps in a row, because its blocks are then cached.
+constexpr int kSweepsPerTurn = 64;
+
+// Followers sweep so much later, when the owner has left little for them to look at.
+constexpr uint64_t kFollowerLagMs = 2000;
+
+// Entries that wait longer than this for their sweep are a backlog.
+constexpr uint64_t kBacklogMs = 1000;
+
+// Clocks that are closer than this agree well enough for a TTL. The least allows for the time that
+// a heartbeat takes.
+uint64_t ToleranceFor(uint64_t ttl_ms) {
+  return std::clamp<uint64_t>(ttl_ms / 20, 250, 1000);
+}
+
+Refusal TooFarAhead(UnixMillis end) {
+  return {.reason = Reason::kBadRequest,
+          .message = fmt::format("expires_at_ms {} is more than 100 years ahead; not written: give "
+                                 "milliseconds since 1970",
+                                 end),
+          .metadata = {{"field", "expires_at_ms"}}};
+}
+
+std::string FormatApart(uint64_t ms) {
+  return ms < 10'000 ? fmt::format("{} ms", ms) : fmt::format("{} s", ms / 1000);
+}
+
+// `apart`: nullopt if too few clocks are known to compare them.
+Refusal TimeUnknown(PartitionId partition, std::optional<uint64_t> apart) {
+  const std::string why =
+      apart ? fmt::format(
+                  "their clocks are {} apart, and a node that could settle it is silent; "
+                  "not written: start that node, or restart the one whose clock is wrong",
+                  FormatApart(*apart))
+            : "too few of them were heard yet; not written: try again";
+  Refusal refusal{.reason = Reason::kNoMajority,
+                  .message = fmt::format("the replicas of partition {} cannot tell the time: {}",
+                                         partition.value, why),
+                  .metadata = {{"partition", fmt::to_string(partition.value)}}};
+  if (apart) refusal.metadata[kClocksApart] = fmt::to_string(*apart);
+  return refusal;
+}
+
+}  // namespace
+
+void Expiry::AddPartition(PartitionId partition, UnixMillis time) {
+  if (partition == topology::kSystemPartition) return;
+  State& state = partitions_[partition] = {.time = time};
+  if (time != 0) SetDue(state, 0);  // The first sweep finds out.
+}
+
+UnixMillis Expiry::TimeOf(PartitionId partition) const {
+  const auto found = partitions_.find(partition);
+  return found == partitions_.end() ? 0 : found->second.time;
+}
+
+UnixMillis Expiry::RunOn(const State& state) const {
+  if (state.anchor == 0) return 0;
+  return state.anchor + Milliseconds((context_.now - state.anchored) / 100 * 99);
+}
+
+UnixMillis Expiry::MajorityTime(PartitionId partition, UnixMillis if_unknown) const {
+  return replicas_->Find(partition)->configuration().MajorityIndex(
+      [&](const raft::ReplicaDescriptor& voter) {
+        return clocks_.Of(voter.node).value_or(if_unknown);
+      });
+}
+
+UnixMillis Expiry::Now(PartitionId partition) const {
+  const auto found = partitions_.find(partition);
+  if (found == partitions_.end()) return 0;
+  const State& state = found->second;
+  // A time in the log proves that the feature level has risen, even if this node is yet to hear it.
+  if (state.time == 0 && !context_.topology->Permits(Feature::kExpiry)) return 0;
+  // The log's time runs on within one term only. The owner before may have counted less of it, and
+  // its TTLs would end early.
+  const bool runs_on = state.term == replicas_->Find(partition)->term();
+  const UnixMillis by_log = runs_on ? RunOn(state) : state.time;
+  return std::min(std::max(MajorityTime(partition, 0), by_log), kLatestTime);
+}
+
+UnixMillis Expiry::NowForReads(PartitionId partition) const {
+  const UnixMillis now = Now(partition);
+  if (!partitions_.contains(partition) || Owns(partition)) return now;
+  return std::max(now, MajorityTime(partition, clocks_.Of(context_.self).value_or(0)));
+}
+
+// A TTL counts from the partition's time. If a voter whose clock is not known could make that time
+// leap, the key would end early.
+std::optional<Refusal> Expiry::Refuse(PartitionId partition,
+                                      const partition::Mutation& mutation) const {
+  for (const partition::KeyWrite* write : partition::KeyWritesOf(mutation)) {
+    const Lifetime& lifetime = write->lifetime;
+    if (lifetime.ms == 0) continue;
+    const UnixMillis now = Now(partition);
+    const UnixMillis latest = MajorityTime(partition, kLatestTime);
+    if (now == 0 || latest == kLatestTime) return TimeUnknown(partition, std::nullopt);
+    if (lifetime.kind == Lifetime::Kind::kUntil) {
+      if (lifetime.ms > now + Lifetime::kMaxMs) return TooFarAhead(lifetime.ms);
+    } else if (latest > now + ToleranceFor(lifetime.ms)) {
+      return TimeUnknown(partition, latest - now);
+    }
+  }
+  return std::nullopt;
+}
+
+bool Expiry::Owns(PartitionId partition) const {
+  return replicas_->Find(partition)->role() == raft::Role::kLeader;
+}
+
+bool Expiry::IsUnderway(PartitionId partition, const Proposal& proposal) const {
+  return proposal.term != 0 && proposal.term == replicas_->Find(partition)->term();
+}
+
+// It passes a full disk, as deletions do.
+Expiry::Proposal Expiry::Propose(PartitionId partition, std::vector<std::string> expired) {
+  const UnixMillis now = Now(partition);
+  if (now == 0) return {};
+  partition::Batch batch;
+  for (std::string& key : expired) {
+    batch.items.emplace_back(
+        partition::KeyWrite{.key = std::move(key), .action = partition::KeyWrite::Action::kExpire});
+  }
+  const auto proposed = replicas_->Change(partition)->Propose(
+      partition::EncodeCommand({.mutation = std::move(batch), .now = now}), context_.now);
+  const auto* at = std::get_if<raft::Replica::Proposed>(&proposed);
+  if (at == nullptr) return {};
+  return {.term = at->term, .index = at->index};
+}
+
+void Expiry::CatchUp(PartitionId partition, UnixMillis time) {
+  const auto found = partitions_.find(partition);
+  if (found == partitions_.end() || found->second.time >= time || !Owns(partition)) return;
+  Proposal& last = found->second.catching_up;
+  if (!IsUnderway(partition, last)) last = Propose(partition, {});
+}
+
+bool Expiry::OnApplied(const partition::Applied& applied) {
+  const auto found = partitions_.find(applied.partition);
+  if (found == partitions_.end() || applied.outcomes.empty()) return false;
+  State& state = found->second;
+  state.time = applied.time;
+  // Anchored anew by every entry, the time would lose what each of them took to commit.
+  if (state.time > RunOn(state) || state.term != applied.outcomes.back().term) {
+    state.term = applied.outcomes.back().term;
+    state.anchor = state.time;
+    state.anchored = context_.now;
+  }
+  expired_ += applied.expired;
+  pace_.OnFiled(applied.filed);
+  SetDue(state, applied.next_due);
+  const auto ends = [&](Proposal& proposal) {
+    if (proposal.term == 0 || proposal.index > applied.outcomes.back().index) return false;
+    proposal = {};
+    return true;
+  };
+  if (ends(state.clearing)) GoOn(applied.partition, state);
+  return ends(state.catching_up);
+}
+
+void Expiry::OnInstalled(PartitionId partition) {
+  const auto found = partitions_.find(partition);
+  if (found != partitions_.end()) SetDue(found->second, 0);
+}
+
+void Expiry::SetDue(State& state, UnixMillis due) {
+  state.next_due = due;
+  if (due != kNothingDue) find_at_ = std::min(find_at_, context_.now + kSweepEvery);
+}
+
+// After a sweep, and after the entry that it has led to.
+void Expiry::GoOn(PartitionId partition, const State& state) {
+  if (state.sweeps_left > 0) due_.push_back(partition);
+  find_at_ = std::min(find_at_, state.sweep_from);
+}
+
+void Expiry::FindDue() {
+  find_at_ = Instant::max();
+  bool has_backlog = false;
+  for (const PartitionId partition : partitions_.SortedKeys()) {
+    State& state = partitions_.at(partition);
+    if (state.next_due == kNothingDue) continue;
+    find_at_ = context_.now + kSweepEvery;
+    const UnixMillis due = state.next_due + (Owns(partition) ? 0 : kFollowerLagMs);
+    const UnixMillis now = Now(partition);
+    if (state.next_due != 0 && due > now) continue;
+    has_backlog = has_backlog || due + kBacklogMs < now;
+    if (context_.now < state.sweep_from || IsUnderway(partition, state.clearing)) continue;
+    state.sweeps_left = kSweepsPerTurn;
+    due_.push_back(partition);
+  }
+  if (!has_backlog) pace_.OnNoBacklog();
+  std::ranges::stable_sort(due_, std::greater(),
+                           [this](PartitionId one) { return partitions_.at(one).next_due; });
+}
+
+void Expiry::Advance() {
+  if (context_.now < NextWakeAt()) return;
+  if (due_.empty()) FindDue();
+  while (!due_.empty() && !sweeping_since_) {
+    const PartitionId partition = due_.back();
+    due_.pop_back();
+    if (!partitions_.contains(partition)) continue;
+    effects_.sweeps.push_back(
+        {.partition = partition, .now = Now(partition), .is_owner = Owns(partition)});
+    sweeping_since_ = context_.now;
+  }
+}
+
+Instant Expiry::NextWakeAt() const {
+  if (sweeping_since_) return Instant::max();
+  return due_.empty() ? std::max(find_at_, rest_until_) : rest_until_;
+}
+
+void Expiry::OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took) {
+  // Deleting keys costs a little less than finding them, and for each entry that a node proposes it
+  // applies those of as many owners as there are replicas. All shards share one applier.
+  const uint32_t sweeps =
+      swept.ok() && !swept->expired.empty() ? context_.topology->replication : 1;
+  const Duration period =
+      pace_.OnSwept(took, swept.ok() ? swept->visited : 0, sweeps, context_.now);
+  const Instant began = std::exchange(sweeping_since_, std::nullopt).value_or(context_.now);
+  rest_until_ = began + std::min<Duration>(period * context_.shard.count, kSweepEvery);
+
+  const auto found = partitions_.find(partition);
+  if (found == partitions_.end()) return;
+  State& state = found->second;
+  if (!swept.ok()) {
+    state.sweep_from = context_.now + kSweepAfterError;
+    effects_.log.push_back(
+        {LogLevel::kError,
+         "node",
+         fmt::format("expired keys are not cleared up: {}; replace the data of {}",
+                     Message(swept.status()), context_.card.name),
+         {{"partition", partition.value}}});
+    return;
+  }
+  SetDue(state, swept->next_due);
+  state.sweep_from = context_.now + (swept->has_more ? Duration::zero() : kSweepEvery / 2);
+  state.sweeps_left = swept->has_more ? state.sweeps_left - 1 : 0;
+  if (!swept->expired.empty()) {
+    state.clearing = Propose(partition, std::move(swept->expired));
+  } else if (swept->has_more) {
+    GoOn(partition, state);
+  }
+}
+
+void Expiry::AddTo(Counts& counts) const {
+  counts.expired = expired_;
+  for (const PartitionId partition : partitions_.SortedKeys()) {
+    const State& state = partitions_.at(partition);
+    if (state.next_due == 0 || state.next_due == kNothingDue || !Owns(partition)) continue;
+    const UnixMillis now = Now(partition);
+    counts.expiry_backlog_ms =
+        std::max(counts.expiry_backlog_ms, now - std::min(now, state.next_due));
+  }
+}
+
+}  // namespace kvd::node

@@ -1,0 +1,124 @@
+#include "server/node/peers/peer_incarnations.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace kvd::node {
+
+void PeerIncarnations::Start(std::optional<topology::IncarnationTable> recorded) {
+  incarnations_ =
+      std::move(recorded).value_or(topology::IncarnationTable(context_.topology->cluster_id));
+}
+
+bool PeerIncarnations::Accept(NodeId peer, Frame& frame) {
+  if (IsTooOld(peer, frame.envelope)) return false;
+  const Membership& said = frame.membership;
+  if (said.superseded_by) OnSuperseded(peer, *said.superseded_by);
+  if (said.forgotten) OnForgotten(peer, *said.forgotten);
+  if (said.superseded_by || said.forgotten) return false;
+  if (IsOfOlderDisk(peer, frame)) return false;
+  // The log is judged once: when a frame that was held back comes again, later ones have been.
+  frame.log.reset();
+  const topology::Envelope& envelope = frame.envelope;
+  const auto heard = incarnations_->Hear(envelope.from, envelope.from_incarnation);
+  if (heard == topology::IncarnationTable::Heard::kRemembered) return true;
+  held_back_.emplace_back(peer, std::move(frame));
+  if (context_.shard.is_first()) Store();
+  return false;
+}
+
+// It may be an old release that was started on the directory of a member. It is told why it is not
+// heard when it calls Hello.
+bool PeerIncarnations::IsTooOld(NodeId peer, const topology::Envelope& envelope) {
+  const uint32_t needed = context_.topology->feature_level;
+  if (envelope.feature_level >= needed) return false;
+  // What a process said before it was upgraded may arrive late. One that was started since then was
+  // not heard yet.
+  const bool is_late = incarnations_->Find(envelope.from) == envelope.from_incarnation;
+  if (!is_late && too_old_.insert(peer).second) {
+    outbox_.LogOnce(
+        {LogLevel::kError,
+         "node",
+         "peer is not heard, its kvd is too old for this cluster: start it with the release of the "
+         "others",
+         {{"peer", context_.NameOf(peer)}, {"level", envelope.feature_level}, {"needed", needed}}});
+  }
+  return true;
+}
+
+// The peer is told before its incarnation is recorded: the process whose disk was copied may live.
+bool PeerIncarnations::IsOfOlderDisk(NodeId peer, const Frame& frame) {
+  const Incarnation& incarnation = frame.envelope.from_incarnation;
+  const auto latest = incarnations_->Find(frame.envelope.from);
+  if (latest && topology::IsSuperseded(incarnation, *latest)) {
+    outbox_.FrameTo(peer).membership.superseded_by = latest;
+    LogOlderDisk(peer, {"boot", incarnation.counter}, {"heard_under", latest->counter});
+    return true;
+  }
+  if (!frame.log) return false;
+  const auto forgotten = heard_logs_.Hear(frame.envelope.from, incarnation, *frame.log);
+  if (!forgotten) return false;
+  outbox_.FrameTo(peer).membership.forgotten = forgotten;
+  LogOlderDisk(peer, {"batches", forgotten->held}, {"heard_batches", forgotten->heard});
+  return true;
+}
+
+void PeerIncarnations::LogOlderDisk(NodeId peer, LogField is, LogField was) {
+  outbox_.LogOnce(
+      {LogLevel::kError,
+       "node",
+       "peer frame dropped, the disk of the peer is older than what it has said: rolled "
+       "back or copied",
+       {{"peer", context_.NameOf(peer)}, std::move(is), std::move(was)}});
+}
+
+void PeerIncarnations::Store() {
+  if (auto record = incarnations_->TakeRecord()) effects_.incarnations = std::move(record);
+}
+
+void PeerIncarnations::OnStored() {
+  incarnations_->OnStored();
+  Store();
+  outbox_.TellShards([&](ShardMessage& message) { message.incarnations = incarnations_; });
+}
+
+std::vector<std::pair<NodeId, Frame>> PeerIncarnations::TakeHeldBack() {
+  return std::exchange(held_back_, {});
+}
+
+void PeerIncarnations::OnLinkDown(NodeId peer) {
+  too_old_.erase(peer);
+  std::erase_if(held_back_, [peer](const auto& each) { return each.first == peer; });
+}
+
+void PeerIncarnations::KeepOnly(const topology::Topology& topology) {
+  incarnations_->KeepOnly(topology);
+  heard_logs_.KeepOnly(topology);
+}
+
+void PeerIncarnations::OnSuperseded(NodeId peer, const Incarnation& latest) {
+  const Incarnation& own = context_.incarnation;
+  if (!topology::IsSuperseded(own, latest)) return;
+  StopFor(fmt::format("{} heard it under incarnation {}, this is incarnation {}{}",
+                      context_.NameOf(peer), latest.counter, own.counter,
+                      own.counter == latest.counter ? " of another process" : ""));
+}
+
+// What is said of another incarnation is meant for a copy of this disk, or for the disk of which
+// this one is a copy.
+void PeerIncarnations::OnForgotten(NodeId peer, const ForgottenLog& forgotten) {
+  if (forgotten.incarnation != context_.incarnation || forgotten.held >= forgotten.heard) return;
+  StopFor(fmt::format("{} heard that its log held {} batches, under this incarnation it held {}",
+                      context_.NameOf(peer), forgotten.heard, forgotten.held));
+}
+
+void PeerIncarnations::StopFor(const std::string& evidence) {
+  effects_.condemned = fmt::format(
+      "the disk of {0} is older than what {0} has said: {1}; it was rolled back, or is a copy. "
+      "What is on it must not be used: start {0} with an empty data directory, to join again as a "
+      "new node",
+      context_.card.name, evidence);
+}
+
+}  // namespace kvd::node

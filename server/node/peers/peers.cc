@@ -1,0 +1,348 @@
+#include "server/node/peers/peers.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+namespace kvd::node {
+namespace {
+
+using heartbeat::PeerHealth;
+using heartbeat::Suspicion;
+
+std::string ReasonForPeople(Suspicion why) {
+  return why == Suspicion::kRefused ? "connection refused" : std::string(SuspicionName(why));
+}
+
+// A pause that the peer was granted is no silence.
+Duration SilenceOfPeer(const heartbeat::PeerState& state, Instant now) {
+  return std::max(now - state.heard_at.value_or(state.since) - state.excused, Duration::zero());
+}
+
+bool CarriesWork(const Frame& frame) {
+  const auto is_beat = [](const GroupMessage& each) {
+    return std::holds_alternative<raft::Beat>(each.message.body) ||
+           std::holds_alternative<raft::BeatReply>(each.message.body);
+  };
+  return frame.reply_now || !frame.forwards.empty() || !frame.replies.empty() ||
+         !frame.chunks.empty() || !std::ranges::all_of(frame.raft, is_beat);
+}
+
+}  // namespace
+
+Peers::Peers(Options options, Shard shard, const topology::Topology& topology, NodeId self,
+             Instant now)
+    : options_(options), shard_(shard), detector_(options.detector), beat_at_(now) {
+  SetMembers(topology, self, now);
+}
+
+void Peers::SetMembers(const topology::Topology& topology, NodeId self, Instant now) {
+  std::erase_if(peers_, [&](const auto& each) {
+    if (topology.Find(each.first) != nullptr) return false;
+    detector_.Remove(each.first);
+    return true;
+  });
+  if (peers_.empty()) beat_at_ = now;  // Nobody waited for a beat, so none is late.
+  for (const topology::Member& member : topology.members) {
+    if (member.id == self) continue;
+    peers_[member.id].name = member.card.name;
+    detector_.Add(member.id, now);
+  }
+  pacer_.SetPeers(self, ids(),
+                  topology.members.size() > options_.few_members &&
+                      options_.heartbeat_interval <= heartbeat::kMaxPacedInterval &&
+                      topology.Permits(Feature::kHeartbeatPauses));
+}
+
+void Peers::OnLinkUp(NodeId peer) {
+  if (const auto it = peers_.find(peer); it != peers_.end()) it->second.linked = true;
+}
+
+void Peers::OnLinkDown(NodeId peer, Instant now) {
+  const auto it = peers_.find(peer);
+  if (it == peers_.end()) return;
+  it->second.linked = false;
+  pacer_.OnLinkChanged(peer, now);
+  it->second.lost_at = now;
+  it->second.stamps.clear();
+  for (auto& [shard, heartbeat] : it->second.told) heartbeat.seen = 0;
+}
+
+void Peers::OnRefused(NodeId peer, Instant now) {
+  detector_.Refused(peer, now);
+}
+
+bool Peers::OnFrame(NodeId peer, const Incarnation& incarnation,
+                    const std::optional<Heartbeat>& heartbeat, Instant now) {
+  const auto it = peers_.find(peer);
+  if (it == peers_.end()) return false;
+  const auto before = std::exchange(it->second.incarnation, incarnation);
+  const bool is_restarted = before && *before != incarnation;
+  // It may have other shards now, and this shard may not hear all of them.
+  if (is_restarted) it->second.told.clear();
+  detector_.Heard(peer, now);
+  if (heartbeat) {
+    detector_.PeerHeardUs(peer, heartbeat->heard_ago, now);
+    NoteRoundTrip(peer, it->second, *heartbeat, now);
+    it->second.told.insert_or_assign(heartbeat->shard.index, *heartbeat);
+    it->second.hears = heartbeat->hears;
+    it->second.told_at = now;
+    std::ranges::sort(it->second.hears);
+    Confirm(peer, it->second.hears, now);
+    NotePace(peer, *heartbeat, now);
+    constexpr size_t kRemembered = 32;
+    if (heartbeat->sent != 0) it->second.stamps.emplace_back(heartbeat->sent, now);
+    if (it->second.stamps.size() > kRemembered) it->second.stamps.pop_front();
+  }
+  return is_restarted;
+}
+
+// Grants hold between shards of the same number, so a peer that is divided otherwise gets none.
+void Peers::NotePace(NodeId peer, const Heartbeat& heartbeat, Instant now) {
+  if (heartbeat.shard == shard_) pacer_.OnGrant(peer, heartbeat.grant, now);
+  if (heartbeat.shard.count != shard_.count) pacer_.Watch(peer, now);
+  for (const NodeId missed : heartbeat.missed) pacer_.OnMissed(missed, now);
+}
+
+void Peers::OnTraffic(NodeId peer, const Frame& frame, Instant now) {
+  if (!pacer_.is_enabled()) return;
+  if (CarriesWork(frame)) pacer_.Watch(peer, now);
+  if (!frame.raft.empty()) pacer_.OnSharedGroup(peer, now);
+}
+
+// From when its newest stamp of ours was written until now, without the time that the peer had it.
+// Less is the truth at once, more is only after a while: it may be a machine that is late.
+void Peers::NoteRoundTrip(NodeId id, Peer& peer, const Heartbeat& heartbeat, Instant now) {
+  constexpr Duration kFarthest = std::chrono::seconds(1);  // Whatever a peer says.
+  const auto stamp = static_cast<uint64_t>(now.time_since_epoch().count());
+  if (heartbeat.seen == 0 || heartbeat.seen > stamp || !heartbeat.seen_ago) return;
+  const Duration since(stamp - heartbeat.seen);
+  const Duration measured = std::clamp(since - *heartbeat.seen_ago, Duration::zero(), kFarthest);
+  const Duration known = peer.round_trip.value_or(measured);
+  peer.round_trip = measured < known ? measured : known + (measured - known) / 16;
+  detector_.SetRoundTrip(id, *peer.round_trip);
+}
+
+Duration Peers::DistanceTo(NodeId peer) const {
+  if (!IsReachable(peer)) return Duration::max();
+  return peers_.at(peer).round_trip.value_or(Duration::max());
+}
+
+std::map<NodeId, Duration> Peers::RoundTrips() const {
+  constexpr Duration kUnit = std::chrono::milliseconds(10);
+  std::map<NodeId, Duration> far;
+  for (const auto& [id, peer] : peers_) {
+    const Duration rounded = peer.round_trip.value_or(Duration::zero()) / kUnit * kUnit;
+    if (rounded > Duration::zero()) far.emplace(id, rounded);
+  }
+  return far;
+}
+
+// Nobody tells of itself. Releases that do not tell whom they hear name no one.
+void Peers::Confirm(NodeId reporter, const std::vector<NodeId>& hears, Instant now) {
+  if (hears.empty()) return;
+  for (const auto& [id, peer] : peers_) {
+    const bool is_heard = id == reporter || std::ranges::binary_search(hears, id);
+    if (!is_heard) detector_.Confirm(id, now);
+  }
+}
+
+Peers::Changes Peers::Advance(Instant now) {
+  Changes changes{.health = detector_.Advance(now), .log = {}};
+  for (const heartbeat::HealthChange& change : changes.health) {
+    const auto state = detector_.Describe(change.peer);
+    LogLine line{LogLevel::kInfo, "heartbeat", "peer is heard again", {}};
+    if (change.to == PeerHealth::kSuspect) {
+      ++peers_.at(change.peer).suspicions;
+      peers_.at(change.peer).lost_at = now;
+      pacer_.Watch(change.peer, now);
+      line.level = LogLevel::kWarn;
+      line.message = fmt::format("peer suspected, {}", ReasonForPeople(*change.why));
+    }
+    line.fields.emplace_back("peer", peers_.at(change.peer).name);
+    if (change.to == PeerHealth::kSuspect && state->heard_at) {
+      line.fields.emplace_back("silent_ms", Milliseconds(SilenceOfPeer(*state, now)));
+      line.fields.emplace_back("gap_ms", Milliseconds(state->average_gap));
+    }
+    changes.log.push_back(std::move(line));
+  }
+  return changes;
+}
+
+bool Peers::IsTimeToBeat(Instant now, bool awake) {
+  const Duration early = awake ? options_.heartbeat_interval / 2 : Duration{};
+  if (now + early < beat_at_) return false;
+  if (!peers_.empty()) lateness_.Note(now - beat_at_, now);
+  beat_at_ = std::min(beat_at_, now) + options_.heartbeat_interval;
+  // Late beats are not made up for: two in a row would teach the peer a rhythm that is not ours.
+  if (beat_at_ <= now) beat_at_ = now + options_.heartbeat_interval;
+  return true;
+}
+
+std::optional<Duration> Peers::HeardAgo(NodeId peer, Instant now) const {
+  const auto state = detector_.Describe(peer);
+  if (!state || !state->heard_at) return std::nullopt;
+  return SilenceOfPeer(*state, now);
+}
+
+uint32_t Peers::ShardsOf(NodeId peer) const {
+  const auto found = peers_.find(peer);
+  if (found == peers_.end() || found->second.told.empty()) return 1;
+  return found->second.told.begin()->second.shard.count;
+}
+
+bool Peers::IsFit(NodeId peer) const {
+  const auto it = peers_.find(peer);
+  if (it == peers_.end() || it->second.told.empty()) return false;
+  return std::ranges::none_of(
+      it->second.told, [](const auto& each) { return each.second.draining || each.second.unfit; });
+}
+
+// All shards say the same of their disk.
+std::optional<uint64_t> Peers::TakesUpTo(NodeId peer) const {
+  const auto it = peers_.find(peer);
+  if (it == peers_.end() || it->second.told.empty()) return std::nullopt;
+  return it->second.told.begin()->second.takes_up_to;
+}
+
+bool Peers::IsDown(NodeId peer, Instant now) const {
+  const auto state = detector_.Describe(peer);
+  if (!state || state->health != PeerHealth::kSuspect) return false;
+  return state->why == Suspicion::kRefused || now - state->since >= options_.down_after;
+}
+
+raft::Lag Peers::OwnLag() const {
+  raft::Lag lag;
+  for (const auto& [id, peer] : peers_) {
+    if (!peer.linked) continue;
+    for (const auto& [shard, told] : peer.told) lag += told.lag;
+  }
+  return lag;
+}
+
+Weakened Peers::SumOfWeakened() const {
+  Weakened sum;
+  for (const auto& [id, peer] : peers_) {
+    if (!IsReachable(id)) continue;
+    for (const auto& [shard, told] : peer.told) {
+      sum.partitions += told.weakened.partitions;
+      sum.system_group = sum.system_group || told.weakened.system_group;
+    }
+  }
+  return sum;
+}
+
+bool Peers::IsReachable(NodeId peer) const {
+  const auto it = peers_.find(peer);
+  return it != peers_.end() && it->second.linked && detector_.Of(peer) == PeerHealth::kAlive;
+}
+
+std::set<NodeId> Peers::Unreachable() const {
+  std::set<NodeId> unreachable;
+  for (const auto& [id, peer] : peers_) {
+    if (!IsReachable(id)) unreachable.insert(id);
+  }
+  return unreachable;
+}
+
+std::vector<NodeId> Peers::Heard(Instant now) const {
+  std::vector<NodeId> heard;
+  for (const auto& [id, peer] : peers_) {
+    if (peer.linked && detector_.IsHeard(id, now)) heard.push_back(id);
+  }
+  return heard;
+}
+
+// What was said before may be of a peer that is lost to everybody.
+bool Peers::IsReachableBy(NodeId by, NodeId peer) const {
+  const auto lost = peers_.find(peer);
+  if (lost == peers_.end() || !IsReachable(by)) return false;
+  const Peer& reporter = peers_.at(by);
+  return reporter.told_at > lost->second.lost_at &&
+         std::ranges::find(reporter.hears, peer) != reporter.hears.end();
+}
+
+std::map<NodeId, Duration> Peers::Silences(Instant now) const {
+  std::map<NodeId, Duration> silences;
+  for (const auto& [id, peer] : peers_) {
+    const auto state = detector_.Describe(id);
+    if (!state || state->health == PeerHealth::kAlive) continue;
+    silences.emplace(id, SilenceOfPeer(*state, now));
+  }
+  return silences;
+}
+
+std::string Peers::WhyUnreachable(NodeId peer) const {
+  const auto state = detector_.Describe(peer);
+  if (state && state->why) return ReasonForPeople(*state->why);
+  return "not connected";
+}
+
+void Peers::Describe(NodeId peer, Instant now, NodeView& view) const {
+  const auto it = peers_.find(peer);
+  const auto state = detector_.Describe(peer);
+  if (it == peers_.end() || !state) return;
+  view.average_gap = state->average_gap;
+  view.suspicions = it->second.suspicions;
+  bool draining = false;
+  for (const auto& [shard, told] : it->second.told) {
+    const uint64_t keys = view.load ? view.load->keys : 0;
+    const bool stalled = view.load && view.load->disk_stalled;
+    if (!view.load) view.load = told.load;
+    view.load->keys = keys + told.load.keys;
+    view.load->largest = std::max(view.load->largest, told.load.largest);
+    view.load->disk_stalled = stalled || told.load.disk_stalled;
+    draining = draining || told.draining;
+  }
+  if (state->health == PeerHealth::kAlive && it->second.linked) {
+    view.state = draining ? NodeState::kDraining : NodeState::kUp;
+    return;
+  }
+  view.silent = SilenceOfPeer(*state, now);
+  view.silent_reason = WhyUnreachable(peer);
+  view.state = IsDown(peer, now) ? NodeState::kDown : NodeState::kSuspect;
+}
+
+void Peers::Stamp(NodeId peer, Instant led_since, Instant now, Heartbeat& heartbeat) const {
+  heartbeat.sent = static_cast<uint64_t>(now.time_since_epoch().count());
+  const auto it = peers_.find(peer);
+  if (it == peers_.end()) return;
+  const Peer& to = it->second;
+  const bool divided_as_here = IsDividedAsHere(to);
+  // The first release, which never says whom it hears, would apply `seen` to all its shards.
+  if (!divided_as_here && to.hears.empty()) return;
+  for (const auto& [stamp, arrived] : to.stamps) {
+    heartbeat.seen = stamp;
+    heartbeat.seen_ago = now - arrived;
+    if (divided_as_here && arrived <= led_since) heartbeat.settled = stamp;
+  }
+}
+
+// Otherwise a timestamp of one of its shards says nothing about the groups of another one.
+bool Peers::IsDividedAsHere(const Peer& peer) const {
+  return !peer.told.empty() && peer.told.begin()->second.shard.count == shard_.count;
+}
+
+Instant Peers::SeenBy(NodeId peer) const {
+  const auto it = peers_.find(peer);
+  if (it == peers_.end()) return Instant::min();
+  const auto told = it->second.told.find(shard_.index);
+  if (told == it->second.told.end() || told->second.seen == 0) return Instant::min();
+  if (!IsDividedAsHere(it->second)) return Instant::min();
+  return Instant(Duration(told->second.seen));
+}
+
+std::vector<NodeId> Peers::ids() const {
+  std::vector<NodeId> ids;
+  for (const auto& [id, peer] : peers_) ids.push_back(id);
+  return ids;
+}
+
+Instant Peers::NextWakeAt() const {
+  if (peers_.empty()) return Instant::max();
+  return std::min({beat_at_, detector_.NextChangeAt(), pacer_.NextUrgentAt()});
+}
+
+}  // namespace kvd::node

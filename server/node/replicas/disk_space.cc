@@ -1,0 +1,136 @@
+#include "server/node/replicas/disk_space.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/bytes.h"
+
+namespace kvd::node {
+namespace {
+
+// Deletes are let in where there is no room: they make it.
+bool TakesRoom(const Operation& operation) {
+  return std::ranges::any_of(KeysOf(operation), &partition::KeyUse::takes_room);
+}
+
+// `node`: whose disk it is.
+Refusal DiskFull(PartitionId partition, const std::string& node, std::string message) {
+  return {.reason = Reason::kDiskFull,
+          .message = std::move(message),
+          .metadata = {{"partition", fmt::to_string(partition.value)}, {"node", node}}};
+}
+
+// Whether the member lacks only what is in the log, or not even anything that is committed.
+bool IsNear(const raft::Replica& leader, ReplicaId member, bool has_committed) {
+  const auto progress = leader.ProgressOf(member);
+  if (!progress) return false;
+  return progress->match + 1 >= leader.first() &&
+         (!has_committed || progress->match >= leader.commit());
+}
+
+}  // namespace
+
+bool DiskSpace::OnMeasured(uint64_t used_bytes, const topology::Disk& disk, const Room& room) {
+  disk_ = disk;
+  used_bytes_ = used_bytes;
+  const Room before = std::exchange(room_, room);
+  if (room.full != before.full) {
+    outbox_.LogOnce(
+        {room.full ? LogLevel::kError : LogLevel::kInfo,
+         "node",
+         room.full
+             ? "disk is full, puts are refused until it is not: delete something, or make room"
+             : "disk has room again, puts are accepted",
+         {}});
+  }
+  if (room.takes_up_to.has_value() != before.takes_up_to.has_value()) {
+    outbox_.LogOnce({room.takes_up_to ? LogLevel::kError : LogLevel::kInfo,
+                     "node",
+                     room.takes_up_to
+                         ? "disk is full even for what others put: the replicas here fall behind"
+                         : "disk has room for what others put: the replicas here catch up",
+                     {}});
+  }
+  return room.full && !before.full;
+}
+
+bool DiskSpace::LacksRoomFor(const Request& request) const {
+  return room_.full && !request.is_system() && TakesRoom(request.operation);
+}
+
+std::optional<Refusal> DiskSpace::Refuse(const Request& request, Instant now) const {
+  if (request.is_system() || !TakesRoom(request.operation)) return std::nullopt;
+  const PartitionId partition = request.partition;
+  if (room_.full) {
+    const std::string& self = context_.card.name;
+    return DiskFull(
+        partition, self,
+        fmt::format("the disk of {} is full: {} of {} are free, and it keeps more free "
+                    "than that, for storage.min_free and to go on working; not written, "
+                    "deletes still work",
+                    self, FormatBytes(disk_.capacity_bytes - disk_.used_bytes),
+                    FormatBytes(disk_.capacity_bytes)));
+  }
+  if (!spares_) return std::nullopt;
+  const LocalReplica& replica = *replicas_->Get(partition);
+  const auto is_up = [&](NodeId id) { return !peers_->IsDown(id, now); };
+  const auto has_room = [&](NodeId id) { return TakesOf(partition, id) == Takes::kAll; };
+  const auto counts = [&](NodeId id) { return is_up(id) && has_room(id); };
+  if (replica.HasMajority(counts)) return std::nullopt;
+  if (!replica.HasMajority(is_up)) return std::nullopt;  // Disks are not the reason.
+  const auto members = replica.raft().configuration().All();
+  const auto full = std::ranges::find_if(members, [&](const raft::ReplicaDescriptor& each) {
+    return each.node != context_.self && is_up(each.node) && !has_room(each.node);
+  });
+  const std::string name = context_.NameOf(full->node);
+  return DiskFull(
+      partition, name,
+      fmt::format("the disk of {} is full, and without it partition {} has no majority; "
+                  "not written, deletes still work",
+                  name, partition.value));
+}
+
+// By what the peer says of its disk. The system group is written to even if all disks are full: the
+// cluster could not be changed otherwise.
+DiskSpace::Takes DiskSpace::TakesOf(PartitionId partition, NodeId peer) const {
+  const auto most = peers_->TakesUpTo(peer);
+  if (!most || partition == topology::kSystemPartition) return Takes::kAll;
+  const LocalReplica* replica = replicas_->Get(partition);
+  if (replica == nullptr || replica->size().bytes <= *most) return Takes::kAll;
+  return *most > 0 ? Takes::kNeeded : Takes::kNewest;
+}
+
+// A disk without room must not be filled with what others put until its node ends. The node gets
+// what it missed when it has room, and before that whatever takes less than it has: so deletes
+// reach it.
+void DiskSpace::SpareFullDisks(Instant now) {
+  const std::vector<NodeId> peers = peers_->ids();
+  const bool before = std::exchange(spares_, std::ranges::any_of(peers, [this](NodeId peer) {
+                                      return peers_->TakesUpTo(peer).has_value();
+                                    }));
+  if (!spares_ && !before) return;
+  for (const auto& [partition, replica] : replicas_->all()) {
+    if (replica.Leads()) HoldBack(replica, now);
+  }
+}
+
+// A member without which the group has no majority gets what it can take.
+void DiskSpace::HoldBack(const LocalReplica& leader, Instant now) {
+  const PartitionId partition = leader.partition();
+  const bool has_majority = leader.HasMajority([&](NodeId node) {
+    return peers_->IsReachable(node) && TakesOf(partition, node) == Takes::kAll;
+  });
+  for (const raft::ReplicaDescriptor& member : leader.raft().configuration().All()) {
+    const Takes most = TakesOf(partition, member.node);
+    const bool held = most != Takes::kAll &&
+                      (has_majority || !IsNear(leader.raft(), member.id, most == Takes::kNewest));
+    const bool is_new = replicas_->HoldBack(partition, member.node, held);
+    if (is_new && held) snapshots_.GiveUp(partition, member.node, now);
+  }
+}
+
+}  // namespace kvd::node

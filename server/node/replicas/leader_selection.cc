@@ -1,0 +1,69 @@
+#include "server/node/replicas/leader_selection.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace kvd::node {
+
+void LeaderSelection::SetRoundTrips(std::map<NodeId, Duration> round_trips) {
+  round_trips_ = std::move(round_trips);
+  Duration longest{};
+  for (const auto& [peer, time] : round_trips_) longest = std::max(longest, time);
+  replicas_->SetRoundTrip(longest);
+}
+
+void LeaderSelection::OnSuspected(NodeId peer, const IsAlive& may_lead, Instant now) {
+  for (const auto& [partition, replica] : replicas_->all()) {
+    if (replica.raft().MayBeLedBy(peer)) Campaign(replica, may_lead, now);
+  }
+}
+
+void LeaderSelection::CampaignWhereLeaderless(const IsAlive& may_lead, Instant now) {
+  for (const auto& [partition, replica] : replicas_->all()) {
+    if (!replica.raft().leader()) Campaign(replica, may_lead, now);
+  }
+}
+
+// Whoever goes first has asked everybody before the next one does. Who should not lead goes behind
+// all who may, one by one.
+void LeaderSelection::Campaign(const LocalReplica& replica, const IsAlive& may_lead, Instant now) {
+  const NodeId self_node = replica.raft().self().node;
+  const std::vector<raft::ReplicaDescriptor> ranked = replica.Ranked();
+  const auto self = std::ranges::find(ranked, self_node, &raft::ReplicaDescriptor::node);
+  const bool is_fit = may_lead(self_node);
+  Duration delay{};
+  for (auto voter = ranked.begin(); voter != (is_fit ? self : ranked.end()); ++voter) {
+    if (!may_lead(voter->node)) continue;
+    const auto far = round_trips_.find(voter->node);
+    delay += rank_delay_ + (far != round_trips_.end() ? far->second : Duration::zero());
+  }
+  if (!is_fit) delay += (1 + (self - ranked.begin())) * rank_delay_;
+  replicas_->Campaign(replica.partition(), delay, now);
+}
+
+void LeaderSelection::GiveAway(const IsAlive& may_lead, Instant now) {
+  const auto is_fit = [&](const raft::ReplicaDescriptor& voter) { return may_lead(voter.node); };
+  for (const auto& [partition, replica] : replicas_->all()) {
+    if (replica.raft().role() != raft::Role::kLeader || replica.raft().IsTransferring()) continue;
+    const auto next = replica.NextLeader(is_fit);
+    if (next) (void)replicas_->Transfer(partition, *next, now);
+  }
+}
+
+void LeaderSelection::HandBack(const IsAlive& may_lead, Instant now) {
+  for (const auto& [partition, replica] : replicas_->all()) {
+    const raft::Replica& raft = replica.raft();
+    if (!raft.IsServing()) continue;
+    const std::vector<raft::ReplicaDescriptor> ranked = replica.Ranked();
+    const auto first = std::ranges::find_if(ranked, [&](const raft::ReplicaDescriptor& voter) {
+      return voter.node == raft.self().node || may_lead(voter.node);
+    });
+    if (first == ranked.end() || first->node == raft.self().node) continue;
+    const auto progress = raft.ProgressOf(first->id);
+    if (!progress || !progress->active || progress->match + kUnderway < raft.last()) continue;
+    (void)replicas_->Transfer(partition, first->id, now);
+  }
+}
+
+}  // namespace kvd::node

@@ -1,0 +1,97 @@
+#include "server/node/replicas/leadership.h"
+
+#include <algorithm>
+#include <chrono>
+
+namespace kvd::node {
+namespace {
+
+// A stall that others are told of.
+constexpr Duration kLastingStall = std::chrono::seconds(1);
+
+// For this long a cluster counts as just founded. Until then owners hand over partitions of other
+// preferred owners at this interval.
+constexpr Duration kSettling = std::chrono::seconds(15);
+constexpr Duration kSettlingStep = std::chrono::milliseconds(100);
+
+}  // namespace
+
+void Leadership::OnFounded(Instant now) {
+  settles_until_ = now + kSettling;
+}
+
+bool Leadership::IsSettling(Instant now) const {
+  if (now >= settles_until_) return false;
+  const topology::Topology& topology = *context_.topology;
+  for (uint32_t p = 0; p < topology.partitions(); ++p) {
+    if (!context_.shard.Holds(PartitionId{p})) continue;
+    const raft::Replica* replica = replicas_->Find(PartitionId{p});
+    if (replica == nullptr) continue;
+    const auto owner = replica->leader();
+    const NodeId preferred = topology.ring[p].front().node;
+    if (owner && owner->node == preferred) continue;
+    if (preferred == context_.self ? IsFit(now) : peers_->MayLead(preferred)) return true;
+  }
+  return false;
+}
+
+bool Leadership::IsFit(Instant now) const {
+  return !draining_ && !disk_.room().full && !damage_.is_found() && now >= stalled_until_;
+}
+
+IsAlive Leadership::Campaigners(Instant now) const {
+  return [this, is_fit = IsFit(now)](NodeId id) {
+    return id == context_.self ? is_fit : peers_->IsReachable(id);
+  };
+}
+
+void Leadership::NoteStall(Instant now) {
+  const auto oldest = replicas_->OldestWrite();
+  if (!oldest || now - *oldest <= options_.stalled_after) return;
+  if (now >= stalled_until_) {
+    effects_.log.push_back({LogLevel::kError,
+                            "node",
+                            "the disk is stalled, a write to the log takes too long: handing over "
+                            "the partitions owned here",
+                            {}});
+    stalled_since_ = now;
+  }
+  stall_lasts_ = now - stalled_since_ >= kLastingStall;
+  stalled_until_ = now + options_.stall_pause;
+}
+
+void Leadership::HandOver(Instant now) {
+  NoteStall(now);
+  if (!IsFit(now)) {
+    return selection_.GiveAway([this](NodeId id) { return peers_->MayLead(id); }, now);
+  }
+  if (now < hand_back_at_) return;
+  hand_back_at_ = now + (now < settles_until_ ? kSettlingStep : options_.hand_back_every);
+  selection_.HandBack(
+      [this, now](NodeId id) { return peers_->MayLead(id) && handback_.MayOwnAt(id) <= now; }, now);
+}
+
+bool Leadership::HasHandedOver() const {
+  if (!replicas_ || replicas_->CountLed() == 0) return true;
+  return std::ranges::none_of(peers_->ids(), [this](NodeId id) { return peers_->MayLead(id); });
+}
+
+void Leadership::OnHealth(const heartbeat::HealthChange& change, Instant now) {
+  // A node that connects late to a new cluster does not count as flapping.
+  if (now >= settles_until_) handback_.Observe(change, now);
+  if (change.to == heartbeat::PeerHealth::kAlive) {
+    selection_.CampaignWhereLeaderless(Campaigners(now), now);
+  } else {
+    selection_.OnSuspected(change.peer, Campaigners(now), now);
+  }
+}
+
+void Leadership::OnRestart(NodeId peer, Instant now) {
+  selection_.OnSuspected(peer, Campaigners(now), now);
+}
+
+void Leadership::OnLinkUp(Instant now) {
+  selection_.CampaignWhereLeaderless(Campaigners(now), now);
+}
+
+}  // namespace kvd::node

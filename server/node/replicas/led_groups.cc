@@ -1,0 +1,73 @@
+#include "server/node/replicas/led_groups.h"
+
+#include <algorithm>
+
+#include "server/topology/reports.h"
+
+namespace kvd::node {
+
+void LedGroups::OnLeaderChanged(LocalReplica& replica) {
+  Remove(replica);
+  if (!replica.Leads()) return;
+  const auto behind =
+      std::ranges::upper_bound(leaders_, replica.partition(), {}, &LocalReplica::partition);
+  leaders_.insert(behind, &replica);
+}
+
+void LedGroups::Remove(const LocalReplica& replica) {
+  std::erase(leaders_, &replica);
+}
+
+// A group in which nothing happens has its line in every fourth frame: its followers campaign after
+// the time of ten, and hundreds of groups a node make idling cheap or dear. Few have it in the same
+// frame, which is cheaper still; many are spread, so that no frame takes long.
+bool LedGroups::Beat(NodeId peer, Frame& frame, bool of_all) {
+  constexpr uint32_t kTurns = 4;
+  constexpr size_t kFew = 200;
+  const uint32_t turn = beats_[peer]++ % kTurns;
+  const auto slots = static_cast<uint32_t>(std::min<size_t>(kTurns, 1 + leaders_.size() / kFew));
+  const size_t before = frame.raft.size();
+  if (turn < slots) frame.raft.reserve(before + leaders_.size() / slots + 1);
+  for (LocalReplica* leader : leaders_) {
+    leader->Beat(peer, /*is_turn=*/of_all || leader->partition().value % slots == turn, frame);
+  }
+  return frame.raft.size() > before;
+}
+
+Instant LedGroups::LedSince(const std::function<Instant(NodeId)>& seen_by, Instant now) const {
+  Instant since = now;
+  for (const LocalReplica* leader : leaders_) {
+    const raft::Replica& raft = leader->raft();
+    if (raft.role() != raft::Role::kLeader) continue;
+    const auto seen = [&](const raft::ReplicaDescriptor& member) {
+      const bool is_self = member.node == raft.self().node;
+      const Instant at = is_self ? now : std::max(seen_by(member.node), Instant{});
+      return static_cast<Index>(at.time_since_epoch().count());
+    };
+    // The latest instant that a majority has seen something from.
+    const auto count = static_cast<Duration::rep>(raft.configuration().MajorityIndex(seen));
+    since = std::min(since, count == 0 ? Instant::min() : Instant(Duration(count)));
+  }
+  return since;
+}
+
+Weakened LedGroups::FindWeakened() const {
+  Weakened weakened;
+  for (const LocalReplica* leader : leaders_) {
+    if (leader->HasAllVoters()) continue;
+    if (leader->partition() == topology::kSystemPartition) {
+      weakened.system_group = true;
+    } else {
+      ++weakened.partitions;
+    }
+  }
+  return weakened;
+}
+
+raft::Lag LedGroups::LagOf(NodeId peer) const {
+  raft::Lag lag;
+  for (const LocalReplica* leader : leaders_) lag += leader->LagOn(peer);
+  return lag;
+}
+
+}  // namespace kvd::node

@@ -1,0 +1,216 @@
+#include "server/node/replicas/local_replica.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "server/node/replicas/group_members.h"
+
+namespace kvd::node {
+
+LocalReplica::LocalReplica(const raft::Replica::Options& options, const RecoveredReplica& found,
+                           std::vector<NodeId> order, Instant now)
+    : partition_(found.partition),
+      first_index_(found.first_index),
+      raft_(options, found.restored, now),
+      order_(std::move(order)),
+      initial_(found.initial),
+      settled_(found.restored.configuration),
+      applied_(found.restored.applied),
+      size_{.keys = found.keys},
+      heard_at_(now) {
+  timeline_.Add({applied_, found.time});
+}
+
+bool LocalReplica::Step(const raft::Message& message, NodeId peer, Instant settled, Instant now) {
+  raft_.Step(message, peer, now);
+  const auto leader = raft_.leader();
+  if (raft::IsFromLeader(message) && leader && leader->id == message.from) heard_at_ = now;
+  const auto* beat = std::get_if<raft::Beat>(&message.body);
+  const bool says_age = beat != nullptr && beat->current && settled != Instant::min();
+  if (says_age && raft_.term() == message.term) {
+    if (applied_ >= beat->commit) {
+      as_of_ = settled;
+    } else if (!as_of_at_) {
+      as_of_at_ = {beat->commit, settled};
+    }
+  }
+  // Most of what an idle node hears.
+  const bool is_quiet_answer = std::holds_alternative<raft::BeatReply>(message.body) &&
+                               leader == leader_ && raft_.IsServing() == serving_ &&
+                               !raft_.HasEffects();
+  return !is_quiet_answer;
+}
+
+std::variant<raft::Replica::Proposed, raft::Replica::Refused> LocalReplica::Propose(
+    std::string payload, Instant now) {
+  const auto proposed = raft_.Propose(std::move(payload));
+  if (const auto* at = std::get_if<raft::Replica::Proposed>(&proposed)) {
+    proposals_.Add(at->index, now);
+  }
+  return proposed;
+}
+
+void LocalReplica::OnDurable(uint64_t number, Instant now) {
+  raft_.OnDurable(number, now);
+  auto* write = writes_.begin();
+  for (; write != writes_.end() && write->number <= number; ++write) {
+    proposals_.Sync(write->through, now);
+  }
+  writes_.erase(writes_.begin(), write);
+}
+
+void LocalReplica::OnApplied(LogTime applied) {
+  applied_ = applied.index;
+  timeline_.Add(applied);
+  proposals_.Apply(applied_);
+  raft_.OnApplied(applied_);
+  if (!as_of_at_ || as_of_at_->first > applied_) return;
+  as_of_ = as_of_at_->second;
+  as_of_at_.reset();
+}
+
+void LocalReplica::OnSnapshotSent(ReplicaId follower, std::optional<raft::SnapshotPoint> sent) {
+  if (sent && sent->configuration.voters.empty()) sent->configuration = initial_;
+  raft_.OnSnapshotSent(follower, std::move(sent));
+}
+
+void LocalReplica::OnInstalled(const raft::SnapshotPoint& snapshot) {
+  flushed_.clear();
+  applied_ = snapshot.index;
+  timeline_ = {};
+  raft_.OnInstalled(snapshot);
+}
+
+Index LocalReplica::OnFlushed(Index through, size_t kept, size_t kept_at_most) {
+  flushed_.push_back(through);
+  Index truncate = 0;
+  while (flushed_.size() > kept) {
+    if (flushed_.size() <= kept_at_most && raft_.IsCatchingUpFrom(flushed_.front())) break;
+    truncate = flushed_.front();
+    flushed_.pop_front();
+  }
+  if (truncate < raft_.first()) return 0;
+  raft_.OnTruncated(truncate);
+  return truncate;
+}
+
+raft::ReplicaEffects LocalReplica::TakeEffects(Instant now, GroupCounts& counts) {
+  raft::ReplicaEffects wanted = raft_.TakeEffects();
+  if (wanted.election) ++counts.elections.at(static_cast<size_t>(*wanted.election));
+  if (wanted.write) {
+    const auto& entries = wanted.write->write.entries;
+    writes_.push_back({.number = wanted.write->number,
+                       .since = now,
+                       .through = entries.empty() ? 0 : entries.back().index});
+  }
+  if (!wanted.committed.empty()) {
+    proposals_.Commit(wanted.committed.back().index, now, counts.commits);
+  }
+  return wanted;
+}
+
+bool LocalReplica::NoteLeader(Instant now) {
+  const auto leader = raft_.leader();
+  const bool serving = raft_.IsServing();
+  if (leader == leader_ && serving == serving_) return false;
+  if (leader_) {
+    last_leader_ = leader_->node;
+    last_leader_until_ = now;
+  }
+  leader_ = leader;
+  serving_ = serving;
+  if (!Leads()) proposals_.Forget();
+  return true;
+}
+
+std::optional<raft::Configuration> LocalReplica::TakeReplaced() {
+  if (settled_index_ == raft_.configuration_index() || !IsSettled(raft_)) return std::nullopt;
+  settled_index_ = raft_.configuration_index();
+  if (settled_ == raft_.configuration()) return std::nullopt;
+  return std::exchange(settled_, raft_.configuration());
+}
+
+void LocalReplica::Beat(NodeId peer, bool is_turn, Frame& frame) {
+  const bool is_quiet = !busy_ || raft_.IsQuietWith(peer);
+  if (is_quiet && busy_) busy_ = !raft_.IsQuiet();
+  if (is_quiet && !is_turn) return;
+  frame.reply_now = frame.reply_now || raft_.WantsBeat();
+  auto beat = raft_.BeatFor(peer);
+  if (!beat) return;
+  frame.raft.push_back({GroupOf(partition_), *std::move(beat)});
+  busy_ = true;  // Until it is answered.
+}
+
+std::optional<Instant> LocalReplica::OldestWrite() const {
+  return writes_.empty() ? std::nullopt : std::optional(writes_.front().since);
+}
+
+bool LocalReplica::IsInTouch(Instant now, Duration timeout) const {
+  if (raft_.role() == raft::Role::kLeader) return true;
+  const bool is_member = raft_.configuration().Contains(raft_.self().id);
+  return is_member && now < heard_at_ + timeout;
+}
+
+bool LocalReplica::Votes() const {
+  return !settled_.IsJoint() && settled_.IsVoter(raft_.self().id);
+}
+
+bool LocalReplica::IsLeaderless(const IsAlive& is_alive) const {
+  const auto leader = raft_.leader();
+  return !leader || (leader->node != raft_.self().node && !is_alive(leader->node));
+}
+
+bool LocalReplica::IsChangingHands(const IsAlive& is_alive, Instant now) const {
+  constexpr Duration kHandover = std::chrono::milliseconds(250);
+  if (raft_.leader()) return false;
+  const NodeId last = leader_ ? leader_->node : last_leader_;  // The loss may not be noted yet.
+  const bool is_recent = leader_ || now < last_leader_until_ + kHandover;
+  return is_recent && (last == raft_.self().node || is_alive(last)) && HasMajority(is_alive);
+}
+
+bool LocalReplica::HasMajority(const IsAlive& is_alive) const {
+  const raft::Configuration& configuration = raft_.configuration();
+  return configuration.HasMajority([&](ReplicaId voter) {
+    const NodeId node = configuration.Find(voter)->node;
+    return node == raft_.self().node || is_alive(node);
+  });
+}
+
+// By the configuration that was committed last: while another one is on its way, the group still
+// needs those of this one.
+bool LocalReplica::HasAllVoters() const {
+  const std::vector<raft::ReplicaDescriptor>& voters = settled_.voters;
+  if (settled_.IsJoint() || voters.size() < order_.size()) return false;
+  return std::ranges::none_of(voters, [&](const raft::ReplicaDescriptor& voter) {
+    const auto progress = raft_.ProgressOf(voter.id);
+    if (!progress) return false;
+    // Nothing matches yet: a new leader has yet to find out.
+    if (progress->match == first_index_) return progress->snapshot;
+    return progress->match + 1 < raft_.first() || progress->match + kUnderway < raft_.last();
+  });
+}
+
+std::vector<raft::ReplicaDescriptor> LocalReplica::Ranked() const {
+  std::vector<raft::ReplicaDescriptor> ranked = raft_.configuration().voters;
+  std::ranges::stable_sort(ranked, {}, [&](const raft::ReplicaDescriptor& voter) {
+    return std::ranges::find(order_, voter.node) - order_.begin();
+  });
+  return ranked;
+}
+
+std::optional<ReplicaId> LocalReplica::NextLeader(
+    const std::function<bool(const raft::ReplicaDescriptor&)>& may_lead) const {
+  std::optional<ReplicaId> best;
+  Index best_match = 0;
+  for (const raft::ReplicaDescriptor& voter : Ranked()) {
+    const auto progress = raft_.ProgressOf(voter.id);
+    if (voter.node == raft_.self().node || !progress || !progress->active) continue;
+    if (!may_lead(voter)) continue;
+    if (best && progress->match <= best_match) continue;
+    best = voter.id;
+    best_match = progress->match;
+  }
+  return best;
+}
+
+}  // namespace kvd::node

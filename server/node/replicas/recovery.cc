@@ -1,0 +1,69 @@
+#include "server/node/replicas/recovery.h"
+
+#include <fmt/format.h>
+
+#include <span>
+#include <utility>
+
+#include "server/partition/load_replica.h"
+
+namespace kvd::node {
+namespace {
+
+StatusOr<raft::Configuration> ReadInitial(const storage::GroupExtent& extent) {
+  if (extent.replica == ReplicaId{}) return raft::Configuration{};
+  auto initial = raft::DecodeConfiguration(extent.initial);
+  if (initial.ok()) return initial;
+  return Annotate(initial.status(), fmt::format("recover group {}", extent.group.value));
+}
+
+Status TopologyIsMissing() {
+  return MakeStatus(StatusCode::kDataLoss,
+                    "the log holds replicas, but the record of the topology is missing");
+}
+
+}  // namespace
+
+StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines,
+                           const std::optional<std::string>& topology) {
+  KVD_ASSIGN_OR_RETURN(const auto extents, log.Groups());
+  KVD_RETURN_IF_ERROR(machines.Open(extents).status());
+  Recovery recovery;
+  if (topology) {
+    auto decoded = topology::DecodeTopology(*topology);
+    if (!decoded.ok()) return Annotate(decoded.status(), "the topology kept here");
+    recovery.topology = *std::move(decoded);
+  }
+  for (const storage::GroupExtent& extent : extents) {
+    if (!recovery.topology) return TopologyIsMissing();
+    const PartitionId partition = PartitionOf(extent.group);
+    if (extent.removed != ReplicaId{}) {
+      recovery.tombstones.emplace(partition, extent.removed);
+      if (extent.replica == ReplicaId{}) continue;
+    }
+    storage::AppliedRecord applied = machines.applied(partition);
+    // The store has no record of a blank replica, whose log begins behind the first index.
+    if (applied.index == 0 && extent.first > 1) {
+      applied.index = recovery.topology->FirstIndexOf(extent.group);
+    }
+    KVD_ASSIGN_OR_RETURN(const raft::Configuration initial, ReadInitial(extent));
+    auto loaded = partition::LoadReplica(log, extent, applied, initial);
+    if (!loaded.ok()) {
+      return Annotate(loaded.status(), fmt::format("recover partition {}", partition.value));
+    }
+    if (loaded->reset) {
+      KVD_RETURN_IF_ERROR(Annotate(log.Append(std::span(&*loaded->reset, 1)), "reset the log"));
+    }
+    recovery.entries += loaded->entries;
+    recovery.bytes += loaded->bytes;
+    recovery.replicas.push_back({.partition = partition,
+                                 .id = extent.replica,
+                                 .initial = initial,
+                                 .restored = std::move(loaded->restored),
+                                 .keys = applied.size_estimate.total().keys,
+                                 .time = applied.time});
+  }
+  return recovery;
+}
+
+}  // namespace kvd::node

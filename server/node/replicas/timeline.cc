@@ -1,0 +1,50 @@
+#include "server/node/replicas/timeline.h"
+
+#include <algorithm>
+#include <iterator>
+
+namespace kvd::node {
+namespace {
+
+// 8 seconds of points, before the older half is thinned out.
+constexpr size_t kMaxPoints = 64;
+
+// A client uses a base for 10 seconds, and may then retry for 5 more.
+constexpr UnixMillis kLandmarkAgeMs = 16'000;
+
+}  // namespace
+
+void Timeline::Add(LogTime applied) {
+  const size_t size = points_.size();
+  if (size >= 1 && applied.index <= points_.back().index) return;
+  if (size >= 2 && applied.time < points_[size - 2].time + kResolutionMs) points_.pop_back();
+  points_.push_back(applied);
+  ThinOut();
+}
+
+void Timeline::Insert(LogTime landmark) {
+  const auto later = std::ranges::lower_bound(points_, landmark.index, {}, &LogTime::index);
+  if (later != points_.end() && later->index == landmark.index) return;
+  points_.insert(later, landmark);
+  ThinOut();
+}
+
+void Timeline::ThinOut() {
+  if (points_.size() < kMaxPoints) return;
+  for (size_t i = 1; i < kMaxPoints / 4; ++i) points_[i] = points_[2 * i];
+  points_.erase(points_.begin() + kMaxPoints / 4, points_.begin() + kMaxPoints / 2);
+}
+
+Index Timeline::IndexBefore(UnixMillis time) const {
+  const auto later = std::ranges::lower_bound(points_, time, {}, &LogTime::time);
+  return later == points_.begin() ? 0 : std::prev(later)->index;
+}
+
+LogTime Timeline::Landmark() const {
+  if (points_.empty()) return {};
+  const UnixMillis latest = std::max(points_.back().time, kLandmarkAgeMs);
+  const auto later = std::ranges::lower_bound(points_, latest - kLandmarkAgeMs, {}, &LogTime::time);
+  return later == points_.begin() ? *later : *std::prev(later);
+}
+
+}  // namespace kvd::node

@@ -1,0 +1,221 @@
+#include "server/node/requests/admission.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "common/bytes.h"
+#include "common/key_placement.h"
+#include "common/names.h"
+#include "server/node/core/request_table.h"
+
+namespace kvd::node {
+namespace {
+
+constexpr uint64_t kMaxBatchBytes = partition::Batch::kMaxBytes;
+constexpr size_t kMaxBatchItems = 1000;
+
+Refusal TooLarge(Reason reason, std::string_view what, uint64_t bytes, uint64_t limit) {
+  return {.reason = reason,
+          .message = fmt::format("{} is {}, the limit is {} (limits.max_{}_bytes)", what,
+                                 FormatBytesBeside(bytes, limit), FormatBytes(limit), what),
+          .metadata = {{"field", std::string(what)}, {"limit", fmt::to_string(limit)}}};
+}
+
+Refusal BadRequest(std::string_view field, std::string message) {
+  return {.reason = Reason::kBadRequest,
+          .message = std::move(message),
+          .metadata = {{"field", std::string(field)}}};
+}
+
+std::optional<Refusal> RefuseKey(std::string_view key, const RequestLimits& limits) {
+  if (key.empty()) {
+    return BadRequest("key", fmt::format("key is empty; a key has 1 byte to {}",
+                                         FormatBytes(limits.max_key_bytes)));
+  }
+  if (key.size() <= limits.max_key_bytes) return std::nullopt;
+  return TooLarge(Reason::kKeyTooLarge, "key", key.size(), limits.max_key_bytes);
+}
+
+std::optional<Refusal> RefuseValue(uint64_t bytes, const RequestLimits& limits) {
+  if (bytes <= limits.max_value_bytes) return std::nullopt;
+  return TooLarge(Reason::kValueTooLarge, "value", bytes, limits.max_value_bytes);
+}
+
+Refusal InDifferentPartitions(std::string_view a, std::string_view b, KeyPlacement placement) {
+  const std::string_view advice =
+      placement.tags ? "give its keys one tag, as in {user:42}:cart and {user:42}:total"
+                     : "key tags need a cluster that was founded with them";
+  return BadRequest("items", fmt::format("keys {} and {} are in different partitions ({} and {}); "
+                                         "a batch is atomic within one partition only: {}",
+                                         Quoted(a), Quoted(b), placement.PartitionOf(a).value,
+                                         placement.PartitionOf(b).value, advice));
+}
+
+// What the keys of a batch may not be beside each other.
+std::optional<Refusal> RefuseBatch(const partition::KeyUses& keys, KeyPlacement placement) {
+  if (keys.empty() || keys.size() > kMaxBatchItems) {
+    return BadRequest("items", fmt::format("a batch has 1 to {} items, this one has {}",
+                                           kMaxBatchItems, keys.size()));
+  }
+  const PartitionId partition = placement.PartitionOf(keys.front().key);
+  std::set<std::string_view> distinct;
+  uint64_t bytes = 0;
+  for (const partition::KeyUse& use : keys) {
+    if (!distinct.insert(use.key).second) {
+      return BadRequest("items", fmt::format("key {} is twice in the batch", Quoted(use.key)));
+    }
+    if (placement.PartitionOf(use.key) != partition) {
+      return InDifferentPartitions(keys.front().key, use.key, placement);
+    }
+    bytes += use.bytes();
+  }
+  if (bytes <= kMaxBatchBytes) return std::nullopt;
+  return BadRequest(
+      "items", fmt::format("the batch is {}, the limit is {}",
+                           FormatBytesBeside(bytes, kMaxBatchBytes), FormatBytes(kMaxBatchBytes)));
+}
+
+std::optional<Refusal> RefuseTooNew(const Operation& operation,
+                                    const topology::Topology& topology) {
+  if (topology.Permits(Feature::kExpiry)) return std::nullopt;
+  const auto* command = std::get_if<Command>(&operation);
+  if (command == nullptr || partition::KeyWritesOf(command->mutation).empty()) return std::nullopt;
+  const auto level = static_cast<uint32_t>(Feature::kExpiry);
+  return Refusal{
+      .reason = Reason::kNodeTooOld,
+      .message = fmt::format("expiry and conditions on values are refused until every node runs a "
+                             "release of feature level {}; not written: finish the upgrade",
+                             level),
+      .metadata = {{"expected", fmt::to_string(level)}}};
+}
+
+// Names end up in the topology, which every node keeps.
+std::optional<Refusal> RefuseName(std::string_view field, const std::string& text, size_t most) {
+  if (text.size() <= most && IsUtf8(text)) return std::nullopt;
+  return BadRequest(field, fmt::format("{} is not UTF-8 of at most {} bytes", field, most));
+}
+
+// A node that is to come would be waited for in vain.
+std::optional<Refusal> RefuseNewcomer(std::string_view field, const std::string& name) {
+  if (IsNodeName(name)) return std::nullopt;
+  return BadRequest(field, fmt::format("{} is no name of a node: 1 to 63 of a-z, 0-9 and '-', not "
+                                       "beginning with '-'",
+                                       Quoted(name)));
+}
+
+struct RefuseNamesOf {
+  static constexpr size_t kLongest = 63;
+
+  std::optional<Refusal> operator()(const JoinNode& join) const {
+    if (auto refusal = RefuseNewcomer("node", join.node)) return refusal;
+    return RefuseName("zone", join.zone, kLongest);
+  }
+  std::optional<Refusal> operator()(const LeaveNode& leave) const {
+    return RefuseName("node", leave.node, kLongest);
+  }
+  std::optional<Refusal> operator()(const RemoveNode& remove) const {
+    return RefuseName("node", remove.node, kLongest);
+  }
+  std::optional<Refusal> operator()(const ReplaceNode& replace) const {
+    if (auto refusal = RefuseName("node", replace.node, kLongest)) return refusal;
+    if (auto refusal = RefuseNewcomer("by", replace.by)) return refusal;
+    return RefuseName("zone", replace.zone, kLongest);
+  }
+  std::optional<Refusal> operator()(const Rebalance&) const { return std::nullopt; }
+};
+
+std::optional<Refusal> RefuseNames(const Administer& asked) {
+  constexpr size_t kLongestAsker = 128;
+  if (const auto* plan = std::get_if<PlanChange>(&asked.request)) {
+    return std::visit(RefuseNamesOf{}, plan->change);
+  }
+  if (const auto* abort = std::get_if<AbortJob>(&asked.request)) {
+    return RefuseName("node", abort->node, RefuseNamesOf::kLongest);
+  }
+  const auto* start = std::get_if<StartChange>(&asked.request);
+  if (start == nullptr) return std::nullopt;
+  if (auto refusal = RefuseName("asked_by", start->asked_by, kLongestAsker)) return refusal;
+  return std::visit(RefuseNamesOf{}, start->change);
+}
+
+// What an operation without keys holds.
+uint64_t RangeBytesOf(const Operation& operation) {
+  const auto of = [](const ScanQuery& query) {
+    return query.range.start.size() + query.range.end.size();
+  };
+  if (const auto* scan = std::get_if<Scan>(&operation)) return of(scan->query);
+  const auto* part = std::get_if<ScanPart>(&operation);
+  return part != nullptr ? of(part->query) + sizeof(PartitionId) * part->partitions.size() : 0;
+}
+
+}  // namespace
+
+uint64_t SizeOf(const Operation& operation) {
+  constexpr uint64_t kOverhead = 512;  // Of each key.
+  const partition::KeyUses keys = KeysOf(operation);
+  if (keys.empty()) return kOverhead + RangeBytesOf(operation);
+  uint64_t bytes = kOverhead * keys.size();
+  for (const partition::KeyUse& use : keys) bytes += use.bytes();
+  return bytes;
+}
+
+std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t underway) const {
+  const std::string& self = context_.card.name;
+  if (!is_open_) {
+    return Refusal{.reason = Reason::kNodeDraining,
+                   .message = fmt::format("{} is stopping: ask another node", self),
+                   .metadata = {{"node", self}}};
+  }
+  if (context_.topology == nullptr) {
+    return Refusal{
+        .reason = Reason::kNodeJoining,
+        .message = fmt::format("{} does not serve yet: {}", self, founding_.WaitingFor()),
+        .metadata = {{"node", self}}};
+  }
+  if (auto refusal = RefuseSizes(operation)) return refusal;
+  if (auto refusal = RefuseTooNew(operation, *context_.topology)) return refusal;
+  // One alone is always let in: a shard's part of the limit may be less than the largest operation.
+  const uint64_t most = limits_.max_inflight_bytes / context_.shard.count;
+  const bool is_alone = underway == 0;
+  if (is_alone || underway + SizeOf(operation) <= most) return std::nullopt;
+  constexpr auto kRetryAfter = std::chrono::milliseconds(50);
+  return Refusal{.reason = Reason::kOverloaded,
+                 .message = fmt::format("{} is overloaded, {} of requests are underway "
+                                        "(limits.max_inflight_bytes); try again in {} ms",
+                                        self, FormatBytes(underway), kRetryAfter.count()),
+                 .metadata = {{"node", self}},
+                 .retry_after = kRetryAfter};
+}
+
+std::optional<Refusal> Admission::RefuseSizes(const Operation& operation) const {
+  if (const auto* asked = std::get_if<Administer>(&operation)) return RefuseNames(*asked);
+  if (const auto* scan = std::get_if<Scan>(&operation)) {
+    return RefuseScan(*scan, *context_.topology);
+  }
+  if (const auto* part = std::get_if<ScanPart>(&operation)) {
+    return RefuseScan(*part, *context_.topology);
+  }
+  const partition::KeyUses keys = KeysOf(operation);
+  for (const partition::KeyUse& use : keys) {
+    if (auto refusal = RefuseKey(use.key, limits_)) return refusal;
+    if (auto refusal = RefuseValue(use.value_bytes, limits_)) return refusal;
+  }
+  const auto* command = std::get_if<Command>(&operation);
+  const bool is_batch =
+      command != nullptr && std::holds_alternative<partition::Batch>(command->mutation);
+  return is_batch ? RefuseBatch(keys, context_.topology->key_placement()) : std::nullopt;
+}
+
+std::optional<Refusal> Admission::Refuse(NodeId peer, const Forward& forward,
+                                         uint64_t underway) const {
+  if (auto refusal = Refuse(forward.operation, underway)) return refusal;
+  if (forward.partition == context_.PartitionFor(forward.operation)) return std::nullopt;
+  return BadRequest(
+      "partition", fmt::format("{} forwarded a key under partition {}, to which it does not belong",
+                               context_.NameOf(peer), forward.partition.value));
+}
+
+}  // namespace kvd::node

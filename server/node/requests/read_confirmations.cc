@@ -1,0 +1,51 @@
+#include "server/node/requests/read_confirmations.h"
+
+#include <algorithm>
+#include <chrono>
+
+namespace kvd::node {
+namespace {
+
+// About what a round trip takes under load.
+constexpr Duration kGatherFor = std::chrono::milliseconds(2);
+
+}  // namespace
+
+// A round that takes long does not hold up the next one for more than kGatherFor.
+std::vector<Ticket> ReadConfirmations::Begin(Instant now) {
+  begun_ = now;
+  begin_at_ = now + kGatherFor;
+  const bool is_late = !underway_.empty() && now >= underway_.begin()->second.since + kLateAfter;
+  is_thrifty_ = next_.size() >= kManyReads && now >= thrifty_from_ && !is_late;
+  has_left_out_ = is_thrifty_ || (has_left_out_ && !underway_.empty());
+  return std::exchange(next_, {});
+}
+
+raft::ReadId ReadConfirmations::Await(Ticket read) {
+  const raft::ReadId id{++last_id_};
+  underway_.emplace_hint(underway_.end(), id, Underway{read, begun_});
+  return id;
+}
+
+std::optional<Ticket> ReadConfirmations::End(raft::ReadId id) {
+  const auto ended = underway_.extract(id);
+  return ended ? std::optional(ended.mapped().read) : std::nullopt;
+}
+
+Instant ReadConfirmations::LateAt() const {
+  if (!has_left_out_ || underway_.empty()) return Instant::max();
+  return underway_.begin()->second.since + kLateAfter;
+}
+
+bool ReadConfirmations::TakeLate(Instant now) {
+  if (now < LateAt()) return false;
+  has_left_out_ = false;
+  thrifty_from_ = now + kAskAllFor;
+  return true;
+}
+
+Instant ReadConfirmations::NextWakeAt() const {
+  return std::min(LateAt(), next_.empty() ? Instant::max() : begin_at_);
+}
+
+}  // namespace kvd::node

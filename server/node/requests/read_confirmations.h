@@ -1,0 +1,78 @@
+// Reads that wait until a majority has confirmed that this node still owns their partitions. One
+// round of messages at a time confirms them, for all groups together: reads that arrive during a
+// round share the next one.
+//
+// Under load a round asks only as many voters as it needs, which halves the frames with three
+// replicas. If their answers are late, all voters are asked, and so are they for a while after.
+//
+// Pure. Threading: confined to the node.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/container/btree_map.h"
+#include "common/clock.h"
+#include "server/node/core/request_table.h"
+#include "server/raft/replica.h"
+
+namespace kvd::node {
+
+class ReadConfirmations {
+ public:
+  static constexpr size_t kManyReads = 4;  // Of one round.
+  static constexpr Duration kLateAfter = std::chrono::milliseconds(10);
+  static constexpr Duration kAskAllFor = std::chrono::milliseconds(100);
+
+  // The read is to be confirmed by the next round.
+  void Add(Ticket read) { next_.push_back(read); }
+
+  // Whether there are reads for another round, and the last one is over or has taken long.
+  [[nodiscard]] bool MayBegin(Instant now) const {
+    return !next_.empty() && (underway_.empty() || now >= begin_at_);
+  }
+
+  // Begins a round, and answers its reads. Each is to be asked about under the id from Await().
+  [[nodiscard]] std::vector<Ticket> Begin(Instant now);
+  [[nodiscard]] raft::ReadId Await(Ticket read);
+
+  // Whether the latest round is to ask a bare majority.
+  [[nodiscard]] bool is_thrifty() const { return is_thrifty_; }
+
+  // True once when the voters that were left out have to be asked after all.
+  [[nodiscard]] bool TakeLate(Instant now);
+
+  // The read was confirmed, or cannot be. nullopt: it does not wait any more.
+  [[nodiscard]] std::optional<Ticket> End(raft::ReadId id);
+
+  // Takes out every read for which `is_over`.
+  template <typename Predicate>
+  void Remove(const Predicate& is_over) {
+    absl::erase_if(underway_, [&](const auto& each) { return is_over(each.second.read); });
+    std::erase_if(next_, is_over);
+  }
+
+  [[nodiscard]] Instant NextWakeAt() const;
+
+ private:
+  struct Underway {
+    Ticket read;
+    Instant since;
+  };
+
+  [[nodiscard]] Instant LateAt() const;
+
+  std::vector<Ticket> next_;
+  absl::btree_map<raft::ReadId, Underway> underway_;
+  Instant begin_at_ = Instant::min();
+  Instant begun_;
+  Instant thrifty_from_ = Instant::min();
+  bool is_thrifty_ = false;
+  bool has_left_out_ = false;  // Some read that is under way may be of a thrifty round.
+  uint64_t last_id_ = 0;
+};
+
+}  // namespace kvd::node

@@ -1,0 +1,82 @@
+#include "server/node/requests/refusals.h"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <string>
+#include <variant>
+
+namespace kvd::node {
+namespace {
+
+std::string ForPeople(Duration duration) {
+  const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
+  return ms % 1000 == 0 ? fmt::format("{} s", ms / 1000) : fmt::format("{} ms", ms);
+}
+
+bool IsChange(const Operation& operation) {
+  const auto* asked = std::get_if<Administer>(&operation);
+  return asked != nullptr && (std::holds_alternative<StartChange>(asked->request) ||
+                              std::holds_alternative<AbortJob>(asked->request));
+}
+
+Refusal BehindOtherScans(const Context& context, const Request& request) {
+  Refusal refusal = TooLate(context);
+  refusal.message =
+      fmt::format("the scan waited {} behind other scans at {}; not read; run fewer at a time",
+                  ForPeople(request.budget), context.card.name);
+  return refusal;
+}
+
+}  // namespace
+
+Refusal TooLate(const Context& context) {
+  const std::string& self = context.card.name;
+  return {.reason = Reason::kOverloaded,
+          .message = fmt::format("its time was up before {} came to it; not done", self),
+          .metadata = {{"node", self}},
+          .retry_after = std::chrono::milliseconds(50)};
+}
+
+Refusal OutcomeUnknown(const Context& context, const Request& request, std::string_view what) {
+  Refusal refusal{.reason = Reason::kOutcomeUnknown,
+                  .message = fmt::format("{}; the write may or may not be applied", what),
+                  .metadata = {{"partition", fmt::to_string(request.partition.value)}}};
+  if (request.owner.value != 0) refusal.metadata["owner"] = context.NameOf(request.owner);
+  return refusal;
+}
+
+Refusal DoesNotFit(const Context& context, const Request& request, NodeId peer) {
+  const std::string what = context.NameOf(peer) + " sent an answer that does not fit";
+  if (request.is_write()) return OutcomeUnknown(context, request, what);
+  return {.reason = Reason::kInternal,
+          .message = what + "; not read",
+          .metadata = {{"partition", fmt::to_string(request.partition.value)}}};
+}
+
+Refusal GaveUp(const Context& context, const RoutingTable& routes, const Request& request) {
+  if (request.is_scan()) return BehindOtherScans(context, request);
+  const bool tried = request.stage == Stage::kForwarded || request.stage == Stage::kLog;
+  const bool asked = request.tries > 0 || request.stage == Stage::kReading;
+  if (IsChange(request.operation) && asked) {
+    return {.reason = Reason::kOutcomeUnknown,
+            .message = fmt::format("no answer from the leader of the system group within {}; ask "
+                                   "again, nothing is begun twice",
+                                   ForPeople(request.budget))};
+  }
+  if (request.is_write() && (tried || request.maybe_applied)) {
+    return OutcomeUnknown(context, request,
+                          fmt::format("no answer from {} within {}", context.NameOf(request.owner),
+                                      ForPeople(request.budget)));
+  }
+  return routes.NoMajority(request.partition, request.is_write());
+}
+
+Refusal TooEarly(const Context& context) {
+  const std::string& self = context.card.name;
+  return {.reason = Reason::kNodeJoining,
+          .message = fmt::format("{} did not serve yet when the request arrived; try again", self),
+          .metadata = {{"node", self}}};
+}
+
+}  // namespace kvd::node

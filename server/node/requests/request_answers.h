@@ -1,0 +1,57 @@
+// Gives each result to whoever asked: a client, the node that forwarded the request, a scan, or the
+// leader of the system group. Tells in the log which operations were slow.
+//
+// Pure. Threading: confined to the node.
+#pragma once
+
+#include <optional>
+
+#include "common/clock.h"
+#include "server/node/cluster/system_group.h"
+#include "server/node/core/context.h"
+#include "server/node/core/effects.h"
+#include "server/node/core/request_table.h"
+#include "server/node/peers/peer_outbox.h"
+#include "server/node/replicas/replicas.h"
+#include "server/node/requests/admission.h"
+#include "server/node/requests/routing_table.h"
+#include "server/node/requests/slow_log.h"
+
+namespace kvd::node {
+
+class RequestAnswers {
+ public:
+  RequestAnswers(const Context& context, Effects& effects, PeerOutbox& outbox,
+                 const std::optional<Replicas>& replicas, const RoutingTable& routes,
+                 const Admission& admission, SystemGroup& system, ScanInbox& scans)
+      : context_(context),
+        effects_(effects),
+        outbox_(outbox),
+        replicas_(replicas),
+        routes_(routes),
+        admission_(admission),
+        system_(system),
+        scans_(scans) {}
+
+  // Answers a request, unless it says that it was answered.
+  void Give(const Request& request, Result result);
+
+  // Time passed: tells how many slow operations were only counted.
+  void Advance(Instant now);
+
+ private:
+  void GiveSystemGroup(const Request& request, const Result& result);
+  void NoteSlow(const Request& request, const Result& result);
+
+  const Context& context_;
+  Effects& effects_;
+  PeerOutbox& outbox_;
+  const std::optional<Replicas>& replicas_;  // None before founding.
+  const RoutingTable& routes_;
+  const Admission& admission_;
+  SystemGroup& system_;
+  ScanInbox& scans_;
+  SlowLog slow_log_;
+};
+
+}  // namespace kvd::node

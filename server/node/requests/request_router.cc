@@ -1,0 +1,298 @@
+#include "server/node/requests/request_router.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdlib>
+#include <utility>
+#include <variant>
+
+#include "server/node/requests/refusals.h"
+#include "server/topology/reports.h"
+
+namespace kvd::node {
+namespace {
+
+// Refusals that another try may not meet, a little later or at another node.
+bool MayBeTriedAgain(const Request& request, Reason reason) {
+  // The parts of one page can fill a link. If the client repeated them all, they would again.
+  if (reason == Reason::kOverloaded) return request.is_scan_part();
+  return reason == Reason::kNotOwner || reason == Reason::kNodeDraining ||
+         reason == Reason::kNodeJoining || reason == Reason::kNoMajority;
+}
+
+// How long the leader of the system group waits for reads and writes of its own group.
+constexpr Duration kSystemBudget = std::chrono::seconds(5);
+
+}  // namespace
+
+void RequestRouter::OnCall(CallId call, Operation operation, std::optional<Duration> budget,
+                           Instant now, Duration waited) {
+  const Duration allowed = std::min(budget.value_or(admission_.limits().request_default),
+                                    admission_.limits().request_max);
+  // The refusal must arrive before the caller gives up: a caller that hears nothing has to assume
+  // that its write may be applied.
+  const Duration margin = std::min<Duration>(allowed / 10, std::chrono::milliseconds(20));
+  Request request{.origin = call,
+                  .operation = {},
+                  .bytes = SizeOf(operation),
+                  .budget = allowed,
+                  .waited = waited,
+                  .accepted = now,
+                  .deadline = now + allowed - margin};
+  if (request.deadline <= now) return answers_.Give(request, TooLate(context_));
+  if (auto refusal = admission_.Refuse(operation, requests_.bytes())) {
+    return answers_.Give(request, *std::move(refusal));
+  }
+  request.partition = context_.PartitionFor(operation);
+  if (!context_.shard.Holds(request.partition)) return answers_.Give(request, TooEarly(context_));
+  // Between nodes and in the log, a base that is an index is a plain one.
+  if (auto* command = std::get_if<Command>(&operation); command != nullptr && command->id) {
+    Index& base = command->id->base;
+    if (!IsIssuedBase(base)) {
+      base = context_.topology->key_placement().IndexFromBase(KeyOf(operation), base);
+    }
+  }
+  request.operation = std::move(operation);
+  Route(requests_.Add(std::move(request)), now);
+}
+
+void RequestRouter::OnForward(NodeId peer, Forward forward, Instant now) {
+  Request request{.origin = ForwardOrigin{peer, forward.id, forward.relay},
+                  .operation = {},
+                  .partition = forward.partition,
+                  .bytes = SizeOf(forward.operation),
+                  .budget = forward.remaining,
+                  .accepted = now,
+                  .deadline = now + std::min(forward.remaining, admission_.limits().request_max)};
+  if (request.deadline <= now) return answers_.Give(request, TooLate(context_));
+  if (auto refusal = admission_.Refuse(peer, forward, requests_.bytes())) {
+    return answers_.Give(request, *std::move(refusal));
+  }
+  // A peer that asks any member to find the owner does not know the replica's id.
+  const bool is_for_any = forward.replica == ReplicaId{} || forward.relay;
+  if (!is_for_any && !replicas_->Holds(GroupOf(forward.partition), forward.replica)) {
+    return answers_.Give(request, routes_.NotOwner(forward.partition));
+  }
+  request.operation = std::move(forward.operation);
+  Route(requests_.Add(std::move(request)), now);
+}
+
+void RequestRouter::Route(Ticket ticket, Instant now) {
+  Request& request = *requests_.Find(ticket);
+  if (request.is_scan()) return LeaveToScans(ticket);
+  const raft::Replica* replica = replicas_->Find(request.partition);
+  if (replica != nullptr && replica->role() == raft::Role::kLeader) return Execute(ticket, now);
+  if (request.is_system()) return Finish(ticket, routes_.NotOwner(request.partition));
+  if (request.is_stale_read() && request.awaited_end == 0 && !request.met_damage &&
+      routes_.ServesStaleReads(request.partition)) {
+    const auto as_of = replicas_->Get(request.partition)->applied_as_of();
+    request.stale_by = as_of ? std::optional(now - *as_of) : std::nullopt;
+    return request.is_scan_part() ? LeaveToScans(ticket) : ReadHere(ticket);
+  }
+  if (request.is_forward() && !request.is_relay()) {
+    if (!request.maybe_applied) return Finish(ticket, routes_.NotOwner(request.partition));
+    return Finish(ticket, OutcomeUnknown(context_, request,
+                                         "the owner lost its replica while it worked on this"));
+  }
+  const auto way = routes_.FindWay(request);
+  if (!way) return Wait(ticket, now);
+  SendForward(ticket, *way, now);
+}
+
+void RequestRouter::RouteAll(const std::vector<Ticket>& tickets, Instant now) {
+  for (const Ticket ticket : tickets) {
+    if (requests_.Find(ticket) != nullptr) Route(ticket, now);
+  }
+}
+
+void RequestRouter::RouteElsewhere(Ticket ticket, Instant now) {
+  Request* request = requests_.Find(ticket);
+  if (request == nullptr) return;
+  if (request->answered) {
+    (void)requests_.Take(ticket);
+    return;
+  }
+  requests_.Move(ticket, Stage::kWaiting, now);
+  Route(ticket, now);
+}
+
+void RequestRouter::Wait(Ticket ticket, Instant now) {
+  const Request& request = *requests_.Find(ticket);
+  if (request.is_system()) return Finish(ticket, routes_.NotOwner(request.partition));
+  if (routes_.IsHopeless(request, now)) {
+    return Finish(ticket, routes_.NoMajority(request.partition, request.is_write()));
+  }
+  requests_.Move(ticket, Stage::kWaiting, now);
+  retry_at_ = std::min(retry_at_, now + options_.retry_every);
+}
+
+// Without a replica that is in touch, the index known here may be far behind.
+uint64_t RequestRouter::OwnBase(PartitionId partition) const {
+  const uint64_t issued =
+      replicas_->IsInTouch(partition, context_.now) ? 0 : IssueBase(context_, clocks_);
+  return issued != 0 ? issued : AppliedOf(partition);
+}
+
+void RequestRouter::SendForward(Ticket ticket, const RoutingTable::Way& way, Instant now) {
+  Request& request = *requests_.Find(ticket);
+  auto* command = std::get_if<Command>(&request.operation);
+  if (command != nullptr && !command->id) {
+    command->id = RequestId{
+        .client = options_.client_id,
+        .sequence = requests_.UseOwnId(ticket),
+        .base = OwnBase(request.partition),
+    };
+    request.own_id = true;
+  }
+  if (request.own_id) command->id->done_below = requests_.DoneBelow();
+  request.owner = way.to.node;
+  request.relayed = way.relay;
+  request.tries += 1;
+  ++counts_.forwards;
+  requests_.Move(ticket, Stage::kForwarded, now);
+  outbox_.FrameTo(way.to.node)
+      .forwards.push_back(
+          {.id = ticket.value,
+           .remaining = request.deadline - now,
+           .partition = request.partition,
+           .replica = way.to.id,
+           .operation = request.operation,
+           .relay = way.relay,
+           .as_released = !context_.topology->Permits(Feature::kForwardedRequests)});
+}
+
+void RequestRouter::OnForwardReply(NodeId peer, ForwardReply reply, Instant now) {
+  // Only the node that has the request may answer it. Any other reply is late, or answers an
+  // earlier run of this node.
+  const Ticket ticket{reply.id};
+  Request* request = requests_.Find(ticket);
+  if (request == nullptr || request->stage != Stage::kForwarded || request->owner != peer) return;
+  routes_.OnReply(request->partition, peer, reply);
+  if (TryAgain(ticket, reply, now)) return;
+  request->stale_by = reply.stale_by;
+  if (request->relayed && reply.owner) {
+    request->owner = reply.owner->node;
+    request->relayed = reply.owner->node != peer;
+  }
+  if (!Fits(request->operation, reply.result)) {
+    return Finish(ticket, DoesNotFit(context_, *request, peer));
+  }
+  if (request->maybe_applied && !IsDecision(*request, reply.result)) {
+    return Finish(ticket,
+                  OutcomeUnknown(context_, *request, "an owner was lost while it worked on this"));
+  }
+  Finish(ticket, std::move(reply.result));
+}
+
+bool RequestRouter::TryAgain(Ticket ticket, const ForwardReply& reply, Instant now) {
+  const auto* refusal = std::get_if<Refusal>(&reply.result);
+  if (refusal == nullptr) return false;
+  Request& request = *requests_.Find(ticket);
+  if (refusal->reason == Reason::kOutcomeUnknown && request.id() != nullptr) {
+    request.maybe_applied = true;  // Its id makes another try safe.
+  } else if (refusal->reason == Reason::kBaseTooOld && request.own_id && !request.maybe_applied) {
+    // It was never applied, so a younger base is as true.
+    const auto base = refusal->metadata.find("base");
+    if (base == refusal->metadata.end()) return false;
+    std::get<Command>(request.operation).id->base =
+        std::strtoull(base->second.c_str(), nullptr, 10);
+  } else if (!MayBeTriedAgain(request, refusal->reason) ||
+             refusal->metadata.contains(kClocksApart) ||
+             refusal->metadata.contains(kHeldSnapshots)) {
+    return false;
+  }
+  const NodeId before = request.owner;
+  requests_.Move(ticket, Stage::kWaiting, now);
+  const auto next = routes_.FindWay(request);
+  if (next && next->to.node != before && !routes_.IsHopeless(request, now)) {
+    SendForward(ticket, *next, now);
+  } else {
+    Wait(ticket, now);
+  }
+  return true;
+}
+
+void RequestRouter::OnNotSent(const std::vector<uint64_t>& forward_ids, Instant now) {
+  for (const uint64_t id : forward_ids) {
+    const Ticket ticket{id};
+    const Request* request = requests_.Find(ticket);
+    if (request == nullptr || request->stage != Stage::kForwarded) continue;
+    Wait(ticket, now);
+  }
+}
+
+void RequestRouter::OnPeerLost(NodeId peer, Instant now) {
+  for (const Ticket ticket : requests_.ForwardedTo(peer)) {
+    Request& request = *requests_.Find(ticket);
+    request.maybe_applied = request.maybe_applied || request.is_write();
+    RouteElsewhere(ticket, now);
+  }
+}
+
+void RequestRouter::AskSystemGroup(uint64_t number, Operation operation) {
+  Request request{.origin = SystemOrigin{number},
+                  .operation = std::move(operation),
+                  .partition = topology::kSystemPartition,
+                  .bytes = 0,
+                  .budget = kSystemBudget,
+                  .accepted = context_.now,
+                  .deadline = context_.now + kSystemBudget};
+  request.bytes = SizeOf(request.operation);
+  Route(requests_.Add(std::move(request)), context_.now);
+}
+
+void RequestRouter::AskForScan(Ticket scan, ScanPart part, Instant deadline) {
+  Request request{.origin = ScanOrigin{scan},
+                  .operation = std::move(part),
+                  .budget = deadline - context_.now,
+                  .accepted = context_.now,
+                  .deadline = deadline};
+  // The scan has reserved the memory.
+  if (auto refusal = admission_.Refuse(request.operation, /*underway=*/0)) {
+    return answers_.Give(request, *std::move(refusal));
+  }
+  request.partition = context_.PartitionFor(request.operation);
+  Route(requests_.Add(std::move(request)), context_.now);
+}
+
+void RequestRouter::LeaveToScans(Ticket ticket) {
+  Request& request = *requests_.Find(ticket);
+  request.owner = context_.self;
+  (request.is_scan() ? scans_.scans : scans_.parts).push_back(ticket);
+  requests_.Move(ticket, Stage::kReading, context_.now);
+}
+
+void RequestRouter::RouteWaiting(PartitionId partition, Instant now) {
+  RouteAll(requests_.WaitingFor(partition), now);
+}
+
+void RequestRouter::RouteWaiting(Instant now) {
+  RouteAll(requests_.Waiting(), now);
+}
+
+void RequestRouter::Expire(Instant now) {
+  for (auto due = requests_.Expire(now); !due.empty(); due = requests_.Expire(now)) {
+    for (const Request& request : due) answers_.Give(request, GaveUp(context_, routes_, request));
+  }
+}
+
+void RequestRouter::Finish(Ticket ticket, Result result) {
+  if (const auto request = requests_.Take(ticket)) answers_.Give(*request, std::move(result));
+}
+
+void RequestRouter::Advance(Instant now) {
+  Expire(now);
+  answers_.Advance(now);
+}
+
+void RequestRouter::Retry(Instant now) {
+  if (now < retry_at_) return;
+  retry_at_ = Instant::max();
+  RouteWaiting(now);
+}
+
+Instant RequestRouter::NextWakeAt() const {
+  return std::min({requests_.NextDeadline(), retry_at_, confirmations_.NextWakeAt()});
+}
+
+}  // namespace kvd::node

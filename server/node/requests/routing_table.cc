@@ -1,0 +1,230 @@
+#include "server/node/requests/routing_table.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "server/topology/reports.h"
+
+namespace kvd::node {
+namespace {
+
+// Nodes that lost their replica of a partition may name one another as its owner: every fourth try
+// goes by no hint.
+constexpr uint32_t kCircle = 4;
+
+bool IsInCircles(const Request& request) {
+  return request.tries % kCircle == kCircle - 1;
+}
+
+}  // namespace
+
+// The replica forgets a leader that it does not hear. Other nodes may still hear that leader, so it
+// is among the hints, too.
+std::optional<OwnerHint> RoutingTable::OwnerOf(PartitionId partition) const {
+  const auto told = hints_.find(partition);
+  const raft::Replica* replica = replicas_->Find(partition);
+  const Term term = replica != nullptr ? replica->term() : 0;
+  const bool is_told = told != hints_.end() && told->second.term >= term;
+  const auto leader = replica != nullptr ? replica->leader() : std::nullopt;
+  if (leader && (!is_told || told->second.term == term)) {
+    return OwnerHint{.term = term, .node = leader->node, .replica = leader->id};
+  }
+  return is_told ? std::optional(told->second) : std::nullopt;
+}
+
+void RoutingTable::Learn(PartitionId partition, const OwnerHint& hint) {
+  if (context_.topology->Find(hint.node) == nullptr) return;
+  OwnerHint& known = hints_[partition];
+  if (hint.term >= known.term) known = hint;
+}
+
+// A hint that sent the request to `peer`, which is not the owner and repeats it, is forgotten.
+void RoutingTable::OnReply(PartitionId partition, NodeId peer, const ForwardReply& reply) {
+  const auto* refusal = std::get_if<Refusal>(&reply.result);
+  const bool not_owner = refusal != nullptr && refusal->reason == Reason::kNotOwner;
+  const auto told = hints_.find(partition);
+  const bool in_vain = not_owner && told != hints_.end() && reply.owner == told->second;
+  if (reply.owner && !(in_vain && reply.owner->node == peer)) {
+    Learn(partition, *reply.owner);
+  } else if (refusal != nullptr) {
+    hints_.erase(partition);
+  }
+}
+
+// Only the node that a client asked sends a request by way of another node, so requests never go in
+// circles. After a few tries in vain it asks any member to find the owner: the nodes that it asked
+// before may not hear those that know.
+std::optional<RoutingTable::Way> RoutingTable::FindWay(const Request& request) const {
+  const bool may_relay = !request.is_forward();
+  const auto any = [&]() -> std::optional<Way> {
+    const auto replica = AnyReplica(request);
+    if (!replica) return std::nullopt;
+    return Way{.to = *replica, .relay = may_relay && IsInCircles(request)};
+  };
+  if (request.is_stale_read()) return any();
+  const auto owner = OwnerOf(request.partition);
+  const bool knows = replicas_->IsInTouch(request.partition, context_.now);
+  if (owner && owner->node != context_.self && (knows || !IsInCircles(request))) {
+    if (peers_->IsReachable(owner->node)) {
+      return Way{.to = {.id = owner->replica, .node = owner->node}};
+    }
+    const auto relay = may_relay ? FindRelay(owner->node, request.tries) : std::nullopt;
+    if (relay) return Way{.to = {.id = {}, .node = *relay}, .relay = true};
+  }
+  // A replica here hears of the next owner before any other node could be asked.
+  return knows ? std::nullopt : any();
+}
+
+RoutingTable::Server RoutingTable::GuessServer(PartitionId partition, bool stale) const {
+  const auto on = [&](NodeId node) {
+    return Server(node, ShardOf(partition, peers_->ShardsOf(node)));
+  };
+  const LocalReplica* here = replicas_->Get(partition);
+  if (stale && here != nullptr && (here->Leads() || ServesStaleReads(partition)))
+    return on(context_.self);
+  if (const auto owner = OwnerOf(partition); owner && !stale) return on(owner->node);
+  const auto& ring = context_.DesiredReplicas(partition);
+  for (const raft::ReplicaDescriptor& replica : ring) {
+    if (peers_->IsReachable(replica.node)) return on(replica.node);
+  }
+  return on(ring.front().node);
+}
+
+// Not NextLeader(): an owner that was just elected has heard no follower yet.
+bool RoutingTable::HasSuccessor(PartitionId partition) const {
+  const raft::Replica* replica = replicas_->Find(partition);
+  const auto may_lead = [this](const raft::ReplicaDescriptor& voter) {
+    return voter.node != context_.self && peers_->MayLead(voter.node);
+  };
+  return replica != nullptr && std::ranges::any_of(replica->configuration().voters, may_lead);
+}
+
+bool RoutingTable::ServesStaleReads(PartitionId partition) const {
+  const LocalReplica* here = replicas_->Get(partition);
+  // A node that has just started reaches nobody yet. It waits for its links instead.
+  const auto may_be_alive = [this](NodeId node) { return !peers_->IsDown(node, context_.now); };
+  return here != nullptr && here->ServesStaleReads(may_be_alive);
+}
+
+// A node that hears `owner` and is heard here; another one with every turn.
+std::optional<NodeId> RoutingTable::FindRelay(NodeId owner, uint32_t turn) const {
+  std::vector<NodeId> relays;
+  for (const NodeId peer : peers_->ids()) {
+    if (peers_->IsReachableBy(peer, owner)) relays.push_back(peer);
+  }
+  if (relays.empty()) return std::nullopt;
+  return relays[turn % relays.size()];
+}
+
+// Another one with every try: the nodes of the ring first, then all members, which may know where
+// the partition went.
+std::optional<raft::ReplicaDescriptor> RoutingTable::AnyReplica(const Request& request) const {
+  const auto& ring = context_.DesiredReplicas(request.partition);
+  const auto& members = context_.topology->members;
+  const size_t places = ring.size() + members.size();
+  const size_t turn = IsInCircles(request) ? request.tries / kCircle : request.tries;
+  for (size_t i = 0; i < places; ++i) {
+    const size_t at = (turn + i) % places;
+    const raft::ReplicaDescriptor place =
+        at < ring.size() ? raft::ReplicaDescriptor{.id = ring[at].id, .node = ring[at].node}
+                         : raft::ReplicaDescriptor{.id = {}, .node = members[at - ring.size()].id};
+    if (place.node != context_.self && peers_->IsReachable(place.node)) return place;
+  }
+  return std::nullopt;
+}
+
+// A replica here knows the voters of the group. Elsewhere the ring has to do, unless an owner is
+// known and reachable.
+bool RoutingTable::IsHopeless(const Request& request, Instant now) const {
+  if (request.maybe_applied || now - request.accepted < majority_timeout_) return false;
+  const auto is_alive = [&](NodeId node) {
+    return peers_->IsReachable(node) || (!request.is_relay() && FindRelay(node, 0));
+  };
+  if (replicas_->IsInTouch(request.partition, now)) {
+    return !replicas_->Get(request.partition)->HasMajority(is_alive);
+  }
+  const auto owner = OwnerOf(request.partition);
+  if (owner && is_alive(owner->node)) return false;
+  const auto& ring = context_.DesiredReplicas(request.partition);
+  const auto up = std::ranges::count_if(ring, [&](const raft::ReplicaDescriptor& replica) {
+    return replica.node == context_.self || is_alive(replica.node);
+  });
+  return static_cast<size_t>(up) * 2 <= ring.size();
+}
+
+// An owner that only other nodes hear serves this node by way of them.
+bool RoutingTable::IsLeaderless(PartitionId partition) const {
+  const auto is_alive = [this](NodeId node) { return peers_->IsReachable(node); };
+  const LocalReplica* replica = replicas_->Get(partition);
+  if (replica == nullptr || !replica->IsLeaderless(is_alive)) return false;
+  const auto owner = OwnerOf(partition);
+  return !owner || !FindRelay(owner->node, 0);
+}
+
+bool RoutingTable::IsUnserved(PartitionId partition, Instant now) const {
+  const auto is_alive = [this](NodeId node) { return peers_->IsReachable(node); };
+  return IsLeaderless(partition) && !replicas_->Get(partition)->IsChangingHands(is_alive, now);
+}
+
+Refusal RoutingTable::NotOwner(PartitionId partition) const {
+  Refusal refusal{
+      .reason = Reason::kNotOwner,
+      .message = fmt::format("{} does not own partition {}", context_.card.name, partition.value),
+      .metadata = {{"partition", fmt::to_string(partition.value)}}};
+  const auto hint = OwnerOf(partition);
+  const topology::Member* owner = hint ? context_.topology->Find(hint->node) : nullptr;
+  if (owner == nullptr) {
+    refusal.message += ", and nobody is known to; try again";
+    return refusal;
+  }
+  refusal.message += fmt::format("; {} does", owner->card.name);
+  refusal.metadata["owner"] = owner->card.name;
+  refusal.metadata["owner_address"] = owner->card.address;
+  refusal.metadata["term"] = fmt::to_string(hint->term);
+  return refusal;
+}
+
+Refusal RoutingTable::NoMajority(PartitionId partition, bool is_write) const {
+  const auto& replicas = context_.DesiredReplicas(partition);
+  std::string down;
+  size_t up = 0;
+  for (const raft::ReplicaDescriptor& replica : replicas) {
+    if (replica.node == context_.self || peers_->IsReachable(replica.node)) {
+      ++up;
+      continue;
+    }
+    down += fmt::format("{}{}: {}", down.empty() ? "" : "; ", context_.NameOf(replica.node),
+                        peers_->WhyUnreachable(replica.node));
+  }
+  const bool majority = up * 2 > replicas.size();
+  const bool is_system = partition == topology::kSystemPartition;
+  const std::string who =
+      is_system ? "the system group" : fmt::format("partition {}", partition.value);
+  const auto owner = OwnerOf(partition);
+  const bool is_owned = owner && (owner->node == context_.self || peers_->IsReachable(owner->node));
+  std::string message;
+  if (!majority) {
+    message = fmt::format("{} has no majority: {} of {} replicas up", who, up, replicas.size());
+  } else if (is_owned) {
+    message = fmt::format(
+        "{} did not answer in time for {}: its disk may be slow, or a majority did not answer it",
+        context_.NameOf(owner->node), who);
+  } else {
+    message = fmt::format("{} has no {} at the moment, {} of {} replicas are up", who,
+                          is_system ? "leader" : "owner", up, replicas.size());
+  }
+  if (!down.empty()) message += fmt::format(" ({})", down);
+  const std::string_view outcome = is_write ? "not written" : "not read";
+  message += fmt::format("; {}", is_system ? "nothing can be changed" : outcome);
+  Refusal refusal{.reason = Reason::kNoMajority, .message = std::move(message)};
+  refusal.metadata["epoch"] = fmt::to_string(context_.topology->epoch.value);
+  if (!is_system) refusal.metadata["partition"] = fmt::to_string(partition.value);
+  return refusal;
+}
+
+}  // namespace kvd::node

@@ -1,0 +1,176 @@
+#include "server/node/scan/scan_executor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "server/partition/scan_snapshots.h"
+
+namespace kvd::node {
+namespace {
+
+Refusal SnapshotRefusal(partition::ScanRead::Obstacle obstacle, PartitionId of,
+                        const std::string& self) {
+  if (obstacle == partition::ScanRead::Obstacle::kSnapshotLost) {
+    return {.reason = Reason::kNotFound,
+            .message =
+                fmt::format("{} does not hold this snapshot of partition {}: the owner changed, or "
+                            "the reader was too slow; read the partition again from its start",
+                            self, of.value),
+            .metadata = {{"node", self}, {"partition", fmt::to_string(of.value)}}};
+  }
+  const std::string held = fmt::to_string(partition::ScanSnapshots::kMaxHeld);
+  return {.reason = Reason::kOverloaded,
+          .message = fmt::format("{} holds {} snapshots for other readers; partition {} is not "
+                                 "read; run fewer backups at a time, or wait a minute",
+                                 self, held, of.value),
+          .metadata = {{"node", self}, {kHeldSnapshots, held}},
+          .retry_after = std::chrono::milliseconds(500)};
+}
+
+}  // namespace
+
+void ScanExecutor::OnPart(Ticket ticket) {
+  const auto& asked = std::get<ScanPart>(router_.accepted().Find(ticket)->operation);
+  Part part{.ticket = ticket};
+  for (const PartitionId partition : asked.partitions) {
+    const raft::ReadId id{next_read_id_ + part.sources.size()};
+    auto source = Prepare(asked, partition, id);
+    if (!source) continue;
+    source->arrived = expiry_.NowForReads(partition);
+    part.sources.push_back(*source);
+  }
+  Wait(std::move(part));
+}
+
+void ScanExecutor::Wait(Part part) {
+  const uint64_t first_id = next_read_id_;
+  next_read_id_ += part.sources.size() + 1;
+  waiting_.emplace(first_id, std::move(part));
+}
+
+std::optional<ScanExecutor::Source> ScanExecutor::Prepare(const ScanPart& asked,
+                                                          PartitionId partition, raft::ReadId id) {
+  const LocalReplica* replica = replicas_->Get(partition);
+  if (replica == nullptr) return std::nullopt;
+  if (replica->raft().role() != raft::Role::kLeader) {
+    const auto may_be_alive = [this](NodeId node) { return !peers_->IsDown(node, context_.now); };
+    if (!asked.stale || !replica->ServesStaleReads(may_be_alive)) return std::nullopt;
+    return Source{.partition = partition, .applied = router_.AppliedOf(partition)};
+  }
+  // A refusal names the first partition, so another one without a majority is to be asked alone.
+  const auto is_alive = [this](NodeId node) { return peers_->IsReachable(node); };
+  if (partition != asked.partitions.front() && !replica->HasMajority(is_alive)) return std::nullopt;
+  if (!replicas_->Read(partition, id, /*thrifty=*/false)) return std::nullopt;
+  return Source{.partition = partition, .term = replica->raft().term()};
+}
+
+void ScanExecutor::OnConfirmed(const raft::ConfirmedRead& read) {
+  const auto behind = waiting_.upper_bound(read.id.value);
+  if (behind == waiting_.begin()) return;
+  auto& [first_id, part] = *std::prev(behind);
+  const uint64_t place = read.id.value - first_id;
+  if (place < part.sources.size()) part.sources[place].applied = read.index;
+}
+
+bool ScanExecutor::IsReady(const Source& source) const {
+  return source.applied && router_.AppliedOf(source.partition) >= *source.applied &&
+         expiry_.TimeOf(source.partition) >= source.awaited;
+}
+
+bool ScanExecutor::IsLost(const Source& source) const {
+  const raft::Replica* replica = replicas_->Find(source.partition);
+  return replica == nullptr || replica->role() != raft::Role::kLeader ||
+         replica->term() != source.term;
+}
+
+void ScanExecutor::ReadReady() {
+  for (auto at = waiting_.begin(); at != waiting_.end();) {
+    at = TryRead(at->second) ? waiting_.erase(at) : std::next(at);
+  }
+}
+
+bool ScanExecutor::TryRead(Part& part) {
+  Request& request = *router_.accepted().Find(part.ticket);
+  if (request.answered) {
+    (void)router_.accepted().Take(part.ticket);
+    return true;
+  }
+  for (; part.settled < part.sources.size(); ++part.settled) {
+    const Source& source = part.sources[part.settled];
+    if (IsReady(source) || IsLost(source)) continue;
+    if (part.was_read) CatchUp(part);
+    return false;
+  }
+  // As for a stale get, only the owner can tell whether a key is over.
+  if (part.was_read && !IsReady(part.sources.front())) {
+    request.awaited_end = part.sources.front().awaited;
+    router_.RouteElsewhere(part.ticket, context_.now);
+    return true;
+  }
+  std::erase_if(part.sources, [this](const Source& source) { return !IsReady(source); });
+  ScanJob job{part.ticket, std::get<ScanPart>(request.operation).query, {}, request.deadline};
+  for (const Source& source : part.sources) {
+    job.sources.push_back({source.partition, router_.AppliedOf(source.partition)});
+  }
+  effects_.scans.push_back(std::move(job));
+  const Ticket ticket = part.ticket;
+  reading_.emplace(ticket, std::move(part));
+  return true;
+}
+
+void ScanExecutor::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read) {
+  Part part = std::move(reading_.at(ticket));
+  reading_.erase(ticket);
+  if (!read.ok()) return router_.OnDamaged(ticket, read.status());
+  if (read->obstacle != partition::ScanRead::Obstacle::kNone) {
+    return router_.Finish(ticket, SnapshotRefusal(read->obstacle, part.sources.front().partition,
+                                                  context_.card.name));
+  }
+  records_ += read->records;
+  if (AwaitOverdue(part, *read)) return Wait(std::move(part));
+  SetTimesLeft(read->page);
+  router_.Finish(ticket, std::move(read->page));
+}
+
+bool ScanExecutor::AwaitOverdue(Part& part, const partition::ScanRead& read) {
+  const auto is_overdue = [&](const Source& source) {
+    const auto end = read.earliest_ends.find(source.partition);
+    return end != read.earliest_ends.end() && end->second <= source.arrived;
+  };
+  if (std::ranges::none_of(part.sources, is_overdue)) return false;
+  // Each read may reach further, and meet such keys in other partitions. After the second read all
+  // owned partitions catch up, so that the third is the last.
+  for (Source& source : part.sources) {
+    if (is_overdue(source) || (part.was_read && source.term != 0)) source.awaited = source.arrived;
+  }
+  part.was_read = true;
+  part.settled = 0;
+  part.caught_up_at = Instant::min();
+  return true;
+}
+
+// Once per round: a proposal that is refused must not be repeated for ever.
+void ScanExecutor::CatchUp(Part& part) {
+  if (std::exchange(part.caught_up_at, context_.now) == context_.now) return;
+  for (const Source& source : part.sources) {
+    if (source.awaited != 0) expiry_.CatchUp(source.partition, source.awaited);
+  }
+}
+
+void ScanExecutor::SetTimesLeft(ScanPage& page) const {
+  for (ScanEntry& entry : page.entries) {
+    if (entry.expires_at == 0) continue;
+    const UnixMillis now =
+        expiry_.NowForReads(context_.topology->key_placement().PartitionOf(entry.key));
+    const uint64_t left = now < entry.expires_at ? entry.expires_at - now : 1;
+    entry.expires_in_ms = std::min(entry.expires_in_ms, left);
+  }
+}
+
+}  // namespace kvd::node

@@ -1,0 +1,166 @@
+#include "server/node/scan/scan_gatherer.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+#include "common/key_placement.h"
+#include "server/node/core/shard.h"
+
+namespace kvd::node {
+namespace {
+
+constexpr size_t kMaxPartsUnderway = 128;  // Of one scan and shard.
+
+// The partition of all keys of the range, if they share a prefix with a whole tag.
+std::optional<PartitionId> OnlyPartitionOf(const KeyRange& range, const KeyPlacement& placement) {
+  const std::string_view start = range.start;
+  const size_t close = start.find('}', start.find('{'));
+  if (close == std::string_view::npos) return std::nullopt;
+  const std::string_view prefix = start.substr(0, close + 1);
+  if (!KeyRange::OfPrefix(prefix).Covers(range)) return std::nullopt;
+  return placement.PartitionOfPrefix(prefix);
+}
+
+// What `some` of `all` partitions are asked for: their mean share of the keys and three standard
+// deviations, so that few pages end early because one part was too short.
+ScanQuery ShareOfQuery(ScanQuery query, uint64_t some, uint64_t all) {
+  const uint64_t mean = query.limit * some / all;
+  uint64_t deviation = 0;
+  while (deviation * deviation < mean) ++deviation;
+  query.limit = std::min(query.limit, static_cast<uint32_t>(mean + 3 * deviation + 8));
+  query.max_bytes =
+      std::min(query.max_bytes, static_cast<uint32_t>(2 * some * query.max_bytes / all));
+  // Parts end at different keys, and only keys can be cut at the smallest of these.
+  if (query.want == ScanWant::kCount) query.want = ScanWant::kKeys;
+  return query;
+}
+
+void PrepareForClient(Scan scan, ScanPage& page) {
+  if (scan.query.snapshot) scan.query.snapshot->index = page.index;
+  if (!page.next.empty()) page.next = ScanToken(scan, page.next);
+  if (scan.query.want == ScanWant::kCount) page.count += std::exchange(page.entries, {}).size();
+}
+
+// The page, and the parts that are on their way.
+uint64_t MemoryOfScan(const Scan& scan) {
+  return uint64_t{2} * scan.query.max_bytes;
+}
+
+}  // namespace
+
+void ScanGatherer::OnScan(Ticket ticket) {
+  waiting_.push_back(ticket);
+  StartWaiting();
+}
+
+// Scans reserve at most half of the memory for requests, so that gets and puts find room.
+void ScanGatherer::StartWaiting() {
+  const uint64_t room = admission_.limits().max_inflight_bytes / context_.shard.count / 2;
+  Requests& requests = router_.accepted();
+  for (; !waiting_.empty(); waiting_.pop_front()) {
+    const Ticket ticket = waiting_.front();
+    const Request& request = *requests.Find(ticket);
+    if (request.answered) {
+      (void)requests.Take(ticket);
+      continue;
+    }
+    const Scan& scan = std::get<Scan>(request.operation);
+    const uint64_t bytes = std::min(MemoryOfScan(scan), room);
+    uint64_t reserved = 0;
+    for (const auto& [other, gathering] : running_) reserved += MemoryOfScan(gathering.order.scan);
+    if (running_.size() == kMaxRunning || reserved + bytes > room) return;
+    requests.Reserve(ticket, bytes);
+    requests.ClearDeadline(ticket);  // Its parts keep it, and can name the partition that is late.
+    Start({ticket, scan, request.deadline});
+  }
+}
+
+void ScanGatherer::Start(ScanOrder order) {
+  const KeyRange& range = order.scan.query.range;
+  if (range.empty()) return router_.Finish(order.ticket, ScanPage{});
+  if (!order.scan.partition) {
+    order.scan.partition = OnlyPartitionOf(range, context_.topology->key_placement());
+  }
+  const std::optional<PartitionId> only = order.scan.partition;
+  Gathering& gathering = Begin(std::move(order));
+  for (uint32_t shard = kFirstShard + 1; shard < context_.shard.count; ++shard) {
+    if (only && ShardOf(*only, context_.shard.count) != shard) continue;
+    effects_.shard_messages[shard].scan_orders.push_back(gathering.order);
+    ++gathering.underway;
+  }
+  GoOn(gathering);
+}
+
+void ScanGatherer::OnOrder(ScanOrder order) {
+  GoOn(Begin(std::move(order)));
+}
+
+ScanGatherer::Gathering& ScanGatherer::Begin(ScanOrder order) {
+  const Ticket ticket = order.ticket;
+  partition::PageBuilder page(order.scan.query);
+  auto groups = GroupByServer(order.scan);
+  return running_.emplace(ticket, Gathering{std::move(order), std::move(page), std::move(groups)})
+      .first->second;
+}
+
+std::vector<std::vector<PartitionId>> ScanGatherer::GroupByServer(const Scan& scan) const {
+  const Shard& shard = context_.shard;
+  std::vector<std::vector<PartitionId>> groups;
+  if (scan.partition) {
+    if (shard.Holds(*scan.partition)) groups.push_back({*scan.partition});
+    return groups;
+  }
+  std::map<RoutingTable::Server, std::vector<PartitionId>> by_server;
+  for (uint32_t p = shard.index; p < context_.topology->partitions(); p += shard.count) {
+    by_server[routes_.GuessServer(PartitionId{p}, scan.stale)].push_back(PartitionId{p});
+  }
+  for (auto& [server, partitions] : by_server) groups.push_back(std::move(partitions));
+  return groups;
+}
+
+void ScanGatherer::OnResult(ScanResult result) {
+  const auto found = running_.find(result.ticket);
+  if (found == running_.end()) return;  // Another part was refused.
+  Gathering& gathering = found->second;
+  if (auto* page = std::get_if<ScanPage>(&result.result)) {
+    // A partition that is elsewhere is asked for alone. That finds its owner, for later pages too.
+    for (const PartitionId asked : result.asked) {
+      if (!std::ranges::binary_search(page->partitions, asked))
+        gathering.unasked.push_back({asked});
+    }
+    gathering.page.Merge(std::move(*page));
+    --gathering.underway;
+    GoOn(gathering);
+  } else {
+    End(result.ticket, std::move(result.result));
+  }
+  StartWaiting();
+}
+
+void ScanGatherer::GoOn(Gathering& gathering) {
+  const auto& [ticket, scan, deadline] = gathering.order;
+  while (!gathering.unasked.empty() && gathering.underway < kMaxPartsUnderway) {
+    ScanPart part{scan.query, scan.stale, std::move(gathering.unasked.back())};
+    gathering.unasked.pop_back();
+    if (!scan.partition) {
+      part.query =
+          ShareOfQuery(scan.query, part.partitions.size(), context_.topology->partitions());
+    }
+    ++gathering.underway;
+    router_.AskForScan(ticket, std::move(part), deadline);
+  }
+  if (gathering.underway > 0) return;
+  ScanPage page = std::move(gathering.page).Build();
+  if (context_.shard.is_first()) PrepareForClient(scan, page);
+  End(ticket, std::move(page));
+}
+
+void ScanGatherer::End(Ticket ticket, Result result) {
+  running_.erase(ticket);
+  if (context_.shard.is_first()) return router_.Finish(ticket, std::move(result));
+  effects_.shard_messages[kFirstShard].scan_results.push_back({ticket, std::move(result)});
+}
+
+}  // namespace kvd::node

@@ -1,0 +1,74 @@
+// Gathers the pages of clients' scans from the owners of the partitions. A page leaves when every
+// partition has been read for it exactly once, or with the first refusal.
+//
+// The first shard accepts all scans, and lets a few run at a time. Each shard asks for its own
+// partitions, because only it knows their owners: one ScanPart for each owner. RequestRouter
+// delivers and retries the parts, and answers each by the deadline of the scan.
+//
+// Pure. Threading: confined to the node.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "server/node/core/context.h"
+#include "server/node/core/effects.h"
+#include "server/node/core/scan_work.h"
+#include "server/node/requests/admission.h"
+#include "server/node/requests/request_router.h"
+#include "server/node/requests/routing_table.h"
+
+namespace kvd::node {
+
+class ScanGatherer {
+ public:
+  static constexpr size_t kMaxRunning = 4;
+
+  ScanGatherer(const Context& context, Effects& effects, const RoutingTable& routes,
+               const Admission& admission, RequestRouter& router)
+      : context_(context),
+        effects_(effects),
+        routes_(routes),
+        admission_(admission),
+        router_(router) {}
+
+  // The router has accepted a scan.
+  void OnScan(Ticket ticket);
+
+  void OnOrder(ScanOrder order);
+  void OnResult(ScanResult result);
+
+  // Scans that wait for their turn.
+  [[nodiscard]] size_t waiting() const { return waiting_.size(); }
+
+ private:
+  struct Gathering {
+    ScanOrder order;
+    partition::PageBuilder page;
+    std::vector<std::vector<PartitionId>> unasked = {};  // Each becomes a part.
+    size_t underway = 0;                                 // Parts, and orders to other shards.
+  };
+
+  void StartWaiting();
+  void Start(ScanOrder order);
+  Gathering& Begin(ScanOrder order);
+  [[nodiscard]] std::vector<std::vector<PartitionId>> GroupByServer(const Scan& scan) const;
+
+  // Asks for more parts, or ends the gathering if nothing is missing.
+  void GoOn(Gathering& gathering);
+  void End(Ticket ticket, Result result);
+
+  const Context& context_;
+  Effects& effects_;
+  const RoutingTable& routes_;
+  const Admission& admission_;
+  RequestRouter& router_;
+  std::deque<Ticket> waiting_;
+  std::map<Ticket, Gathering> running_;
+};
+
+}  // namespace kvd::node

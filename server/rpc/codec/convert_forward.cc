@@ -1,0 +1,160 @@
+// Operations on their way to the owner, and their results on the way back.
+
+#include <utility>
+
+#include "common/check.h"
+#include "server/rpc/codec/convert_frame.h"
+
+namespace kvd::rpc {
+namespace {
+
+template <typename Message>
+std::optional<Duration> StaleBy(const Message& in) {
+  if (!in.has_stale_by_ms()) return std::nullopt;
+  return FromMilliseconds(in.stale_by_ms());
+}
+std::optional<Duration> StaleBy(const peer_pb::ForwardReply& in) {
+  return in.has_value() ? StaleBy(in.value()) : StaleBy(in.absent());
+}
+
+std::optional<node::Operation> ReadOperation(peer_pb::Forward& in) {
+  if (in.has_administer()) return ReadAdmin(in.administer());
+  if (in.has_scan()) return ReadScan(in.scan());
+  if (!in.has_request()) return ReadReleased(in);
+  if (in.request().has_scan()) return std::nullopt;  // Only its parts are forwarded.
+  Asked asked = FromProto(*in.mutable_request());
+  if (std::holds_alternative<Refusal>(asked)) return std::nullopt;
+  return std::get<node::Operation>(std::move(asked));
+}
+
+struct WriteOperation {
+  bool as_released;
+  peer_pb::Forward& out;
+
+  void operator()(node::Administer& asked) const { WriteAdmin(asked, *out.mutable_administer()); }
+  void operator()(node::ScanPart& part) const { WriteScan(part, *out.mutable_scan()); }
+  void operator()(node::Scan&) const { KVD_CHECK(false, "only the parts of a scan are forwarded"); }
+
+  template <typename OfClients>
+  void operator()(OfClients& asked) const {
+    if (as_released) return WriteReleased(std::move(asked), out);
+    Write(std::move(asked), *out.mutable_request());
+  }
+};
+
+struct WriteResult {
+  peer_pb::ForwardReply& out;
+  std::optional<Duration> stale_by;
+
+  void operator()(node::Found& found) const {
+    out.mutable_value()->set_value(std::move(found.value));
+    out.mutable_value()->set_version(found.version);
+    out.mutable_value()->set_expires_at_ms(found.expires_at);
+    out.mutable_value()->set_expires_in_ms(found.expires_in_ms);
+    if (stale_by) out.mutable_value()->set_stale_by_ms(ToMilliseconds(*stale_by));
+  }
+  void operator()(const node::Written& written) const {
+    out.mutable_written()->set_version(written.version);
+  }
+  void operator()(const node::Absent&) const {
+    out.mutable_absent();
+    if (stale_by) out.mutable_absent()->set_stale_by_ms(ToMilliseconds(*stale_by));
+  }
+  void operator()(const Refusal& refusal) const { *out.mutable_refused() = ToProto(refusal); }
+  void operator()(const node::Incremented& incremented) const {
+    out.mutable_incremented()->set_value(incremented.value);
+    out.mutable_incremented()->set_version(incremented.version);
+  }
+  void operator()(node::Mismatch& mismatch) const {
+    out.mutable_mismatch()->set_key(std::move(mismatch.key));
+    out.mutable_mismatch()->set_actual(mismatch.actual);
+  }
+  void operator()(const node::PlanView& plan) const { WriteAdmin(plan, *out.mutable_plan()); }
+  void operator()(const node::Jobs& jobs) const { WriteAdmin(jobs, *out.mutable_jobs()); }
+  void operator()(const node::Groups& groups) const { WriteAdmin(groups, *out.mutable_groups()); }
+  void operator()(node::ScanPage& page) const { WriteScan(std::move(page), *out.mutable_page()); }
+};
+
+std::optional<node::Result> ReadResult(peer_pb::ForwardReply& in) {
+  switch (in.result_case()) {
+    case peer_pb::ForwardReply::kValue:
+      return node::Found{.value = std::move(*in.mutable_value()->mutable_value()),
+                         .version = in.value().version(),
+                         .expires_at = in.value().expires_at_ms(),
+                         .expires_in_ms = in.value().expires_in_ms()};
+    case peer_pb::ForwardReply::kWritten:
+      return node::Written{in.written().version()};
+    case peer_pb::ForwardReply::kAbsent:
+      return node::Absent{};
+    case peer_pb::ForwardReply::kRefused:
+      return FromProto(in.refused());
+    case peer_pb::ForwardReply::kIncremented:
+      return node::Incremented{.value = in.incremented().value(),
+                               .version = in.incremented().version()};
+    case peer_pb::ForwardReply::kMismatch:
+      return node::Mismatch{.key = std::move(*in.mutable_mismatch()->mutable_key()),
+                            .actual = in.mismatch().actual()};
+    case peer_pb::ForwardReply::kPlan:
+      return ReadAdmin(in.plan());
+    case peer_pb::ForwardReply::kJobs:
+      if (auto jobs = ReadAdmin(in.jobs())) return *std::move(jobs);
+      return std::nullopt;
+    case peer_pb::ForwardReply::kGroups:
+      if (auto groups = ReadAdmin(in.groups())) return *std::move(groups);
+      return std::nullopt;
+    case peer_pb::ForwardReply::kPage:
+      return ReadScan(*in.mutable_page());
+    case peer_pb::ForwardReply::RESULT_NOT_SET:
+      return std::nullopt;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<node::Forward> Read(peer_pb::Forward& in) {
+  auto operation = ReadOperation(in);
+  if (!operation) return std::nullopt;
+  auto* command = std::get_if<node::Command>(&*operation);
+  if (command != nullptr && command->id) command->purpose.who = in.asker();
+  return node::Forward{.id = in.id(),
+                       .remaining = FromMilliseconds(in.remaining_ms()),
+                       .partition = PartitionId{in.partition()},
+                       .replica = ReplicaId{in.replica_id()},
+                       .operation = *std::move(operation),
+                       .relay = in.relay()};
+}
+
+void Write(node::Forward in, peer_pb::Forward& out) {
+  out.set_id(in.id);
+  out.set_remaining_ms(ToMilliseconds(in.remaining));
+  out.set_partition(in.partition.value);
+  out.set_replica_id(in.replica.value);
+  out.set_relay(in.relay);
+  const auto* command = std::get_if<node::Command>(&in.operation);
+  if (command != nullptr && command->id) out.set_asker(command->purpose.who);
+  std::visit(WriteOperation{in.as_released, out}, in.operation);
+}
+
+std::optional<node::ForwardReply> Read(peer_pb::ForwardReply& in) {
+  auto result = ReadResult(in);
+  if (!result) return std::nullopt;
+  node::ForwardReply out{.id = in.id(), .result = *std::move(result), .stale_by = StaleBy(in)};
+  if (in.has_owner()) {
+    out.owner = node::OwnerHint{.term = in.owner().term(),
+                                .node = NodeId{in.owner().node()},
+                                .replica = ReplicaId{in.owner().replica()}};
+  }
+  return out;
+}
+
+void Write(node::ForwardReply in, peer_pb::ForwardReply& out) {
+  out.set_id(in.id);
+  std::visit(WriteResult{out, in.stale_by}, in.result);
+  if (!in.owner) return;
+  out.mutable_owner()->set_term(in.owner->term);
+  out.mutable_owner()->set_node(in.owner->node.value);
+  out.mutable_owner()->set_replica(in.owner->replica.value);
+}
+
+}  // namespace kvd::rpc

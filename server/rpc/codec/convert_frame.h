@@ -1,0 +1,55 @@
+// The parts of a frame between nodes, as protocol buffers: what convert.h is made of.
+//
+// Pure. Threading: values.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kvd/peer/v1/peer.pb.h"
+#include "server/node/core/messages.h"
+#include "server/rpc/codec/convert.h"
+
+namespace kvd::rpc {
+
+// An absent UUID is nil; one of any other length than 16 bytes is an error.
+[[nodiscard]] bool ReadUuid(const std::string& bytes, Uuid& out);
+[[nodiscard]] std::string WriteUuid(const Uuid& uuid);
+
+// nullopt, or false: the message is malformed, and the frame must be dropped.
+[[nodiscard]] std::optional<node::Forward> Read(peer_pb::Forward& in);
+[[nodiscard]] std::optional<node::Operation> ReadReleased(peer_pb::Forward& in);
+[[nodiscard]] std::optional<node::ForwardReply> Read(peer_pb::ForwardReply& in);
+[[nodiscard]] bool Read(const peer_pb::NodeCard& in, topology::NodeCard& out);
+[[nodiscard]] bool ReadRaft(peer_pb::Frame& in, std::vector<node::GroupMessage>& out);
+
+[[nodiscard]] std::optional<node::Administer> ReadAdmin(const peer_pb::Forward::Administer& in);
+[[nodiscard]] node::PlanView ReadAdmin(const pb::PlanResponse& in);
+[[nodiscard]] std::optional<node::Jobs> ReadAdmin(const pb::ListJobsResponse& in);
+[[nodiscard]] std::optional<node::Groups> ReadAdmin(const pb::ListGroupsResponse& in);
+[[nodiscard]] std::optional<node::Membership> Read(const peer_pb::Membership& in);
+
+void Write(const topology::NodeCard& in, peer_pb::NodeCard& out);
+void Write(node::Forward in, peer_pb::Forward& out);
+
+[[nodiscard]] std::optional<node::ScanPart> ReadScan(const peer_pb::ScanPart& in);
+[[nodiscard]] node::ScanPage ReadScan(peer_pb::ScanPage& in);
+void WriteScan(const node::ScanPart& in, peer_pb::ScanPart& out);
+void WriteScan(node::ScanPage in, peer_pb::ScanPage& out);
+
+// An operation as clients ask it, and as released nodes read it.
+void Write(node::Get in, pb::PipelineRequest::Operation& out);
+void Write(node::Command in, pb::PipelineRequest::Operation& out);
+void WriteReleased(node::Get in, peer_pb::Forward& out);
+void WriteReleased(node::Command in, peer_pb::Forward& out);
+
+void Write(node::ForwardReply in, peer_pb::ForwardReply& out);
+void Write(node::GroupMessage in, peer_pb::Frame& out);
+void WriteAdmin(const node::Administer& in, peer_pb::Forward::Administer& out);
+void WriteAdmin(const node::PlanView& in, pb::PlanResponse& out);
+void WriteAdmin(const node::Jobs& in, pb::ListJobsResponse& out);
+void WriteAdmin(const node::Groups& in, pb::ListGroupsResponse& out);
+void Write(const node::Membership& in, peer_pb::Membership& out);
+
+}  // namespace kvd::rpc

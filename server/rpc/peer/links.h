@@ -1,0 +1,85 @@
+// The links of this node with the other members: one PeerLink and one Connector for each. Members
+// come, go and move while links are kept. A node that is no member any more is disconnected and
+// never heard again. A node that connects without being a member is told why it is refused.
+//
+// Threading: thread-safe. Shards call SetTargets() and Send(), the event loop calls Recognise().
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "common/clock.h"
+#include "common/log.h"
+#include "common/refusal.h"
+#include "server/node/core/effects.h"
+#include "server/rpc/peer/connector.h"
+#include "server/rpc/peer/link.h"
+#include "server/rpc/peer/peer_link.h"
+#include "server/rpc/transport/event_loop.h"
+#include "server/runtime/runtime.h"
+
+namespace kvd::rpc {
+
+class Links {
+ public:
+  using Options = Connector::Options;
+
+  // Everything referred to must outlive this object.
+  Links(const Options& options, EventLoop& loop, runtime::Runtime& runtime, Logger& logger);
+  ~Links();
+
+  // Members and the cluster they form, whenever they change. Whose target is what it was keeps its
+  // link. Whoever is none any more, or has another UUID or address, is cut off: the node is told
+  // that the link is down, and nothing else of it afterwards. Does not wait for any of this. No-op
+  // once Stop() was called.
+  void SetTargets(node::LinkSet links) ABSL_LOCKS_EXCLUDED(mu_);
+
+  // Those for one peer leave together. Forwards that cannot be queued are reported to the node.
+  void Send(std::vector<std::pair<NodeId, node::Frame>> frames) ABSL_LOCKS_EXCLUDED(mu_);
+
+  // Who introduces itself with this metadata, to be told of the link; or why there is no link with
+  // it: WRONG_CLUSTER, WRONG_NODE naming both values, NODE_REMOVED, or for now NODE_JOINING,
+  // NODE_DRAINING.
+  [[nodiscard]] std::variant<std::shared_ptr<PeerLink>, Refusal> Recognise(
+      const Introduction& introduction) const ABSL_LOCKS_EXCLUDED(mu_);
+
+  // Waits until what is queued for peers was sent, or `timeout` passed.
+  void Drain(Duration timeout) ABSL_LOCKS_EXCLUDED(mu_);
+
+  // Ends all links and connecting. Nothing is accepted afterwards. REQUIRES: not on the loop's
+  // thread, which has to end the links.
+  void Stop() ABSL_LOCKS_EXCLUDED(mu_);
+
+ private:
+  struct Peer {
+    std::shared_ptr<PeerLink> link;
+    std::unique_ptr<Connector> connector;
+  };
+
+  [[nodiscard]] std::vector<std::shared_ptr<PeerLink>> RetireLocked(
+      const std::vector<node::LinkTarget>& targets) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  [[nodiscard]] std::vector<Peer> TakeEndedLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void AddLocked(node::LinkTarget target) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  [[nodiscard]] std::vector<std::shared_ptr<Link>> OpenLinks() const ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] std::vector<std::shared_ptr<Link>> LinksOf(
+      const std::vector<std::pair<NodeId, node::Frame>>& frames) const ABSL_LOCKS_EXCLUDED(mu_);
+
+  const Options options_;
+  EventLoop& loop_;
+  runtime::Runtime& runtime_;
+  Logger& logger_;
+  mutable absl::Mutex mu_;
+  Uuid cluster_id_ ABSL_GUARDED_BY(mu_);
+  std::vector<topology::Removed> removed_ ABSL_GUARDED_BY(mu_);
+  std::map<NodeId, Peer> peers_ ABSL_GUARDED_BY(mu_);
+  std::vector<Peer> retired_ ABSL_GUARDED_BY(mu_);  // Their last links may not have ended yet.
+  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
+};
+
+}  // namespace kvd::rpc

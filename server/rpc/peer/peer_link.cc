@@ -1,0 +1,142 @@
+#include "server/rpc/peer/peer_link.h"
+
+#include <utility>
+
+#include "server/rpc/codec/convert.h"
+#include "server/runtime/effect_lock.h"
+
+namespace kvd::rpc {
+
+PeerLink::PeerLink(node::LinkTarget target, runtime::Runtime& runtime, Logger& logger)
+    : target_(std::move(target)), runtime_(runtime), logger_(logger), told_(runtime.shards()) {}
+
+std::shared_ptr<Link> PeerLink::link() const {
+  runtime::EffectLock lock(&mu_);
+  return link_;
+}
+
+uint64_t PeerLink::opened() const {
+  runtime::EffectLock lock(&mu_);
+  return opened_;
+}
+
+std::shared_ptr<Link> PeerLink::Retire() {
+  std::shared_ptr<Link> last;
+  {
+    runtime::EffectLock lock(&mu_);
+    retired_ = true;
+    last = link_;
+  }
+  if (last != nullptr) last->Cancel();
+  ReportLink();
+  return last;
+}
+
+bool PeerLink::is_retired() const {
+  runtime::EffectLock lock(&mu_);
+  return retired_;
+}
+
+bool PeerLink::IsSettled() const {
+  runtime::EffectLock lock(&mu_);
+  return retired_ || link_ != nullptr;
+}
+
+bool PeerLink::AwaitDown() const {
+  runtime::EffectLock lock(&mu_);
+  const auto is_down = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return link_ == nullptr; };
+  mu_.Await(absl::Condition(&is_down));
+  return !retired_;
+}
+
+void PeerLink::AwaitEndOf(const Link& link) const {
+  runtime::EffectLock lock(&mu_);
+  const auto is_over = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return retired_ || link_.get() != &link;
+  };
+  mu_.Await(absl::Condition(&is_over));
+}
+
+void PeerLink::OnOpen(const std::shared_ptr<Link>& link) {
+  std::shared_ptr<Link> useless = link;
+  {
+    runtime::EffectLock lock(&mu_);
+    if (!retired_) {
+      // A peer that comes anew has lost the old link, whether or not we noticed.
+      useless = std::exchange(link_, link);
+      ++opened_;
+    }
+  }
+  if (useless != nullptr) useless->Cancel();
+  ReportLink();
+}
+
+void PeerLink::OnClosed(const std::shared_ptr<Link>& link) {
+  {
+    runtime::EffectLock lock(&mu_);
+    if (link_ != link) return;  // Another one has replaced it.
+    link_ = nullptr;
+  }
+  ReportLink();
+}
+
+void PeerLink::ReportLink() {
+  runtime_.PostToAll(
+      [self = shared_from_this()](node::Node& node, Instant now) { self->TellOfLink(node, now); });
+}
+
+void PeerLink::TellOfLink(node::Node& node, Instant now) {
+  uint64_t was = 0;
+  uint64_t is = 0;
+  {
+    runtime::EffectLock lock(&mu_);
+    is = link_ != nullptr && !retired_ ? opened_ : 0;
+    was = std::exchange(told_[node.shard().index], is);
+  }
+  if (was == is) return;
+  if (was != 0) node.OnLinkDown(target_.id, now);
+  if (is != 0) node.OnLinkUp(target_.id, now);
+}
+
+void PeerLink::ReportRefused() {
+  runtime_.PostToAll([self = shared_from_this()](node::Node& node, Instant now) {
+    if (!self->is_retired()) node.OnRefused(self->target_.id, now);
+  });
+}
+
+void PeerLink::OnFrame(const std::shared_ptr<Link>& link, peer_pb::Frame& frame, ReadToken token) {
+  {
+    runtime::EffectLock lock(&mu_);
+    if (retired_ || link_ != link) return;
+  }
+  if (auto read = Take(frame)) return PostFrame(*std::move(read), std::move(token));
+  // The frame is dropped whole, and with the link everything in it fails at once, on both sides.
+  logger_.Write({LogLevel::kWarn,
+                 "rpc",
+                 "malformed peer frame, link broken off: is the peer of the same release?",
+                 {{"peer", target_.name}}});
+  link->Cancel();
+}
+
+// The link reads on when every shard is through with its part.
+void PeerLink::PostFrame(node::Frame frame, ReadToken token) {
+  const NodeId peer = target_.id;
+  if (runtime_.shards() == 1) {
+    return runtime_.PostToFirst(
+        [peer, frame = std::move(frame), token = std::move(token)](
+            node::Node& node, Instant now) mutable { node.OnFrame(peer, std::move(frame), now); });
+  }
+  const auto shared = std::make_shared<ReadToken>(std::move(token));
+  std::vector<runtime::Runtime::Addressed> parts;
+  for (auto& [shard, part] : node::Split(std::move(frame), runtime_.shards())) {
+    const size_t work = part.raft.size() + part.forwards.size() + part.replies.size();
+    parts.push_back({shard,
+                     [peer, part = std::move(part), shared](node::Node& node, Instant now) mutable {
+                       node.OnFrame(peer, std::move(part), now);
+                     },
+                     work});
+  }
+  runtime_.PostEach(std::move(parts));
+}
+
+}  // namespace kvd::rpc

@@ -1,0 +1,77 @@
+// The link of this node with one other member: which stream it is at present, and what the node is
+// told of it. That is: when the link is up or down, the frames that come, and that nobody listens
+// where the member should be.
+//
+// Links open and end on different threads, and a peer may open a new one before the old one has
+// ended here. The latest link counts. Each shard compares the present link with the one it was told
+// of when it handles the event, so the order of events does not matter.
+//
+// Threading: thread-safe. Never calls anything with its lock held. Methods that post to the node
+// may run it on the calling thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "common/log.h"
+#include "server/node/core/effects.h"
+#include "server/rpc/peer/link.h"
+#include "server/runtime/runtime.h"
+
+namespace kvd::rpc {
+
+class PeerLink final : public LinkListener, public std::enable_shared_from_this<PeerLink> {
+ public:
+  PeerLink(node::LinkTarget target, runtime::Runtime& runtime, Logger& logger);
+
+  [[nodiscard]] const node::LinkTarget& target() const { return target_; }
+
+  // The open link, or nullptr.
+  [[nodiscard]] std::shared_ptr<Link> link() const ABSL_LOCKS_EXCLUDED(mu_);
+
+  // How many links there have been.
+  [[nodiscard]] uint64_t opened() const ABSL_LOCKS_EXCLUDED(mu_);
+
+  // The peer is no member any more, or is another one than `target()`. Its link is cancelled, and
+  // it gets no other. The node is told that the link is down, and nothing of this peer afterwards.
+  // Returns the link, if there is one that has not ended yet. Repeating is harmless.
+  std::shared_ptr<Link> Retire() ABSL_LOCKS_EXCLUDED(mu_);
+
+  // Tells the node that the peer's host refuses connections. No-op once retired.
+  void ReportRefused() ABSL_LOCKS_EXCLUDED(mu_);
+
+  // True if there is a link, or none is wanted any more.
+  [[nodiscard]] bool IsSettled() const ABSL_LOCKS_EXCLUDED(mu_);
+
+  // Waits until there is no link. False: the peer is retired.
+  [[nodiscard]] bool AwaitDown() const ABSL_LOCKS_EXCLUDED(mu_);
+
+  // Waits until `link` is not the peer's link, or the peer is retired.
+  void AwaitEndOf(const Link& link) const ABSL_LOCKS_EXCLUDED(mu_);
+
+  void OnOpen(const std::shared_ptr<Link>& link) override ABSL_LOCKS_EXCLUDED(mu_);
+  void OnFrame(const std::shared_ptr<Link>& link, ::kvd::peer::v1::Frame& frame,
+               ReadToken token) override ABSL_LOCKS_EXCLUDED(mu_);
+  void OnClosed(const std::shared_ptr<Link>& link) override ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] storage::LogReach LogNow() const override { return runtime_.LogNow(); }
+
+ private:
+  [[nodiscard]] bool is_retired() const ABSL_LOCKS_EXCLUDED(mu_);
+  void ReportLink();
+  void TellOfLink(node::Node& node, Instant now) ABSL_LOCKS_EXCLUDED(mu_);
+  void PostFrame(node::Frame frame, ReadToken token);
+
+  const node::LinkTarget target_;
+  runtime::Runtime& runtime_;
+  Logger& logger_;
+  mutable absl::Mutex mu_;
+  bool retired_ ABSL_GUARDED_BY(mu_) = false;
+  std::shared_ptr<Link> link_ ABSL_GUARDED_BY(mu_);
+  uint64_t opened_ ABSL_GUARDED_BY(mu_) = 0;
+  std::vector<uint64_t> told_ ABSL_GUARDED_BY(mu_);  // By shard: the number of the link it knows.
+};
+
+}  // namespace kvd::rpc

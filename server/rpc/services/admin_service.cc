@@ -1,0 +1,96 @@
+#include "server/rpc/services/admin_service.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+#include <string>
+
+#include "server/rpc/codec/convert.h"
+#include "server/rpc/services/operation_call.h"
+#include "server/rpc/transport/unary_call.h"
+#include "server/security/identity.h"
+
+namespace kvd::rpc {
+namespace {
+
+template <typename Request, typename Response>
+using AdminCall = OperationCall<pb::Admin, Request, Response>;
+
+// A number on the wire is the enumerator's, and one more. nullopt: it is none.
+std::optional<LogLevel> LevelOf(pb::LogLevel in) {
+  if (in < pb::LOG_LEVEL_TRACE || in > pb::LOG_LEVEL_ERROR) return std::nullopt;
+  return static_cast<LogLevel>(in - pb::LOG_LEVEL_TRACE);
+}
+
+pb::LogLevel LevelToProto(LogLevel level) {
+  return static_cast<pb::LogLevel>(static_cast<int>(level) + pb::LOG_LEVEL_TRACE);
+}
+static_assert(static_cast<int>(LogLevel::kError) + pb::LOG_LEVEL_TRACE == pb::LOG_LEVEL_ERROR);
+
+// The one call that is about the node asked, and not about the cluster.
+class LogLevelCall final
+    : public UnaryCall<pb::Admin, pb::SetLogLevelRequest, pb::SetLogLevelResponse> {
+ public:
+  static void New(const Method& method, Calls& calls, const AdminService::Tuning& tuning) {
+    (new LogLevelCall(method, calls, tuning))->Announce();
+  }
+
+ private:
+  LogLevelCall(const Method& method, Calls& calls, const AdminService::Tuning& tuning)
+      : UnaryCall(method), calls_(calls), tuning_(tuning) {}
+
+  void AnnounceNext() override { New(method(), calls_, tuning_); }
+
+  void Handle() override {
+    const Authorizer::Caller caller = calls_.authorizer().CallerOf(context());
+    auto refusal = calls_.authorizer().WhyNotTune(caller, "set the log level");
+    if (!refusal) refusal = WhyNonsense();
+    if (refusal) {
+      calls_.metrics().CountRefused(node::kAdministerKind, refusal->reason);
+      return Finish(ToGrpc(*refusal));
+    }
+    const LogLevel level = *LevelOf(request().level());
+    const std::string asked_by = caller ? security::Describe(*caller) : request().asked_by();
+    response().set_before(LevelToProto(tuning_.set_log_level(level, asked_by)));
+    Finish(grpc::Status::OK);
+  }
+
+  [[nodiscard]] std::optional<Refusal> WhyNonsense() {
+    constexpr size_t kLongestAsker = 128;
+    if (request().node() != tuning_.node) {
+      return Refusal{.reason = Reason::kWrongNode,
+                     .message = fmt::format("this is {}, not {}", tuning_.node, request().node()),
+                     .metadata = {{"expected", request().node()}, {"actual", tuning_.node}}};
+    }
+    if (!LevelOf(request().level())) {
+      return BadRequest("level", "the request has no log level that this node knows");
+    }
+    if (request().asked_by().size() > kLongestAsker) {
+      return BadRequest("asked_by", "asked_by is longer than 128 bytes");
+    }
+    return std::nullopt;
+  }
+
+  Calls& calls_;
+  const AdminService::Tuning& tuning_;
+};
+
+}  // namespace
+
+void AdminService::Start() {
+  for (int i = 0; i < kAnnounced; ++i) {
+    AdminCall<pb::ChangeRequest, pb::PlanResponse>::New(
+        {service_, service_.IndexOf("PlanChange"), loop_}, &PlanFromProto, calls_);
+    AdminCall<pb::ChangeRequest, pb::JobResponse>::New(
+        {service_, service_.IndexOf("StartChange"), loop_}, &StartFromProto, calls_);
+    AdminCall<pb::AbortJobRequest, pb::JobResponse>::New(
+        {service_, service_.IndexOf("AbortJob"), loop_}, &FromProto, calls_);
+    AdminCall<pb::ListJobsRequest, pb::ListJobsResponse>::New(
+        {service_, service_.IndexOf("ListJobs"), loop_}, &FromProto, calls_);
+    AdminCall<pb::ListGroupsRequest, pb::ListGroupsResponse>::New(
+        {service_, service_.IndexOf("ListGroups"), loop_}, &FromProto, calls_);
+    LogLevelCall::New({service_, service_.IndexOf("SetLogLevel"), loop_}, calls_, tuning_);
+  }
+}
+
+}  // namespace kvd::rpc

@@ -1,0 +1,122 @@
+#include "server/rpc/services/cluster_service.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+#include <type_traits>
+
+#include "common/release.h"
+#include "server/rpc/codec/convert.h"
+#include "server/rpc/transport/unary_call.h"
+#include "server/runtime/collect_view.h"
+
+namespace kvd::rpc {
+namespace {
+
+grpc::Status Fill(const runtime::CollectedView& seen, pb::PingResponse& response) {
+  const node::ClusterView& view = seen.cluster;
+  response.set_cluster(view.cluster);
+  response.set_node(view.self.name);
+  if (!view.cluster_id.is_nil()) response.set_cluster_id(view.cluster_id.ToBytes());
+  response.set_node_uuid(view.self.uuid.ToBytes());
+  response.set_version(ReleaseVersion());
+  response.set_feature_level(view.feature_level);
+  response.set_base(view.base);
+  return grpc::Status::OK;
+}
+
+grpc::Status Fill(const runtime::CollectedView& seen, pb::GetStatusResponse& response) {
+  ToProto(seen.cluster, response);
+  return grpc::Status::OK;
+}
+
+grpc::Status Fill(const runtime::CollectedView& seen, pb::GetRingResponse& response) {
+  if (seen.ring) {
+    ToProto(*seen.ring, response);
+    return grpc::Status::OK;
+  }
+  const node::ClusterView& view = seen.cluster;
+  return ToGrpc({.reason = Reason::kNodeJoining,
+                 .message = fmt::format("{} has no ring yet: {}", view.self.name, view.waiting_for),
+                 .metadata = {{"node", view.self.name}}});
+}
+
+void AddTraffic(const RequestMetrics& metrics, pb::GetStatusResponse& response) {
+  const Durations reads = metrics.reads();
+  const Durations writes = metrics.writes();
+  response.mutable_traffic()->mutable_reads()->Add(reads.counts.begin(), reads.counts.end());
+  response.mutable_traffic()->mutable_writes()->Add(writes.counts.begin(), writes.counts.end());
+}
+
+grpc::Status Unheard() {
+  return ToGrpc({.reason = Reason::kOverloaded,
+                 .message = "too many requests are queued at the node asked, or it is stopping",
+                 .retry_after = std::chrono::milliseconds(50)});
+}
+
+// Whoever has a certificate may ask who is there.
+std::optional<Refusal> WhyNot(const Authorizer&, const grpc::ServerContext&,
+                              const pb::PingRequest&) {
+  return std::nullopt;
+}
+
+std::optional<Refusal> WhyNot(const Authorizer& authorizer, const grpc::ServerContext& call,
+                              const pb::GetStatusRequest&) {
+  return authorizer.WhyNotLook(call, "look at the status");
+}
+
+std::optional<Refusal> WhyNot(const Authorizer& authorizer, const grpc::ServerContext& call,
+                              const pb::GetRingRequest&) {
+  return authorizer.WhyNotLook(call, "look at the ring");
+}
+
+template <typename Request, typename Response>
+class Question final : public UnaryCall<pb::Cluster, Request, Response> {
+ public:
+  using Base = UnaryCall<pb::Cluster, Request, Response>;
+  using Method = typename Base::Method;
+
+  static void New(const Method& method, runtime::Runtime& runtime, Calls& calls) {
+    (new Question(method, runtime, calls))->Announce();
+  }
+
+ private:
+  Question(const Method& method, runtime::Runtime& runtime, Calls& calls)
+      : Base(method), runtime_(runtime), calls_(calls) {}
+
+  void AnnounceNext() override { New(this->method(), runtime_, calls_); }
+
+  void Handle() override {
+    const auto refusal = WhyNot(calls_.authorizer(), this->context(), this->request());
+    if (refusal) {
+      calls_.metrics().CountRefused(node::kAdministerKind, refusal->reason);
+      return this->Finish(ToGrpc(*refusal));
+    }
+    if constexpr (std::is_same_v<Response, pb::GetStatusResponse>) {
+      AddTraffic(calls_.metrics(), this->response());
+    }
+    constexpr bool kWithRing = std::is_same_v<Response, pb::GetRingResponse>;
+    runtime::CollectView(runtime_, kWithRing,
+                         [this](const std::optional<runtime::CollectedView>& seen) {
+                           this->Finish(seen ? Fill(*seen, this->response()) : Unheard());
+                         });
+  }
+
+  runtime::Runtime& runtime_;
+  Calls& calls_;
+};
+
+}  // namespace
+
+void ClusterService::Start() {
+  for (int i = 0; i < kAnnounced; ++i) {
+    Question<pb::PingRequest, pb::PingResponse>::New({service_, service_.IndexOf("Ping"), loop_},
+                                                     runtime_, calls_);
+    Question<pb::GetStatusRequest, pb::GetStatusResponse>::New(
+        {service_, service_.IndexOf("GetStatus"), loop_}, runtime_, calls_);
+    Question<pb::GetRingRequest, pb::GetRingResponse>::New(
+        {service_, service_.IndexOf("GetRing"), loop_}, runtime_, calls_);
+  }
+}
+
+}  // namespace kvd::rpc

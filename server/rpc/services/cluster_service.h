@@ -1,0 +1,33 @@
+// kvd.v1.Cluster: what this node sees of the cluster. Each call posts a question to the node, and
+// the shard answers it.
+//
+// Threading: Start() is called by one thread.
+#pragma once
+
+#include "kvd/v1/cluster.grpc.pb.h"
+#include "server/rpc/services/calls.h"
+#include "server/rpc/transport/bytes_service.h"
+#include "server/rpc/transport/event_loop.h"
+#include "server/runtime/runtime.h"
+
+namespace kvd::rpc {
+
+class ClusterService {
+ public:
+  ClusterService(EventLoop& loop, runtime::Runtime& runtime, Calls& calls)
+      : loop_(loop), runtime_(runtime), calls_(calls) {}
+
+  // To be registered with the server.
+  [[nodiscard]] BytesService<::kvd::v1::Cluster>& service() { return service_; }
+
+  // After the server started.
+  void Start();
+
+ private:
+  EventLoop& loop_;
+  runtime::Runtime& runtime_;
+  Calls& calls_;
+  BytesService<::kvd::v1::Cluster> service_;
+};
+
+}  // namespace kvd::rpc

@@ -1,0 +1,47 @@
+#include "server/rpc/services/kv_service.h"
+
+#include "server/rpc/codec/convert.h"
+#include "server/rpc/services/operation_call.h"
+
+namespace kvd::rpc {
+namespace {
+
+// Calls announced to gRPC at any time, per method: what arrives beyond them waits in gRPC.
+constexpr int kAnnouncedOperations = 64;
+constexpr int kStreamsAnnounced = 8;
+
+template <typename Request, typename Response>
+using KvCall = OperationCall<pb::KV, Request, Response>;
+
+}  // namespace
+
+void KvService::Start() {
+  for (int i = 0; i < kAnnouncedOperations; ++i) {
+    KvCall<pb::GetRequest, pb::GetResponse>::New({service_, service_.IndexOf("Get"), loop_},
+                                                 &FromProto, calls_);
+    KvCall<pb::ScanRequest, pb::ScanResponse>::New({service_, service_.IndexOf("Scan"), loop_},
+                                                   &FromProto, calls_);
+    KvCall<pb::ReadPartitionRequest, pb::ReadPartitionResponse>::New(
+        {service_, service_.IndexOf("ReadPartition"), loop_}, &FromProto, calls_);
+    KvCall<pb::PutRequest, pb::PutResponse>::New({service_, service_.IndexOf("Put"), loop_},
+                                                 &FromProto, calls_);
+    KvCall<pb::DeleteRequest, pb::DeleteResponse>::New(
+        {service_, service_.IndexOf("Delete"), loop_}, &FromProto, calls_);
+    KvCall<pb::IncrementRequest, pb::IncrementResponse>::New(
+        {service_, service_.IndexOf("Increment"), loop_}, &FromProto, calls_);
+    KvCall<pb::WriteRequest, pb::WriteResponse>::New({service_, service_.IndexOf("Write"), loop_},
+                                                     &FromProto, calls_);
+    KvCall<pb::BatchRequest, pb::BatchResponse>::New({service_, service_.IndexOf("Batch"), loop_},
+                                                     &FromProto, calls_);
+  }
+  for (int i = 0; i < kStreamsAnnounced; ++i) PipelineCall::New(service_, pipelines_);
+}
+
+void KvService::Stop() {
+  loop_.Post([this] {
+    pipelines_.stopping = true;
+    for (PipelineCall* call : pipelines_.open) call->Stop();
+  });
+}
+
+}  // namespace kvd::rpc

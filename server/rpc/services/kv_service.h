@@ -1,0 +1,34 @@
+// kvd.v1.KV: the operations of clients on keys.
+//
+// Threading: Start() and Stop() are called by one thread.
+#pragma once
+
+#include "kvd/v1/kv.grpc.pb.h"
+#include "server/rpc/services/calls.h"
+#include "server/rpc/services/pipeline_call.h"
+#include "server/rpc/transport/bytes_service.h"
+#include "server/rpc/transport/event_loop.h"
+
+namespace kvd::rpc {
+
+class KvService {
+ public:
+  KvService(EventLoop& loop, Calls& calls) : loop_(loop), calls_(calls) {}
+
+  // To be registered with the server.
+  [[nodiscard]] BytesService<::kvd::v1::KV>& service() { return service_; }
+
+  // After the server started.
+  void Start();
+
+  // Ends the streams, when what is underway on them is answered.
+  void Stop();
+
+ private:
+  EventLoop& loop_;
+  Calls& calls_;
+  Pipelines pipelines_{.loop = loop_, .calls = calls_};
+  BytesService<::kvd::v1::KV> service_;
+};
+
+}  // namespace kvd::rpc

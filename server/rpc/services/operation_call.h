@@ -1,0 +1,88 @@
+// A unary call that is one operation of the node: parsed on the event loop, answered by the shard.
+//
+// Threading: as UnaryCall.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "server/rpc/codec/convert.h"
+#include "server/rpc/services/calls.h"
+#include "server/rpc/transport/unary_call.h"
+
+namespace kvd::rpc {
+
+template <typename Api, typename Request, typename Response>
+class OperationCall final : public UnaryCall<Api, Request, Response>, public Calls::Call {
+ public:
+  using Base = UnaryCall<Api, Request, Response>;
+  using Method = typename Base::Method;
+
+  // What a request asks for, or why it is none.
+  using Parse = Asked (*)(Request& request);
+
+  static void New(const Method& method, Parse parse, Calls& calls) {
+    (new OperationCall(method, parse, calls))->Announce();
+  }
+
+  ~OperationCall() override {
+    if (reader_) calls_.response_timeout().End(this->context(), this->is_sent());
+  }
+
+  Calls::Batch* Answer(node::Answer answer, ResponseBudget::Share share) override {
+    if (reader_) calls_.response_timeout().Begin(this->context(), share.bytes());
+    share_ = std::move(share);
+    if (const auto* refusal = std::get_if<Refusal>(&answer.result)) {
+      Refuse(*refusal);
+    } else {
+      ToProto(std::move(answer), this->response());
+      this->Finish(grpc::Status::OK);
+    }
+    return nullptr;
+  }
+
+  ResponseBudget::Reader& Reader() override {
+    return reader_.emplace(calls_.response_budget(), this->context().peer());
+  }
+
+ private:
+  OperationCall(const Method& method, Parse parse, Calls& calls)
+      : Base(method), parse_(parse), calls_(calls) {}
+
+  void AnnounceNext() override { New(this->method(), parse_, calls_); }
+
+  void Handle() override {
+    Asked asked = parse_(this->request());
+    calls_.Judge(calls_.authorizer().CallerOf(this->context()), asked);
+    if (const auto* refusal = std::get_if<Refusal>(&asked)) return Refuse(*refusal);
+    const bool posted = calls_.Post({.call = this,
+                                     .operation = std::get<node::Operation>(std::move(asked)),
+                                     .budget = Budget()});
+    if (!posted) Refuse(Calls::Overloaded());
+  }
+
+  void RefuseNonsense(const Refusal& refusal) override {
+    calls_.metrics().CountRefused(std::nullopt, refusal.reason);
+    Refuse(refusal);
+  }
+
+  // The time the caller still allows; nullopt if it set no deadline.
+  [[nodiscard]] std::optional<Duration> Budget() const {
+    const auto deadline = this->context().deadline();
+    const auto now = std::chrono::system_clock::now();
+    if (deadline - now > std::chrono::hours(24 * 365)) return std::nullopt;
+    return std::max(Duration::zero(), std::chrono::duration_cast<Duration>(deadline - now));
+  }
+
+  void Refuse(const Refusal& refusal) { this->Finish(ToGrpc(refusal)); }
+
+  const Parse parse_;
+  Calls& calls_;
+  std::optional<ResponseBudget::Reader> reader_;  // Of an answer with a value.
+  ResponseBudget::Share share_;  // Until the call is deleted: its answer is out then.
+};
+
+}  // namespace kvd::rpc

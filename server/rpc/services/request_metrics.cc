@@ -1,0 +1,80 @@
+#include "server/rpc/services/request_metrics.h"
+
+#include <string>
+#include <string_view>
+
+#include "common/check.h"
+#include "server/node/core/request_table.h"
+#include "server/observability/metrics_page.h"
+
+namespace kvd::rpc {
+namespace {
+
+std::string OpOf(size_t kind) {
+  return std::string(node::kKinds.at(kind).name);
+}
+
+}  // namespace
+
+RequestMetrics::Begun RequestMetrics::Begin(const node::Operation& operation, Instant now) {
+  const Begun begun{.kind = KindOf(operation), .bytes = node::SizeOf(operation), .at = now};
+  underway_.Add(1);
+  underway_bytes_.Add(begun.bytes);
+  return begun;
+}
+
+void RequestMetrics::End(const Begun& begun, std::optional<Reason> refused, Instant now) {
+  underway_.Subtract(1);
+  underway_bytes_.Subtract(begun.bytes);
+  took_.at(begun.kind).Observe(now - begun.at);
+  Count(begun.kind, refused);
+}
+
+void RequestMetrics::Count(size_t kind, std::optional<Reason> refused) {
+  ended_.at(kind).at(refused ? static_cast<size_t>(*refused) : kReasons).Add();
+}
+
+Durations RequestMetrics::TookOf(bool writes) const {
+  Durations all;
+  for (size_t kind = 0; kind < node::kAdministerKind; ++kind) {
+    if (node::kKinds.at(kind).writes == writes) all.Add(took_.at(kind).value());
+  }
+  return all;
+}
+
+// Reasons that never occurred too: what appears with its first refusal has no rate for it.
+void RequestMetrics::AddTo(observability::MetricsPage& page) const {
+  for (size_t kind = 0; kind <= kKinds; ++kind) {
+    const std::string op = kind == kMalformed ? "malformed" : OpOf(kind);
+    for (size_t reason = 0; reason <= kReasons; ++reason) {
+      if (kind == kMalformed && reason == kReasons) continue;
+      const std::string_view name =
+          reason == kReasons ? "OK" : ReasonName(static_cast<Reason>(reason));
+      page.AddCounter("kvd_rpc_requests_total",
+                      "Operations of clients that were answered, by the reason for which they were "
+                      "refused; OK if they were not.",
+                      static_cast<double>(ended_.at(kind).at(reason).value()),
+                      {{"op", op}, {"reason", std::string(name)}});
+    }
+  }
+  uint64_t unknown = 0;
+  for (const auto& of_kind : ended_) {
+    unknown += of_kind.at(static_cast<size_t>(Reason::kOutcomeUnknown)).value();
+  }
+  page.AddCounter("kvd_partition_unknown_outcomes_total",
+                  "Operations whose clients were told that nobody knows whether they were applied.",
+                  static_cast<double>(unknown));
+  for (size_t kind = 0; kind < kKinds; ++kind) {
+    page.AddHistogram("kvd_rpc_request_seconds",
+                      "Time from an operation's arrival at this node to its answer, wherever its "
+                      "owner is; refused ones included.",
+                      took_.at(kind).value(), {{"op", OpOf(kind)}});
+  }
+  page.AddGauge("kvd_rpc_inflight_operations", "Operations of clients that are not answered yet.",
+                static_cast<double>(underway_.value()));
+  page.AddGauge("kvd_rpc_inflight_bytes",
+                "Memory held by operations of clients that are not answered yet.",
+                static_cast<double>(underway_bytes_.value()));
+}
+
+}  // namespace kvd::rpc

@@ -1,0 +1,69 @@
+// A service that receives its requests as bytes and parses them itself. gRPC would answer requests
+// that are too large or malformed in its own words, without a reason.
+//
+// gRPC has the whole message in memory before it looks at its size, so taking it as bytes costs no
+// more.
+//
+// Threading: as the generated service.
+#pragma once
+
+#include <fmt/format.h>
+#include <google/protobuf/descriptor.h>
+#include <grpcpp/impl/service_type.h>
+#include <grpcpp/server_context.h>
+#include <grpcpp/support/byte_buffer.h>
+#include <grpcpp/support/proto_buffer_reader.h>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "common/bytes.h"
+#include "common/check.h"
+#include "server/rpc/codec/convert.h"
+#include "server/rpc/transport/channel.h"
+
+namespace kvd::rpc {
+
+// `Api`: of generated code, like kvd::v1::KV.
+template <typename Api>
+class BytesService : public Api::AsyncService {
+ public:
+  // What RequestUnary() and RequestStream() know the method by.
+  [[nodiscard]] static int IndexOf(const std::string& method) {
+    const auto* api = google::protobuf::DescriptorPool::generated_pool()->FindServiceByName(
+        Api::service_full_name());
+    const auto* found = api == nullptr ? nullptr : api->FindMethodByName(method);
+    KVD_CHECK(found != nullptr, "a method that the service has");
+    return found->index();
+  }
+
+  // As the generated functions, which differ by method, and in the type of the request.
+  void RequestUnary(int method, grpc::ServerContext* context, grpc::ByteBuffer* request,
+                    grpc::internal::ServerAsyncStreamingInterface* answer,
+                    grpc::ServerCompletionQueue* queue, void* tag) {
+    this->RequestAsyncUnary(method, context, request, answer, queue, queue, tag);
+  }
+  void RequestStream(int method, grpc::ServerContext* context,
+                     grpc::internal::ServerAsyncStreamingInterface* stream,
+                     grpc::ServerCompletionQueue* queue, void* tag) {
+    this->RequestAsyncBidiStreaming(method, context, stream, queue, queue, tag);
+  }
+};
+
+// Takes the bytes. Why they are no request; nullopt: `request` is what they say.
+template <typename Request>
+[[nodiscard]] std::optional<Refusal> Read(grpc::ByteBuffer& bytes, Request& request) {
+  constexpr uint64_t kMost = kMaxMessageBytes;
+  if (const uint64_t size = bytes.Length(); size > kMost) {
+    bytes.Clear();
+    return Refusal{.reason = Reason::kValueTooLarge,
+                   .message = fmt::format("the message is {}, no node takes more than {}",
+                                          FormatBytesBeside(size, kMost), FormatBytes(kMost)),
+                   .metadata = {{"field", "message"}, {"limit", std::to_string(kMost)}}};
+  }
+  if (grpc::SerializationTraits<Request>::Deserialize(&bytes, &request).ok()) return std::nullopt;
+  return BadRequest("message", fmt::format("the message is no {}", Request::descriptor()->name()));
+}
+
+}  // namespace kvd::rpc

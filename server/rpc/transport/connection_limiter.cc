@@ -1,0 +1,280 @@
+#include "server/rpc/transport/connection_limiter.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <chrono>
+#include <cstdint>
+#include <cstring>
+#include <utility>
+
+#include "common/check.h"
+#include "config/host_port.h"
+#include "server/rpc/transport/file_budget.h"
+#include "server/runtime/steady_clock.h"
+#include "server/runtime/thread_name.h"
+
+namespace kvd::rpc {
+namespace {
+
+// After the process ran out of descriptors.
+constexpr auto kAcceptPause = std::chrono::milliseconds(100);
+
+constexpr Duration kRecheckEvery = std::chrono::milliseconds(10);
+
+constexpr unsigned kUnacknowledgedMs = 10000;
+
+ino_t InodeOf(int fd) {
+  struct stat info {};
+  return fstat(fd, &info) == 0 ? info.st_ino : 0;
+}
+
+// -1: it cannot.
+int ListenAt(const sockaddr* address, socklen_t size) {
+  const int fd = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (fd < 0) return -1;
+  const int on = 1;
+  const int off = 0;
+  setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  // Who is accepted inherits these.
+  setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &kUnacknowledgedMs, sizeof kUnacknowledgedMs);
+  if (address->sa_family == AF_INET6) {
+    setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
+  }
+  if (bind(fd, address, size) == 0 && listen(fd, SOMAXCONN) == 0) return fd;
+  close(fd);
+  return -1;
+}
+
+// Every interface, of both families where there are two.
+int ListenEverywhere(uint16_t port) {
+  sockaddr_in6 six{};
+  six.sin6_family = AF_INET6;
+  six.sin6_port = htons(port);
+  if (const int fd = ListenAt(reinterpret_cast<sockaddr*>(&six), sizeof six); fd >= 0) return fd;
+  sockaddr_in four{};
+  four.sin_family = AF_INET;
+  four.sin_port = htons(port);
+  return ListenAt(reinterpret_cast<sockaddr*>(&four), sizeof four);
+}
+
+int PortOf(int fd) {
+  sockaddr_in6 at{};  // The port is at the same place in both families.
+  socklen_t size = sizeof at;
+  return getsockname(fd, reinterpret_cast<sockaddr*>(&at), &size) == 0 ? ntohs(at.sin6_port) : 0;
+}
+
+std::vector<int> ListenOn(const config::HostPort& at) {
+  std::vector<int> listeners;
+  if (at.is_wildcard()) {
+    if (const int fd = ListenEverywhere(at.port); fd >= 0) listeners.push_back(fd);
+    return listeners;
+  }
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
+  addrinfo* list = nullptr;
+  const std::string port = std::to_string(at.port);
+  if (getaddrinfo(at.host.c_str(), port.c_str(), &hints, &list) != 0) return listeners;
+  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owned(list, freeaddrinfo);
+  for (const addrinfo* each = list; each != nullptr; each = each->ai_next) {
+    const int fd = ListenAt(each->ai_addr, each->ai_addrlen);
+    if (fd >= 0) listeners.push_back(fd);
+  }
+  return listeners;
+}
+
+// For how long nothing came from the other side, acknowledgements included.
+Duration SilenceOf(int fd) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return Duration::max();
+  return std::chrono::milliseconds(std::min(info.tcpi_last_data_recv, info.tcpi_last_ack_recv));
+}
+
+// As text; empty: somebody without one.
+std::string HostOf(const sockaddr_storage& address, socklen_t size) {
+  std::array<char, NI_MAXHOST> host{};
+  (void)getnameinfo(reinterpret_cast<const sockaddr*>(&address), size, host.data(), host.size(),
+                    nullptr, 0, NI_NUMERICHOST);
+  return host.data();
+}
+
+}  // namespace
+
+ConnectionLimiter::ConnectionLimiter(Options options)
+    : kind_(options.port),
+      refusals_(std::move(options.refusals)),
+      max_connections_(options.max_connections),
+      stop_(eventfd(0, EFD_CLOEXEC)) {
+  KVD_CHECK(stop_ >= 0, "an event can be made");
+}
+
+ConnectionLimiter::~ConnectionLimiter() {
+  Close();
+  close(stop_);
+}
+
+Status ConnectionLimiter::Open(const std::string& listen, grpc::ServerBuilder& builder,
+                               const PortCredentials& credentials) {
+  KVD_ASSIGN_OR_RETURN(const config::HostPort at, config::HostPort::Parse(listen));
+  listeners_ = ListenOn(at);
+  if (listeners_.empty()) return MakeStatus(StatusCode::kUnavailable, "cannot listen on " + listen);
+  port_ = PortOf(listeners_.front());
+  using Type = grpc::ServerBuilder::experimental_type::ExternalConnectionType;
+  acceptor_ = builder.experimental().AddExternalConnectionAcceptor(Type::FROM_FD, credentials.grpc);
+  handover_ = credentials.handover;
+  return OkStatus();
+}
+
+void ConnectionLimiter::Start() {
+  thread_ = std::thread([this] { Run(); });
+}
+
+void ConnectionLimiter::Close() {
+  if (thread_.joinable()) {
+    (void)eventfd_write(stop_, 1);
+    thread_.join();
+  }
+  for (const int fd : std::exchange(listeners_, {})) close(fd);
+}
+
+bool ConnectionLimiter::HasLiveConnection(Duration silence) {
+  ForgetClosed();
+  return std::ranges::any_of(connections_, [&](const Connection& connection) {
+    return SilenceOf(connection.fd) <= silence;
+  });
+}
+
+void ConnectionLimiter::CloseConnections() {
+  for (const Connection& connection : connections_) {
+    // A number of our own: gRPC may close its one at any time, and somebody else be given it.
+    const int fd = fcntl(connection.fd, F_DUPFD_CLOEXEC, 0);
+    if (fd < 0) continue;
+    if (InodeOf(fd) == connection.inode) shutdown(fd, SHUT_RDWR);
+    close(fd);
+  }
+}
+
+void ConnectionLimiter::Run() {
+  runtime::NameThread("kvd-accept");
+  std::vector<pollfd> waiting = {{.fd = stop_, .events = POLLIN, .revents = 0}};
+  for (const int fd : listeners_) waiting.push_back({.fd = fd, .events = POLLIN, .revents = 0});
+  while (true) {
+    if (poll(waiting.data(), waiting.size(), -1) < 0) continue;  // Interrupted.
+    if (waiting.front().revents != 0) return;
+    for (const pollfd& each : waiting) {
+      if (each.revents != 0) Accept(each.fd);
+    }
+  }
+}
+
+void ConnectionLimiter::Accept(int listener) {
+  sockaddr_storage from{};
+  socklen_t size = sizeof from;
+  const int fd =
+      accept4(listener, reinterpret_cast<sockaddr*>(&from), &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+  if (fd >= 0) return Admit(listener, fd, HostOf(from, size));
+  const int error = errno;
+  if (error != EMFILE && error != ENFILE && error != ENOBUFS && error != ENOMEM) return;
+  LogWaiting(error);
+  std::this_thread::sleep_for(kAcceptPause);
+}
+
+void ConnectionLimiter::LogWaiting(int error) {
+  std::string why = std::strerror(error);
+  if (error == EMFILE) why += "; " + HowToAllow(2 * FilesAllowed());
+  if (error == ENFILE) why += "; raise fs.file-max (sysctl)";
+  refusals_->Tell(fmt::format("wait {}", port_),
+                  {LogLevel::kWarn,
+                   "rpc",
+                   "connections cannot be accepted, and wait: " + why,
+                   {{"port", port_}, {"open", connections_.size()}}},
+                  SIZE_MAX);
+}
+
+void ConnectionLimiter::Admit(int listener, int fd, const std::string& from) {
+  if (!HasRoom(from)) {
+    close(fd);
+    return LogRejected(from);
+  }
+  const ino_t inode = InodeOf(fd);
+  connections_.push_back({fd, inode, from});
+  grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters given;
+  given.listener_fd = listener;
+  given.fd = fd;
+  const auto give = [&] { acceptor_->HandleNewConnection(&given); };
+  if (handover_ == nullptr) return give();
+  const auto on_failed = [refusals = refusals_, port = kind_, from](const std::string& why) {
+    refusals->TellStranger(port, from, "handshake failed: " + why);
+  };
+  handover_->Pass(on_failed, give, [&] { return InodeOf(fd) != inode; });
+}
+
+void ConnectionLimiter::LogRejected(const std::string& from) const {
+  const uint64_t files = FilesAllowed();
+  const uint32_t most = Most();
+  std::string why;
+  if (most < max_connections_.load()) {
+    why = fmt::format("this process may open {} files only; {}", files, HowToAllow(2 * files));
+  } else if (connections_.size() < most) {
+    why = fmt::format("one address has 7/8 of the {} that may be open", most);
+  } else {
+    why = fmt::format("{} are open, and no more may be", most);
+  }
+  if (kind_ == Refusals::Port::kClients) why += " (limits.max_connections)";
+  refusals_->Tell(
+      fmt::format("full {}", port_),
+      {LogLevel::kWarn,
+       "rpc",
+       "connections are turned away: " + why,
+       {{"port", port_},
+        {"open", connections_.size()},
+        {"from", from},
+        {"open_from_there", std::ranges::count(connections_, from, &Connection::from)}}},
+      SIZE_MAX);
+}
+
+// The limit of files is read each time, because prlimit(1) can raise it while the process runs.
+uint32_t ConnectionLimiter::Most() const {
+  return std::min(max_connections_.load(), ConnectionsWithin(FilesAllowed(), kind_));
+}
+
+bool ConnectionLimiter::HasRoomNow(const std::string& from) const {
+  const uint32_t most = Most();
+  const uint32_t most_of_one = most - most / 8;
+  if (connections_.size() < most_of_one) return true;  // Whatever their address is.
+  return connections_.size() < most &&
+         std::ranges::count(connections_, from, &Connection::from) < int64_t{most_of_one};
+}
+
+// Closed connections are looked for only when the limit is reached, and not for every connection of
+// a crowd.
+bool ConnectionLimiter::HasRoom(const std::string& from) {
+  if (HasRoomNow(from)) return true;
+  const Instant now = runtime::SteadyClock().Now();
+  if (now < recheck_at_) return false;
+  recheck_at_ = now + kRecheckEvery;
+  ForgetClosed();
+  return HasRoomNow(from);
+}
+
+void ConnectionLimiter::ForgetClosed() {
+  std::erase_if(connections_, [](const Connection& connection) {
+    return InodeOf(connection.fd) != connection.inode;
+  });
+}
+
+}  // namespace kvd::rpc

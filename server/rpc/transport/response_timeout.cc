@@ -1,0 +1,98 @@
+#include "server/rpc/transport/response_timeout.h"
+
+#include <chrono>
+#include <vector>
+
+#include "server/observability/metrics_page.h"
+#include "server/runtime/effect_lock.h"
+
+namespace kvd::rpc {
+namespace {
+
+constexpr uint64_t kBytesPerSecond = uint64_t{128} << 10U;
+
+void ReplaceIn(std::string& text, std::string_view from, std::string_view to) {
+  const size_t at = text.find(from);
+  if (at != std::string::npos) text.replace(at, from.size(), to);
+}
+
+}  // namespace
+
+std::string AddressOf(const std::string& peer) {
+  std::string address = peer.substr(peer.find(':') + 1);  // Without the family.
+  ReplaceIn(address, "%5B", "[");
+  ReplaceIn(address, "%5D", "]");
+  return address;
+}
+
+void ResponseTimeout::Begin(grpc::ServerContext& call, uint64_t bytes) {
+  const Instant now = clock_.Now();
+  const Instant until = now + minimum_ + std::chrono::seconds(bytes / kBytesPerSecond);
+  const runtime::EffectLock lock(&mu_);
+  underway_[&call] = {.since = now, .until = until, .client = {}};
+}
+
+void ResponseTimeout::End(grpc::ServerContext& call, bool ok) {
+  const runtime::EffectLock lock(&mu_);
+  const auto write = underway_.extract(&call);
+  if (ok || !write || write.mapped().client.empty()) return;
+  if (write.mapped().since <= clock_.Now() - minimum_) ++unread_[write.mapped().client];
+}
+
+void ResponseTimeout::Arm() {
+  alarm_.Set(&loop_.queue(), std::chrono::system_clock::now() + std::chrono::seconds(1),
+             static_cast<Completion*>(this));
+}
+
+void ResponseTimeout::Stop() {
+  loop_.Post([this] {
+    stopping_ = true;
+    alarm_.Cancel();
+  });
+}
+
+void ResponseTimeout::Proceed(bool) {
+  if (stopping_) return;
+  BreakOffWhoeverIsLate();
+  NameWhoDoesNotRead();
+  Arm();
+}
+
+// They are still there: calls are destroyed on this thread.
+void ResponseTimeout::BreakOffWhoeverIsLate() {
+  std::vector<grpc::ServerContext*> late;
+  {
+    const runtime::EffectLock lock(&mu_);
+    const Instant now = clock_.Now();
+    for (auto& [call, write] : underway_) {
+      const bool is_slow = write.since <= now - slow_;
+      if (is_slow && write.client.empty()) write.client = AddressOf(call->peer());
+      if (write.until < now) late.push_back(call);
+    }
+    for (grpc::ServerContext* call : late) ++unread_[underway_.extract(call).mapped().client];
+  }
+  for (grpc::ServerContext* call : late) call->TryCancel();
+}
+
+void ResponseTimeout::NameWhoDoesNotRead() {
+  std::map<std::string, uint64_t> unread;
+  {
+    const runtime::EffectLock lock(&mu_);
+    unread.swap(unread_);
+  }
+  for (const auto& [client, calls] : unread) {
+    broken_off_.Add(calls);
+    logger_.Write({LogLevel::kWarn,
+                   "rpc",
+                   "client does not read its answers, its calls are broken off",
+                   {{"client", client}, {"calls", calls}}});
+  }
+}
+
+void ResponseTimeout::AddTo(observability::MetricsPage& page) const {
+  page.AddCounter("kvd_rpc_unread_calls_total",
+                  "Calls that were broken off because their clients did not read the answers.",
+                  static_cast<double>(broken_off_.value()));
+}
+
+}  // namespace kvd::rpc

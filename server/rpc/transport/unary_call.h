@@ -1,0 +1,84 @@
+// One call of a unary method, from the moment at which gRPC is told to expect it until its answer
+// is sent, on the event loop. When it begins, it tells gRPC to expect the next one.
+//
+// Threading: the loop's; Finish() on any thread.
+#pragma once
+
+#include <grpcpp/server_context.h>
+#include <grpcpp/support/async_unary_call.h>
+
+#include "server/rpc/transport/bytes_service.h"
+#include "server/rpc/transport/event_loop.h"
+
+namespace kvd::rpc {
+
+// Calls per method announced at any time; others wait in gRPC.
+inline constexpr int kAnnounced = 8;
+
+// Owns itself: deleted when its answer is out, or when its server shuts down.
+template <typename Api, typename Request, typename Response>
+class UnaryCall : public Completion {
+ public:
+  // What all calls of a method share.
+  struct Method {
+    BytesService<Api>& service;
+    int index;  // Of the method, see BytesService.
+    EventLoop& loop;
+  };
+
+  void Proceed(bool ok) final {
+    if (finishing_ || !ok) {
+      is_sent_ = ok;
+      delete this;
+      return;
+    }
+    finishing_ = true;  // The next thing the queue says of this call is that its answer is out.
+    AnnounceNext();
+    if (const auto refusal = Read(bytes_, request_)) return RefuseNonsense(*refusal);
+    Handle();
+  }
+
+ protected:
+  explicit UnaryCall(const Method& method) : method_(method), writer_(&context_) {}
+
+  void Announce() {
+    method_.service.RequestUnary(method_.index, &context_, &bytes_, &writer_, &method_.loop.queue(),
+                                 static_cast<Completion*>(this));
+  }
+
+  // Makes the method's next call and announces it.
+  virtual void AnnounceNext() = 0;
+
+  // The request is there: call Finish() once, now or later.
+  virtual void Handle() = 0;
+
+  // What came is no request: likewise.
+  virtual void RefuseNonsense(const Refusal& refusal) { Finish(ToGrpc(refusal)); }
+
+  // Sends response() if `status` is OK. Nothing may touch the call afterwards.
+  void Finish(const grpc::Status& status) {
+    auto* tag = static_cast<Completion*>(this);
+    status.ok() ? writer_.Finish(response_, status, tag) : writer_.FinishWithError(status, tag);
+  }
+
+  // Whether the answer is out. REQUIRES: the call is being destroyed.
+  [[nodiscard]] bool is_sent() const { return is_sent_; }
+
+  [[nodiscard]] const Method& method() const { return method_; }
+  [[nodiscard]] const grpc::ServerContext& context() const { return context_; }
+  [[nodiscard]] grpc::ServerContext& context() { return context_; }
+  [[nodiscard]] Request& request() { return request_; }
+  [[nodiscard]] Response& response() { return response_; }
+
+ private:
+  const Method method_;
+  grpc::ServerContext context_;
+  grpc::ByteBuffer bytes_;
+  Request request_;
+  Response response_;
+  grpc::ServerAsyncResponseWriter<Response> writer_;
+  bool finishing_ = false;
+  bool is_sent_ = false;
+};
+
+}  // namespace kvd::rpc
