@@ -1,15 +1,16 @@
 # Real processes, seen from the outside. Every test has a cluster of its own, in a folder and on
 # ports of its own, so that they may run side by side.
 kvd_test(integration_test SEPARATE
-  SOURCES backup_checker.cc backup_faults_test.cc backup_test.cc backups.cc crash_test.cc
-          damage_test.cc data_test.cc dev_test.cc disk_full_test.cc examples_test.cc expiry_test.cc
-          failover_test.cc foreign_clients_test.cc founding_test.cc garbage_test.cc hosts_test.cc
-          joining_test.cc key_tags_test.cc kvctl_bench_test.cc kvctl_cluster_test.cc
-          kvctl_data_test.cc kvctl_input_test.cc kvctl_lock_test.cc kvctl_range_test.cc
-          kvctl_shell_test.cc names_test.cc observation_test.cc pipeline_test.cc reasons_test.cc
-          recover_test.cc refusal_test.cc reshaping_test.cc rolled_back_test.cc sample_test.cc
-          scan_test.cc security_page_test.cc service_test.cc signals_test.cc snapshot_test.cc
-          partition_reader_test.cc tls_test.cc traffic.cc
+  SOURCES backup_faults_test.cc backup_test.cc crash_test.cc damage_test.cc data_test.cc
+          dev_test.cc disk_full_test.cc expiry_test.cc failover_test.cc foreign_clients_test.cc
+          founding_test.cc garbage_test.cc hosts_test.cc joining_test.cc key_tags_test.cc
+          names_test.cc observation_test.cc partition_reader_test.cc pipeline_test.cc
+          reasons_test.cc recover_test.cc refusal_test.cc reshaping_test.cc rolled_back_test.cc
+          sample_test.cc scan_test.cc security_page_test.cc service_test.cc signals_test.cc
+          snapshot_test.cc tls_test.cc
+          kvctl/bench_test.cc kvctl/cluster_test.cc kvctl/data_test.cc kvctl/examples_test.cc
+          kvctl/input_test.cc kvctl/lock_test.cc kvctl/range_test.cc kvctl/shell_test.cc
+          support/backup_checker.cc support/backups.cc support/traffic.cc
   DEPS kvd_test_support kvd::client kvd::common kvd_proto kvd::storage fmt::fmt nlohmann_json::nlohmann_json
   # Faults under load, ten seconds and more each. One of failovers and one of crashes are not left out.
   LONG BackupFaultsTest.* DamageTest.WithThreeReplicas* DamageTest.ANodeThatCannot*

@@ -16,8 +16,8 @@
 
 #include "client/admin.h"
 #include "common/random.h"
-#include "tests/integration/backup_checker.h"
-#include "tests/integration/backups.h"
+#include "tests/integration/support/backup_checker.h"
+#include "tests/integration/support/backups.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
 #include "tests/support/noise.h"

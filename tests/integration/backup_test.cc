@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/integration/backups.h"
+#include "tests/integration/support/backups.h"
 #include "tests/support/authority.h"
 #include "tests/support/binaries.h"
 #include "tests/support/cluster.h"

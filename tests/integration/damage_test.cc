@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <string>
 
-#include "tests/integration/traffic.h"
+#include "tests/integration/support/traffic.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
 #include "tests/support/noise.h"

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/integration/port_block.h"
+#include "tests/integration/support/port_block.h"
 #include "tests/support/binaries.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"

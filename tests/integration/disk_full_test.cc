@@ -8,7 +8,7 @@
 #include <string>
 
 #include "common/random.h"
-#include "tests/integration/logs.h"
+#include "tests/integration/support/logs.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
 #include "tests/support/http.h"

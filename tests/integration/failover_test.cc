@@ -9,7 +9,7 @@
 #include <fstream>
 #include <string>
 
-#include "tests/integration/traffic.h"
+#include "tests/integration/support/traffic.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
 

@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <string>
 
-#include "tests/integration/logs.h"
+#include "tests/integration/support/logs.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
 

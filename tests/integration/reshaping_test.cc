@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "client/admin.h"
-#include "tests/integration/traffic.h"
+#include "tests/integration/support/traffic.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
 #include "tests/support/files.h"

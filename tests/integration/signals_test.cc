@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "kvd/v1/kv.grpc.pb.h"
-#include "tests/integration/logs.h"
+#include "tests/integration/support/logs.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
 

@@ -13,7 +13,7 @@
 
 #include "client/pipeline.h"
 #include "kvd/peer/v1/peer.grpc.pb.h"
-#include "tests/integration/traffic.h"
+#include "tests/integration/support/traffic.h"
 #include "tests/support/authority.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"

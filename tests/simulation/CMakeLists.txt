@@ -12,11 +12,14 @@ foreach(room raft topology)
 endforeach()
 
 add_library(kvd_simulation STATIC
-  applier.cc clients.cc consensus.cc disk.cc electorate.cc expiring_keys.cc history.cc
-  key_rules.cc leftovers.cc wall_clocks.cc ledger.cc links.cc
-  log_writer.cc machine.cc nemesis.cc network.cc operator.cc oracle.cc overload.cc process.cc
-  recovery.cc release.cc scanner.cc
-  simulation.cc swarm.cc sweep.cc trials.cc truth.cc wholeness.cc world.cc)
+  leftovers.cc oracle.cc simulation.cc sweep.cc wholeness.cc
+  actors/clients.cc actors/expiring_keys.cc actors/nemesis.cc actors/operator.cc
+  actors/overload.cc actors/scanner.cc actors/trials.cc
+  machine/applier.cc machine/log_writer.cc machine/machine.cc machine/process.cc
+  rules/consensus.cc rules/electorate.cc rules/history.cc rules/key_rules.cc rules/ledger.cc
+  rules/truth.cc
+  world/disk.cc world/links.cc world/network.cc world/recovery.cc world/release.cc world/swarm.cc
+  world/wall_clocks.cc world/world.cc)
 target_compile_definitions(kvd_simulation PRIVATE KVD_RAFT_BREAKABLE KVD_TOPOLOGY_BREAKABLE)
 target_link_libraries(kvd_simulation
   PUBLIC kvd::common kvd::node kvd::partition kvd::runtime kvd::storage kvd::topology
@@ -28,7 +31,7 @@ target_link_libraries(kvsim PRIVATE kvd_simulation CLI11::CLI11 fmt::fmt kvd_opt
 kvd_build_for_long_tests(kvsim)
 
 kvd_test(simulation_test SEPARATE
-  SOURCES history_test.cc links_test.cc simulation_test.cc
+  SOURCES rules/history_test.cc world/links_test.cc simulation_test.cc
   DEPS kvd_simulation
   LONG Further/*)
 kvd_long_test(sabotage_test SOURCES sabotage_test.cc ${breakable} DEPS kvd_simulation)

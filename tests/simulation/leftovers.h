@@ -5,8 +5,8 @@
 
 #include <string>
 
-#include "tests/simulation/machine.h"
-#include "tests/simulation/surroundings.h"
+#include "tests/simulation/machine/machine.h"
+#include "tests/simulation/machine/surroundings.h"
 
 namespace kvd::simulation {
 

@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "server/node/core/membership.h"
-#include "tests/simulation/machine.h"
-#include "tests/simulation/surroundings.h"
+#include "tests/simulation/machine/machine.h"
+#include "tests/simulation/machine/surroundings.h"
 
 namespace kvd::simulation {
 

@@ -11,15 +11,15 @@
 
 #include "common/check.h"
 #include "common/hash.h"
-#include "tests/simulation/clients.h"
+#include "tests/simulation/actors/clients.h"
+#include "tests/simulation/actors/nemesis.h"
+#include "tests/simulation/actors/operator.h"
+#include "tests/simulation/actors/overload.h"
+#include "tests/simulation/actors/scanner.h"
+#include "tests/simulation/actors/trials.h"
 #include "tests/simulation/leftovers.h"
-#include "tests/simulation/machine.h"
-#include "tests/simulation/nemesis.h"
-#include "tests/simulation/operator.h"
+#include "tests/simulation/machine/machine.h"
 #include "tests/simulation/oracle.h"
-#include "tests/simulation/overload.h"
-#include "tests/simulation/scanner.h"
-#include "tests/simulation/trials.h"
 #include "tests/simulation/wholeness.h"
 
 namespace kvd::simulation {

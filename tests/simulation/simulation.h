@@ -8,8 +8,8 @@
 #include <optional>
 #include <string_view>
 
-#include "tests/simulation/swarm.h"
-#include "tests/simulation/world.h"
+#include "tests/simulation/world/swarm.h"
+#include "tests/simulation/world/world.h"
 
 namespace kvd::simulation {
 

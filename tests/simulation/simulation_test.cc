@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <ostream>
 
-#include "tests/simulation/scanner.h"
+#include "tests/simulation/actors/scanner.h"
 #include "tests/simulation/sweep.h"
 
 namespace kvd::simulation {

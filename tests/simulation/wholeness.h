@@ -11,8 +11,8 @@
 
 #include "server/raft/replica.h"
 #include "server/topology/topology.h"
-#include "tests/simulation/machine.h"
-#include "tests/simulation/surroundings.h"
+#include "tests/simulation/machine/machine.h"
+#include "tests/simulation/machine/surroundings.h"
 
 namespace kvd::simulation {
 

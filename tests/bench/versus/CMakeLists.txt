@@ -20,9 +20,11 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 
 add_executable(versus
-  main.cc backup.cc comparison.cc contestants.cc cpu.cc echo.cc etcd.cc expiry.cc figure.cc
-  filled_stores.cc findings.cc growth.cc itself.cc kvd_nodes.cc load.cc plot.cc redis.cc
-  redis_cluster.cc redis_load.cc redis_server.cc scans.cc turn.cc unary_load.cc windows.cc ycsb.cc)
+  backup.cc comparison.cc contestants.cc echo.cc expiry.cc figure.cc findings.cc growth.cc
+  itself.cc main.cc plot.cc scans.cc windows.cc ycsb.cc
+  load/cpu.cc load/load.cc load/turn.cc load/unary_load.cc
+  stores/etcd.cc stores/filled_stores.cc stores/kvd_nodes.cc stores/redis.cc
+  stores/redis_cluster.cc stores/redis_load.cc stores/redis_server.cc)
 target_link_libraries(versus PRIVATE
   kvd_etcd_proto kvd_proto kvd_test_support kvd::client kvd::common kvd::load CLI11::CLI11 fmt::fmt
   GTest::gtest nlohmann_json::nlohmann_json PkgConfig::HIREDIS absl::synchronization kvd_options)

@@ -7,8 +7,8 @@
 
 #include "tests/bench/versus/contestants.h"
 #include "tests/bench/versus/figure.h"
-#include "tests/bench/versus/load.h"
-#include "tests/bench/versus/redis_cluster.h"
+#include "tests/bench/versus/load/load.h"
+#include "tests/bench/versus/stores/redis_cluster.h"
 
 namespace kvd::bench {
 namespace {

@@ -10,10 +10,10 @@
 #include "client/load/records.h"
 #include "client/load/workload.h"
 #include "tests/bench/versus/comparison.h"
-#include "tests/bench/versus/etcd.h"
 #include "tests/bench/versus/figure.h"
-#include "tests/bench/versus/kvd_nodes.h"
-#include "tests/bench/versus/redis.h"
+#include "tests/bench/versus/stores/etcd.h"
+#include "tests/bench/versus/stores/kvd_nodes.h"
+#include "tests/bench/versus/stores/redis.h"
 
 namespace kvd::bench {
 

@@ -6,7 +6,7 @@
 
 #include "common/check.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "tests/bench/versus/load.h"
+#include "tests/bench/versus/load/load.h"
 
 namespace kvd::bench {
 namespace {

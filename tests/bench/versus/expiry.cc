@@ -11,9 +11,9 @@
 #include "client/partition_reader.h"
 #include "client/scan.h"
 #include "common/check.h"
-#include "tests/bench/versus/cpu.h"
 #include "tests/bench/versus/figure.h"
-#include "tests/bench/versus/kvd_nodes.h"
+#include "tests/bench/versus/load/cpu.h"
+#include "tests/bench/versus/stores/kvd_nodes.h"
 #include "tests/bench/versus/windows.h"
 
 namespace kvd::bench {

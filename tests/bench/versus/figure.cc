@@ -8,7 +8,7 @@
 #include <cstdio>
 
 #include "common/check.h"
-#include "tests/bench/versus/cpu.h"
+#include "tests/bench/versus/load/cpu.h"
 
 namespace kvd::bench {
 namespace {

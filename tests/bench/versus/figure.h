@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tests/bench/versus/load.h"
+#include "tests/bench/versus/load/load.h"
 
 namespace kvd::bench {
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <thread>
 
-#include "tests/bench/versus/cpu.h"
 #include "tests/bench/versus/figure.h"
-#include "tests/bench/versus/kvd_nodes.h"
+#include "tests/bench/versus/load/cpu.h"
+#include "tests/bench/versus/stores/kvd_nodes.h"
 #include "tests/bench/versus/windows.h"
 
 namespace kvd::bench {

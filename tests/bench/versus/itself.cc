@@ -5,7 +5,7 @@
 
 #include "tests/bench/versus/contestants.h"
 #include "tests/bench/versus/figure.h"
-#include "tests/bench/versus/load.h"
+#include "tests/bench/versus/load/load.h"
 
 namespace kvd::bench {
 namespace {

@@ -6,7 +6,7 @@
 #include <functional>
 #include <vector>
 
-#include "tests/bench/versus/load.h"
+#include "tests/bench/versus/load/load.h"
 #include "tests/bench/versus/ycsb.h"
 #include "tests/support/process.h"
 

@@ -15,8 +15,8 @@
 #include "common/random.h"
 #include "etcd.grpc.pb.h"
 #include "tests/bench/versus/figure.h"
-#include "tests/bench/versus/filled_stores.h"
-#include "tests/bench/versus/redis_server.h"
+#include "tests/bench/versus/stores/filled_stores.h"
+#include "tests/bench/versus/stores/redis_server.h"
 
 namespace kvd::bench {
 namespace {

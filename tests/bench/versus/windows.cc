@@ -7,7 +7,7 @@
 #include <thread>
 
 #include "common/check.h"
-#include "tests/bench/versus/cpu.h"
+#include "tests/bench/versus/load/cpu.h"
 #include "tests/support/eventually.h"
 
 namespace kvd::bench {

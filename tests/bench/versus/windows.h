@@ -9,7 +9,7 @@
 
 #include "client/load/run.h"
 #include "tests/bench/versus/figure.h"
-#include "tests/bench/versus/kvd_nodes.h"
+#include "tests/bench/versus/stores/kvd_nodes.h"
 
 namespace kvd::bench {
 

@@ -1,6 +1,6 @@
 // Rules of consensus that a group must keep at every moment, checked from outside: S1 to S8 as in
-// tests/simulation/consensus.h, and S11: a read sees everything that was committed when it began. A
-// breach is a sentence; the first ones are kept.
+// tests/simulation/rules/consensus.h, and S11: a read sees everything that was committed when it
+// began. A breach is a sentence; the first ones are kept.
 #pragma once
 
 #include <map>

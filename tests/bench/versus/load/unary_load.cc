@@ -1,0 +1,253 @@
+#include "tests/bench/versus/load/unary_load.h"
+
+#include <fmt/format.h>
+#include <grpcpp/grpcpp.h>
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <optional>
+
+#include "client/client.h"
+#include "common/check.h"
+#include "common/hash.h"
+#include "etcd.grpc.pb.h"
+#include "kvd/v1/kv.grpc.pb.h"
+#include "tests/bench/versus/load/turn.h"
+
+namespace kvd::bench {
+namespace {
+
+constexpr auto kCallTimeout = std::chrono::seconds(10);
+
+// Where each operation is sent: by key to the owners that the ring names, or in turn.
+class Routes {
+ public:
+  explicit Routes(size_t endpoints) : endpoints_(endpoints) {}
+
+  // Empty: in turn.
+  Routes(size_t endpoints, std::vector<size_t> owners)
+      : endpoints_(endpoints), owners_(std::move(owners)) {}
+
+  [[nodiscard]] size_t Of(const std::string& key) {
+    if (owners_.empty()) return turn_++ % endpoints_;
+    return owners_[PartitionOf(key, static_cast<uint32_t>(owners_.size())).value];
+  }
+
+ private:
+  size_t endpoints_;
+  std::vector<size_t> owners_;
+  size_t turn_ = 0;
+};
+
+// Of one method. A caller reuses them, with their memory.
+template <typename Request, typename Response>
+struct Messages {
+  Request request;
+  Response response;
+};
+
+struct Kvd {
+  static Routes RoutesOf(const LoadOptions& options) {
+    const auto client = client::Client::Open({.endpoints = options.endpoints});
+    KVD_CHECK(client.ok(), "open a client");
+    const auto ring = client->GetRing();
+    if (!ring.ok()) return Routes(options.endpoints.size());
+    std::vector<size_t> owners;
+    for (const client::RingPartition& partition : ring->partitions) {
+      const auto at = std::ranges::find(options.endpoints, ring->nodes[partition.owner].address);
+      if (at == options.endpoints.end()) return Routes(options.endpoints.size());
+      owners.push_back(static_cast<size_t>(at - options.endpoints.begin()));
+    }
+    return {options.endpoints.size(), std::move(owners)};
+  }
+
+  using Service = v1::KV;
+  using Put = Messages<v1::PutRequest, v1::PutResponse>;
+  using Get = Messages<v1::GetRequest, v1::GetResponse>;
+  using Scan = Messages<v1::ScanRequest, v1::ScanResponse>;
+  static constexpr auto kGet = &Service::Stub::AsyncGet;
+  static constexpr auto kScan = &Service::Stub::AsyncScan;
+
+  static int Found(const Get& get) { return get.response.found() ? 1 : 0; }
+  static int Found(const Scan& scan) { return scan.response.entries_size(); }
+
+  static void SetRange(Scan& scan, const std::string& start, const std::string& end) {
+    scan.request.set_start(start);
+    scan.request.set_end(end);
+    scan.request.set_want(v1::ScanRequest::WANT_VALUES);
+    scan.request.clear_after();
+  }
+
+  // False: the range has no further page.
+  static bool TurnPage(Scan& scan) {
+    scan.request.set_after(scan.response.next());
+    return !scan.response.next().empty();
+  }
+};
+
+struct Etcd {
+  static Routes RoutesOf(const LoadOptions& options) { return Routes(options.endpoints.size()); }
+
+  using Service = etcdserverpb::KV;
+  using Put = Messages<etcdserverpb::PutRequest, etcdserverpb::PutResponse>;
+  using Get = Messages<etcdserverpb::RangeRequest, etcdserverpb::RangeResponse>;
+  using Scan = Get;
+  static constexpr auto kGet = &Service::Stub::AsyncRange;
+  static constexpr auto kScan = kGet;
+
+  static int Found(const Get& get) { return get.response.kvs_size(); }
+
+  static void SetRange(Scan& scan, const std::string& start, const std::string& end) {
+    scan.request.set_key(start);
+    scan.request.set_range_end(end);
+  }
+
+  static bool TurnPage(Scan&) { return false; }
+};
+
+// One caller: asks, waits for the answer, asks again.
+template <typename Store>
+class Caller {
+ public:
+  using Stub = typename Store::Service::Stub;
+  using Stubs = std::vector<std::unique_ptr<Stub>>;
+
+  Caller(const Stubs& stubs, Routes& routes, grpc::CompletionQueue& queue, Turn& turn)
+      : stubs_(stubs), routes_(routes), queue_(queue), turn_(turn) {}
+
+  void Ask() {
+    operation_ = turn_.Next();
+    key_ = KeyAt(PositionOf(operation_.record));
+    asked_at_ = turn_.Tick();
+    is_writing_ = false;
+    switch (operation_.kind) {
+      case load::Kind::kUpdate:
+      case load::Kind::kInsert:
+        return Write();
+      case load::Kind::kRead:
+      case load::Kind::kReadModifyWrite:
+        get_.request.set_key(key_);
+        return Send(Store::kGet, get_);
+      case load::Kind::kScan:
+        scanned_ = 0;
+        Store::SetRange(scan_, key_, KeyAt(turn_.EndOf(operation_)));
+        return ReadPage();
+    }
+  }
+
+  // False: the operation goes on with another call.
+  [[nodiscard]] bool OnAnswer() {
+    if (!status_.ok()) {
+      return End(fmt::format("gRPC status {}: {}", static_cast<int>(status_.error_code()),
+                             status_.error_message()));
+    }
+    if (is_writing_) return End();
+    if (operation_.kind == load::Kind::kScan) return OnPage();
+    if (Store::Found(get_) == 0) return End(kMissingRecord);
+    if (operation_.kind == load::Kind::kRead) return End();
+    Write();
+    return false;
+  }
+
+ private:
+  void Write() {
+    is_writing_ = true;
+    put_.request.set_key(key_);
+    put_.request.mutable_value()->assign(RandomValue(turn_.random()));
+    Send(&Stub::AsyncPut, put_);
+  }
+
+  void ReadPage() {
+    scan_.request.set_limit(operation_.length - scanned_);
+    Send(Store::kScan, scan_);
+  }
+
+  bool OnPage() {
+    scanned_ += static_cast<uint32_t>(Store::Found(scan_));
+    if (scanned_ < operation_.length && Store::TurnPage(scan_)) {
+      ReadPage();
+      return false;
+    }
+    return turn_.IsComplete(operation_, scanned_) ? End() : End(kMissingRecord);
+  }
+
+  void Send(auto method, auto& messages) {
+    Stub& stub = *stubs_[routes_.Of(key_)];
+    context_.emplace();
+    context_->set_deadline(std::chrono::system_clock::now() + kCallTimeout);
+    // The reader lives in the memory of the call, which the context holds.
+    (stub.*method)(&*context_, messages.request, &queue_)
+        ->Finish(&messages.response, &status_, this);
+  }
+
+  bool End(std::string_view failure = {}) {
+    turn_.Tick();
+    turn_.Ended(operation_, asked_at_, failure);
+    return true;
+  }
+
+  const Stubs& stubs_;
+  Routes& routes_;
+  grpc::CompletionQueue& queue_;
+  Turn& turn_;
+  load::LoadOperation operation_;
+  std::string key_;
+  Turn::Time asked_at_;
+  bool is_writing_ = false;
+  uint32_t scanned_ = 0;
+  std::optional<grpc::ClientContext> context_;
+  grpc::Status status_;
+  typename Store::Put put_;
+  typename Store::Get get_;
+  typename Store::Scan scan_;
+};
+
+std::shared_ptr<grpc::Channel> ConnectedChannel(const std::string& endpoint) {
+  grpc::ChannelArguments arguments;
+  // Both cost the caller CPU in every call.
+  arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
+  arguments.SetInt(GRPC_ARG_ENABLE_CHANNELZ, 0);
+  auto channel = grpc::CreateCustomChannel(endpoint, grpc::InsecureChannelCredentials(), arguments);
+  KVD_CHECK(channel->WaitForConnected(std::chrono::system_clock::now() + kCallTimeout),
+            "connect to " + endpoint);
+  return channel;
+}
+
+template <typename Store>
+LoadResult RunUnary(const LoadOptions& options) {
+  typename Caller<Store>::Stubs stubs;
+  for (const std::string& endpoint : options.endpoints) {
+    stubs.push_back(Store::Service::NewStub(ConnectedChannel(endpoint)));
+  }
+  Routes routes = Store::RoutesOf(options);
+  grpc::CompletionQueue queue;
+  Turn turn(options.work);
+  std::vector<std::unique_ptr<Caller<Store>>> callers;
+  for (int i = 0; i < options.outstanding; ++i) {
+    callers.push_back(std::make_unique<Caller<Store>>(stubs, routes, queue, turn));
+    callers.back()->Ask();
+  }
+  int outstanding = options.outstanding;
+  void* tag = nullptr;
+  bool ok = false;
+  while (outstanding > 0 && queue.Next(&tag, &ok)) {
+    auto* caller = static_cast<Caller<Store>*>(tag);
+    if (!caller->OnAnswer()) continue;
+    if (turn.is_over()) {
+      --outstanding;
+    } else {
+      caller->Ask();
+    }
+  }
+  queue.Shutdown();
+  return turn.Result();
+}
+
+}  // namespace
+
+LoadResult RunUnaryLoad(const LoadOptions& options) {
+  return options.api == Api::kEtcd ? RunUnary<Etcd>(options) : RunUnary<Kvd>(options);
+}
+
+}  // namespace kvd::bench

@@ -1,0 +1,36 @@
+// What every part of a simulated cluster shares.
+#pragma once
+
+#include "tests/simulation/rules/consensus.h"
+#include "tests/simulation/rules/ledger.h"
+#include "tests/simulation/rules/truth.h"
+#include "tests/simulation/world/links.h"
+#include "tests/simulation/world/network.h"
+#include "tests/simulation/world/swarm.h"
+#include "tests/simulation/world/wall_clocks.h"
+#include "tests/simulation/world/world.h"
+
+namespace kvd::simulation {
+
+struct Surroundings {
+  World& world;
+  const Swarm& swarm;
+  Sabotage sabotage;
+  Network& network;
+  Links& links;
+  Ledger& ledger;
+  Truth& truth;
+  Consensus& consensus;
+  WallClocks& clocks;
+
+  // One write of a disk.
+  [[nodiscard]] Duration DrawWriteTime() const {
+    if (network.is_calm()) return std::chrono::microseconds(200);
+    if (world.random().Chance(swarm.slow_write_ppm)) {
+      return world.Between(Duration::zero(), swarm.write_max);
+    }
+    return world.Between(std::chrono::microseconds(50), std::chrono::milliseconds(2));
+  }
+};
+
+}  // namespace kvd::simulation

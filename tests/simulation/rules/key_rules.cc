@@ -1,0 +1,92 @@
+#include "tests/simulation/rules/key_rules.h"
+
+#include <cstdlib>
+#include <variant>
+
+namespace kvd::simulation {
+namespace {
+
+using partition::KeyWrite;
+using partition::Lifetime;
+using Action = KeyWrite::Action;
+
+struct AddWrites {
+  std::vector<KeyWrite>& out;
+
+  void operator()(const KeyWrite& write) const { out.push_back(write); }
+  void operator()(const partition::Put& put) const {
+    out.push_back({.key = put.key, .value = put.value, .if_version = put.if_version});
+  }
+  void operator()(const partition::Delete& del) const {
+    out.push_back({.key = del.key, .action = Action::kDelete, .if_version = del.if_version});
+  }
+  void operator()(const partition::Increment& increment) const {
+    out.push_back({.key = increment.key, .action = Action::kIncrement, .by = increment.by});
+  }
+  void operator()(const partition::Batch& batch) const {
+    for (const auto& item : batch.items) std::visit(*this, item);
+  }
+};
+
+UnixMillis NextEnd(const KeyWrite& write, const KeyState& state, UnixMillis time) {
+  const auto [kind, ms] = write.lifetime;
+  if (kind == Lifetime::Kind::kUntil) return ms;
+  if (kind == Lifetime::Kind::kTtl) return time + ms;
+  if (kind == Lifetime::Kind::kTtlIfNew && state.version == 0) return time + ms;
+  return kind != Lifetime::Kind::kUnset || write.action == Action::kIncrement ? state.end : 0;
+}
+
+KeyState NextState(const KeyWrite& write, const KeyState& state, Version version, UnixMillis time) {
+  if (write.action == Action::kDelete) return {};
+  KeyState next{.version = version, .value = state.value, .end = NextEnd(write, state, time)};
+  if (write.action == Action::kPut) next.value = write.value;
+  if (write.action == Action::kIncrement) {
+    next.value = std::to_string(std::strtoll(state.value.c_str(), nullptr, 10) + write.by);
+  }
+  return next;
+}
+
+bool MeetsConditions(const KeyWrite& write, const KeyState& state, UnixMillis next_end) {
+  const bool exists = state.version != 0;
+  if (write.if_version.value_or(state.version) != state.version) return false;
+  if (write.if_exists.value_or(exists) != exists) return false;
+  if (write.if_value && (!exists || *write.if_value != state.value)) return false;
+  if (!exists || write.if_end == KeyWrite::IfEnd::kAny) return true;
+  const auto is_before = [](UnixMillis a, UnixMillis b) { return a != 0 && (b == 0 || a < b); };
+  if (write.if_end == KeyWrite::IfEnd::kBefore) return is_before(state.end, next_end);
+  if (write.if_end == KeyWrite::IfEnd::kAfter) return is_before(next_end, state.end);
+  return (write.if_end == KeyWrite::IfEnd::kSet) == (state.end != 0);
+}
+
+}  // namespace
+
+std::vector<KeyWrite> WritesOf(const partition::Mutation& mutation) {
+  std::vector<KeyWrite> writes;
+  std::visit(AddWrites{writes}, mutation);
+  return writes;
+}
+
+Expected Expect(const partition::Mutation& mutation, const KeyStates& keys, Version version,
+                UnixMillis time) {
+  const bool is_batch = std::holds_alternative<partition::Batch>(mutation);
+  Expected expected{.what = partition::Written{version}};
+  for (const KeyWrite& write : WritesOf(mutation)) {
+    const KeyState state = keys.contains(write.key) ? keys.at(write.key) : KeyState{};
+    const KeyState next = NextState(write, state, version, time);
+    const auto misses = [&](Action action) { return write.action == action && state.version == 0; };
+    if (!MeetsConditions(write, state, next.end) || (is_batch && misses(Action::kTouch))) {
+      return {.what = partition::Mismatch{write.key, state.version}};
+    }
+    if (!is_batch && (misses(Action::kTouch) || misses(Action::kDelete)))
+      return {.what = partition::Absent{}};
+    // Clearing up changes nothing that anybody can see.
+    if (write.action == Action::kCheck || write.action == Action::kExpire) continue;
+    if (write.action == Action::kIncrement) {
+      expected.what = partition::Incremented{std::stoll(next.value), version};
+    }
+    expected.changed[write.key] = next.end != 0 && next.end <= time ? KeyState{} : next;
+  }
+  return expected;
+}
+
+}  // namespace kvd::simulation

@@ -1,0 +1,256 @@
+#include "tests/simulation/rules/truth.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "common/bytes.h"
+
+namespace kvd::simulation {
+namespace {
+
+// How far the time of a partition may be behind the true time, beside the drift.
+constexpr uint64_t kMaxLagMs = 1000;
+
+bool HasTtl(const partition::KeyWrite& write) {
+  return write.lifetime.kind == partition::Lifetime::Kind::kTtl ||
+         write.lifetime.kind == partition::Lifetime::Kind::kTtlIfNew;
+}
+
+// 0: nothing was written.
+Version VersionWrittenBy(const node::Result& result) {
+  if (const auto* written = std::get_if<node::Written>(&result)) return written->version;
+  const auto* incremented = std::get_if<node::Incremented>(&result);
+  return incremented != nullptr ? incremented->version : 0;
+}
+
+}  // namespace
+
+void Truth::Fail(PartitionId partition, const std::string& what) {
+  world_.Fail(FailureKind::kWrong, fmt::format("partition {}: {}", partition.value, what));
+}
+
+void Truth::Committed(PartitionId partition, Index index) {
+  Index& committed = partitions_[partition].committed;
+  committed = std::max(committed, index);
+}
+
+const Truth::Partition& Truth::At(PartitionId partition) const {
+  static const Partition kUnused;
+  const auto found = partitions_.find(partition);
+  return found == partitions_.end() ? kUnused : found->second;
+}
+
+Index Truth::committed(PartitionId partition) const {
+  return At(partition).committed;
+}
+
+void Truth::Applied(const std::string& who, const partition::ApplyJob& job,
+                    const partition::Applied& applied) {
+  Partition& known = partitions_[job.partition];
+  for (size_t i = 0; i < job.entries.size(); ++i) {
+    const storage::LogEntry& entry = job.entries[i];
+    const partition::Outcome& outcome = applied.outcomes.at(i);
+    if (entry.index == known.entries.size() + 1) {
+      Append(job.partition, entry, outcome);
+      continue;
+    }
+    if (entry.index > known.entries.size()) {
+      return Fail(job.partition, fmt::format("{} applies entry {} and nobody has entry {}", who,
+                                             entry.index, known.entries.size() + 1));
+    }
+    const Entry& first = known.entries[entry.index - 1];
+    if (first.entry != entry) {
+      Fail(job.partition, fmt::format("{} applies entry {} of term {}, others one of term {}", who,
+                                      entry.index, entry.term, first.entry.term));
+    }
+    if (first.outcome != outcome) {
+      Fail(job.partition, fmt::format("entry {} does something else on {}", entry.index, who));
+    }
+  }
+}
+
+void Truth::Append(PartitionId partition, const storage::LogEntry& entry,
+                   const partition::Outcome& outcome) {
+  Partition& known = partitions_[partition];
+  Entry next{entry, outcome, std::nullopt};
+  if (entry.kind == storage::EntryKind::kCommand && !entry.payload.empty()) {
+    auto command = partition::DecodeCommand(entry.payload);
+    if (!command.ok()) {
+      return Fail(partition, fmt::format("entry {} is no command", entry.index));
+    }
+    next.command = *std::move(command);
+    PassTime(partition, known, next.command->now, entry.index);
+  }
+  next.time = known.time;
+  if (next.command) Execute(partition, known, next);
+  known.entries.push_back(std::move(next));
+}
+
+// Each request is decided once, and its repetitions are answered with that.
+void Truth::Execute(PartitionId id, Partition& partition, const Entry& entry) {
+  const auto& request = entry.command->id;
+  const bool stale = std::holds_alternative<partition::Stale>(entry.outcome.what) ||
+                     std::holds_alternative<partition::BaseTooOld>(entry.outcome.what) ||
+                     std::holds_alternative<partition::Reused>(entry.outcome.what);
+  if (stale) return;
+  if (!request) return Judge(id, partition, entry);
+  const std::pair name(request->client, request->sequence);
+  const auto before = partition.decided.find(name);
+  if (before == partition.decided.end()) {
+    if (entry.outcome.duplicate) {
+      Fail(id, fmt::format("entry {} is called a duplicate and is none", entry.entry.index));
+    }
+    partition.decided.emplace(name, entry.outcome.what);
+    return Judge(id, partition, entry);
+  }
+  if (!entry.outcome.duplicate) {
+    Fail(id, fmt::format("entry {} applies request {} of client {:x} a second time",
+                         entry.entry.index, request->sequence, request->client));
+  } else if (entry.outcome.what != before->second) {
+    Fail(id, fmt::format("entry {} answers request {} of client {:x} otherwise than before",
+                         entry.entry.index, request->sequence, request->client));
+  }
+}
+
+void Truth::Judge(PartitionId id, Partition& partition, const Entry& entry) {
+  const Version version = entry.entry.index;
+  const Expected expected = Expect(entry.command->mutation, partition.present, version, entry.time);
+  if (entry.outcome.what != expected.what) {
+    return Fail(id, fmt::format("entry {} does what it should not", version));
+  }
+  for (const auto& [key, state] : expected.changed) Set(partition, key, version, state);
+}
+
+void Truth::PassTime(PartitionId id, Partition& partition, UnixMillis time, Index index) {
+  if (clocks_.MustKeepTime(id) && time > clocks_.TrueTime() + clocks_.Drift()) {
+    Fail(id,
+         fmt::format("entry {} is {} ms ahead of the true time", index, time - clocks_.TrueTime()));
+  }
+  partition.time = std::max(partition.time, time);
+  std::vector<std::string> ended;
+  for (const auto& [key, state] : partition.present) {
+    if (state.end != 0 && state.end <= partition.time) ended.push_back(key);
+  }
+  for (const std::string& key : ended) {
+    world_.Trace("truth", fmt::format("{} expires at entry {}", Quoted(key), index));
+    Set(partition, key, index, {});
+  }
+}
+
+void Truth::Set(Partition& partition, const std::string& key, Index index, const KeyState& state) {
+  partition.keys[key].emplace_back(index, state);
+  partition.present.erase(key);
+  if (state.version != 0) partition.present.emplace(key, state);
+}
+
+std::vector<std::string> Truth::Keys(PartitionId partition) const {
+  std::vector<std::string> keys;
+  for (const auto& [key, states] : At(partition).keys) keys.push_back(key);
+  return keys;
+}
+
+void Truth::Digest(const std::string& who, PartitionId partition, Index index, uint64_t digest) {
+  const auto [known, fresh] = partitions_[partition].digests.emplace(index, digest);
+  if (fresh || known->second == digest) return;
+  Fail(partition, fmt::format("behind entry {} {} differs from others", index, who));
+}
+
+bool Truth::Was(PartitionId partition, const std::string& key, Index from, Index to,
+                const std::function<bool(const KeyState&)>& fits) const {
+  const auto& keys = At(partition).keys;
+  const auto found = keys.find(key);
+  if (found == keys.end()) return fits({});
+  const auto& states = found->second;
+  auto at = std::ranges::upper_bound(states, from, {}, [](const auto& each) { return each.first; });
+  if (at == states.begin() ? fits({}) : fits(std::prev(at)->second)) return true;
+  for (; at != states.end() && at->first <= to; ++at) {
+    if (fits(at->second)) return true;
+  }
+  return false;
+}
+
+bool Truth::FitsWrite(const Partition& partition, const node::Operation& operation, Version version,
+                      std::optional<int64_t> number) const {
+  const auto* asked = std::get_if<partition::Command>(&operation);
+  if (asked == nullptr || version == 0 || version > partition.entries.size()) return false;
+  const Entry& entry = partition.entries[version - 1];
+  if (!entry.command || entry.command->mutation != asked->mutation) return false;
+  const auto& id = asked->id;
+  if (id && (!entry.command->id || entry.command->id->client != id->client ||
+             entry.command->id->sequence != id->sequence)) {
+    return false;
+  }
+  const auto* incremented = std::get_if<partition::Incremented>(&entry.outcome.what);
+  if (incremented != nullptr) return number == incremented->value;
+  return std::holds_alternative<partition::Written>(entry.outcome.what) && !entry.outcome.duplicate;
+}
+
+bool Truth::Fits(PartitionId partition, const node::Operation& operation, Index arrival,
+                 const node::Result& result) const {
+  const Index now = applied(partition);
+  const std::string key(KeyOf(operation));
+  const auto was_absent = [](const KeyState& state) { return state.version == 0; };
+  if (const auto* found = std::get_if<node::Found>(&result)) {
+    return Was(partition, key, arrival, now, [&](const KeyState& state) {
+      return state.version != 0 &&
+             state == KeyState{found->version, found->value, found->expires_at};
+    });
+  }
+  if (std::holds_alternative<node::Absent>(result)) {
+    return Was(partition, key, arrival, now, was_absent);
+  }
+  if (const auto* mismatch = std::get_if<node::Mismatch>(&result)) {
+    return Was(partition, mismatch->key, arrival, now,
+               [&](const KeyState& state) { return state.version == mismatch->actual; });
+  }
+  if (const auto* written = std::get_if<node::Written>(&result)) {
+    return FitsWrite(At(partition), operation, written->version, std::nullopt);
+  }
+  const auto* incremented = std::get_if<node::Incremented>(&result);
+  return incremented == nullptr ||
+         FitsWrite(At(partition), operation, incremented->version, incremented->value);
+}
+
+void Truth::Answered(const node::Operation& operation, Arrival arrival,
+                     const node::Answer& answer) {
+  const auto* get = std::get_if<node::Get>(&operation);
+  const Index from = get != nullptr && get->stale ? 0 : arrival.index;
+  if (Fits(answer.partition, operation, from, answer.result))
+    return JudgeLag(operation, arrival.time, answer);
+  Fail(answer.partition,
+       fmt::format("the answer about {} by {}, kind {}, is what was at no index from {} to {}",
+                   Quoted(KeyOf(operation)), answer.owner, answer.result.index(), from,
+                   applied(answer.partition)));
+}
+
+// A TTL that counts from a time long past ends early. A key that is read after its end ends late,
+// which only a wrong clock excuses: beside a silent node, the slower of two clocks counts.
+void Truth::JudgeLag(const node::Operation& operation, UnixMillis arrived,
+                     const node::Answer& answer) {
+  if (!clocks_.MustKeepTime(answer.partition)) return;
+  const auto expect_recent = [&](UnixMillis time, std::string_view what) {
+    if (time < arrived)
+      world_.Trace("truth", fmt::format("a key {} {} ms ago", what, arrived - time));
+    if (time + kMaxLagMs + clocks_.Drift() >= arrived) return;
+    Fail(answer.partition,
+         fmt::format("{} at {} {} {} ms before the request arrived", Quoted(KeyOf(operation)),
+                     answer.owner, what, arrived - time));
+  };
+  if (const Version version = VersionWrittenBy(answer.result); version != 0) {
+    const Entry& entry = At(answer.partition).entries[version - 1];
+    if (std::ranges::none_of(WritesOf(entry.command->mutation), HasTtl)) return;
+    return expect_recent(entry.time, "gets a TTL that counts from");
+  }
+  const auto* found = std::get_if<node::Found>(&answer.result);
+  if (found == nullptr || found->expires_at == 0 || !clocks_.are_all_right()) return;
+  expect_recent(found->expires_at, "is read, but ended");
+}
+
+int64_t Truth::NumberAt(PartitionId partition, const std::string& key) const {
+  const KeyStates& keys = present(partition);
+  return keys.contains(key) ? std::strtoll(keys.at(key).value.c_str(), nullptr, 10) : 0;
+}
+
+}  // namespace kvd::simulation

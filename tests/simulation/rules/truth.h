@@ -1,0 +1,108 @@
+// What the logs of all partitions say, once: the entries that were ever applied, what they did, and
+// what every key was behind each of them. Applies commands by rules of its own, so that the
+// product's are checked, and compares every replica and every answer with it.
+//
+// A key is absent from the first entry whose time has reached its end, whenever it is cleared up.
+// The time of the entries is compared with the true time.
+//
+// Threading: one world, one thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "server/node/core/messages.h"
+#include "server/partition/command.h"
+#include "server/partition/state_machines.h"
+#include "tests/simulation/rules/key_rules.h"
+#include "tests/simulation/world/wall_clocks.h"
+#include "tests/simulation/world/world.h"
+
+namespace kvd::simulation {
+
+class Truth {
+ public:
+  // When an operation first reached a node: what was committed, and the true time.
+  struct Arrival {
+    Index index = 0;
+    UnixMillis time = 0;
+  };
+
+  Truth(World& world, const WallClocks& clocks) : world_(world), clocks_(clocks) {}
+
+  // `who` applied these entries, with these outcomes: they are what others applied there.
+  void Applied(const std::string& who, const partition::ApplyJob& job,
+               const partition::Applied& applied);
+
+  // What `who` has applied up to `index` has this digest.
+  void Digest(const std::string& who, PartitionId partition, Index index, uint64_t digest);
+
+  // A replica committed this much.
+  void Committed(PartitionId partition, Index index);
+  [[nodiscard]] Index committed(PartitionId partition) const;
+
+  // `operation` was answered just now: the answer is the state at some index since its arrival, or
+  // what an entry did.
+  void Answered(const node::Operation& operation, Arrival arrival, const node::Answer& answer);
+
+  // The last entry that anybody applied; the time and the keys that exist behind it.
+  [[nodiscard]] Index applied(PartitionId partition) const { return At(partition).entries.size(); }
+  [[nodiscard]] UnixMillis time(PartitionId partition) const { return At(partition).time; }
+  [[nodiscard]] const KeyStates& present(PartitionId partition) const {
+    return At(partition).present;
+  }
+
+  // All keys that were ever written, in order.
+  [[nodiscard]] std::vector<std::string> Keys(PartitionId partition) const;
+
+  // Whether `fits` holds for the state of `key` at some index in [from, to].
+  [[nodiscard]] bool Was(PartitionId partition, const std::string& key, Index from, Index to,
+                         const std::function<bool(const KeyState&)>& fits) const;
+
+  // The decimal number, or 0, that `key` is behind everything applied.
+  [[nodiscard]] int64_t NumberAt(PartitionId partition, const std::string& key) const;
+
+ private:
+  struct Entry {
+    storage::LogEntry entry;
+    partition::Outcome outcome;
+    std::optional<partition::Command> command;
+    UnixMillis time = 0;  // Of the partition behind it.
+  };
+  using What = decltype(partition::Outcome::what);
+  struct Partition {
+    Index committed = 0;
+    std::vector<Entry> entries;  // From index 1.
+    std::map<std::string, std::vector<std::pair<Index, KeyState>>> keys;
+    KeyStates present;
+    UnixMillis time = 0;
+    std::map<std::pair<uint64_t, uint64_t>, What> decided;  // By client and sequence.
+    std::map<Index, uint64_t> digests;
+  };
+
+  void Append(PartitionId partition, const storage::LogEntry& entry,
+              const partition::Outcome& outcome);
+  void Execute(PartitionId id, Partition& partition, const Entry& entry);
+  void Judge(PartitionId id, Partition& partition, const Entry& entry);
+  void PassTime(PartitionId id, Partition& partition, UnixMillis time, Index index);
+  static void Set(Partition& partition, const std::string& key, Index index, const KeyState& state);
+  [[nodiscard]] const Partition& At(PartitionId partition) const;
+  void JudgeLag(const node::Operation& operation, UnixMillis arrived, const node::Answer& answer);
+  [[nodiscard]] bool FitsWrite(const Partition& partition, const node::Operation& operation,
+                               Version version, std::optional<int64_t> number) const;
+  [[nodiscard]] bool Fits(PartitionId partition, const node::Operation& operation, Index arrival,
+                          const node::Result& result) const;
+  void Fail(PartitionId partition, const std::string& what);
+
+  World& world_;
+  const WallClocks& clocks_;
+  std::map<PartitionId, Partition> partitions_;
+};
+
+}  // namespace kvd::simulation

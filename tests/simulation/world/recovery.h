@@ -1,0 +1,19 @@
+// What a process does with its disk before it serves: what daemon::Instance does, on the twins.
+//
+// Threading: one world, one thread.
+#pragma once
+
+#include "common/random.h"
+#include "common/status.h"
+#include "server/node/replicas/recovery.h"
+#include "server/partition/state_machines.h"
+#include "tests/simulation/world/disk.h"
+#include "tests/simulation/world/swarm.h"
+
+namespace kvd::simulation {
+
+// Counts the incarnation, and puts together what log and data hold.
+[[nodiscard]] StatusOr<node::Recovery> RecoverFrom(Disk& disk, partition::StateMachines& machines,
+                                                   Random& random, Sabotage sabotage);
+
+}  // namespace kvd::simulation
