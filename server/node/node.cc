@@ -479,11 +479,11 @@ void Node::SettleSystemGroup() {
   std::ranges::move(wanted.log, std::back_inserter(effects_.log));
   if (wanted.read) requests_.AskSystemGroup(*wanted.read, Get{.key = std::string(kTopologyKey)});
   if (wanted.write) {
-    requests_.AskSystemGroup(
-        wanted.write->number,
-        Command{.mutation = partition::Put{.key = std::string(kTopologyKey),
-                                           .value = std::move(wanted.write->record),
-                                           .if_version = wanted.write->if_version}});
+    requests_.AskSystemGroup(wanted.write->number,
+                             Command{.mutation = KeyWrite{.key = std::string(kTopologyKey),
+                                                          .value = std::move(wanted.write->record),
+                                                          .if_version = wanted.write->if_version,
+                                                          .is_plain = true}});
   }
   if (wanted.decided) membership_.Supersede(*wanted.decided);
   if (wanted.poll) system_client_.Poll(*wanted.poll);

@@ -1,5 +1,5 @@
 kvd_room(server/partition
-  SOURCES applier.cc command.cc expiry_index.cc key_space.cc load_replica.cc mutate.cc operation.cc
+  SOURCES applier.cc command.cc expiry_index.cc key_space.cc load_replica.cc mutate.cc
           scan_page.cc scan_read.cc scan_snapshots.cc sessions.cc snapshot.cc snapshot_chunk.cc
           state_machines.cc transfers.cc
   DEPS kvd::common kvd::raft kvd::storage

@@ -14,40 +14,23 @@
 namespace kvd::partition {
 namespace {
 
-// The key that a decision is about. One id for two requests, at the first feature level, may name
-// an item that this one does not have.
-std::string KeyOf(const Mutation& mutation, uint32_t item) {
-  const KeyUses keys = KeysOf(mutation);
-  return item < keys.size() ? std::string(keys[item].key) : std::string();
-}
-
-// A decision by entry `index` about `mutation`, in full.
-void Explain(const Decision& decision, Index index, const Mutation& mutation, Outcome& outcome) {
-  switch (decision.kind) {
-    case Decision::Kind::kWritten:
-      outcome.what = Written{index};
-      outcome.version = index;
-      return;
-    case Decision::Kind::kAbsent:
-      outcome.what = Absent{};
-      return;
-    case Decision::Kind::kMismatch:
-      outcome.what = Mismatch{.key = KeyOf(mutation, decision.item), .actual = decision.value};
-      return;
-    case Decision::Kind::kIncremented:
-      outcome.what = Incremented{.value = static_cast<int64_t>(decision.value), .version = index};
-      outcome.version = index;
-      return;
-    case Decision::Kind::kNotANumber:
-      outcome.what =
-          Impossible{.field = "value", .why = "the value is not a decimal 64-bit number"};
-      return;
-    case Decision::Kind::kOverflow:
-      outcome.what = Impossible{.field = "by", .why = "the sum does not fit a 64-bit number"};
-      return;
-    case Decision::Kind::kTouchesTooMuch:
-      outcome.what = Impossible{.field = "items", .why = "a batch touches 4 MiB of values at most"};
-      return;
+// Expands the decision that the entry at `index` made about `mutation`.
+void Explain(Decision decision, Index index, const Mutation& mutation, Outcome& outcome) {
+  if (decision.kind == Decision::Kind::kAbsent) {
+    outcome.what = Absent{};
+  } else if (decision.kind == Decision::Kind::kMismatch) {
+    // At feature level 1 a reused request id may name a write that this mutation lacks.
+    const bool exists = decision.item < mutation.writes.size();
+    outcome.what = Mismatch{exists ? mutation.writes[decision.item].key : "", decision.value};
+  } else if (const auto impossible = decision.impossible()) {
+    outcome.what = *impossible;
+  } else {
+    Written& written = outcome.what.emplace<Written>();
+    written.version = outcome.version = index;
+    written.bytes.swap(decision.bytes);
+    if (decision.kind == Decision::Kind::kComputed) {
+      written.number = static_cast<int64_t>(decision.value);
+    }
   }
 }
 
@@ -78,7 +61,7 @@ class Run {
     return outcome;
   }
 
-  // What the run changed, and the record behind it.
+  // Adds the changes of the run and the new applied record to `batch`.
   storage::AppliedRecord FlushTo(storage::StoreBatch& batch) {
     keys_.MoveChangesTo(batch);
     sessions_.AddChangesTo(batch, partition_, applied_.generation);
@@ -90,16 +73,16 @@ class Run {
   [[nodiscard]] const RunCounts& counts() const { return keys_.counts(); }
 
  private:
-  // Takes what the command writes.
+  // Moves the keys and values out of `command`.
   Status Execute(Command& command, Outcome& outcome) {
     if (command.id && !Admit(command, outcome)) return OkStatus();
-    KVD_ASSIGN_OR_RETURN(const Decision decision, Mutate(command.mutation, outcome.index, keys_));
+    KVD_ASSIGN_OR_RETURN(Decision decision, Mutate(command.mutation, outcome.index, keys_));
     if (command.id) sessions_.Record(*command.id, command.purpose, outcome.index, decision);
-    Explain(decision, outcome.index, command.mutation, outcome);
+    Explain(std::move(decision), outcome.index, command.mutation, outcome);
     return OkStatus();
   }
 
-  // Whether the command is to be executed; if not, its outcome is known.
+  // Returns whether the command is new. If not, sets its outcome.
   bool Admit(const Command& command, Outcome& outcome) {
     const Sessions::CheckResult result =
         sessions_.Judge(*command.id, command.purpose, outcome.index);

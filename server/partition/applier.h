@@ -25,11 +25,11 @@ class Applier {
   // A touch is a few bytes in the log, and may write megabytes.
   static constexpr uint64_t kEnoughTouchedBytes = uint64_t{4} << 20U;
 
-  // `applied`: the partition's record in the store, or a default one if it was never applied;
-  // `sessions`: as loaded behind it.
+  // `applied`: the partition's record in the store, or a default one if it was never applied.
+  // `sessions`: the sessions stored with that record.
   Applier(PartitionId partition, storage::AppliedRecord applied, Sessions sessions = Sessions());
 
-  // Adds the effects of `entries`, and the applied record behind them, to `batch`. The caller
+  // Adds the effects of `entries`, and the new applied record, to `batch`. The caller
   // writes `batch` before it calls again and before anyone hears of the outcomes, one per entry. An
   // entry that cannot be read stops the replica: DATA_LOSS or FAILED_PRECONDITION, nothing added,
   // and the applier must not be used again. REQUIRES: entries follow the last one applied without a
@@ -41,12 +41,12 @@ class Applier {
                                                      storage::StoreBatch& batch,
                                                      const AfterExpiredKey& after_key = {});
 
-  // Behind the last Apply().
+  // The state after the last Apply().
   [[nodiscard]] const storage::AppliedRecord& applied() const { return applied_; }
   [[nodiscard]] const Sessions& sessions() const { return sessions_; }
   [[nodiscard]] ExpiryIndex& expiry_index() { return index_; }
 
-  // Of the last Apply().
+  // What the last Apply() did.
   [[nodiscard]] const RunCounts& counts() const { return counts_; }
 
  private:

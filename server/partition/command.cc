@@ -15,7 +15,16 @@ namespace {
 constexpr uint8_t kFormatWithoutPurpose = 1;
 constexpr uint8_t kFormatWithPurpose = 2;
 constexpr uint8_t kFormatWithTime = 3;
+// The first three are plain writes.
 enum Kind : uint8_t { kPut = 1, kDelete = 2, kIncrement = 3, kBatch = 4, kKeyWrite = 5 };
+
+using Action = KeyWrite::Action;
+
+Kind KindOf(const KeyWrite& write) {
+  if (!write.is_plain) return kKeyWrite;
+  if (write.action == Action::kIncrement) return kIncrement;
+  return write.action == Action::kPut ? kPut : kDelete;
+}
 
 Status Damaged() {
   return MakeStatus(StatusCode::kDataLoss, "log entry: fields are missing or too many");
@@ -39,34 +48,25 @@ class Encoder {
                     command.id->base);
     }
     if (has_purpose) out_.U32(command.purpose.what).U32(command.purpose.who);
-    std::visit(*this, command.mutation);
+    const Mutation& mutation = command.mutation;
+    if (mutation.is_batch) out_.U8(kBatch).U32(static_cast<uint32_t>(mutation.writes.size()));
+    for (const KeyWrite& write : mutation.writes) {
+      out_.U8(KindOf(write));
+      write.is_plain ? WritePlain(write) : WriteFull(write);
+    }
     return out_.Take();
   }
 
-  void operator()(const Put& put) {
-    out_.U8(kPut);
-    Condition(put.if_version);
-    out_.String(put.key).String(put.value);
+ private:
+  void WritePlain(const KeyWrite& write) {
+    if (write.action != Action::kIncrement) Condition(write.if_version);
+    out_.String(write.key);
+    WriteOperand(write);
   }
 
-  void operator()(const Delete& del) {
-    out_.U8(kDelete);
-    Condition(del.if_version);
-    out_.String(del.key);
-  }
-
-  void operator()(const Increment& increment) {
-    out_.U8(kIncrement).String(increment.key).U64(static_cast<uint64_t>(increment.by));
-  }
-
-  void operator()(const Batch& batch) {
-    out_.U8(kBatch).U32(static_cast<uint32_t>(batch.items.size()));
-    for (const Batch::Item& item : batch.items) std::visit(*this, item);
-  }
-
-  void operator()(const KeyWrite& write) {
-    out_.U8(kKeyWrite).U8(static_cast<uint8_t>(write.action)).String(write.key);
-    if (write.action == KeyWrite::Action::kExpire) return;
+  void WriteFull(const KeyWrite& write) {
+    out_.U8(static_cast<uint8_t>(write.action)).String(write.key);
+    if (write.action == Action::kExpire) return;
     out_.U8(static_cast<uint8_t>(write.lifetime.kind)).U64(write.lifetime.ms);
     Condition(write.if_version);
     out_.U8(write.if_value ? 1 : 0);
@@ -74,11 +74,14 @@ class Encoder {
     out_.U8(write.if_exists.has_value() ? 1 : 0);
     if (write.if_exists.has_value()) out_.U8(*write.if_exists ? 1 : 0);
     out_.U8(static_cast<uint8_t>(write.if_end));
-    if (write.action == KeyWrite::Action::kPut) out_.String(write.value);
-    if (write.action == KeyWrite::Action::kIncrement) out_.U64(static_cast<uint64_t>(write.by));
+    WriteOperand(write);
   }
 
- private:
+  void WriteOperand(const KeyWrite& write) {
+    if (write.traits().has_value) out_.String(write.value);
+    if (write.action == Action::kIncrement) out_.U64(static_cast<uint64_t>(write.by));
+  }
+
   void Condition(const std::optional<Version>& if_version) {
     out_.U8(if_version ? 1 : 0);
     if (if_version) out_.U64(*if_version);
@@ -121,63 +124,50 @@ class Decoder {
     return id;
   }
 
-  // In place: every replica does this for every write.
+  // Reads in place, because every replica does this for every write. The count of a batch is not
+  // trusted: memory grows only with the writes that are there.
   Status Read(Mutation& mutation) {
     const uint8_t kind = in_.U8().value_or(0);
-    if (kind == kBatch) return Read(mutation.emplace<Batch>());
-    if (kind != kIncrement) return ReadItem(kind, mutation);
-    auto& increment = mutation.emplace<Increment>();
-    increment.key = String();
-    increment.by = static_cast<int64_t>(in_.U64().value_or(0));
-    return OkStatus();
-  }
-
-  // The count is not trusted: memory grows with the items that are there.
-  Status Read(Batch& batch) {
+    mutation.is_batch = kind == kBatch;
+    if (!mutation.is_batch) return Read(kind, mutation.writes.emplace_back());
     const uint32_t count = in_.U32().value_or(0);
     for (uint32_t i = 0; i < count; ++i) {
-      KVD_RETURN_IF_ERROR(ReadItem(in_.U8().value_or(0), batch.items.emplace_back()));
+      const uint8_t item = in_.U8().value_or(0);
+      if (item == kIncrement) return Damaged();
+      KVD_RETURN_IF_ERROR(Read(item, mutation.writes.emplace_back()));
     }
     return OkStatus();
   }
 
-  // What stands alone or in a batch.
-  template <typename Variant>
-  Status ReadItem(uint8_t kind, Variant& item) {
-    if (kind == kPut) return Read(item.template emplace<Put>());
-    if (kind == kDelete) return Read(item.template emplace<Delete>());
-    if (kind == kKeyWrite) return Read(item.template emplace<KeyWrite>());
-    return kind > kKeyWrite ? TooNew("kind", kind, kKeyWrite) : Damaged();
-  }
-
-  Status Read(Put& put) {
-    put.if_version = Condition();
-    put.key = String();
-    put.value = String();
-    return OkStatus();
-  }
-
-  Status Read(Delete& del) {
-    del.if_version = Condition();
-    del.key = String();
-    return OkStatus();
-  }
-
-  Status Read(KeyWrite& write) {
-    KVD_ASSIGN_OR_RETURN(write.action, UpTo("action", KeyWrite::Action::kExpire));
+  Status Read(uint8_t kind, KeyWrite& write) {
+    if (kind > kKeyWrite) return TooNew("kind", kind, kKeyWrite);
+    if (kind == kKeyWrite) return ReadFull(write);
+    if (kind < kPut || kind > kIncrement) return Damaged();
+    write.is_plain = true;
+    if (kind != kPut) write.action = kind == kDelete ? Action::kDelete : Action::kIncrement;
+    if (kind != kIncrement) write.if_version = Condition();
     write.key = String();
-    if (write.action == KeyWrite::Action::kExpire) return OkStatus();
+    ReadOperand(write);
+    return OkStatus();
+  }
+
+  Status ReadFull(KeyWrite& write) {
+    KVD_ASSIGN_OR_RETURN(write.action, UpTo("action", static_cast<Action>(kActions.size() - 1)));
+    write.key = String();
+    if (write.action == Action::kExpire) return OkStatus();
     KVD_ASSIGN_OR_RETURN(write.lifetime.kind, UpTo("lifetime", Lifetime::Kind::kTtlIfNew));
     write.lifetime.ms = Time();
     write.if_version = Condition();
     if (Flag()) write.if_value = String();
     if (Flag()) write.if_exists = Flag();
     KVD_ASSIGN_OR_RETURN(write.if_end, UpTo("condition", KeyWrite::IfEnd::kAfter));
-    if (write.action == KeyWrite::Action::kPut) write.value = String();
-    if (write.action == KeyWrite::Action::kIncrement) {
-      write.by = static_cast<int64_t>(in_.U64().value_or(0));
-    }
+    ReadOperand(write);
     return OkStatus();
+  }
+
+  void ReadOperand(KeyWrite& write) {
+    if (write.traits().has_value) write.value = String();
+    if (write.action == Action::kIncrement) write.by = static_cast<int64_t>(in_.U64().value_or(0));
   }
 
   template <typename Enum>
@@ -210,7 +200,7 @@ class Decoder {
   bool canonical_ = true;
 };
 
-// Takes one value after the other; their order counts.
+// A hash of a sequence of numbers, which depends on their order.
 class MutationDigest {
  public:
   void Add(uint64_t value) {
@@ -218,21 +208,15 @@ class MutationDigest {
     hash_ ^= hash_ >> 32U;
   }
 
-  void operator()(const Put& put) {
-    Begin(kPut, put.key, put.if_version);
-    Add(Hash64(put.value));
-  }
-  void operator()(const Delete& del) { Begin(kDelete, del.key, del.if_version); }
-  void operator()(const Increment& increment) {
-    Begin(kIncrement, increment.key, std::nullopt);
-    Add(static_cast<uint64_t>(increment.by));
-  }
-  void operator()(const Batch& batch) {
-    Add(kBatch);
-    for (const Batch::Item& item : batch.items) std::visit(*this, item);
-  }
-  void operator()(const KeyWrite& write) {
-    Begin(kKeyWrite, write.key, write.if_version);
+  void Add(const KeyWrite& write) {
+    Add(KindOf(write));
+    Add(Hash64(write.key));
+    Add(write.if_version.value_or(~Version{0}));  // No entry has that index.
+    if (write.is_plain) {
+      if (write.action == Action::kPut) Add(Hash64(write.value));
+      if (write.action == Action::kIncrement) Add(static_cast<uint64_t>(write.by));
+      return;
+    }
     Add(static_cast<uint64_t>(write.action));
     Add(Hash64(write.value));
     Add(static_cast<uint64_t>(write.by));
@@ -246,12 +230,6 @@ class MutationDigest {
   [[nodiscard]] uint32_t Get() const { return std::max(static_cast<uint32_t>(hash_), 1U); }
 
  private:
-  void Begin(Kind kind, std::string_view key, const std::optional<Version>& if_version) {
-    Add(kind);
-    Add(Hash64(key));
-    Add(if_version ? *if_version : ~Version{0});  // No entry has that index.
-  }
-
   uint64_t hash_ = 0;
 };
 
@@ -259,7 +237,8 @@ class MutationDigest {
 
 uint32_t DigestOf(const Mutation& mutation) {
   MutationDigest digest;
-  std::visit(digest, mutation);
+  if (mutation.is_batch) digest.Add(kBatch);
+  for (const KeyWrite& write : mutation.writes) digest.Add(write);
   return digest.Get();
 }
 

@@ -17,17 +17,15 @@
 
 namespace kvd::partition {
 
-// A write on its way: what a client asks, a node forwards and proposes, and a partition applies.
+// A write as a client requests it, a node forwards and proposes it, and a partition applies it.
 struct Command {
   std::optional<RequestId> id = {};  // Unset: applied as often as it is in the log.
   Mutation mutation;
 
-  // Of `id`. What it is used for is known from the proposal on, and only if
-  // Feature::kRequestPurpose permits it.
+  // What `id` is used for. The owner sets Purpose::what, if Feature::kRequestPurpose is permitted.
   Purpose purpose = {};
 
-  // The time that the owner proposes with it; 0: none, as long as Feature::kExpiry is not
-  // permitted.
+  // The owner's time when it proposed the command; 0 until Feature::kExpiry is permitted.
   UnixMillis now = 0;
 
   friend bool operator==(const Command&, const Command&) = default;
@@ -40,7 +38,7 @@ struct Command {
 // A format byte, whether there is an id, a kind, the fields. The log's record around it carries the
 // checksum. Exactly one encoding for each command. Format 2 has a purpose behind the id; without
 // one, format 1 is written. Format 3 is a time, followed by the command in format 1 or 2.
-// REQUIRES: a purpose has an id, and says what.
+// REQUIRES: a command with a purpose has an id.
 [[nodiscard]] std::string EncodeCommand(const Command& command);
 
 // DATA_LOSS if the bytes are no command; FAILED_PRECONDITION if they are of a newer format or kind:

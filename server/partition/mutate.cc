@@ -13,24 +13,6 @@ namespace {
 using Action = KeyWrite::Action;
 using Before = KeySpace::Before;
 
-// Put, Delete and Increment are special cases of KeyWrite, so the rules stand once.
-KeyWrite AsKeyWrite(Put& put) {
-  return {.key = std::move(put.key), .value = std::move(put.value), .if_version = put.if_version};
-}
-KeyWrite AsKeyWrite(Delete& del) {
-  return {.key = std::move(del.key), .action = Action::kDelete, .if_version = del.if_version};
-}
-KeyWrite AsKeyWrite(Increment& increment) {
-  return {.key = std::move(increment.key), .action = Action::kIncrement, .by = increment.by};
-}
-
-KeyWrite& TurnIntoKeyWrite(Batch::Item& item) {
-  if (auto* put = std::get_if<Put>(&item)) item = AsKeyWrite(*put);
-  if (auto* del = std::get_if<Delete>(&item)) item = AsKeyWrite(*del);
-  return std::get<KeyWrite>(item);
-}
-
-// The whole text, and nothing but a number in the range.
 std::optional<int64_t> ParseNumber(std::string_view text) {
   int64_t number = 0;
   const char* const end = text.data() + text.size();
@@ -40,7 +22,7 @@ std::optional<int64_t> ParseNumber(std::string_view text) {
 }
 
 KeySpace::Need NeedOf(const KeyWrite& write) {
-  if (write.if_value || write.action == Action::kIncrement || write.action == Action::kTouch) {
+  if (write.if_value || write.traits().computes || write.action == Action::kTouch) {
     return KeySpace::Need::kValue;
   }
   const bool may_keep_end = write.lifetime.kind == Lifetime::Kind::kKeep ||
@@ -49,11 +31,11 @@ KeySpace::Need NeedOf(const KeyWrite& write) {
   return is_blind ? KeySpace::Need::kNothing : KeySpace::Need::kHead;
 }
 
-// The end that the key has after the write; 0: none.
+// The expiry time that the key has after the write; 0: none.
 UnixMillis EndAfter(const KeyWrite& write, const Before& before, UnixMillis time) {
   switch (write.lifetime.kind) {
     case Lifetime::Kind::kUnset:
-      return write.action == Action::kIncrement ? before.end() : 0;
+      return write.traits().computes ? before.end() : 0;
     case Lifetime::Kind::kTtl:
       return time + write.lifetime.ms;
     case Lifetime::Kind::kUntil:
@@ -100,10 +82,10 @@ Decision Sum(const Before& before, int64_t by) {
   if (__builtin_add_overflow(*number, by, &sum)) {
     return {.kind = Decision::Kind::kOverflow, .value = static_cast<uint64_t>(*number)};
   }
-  return {.kind = Decision::Kind::kIncremented, .value = static_cast<uint64_t>(sum)};
+  return {.kind = Decision::Kind::kComputed, .value = static_cast<uint64_t>(sum)};
 }
 
-// Its conditions hold.
+// REQUIRES: the conditions of the write hold.
 Decision Perform(KeyWrite& write, Before& before, Index index, KeySpace& keys) {
   const auto store = [&](std::string&& value) {
     const UnixMillis end = EndAfter(write, before, keys.time());
@@ -119,8 +101,8 @@ Decision Perform(KeyWrite& write, Before& before, Index index, KeySpace& keys) {
       keys.Erase(write.key, before);
       break;
     case Action::kIncrement: {
-      const Decision sum = Sum(before, write.by);
-      if (sum.kind != Decision::Kind::kIncremented) return sum;
+      Decision sum = Sum(before, write.by);
+      if (sum.kind != Decision::Kind::kComputed) return sum;
       store(std::to_string(static_cast<int64_t>(sum.value)));
       return sum;
     }
@@ -139,10 +121,10 @@ Decision Perform(KeyWrite& write, Before& before, Index index, KeySpace& keys) {
 }
 
 // A touch writes its value anew, so a small batch could otherwise write gigabytes at once.
-StatusOr<std::optional<Decision>> WhyNotWrite(Batch& batch, const KeySpace& keys) {
+StatusOr<std::optional<Decision>> WhyNotWrite(const Mutation& batch, const KeySpace& keys) {
   uint64_t touched_bytes = 0;
-  for (uint32_t item = 0; item < batch.items.size(); ++item) {
-    const KeyWrite& write = TurnIntoKeyWrite(batch.items[item]);
+  for (uint32_t item = 0; item < batch.writes.size(); ++item) {
+    const KeyWrite& write = batch.writes[item];
     const bool is_touch = write.action == Action::kTouch;
     if (!write.has_condition() && !is_touch) continue;
     KVD_ASSIGN_OR_RETURN(const Before before, keys.Find(write.key, NeedOf(write)));
@@ -150,16 +132,16 @@ StatusOr<std::optional<Decision>> WhyNotWrite(Batch& batch, const KeySpace& keys
       return Decision{.kind = Decision::Kind::kMismatch, .item = item, .value = before.version()};
     }
     if (is_touch) touched_bytes += before.value.size();
-    if (touched_bytes > Batch::kMaxBytes) return Decision{.kind = Decision::Kind::kTouchesTooMuch};
+    if (touched_bytes > Mutation::kMaxBytes)
+      return Decision{.kind = Decision::Kind::kTouchesTooMuch};
   }
   return std::nullopt;
 }
 
-StatusOr<Decision> Do(Batch& batch, Index index, KeySpace& keys) {
+StatusOr<Decision> WriteBatch(Mutation& batch, Index index, KeySpace& keys) {
   KVD_ASSIGN_OR_RETURN(const auto why_not, WhyNotWrite(batch, keys));
   if (why_not) return *why_not;
-  for (Batch::Item& item : batch.items) {
-    auto& write = std::get<KeyWrite>(item);
+  for (KeyWrite& write : batch.writes) {
     if (write.action == Action::kCheck) continue;
     KVD_ASSIGN_OR_RETURN(Before before, keys.Find(write.key, NeedOf(write)));
     (void)Perform(write, before, index, keys);
@@ -167,7 +149,7 @@ StatusOr<Decision> Do(Batch& batch, Index index, KeySpace& keys) {
   return Decision{.kind = Decision::Kind::kWritten};
 }
 
-StatusOr<Decision> Do(KeyWrite& write, Index index, KeySpace& keys) {
+StatusOr<Decision> WriteOne(KeyWrite& write, Index index, KeySpace& keys) {
   auto before = keys.Find(write.key, NeedOf(write));
   if (!before.ok()) return before.status();
   if (write.has_condition() && !ConditionsHold(write, *before, keys.time())) {
@@ -176,18 +158,11 @@ StatusOr<Decision> Do(KeyWrite& write, Index index, KeySpace& keys) {
   return Perform(write, *before, index, keys);
 }
 
-template <typename SpecialCase>
-StatusOr<Decision> Do(SpecialCase& one, Index index, KeySpace& keys) {
-  KeyWrite write = AsKeyWrite(one);
-  auto decision = Do(write, index, keys);
-  if (decision.ok() && decision->kind == Decision::Kind::kMismatch) one.key = std::move(write.key);
-  return decision;
-}
-
 }  // namespace
 
 StatusOr<Decision> Mutate(Mutation& mutation, Index index, KeySpace& keys) {
-  return std::visit([&](auto& one) { return Do(one, index, keys); }, mutation);
+  if (mutation.is_batch) return WriteBatch(mutation, index, keys);
+  return WriteOne(mutation.writes.front(), index, keys);
 }
 
 }  // namespace kvd::partition

@@ -1,4 +1,4 @@
-// What each mutation does to the keys of a partition: its conditions, its value, its end.
+// What each mutation does to the keys of a partition: conditions, values, expiry times.
 //
 // Pure but for reading the store. Threading: confined to the thread that applies.
 #pragma once
@@ -7,7 +7,7 @@
 #include "common/types.h"
 #include "server/partition/key_space.h"
 #include "server/partition/operation.h"
-#include "server/partition/sessions.h"
+#include "server/partition/outcome.h"
 
 namespace kvd::partition {
 

@@ -1,10 +1,10 @@
-// What applying one entry came to: decided by the state machine, the same on every replica. What a
-// client is told of its write is among it.
+// The result of applying one log entry. The state machine decides it, the same on every replica.
 //
 // Pure. Threading: values.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -13,87 +13,107 @@
 
 namespace kvd::partition {
 
-// Something was written, or a key that was there was deleted. The version is the entry's index.
+// The write took effect. Its version is the index of its entry.
 struct Written {
   Version version = 0;
+  std::optional<int64_t> number = {};  // Set if the action computes one, such as a sum.
+  std::string bytes = {};              // See Decision::bytes.
 
   friend bool operator==(const Written&, const Written&) = default;
 };
 
-// The key is not there: of a deletion, its condition met, and of a read.
+// The key to read, delete or touch does not exist.
 struct Absent {
   friend bool operator==(const Absent&, const Absent&) = default;
 };
 
-// A condition failed, and nothing was written.
+// A condition on `key` failed, and nothing was written.
 struct Mismatch {
-  std::string key;     // Whose condition.
-  Version actual = 0;  // 0: it is absent.
+  std::string key;
+  Version actual = 0;  // 0: the key is absent.
 
   friend bool operator==(const Mismatch&, const Mismatch&) = default;
 };
 
-struct Incremented {
-  int64_t value = 0;  // After it.
-  Version version = 0;
-
-  friend bool operator==(const Incremented&, const Incremented&) = default;
-};
-
-// It cannot be done to the value that is there, and nothing was written.
+// The write cannot be applied to the stored value, and nothing was written.
 struct Impossible {
-  std::string_view field;  // Of the request, that does not go with the value.
+  std::string_view field;  // The field of the request to blame.
   std::string_view why;
 
   friend bool operator==(const Impossible&, const Impossible&) = default;
 };
 
-// Never executed by this entry: the client had said that the request is done.
+// Not executed: the client had declared the request finished.
 struct Stale {
   uint64_t done_below = 0;
 
   friend bool operator==(const Stale&, const Stale&) = default;
 };
 
-// Never executed by this entry: if it was executed before, that has been forgotten.
+// Not executed: the partition may have executed the request before, and forgotten it.
 struct BaseTooOld {
   Index floor = 0;
 
   friend bool operator==(const BaseTooOld&, const BaseTooOld&) = default;
 };
 
-// Never executed: the request id belongs to another operation.
+// Not executed: the request id belongs to another operation.
 struct Reused {
   friend bool operator==(const Reused&, const Reused&) = default;
 };
 
-// The entry is no command: a leader's empty one, or a configuration.
+// The entry is no command: it is a new leader's empty entry, or a configuration.
 struct Nothing {
   friend bool operator==(const Nothing&, const Nothing&) = default;
 };
 
-// Of an operation: those that it can have.
-template <typename... Outcomes>
-struct OneOf {
-  template <typename Outcome>
-  [[nodiscard]] static bool Includes(const Outcome& outcome) {
-    return (std::holds_alternative<Outcomes>(outcome) || ...);
+// The result of a mutation as it is recorded for retries (sessions.h). It leaves out what a retry
+// brings along itself, such as the keys.
+struct Decision {
+  static constexpr size_t kMaxBytes = size_t{64} << 10U;
+
+  // Stores and snapshots hold these numbers.
+  enum class Kind : uint8_t {
+    kWritten = 1,
+    kAbsent = 2,
+    kMismatch = 3,
+    kComputed = 4,
+    kNotANumber = 5,
+    kOverflow = 6,
+    kTouchesTooMuch = 7,
+    kLast = kTouchesTooMuch,
+  };
+
+  Kind kind = Kind::kWritten;
+  uint32_t item = 0;   // kMismatch: the index of the write whose condition failed.
+  uint64_t value = 0;  // kMismatch: the version found. kComputed: the number.
+  // What a write returns besides, up to kMaxBytes. Nodes below feature level 5 cannot read it.
+  std::string bytes = {};
+
+  // The reason for a kind that refuses the write.
+  [[nodiscard]] std::optional<Impossible> impossible() const {
+    switch (kind) {
+      case Kind::kNotANumber:
+        return Impossible{"value", "the value is not a decimal 64-bit number"};
+      case Kind::kOverflow:
+        return Impossible{"by", "the sum does not fit a 64-bit number"};
+      case Kind::kTouchesTooMuch:
+        return Impossible{"items", "a batch touches 4 MiB of values at most"};
+      default:
+        return std::nullopt;
+    }
   }
+
+  friend bool operator==(const Decision&, const Decision&) = default;
 };
 
 struct Outcome {
-  Index index = 0;  // Of the entry.
+  Index index = 0;  // The index and the term of the entry.
   Term term = 0;
-
-  // `what` was decided by an earlier entry of the same request id; this one did nothing.
-  bool duplicate = false;
-
-  std::variant<Nothing, Written, Absent, Mismatch, Incremented, Impossible, Stale, BaseTooOld,
-               Reused>
-      what = Nothing{};
-
-  // What `what` says, for callers that look no closer; 0 if nothing was written.
-  Version version = 0;
+  bool duplicate = false;  // An earlier entry with the same request id decided `what`.
+  std::variant<Nothing, Written, Absent, Mismatch, Impossible, Stale, BaseTooOld, Reused> what =
+      Nothing{};
+  Version version = 0;  // The version in `what`; 0 if nothing was written.
 
   friend bool operator==(const Outcome&, const Outcome&) = default;
 };

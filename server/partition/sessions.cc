@@ -13,7 +13,8 @@ namespace kvd::partition {
 namespace {
 
 constexpr uint8_t kFormatWithoutPurposes = 1;
-constexpr uint8_t kSessionsFormat = 2;
+constexpr uint8_t kFormatWithPurposes = 2;
+constexpr uint8_t kFormatWithBytes = 3;
 constexpr size_t kLoadedAtOnce = 256;
 
 Status Malformed(uint64_t client) {
@@ -24,20 +25,24 @@ Status Malformed(uint64_t client) {
 
 }  // namespace
 
-// As long as no purpose is known, in the format that the first release reads.
+// Uses the oldest format that can hold the records, so that earlier releases can read them.
 std::string Sessions::Encode(const Client& client) {
   constexpr size_t kHeadBytes = 21;
   constexpr size_t kPastBytes = 37;
-  const bool has_purposes =
-      std::ranges::any_of(client.past, [](const Past& past) { return past.purpose.what != 0; });
+  uint8_t format = kFormatWithoutPurposes;
+  for (const Past& past : client.past) {
+    if (past.purpose.what != 0) format = std::max(format, kFormatWithPurposes);
+    if (!past.decision.bytes.empty()) format = kFormatWithBytes;
+  }
   ByteWriter out;
   out.Reserve(kHeadBytes + client.past.size() * kPastBytes);
-  out.Integers(has_purposes ? kSessionsFormat : kFormatWithoutPurposes, client.done_below,
-               client.touched, static_cast<uint32_t>(client.past.size()));
+  out.Integers(format, client.done_below, client.touched,
+               static_cast<uint32_t>(client.past.size()));
   for (const Past& past : client.past) {
     out.Integers(past.sequence, past.index, static_cast<uint8_t>(past.decision.kind),
                  past.decision.item, past.decision.value);
-    if (has_purposes) out.Integers(past.purpose.what, past.purpose.who);
+    if (format >= kFormatWithPurposes) out.Integers(past.purpose.what, past.purpose.who);
+    if (format >= kFormatWithBytes) out.String(past.decision.bytes);
   }
   return out.Take();
 }
@@ -46,11 +51,11 @@ StatusOr<Sessions::Client> Sessions::Decode(std::string_view state) {
   const Status damaged = MakeStatus(StatusCode::kDataLoss, "no session");
   ByteReader in(state);
   const uint8_t format = in.U8().value_or(0);
-  if (format > kSessionsFormat) {
+  if (format > kFormatWithBytes) {
     return MakeStatus(StatusCode::kFailedPrecondition,
                       fmt::format("written in format {}, this kvd reads up to format {}; start the "
                                   "newer kvd that wrote it",
-                                  format, kSessionsFormat));
+                                  format, kFormatWithBytes));
   }
   Client client;
   client.done_below = in.U64().value_or(0);
@@ -68,10 +73,12 @@ StatusOr<Sessions::Client> Sessions::Decode(std::string_view state) {
     if (format != kFormatWithoutPurposes) {
       past.purpose = {.what = in.U32().value_or(0), .who = in.U32().value_or(0)};
     }
-    const bool known = kind >= 1 && kind <= static_cast<uint8_t>(Decision::Kind::kTouchesTooMuch);
+    if (format >= kFormatWithBytes) past.decision.bytes = in.String().value_or("");
+    const bool known = kind >= 1 && past.decision.kind <= Decision::Kind::kLast &&
+                       past.decision.bytes.size() <= Decision::kMaxBytes;
     if (!known || past.index <= previous || past.index > client.touched) return damaged;
     previous = past.index;
-    client.past.push_back(past);
+    client.past.push_back(std::move(past));
   }
   if (!in.exhausted()) return damaged;
   return client;
@@ -87,7 +94,7 @@ Status Sessions::Restore(const storage::StoredSession& stored, Index applied) {
   const bool fresh = !clients_.contains(stored.client) &&
                      by_touched_.try_emplace(client->touched, stored.client).second;
   if (!fresh) return Malformed(stored.client);
-  records_ += client->past.size();
+  for (const Past& past : client->past) Count(past);
   clients_.emplace(stored.client, *std::move(client));
   return OkStatus();
 }
@@ -98,13 +105,12 @@ void Sessions::Expire(Index now) {
   }
 }
 
-// Also what it had said to be done: nothing of it is known any more.
 void Sessions::ForgetOldestClient() {
   const auto oldest = by_touched_.begin();
   Raise(oldest->first);
   changed_.push_back(oldest->second);
   const auto client = clients_.find(oldest->second);
-  records_ -= client->second.past.size();
+  for (const Past& past : client->second.past) Uncount(past);
   clients_.erase(client);
   by_touched_.erase(oldest);
 }
@@ -113,9 +119,19 @@ void Sessions::Raise(Index floor) {
   floor_ = std::max(floor_, floor);
 }
 
+void Sessions::Count(const Past& past) {
+  ++records_;
+  result_bytes_ += past.decision.bytes.size();
+}
+
+void Sessions::Uncount(const Past& past) {
+  --records_;
+  result_bytes_ -= past.decision.bytes.size();
+}
+
 void Sessions::Touch(uint64_t id, Client& client, Index now) {
   KVD_CHECK_OP(<=, client.touched, now);
-  if (client.touched == now) return;  // By this entry already.
+  if (client.touched == now) return;
   auto place = by_touched_.extract(client.touched);
   client.touched = now;
   if (place) {
@@ -133,8 +149,10 @@ Sessions::CheckResult Sessions::Judge(const RequestId& id, const Purpose& purpos
   if (found != clients_.end()) {
     Client& client = found->second;
     client.done_below = done_below = std::max(client.done_below, id.done_below);
-    records_ -=
-        std::erase_if(client.past, [&](const Past& past) { return past.sequence < done_below; });
+    std::erase_if(client.past, [&](const Past& past) {
+      if (past.sequence < done_below) Uncount(past);
+      return past.sequence < done_below;
+    });
     Touch(id.client, client, now);
     const auto past = std::ranges::find(client.past, id.sequence, &Past::sequence);
     if (past != client.past.end()) {
@@ -149,25 +167,26 @@ Sessions::CheckResult Sessions::Judge(const RequestId& id, const Purpose& purpos
 
 void Sessions::Record(const RequestId& id, const Purpose& purpose, Index now,
                       const Decision& decision) {
+  KVD_CHECK_OP(<=, decision.bytes.size(), Decision::kMaxBytes);
   Client& client = clients_[id.client];
   client.done_below = std::max(client.done_below, id.done_below);
   Touch(id.client, client, now);
   client.past.push_back(
       {.sequence = id.sequence, .index = now, .decision = decision, .purpose = purpose});
-  ++records_;
+  Count(client.past.back());
   if (client.past.size() > kMaxRecords) {
     Raise(client.past.front().index);
+    Uncount(client.past.front());
     client.past.erase(client.past.begin());
-    --records_;
   }
-  if (clients_.size() > kMaxClients) ForgetOldestClient();
+  while (clients_.size() > kMaxClients || result_bytes_ > kMaxResultBytes) ForgetOldestClient();
 }
 
-// A client is a node of two maps.
+// Each client takes a tree node in two maps.
 uint64_t Sessions::bytes() const {
   constexpr size_t kNode = 4 * sizeof(void*) + sizeof(uint64_t);
   return clients_.size() * (sizeof(Client) + sizeof(uint64_t) + 2 * kNode) +
-         records_ * sizeof(Past);
+         records_ * sizeof(Past) + result_bytes_;
 }
 
 void Sessions::AddChangesTo(storage::StoreBatch& batch, PartitionId partition,

@@ -7,14 +7,14 @@
 //   late copy of a request whose client was told "absent" or "condition failed" could still find
 //   its condition true, and write.
 // - A client's `done_below` frees its records. Requests below it are never executed.
-// - A client that is not heard of for kForgetAfter entries is forgotten. So is the client that was
-//   silent longest if there are more than kMaxClients, and the oldest record of a client that has
-//   more than kMaxRecords. This raises the floor to the last index that may be forgotten. A request
-//   that was executed at or below the floor was first sent with a `base` below it. So if there is
-//   no record and the base is below the floor, nobody can tell whether the request was executed.
+// - A client that writes nothing for kForgetAfter entries is forgotten. So is the client that was
+//   silent longest, above kMaxClients or kMaxResultBytes, and the oldest record of a client that
+//   has more than kMaxRecords. This raises the floor to the last index that may be forgotten. A
+//   request that was executed at or below the floor was first sent with a `base` below it. So if
+//   there is no record and the base is below the floor, it is unknown whether the request ran.
 //
 // A record also keeps what the request id was used for, if the entry says so. An id that comes with
-// another operation, or from another user, is refused. The answer would be none of their business.
+// another operation, or from another user, is refused, so that no result is disclosed.
 //
 // RIFL has leases, which need a clock. The floor takes their place.
 //
@@ -35,39 +35,21 @@
 
 namespace kvd::partition {
 
-// What a command came to, without what its retry says again.
-struct Decision {
-  enum class Kind : uint8_t {
-    kWritten = 1,
-    kAbsent = 2,
-    kMismatch = 3,
-    kIncremented = 4,
-    kNotANumber = 5,
-    kOverflow = 6,
-    kTouchesTooMuch = 7,
-  };
-
-  Kind kind = Kind::kWritten;
-  uint32_t item = 0;  // kMismatch: of a batch, whose condition failed.
-  uint64_t value =
-      0;  // kMismatch, kNotANumber: the version found. kIncremented, kOverflow: the sum.
-
-  friend bool operator==(const Decision&, const Decision&) = default;
-};
-
 class Sessions {
  public:
   static constexpr Index kForgetAfter = 100'000;
   static constexpr size_t kMaxRecords = 1024;  // Of one client.
   static constexpr size_t kMaxClients = 4096;
+  static constexpr size_t kMaxResultBytes = size_t{4}
+                                            << 20U;  // Of Decision::bytes, in all records.
 
   explicit Sessions(Index floor = 0) : floor_(floor) {}
 
-  // Takes back what AddChangesTo() had written by entry `applied`. DATA_LOSS if that cannot be,
+  // Loads what AddChangesTo() had written by entry `applied`. DATA_LOSS if it is malformed,
   // FAILED_PRECONDITION if a newer kvd wrote it.
   [[nodiscard]] Status Restore(const storage::StoredSession& stored, Index applied);
 
-  // Forgets the clients whose time is over at entry `now`. To be called for every entry, first.
+  // Forgets the clients that have been silent too long at entry `now`. Call first, for every entry.
   void Expire(Index now);
 
   // For the simulator, whose clusters have to grow old in seconds. All replicas need the same.
@@ -82,17 +64,17 @@ class Sessions {
   };
   using CheckResult = std::variant<Execute, Known, Stale, BaseTooOld, Reused>;
 
-  // Judges the request of entry `now`, and takes note of what it says to be done.
+  // Looks up the request of entry `now`, and frees the records below its `done_below`.
   [[nodiscard]] CheckResult Judge(const RequestId& id, const Purpose& purpose, Index now);
 
-  // REQUIRES: Judge() of the same request and entry just answered Execute.
+  // REQUIRES: Judge() of the same request and entry just returned Execute.
   void Record(const RequestId& id, const Purpose& purpose, Index now, const Decision& decision);
 
   [[nodiscard]] Index floor() const { return floor_; }
   [[nodiscard]] size_t clients() const { return clients_.size(); }
   [[nodiscard]] size_t records() const { return records_; }
 
-  // The memory they take, about.
+  // An estimate of the memory in use.
   [[nodiscard]] uint64_t bytes() const;
 
   // Adds what changed since the last call.
@@ -109,7 +91,7 @@ class Sessions {
   struct Client {
     uint64_t done_below = 0;
     Index touched = 0;
-    bool changed = false;    // And listed in changed_.
+    bool changed = false;    // The client is listed in changed_.
     std::vector<Past> past;  // By index.
   };
 
@@ -119,13 +101,16 @@ class Sessions {
   void Touch(uint64_t id, Client& client, Index now);
   void ForgetOldestClient();
   void Raise(Index floor);
+  void Count(const Past& past);
+  void Uncount(const Past& past);
 
   Index floor_;
   Index forget_after_ = kForgetAfter;
   std::map<uint64_t, Client> clients_;
-  size_t records_ = 0;                    // Of all clients.
+  size_t records_ = 0;
+  size_t result_bytes_ = 0;
   std::map<Index, uint64_t> by_touched_;  // An entry touches one client at most.
-  std::vector<uint64_t> changed_;         // Since AddChangesTo(); some twice.
+  std::vector<uint64_t> changed_;         // Clients changed since AddChangesTo(); may repeat.
 };
 
 // All sessions of a partition as it stands in `store`. `applied` is its record.

@@ -227,8 +227,9 @@ Status Survivor::Apply(const GroupSalvage& group, const std::string& record) {
   if (group.best) job.entries = Find(group.group)->restored.tail;
   if (group.group == kSystemGroup) {
     const Index last = group.best ? group.best->last_index : 0;
-    const partition::Command put{
-        .mutation = partition::Put{.key = std::string(node::kTopologyKey), .value = record}};
+    const partition::Command put{.mutation = node::KeyWrite{.key = std::string(node::kTopologyKey),
+                                                            .value = record,
+                                                            .is_plain = true}};
     job.entries.push_back(
         {.index = last + 1, .term = group.term, .payload = partition::EncodeCommand(put)});
   }

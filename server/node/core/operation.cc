@@ -1,4 +1,5 @@
 #include "server/node/core/operation.h"
+#include <algorithm>
 
 namespace kvd::node {
 namespace {
@@ -6,12 +7,23 @@ namespace {
 struct FitsTo {
   const Result& result;
 
-  bool operator()(const Command& command) const { return std::visit(*this, command.mutation); }
-
-  template <typename Operation>
-  bool operator()(const Operation&) const {
-    return Operation::Outcomes::Includes(result);
+  bool operator()(const Get&) const {
+    return std::holds_alternative<Found>(result) || std::holds_alternative<Absent>(result);
   }
+
+  bool operator()(const Command& command) const {
+    const KeyWrite* single = command.mutation.is_batch ? nullptr : &command.mutation.writes.front();
+    const bool computes = single != nullptr && single->traits().computes;
+    if (const auto* written = std::get_if<Written>(&result)) {
+      return written->number.has_value() == computes;
+    }
+    // A plain increment has no condition.
+    if (std::holds_alternative<Mismatch>(result)) return !computes || !single->is_plain;
+    return std::holds_alternative<Absent>(result) && single != nullptr &&
+           !single->traits().has_value && !computes;
+  }
+
+  bool operator()(const Scan&) const { return std::holds_alternative<ScanPage>(result); }
 
   bool operator()(const ScanPart& part) const {
     const auto* page = std::get_if<ScanPage>(&result);
@@ -35,22 +47,43 @@ struct FitsTo {
 
 }  // namespace
 
-size_t KindOf(const Operation& operation) {
-  if (std::holds_alternative<Get>(operation)) return 0;
+Kind KindOf(const Operation& operation) {
+  if (std::holds_alternative<Get>(operation)) return Kind::kGet;
+  if (std::holds_alternative<Administer>(operation)) return Kind::kAdmin;
   const auto* command = std::get_if<Command>(&operation);
-  if (command != nullptr) return 1 + command->mutation.index();
-  return std::holds_alternative<Administer>(operation) ? kAdministerKind : kScanKind;
+  if (command == nullptr) return Kind::kScan;
+  if (command->mutation.is_batch) return Kind::kBatch;
+  const KeyWrite& write = command->mutation.writes.front();
+  if (!write.is_plain) return Kind::kWrite;
+  if (write.action == KeyWrite::Action::kPut) return Kind::kPut;
+  return write.action == KeyWrite::Action::kDelete ? Kind::kDelete : Kind::kIncrement;
 }
 
-partition::KeyUses KeysOf(const Operation& operation) {
-  if (const auto* get = std::get_if<Get>(&operation)) return {{.key = get->key}};
-  if (const auto* command = std::get_if<Command>(&operation)) return KeysOf(command->mutation);
-  return {};
+std::span<const KeyWrite> WritesOf(const Operation& operation) {
+  const auto* command = std::get_if<Command>(&operation);
+  if (command == nullptr) return {};
+  return command->mutation.writes;
 }
 
 std::string_view KeyOf(const Operation& operation) {
-  const partition::KeyUses keys = KeysOf(operation);
-  return keys.empty() ? std::string_view() : keys.front().key;
+  if (const auto* get = std::get_if<Get>(&operation)) return get->key;
+  const auto writes = WritesOf(operation);
+  return writes.empty() ? std::string_view() : writes.front().key;
+}
+
+uint64_t SizeOf(const Operation& operation) {
+  constexpr uint64_t kOverhead = 512;  // Per key.
+  const auto of_query = [](const ScanQuery& query) {
+    return kOverhead + query.range.start.size() + query.range.end.size();
+  };
+  if (const auto* get = std::get_if<Get>(&operation)) return kOverhead + get->key.size();
+  if (const auto* scan = std::get_if<Scan>(&operation)) return of_query(scan->query);
+  if (const auto* part = std::get_if<ScanPart>(&operation)) {
+    return of_query(part->query) + sizeof(PartitionId) * part->partitions.size();
+  }
+  uint64_t bytes = 0;
+  for (const KeyWrite& write : WritesOf(operation)) bytes += kOverhead + write.bytes();
+  return std::max(bytes, kOverhead);
 }
 
 bool Fits(const Operation& operation, const Result& result) {

@@ -1,18 +1,17 @@
-// What a node is asked, and what it answers. A write is the very command that its partition's log
-// will hold (server/partition), so nothing is translated on the way.
+// The operations that a node serves, and their results. They do not depend on a protocol.
 //
 // Pure values.
 #pragma once
 
 #include <array>
-#include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
-#include <type_traits>
 #include <variant>
 
+#include <utility>
 #include "common/clock.h"
 #include "common/refusal.h"
 #include "common/types.h"
@@ -25,12 +24,12 @@ namespace kvd::node {
 
 using partition::Absent;
 using partition::Command;
-using partition::Incremented;
+using partition::KeyWrite;
 using partition::Mismatch;
 using partition::RequestId;
 using partition::Written;
 
-// A read found this.
+// The value that a get found.
 struct Found {
   std::string value;
   Version version = 0;
@@ -41,9 +40,6 @@ struct Found {
 };
 
 struct Get {
-  static constexpr partition::OperationKind kKind = {.name = "get", .reads = true};
-  using Outcomes = partition::OneOf<Found, Absent>;
-
   std::string key;
   bool omit_value = false;
   bool stale = false;  // Any replica may answer, with what it has applied.
@@ -53,31 +49,28 @@ struct Get {
 
 using Operation = std::variant<Get, Command, Administer, Scan, ScanPart>;
 
-// All kinds of operations: a read, the writes, a scan, and last what operators ask.
-template <typename... Mutations>
-constexpr auto KindsWith(std::type_identity<std::variant<Mutations...>>) {
-  return std::array{Get::kKind, Mutations::kKind..., Scan::kKind,
-                    partition::OperationKind{.name = "admin"}};
+// How metrics and the slow log name an operation. The names are released.
+enum class Kind : uint8_t { kGet, kPut, kDelete, kIncrement, kBatch, kWrite, kScan, kAdmin };
+inline constexpr std::array<std::string_view, 8> kKindNames = {
+    "get", "put", "delete", "increment", "batch", "write", "scan", "admin"};
+
+[[nodiscard]] Kind KindOf(const Operation& operation);
+[[nodiscard]] inline std::string_view NameOf(Kind kind) {
+  return kKindNames.at(static_cast<size_t>(kind));
 }
-inline constexpr auto kKinds = KindsWith(std::type_identity<partition::Mutation>());
-inline constexpr size_t kAdministerKind = kKinds.size() - 1;
-inline constexpr size_t kScanKind = kAdministerKind - 1;
 
-// The place in kKinds.
-[[nodiscard]] size_t KindOf(const Operation& operation);
+// Empty unless the operation is a Command.
+[[nodiscard]] std::span<const KeyWrite> WritesOf(const Operation& operation);
 
-// All keys of an operation, which point into it. They are of one partition; none: it is a scan,
-// or of the system group.
-[[nodiscard]] partition::KeyUses KeysOf(const Operation& operation);
-
-// The first of them, by which an operation is routed and called; empty: it has none.
+// The first key, which decides the partition. Empty for scans and admin requests.
 [[nodiscard]] std::string_view KeyOf(const Operation& operation);
 
-// What an operation came to. Writes are answered with what the state machine says, see
-// partition/outcome.h. A PlanView answers a PlanChange; Jobs a ListJobs, StartChange or AbortJob:
-// one, but to ListJobs of all; Groups a ListGroups.
-using Result = std::variant<Found, Written, Absent, Refusal, Incremented, Mismatch, PlanView, Jobs,
-                            Groups, ScanPage>;
+// An estimate of the memory that an operation holds while it is in flight.
+[[nodiscard]] uint64_t SizeOf(const Operation& operation);
+
+// PlanChange is answered with a PlanView, ListGroups with Groups, other admin requests with Jobs.
+using Result =
+    std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView, Jobs, Groups, ScanPage>;
 
 // The bytes of stored data in a result, which queues and budgets count.
 [[nodiscard]] inline uint64_t DataBytesOf(const Result& result) {
@@ -86,16 +79,23 @@ using Result = std::variant<Found, Written, Absent, Refusal, Incremented, Mismat
   return page != nullptr ? page->bytes() : 0;
 }
 
-// Whether `operation` can come to `result`: peers are not trusted to know.
+// Whether `operation` can have `result`. The replies of peers are checked with this.
 [[nodiscard]] bool Fits(const Operation& operation, const Result& result);
 
-// A result, and who decided it.
+// BAD_REQUEST, for the named field of a request.
+[[nodiscard]] inline Refusal BadRequest(std::string_view field, std::string message) {
+  return {.reason = Reason::kBadRequest,
+          .message = std::move(message),
+          .metadata = {{"field", std::string(field)}}};
+}
+
+// A result, and the node that decided it.
 struct Answer {
   Result result;
   PartitionId partition;
-  std::string owner = {};  // By name; empty if nobody decided.
+  std::string owner = {};  // Its name; empty for a refusal.
   uint32_t hops = 0;
-  std::optional<Duration> stale_by = {};  // Of a stale read: it may lag by this much, no more.
+  std::optional<Duration> stale_by = {};  // How far a stale read may lag at most.
 };
 
 }  // namespace kvd::node

@@ -116,9 +116,6 @@ struct Request {
 // its way in the same way. Anything else, while an earlier try may be applied, is no answer.
 [[nodiscard]] bool IsDecision(const Request& request, const Result& result);
 
-// The memory an operation holds while it is underway, about.
-[[nodiscard]] uint64_t SizeOf(const Operation& operation);
-
 class Requests {
  public:
   // Tickets are numbers of `shard` and count up from above `last_ticket`: ids of forwards, which

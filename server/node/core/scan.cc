@@ -8,6 +8,7 @@
 
 #include "common/bytes.h"
 #include "common/hash.h"
+#include "server/node/core/operation.h"
 
 namespace kvd::node {
 namespace {
@@ -23,16 +24,10 @@ constexpr uint8_t kTokenFormat = 1;
 constexpr uint8_t kSnapshotTokenFormat = 2;
 constexpr size_t kTokenHeaderBytes = 9;
 
-Refusal BadScan(std::string_view field, std::string message) {
-  return {.reason = Reason::kBadRequest,
-          .message = std::move(message),
-          .metadata = {{"field", std::string(field)}}};
-}
-
 std::optional<Refusal> RefuseBound(std::string_view field, std::string_view bound) {
   if (bound.size() <= kMaxBoundBytes) return std::nullopt;
-  return BadScan(field, fmt::format("{} is {} bytes, longer than any key; give at most {}", field,
-                                    bound.size(), kMaxBoundBytes));
+  return BadRequest(field, fmt::format("{} is {} bytes, longer than any key; give at most {}",
+                                       field, bound.size(), kMaxBoundBytes));
 }
 
 std::optional<Refusal> RefuseScanRequest(const ScanRequest& request) {
@@ -40,17 +35,17 @@ std::optional<Refusal> RefuseScanRequest(const ScanRequest& request) {
   if (auto refusal = RefuseBound("start", request.start)) return refusal;
   if (auto refusal = RefuseBound("end", request.end)) return refusal;
   if (!request.end.empty() && request.end < request.start) {
-    return BadScan("end",
-                   fmt::format("the range is upside down: start {} is after end {}; swap them",
-                               Quoted(request.start), Quoted(request.end)));
+    return BadRequest("end",
+                      fmt::format("the range is upside down: start {} is after end {}; swap them",
+                                  Quoted(request.start), Quoted(request.end)));
   }
   if (request.limit > kMaxScanLimit) {
-    return BadScan("limit", fmt::format("limit is {}, a page has at most {} entries; ask for "
-                                        "several pages",
-                                        request.limit, kMaxScanLimit));
+    return BadRequest("limit", fmt::format("limit is {}, a page has at most {} entries; ask for "
+                                           "several pages",
+                                           request.limit, kMaxScanLimit));
   }
   if (request.max_bytes <= kMaxScanBytes) return std::nullopt;
-  return BadScan(
+  return BadRequest(
       "max_bytes",
       fmt::format("max_bytes is {}, a page has at most {}; ask for several pages",
                   FormatBytesBeside(request.max_bytes, kMaxScanBytes), FormatBytes(kMaxScanBytes)));
@@ -97,9 +92,9 @@ std::variant<Scan, Refusal> MakeScan(const ScanRequest& request) {
   }
   scan.fingerprint = FingerprintOf(scan);
   if (request.after.empty() || ResumeAt(scan, request.after)) return scan;
-  return BadScan("after",
-                 "the token is of another scan, or damaged; repeat the prefix, start, end and "
-                 "partition that it came from, or begin without a token");
+  return BadRequest("after",
+                    "the token is of another scan, or damaged; repeat the prefix, start, end and "
+                    "partition that it came from, or begin without a token");
 }
 
 std::string ScanToken(const Scan& scan, std::string_view key) {
@@ -121,8 +116,8 @@ std::optional<Refusal> RefuseScan(const Scan& scan, const topology::Topology& cl
             scan.query.snapshot ? "backups" : "scans")};
   }
   if (!scan.partition || scan.partition->value < cluster.partitions()) return std::nullopt;
-  return BadScan("partition", fmt::format("there is no partition {}; the cluster has 0 to {}",
-                                          scan.partition->value, cluster.partitions() - 1));
+  return BadRequest("partition", fmt::format("there is no partition {}; the cluster has 0 to {}",
+                                             scan.partition->value, cluster.partitions() - 1));
 }
 
 // The feature level is not looked at: the sender may have a newer topology than this node.
@@ -134,7 +129,7 @@ std::optional<Refusal> RefuseScan(const ScanPart& part, const topology::Topology
   const bool needs_one = query.want == ScanWant::kCount || query.snapshot;
   const bool can_be_cut = !needs_one || part.partitions.size() == 1;
   if (has_partitions && is_bounded && can_be_cut && !query.range.empty()) return std::nullopt;
-  return BadScan("scan", "a node asked for a malformed part of a scan; not read");
+  return BadRequest("scan", "a node asked for a malformed part of a scan; not read");
 }
 
 bool IsPageOf(const ScanPart& part, const ScanPage& page) {

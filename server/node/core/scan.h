@@ -13,7 +13,6 @@
 
 #include "common/refusal.h"
 #include "common/types.h"
-#include "server/partition/operation.h"
 #include "server/partition/scan_page.h"
 #include "server/topology/topology.h"
 
@@ -47,9 +46,6 @@ struct ScanRequest {
 
 // One page for a client. In the answer `next` is a token, see ScanToken().
 struct Scan {
-  static constexpr ::kvd::partition::OperationKind kKind = {.name = "scan", .reads = true};
-  using Outcomes = ::kvd::partition::OneOf<ScanPage>;
-
   ScanQuery query;  // Its range is what earlier pages have left.
   bool stale = false;
   std::optional<PartitionId> partition = {};

@@ -112,8 +112,8 @@ UnixMillis Expiry::NowForReads(PartitionId partition) const {
 // leap, the key would end early.
 std::optional<Refusal> Expiry::Refuse(PartitionId partition,
                                       const partition::Mutation& mutation) const {
-  for (const partition::KeyWrite* write : partition::KeyWritesOf(mutation)) {
-    const Lifetime& lifetime = write->lifetime;
+  for (const KeyWrite& write : mutation.writes) {
+    const Lifetime& lifetime = write.lifetime;
     if (lifetime.ms == 0) continue;
     const UnixMillis now = Now(partition);
     const UnixMillis latest = MajorityTime(partition, kLatestTime);
@@ -139,10 +139,9 @@ bool Expiry::IsUnderway(PartitionId partition, const Proposal& proposal) const {
 Expiry::Proposal Expiry::Propose(PartitionId partition, std::vector<std::string> expired) {
   const UnixMillis now = Now(partition);
   if (now == 0) return {};
-  partition::Batch batch;
+  partition::Mutation batch;
   for (std::string& key : expired) {
-    batch.items.emplace_back(
-        partition::KeyWrite{.key = std::move(key), .action = partition::KeyWrite::Action::kExpire});
+    batch.writes.push_back({.key = std::move(key), .action = KeyWrite::Action::kExpire});
   }
   const auto proposed = replicas_->Change(partition)->Propose(
       partition::EncodeCommand({.mutation = std::move(batch), .now = now}), context_.now);

@@ -14,7 +14,8 @@ namespace {
 
 // Deletes are let in where there is no room: they make it.
 bool TakesRoom(const Operation& operation) {
-  return std::ranges::any_of(KeysOf(operation), &partition::KeyUse::takes_room);
+  return std::ranges::any_of(WritesOf(operation),
+                             [](const KeyWrite& write) { return write.traits().may_grow; });
 }
 
 // `node`: whose disk it is.

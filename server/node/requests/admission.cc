@@ -9,12 +9,11 @@
 #include "common/bytes.h"
 #include "common/key_placement.h"
 #include "common/names.h"
-#include "server/node/core/request_table.h"
 
 namespace kvd::node {
 namespace {
 
-constexpr uint64_t kMaxBatchBytes = partition::Batch::kMaxBytes;
+constexpr uint64_t kMaxBatchBytes = partition::Mutation::kMaxBytes;
 constexpr size_t kMaxBatchItems = 1000;
 
 Refusal TooLarge(Reason reason, std::string_view what, uint64_t bytes, uint64_t limit) {
@@ -22,12 +21,6 @@ Refusal TooLarge(Reason reason, std::string_view what, uint64_t bytes, uint64_t 
           .message = fmt::format("{} is {}, the limit is {} (limits.max_{}_bytes)", what,
                                  FormatBytesBeside(bytes, limit), FormatBytes(limit), what),
           .metadata = {{"field", std::string(what)}, {"limit", fmt::to_string(limit)}}};
-}
-
-Refusal BadRequest(std::string_view field, std::string message) {
-  return {.reason = Reason::kBadRequest,
-          .message = std::move(message),
-          .metadata = {{"field", std::string(field)}}};
 }
 
 std::optional<Refusal> RefuseKey(std::string_view key, const RequestLimits& limits) {
@@ -54,23 +47,22 @@ Refusal InDifferentPartitions(std::string_view a, std::string_view b, KeyPlaceme
                                          placement.PartitionOf(b).value, advice));
 }
 
-// What the keys of a batch may not be beside each other.
-std::optional<Refusal> RefuseBatch(const partition::KeyUses& keys, KeyPlacement placement) {
-  if (keys.empty() || keys.size() > kMaxBatchItems) {
+std::optional<Refusal> RefuseBatch(std::span<const KeyWrite> writes, KeyPlacement placement) {
+  if (writes.empty() || writes.size() > kMaxBatchItems) {
     return BadRequest("items", fmt::format("a batch has 1 to {} items, this one has {}",
-                                           kMaxBatchItems, keys.size()));
+                                           kMaxBatchItems, writes.size()));
   }
-  const PartitionId partition = placement.PartitionOf(keys.front().key);
+  const PartitionId partition = placement.PartitionOf(writes.front().key);
   std::set<std::string_view> distinct;
   uint64_t bytes = 0;
-  for (const partition::KeyUse& use : keys) {
-    if (!distinct.insert(use.key).second) {
-      return BadRequest("items", fmt::format("key {} is twice in the batch", Quoted(use.key)));
+  for (const KeyWrite& write : writes) {
+    if (!distinct.insert(write.key).second) {
+      return BadRequest("items", fmt::format("key {} is twice in the batch", Quoted(write.key)));
     }
-    if (placement.PartitionOf(use.key) != partition) {
-      return InDifferentPartitions(keys.front().key, use.key, placement);
+    if (placement.PartitionOf(write.key) != partition) {
+      return InDifferentPartitions(writes.front().key, write.key, placement);
     }
-    bytes += use.bytes();
+    bytes += write.bytes();
   }
   if (bytes <= kMaxBatchBytes) return std::nullopt;
   return BadRequest(
@@ -80,16 +72,19 @@ std::optional<Refusal> RefuseBatch(const partition::KeyUses& keys, KeyPlacement 
 
 std::optional<Refusal> RefuseTooNew(const Operation& operation,
                                     const topology::Topology& topology) {
-  if (topology.Permits(Feature::kExpiry)) return std::nullopt;
-  const auto* command = std::get_if<Command>(&operation);
-  if (command == nullptr || partition::KeyWritesOf(command->mutation).empty()) return std::nullopt;
-  const auto level = static_cast<uint32_t>(Feature::kExpiry);
-  return Refusal{
-      .reason = Reason::kNodeTooOld,
-      .message = fmt::format("expiry and conditions on values are refused until every node runs a "
-                             "release of feature level {}; not written: finish the upgrade",
-                             level),
-      .metadata = {{"expected", fmt::to_string(level)}}};
+  for (const KeyWrite& write : WritesOf(operation)) {
+    const Feature feature = write.traits().feature;
+    if (write.is_plain || topology.Permits(feature)) continue;
+    const auto level = static_cast<uint32_t>(feature);
+    const std::string what = feature == Feature::kExpiry ? "expiry and conditions on values"
+                                                         : fmt::format("{}s", write.traits().name);
+    return Refusal{.reason = Reason::kNodeTooOld,
+                   .message = fmt::format("{} are refused until every node runs a release of "
+                                          "feature level {}; not written: finish the upgrade",
+                                          what, level),
+                   .metadata = {{"expected", fmt::to_string(level)}}};
+  }
+  return std::nullopt;
 }
 
 // Names end up in the topology, which every node keeps.
@@ -98,7 +93,7 @@ std::optional<Refusal> RefuseName(std::string_view field, const std::string& tex
   return BadRequest(field, fmt::format("{} is not UTF-8 of at most {} bytes", field, most));
 }
 
-// A node that is to come would be waited for in vain.
+// A job would wait for ever for a node whose name is invalid.
 std::optional<Refusal> RefuseNewcomer(std::string_view field, const std::string& name) {
   if (IsNodeName(name)) return std::nullopt;
   return BadRequest(field, fmt::format("{} is no name of a node: 1 to 63 of a-z, 0-9 and '-', not "
@@ -141,26 +136,7 @@ std::optional<Refusal> RefuseNames(const Administer& asked) {
   return std::visit(RefuseNamesOf{}, start->change);
 }
 
-// What an operation without keys holds.
-uint64_t RangeBytesOf(const Operation& operation) {
-  const auto of = [](const ScanQuery& query) {
-    return query.range.start.size() + query.range.end.size();
-  };
-  if (const auto* scan = std::get_if<Scan>(&operation)) return of(scan->query);
-  const auto* part = std::get_if<ScanPart>(&operation);
-  return part != nullptr ? of(part->query) + sizeof(PartitionId) * part->partitions.size() : 0;
-}
-
 }  // namespace
-
-uint64_t SizeOf(const Operation& operation) {
-  constexpr uint64_t kOverhead = 512;  // Of each key.
-  const partition::KeyUses keys = KeysOf(operation);
-  if (keys.empty()) return kOverhead + RangeBytesOf(operation);
-  uint64_t bytes = kOverhead * keys.size();
-  for (const partition::KeyUse& use : keys) bytes += use.bytes();
-  return bytes;
-}
 
 std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t underway) const {
   const std::string& self = context_.card.name;
@@ -177,7 +153,7 @@ std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t un
   }
   if (auto refusal = RefuseSizes(operation)) return refusal;
   if (auto refusal = RefuseTooNew(operation, *context_.topology)) return refusal;
-  // One alone is always let in: a shard's part of the limit may be less than the largest operation.
+  // A shard's part of the limit may be less than one operation, so an idle shard admits any.
   const uint64_t most = limits_.max_inflight_bytes / context_.shard.count;
   const bool is_alone = underway == 0;
   if (is_alone || underway + SizeOf(operation) <= most) return std::nullopt;
@@ -198,15 +174,14 @@ std::optional<Refusal> Admission::RefuseSizes(const Operation& operation) const 
   if (const auto* part = std::get_if<ScanPart>(&operation)) {
     return RefuseScan(*part, *context_.topology);
   }
-  const partition::KeyUses keys = KeysOf(operation);
-  for (const partition::KeyUse& use : keys) {
-    if (auto refusal = RefuseKey(use.key, limits_)) return refusal;
-    if (auto refusal = RefuseValue(use.value_bytes, limits_)) return refusal;
+  if (const auto* get = std::get_if<Get>(&operation)) return RefuseKey(get->key, limits_);
+  const partition::Mutation& mutation = std::get<Command>(operation).mutation;
+  for (const KeyWrite& write : mutation.writes) {
+    if (auto refusal = RefuseKey(write.key, limits_)) return refusal;
+    if (auto refusal = RefuseValue(write.value.size(), limits_)) return refusal;
   }
-  const auto* command = std::get_if<Command>(&operation);
-  const bool is_batch =
-      command != nullptr && std::holds_alternative<partition::Batch>(command->mutation);
-  return is_batch ? RefuseBatch(keys, context_.topology->key_placement()) : std::nullopt;
+  if (!mutation.is_batch) return std::nullopt;
+  return RefuseBatch(mutation.writes, context_.topology->key_placement());
 }
 
 std::optional<Refusal> Admission::Refuse(NodeId peer, const Forward& forward,

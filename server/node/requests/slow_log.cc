@@ -54,7 +54,7 @@ std::optional<LogLine> SlowLog::Tell(const Answered& answered, Instant now) {
   const std::vector<Stay> stays = StaysOf(answered, now);
   LogLine line{LogLevel::kWarn,
                "node",
-               fmt::format("slow {}, mostly {}", kKinds.at(KindOf(request.operation)).name,
+               fmt::format("slow {}, mostly {}", NameOf(KindOf(request.operation)),
                            std::ranges::max(stays, {}, &Stay::took).where),
                {}};
   const auto add = [&](std::string_view name, auto value) {

@@ -39,8 +39,7 @@ inline Duration FromMilliseconds(uint64_t ms) {
   return std::chrono::milliseconds(std::min(ms, kYear));
 }
 
-// What the request says in `field` cannot be meant, and why.
-[[nodiscard]] Refusal BadRequest(std::string field, std::string message);
+using node::BadRequest;
 
 // A refusal as clients see it: a code for generic retry policies, and ErrorInfo (with RetryInfo if
 // it says when) as google.rpc.Status in the details.

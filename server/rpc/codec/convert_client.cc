@@ -1,4 +1,4 @@
-// What clients ask and are answered, as protocol buffers.
+// The requests and responses of clients, as protocol buffers.
 
 #include <fmt/format.h>
 
@@ -12,6 +12,8 @@
 
 namespace kvd::rpc {
 namespace {
+
+using node::KeyWrite;
 
 pb::NodeState StateToProto(node::NodeState state) {
   switch (state) {
@@ -29,7 +31,7 @@ pb::NodeState StateToProto(node::NodeState state) {
   return pb::NODE_STATE_UNSPECIFIED;
 }
 
-// A bound may be too high, never too low.
+// Rounds up, because a bound on staleness must not be too low.
 uint64_t MillisecondsUp(Duration duration) {
   return static_cast<uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(duration).count());
 }
@@ -45,6 +47,10 @@ template <typename Request>
 std::optional<Version> IfVersion(const Request& in) {
   if (!in.has_if_version()) return std::nullopt;
   return in.if_version();
+}
+
+KeyWrite PlainWrite(KeyWrite::Action action, std::string& key, std::optional<Version> if_version) {
+  return {.key = std::move(key), .action = action, .if_version = if_version, .is_plain = true};
 }
 
 // The write with the request's id, if that is one.
@@ -72,53 +78,38 @@ void SetCondition(const std::optional<Version>& if_version, Request& out) {
   if (if_version) out.set_if_version(*if_version);
 }
 
-// One overload per write, which returns the request that it wrote.
-struct WriteMutation {
-  pb::PipelineRequest::Operation& out;
+void WriteBatchItem(KeyWrite& write, pb::BatchItem& out) {
+  out.set_key(std::move(write.key));
+  if (!write.is_plain) return WriteKeyWrite(write, *out.mutable_write());
+  SetCondition(write.if_version, out);
+  if (write.action == KeyWrite::Action::kPut) {
+    out.mutable_put()->set_value(std::move(write.value));
+  } else {
+    out.mutable_delete_();
+  }
+}
 
-  pb::PutRequest& operator()(partition::Put& put) const {
-    pb::PutRequest& request = *out.mutable_put();
-    request.set_key(std::move(put.key));
-    request.set_value(std::move(put.value));
-    SetCondition(put.if_version, request);
-    return request;
+template <typename Request>
+Request& WithId(const node::Command& command, Request* out) {
+  if (!command.id) return *out;
+  out->mutable_request_id()->set_client(command.id->client);
+  out->mutable_request_id()->set_sequence(command.id->sequence);
+  out->mutable_request_id()->set_done_below(command.id->done_below);
+  out->mutable_request_id()->set_base(command.id->base);
+  return *out;
+}
+
+// Fills the fields that the responses to all writes but Increment have.
+template <typename Response>
+void SetWriteResult(node::Answer& answer, Response& out) {
+  if (const auto* written = std::get_if<node::Written>(&answer.result)) {
+    out.set_written(true);
+    out.set_version(written->version);
+  } else if (const auto* mismatch = std::get_if<node::Mismatch>(&answer.result)) {
+    out.set_actual_version(mismatch->actual);
   }
-  pb::DeleteRequest& operator()(partition::Delete& del) const {
-    pb::DeleteRequest& request = *out.mutable_delete_();
-    request.set_key(std::move(del.key));
-    SetCondition(del.if_version, request);
-    return request;
-  }
-  pb::IncrementRequest& operator()(partition::Increment& increment) const {
-    pb::IncrementRequest& request = *out.mutable_increment();
-    request.set_key(std::move(increment.key));
-    request.set_by(increment.by);
-    return request;
-  }
-  pb::WriteRequest& operator()(partition::KeyWrite& write) const {
-    pb::WriteRequest& request = *out.mutable_write();
-    request.set_key(std::move(write.key));
-    WriteKeyWrite(write, *request.mutable_write());
-    return request;
-  }
-  pb::BatchRequest& operator()(partition::Batch& batch) const {
-    pb::BatchRequest& request = *out.mutable_batch();
-    for (partition::Batch::Item& item : batch.items) {
-      pb::BatchItem& written = *request.add_items();
-      std::visit([&](auto& one) { written.set_key(std::move(one.key)); }, item);
-      if (auto* put = std::get_if<partition::Put>(&item)) {
-        written.mutable_put()->set_value(std::move(put->value));
-        SetCondition(put->if_version, written);
-      } else if (const auto* del = std::get_if<partition::Delete>(&item)) {
-        written.mutable_delete_();
-        SetCondition(del->if_version, written);
-      } else {
-        WriteKeyWrite(std::get<partition::KeyWrite>(item), *written.mutable_write());
-      }
-    }
-    return request;
-  }
-};
+  SetServed(answer, out);
+}
 
 }  // namespace
 
@@ -132,19 +123,19 @@ Asked FromProto(pb::GetRequest& in) {
 }
 
 Asked FromProto(pb::PutRequest& in) {
-  return CommandOf(in, partition::Put{.key = std::move(*in.mutable_key()),
-                                      .value = std::move(*in.mutable_value()),
-                                      .if_version = IfVersion(in)});
+  KeyWrite write = PlainWrite(KeyWrite::Action::kPut, *in.mutable_key(), IfVersion(in));
+  write.value.swap(*in.mutable_value());
+  return CommandOf(in, std::move(write));
 }
 
 Asked FromProto(pb::DeleteRequest& in) {
-  return CommandOf(
-      in, partition::Delete{.key = std::move(*in.mutable_key()), .if_version = IfVersion(in)});
+  return CommandOf(in, PlainWrite(KeyWrite::Action::kDelete, *in.mutable_key(), IfVersion(in)));
 }
 
 Asked FromProto(pb::IncrementRequest& in) {
-  return CommandOf(in, partition::Increment{.key = std::move(*in.mutable_key()),
-                                            .by = in.has_by() ? in.by() : 1});
+  KeyWrite write = PlainWrite(KeyWrite::Action::kIncrement, *in.mutable_key(), std::nullopt);
+  write.by = in.has_by() ? in.by() : 1;
+  return CommandOf(in, std::move(write));
 }
 
 Asked FromProto(pb::WriteRequest& in) {
@@ -157,30 +148,25 @@ Asked FromProto(pb::WriteRequest& in) {
 
 Asked FromProto(pb::BatchRequest& in) {
   if (in.items_size() == 0) return BadRequest("items", "the batch is empty");
-  partition::Batch batch;
+  partition::Mutation batch;
   for (pb::BatchItem& item : *in.mutable_items()) {
-    if (item.has_put()) {
-      batch.items.emplace_back(
-          partition::Put{.key = std::move(*item.mutable_key()),
-                         .value = std::move(*item.mutable_put()->mutable_value()),
-                         .if_version = IfVersion(item)});
-    } else if (item.has_delete_()) {
-      batch.items.emplace_back(
-          partition::Delete{.key = std::move(*item.mutable_key()), .if_version = IfVersion(item)});
-    } else if (item.has_write()) {
-      partition::KeyWrite write{.key = std::move(*item.mutable_key())};
-      auto refusal = item.has_if_version()
-                         ? BadRequest("if_version", "if_version belongs inside of write")
-                         : ReadKeyWrite(*item.mutable_write(), /*in_batch=*/true, write);
-      if (refusal) {
-        refusal->message.insert(0, fmt::format("item {} of the batch: ", batch.items.size()));
-        return *std::move(refusal);
-      }
-      batch.items.emplace_back(std::move(write));
-    } else {
-      return BadRequest("items", fmt::format("item {} of the batch has no action this node knows",
-                                             batch.items.size()));
+    const size_t number = batch.writes.size();
+    if (item.action_case() == pb::BatchItem::ACTION_NOT_SET) {
+      return BadRequest("items",
+                        fmt::format("item {} of the batch has no action this node knows", number));
     }
+    const auto action = item.has_delete_() ? KeyWrite::Action::kDelete : KeyWrite::Action::kPut;
+    KeyWrite& write =
+        batch.writes.emplace_back(PlainWrite(action, *item.mutable_key(), IfVersion(item)));
+    if (item.has_put()) write.value.swap(*item.mutable_put()->mutable_value());
+    if (!item.has_write()) continue;
+    write.is_plain = false;
+    auto refusal = item.has_if_version()
+                       ? BadRequest("if_version", "if_version belongs inside of write")
+                       : ReadKeyWrite(*item.mutable_write(), /*in_batch=*/true, write);
+    if (!refusal) continue;
+    refusal->message.insert(0, fmt::format("item {} of the batch: ", number));
+    return *std::move(refusal);
   }
   return CommandOf(in, std::move(batch));
 }
@@ -215,16 +201,26 @@ void Write(node::Get in, pb::PipelineRequest::Operation& out) {
 }
 
 void Write(node::Command in, pb::PipelineRequest::Operation& out) {
-  std::visit(
-      [&](auto& mutation) {
-        auto& request = WriteMutation{out}(mutation);
-        if (!in.id) return;
-        request.mutable_request_id()->set_client(in.id->client);
-        request.mutable_request_id()->set_sequence(in.id->sequence);
-        request.mutable_request_id()->set_done_below(in.id->done_below);
-        request.mutable_request_id()->set_base(in.id->base);
-      },
-      in.mutation);
+  if (in.mutation.is_batch) {
+    pb::BatchRequest& batch = WithId(in, out.mutable_batch());
+    for (KeyWrite& write : in.mutation.writes) WriteBatchItem(write, *batch.add_items());
+    return;
+  }
+  KeyWrite& write = in.mutation.writes.front();
+  const auto with_key = [&](auto* request) -> auto& {
+    request->set_key(std::move(write.key));
+    return WithId(in, request);
+  };
+  if (!write.is_plain) {
+    WriteKeyWrite(write, *with_key(out.mutable_write()).mutable_write());
+  } else if (write.action == KeyWrite::Action::kIncrement) {
+    with_key(out.mutable_increment()).set_by(write.by);
+  } else if (write.action == KeyWrite::Action::kDelete) {
+    SetCondition(write.if_version, with_key(out.mutable_delete_()));
+  } else {
+    SetCondition(write.if_version, with_key(out.mutable_put()));
+    out.mutable_put()->set_value(std::move(write.value));
+  }
 }
 
 void ToProto(node::Answer answer, pb::GetResponse& out) {
@@ -242,62 +238,31 @@ void ToProto(node::Answer answer, pb::GetResponse& out) {
 }
 
 void ToProto(node::Answer answer, pb::PutResponse& out) {
-  if (const auto* mismatch = std::get_if<node::Mismatch>(&answer.result)) {
-    out.set_actual_version(mismatch->actual);
-  } else {
-    const auto* written = std::get_if<node::Written>(&answer.result);
-    KVD_CHECK(written != nullptr, "a put is written, refused, or its condition failed");
-    out.set_written(true);
-    out.set_version(written->version);
-  }
-  SetServed(answer, out);
+  SetWriteResult(answer, out);
 }
 
 void ToProto(node::Answer answer, pb::DeleteResponse& out) {
-  if (const auto* written = std::get_if<node::Written>(&answer.result)) {
-    out.set_found(true);
-    out.set_written(true);
-    out.set_version(written->version);
-  } else if (const auto* mismatch = std::get_if<node::Mismatch>(&answer.result)) {
-    out.set_found(mismatch->actual != 0);
-    out.set_actual_version(mismatch->actual);
-  }
-  SetServed(answer, out);
+  SetWriteResult(answer, out);
+  out.set_found(out.written() || out.actual_version() != 0);
 }
 
 void ToProto(node::Answer answer, pb::IncrementResponse& out) {
-  const auto* incremented = std::get_if<node::Incremented>(&answer.result);
-  KVD_CHECK(incremented != nullptr, "an increment is done or refused");
-  out.set_value(incremented->value);
-  out.set_version(incremented->version);
+  const auto& written = std::get<node::Written>(answer.result);
+  out.set_value(written.number.value());
+  out.set_version(written.version);
   SetServed(answer, out);
 }
 
 void ToProto(node::Answer answer, pb::WriteResponse& out) {
-  if (const auto* written = std::get_if<node::Written>(&answer.result)) {
-    out.set_written(true);
-    out.set_version(written->version);
-  } else if (const auto* incremented = std::get_if<node::Incremented>(&answer.result)) {
-    out.set_written(true);
-    out.set_version(incremented->version);
-    out.set_sum(incremented->value);
-  } else if (const auto* mismatch = std::get_if<node::Mismatch>(&answer.result)) {
-    out.set_actual_version(mismatch->actual);
-  }
-  SetServed(answer, out);
+  SetWriteResult(answer, out);
+  const auto* written = std::get_if<node::Written>(&answer.result);
+  if (written != nullptr && written->number) out.set_sum(*written->number);
 }
 
 void ToProto(node::Answer answer, pb::BatchResponse& out) {
-  if (auto* mismatch = std::get_if<node::Mismatch>(&answer.result)) {
-    out.set_actual_version(mismatch->actual);
-    out.set_failed_key(std::move(mismatch->key));
-  } else {
-    const auto* written = std::get_if<node::Written>(&answer.result);
-    KVD_CHECK(written != nullptr, "a batch is written, refused, or a condition failed");
-    out.set_written(true);
-    out.set_version(written->version);
-  }
-  SetServed(answer, out);
+  SetWriteResult(answer, out);
+  auto* mismatch = std::get_if<node::Mismatch>(&answer.result);
+  if (mismatch != nullptr) out.set_failed_key(std::move(mismatch->key));
 }
 
 void ToProto(node::Answer answer, pb::PipelineRequest::Operation::RequestCase asked,

@@ -53,18 +53,17 @@ struct WriteResult {
     out.mutable_value()->set_expires_in_ms(found.expires_in_ms);
     if (stale_by) out.mutable_value()->set_stale_by_ms(ToMilliseconds(*stale_by));
   }
-  void operator()(const node::Written& written) const {
-    out.mutable_written()->set_version(written.version);
+  void operator()(node::Written& written) const {
+    if (!written.bytes.empty()) out.set_written_bytes(std::move(written.bytes));
+    if (!written.number) return out.mutable_written()->set_version(written.version);
+    out.mutable_incremented()->set_value(*written.number);
+    out.mutable_incremented()->set_version(written.version);
   }
   void operator()(const node::Absent&) const {
     out.mutable_absent();
     if (stale_by) out.mutable_absent()->set_stale_by_ms(ToMilliseconds(*stale_by));
   }
   void operator()(const Refusal& refusal) const { *out.mutable_refused() = ToProto(refusal); }
-  void operator()(const node::Incremented& incremented) const {
-    out.mutable_incremented()->set_value(incremented.value);
-    out.mutable_incremented()->set_version(incremented.version);
-  }
   void operator()(node::Mismatch& mismatch) const {
     out.mutable_mismatch()->set_key(std::move(mismatch.key));
     out.mutable_mismatch()->set_actual(mismatch.actual);
@@ -83,14 +82,14 @@ std::optional<node::Result> ReadResult(peer_pb::ForwardReply& in) {
                          .expires_at = in.value().expires_at_ms(),
                          .expires_in_ms = in.value().expires_in_ms()};
     case peer_pb::ForwardReply::kWritten:
-      return node::Written{in.written().version()};
+      return node::Written{.version = in.written().version(), .bytes = in.written_bytes()};
     case peer_pb::ForwardReply::kAbsent:
       return node::Absent{};
     case peer_pb::ForwardReply::kRefused:
       return FromProto(in.refused());
     case peer_pb::ForwardReply::kIncremented:
-      return node::Incremented{.value = in.incremented().value(),
-                               .version = in.incremented().version()};
+      return node::Written{in.incremented().version(), in.incremented().value(),
+                           in.written_bytes()};
     case peer_pb::ForwardReply::kMismatch:
       return node::Mismatch{.key = std::move(*in.mutable_mismatch()->mutable_key()),
                             .actual = in.mismatch().actual()};

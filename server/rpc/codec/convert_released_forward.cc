@@ -11,112 +11,79 @@
 namespace kvd::rpc {
 namespace {
 
+using node::KeyWrite;
+
+// `Message` is a Forward, or an item of its batch. nullopt: it is neither a put nor a deletion.
 template <typename Message>
-std::optional<Version> Condition(const Message& in) {
-  return in.has_if_version() ? std::optional(in.if_version()) : std::nullopt;
+std::optional<KeyWrite> ReadPutOrDelete(Message& in) {
+  if (!in.has_put() && !in.has_delete_()) return std::nullopt;
+  KeyWrite write{.key = std::move(*in.mutable_key()), .is_plain = true};
+  if (in.has_put()) write.value = std::move(*in.mutable_put()->mutable_value());
+  if (in.has_delete_()) write.action = KeyWrite::Action::kDelete;
+  if (in.put().has_if_version()) write.if_version = in.put().if_version();
+  if (in.delete_().has_if_version()) write.if_version = in.delete_().if_version();
+  return write;
 }
 
-std::optional<partition::Batch> ReadBatch(peer_pb::Forward::Batch& in) {
-  partition::Batch out;
-  for (peer_pb::Forward::Item& item : *in.mutable_items()) {
-    std::string& key = *item.mutable_key();
-    if (item.has_put()) {
-      out.items.emplace_back(
-          partition::Put{.key = std::move(key),
-                         .value = std::move(*item.mutable_put()->mutable_value()),
-                         .if_version = Condition(item.put())});
-    } else if (item.has_delete_()) {
-      out.items.emplace_back(
-          partition::Delete{.key = std::move(key), .if_version = Condition(item.delete_())});
-    } else {
-      return std::nullopt;
-    }
+template <typename Message>
+void WritePutOrDelete(KeyWrite& write, Message& out) {
+  KVD_CHECK(write.is_plain, "later writes wait for a feature level of their own");
+  out.set_key(std::move(write.key));
+  if (write.action == KeyWrite::Action::kPut) {
+    out.mutable_put()->set_value(std::move(write.value));
+    if (write.if_version) out.mutable_put()->set_if_version(*write.if_version);
+  } else {
+    auto& deletion = *out.mutable_delete_();
+    if (write.if_version) deletion.set_if_version(*write.if_version);
   }
-  return out;
 }
 
-std::optional<node::Operation> WithId(const peer_pb::Forward& in, partition::Mutation mutation) {
-  node::Command command{.mutation = std::move(mutation)};
-  if (in.has_request_id()) {
-    const auto& id = in.request_id();
-    command.id = {.client = id.client(),
-                  .sequence = id.sequence(),
-                  .done_below = id.done_below(),
-                  .base = id.base()};
+std::optional<partition::Mutation> ReadReleasedMutation(peer_pb::Forward& in) {
+  if (in.has_increment()) {
+    return KeyWrite{.key = std::move(*in.mutable_key()),
+                    .action = KeyWrite::Action::kIncrement,
+                    .by = in.increment().by(),
+                    .is_plain = true};
   }
-  return command;
+  if (!in.has_batch()) return ReadPutOrDelete(in);
+  partition::Mutation batch;
+  for (peer_pb::Forward::Item& item : *in.mutable_batch()->mutable_items()) {
+    auto write = ReadPutOrDelete(item);
+    if (!write) return std::nullopt;
+    batch.writes.push_back(*std::move(write));
+  }
+  return batch;
 }
 
-// One overload per mutation, on the message around it.
-struct WriteReleasedMutation {
-  peer_pb::Forward& out;
-
-  void operator()(partition::Put& put) const {
-    out.set_key(std::move(put.key));
-    Write(put, *out.mutable_put());
-  }
-  void operator()(partition::Delete& del) const {
-    out.set_key(std::move(del.key));
-    Write(del, *out.mutable_delete_());
-  }
-  void operator()(partition::Increment& increment) const {
-    out.set_key(std::move(increment.key));
-    out.mutable_increment()->set_by(increment.by);
-  }
-  void operator()(partition::Batch& batch) const {
+void WriteReleasedMutation(partition::Mutation& mutation, peer_pb::Forward& out) {
+  if (mutation.is_batch) {
     auto& items = *out.mutable_batch()->mutable_items();
-    for (partition::Batch::Item& item : batch.items) {
-      peer_pb::Forward::Item& written = *items.Add();
-      std::visit([&](auto& one) { written.set_key(std::move(one.key)); }, item);
-      if (auto* put = std::get_if<partition::Put>(&item)) {
-        Write(*put, *written.mutable_put());
-      } else {
-        Write(std::get<partition::Delete>(item), *written.mutable_delete_());
-      }
-    }
+    for (KeyWrite& write : mutation.writes) WritePutOrDelete(write, *items.Add());
     if (!items.empty()) out.set_key(items[0].key());
+    return;
   }
-
-  template <typename Later>
-  void operator()(Later&) const {
-    KVD_CHECK(false, "an operation that came later waits for a feature level of its own");
+  KeyWrite& write = mutation.writes.front();
+  if (!write.is_plain || write.action != KeyWrite::Action::kIncrement) {
+    return WritePutOrDelete(write, out);
   }
-
- private:
-  static void Write(partition::Put& put, peer_pb::Forward::Put& out) {
-    out.set_value(std::move(put.value));
-    if (put.if_version) out.set_if_version(*put.if_version);
-  }
-  static void Write(const partition::Delete& del, peer_pb::Forward::Delete& out) {
-    if (del.if_version) out.set_if_version(*del.if_version);
-  }
-};
+  out.set_key(std::move(write.key));
+  out.mutable_increment()->set_by(write.by);
+}
 
 }  // namespace
 
 std::optional<node::Operation> ReadReleased(peer_pb::Forward& in) {
-  std::string& key = *in.mutable_key();
-  switch (in.operation_case()) {
-    case peer_pb::Forward::kGet:
-      return node::Get{
-          .key = std::move(key), .omit_value = in.get().omit_value(), .stale = in.get().stale()};
-    case peer_pb::Forward::kPut:
-      return WithId(in, partition::Put{.key = std::move(key),
-                                       .value = std::move(*in.mutable_put()->mutable_value()),
-                                       .if_version = Condition(in.put())});
-    case peer_pb::Forward::kDelete:
-      return WithId(
-          in, partition::Delete{.key = std::move(key), .if_version = Condition(in.delete_())});
-    case peer_pb::Forward::kIncrement:
-      return WithId(in, partition::Increment{.key = std::move(key), .by = in.increment().by()});
-    case peer_pb::Forward::kBatch: {
-      auto batch = ReadBatch(*in.mutable_batch());
-      if (!batch) return std::nullopt;
-      return WithId(in, *std::move(batch));
-    }
-    default:
-      return std::nullopt;
+  if (in.has_get()) {
+    return node::Get{std::move(*in.mutable_key()), in.get().omit_value(), in.get().stale()};
   }
+  auto mutation = ReadReleasedMutation(in);
+  if (!mutation) return std::nullopt;
+  node::Command command{.mutation = *std::move(mutation)};
+  if (in.has_request_id()) {
+    const auto& id = in.request_id();
+    command.id = {id.client(), id.sequence(), id.done_below(), id.base()};
+  }
+  return command;
 }
 
 void WriteReleased(node::Get in, peer_pb::Forward& out) {
@@ -126,7 +93,7 @@ void WriteReleased(node::Get in, peer_pb::Forward& out) {
 }
 
 void WriteReleased(node::Command in, peer_pb::Forward& out) {
-  std::visit(WriteReleasedMutation{out}, in.mutation);
+  WriteReleasedMutation(in.mutation, out);
   if (!in.id) return;
   out.mutable_request_id()->set_client(in.id->client);
   out.mutable_request_id()->set_sequence(in.id->sequence);

@@ -65,12 +65,6 @@ Duration DurationOf(const google::protobuf::Duration& in) {
 
 }  // namespace
 
-Refusal BadRequest(std::string field, std::string message) {
-  return {.reason = Reason::kBadRequest,
-          .message = std::move(message),
-          .metadata = {{"field", std::move(field)}}};
-}
-
 google::rpc::Status ToProto(const Refusal& refusal) {
   google::rpc::Status status;
   status.set_code(CodeOf(refusal.reason));

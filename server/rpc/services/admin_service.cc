@@ -46,7 +46,7 @@ class LogLevelCall final
     auto refusal = calls_.authorizer().WhyNotTune(caller, "set the log level");
     if (!refusal) refusal = WhyNonsense();
     if (refusal) {
-      calls_.metrics().CountRefused(node::kAdministerKind, refusal->reason);
+      calls_.metrics().CountRefused(node::Kind::kAdmin, refusal->reason);
       return Finish(ToGrpc(*refusal));
     }
     const LogLevel level = *LevelOf(request().level());

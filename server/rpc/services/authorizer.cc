@@ -32,12 +32,11 @@ struct AccessRequestOf {
   AccessRequest operator()(const node::Rebalance&) const { return {"rebalance", kAdmin}; }
 };
 
-// What an operation of this kind does to one of its keys.
-AccessRequest AccessFor(const partition::OperationKind& kind, const partition::KeyUse& use) {
-  if (use.only_reads) return {"check", kRead};
-  if (!kind.writes) return {kind.verb, kRead};
-  if (!kind.reads && !use.also_reads) return {kind.verb, kWrite};
-  return {kind.verb, kReadAndWrite};
+// A write that reveals something of the stored value needs the right to read, too.
+AccessRequest AccessFor(std::string_view verb, const node::KeyWrite& write) {
+  if (write.action == node::KeyWrite::Action::kCheck) return {"check", kRead, write.key};
+  if (write.if_value || write.traits().computes) return {verb, kReadAndWrite, write.key};
+  return {verb, kWrite, write.key};
 }
 
 // Asks `why_not` about everything that the operation does.
@@ -47,13 +46,14 @@ std::optional<Refusal> CheckAccess(const node::Operation& operation, const WhyNo
     return why_not(std::visit(AccessRequestOf(), asked->request));
   }
   if (const auto* scan = std::get_if<node::Scan>(&operation)) {
-    return why_not({.what = node::Scan::kKind.verb, .needs = kRead, .range = &scan->query.range});
+    return why_not({.what = "scan", .needs = kRead, .range = &scan->query.range});
   }
-  const partition::OperationKind& kind = node::kKinds.at(KindOf(operation));
-  for (const partition::KeyUse& use : KeysOf(operation)) {
-    AccessRequest access = AccessFor(kind, use);
-    access.key = use.key;
-    if (auto refusal = why_not(access)) return refusal;
+  if (const auto* get = std::get_if<node::Get>(&operation))
+    return why_not({"get", kRead, get->key});
+  const node::Kind kind = KindOf(operation);
+  const std::string_view verb = NameOf(kind == node::Kind::kBatch ? node::Kind::kWrite : kind);
+  for (const node::KeyWrite& write : WritesOf(operation)) {
+    if (auto refusal = why_not(AccessFor(verb, write))) return refusal;
   }
   return std::nullopt;
 }

@@ -89,7 +89,7 @@ class Question final : public UnaryCall<pb::Cluster, Request, Response> {
   void Handle() override {
     const auto refusal = WhyNot(calls_.authorizer(), this->context(), this->request());
     if (refusal) {
-      calls_.metrics().CountRefused(node::kAdministerKind, refusal->reason);
+      calls_.metrics().CountRefused(node::Kind::kAdmin, refusal->reason);
       return this->Finish(ToGrpc(*refusal));
     }
     if constexpr (std::is_same_v<Response, pb::GetStatusResponse>) {

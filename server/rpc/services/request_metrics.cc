@@ -4,20 +4,20 @@
 #include <string_view>
 
 #include "common/check.h"
-#include "server/node/core/request_table.h"
 #include "server/observability/metrics_page.h"
 
 namespace kvd::rpc {
 namespace {
 
 std::string OpOf(size_t kind) {
-  return std::string(node::kKinds.at(kind).name);
+  return std::string(node::kKindNames.at(kind));
 }
 
 }  // namespace
 
 RequestMetrics::Begun RequestMetrics::Begin(const node::Operation& operation, Instant now) {
-  const Begun begun{.kind = KindOf(operation), .bytes = node::SizeOf(operation), .at = now};
+  const Begun begun{
+      .kind = static_cast<size_t>(KindOf(operation)), .bytes = node::SizeOf(operation), .at = now};
   underway_.Add(1);
   underway_bytes_.Add(begun.bytes);
   return begun;
@@ -36,8 +36,10 @@ void RequestMetrics::Count(size_t kind, std::optional<Reason> refused) {
 
 Durations RequestMetrics::TookOf(bool writes) const {
   Durations all;
-  for (size_t kind = 0; kind < node::kAdministerKind; ++kind) {
-    if (node::kKinds.at(kind).writes == writes) all.Add(took_.at(kind).value());
+  for (size_t number = 0; number < kKinds; ++number) {
+    const auto kind = static_cast<node::Kind>(number);
+    const bool is_read = kind == node::Kind::kGet || kind == node::Kind::kScan;
+    if (kind != node::Kind::kAdmin && is_read != writes) all.Add(took_.at(number).value());
   }
   return all;
 }

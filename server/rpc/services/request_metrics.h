@@ -25,7 +25,7 @@ class RequestMetrics {
  public:
   // What is to be remembered of an operation until it ends.
   struct Begun {
-    size_t kind = 0;  // As KindOf() says.
+    size_t kind = 0;  // The number of its node::Kind.
     uint64_t bytes = 0;
     Instant at{};
   };
@@ -37,8 +37,8 @@ class RequestMetrics {
   void End(const Begun& begun, std::optional<Reason> refused, Instant now);
 
   // What never began: its caller may not do it, or it is no operation, and `kind` is nullopt.
-  void CountRefused(std::optional<size_t> kind, Reason reason) {
-    Count(kind.value_or(kMalformed), reason);
+  void CountRefused(std::optional<node::Kind> kind, Reason reason) {
+    Count(kind ? static_cast<size_t>(*kind) : kMalformed, reason);
   }
 
   void AddTo(observability::MetricsPage& page) const;
@@ -48,7 +48,7 @@ class RequestMetrics {
   [[nodiscard]] Durations writes() const { return TookOf(true); }
 
  private:
-  static constexpr size_t kKinds = node::kKinds.size();
+  static constexpr size_t kKinds = node::kKindNames.size();
   static constexpr size_t kMalformed = kKinds;  // As if it were a kind.
   static constexpr size_t kReasons = static_cast<size_t>(Reason::kInternal) + 1;
 

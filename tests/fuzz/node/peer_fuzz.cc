@@ -24,6 +24,7 @@
 #include "server/partition/command.h"
 #include "server/rpc/codec/convert.h"
 #include "server/topology/topology.h"
+#include "tests/support/mutations.h"
 #include "tests/unit/server/rpc/frame_values.h"
 
 namespace kvd::rpc {

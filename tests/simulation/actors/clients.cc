@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/key_placement.h"
+#include "tests/support/mutations.h"
 
 namespace kvd::simulation {
 namespace {
@@ -34,13 +35,13 @@ std::vector<Op> OpsOf(const node::Operation& operation) {
   }
   const partition::Mutation& mutation = std::get<node::Command>(operation).mutation;
   std::vector<Op> ops;
-  for (const partition::KeyWrite& write : WritesOf(mutation)) {
+  for (const partition::KeyWrite& write : mutation.writes) {
     ops.push_back({.key = write.key,
                    .kind = KindOf(write.action),
                    .value = write.value,
                    .by = write.by,
                    .if_version = write.if_version,
-                   .in_batch = std::holds_alternative<partition::Batch>(mutation),
+                   .in_batch = mutation.is_batch,
                    .end = EndOf(write.lifetime.kind),
                    .if_value = write.if_value,
                    .if_exists = write.if_exists});
@@ -198,7 +199,7 @@ void Clients::Name(Client& client, Asked& asked) {
   const KeyPlacement placement = around_.ledger.key_placement();
   const std::string_view key = KeyOf(asked.operation);
   const Index known = client.known[placement.PartitionOf(key)];
-  asked.reuses = client.sequence > 0 && std::holds_alternative<partition::Put>(command.mutation) &&
+  asked.reuses = client.sequence > 0 && node::KindOf(asked.operation) == node::Kind::kPut &&
                  around_.world.random().Chance(around_.swarm.reused_ppm);
   if (!asked.reuses) ++client.sequence;
   command.id = node::RequestId{.client = client.id,
@@ -341,11 +342,9 @@ void Clients::NoteResult(Asked& asked, const node::Answer& answer) {
       op.version = found->version;
       op.number = std::strtoll(found->value.c_str(), nullptr, 10);
     } else if (const auto* written = std::get_if<node::Written>(&answer.result)) {
-      op.found = true;
+      op.found = !written->number;
+      op.number = written->number.value_or(op.number);
       op.version = written->version;
-    } else if (const auto* incremented = std::get_if<node::Incremented>(&answer.result)) {
-      op.number = incremented->value;
-      op.version = incremented->version;
     } else if (const auto* mismatch = std::get_if<node::Mismatch>(&answer.result)) {
       op.mismatch = true;
       op.version = mismatch->actual;

@@ -1,6 +1,7 @@
 #include "tests/simulation/actors/expiring_keys.h"
 
 #include <fmt/format.h>
+#include "tests/support/mutations.h"
 
 namespace kvd::simulation {
 

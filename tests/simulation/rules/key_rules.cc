@@ -1,7 +1,6 @@
 #include "tests/simulation/rules/key_rules.h"
 
 #include <cstdlib>
-#include <variant>
 
 namespace kvd::simulation {
 namespace {
@@ -9,24 +8,6 @@ namespace {
 using partition::KeyWrite;
 using partition::Lifetime;
 using Action = KeyWrite::Action;
-
-struct AddWrites {
-  std::vector<KeyWrite>& out;
-
-  void operator()(const KeyWrite& write) const { out.push_back(write); }
-  void operator()(const partition::Put& put) const {
-    out.push_back({.key = put.key, .value = put.value, .if_version = put.if_version});
-  }
-  void operator()(const partition::Delete& del) const {
-    out.push_back({.key = del.key, .action = Action::kDelete, .if_version = del.if_version});
-  }
-  void operator()(const partition::Increment& increment) const {
-    out.push_back({.key = increment.key, .action = Action::kIncrement, .by = increment.by});
-  }
-  void operator()(const partition::Batch& batch) const {
-    for (const auto& item : batch.items) std::visit(*this, item);
-  }
-};
 
 UnixMillis NextEnd(const KeyWrite& write, const KeyState& state, UnixMillis time) {
   const auto [kind, ms] = write.lifetime;
@@ -60,17 +41,11 @@ bool MeetsConditions(const KeyWrite& write, const KeyState& state, UnixMillis ne
 
 }  // namespace
 
-std::vector<KeyWrite> WritesOf(const partition::Mutation& mutation) {
-  std::vector<KeyWrite> writes;
-  std::visit(AddWrites{writes}, mutation);
-  return writes;
-}
-
 Expected Expect(const partition::Mutation& mutation, const KeyStates& keys, Version version,
                 UnixMillis time) {
-  const bool is_batch = std::holds_alternative<partition::Batch>(mutation);
+  const bool is_batch = mutation.is_batch;
   Expected expected{.what = partition::Written{version}};
-  for (const KeyWrite& write : WritesOf(mutation)) {
+  for (const KeyWrite& write : mutation.writes) {
     const KeyState state = keys.contains(write.key) ? keys.at(write.key) : KeyState{};
     const KeyState next = NextState(write, state, version, time);
     const auto misses = [&](Action action) { return write.action == action && state.version == 0; };
@@ -82,7 +57,7 @@ Expected Expect(const partition::Mutation& mutation, const KeyStates& keys, Vers
     // Clearing up changes nothing that anybody can see.
     if (write.action == Action::kCheck || write.action == Action::kExpire) continue;
     if (write.action == Action::kIncrement) {
-      expected.what = partition::Incremented{std::stoll(next.value), version};
+      expected.what = partition::Written{version, std::stoll(next.value)};
     }
     expected.changed[write.key] = next.end != 0 && next.end <= time ? KeyState{} : next;
   }

@@ -24,9 +24,6 @@ struct KeyState {
 };
 using KeyStates = std::map<std::string, KeyState>;
 
-// What a mutation does to each of its keys, in the most general form.
-[[nodiscard]] std::vector<partition::KeyWrite> WritesOf(const partition::Mutation& mutation);
-
 struct Expected {
   decltype(partition::Outcome::what) what;
   KeyStates changed = {};

@@ -42,8 +42,7 @@ void Ledger::Applied(const partition::ApplyJob& job, const partition::Applied& a
     if (entry.kind != storage::EntryKind::kCommand || entry.payload.empty()) continue;
     const auto command = partition::DecodeCommand(entry.payload);
     if (!command.ok() || applied.outcomes.at(i).version != entry.index) continue;  // Refused.
-    const auto* put = std::get_if<partition::Put>(&command->mutation);
-    if (put != nullptr) Decided(put->value);
+    for (const partition::KeyWrite& put : command->mutation.writes) Decided(put.value);
   }
 }
 

@@ -20,9 +20,8 @@ bool HasTtl(const partition::KeyWrite& write) {
 
 // 0: nothing was written.
 Version VersionWrittenBy(const node::Result& result) {
-  if (const auto* written = std::get_if<node::Written>(&result)) return written->version;
-  const auto* incremented = std::get_if<node::Incremented>(&result);
-  return incremented != nullptr ? incremented->version : 0;
+  const auto* written = std::get_if<node::Written>(&result);
+  return written != nullptr ? written->version : 0;
 }
 
 }  // namespace
@@ -182,9 +181,8 @@ bool Truth::FitsWrite(const Partition& partition, const node::Operation& operati
              entry.command->id->sequence != id->sequence)) {
     return false;
   }
-  const auto* incremented = std::get_if<partition::Incremented>(&entry.outcome.what);
-  if (incremented != nullptr) return number == incremented->value;
-  return std::holds_alternative<partition::Written>(entry.outcome.what) && !entry.outcome.duplicate;
+  const auto* written = std::get_if<partition::Written>(&entry.outcome.what);
+  return written != nullptr && written->number == number && !entry.outcome.duplicate;
 }
 
 bool Truth::Fits(PartitionId partition, const node::Operation& operation, Index arrival,
@@ -205,12 +203,9 @@ bool Truth::Fits(PartitionId partition, const node::Operation& operation, Index 
     return Was(partition, mismatch->key, arrival, now,
                [&](const KeyState& state) { return state.version == mismatch->actual; });
   }
-  if (const auto* written = std::get_if<node::Written>(&result)) {
-    return FitsWrite(At(partition), operation, written->version, std::nullopt);
-  }
-  const auto* incremented = std::get_if<node::Incremented>(&result);
-  return incremented == nullptr ||
-         FitsWrite(At(partition), operation, incremented->version, incremented->value);
+  const auto* written = std::get_if<node::Written>(&result);
+  return written == nullptr ||
+         FitsWrite(At(partition), operation, written->version, written->number);
 }
 
 void Truth::Answered(const node::Operation& operation, Arrival arrival,
@@ -240,7 +235,7 @@ void Truth::JudgeLag(const node::Operation& operation, UnixMillis arrived,
   };
   if (const Version version = VersionWrittenBy(answer.result); version != 0) {
     const Entry& entry = At(answer.partition).entries[version - 1];
-    if (std::ranges::none_of(WritesOf(entry.command->mutation), HasTtl)) return;
+    if (std::ranges::none_of(entry.command->mutation.writes, HasTtl)) return;
     return expect_recent(entry.time, "gets a TTL that counts from");
   }
   const auto* found = std::get_if<node::Found>(&answer.result);

@@ -4,6 +4,7 @@
 
 #include <string_view>
 
+#include <algorithm>
 #include "server/partition/command.h"
 #include "server/partition/snapshot.h"
 
@@ -20,7 +21,7 @@ std::string Beyond(std::string_view name, std::string_view record, int newest) {
 }
 
 bool HasKeyWrite(const partition::Command& command) {
-  return !partition::KeyWritesOf(command.mutation).empty();
+  return !std::ranges::all_of(command.mutation.writes, &partition::KeyWrite::is_plain);
 }
 
 std::string BeyondIn(GroupId group, const storage::LogEntry& entry) {
@@ -29,9 +30,8 @@ std::string BeyondIn(GroupId group, const storage::LogEntry& entry) {
   if (!newer.empty()) return newer;
   const auto command = partition::DecodeCommand(entry.payload);
   if (command.ok() && HasKeyWrite(*command)) return "an entry with expiry or further conditions";
-  if (group != kSystemGroup) return "";
-  const auto* put = command.ok() ? std::get_if<partition::Put>(&command->mutation) : nullptr;
-  return put != nullptr ? Beyond("a topology", put->value, kNewestTopology) : "";
+  if (group != kSystemGroup || !command.ok() || command->mutation.is_batch) return "";
+  return Beyond("a topology", command->mutation.writes.front().value, kNewestTopology);
 }
 
 std::string BeyondIn(const node::SnapshotChunk& sent) {

@@ -104,7 +104,7 @@ TEST_F(NodeExpiryTest, KeysThatNobodyReadsAreClearedInFewEntriesEvenOnFullDisks)
   for (int i = 0; batch.items.size() < 150; ++i) {
     const std::string key = std::to_string(i);
     if (world_.PartitionOfKey(key) != home()) continue;
-    batch.items.emplace_back(std::get<partition::KeyWrite>(PutFor(key, 100ms).mutation));
+    batch.items.emplace_back(PutFor(key, 100ms).mutation.writes.front());
   }
   const Index written = world_.VersionOf(world_.Call(kN1, Command{.mutation = batch}));
   for (const NodeId node : {kN2, kN3}) world_.SetDiskFull(node, true);

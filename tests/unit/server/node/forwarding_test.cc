@@ -218,7 +218,7 @@ TEST_F(ForwardingTest, ForwardWithAllTheTimeInTheWorldStillEnds) {
 TEST_F(ForwardingTest, ReplyThatDoesNotFitAWriteLeavesItUnknown) {
   world_.HoldNetwork();
   for (const Result& result : {Result(Found{.value = "v", .version = 1}), Result(Absent{}),
-                               Result(Incremented{.value = 1, .version = 1})}) {
+                               Result(Written{.version = 1, .number = 1})}) {
     const CallId put = world_.Put(kN1, key_, "1");
     Reply(result);
     EXPECT_EQ(world_.RefusalOf(put).reason, Reason::kOutcomeUnknown);

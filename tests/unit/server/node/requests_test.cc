@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/support/mutations.h"
 #include "tests/unit/server/node/names.h"
 
 namespace kvd::node {

@@ -37,12 +37,10 @@ struct Shown {
     return "found " + Quoted(found.value) + " of version " + std::to_string(found.version);
   }
   std::string operator()(const Written& written) const {
+    if (written.number) return "incremented to " + std::to_string(*written.number);
     return "written " + std::to_string(written.version);
   }
   std::string operator()(const Absent&) const { return "absent"; }
-  std::string operator()(const Incremented& incremented) const {
-    return "incremented to " + std::to_string(incremented.value);
-  }
   std::string operator()(const Mismatch& mismatch) const {
     return "mismatch at " + std::to_string(mismatch.actual);
   }

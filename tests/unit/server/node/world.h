@@ -20,6 +20,7 @@
 #include "server/partition/scan_snapshots.h"
 #include "server/partition/state_machines.h"
 #include "server/partition/transfers.h"
+#include "tests/support/mutations.h"
 #include "tests/support/storage/memory_log.h"
 #include "tests/support/storage/memory_store.h"
 #include "tests/unit/server/node/names.h"

@@ -26,7 +26,7 @@ class WritesTest : public ::testing::Test {
     return world_.Call(kN1, Command{.mutation = Delete{.key = key, .if_version = version}});
   }
 
-  CallId Write(std::vector<Batch::Item> items) {
+  CallId Write(std::vector<KeyWrite> items) {
     return world_.Call(kN1, Command{.mutation = Batch{.items = std::move(items)}});
   }
 
@@ -35,8 +35,8 @@ class WritesTest : public ::testing::Test {
   // The `n`th key of one partition.
   [[nodiscard]] std::string Key(int n) const { return world_.KeyIn(PartitionId{5}, n); }
 
-  static Batch::Item PutItem(const std::string& key, const std::string& value,
-                             std::optional<Version> if_version = {}) {
+  static KeyWrite PutItem(const std::string& key, const std::string& value,
+                          std::optional<Version> if_version = {}) {
     return Put{.key = key, .value = value, .if_version = if_version};
   }
 
@@ -138,13 +138,13 @@ TEST_F(WritesTest, BatchWithOneKeyTwiceIsRefused) {
 TEST_F(WritesTest, BatchHasOneToAThousandItems) {
   EXPECT_EQ(world_.OutcomeOf(Write({})),
             "BAD_REQUEST: a batch has 1 to 1000 items, this one has 0");
-  EXPECT_EQ(world_.OutcomeOf(Write(std::vector<Batch::Item>(1001, PutItem(Key(0), "a")))),
+  EXPECT_EQ(world_.OutcomeOf(Write(std::vector<KeyWrite>(1001, PutItem(Key(0), "a")))),
             "BAD_REQUEST: a batch has 1 to 1000 items, this one has 1001");
 }
 
 TEST_F(WritesTest, BatchOfFourMebibytesIsTheLargest) {
   const std::string value((1U << 20U) - 10, 'v');
-  std::vector<Batch::Item> items;
+  std::vector<KeyWrite> items;
   for (int i = 0; i < 4; ++i) items.push_back(PutItem(Key(i), value));
   EXPECT_THAT(world_.OutcomeOf(Write(items)), StartsWith("written"));
   items.push_back(PutItem(Key(4), value));

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "server/partition/command.h"
+#include "tests/support/mutations.h"
 #include "tests/support/storage/memory_store.h"
 #include "tests/unit/server/partition/ids.h"
 
@@ -149,7 +150,7 @@ TEST_F(ApplierTest, AnIncrementCountsFromZero) {
   const auto counted = [](Index index, int64_t value) {
     return Outcome{.index = index,
                    .term = 1,
-                   .what = Incremented{.value = value, .version = index},
+                   .what = Written{.version = index, .number = value},
                    .version = index};
   };
   EXPECT_THAT(Apply({Increment("n", 5), Increment("n", -7), Increment("n", 0)}),
@@ -236,7 +237,7 @@ TEST_F(ApplierTest, ARetryIsAnsweredAndNotAppliedAgain) {
               ElementsAre(Outcome{.index = 3,
                                   .term = 1,
                                   .duplicate = true,
-                                  .what = Incremented{.value = 5, .version = 1},
+                                  .what = Written{.version = 1, .number = 5},
                                   .version = 1}));
   EXPECT_EQ(Get("n")->value, "0");
 }

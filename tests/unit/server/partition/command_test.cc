@@ -10,6 +10,7 @@
 #include <set>
 #include <string>
 #include <vector>
+#include "tests/support/mutations.h"
 
 namespace kvd::partition {
 namespace {

@@ -11,6 +11,7 @@
 
 #include "server/partition/command.h"
 #include "server/partition/state_machines.h"
+#include "tests/support/mutations.h"
 #include "tests/support/storage/memory_store.h"
 #include "tests/unit/server/partition/ids.h"
 
@@ -107,7 +108,7 @@ TEST_F(PartitionExpiryTest, ReleasedWritesTakeAnExpiredKeyForAbsent) {
   EXPECT_EQ(Do(Put{"put", "v", 1}), What(Mismatch{"put", 0}));
   EXPECT_TRUE(Writes(Put{"put", "v", 0}));
   EXPECT_EQ(Do(Delete{"del"}), What(Absent{}));
-  EXPECT_EQ(std::get<Incremented>(Do(Increment{"incr"})).value, 1);
+  EXPECT_EQ(std::get<Written>(Do(Increment{"incr"})).number, 1);
   EXPECT_EQ(EndOf("incr"), 0U);
   EXPECT_EQ(machines_->applied(kP3).size_estimate.total().keys, 3U) << "what is stored counts";
 }
@@ -130,10 +131,10 @@ TEST_F(PartitionExpiryTest, ACounterGetsItsEndWhenItIsMadeAndARetryCountsOnce) {
   const RequestId id{.client = 1, .sequence = 1};
   Do(count, id);
   now_ += 99;
-  EXPECT_EQ(Do(count), What(Incremented{2, 2}));
+  EXPECT_EQ(Do(count), What(Written{2, 2}));
   now_ += 1;
-  EXPECT_EQ(Do(count, id), What(Incremented{1, 1}));
-  EXPECT_EQ(Do(count), What(Incremented{1, 4}));
+  EXPECT_EQ(Do(count, id), What(Written{1, 1}));
+  EXPECT_EQ(Do(count), What(Written{4, 1}));
   EXPECT_EQ(EndOf("n"), kStart + 200);
 }
 
@@ -187,7 +188,7 @@ TEST_F(PartitionExpiryTest, ACheckDecidesItsBatchAndWritesNothing) {
 }
 
 TEST_F(PartitionExpiryTest, ABatchTouchesNoMoreThanItCouldPut) {
-  Set("a", {}, std::string(Batch::kMaxBytes, 'v'));
+  Set("a", {}, std::string(Mutation::kMaxBytes, 'v'));
   Set("b", {});
   const What what = Do(Batch{{Touch("a", Ttl(1)), Touch("b", Ttl(1))}}, RequestId{1, 1});
   EXPECT_TRUE(std::holds_alternative<Impossible>(what));

@@ -17,7 +17,7 @@ namespace {
 
 using Kind = Decision::Kind;
 
-constexpr Decision kWritten{.kind = Kind::kWritten};
+const Decision kWritten{.kind = Kind::kWritten};
 
 RequestId Request(uint64_t client, uint64_t sequence, uint64_t done_below = 0, Index base = 0) {
   return {.client = client, .sequence = sequence, .done_below = done_below, .base = base};
@@ -195,7 +195,7 @@ TEST_F(SessionsTest, MemoryFollowsWhatIsKept) {
 }
 
 TEST_F(SessionsTest, ARestartKnowsTheSame) {
-  (void)Ask(Request(1, 1), 1, {.kind = Kind::kIncremented, .value = ~uint64_t{0}});
+  (void)Ask(Request(1, 1), 1, {.kind = Kind::kComputed, .value = ~uint64_t{0}});
   (void)Ask(Request(1, 2), 2);
   (void)Ask(Request(7, 4, 4), 3);
   (void)Reloaded();
@@ -207,6 +207,28 @@ TEST_F(SessionsTest, ARestartKnowsTheSame) {
   EXPECT_EQ(sessions_.floor(), 3U);
   EXPECT_EQ(Ask(Request(1, 1), 5), "stale below 2");
   EXPECT_EQ(Ask(Request(1, 3), 6), "known from 4");
+}
+
+TEST_F(SessionsTest, ARetryGetsTheRecordedBytesAfterARestart) {
+  const Decision decision{.bytes = std::string(Decision::kMaxBytes, '\0')};
+  (void)Ask(Request(1, 1), 1, decision);
+  (void)Ask(Request(1, 2), 2);
+  sessions_ = Reloaded();
+  EXPECT_EQ(std::get<Sessions::Known>(sessions_.Judge(Request(1, 1), {}, 3)).decision, decision);
+  EXPECT_EQ(std::get<Sessions::Known>(sessions_.Judge(Request(1, 2), {}, 4)).decision, kWritten);
+}
+
+TEST_F(SessionsTest, TooManyRecordedBytesCostTheOldestClientItsRecords) {
+  const Decision decision{.bytes = std::string(Decision::kMaxBytes, 'v')};
+  constexpr uint64_t kFit = Sessions::kMaxResultBytes / Decision::kMaxBytes;
+  for (uint64_t client = 1; client <= kFit + 1; ++client) {
+    EXPECT_EQ(Ask(Request(client, 1), client, decision), "executed");
+  }
+  EXPECT_EQ(sessions_.clients(), kFit);
+  EXPECT_EQ(Ask(Request(1, 1), 100), "too old for 1");
+  EXPECT_EQ(Ask(Request(2, 1), 101), "known from 2");
+  EXPECT_EQ(Ask(Request(3, 2, /*done_below=*/2, /*base=*/101), 102, decision), "executed");
+  EXPECT_EQ(sessions_.clients(), kFit) << "a finished request gives its bytes back";
 }
 
 TEST_F(SessionsTest, WhatDidNotChangeIsNotWritten) {

@@ -14,6 +14,7 @@
 
 #include "server/partition/command.h"
 #include "server/partition/state_machines.h"
+#include "tests/support/mutations.h"
 #include "tests/support/storage/memory_store.h"
 #include "tests/unit/server/partition/ids.h"
 

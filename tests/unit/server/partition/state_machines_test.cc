@@ -10,6 +10,7 @@
 
 #include "server/partition/command.h"
 #include "server/partition/load_replica.h"
+#include "tests/support/mutations.h"
 #include "tests/support/storage/memory_log.h"
 #include "tests/support/storage/memory_store.h"
 #include "tests/unit/server/partition/ids.h"

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "server/runtime/steady_clock.h"
+#include "tests/support/mutations.h"
 
 namespace kvd::rpc {
 namespace {

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "server/rpc/codec/convert.h"
+#include "tests/support/mutations.h"
 #include "tests/unit/server/rpc/frame_values.h"
 
 namespace kvd::rpc {
@@ -191,7 +192,7 @@ TEST(ConvertClientTest, FailedConditionIsAnAnswer) {
 
 TEST(ConvertClientTest, SumIsAnsweredWithItsVersion) {
   pb::IncrementResponse out;
-  ToProto(AnswerOf(node::Incremented{-4, 9}), out);
+  ToProto(AnswerOf(node::Written{9, -4}), out);
   EXPECT_EQ(out.value(), -4);
   EXPECT_EQ(out.version(), 9U);
   EXPECT_EQ(out.served().owner(), "n2");

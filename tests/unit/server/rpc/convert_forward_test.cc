@@ -7,6 +7,7 @@
 #include <limits>
 
 #include "server/rpc/codec/convert.h"
+#include "tests/support/mutations.h"
 #include "tests/support/proto_text.h"
 #include "tests/unit/server/rpc/frame_values.h"
 #include "tests/unit/server/topology/cards.h"
@@ -178,8 +179,9 @@ TEST(ConvertForwardTest, EveryResultComesBackAsItWas) {
   const std::vector<node::Result> results = {
       node::Found{.value = kBytes, .version = 9},
       node::Written{10},
+      node::Written{.version = 10, .bytes = kBytes},
       node::Absent{},
-      node::Incremented{.value = kLeast, .version = 11},
+      node::Written{.version = 11, .number = kLeast},
       node::Mismatch{.key = kBytes, .actual = 0},
       SomePlan(),
       node::PlanView{},

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "server/rpc/codec/convert.h"
+#include "tests/support/mutations.h"
 #include "tests/unit/server/rpc/frame_values.h"
 #include "tests/unit/server/topology/cards.h"
 

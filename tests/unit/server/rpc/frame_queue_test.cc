@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/support/mutations.h"
 #include "tests/unit/server/rpc/some_membership.h"
 
 namespace kvd::rpc {

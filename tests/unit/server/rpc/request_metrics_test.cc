@@ -9,6 +9,7 @@
 
 #include "server/node/core/request_table.h"
 #include "server/observability/metrics_page.h"
+#include "tests/support/mutations.h"
 
 namespace kvd::rpc {
 namespace {

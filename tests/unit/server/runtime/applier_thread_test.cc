@@ -16,6 +16,7 @@
 
 #include "absl/synchronization/notification.h"
 #include "server/partition/command.h"
+#include "tests/support/mutations.h"
 #include "tests/support/storage/memory_log.h"
 #include "tests/support/storage/memory_store.h"
 #include "tests/unit/server/runtime/ids.h"
