@@ -4,7 +4,7 @@ kvd_room(server/node
           cluster/cluster_membership.cc cluster/job_watch.cc cluster/system_group.cc
           cluster/system_group_client.cc cluster/transfer_budget.cc
           core/context.cc core/liveness_reports.cc core/operation.cc core/request_table.cc
-          core/scan.cc core/shard.cc core/view.cc
+          core/scan.cc core/shard.cc core/validation.cc core/view.cc
           expiry/expiry.cc
           peers/clocks.cc peers/cut_links.cc peers/heard_logs.cc peers/peer_incarnations.cc
           peers/peer_outbox.cc peers/peers.cc

@@ -59,13 +59,16 @@ Server::Server(const Options& options, Credentials& credentials, runtime::Runtim
       credentials_(credentials),
       refusals_(std::make_shared<Refusals>(logger, kClock)),
       loop_(runtime),
-      authorizer_(credentials, options.rules, *refusals_),
+      authorizer_(
+          options.rules, credentials.uri_prefix(),
+          [this](const std::string& key, LogLine line) { refusals_->Tell(key, std::move(line)); }),
       response_timeout_(loop_, logger),
-      calls_(runtime, authorizer_, response_timeout_, options.response_budget_bytes),
+      gateway_(runtime, authorizer_, options.response_budget_bytes),
+      port_{gateway_, credentials, response_timeout_},
       health_(loop_),
-      kv_(loop_, calls_),
-      admin_(loop_, calls_, options.tuning),
-      cluster_(loop_, runtime, calls_),
+      kv_(loop_, port_),
+      admin_(loop_, port_, options.tuning),
+      cluster_(loop_, runtime, port_),
       links_({.credentials = credentials,
               .self = options.self,
               .connect_timeout = options.peer_connect},
@@ -155,7 +158,7 @@ void Server::SendClientsAway(Duration at_most) {
   const runtime::SteadyClock clock;
   const Instant begun = clock.Now();
   for (Instant now = begun; now - begun < at_most; now = clock.Now()) {
-    if (!last_underway_at_ || !calls_.IsIdle()) last_underway_at_ = now;
+    if (!last_underway_at_ || !gateway_.IsIdle()) last_underway_at_ = now;
     const bool all_are_awaited = now - *last_underway_at_ < kSilence;
     if (!limiter_.HasLiveConnection(all_are_awaited ? Duration::max() : kSilence)) return;
     SendGoaways(*client_server_);
@@ -169,7 +172,7 @@ void Server::Stop(Duration grace) {
   limiter_.CloseConnections();
   client_server_->Shutdown(std::chrono::system_clock::now());
   loop_.AwaitReported();  // What was matched before the shutdown is posted first.
-  calls_.AwaitAnswered();
+  gateway_.AwaitAnswered();
   links_.Drain(std::min(grace, kLastFrames));
   hello_client_.Stop();
   peer_.Stop();
@@ -203,7 +206,7 @@ void Server::AnswerHello(topology::HelloId id, topology::HelloResponse response)
 }
 
 void Server::AnswerCalls(std::vector<node::CallAnswer> answers) {
-  calls_.Answer(std::move(answers));
+  gateway_.Answer(std::move(answers));
 }
 
 }  // namespace kvd::rpc

@@ -15,13 +15,13 @@
 #include <vector>
 
 #include "common/status.h"
+#include "server/gateway/authorizer.h"
+#include "server/gateway/gateway.h"
 #include "server/observability/metrics_page.h"
 #include "server/rpc/peer/hello_client.h"
 #include "server/rpc/peer/links.h"
 #include "server/rpc/peer/peer_service.h"
 #include "server/rpc/services/admin_service.h"
-#include "server/rpc/services/authorizer.h"
-#include "server/rpc/services/calls.h"
 #include "server/rpc/services/cluster_service.h"
 #include "server/rpc/services/health_service.h"
 #include "server/rpc/services/kv_service.h"
@@ -65,14 +65,14 @@ class Server final : public runtime::Transport {
 
   // Of what clients asked since the start, and of the certificate; on any thread.
   void AddMetrics(observability::MetricsPage& page) {
-    calls_.metrics().AddTo(page);
+    gateway_.metrics().AddTo(page);
     refusals_->AddTo(page);
     response_timeout_.AddTo(page);
     credentials_.AddTo(page);
   }
 
   void SetMaxConnections(uint32_t most) { limiter_.SetMaxConnections(most); }
-  void SetResponseBudget(uint64_t bytes) { calls_.SetResponseBudget(bytes); }
+  void SetResponseBudget(uint64_t bytes) { gateway_.response_budget().SetCapacity(bytes); }
 
   // Refuses new connections, sends clients elsewhere and waits until they have left, for up to
   // `at_most`. What they still ask is answered. Clients that are silent though nothing is underway
@@ -98,9 +98,10 @@ class Server final : public runtime::Transport {
   Credentials& credentials_;
   const std::shared_ptr<Refusals> refusals_;
   EventLoop loop_;
-  Authorizer authorizer_;
+  gateway::Authorizer authorizer_;
   ResponseTimeout response_timeout_;
-  Calls calls_;
+  Gateway gateway_;
+  ClientPort port_;
   HealthService health_;
   KvService kv_;
   AdminService admin_;

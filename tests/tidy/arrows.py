@@ -17,6 +17,7 @@ LAYERS = (
     {"server/topology", "server/partition"},
     {"server/node"},
     {"server/runtime"},
+    {"server/gateway"},
     {"server/rpc"},
     {"server/daemon"},
 )

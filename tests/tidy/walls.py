@@ -12,8 +12,8 @@ from tree import Finding, code_only, includes, line_of
 
 PURE = ("server/ring", "server/raft", "server/heartbeat", "server/partition", "server/topology",
         "server/node")
-LIVES_IN_TIME = ("common/machine", "server/runtime", "server/rpc", "server/observability",
-                 "server/daemon", "client")
+LIVES_IN_TIME = ("common/machine", "server/runtime", "server/gateway", "server/rpc",
+                 "server/observability", "server/daemon", "client")
 EVERYWHERE = ("common", "config", "server", "client")
 COMPAT = "common/compat.h"  # Names the libraries whose versions differ.
 

@@ -60,7 +60,7 @@ using node::BadRequest;
 // REQUIRES: `out` is empty.
 void Write(node::Frame frame, peer_pb::Frame& out);
 
-// BAD_REQUEST if the request says nothing that can be done. Takes its bytes.
+// FromProto() moves the bytes out of a request. BAD_REQUEST: no operation can express the request.
 using Asked = std::variant<node::Operation, Refusal>;
 [[nodiscard]] Asked FromProto(pb::GetRequest& in);
 [[nodiscard]] Asked FromProto(pb::ScanRequest& in);

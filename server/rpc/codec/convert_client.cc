@@ -53,19 +53,11 @@ KeyWrite PlainWrite(KeyWrite::Action action, std::string& key, std::optional<Ver
   return {.key = std::move(key), .action = action, .if_version = if_version, .is_plain = true};
 }
 
-// The write with the request's id, if that is one.
 template <typename Request>
 Asked CommandOf(const Request& in, partition::Mutation mutation) {
   node::Command command{.mutation = std::move(mutation)};
   if (!in.has_request_id()) return command;
   const pb::RequestId& id = in.request_id();
-  if (id.sequence() == 0) {
-    return BadRequest("request_id", "request_id has no sequence; sequences count from 1");
-  }
-  if (id.done_below() > id.sequence()) {
-    return BadRequest("request_id",
-                      "request_id calls itself finished: done_below is above its sequence");
-  }
   command.id = {.client = id.client(),
                 .sequence = id.sequence(),
                 .done_below = id.done_below(),
@@ -140,14 +132,13 @@ Asked FromProto(pb::IncrementRequest& in) {
 
 Asked FromProto(pb::WriteRequest& in) {
   partition::KeyWrite write{.key = std::move(*in.mutable_key())};
-  if (auto refusal = ReadKeyWrite(*in.mutable_write(), /*in_batch=*/false, write)) {
+  if (auto refusal = ReadKeyWrite(*in.mutable_write(), write)) {
     return *std::move(refusal);
   }
   return CommandOf(in, std::move(write));
 }
 
 Asked FromProto(pb::BatchRequest& in) {
-  if (in.items_size() == 0) return BadRequest("items", "the batch is empty");
   partition::Mutation batch;
   for (pb::BatchItem& item : *in.mutable_items()) {
     const size_t number = batch.writes.size();
@@ -163,7 +154,7 @@ Asked FromProto(pb::BatchRequest& in) {
     write.is_plain = false;
     auto refusal = item.has_if_version()
                        ? BadRequest("if_version", "if_version belongs inside of write")
-                       : ReadKeyWrite(*item.mutable_write(), /*in_batch=*/true, write);
+                       : ReadKeyWrite(*item.mutable_write(), write);
     if (!refusal) continue;
     refusal->message.insert(0, fmt::format("item {} of the batch: ", number));
     return *std::move(refusal);

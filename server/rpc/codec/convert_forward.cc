@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "server/node/core/validation.h"
 #include "server/rpc/codec/convert_frame.h"
 
 namespace kvd::rpc {
@@ -23,8 +24,9 @@ std::optional<node::Operation> ReadOperation(peer_pb::Forward& in) {
   if (!in.has_request()) return ReadReleased(in);
   if (in.request().has_scan()) return std::nullopt;  // Only its parts are forwarded.
   Asked asked = FromProto(*in.mutable_request());
-  if (std::holds_alternative<Refusal>(asked)) return std::nullopt;
-  return std::get<node::Operation>(std::move(asked));
+  auto* operation = std::get_if<node::Operation>(&asked);
+  if (operation == nullptr || node::Validate(*operation)) return std::nullopt;
+  return std::move(*operation);
 }
 
 struct WriteOperation {

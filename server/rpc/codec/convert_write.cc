@@ -1,11 +1,8 @@
 #include "server/rpc/codec/convert_write.h"
 
-#include <fmt/format.h>
-
 #include <string>
 #include <utility>
 
-#include "common/bytes.h"
 #include "common/check.h"
 #include "server/rpc/codec/convert.h"
 
@@ -15,94 +12,50 @@ namespace {
 using partition::KeyWrite;
 using partition::Lifetime;
 
-constexpr uint64_t kMaxConditionBytes = 4096;
-
-// Both count in the same order.
+// The two enums have the same numbers.
 static_assert(static_cast<int>(KeyWrite::IfEnd::kAfter) == pb::KeyWrite::Touch::IfEnd_MAX);
 
-std::optional<Refusal> ReadConditions(pb::KeyWrite& in, KeyWrite& out) {
-  if (const uint64_t bytes = in.if_value().size(); bytes > kMaxConditionBytes) {
-    return BadRequest(
-        "if_value",
-        fmt::format("if_value is {}, the limit is {}; compare the version instead",
-                    FormatBytesBeside(bytes, kMaxConditionBytes), FormatBytes(kMaxConditionBytes)));
-  }
-  if (!pb::KeyWrite::Touch::IfEnd_IsValid(in.touch().if_end())) {
-    return BadRequest("if_end", "if_end is of a later version than this node");
-  }
-  if (in.has_if_version()) out.if_version = in.if_version();
-  if (in.has_if_value()) out.if_value = std::move(*in.mutable_if_value());
-  if (in.has_if_exists()) out.if_exists = in.if_exists();
-  out.if_end = static_cast<KeyWrite::IfEnd>(in.touch().if_end());
-  return std::nullopt;
-}
-
-std::optional<Refusal> ReadAction(pb::KeyWrite& in, bool in_batch, KeyWrite& out) {
+// False: the message has no action that this release knows.
+bool ReadAction(pb::KeyWrite& in, KeyWrite& out) {
   switch (in.action_case()) {
     case pb::KeyWrite::kPut:
+      out.action = KeyWrite::Action::kPut;
       out.value = std::move(*in.mutable_put()->mutable_value());
-      return std::nullopt;
+      return true;
     case pb::KeyWrite::kDelete:
       out.action = KeyWrite::Action::kDelete;
-      return std::nullopt;
+      return true;
     case pb::KeyWrite::kIncrement:
-      if (in_batch) return BadRequest("action", "a batch has no increments; send it by itself");
       out.action = KeyWrite::Action::kIncrement;
       out.by = in.increment().has_by() ? in.increment().by() : 1;
-      return std::nullopt;
+      return true;
     case pb::KeyWrite::kTouch:
       out.action = KeyWrite::Action::kTouch;
-      return std::nullopt;
+      out.if_end = static_cast<KeyWrite::IfEnd>(in.touch().if_end());
+      return true;
     case pb::KeyWrite::kCheck:
-      if (!in_batch) return BadRequest("action", "a check belongs in a batch; use a get instead");
-      if (!out.has_condition()) return BadRequest("action", "a check needs a condition");
       out.action = KeyWrite::Action::kCheck;
-      return std::nullopt;
+      return true;
     case pb::KeyWrite::ACTION_NOT_SET:
       break;
   }
-  return BadRequest("action", "the write has no action that this node knows");
+  return false;
 }
 
-std::optional<Refusal> ReadTtl(const std::string& field, int64_t ms, Lifetime::Kind kind,
-                               Lifetime& out) {
-  out = {.kind = kind, .ms = static_cast<uint64_t>(ms)};
-  if (ms > 0 && out.ms <= Lifetime::kMaxMs) return std::nullopt;
-  return BadRequest(field, fmt::format("{} is {}; a TTL is 1 ms to 100 years", field, ms));
-}
-
-std::optional<Refusal> ReadLifetime(const pb::KeyWrite& in, Lifetime& out) {
+Lifetime ReadLifetime(const pb::KeyWrite& in) {
   switch (in.expiry_case()) {
     case pb::KeyWrite::kTtlMs:
-      return ReadTtl("ttl_ms", in.ttl_ms(), Lifetime::Kind::kTtl, out);
+      return {Lifetime::Kind::kTtl, static_cast<uint64_t>(in.ttl_ms())};
     case pb::KeyWrite::kTtlIfNewMs:
-      return ReadTtl("ttl_if_new_ms", in.ttl_if_new_ms(), Lifetime::Kind::kTtlIfNew, out);
+      return {Lifetime::Kind::kTtlIfNew, static_cast<uint64_t>(in.ttl_if_new_ms())};
     case pb::KeyWrite::kExpiresAtMs:
-      out = {.kind = Lifetime::Kind::kUntil, .ms = static_cast<uint64_t>(in.expires_at_ms())};
-      if (in.expires_at_ms() > 0 && out.ms <= partition::kLatestTime) break;
-      return BadRequest("expires_at_ms",
-                        fmt::format("expires_at_ms is {}; give milliseconds since 1970, at most "
-                                    "100 years ahead",
-                                    in.expires_at_ms()));
+      return {Lifetime::Kind::kUntil, static_cast<uint64_t>(in.expires_at_ms())};
     case pb::KeyWrite::kKeepTtl:
-      if (!in.keep_ttl()) return BadRequest("keep_ttl", "keep_ttl is false; leave it unset");
-      out.kind = Lifetime::Kind::kKeep;
-      break;
+      return {Lifetime::Kind::kKeep};
     case pb::KeyWrite::EXPIRY_NOT_SET:
       break;
   }
-  return std::nullopt;
-}
-
-std::optional<Refusal> RefuseIdleExpiry(const pb::KeyWrite& in) {
-  if (in.expiry_case() == pb::KeyWrite::EXPIRY_NOT_SET) return std::nullopt;
-  if (in.has_delete_() || in.has_check()) {
-    return BadRequest("expiry", "a deletion or a check has no expiry; leave it unset");
-  }
-  if (in.has_touch() && (in.has_keep_ttl() || in.has_ttl_if_new_ms())) {
-    return BadRequest("expiry", "a touch takes ttl_ms, expires_at_ms or no expiry");
-  }
-  return std::nullopt;
+  return {};
 }
 
 void WriteAction(KeyWrite& in, pb::KeyWrite& out) {
@@ -142,11 +95,21 @@ void WriteLifetime(const Lifetime& in, pb::KeyWrite& out) {
 
 }  // namespace
 
-std::optional<Refusal> ReadKeyWrite(pb::KeyWrite& in, bool in_batch, KeyWrite& out) {
-  if (auto refusal = ReadConditions(in, out)) return refusal;
-  if (auto refusal = ReadAction(in, in_batch, out)) return refusal;
-  if (auto refusal = RefuseIdleExpiry(in)) return refusal;
-  return ReadLifetime(in, out.lifetime);
+std::optional<Refusal> ReadKeyWrite(pb::KeyWrite& in, KeyWrite& out) {
+  if (!pb::KeyWrite::Touch::IfEnd_IsValid(in.touch().if_end())) {
+    return BadRequest("if_end", "if_end is of a later version than this node");
+  }
+  if (!ReadAction(in, out)) {
+    return BadRequest("action", "the write has no action that this node knows");
+  }
+  if (in.has_keep_ttl() && !in.keep_ttl()) {
+    return BadRequest("keep_ttl", "keep_ttl is false; leave it unset");
+  }
+  out.lifetime = ReadLifetime(in);
+  if (in.has_if_version()) out.if_version = in.if_version();
+  if (in.has_if_value()) out.if_value = std::move(*in.mutable_if_value());
+  if (in.has_if_exists()) out.if_exists = in.if_exists();
+  return std::nullopt;
 }
 
 void WriteKeyWrite(KeyWrite& in, pb::KeyWrite& out) {

@@ -11,9 +11,8 @@
 
 namespace kvd::rpc {
 
-// Both take the bytes of `in`, and leave the key alone. A refusal is BAD_REQUEST.
-[[nodiscard]] std::optional<Refusal> ReadKeyWrite(v1::KeyWrite& in, bool in_batch,
-                                                  partition::KeyWrite& out);
+// Both move the bytes out of `in`, and leave the key alone. A refusal is BAD_REQUEST.
+[[nodiscard]] std::optional<Refusal> ReadKeyWrite(v1::KeyWrite& in, partition::KeyWrite& out);
 void WriteKeyWrite(partition::KeyWrite& in, v1::KeyWrite& out);
 
 }  // namespace kvd::rpc

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include <array>
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/services/operation_call.h"
 #include "server/rpc/transport/unary_call.h"
@@ -31,22 +32,24 @@ static_assert(static_cast<int>(LogLevel::kError) + pb::LOG_LEVEL_TRACE == pb::LO
 class LogLevelCall final
     : public UnaryCall<pb::Admin, pb::SetLogLevelRequest, pb::SetLogLevelResponse> {
  public:
-  static void New(const Method& method, Calls& calls, const AdminService::Tuning& tuning) {
-    (new LogLevelCall(method, calls, tuning))->Announce();
+  static void New(const Method& method, ClientPort& port, const AdminService::Tuning& tuning) {
+    (new LogLevelCall(method, port, tuning))->Announce();
   }
 
  private:
-  LogLevelCall(const Method& method, Calls& calls, const AdminService::Tuning& tuning)
-      : UnaryCall(method), calls_(calls), tuning_(tuning) {}
+  LogLevelCall(const Method& method, ClientPort& port, const AdminService::Tuning& tuning)
+      : UnaryCall(method), port_(port), tuning_(tuning) {}
 
-  void AnnounceNext() override { New(method(), calls_, tuning_); }
+  void AnnounceNext() override { New(method(), port_, tuning_); }
 
   void Handle() override {
-    const Authorizer::Caller caller = calls_.authorizer().CallerOf(context());
-    auto refusal = calls_.authorizer().WhyNotTune(caller, "set the log level");
-    if (!refusal) refusal = WhyNonsense();
-    if (refusal) {
-      calls_.metrics().CountRefused(node::Kind::kAdmin, refusal->reason);
+    const Caller caller = port_.CallerOf(context());
+    constexpr std::array kAdmin = {config::Permission::kAdmin};
+    if (const auto refusal = port_.gateway.Admit(caller, {"set the log level", kAdmin})) {
+      return Finish(ToGrpc(*refusal));
+    }
+    if (const auto refusal = WhyNonsense()) {
+      port_.gateway.metrics().CountRefused(node::Kind::kAdmin, refusal->reason);
       return Finish(ToGrpc(*refusal));
     }
     const LogLevel level = *LevelOf(request().level());
@@ -71,7 +74,7 @@ class LogLevelCall final
     return std::nullopt;
   }
 
-  Calls& calls_;
+  ClientPort& port_;
   const AdminService::Tuning& tuning_;
 };
 
@@ -80,16 +83,16 @@ class LogLevelCall final
 void AdminService::Start() {
   for (int i = 0; i < kAnnounced; ++i) {
     AdminCall<pb::ChangeRequest, pb::PlanResponse>::New(
-        {service_, service_.IndexOf("PlanChange"), loop_}, &PlanFromProto, calls_);
+        {service_, service_.IndexOf("PlanChange"), loop_}, &PlanFromProto, port_);
     AdminCall<pb::ChangeRequest, pb::JobResponse>::New(
-        {service_, service_.IndexOf("StartChange"), loop_}, &StartFromProto, calls_);
+        {service_, service_.IndexOf("StartChange"), loop_}, &StartFromProto, port_);
     AdminCall<pb::AbortJobRequest, pb::JobResponse>::New(
-        {service_, service_.IndexOf("AbortJob"), loop_}, &FromProto, calls_);
+        {service_, service_.IndexOf("AbortJob"), loop_}, &FromProto, port_);
     AdminCall<pb::ListJobsRequest, pb::ListJobsResponse>::New(
-        {service_, service_.IndexOf("ListJobs"), loop_}, &FromProto, calls_);
+        {service_, service_.IndexOf("ListJobs"), loop_}, &FromProto, port_);
     AdminCall<pb::ListGroupsRequest, pb::ListGroupsResponse>::New(
-        {service_, service_.IndexOf("ListGroups"), loop_}, &FromProto, calls_);
-    LogLevelCall::New({service_, service_.IndexOf("SetLogLevel"), loop_}, calls_, tuning_);
+        {service_, service_.IndexOf("ListGroups"), loop_}, &FromProto, port_);
+    LogLevelCall::New({service_, service_.IndexOf("SetLogLevel"), loop_}, port_, tuning_);
   }
 }
 

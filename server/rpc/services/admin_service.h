@@ -9,7 +9,7 @@
 
 #include "common/log.h"
 #include "kvd/v1/admin.grpc.pb.h"
-#include "server/rpc/services/calls.h"
+#include "server/rpc/services/client_port.h"
 #include "server/rpc/transport/bytes_service.h"
 #include "server/rpc/transport/event_loop.h"
 
@@ -26,8 +26,8 @@ class AdminService {
     std::function<LogLevel(LogLevel level, const std::string& asked_by)> set_log_level;
   };
 
-  AdminService(EventLoop& loop, Calls& calls, Tuning tuning)
-      : loop_(loop), calls_(calls), tuning_(std::move(tuning)) {}
+  AdminService(EventLoop& loop, ClientPort& port, Tuning tuning)
+      : loop_(loop), port_(port), tuning_(std::move(tuning)) {}
 
   // To be registered with the server.
   [[nodiscard]] BytesService<::kvd::v1::Admin>& service() { return service_; }
@@ -37,7 +37,7 @@ class AdminService {
 
  private:
   EventLoop& loop_;
-  Calls& calls_;
+  ClientPort& port_;
   const Tuning tuning_;
   BytesService<::kvd::v1::Admin> service_;
 };

@@ -41,7 +41,7 @@ grpc::Status Fill(const runtime::CollectedView& seen, pb::GetRingResponse& respo
                  .metadata = {{"node", view.self.name}}});
 }
 
-void AddTraffic(const RequestMetrics& metrics, pb::GetStatusResponse& response) {
+void AddTraffic(const gateway::RequestMetrics& metrics, pb::GetStatusResponse& response) {
   const Durations reads = metrics.reads();
   const Durations writes = metrics.writes();
   response.mutable_traffic()->mutable_reads()->Add(reads.counts.begin(), reads.counts.end());
@@ -54,48 +54,34 @@ grpc::Status Unheard() {
                  .retry_after = std::chrono::milliseconds(50)});
 }
 
-// Whoever has a certificate may ask who is there.
-std::optional<Refusal> WhyNot(const Authorizer&, const grpc::ServerContext&,
-                              const pb::PingRequest&) {
-  return std::nullopt;
-}
-
-std::optional<Refusal> WhyNot(const Authorizer& authorizer, const grpc::ServerContext& call,
-                              const pb::GetStatusRequest&) {
-  return authorizer.WhyNotLook(call, "look at the status");
-}
-
-std::optional<Refusal> WhyNot(const Authorizer& authorizer, const grpc::ServerContext& call,
-                              const pb::GetRingRequest&) {
-  return authorizer.WhyNotLook(call, "look at the ring");
-}
-
 template <typename Request, typename Response>
 class Question final : public UnaryCall<pb::Cluster, Request, Response> {
  public:
   using Base = UnaryCall<pb::Cluster, Request, Response>;
   using Method = typename Base::Method;
 
-  static void New(const Method& method, runtime::Runtime& runtime, Calls& calls) {
-    (new Question(method, runtime, calls))->Announce();
+  static void New(const Method& method, runtime::Runtime& runtime, ClientPort& port) {
+    (new Question(method, runtime, port))->Announce();
   }
 
  private:
-  Question(const Method& method, runtime::Runtime& runtime, Calls& calls)
-      : Base(method), runtime_(runtime), calls_(calls) {}
+  Question(const Method& method, runtime::Runtime& runtime, ClientPort& port)
+      : Base(method), runtime_(runtime), port_(port) {}
 
-  void AnnounceNext() override { New(this->method(), runtime_, calls_); }
+  void AnnounceNext() override { New(this->method(), runtime_, port_); }
 
   void Handle() override {
-    const auto refusal = WhyNot(calls_.authorizer(), this->context(), this->request());
-    if (refusal) {
-      calls_.metrics().CountRefused(node::Kind::kAdmin, refusal->reason);
-      return this->Finish(ToGrpc(*refusal));
+    constexpr bool kWithRing = std::is_same_v<Response, pb::GetRingResponse>;
+    // Any client with a certificate may ping. The other calls need a right of any kind.
+    if constexpr (!std::is_same_v<Response, pb::PingResponse>) {
+      const auto refusal =
+          port_.gateway.Admit(port_.CallerOf(this->context()),
+                              {kWithRing ? "look at the ring" : "look at the status", {}});
+      if (refusal) return this->Finish(ToGrpc(*refusal));
     }
     if constexpr (std::is_same_v<Response, pb::GetStatusResponse>) {
-      AddTraffic(calls_.metrics(), this->response());
+      AddTraffic(port_.gateway.metrics(), this->response());
     }
-    constexpr bool kWithRing = std::is_same_v<Response, pb::GetRingResponse>;
     runtime::CollectView(runtime_, kWithRing,
                          [this](const std::optional<runtime::CollectedView>& seen) {
                            this->Finish(seen ? Fill(*seen, this->response()) : Unheard());
@@ -103,7 +89,7 @@ class Question final : public UnaryCall<pb::Cluster, Request, Response> {
   }
 
   runtime::Runtime& runtime_;
-  Calls& calls_;
+  ClientPort& port_;
 };
 
 }  // namespace
@@ -111,11 +97,11 @@ class Question final : public UnaryCall<pb::Cluster, Request, Response> {
 void ClusterService::Start() {
   for (int i = 0; i < kAnnounced; ++i) {
     Question<pb::PingRequest, pb::PingResponse>::New({service_, service_.IndexOf("Ping"), loop_},
-                                                     runtime_, calls_);
+                                                     runtime_, port_);
     Question<pb::GetStatusRequest, pb::GetStatusResponse>::New(
-        {service_, service_.IndexOf("GetStatus"), loop_}, runtime_, calls_);
+        {service_, service_.IndexOf("GetStatus"), loop_}, runtime_, port_);
     Question<pb::GetRingRequest, pb::GetRingResponse>::New(
-        {service_, service_.IndexOf("GetRing"), loop_}, runtime_, calls_);
+        {service_, service_.IndexOf("GetRing"), loop_}, runtime_, port_);
   }
 }
 

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "kvd/v1/cluster.grpc.pb.h"
-#include "server/rpc/services/calls.h"
+#include "server/rpc/services/client_port.h"
 #include "server/rpc/transport/bytes_service.h"
 #include "server/rpc/transport/event_loop.h"
 #include "server/runtime/runtime.h"
@@ -14,8 +14,8 @@ namespace kvd::rpc {
 
 class ClusterService {
  public:
-  ClusterService(EventLoop& loop, runtime::Runtime& runtime, Calls& calls)
-      : loop_(loop), runtime_(runtime), calls_(calls) {}
+  ClusterService(EventLoop& loop, runtime::Runtime& runtime, ClientPort& port)
+      : loop_(loop), runtime_(runtime), port_(port) {}
 
   // To be registered with the server.
   [[nodiscard]] BytesService<::kvd::v1::Cluster>& service() { return service_; }
@@ -26,7 +26,7 @@ class ClusterService {
  private:
   EventLoop& loop_;
   runtime::Runtime& runtime_;
-  Calls& calls_;
+  ClientPort& port_;
   BytesService<::kvd::v1::Cluster> service_;
 };
 

@@ -18,21 +18,21 @@ using KvCall = OperationCall<pb::KV, Request, Response>;
 void KvService::Start() {
   for (int i = 0; i < kAnnouncedOperations; ++i) {
     KvCall<pb::GetRequest, pb::GetResponse>::New({service_, service_.IndexOf("Get"), loop_},
-                                                 &FromProto, calls_);
+                                                 &FromProto, port_);
     KvCall<pb::ScanRequest, pb::ScanResponse>::New({service_, service_.IndexOf("Scan"), loop_},
-                                                   &FromProto, calls_);
+                                                   &FromProto, port_);
     KvCall<pb::ReadPartitionRequest, pb::ReadPartitionResponse>::New(
-        {service_, service_.IndexOf("ReadPartition"), loop_}, &FromProto, calls_);
+        {service_, service_.IndexOf("ReadPartition"), loop_}, &FromProto, port_);
     KvCall<pb::PutRequest, pb::PutResponse>::New({service_, service_.IndexOf("Put"), loop_},
-                                                 &FromProto, calls_);
+                                                 &FromProto, port_);
     KvCall<pb::DeleteRequest, pb::DeleteResponse>::New(
-        {service_, service_.IndexOf("Delete"), loop_}, &FromProto, calls_);
+        {service_, service_.IndexOf("Delete"), loop_}, &FromProto, port_);
     KvCall<pb::IncrementRequest, pb::IncrementResponse>::New(
-        {service_, service_.IndexOf("Increment"), loop_}, &FromProto, calls_);
+        {service_, service_.IndexOf("Increment"), loop_}, &FromProto, port_);
     KvCall<pb::WriteRequest, pb::WriteResponse>::New({service_, service_.IndexOf("Write"), loop_},
-                                                     &FromProto, calls_);
+                                                     &FromProto, port_);
     KvCall<pb::BatchRequest, pb::BatchResponse>::New({service_, service_.IndexOf("Batch"), loop_},
-                                                     &FromProto, calls_);
+                                                     &FromProto, port_);
   }
   for (int i = 0; i < kStreamsAnnounced; ++i) PipelineCall::New(service_, pipelines_);
 }

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "kvd/v1/kv.grpc.pb.h"
-#include "server/rpc/services/calls.h"
+#include "server/rpc/services/client_port.h"
 #include "server/rpc/services/pipeline_call.h"
 #include "server/rpc/transport/bytes_service.h"
 #include "server/rpc/transport/event_loop.h"
@@ -13,7 +13,7 @@ namespace kvd::rpc {
 
 class KvService {
  public:
-  KvService(EventLoop& loop, Calls& calls) : loop_(loop), calls_(calls) {}
+  KvService(EventLoop& loop, ClientPort& port) : loop_(loop), port_(port) {}
 
   // To be registered with the server.
   [[nodiscard]] BytesService<::kvd::v1::KV>& service() { return service_; }
@@ -26,8 +26,8 @@ class KvService {
 
  private:
   EventLoop& loop_;
-  Calls& calls_;
-  Pipelines pipelines_{.loop = loop_, .calls = calls_};
+  ClientPort& port_;
+  Pipelines pipelines_{.loop = loop_, .port = port_};
   BytesService<::kvd::v1::KV> service_;
 };
 

@@ -10,13 +10,13 @@
 #include <variant>
 
 #include "server/rpc/codec/convert.h"
-#include "server/rpc/services/calls.h"
+#include "server/rpc/services/client_port.h"
 #include "server/rpc/transport/unary_call.h"
 
 namespace kvd::rpc {
 
 template <typename Api, typename Request, typename Response>
-class OperationCall final : public UnaryCall<Api, Request, Response>, public Calls::Call {
+class OperationCall final : public UnaryCall<Api, Request, Response>, public Gateway::Call {
  public:
   using Base = UnaryCall<Api, Request, Response>;
   using Method = typename Base::Method;
@@ -24,16 +24,16 @@ class OperationCall final : public UnaryCall<Api, Request, Response>, public Cal
   // What a request asks for, or why it is none.
   using Parse = Asked (*)(Request& request);
 
-  static void New(const Method& method, Parse parse, Calls& calls) {
-    (new OperationCall(method, parse, calls))->Announce();
+  static void New(const Method& method, Parse parse, ClientPort& port) {
+    (new OperationCall(method, parse, port))->Announce();
   }
 
   ~OperationCall() override {
-    if (reader_) calls_.response_timeout().End(this->context(), this->is_sent());
+    if (reader_) port_.response_timeout.End(this->context(), this->is_sent());
   }
 
-  Calls::Batch* Answer(node::Answer answer, ResponseBudget::Share share) override {
-    if (reader_) calls_.response_timeout().Begin(this->context(), share.bytes());
+  Gateway::Batch* Answer(node::Answer answer, ResponseBudget::Share share) override {
+    if (reader_) port_.response_timeout.Begin(this->context(), share.bytes());
     share_ = std::move(share);
     if (const auto* refusal = std::get_if<Refusal>(&answer.result)) {
       Refuse(*refusal);
@@ -45,27 +45,29 @@ class OperationCall final : public UnaryCall<Api, Request, Response>, public Cal
   }
 
   ResponseBudget::Reader& Reader() override {
-    return reader_.emplace(calls_.response_budget(), this->context().peer());
+    return reader_.emplace(port_.gateway.response_budget(), this->context().peer());
   }
 
  private:
-  OperationCall(const Method& method, Parse parse, Calls& calls)
-      : Base(method), parse_(parse), calls_(calls) {}
+  OperationCall(const Method& method, Parse parse, ClientPort& port)
+      : Base(method), parse_(parse), port_(port) {}
 
-  void AnnounceNext() override { New(this->method(), parse_, calls_); }
+  void AnnounceNext() override { New(this->method(), parse_, port_); }
 
   void Handle() override {
     Asked asked = parse_(this->request());
-    calls_.Judge(calls_.authorizer().CallerOf(this->context()), asked);
-    if (const auto* refusal = std::get_if<Refusal>(&asked)) return Refuse(*refusal);
-    const bool posted = calls_.Post({.call = this,
-                                     .operation = std::get<node::Operation>(std::move(asked)),
-                                     .budget = Budget()});
-    if (!posted) Refuse(Calls::Overloaded());
+    if (const auto refusal = port_.Admit(port_.CallerOf(this->context()), asked)) {
+      return Refuse(*refusal);
+    }
+    const bool posted =
+        port_.gateway.Post({.call = this,
+                            .operation = std::get<node::Operation>(std::move(asked)),
+                            .budget = Budget()});
+    if (!posted) Refuse(Gateway::Overloaded());
   }
 
   void RefuseNonsense(const Refusal& refusal) override {
-    calls_.metrics().CountRefused(std::nullopt, refusal.reason);
+    port_.gateway.metrics().CountRefused(std::nullopt, refusal.reason);
     Refuse(refusal);
   }
 
@@ -80,7 +82,7 @@ class OperationCall final : public UnaryCall<Api, Request, Response>, public Cal
   void Refuse(const Refusal& refusal) { this->Finish(ToGrpc(refusal)); }
 
   const Parse parse_;
-  Calls& calls_;
+  ClientPort& port_;
   std::optional<ResponseBudget::Reader> reader_;  // Of an answer with a value.
   ResponseBudget::Share share_;  // Until the call is deleted: its answer is out then.
 };

@@ -30,12 +30,12 @@ void AddRefusal(PipelineFlow& flow, uint64_t tag, const Refusal& refusal) {
 }  // namespace
 
 // What the node knows an operation of the stream by.
-class PipelineCall::Operation final : public Calls::Call {
+class PipelineCall::Operation final : public Gateway::Call {
  public:
   Operation(PipelineCall& stream, const Request::Operation& asked)
       : stream_(stream), tag_(asked.tag()), request_(asked.request_case()) {}
 
-  Calls::Batch* Answer(node::Answer answer, ResponseBudget::Share share) override {
+  Gateway::Batch* Answer(node::Answer answer, ResponseBudget::Share share) override {
     PipelineCall& stream = stream_;
     const auto fill = [&](Response::Answer& out) {
       out.set_tag(tag_);
@@ -75,8 +75,8 @@ void PipelineCall::Began(bool ok) {
   New(service_, pipelines_);
   pipelines_.open.insert(this);
   if (pipelines_.stopping) return Stop();
-  caller_ = pipelines_.calls.authorizer().CallerOf(context_);
-  reader_.emplace(pipelines_.calls.response_budget(), context_.peer());
+  caller_ = pipelines_.port.CallerOf(context_);
+  reader_.emplace(pipelines_.port.gateway.response_budget(), context_.peer());
   {
     runtime::EffectLock lock(&mu_);
     flow_.Enter();
@@ -106,7 +106,7 @@ void PipelineCall::OnRead(bool ok) {
   google::protobuf::Arena arena;
   Request& request = *compat::NewMessage<Request>(arena);
   const auto refusal = ok ? WhyNotTake(request) : std::nullopt;
-  if (refusal) pipelines_.calls.metrics().CountRefused(std::nullopt, refusal->reason);
+  if (refusal) pipelines_.port.gateway.metrics().CountRefused(std::nullopt, refusal->reason);
   bool take = false;
   bool is_last = false;
   {
@@ -125,14 +125,13 @@ void PipelineCall::OnRead(bool ok) {
 }
 
 void PipelineCall::PostAll(Request& request) {
-  std::vector<Calls::Asking> asking;
+  std::vector<Gateway::Asking> asking;
   std::vector<std::pair<uint64_t, Refusal>> refused;
   asking.reserve(static_cast<size_t>(request.operations_size()));
   for (Request::Operation& in : *request.mutable_operations()) {
     Asked asked = FromProto(in);
-    pipelines_.calls.Judge(caller_, asked);
-    if (const auto* refusal = std::get_if<Refusal>(&asked)) {
-      refused.emplace_back(in.tag(), *refusal);
+    if (auto refusal = pipelines_.port.Admit(caller_, asked)) {
+      refused.emplace_back(in.tag(), *std::move(refusal));
       continue;
     }
     asking.push_back({.call = new Operation(*this, in),
@@ -147,20 +146,20 @@ void PipelineCall::PostAll(Request& request) {
   if (!asking.empty()) Post(std::move(asking));
 }
 
-void PipelineCall::Post(std::vector<Calls::Asking> asking) {
-  const std::vector<Calls::Call*> refused = pipelines_.calls.Post(std::move(asking));
+void PipelineCall::Post(std::vector<Gateway::Asking> asking) {
+  const std::vector<Gateway::Call*> refused = pipelines_.port.gateway.Post(std::move(asking));
   if (refused.empty()) return;
   runtime::EffectLock lock(&mu_);
   flow_.End(refused.size());
-  for (Calls::Call* call : refused) {
+  for (Gateway::Call* call : refused) {
     const auto* operation = static_cast<Operation*>(call);
-    AddRefusal(flow_, operation->tag(), Calls::Overloaded());
+    AddRefusal(flow_, operation->tag(), Gateway::Overloaded());
     delete operation;
   }
 }
 
 void PipelineCall::Written(bool ok) {
-  pipelines_.calls.response_timeout().End(context_, ok);
+  pipelines_.port.response_timeout.End(context_, ok);
   {
     runtime::EffectLock lock(&mu_);
     writing_.share = {};
@@ -215,7 +214,7 @@ void PipelineCall::Start(PipelineFlow::Step step) {
     case Step::kRead:
       return stream_.Read(&bytes_, &read_);
     case Step::kWrite:
-      pipelines_.calls.response_timeout().Begin(context_, writing_.share.bytes());
+      pipelines_.port.response_timeout.Begin(context_, writing_.share.bytes());
       return stream_.Write(*writing_.response, &written_);
     case Step::kFinish:
       return stream_.Finish(status_, &end_);

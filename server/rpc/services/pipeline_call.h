@@ -18,7 +18,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "kvd/v1/kv.grpc.pb.h"
-#include "server/rpc/services/calls.h"
+#include "server/rpc/services/client_port.h"
 #include "server/rpc/services/pipeline_flow.h"
 #include "server/rpc/transport/bytes_service.h"
 #include "server/rpc/transport/event_loop.h"
@@ -30,13 +30,13 @@ class PipelineCall;
 // What the streams of a service share. Threading: the loop's.
 struct Pipelines {
   EventLoop& loop;
-  Calls& calls;
+  ClientPort& port;
   std::set<PipelineCall*> open = {};
   bool stopping = false;
 };
 
 // Owns itself: deleted when the stream has ended and the node has answered all of it.
-class PipelineCall final : public Calls::Batch {
+class PipelineCall final : public Gateway::Batch {
  public:
   // Operations of one message.
   static constexpr int kMaxOperations = 1000;
@@ -62,7 +62,7 @@ class PipelineCall final : public Calls::Batch {
   void OnRead(bool ok) ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] std::optional<Refusal> WhyNotTake(Request& request);
   void PostAll(Request& request) ABSL_LOCKS_EXCLUDED(mu_);
-  void Post(std::vector<Calls::Asking> asking) ABSL_LOCKS_EXCLUDED(mu_);
+  void Post(std::vector<Gateway::Asking> asking) ABSL_LOCKS_EXCLUDED(mu_);
   void Written(bool ok) ABSL_LOCKS_EXCLUDED(mu_);
   void Finished() ABSL_LOCKS_EXCLUDED(mu_);
 
@@ -82,7 +82,7 @@ class PipelineCall final : public Calls::Batch {
   Tag read_{[this](bool ok) { OnRead(ok); }};
   Tag written_{[this](bool ok) { Written(ok); }};
   Tag end_{[this](bool) { Finished(); }};
-  Authorizer::Caller caller_;
+  Caller caller_;
   std::optional<ResponseBudget::Reader> reader_;  // Once it began.
   grpc::ByteBuffer bytes_;                        // Of the read that is outstanding.
   PipelineFlow::Message writing_;                 // Of the write.

@@ -57,7 +57,7 @@ bool PipelineFlow::StopReading() {
 }
 
 void PipelineFlow::Add(absl::FunctionRef<void(::kvd::v1::PipelineResponse::Answer&)> fill,
-                       ResponseBudget::Share share) {
+                       gateway::ResponseBudget::Share share) {
   if (broken_) return;
   if (waiting_.empty() || waiting_.back().bytes >= kMessageBytes) {
     Message& next = waiting_.emplace_back();

@@ -18,7 +18,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "kvd/v1/kv.pb.h"
-#include "server/rpc/services/response_budget.h"
+#include "server/gateway/response_budget.h"
 
 namespace kvd::rpc {
 
@@ -36,7 +36,7 @@ class PipelineFlow {
   struct Message {
     std::unique_ptr<google::protobuf::Arena> arena;
     ::kvd::v1::PipelineResponse* response = nullptr;  // In the arena.
-    ResponseBudget::Share share;
+    gateway::ResponseBudget::Share share;
     uint64_t bytes = 0;
   };
 
@@ -69,7 +69,7 @@ class PipelineFlow {
   // `fill` writes the answer in its place. `share`: of the response budget, for the value in the
   // answer.
   void Add(absl::FunctionRef<void(::kvd::v1::PipelineResponse::Answer&)> fill,
-           ResponseBudget::Share share = {});
+           gateway::ResponseBudget::Share share = {});
 
   [[nodiscard]] bool is_finished() const { return finished_; }
 

@@ -18,6 +18,7 @@
 #include "kvd/v1/kv.pb.h"
 #include "server/rpc/codec/convert.h"
 #include "tests/unit/server/node/world.h"
+#include "tests/unit/server/rpc/why_refused.h"
 
 namespace kvd::rpc {
 namespace {
@@ -37,7 +38,7 @@ class Asker {
  public:
   node::Answer Ask(Asked asked, std::optional<Duration> budget = {}) {
     node::Answer refused;
-    if (auto* refusal = std::get_if<Refusal>(&asked)) {
+    if (auto refusal = WhyRefused(asked)) {
       refused.result = std::move(*refusal);
       return refused;
     }

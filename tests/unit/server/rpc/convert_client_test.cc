@@ -6,6 +6,7 @@
 #include "server/rpc/codec/convert.h"
 #include "tests/support/mutations.h"
 #include "tests/unit/server/rpc/frame_values.h"
+#include "tests/unit/server/rpc/why_refused.h"
 
 namespace kvd::rpc {
 namespace {
@@ -47,9 +48,8 @@ std::optional<node::RequestId> IdOf(const node::Operation& operation) {
 // The field that a request was refused for.
 template <typename Request>
 std::string FieldRefused(Request request) {
-  const Asked asked = FromProto(request);
-  const auto* refusal = std::get_if<Refusal>(&asked);
-  if (refusal == nullptr || refusal->reason != Reason::kBadRequest) return "(none)";
+  const auto refusal = WhyRefused(FromProto(request));
+  if (!refusal || refusal->reason != Reason::kBadRequest) return "(none)";
   return refusal->metadata.at("field");
 }
 

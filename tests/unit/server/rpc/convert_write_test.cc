@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/rpc/codec/convert_frame.h"
+#include "tests/unit/server/rpc/why_refused.h"
 
 namespace kvd::rpc {
 namespace {
@@ -27,9 +28,8 @@ class ConvertWriteTest : public ::testing::Test {
 
   // Empty: it is not refused.
   static std::string RefusedField(Request request) {
-    const Asked asked = FromProto(request);
-    const auto* refusal = std::get_if<Refusal>(&asked);
-    return refusal == nullptr ? "" : refusal->metadata.at("field");
+    const auto refusal = WhyRefused(FromProto(request));
+    return refusal ? refusal->metadata.at("field") : "";
   }
 };
 

@@ -1,4 +1,4 @@
-#include "server/rpc/services/response_budget.h"
+#include "server/gateway/response_budget.h"
 
 #include <gtest/gtest.h>
 
@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-namespace kvd::rpc {
+namespace kvd::gateway {
 namespace {
 
 TEST(ResponseBudgetTest, WhatIsSentMakesRoom) {
@@ -49,9 +49,9 @@ TEST(ResponseBudgetTest, TheRoomMayChange) {
   ResponseBudget::Reader slow(budget, "a:1");
   ResponseBudget::Reader reader(budget, "b:1");
   const auto held = budget.Take(slow, 80);
-  budget.SetRoom(50);
+  budget.SetCapacity(50);
   EXPECT_FALSE(budget.Take(reader, 1));
-  budget.SetRoom(200);
+  budget.SetCapacity(200);
   EXPECT_TRUE(budget.Take(reader, 120));
 }
 
@@ -91,4 +91,4 @@ TEST(ResponseBudgetTest, WhoReadsNothingLeavesAThirdOfTheRoomToOtherMachines) {
 }
 
 }  // namespace
-}  // namespace kvd::rpc
+}  // namespace kvd::gateway

@@ -1,4 +1,4 @@
-#include "server/rpc/services/request_metrics.h"
+#include "server/gateway/request_metrics.h"
 
 #include <string>
 #include <string_view>
@@ -6,7 +6,7 @@
 #include "common/check.h"
 #include "server/observability/metrics_page.h"
 
-namespace kvd::rpc {
+namespace kvd::gateway {
 namespace {
 
 std::string OpOf(size_t kind) {
@@ -18,14 +18,14 @@ std::string OpOf(size_t kind) {
 RequestMetrics::Begun RequestMetrics::Begin(const node::Operation& operation, Instant now) {
   const Begun begun{
       .kind = static_cast<size_t>(KindOf(operation)), .bytes = node::SizeOf(operation), .at = now};
-  underway_.Add(1);
-  underway_bytes_.Add(begun.bytes);
+  in_flight_.Add(1);
+  in_flight_bytes_.Add(begun.bytes);
   return begun;
 }
 
 void RequestMetrics::End(const Begun& begun, std::optional<Reason> refused, Instant now) {
-  underway_.Subtract(1);
-  underway_bytes_.Subtract(begun.bytes);
+  in_flight_.Subtract(1);
+  in_flight_bytes_.Subtract(begun.bytes);
   took_.at(begun.kind).Observe(now - begun.at);
   Count(begun.kind, refused);
 }
@@ -44,7 +44,7 @@ Durations RequestMetrics::TookOf(bool writes) const {
   return all;
 }
 
-// Reasons that never occurred too: what appears with its first refusal has no rate for it.
+// Exports zero counts too, because a series that appears with its first event has no rate.
 void RequestMetrics::AddTo(observability::MetricsPage& page) const {
   for (size_t kind = 0; kind <= kKinds; ++kind) {
     const std::string op = kind == kMalformed ? "malformed" : OpOf(kind);
@@ -73,10 +73,10 @@ void RequestMetrics::AddTo(observability::MetricsPage& page) const {
                       took_.at(kind).value(), {{"op", OpOf(kind)}});
   }
   page.AddGauge("kvd_rpc_inflight_operations", "Operations of clients that are not answered yet.",
-                static_cast<double>(underway_.value()));
+                static_cast<double>(in_flight_.value()));
   page.AddGauge("kvd_rpc_inflight_bytes",
                 "Memory held by operations of clients that are not answered yet.",
-                static_cast<double>(underway_bytes_.value()));
+                static_cast<double>(in_flight_bytes_.value()));
 }
 
-}  // namespace kvd::rpc
+}  // namespace kvd::gateway

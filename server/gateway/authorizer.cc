@@ -1,11 +1,11 @@
-#include "server/rpc/services/authorizer.h"
+#include "server/gateway/authorizer.h"
 
 #include <array>
 #include <string>
 #include <utility>
 #include <variant>
 
-namespace kvd::rpc {
+namespace kvd::gateway {
 namespace {
 
 using config::Permission;
@@ -16,7 +16,7 @@ constexpr std::array kWrite = {Permission::kWrite};
 constexpr std::array kReadAndWrite = {Permission::kRead, Permission::kWrite};
 constexpr std::array kAdmin = {Permission::kAdmin};
 
-// As in "may not ...".
+// The texts complete the sentence "may not ...".
 struct AccessRequestOf {
   AccessRequest operator()(const node::ListJobs&) const { return {"list jobs", {}}; }
   AccessRequest operator()(const node::ListGroups&) const { return {"look at replicas", {}}; }
@@ -60,14 +60,13 @@ std::optional<Refusal> CheckAccess(const node::Operation& operation, const WhyNo
 
 }  // namespace
 
-Authorizer::Authorizer(const Credentials& credentials, std::vector<config::AuthRule> rules,
-                       Refusals& refusals)
-    : credentials_(credentials), refusals_(refusals) {
+Authorizer::Authorizer(std::vector<config::AuthRule> rules, std::string uri_prefix, LogRefusal log)
+    : uri_prefix_(std::move(uri_prefix)), log_(std::move(log)) {
   SetRules(std::move(rules));
 }
 
 void Authorizer::SetRules(std::vector<config::AuthRule> rules) {
-  auto fresh = std::make_shared<const security::Rules>(std::move(rules), credentials_.uri_prefix());
+  auto fresh = std::make_shared<const security::Rules>(std::move(rules), uri_prefix_);
   absl::MutexLock lock(&mu_);
   rules_.swap(fresh);
 }
@@ -75,11 +74,6 @@ void Authorizer::SetRules(std::vector<config::AuthRule> rules) {
 std::shared_ptr<const security::Rules> Authorizer::rules() const {
   absl::MutexLock lock(&mu_);
   return rules_;
-}
-
-Authorizer::Caller Authorizer::CallerOf(const grpc::ServerContext& call) const {
-  if (!credentials_.asks_clients()) return std::nullopt;
-  return security::IdentityOf(UrisOf(*call.auth_context()), credentials_.uri_prefix());
 }
 
 std::optional<Refusal> Authorizer::WhyNot(const security::Rules& rules,
@@ -94,40 +88,24 @@ std::optional<Refusal> Authorizer::WhyNot(const security::Rules& rules,
                "a client was refused: it may not " + what,
                {{"identity", who.uri}, {"needs", refusal->metadata.at("needs")}, {"rule", rule}}};
   if (access.key) line.fields.push_back(LogField::StoredKey("key", std::string(*access.key)));
-  refusals_.Tell(who.uri + " " + what + " " + rule, std::move(line));
+  log_(who.uri + " " + what + " " + rule, std::move(line));
   return refusal;
 }
 
-void Authorizer::JudgeKnown(const security::Identity& caller, Asked& asked) const {
-  auto* operation = std::get_if<node::Operation>(&asked);
-  if (operation == nullptr) return;
-  const auto in_force = rules();
+std::optional<Refusal> Authorizer::Authorize(const security::Identity& caller,
+                                             node::Operation& operation) const {
+  const auto current = rules();
   const auto why_not = [&](const AccessRequest& access) {
-    return WhyNot(*in_force, caller, access);
+    return WhyNot(*current, caller, access);
   };
-  if (auto refusal = CheckAccess(*operation, why_not)) {
-    asked = *std::move(refusal);
-    return;
-  }
-  auto* command = std::get_if<node::Command>(operation);
+  if (auto refusal = CheckAccess(operation, why_not)) return refusal;
+  auto* command = std::get_if<node::Command>(&operation);
   if (command != nullptr && command->id) command->purpose.who = security::DigestOf(caller);
-  auto* administer = std::get_if<node::Administer>(operation);
-  if (administer == nullptr) return;
-  // What is proved is remembered with the job, not what somebody says of himself.
-  auto* start = std::get_if<node::StartChange>(&administer->request);
+  auto* admin = std::get_if<node::Administer>(&operation);
+  auto* start = admin != nullptr ? std::get_if<node::StartChange>(&admin->request) : nullptr;
+  // A job records the proven identity, not the name that the request claims.
   if (start != nullptr) start->asked_by = security::Describe(caller);
+  return std::nullopt;
 }
 
-std::optional<Refusal> Authorizer::WhyNotLook(const grpc::ServerContext& call,
-                                              std::string_view what) const {
-  const Caller caller = CallerOf(call);
-  if (!caller) return std::nullopt;
-  return WhyNot(*rules(), *caller, {what, {}});
-}
-
-std::optional<Refusal> Authorizer::WhyNotTune(const Caller& caller, std::string_view what) const {
-  if (!caller) return std::nullopt;
-  return WhyNot(*rules(), *caller, {what, kAdmin});
-}
-
-}  // namespace kvd::rpc
+}  // namespace kvd::gateway

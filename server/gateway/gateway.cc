@@ -1,4 +1,4 @@
-#include "server/rpc/services/calls.h"
+#include "server/gateway/gateway.h"
 
 #include <fmt/format.h>
 
@@ -8,51 +8,49 @@
 
 #include "common/bytes.h"
 #include "common/check.h"
+#include "server/node/core/validation.h"
 #include "server/runtime/effect_lock.h"
 
-namespace kvd::rpc {
+namespace kvd::gateway {
 namespace {
-
-node::CallId IdOf(const Calls::Call* call) {
-  return node::CallId{reinterpret_cast<uintptr_t>(call)};
-}
 
 constexpr Duration kRetryAfter = std::chrono::milliseconds(50);
 
-// What the mailbox has left of it.
-std::optional<Duration> Left(std::optional<Duration> budget, Instant posted, Instant now) {
-  if (!budget) return std::nullopt;
-  return std::max(Duration::zero(), *budget - (now - posted));
-}
-
 }  // namespace
 
-void Calls::Judge(const Authorizer::Caller& caller, Asked& asked) {
-  const auto* operation = std::get_if<node::Operation>(&asked);
-  const auto kind = operation != nullptr ? std::optional(KindOf(*operation)) : std::nullopt;
-  authorizer_.Judge(caller, asked);
-  if (const auto* refusal = std::get_if<Refusal>(&asked)) {
-    metrics_.CountRefused(kind, refusal->reason);
+std::optional<Refusal> Gateway::Admit(const Caller& caller, node::Operation& operation) {
+  if (auto refusal = node::Validate(operation)) {
+    metrics_.CountRefused(std::nullopt, refusal->reason);
+    return refusal;
   }
+  if (!caller) return std::nullopt;
+  auto refusal = authorizer_.Authorize(*caller, operation);
+  if (refusal) metrics_.CountRefused(KindOf(operation), refusal->reason);
+  return refusal;
 }
 
-bool Calls::Post(Asking asking) {
+std::optional<Refusal> Gateway::Admit(const Caller& caller, const security::AccessRequest& access) {
+  if (!caller) return std::nullopt;
+  auto refusal = authorizer_.Authorize(*caller, access);
+  if (refusal) metrics_.CountRefused(node::Kind::kAdmin, refusal->reason);
+  return refusal;
+}
+
+bool Gateway::Post(Asking asking) {
   Call& call = *asking.call;
-  Begin(asking, clock_.Now());
+  call.begun_ = metrics_.Begin(asking.operation, clock_.Now());
   const uint32_t shard = runtime_.ShardFor(asking.operation);
   auto event = [asking = std::move(asking)](node::Node& node, Instant now) mutable {
-    const Instant begun = asking.call->begun_.at;
-    node.OnCall(IdOf(asking.call), std::move(asking.operation), Left(asking.budget, begun, now),
-                now, now - begun);
+    HandOver(asking, node, now);
   };
   if (PostEvent(shard, 1, std::move(event))) return true;
-  Overload(call, clock_.Now());
+  metrics_.End(call.begun_, Reason::kOverloaded, clock_.Now());
   return false;
 }
 
-std::vector<Calls::Call*> Calls::Post(std::vector<Asking> asking) {
+std::vector<Gateway::Call*> Gateway::Post(std::vector<Asking> asking) {
   const Instant begun = clock_.Now();
-  for (const Asking& one : asking) Begin(one, begun);
+  for (const Asking& one : asking) one.call->begun_ = metrics_.Begin(one.operation, begun);
   std::vector<std::vector<Asking>> dealt(runtime_.shards());
   if (dealt.size() == 1) {
     dealt.front() = std::move(asking);
@@ -65,44 +63,40 @@ std::vector<Calls::Call*> Calls::Post(std::vector<Asking> asking) {
     for (const Asking& one : dealt[shard]) calls.push_back(one.call);
     if (calls.empty()) continue;
     auto event = [mine = std::move(dealt[shard])](node::Node& node, Instant now) mutable {
-      for (Asking& one : mine) {
-        const Instant at = one.call->begun_.at;
-        node.OnCall(IdOf(one.call), std::move(one.operation), Left(one.budget, at, now), now,
-                    now - at);
-      }
+      for (Asking& one : mine) HandOver(one, node, now);
     };
     if (PostEvent(shard, calls.size(), std::move(event))) continue;
-    for (const Call* call : calls) Overload(*call, begun);
+    for (const Call* call : calls) metrics_.End(call->begun_, Reason::kOverloaded, begun);
     refused.insert(refused.end(), calls.begin(), calls.end());
   }
   return refused;
 }
 
-void Calls::Begin(const Asking& asking, Instant now) {
-  asking.call->begun_ = metrics_.Begin(asking.operation, now);
+// The time in the mailbox counts against the caller's timeout.
+void Gateway::HandOver(Asking& asking, node::Node& node, Instant now) {
+  const Duration waited = now - asking.call->begun_.at;
+  if (asking.budget) asking.budget = std::max(Duration::zero(), *asking.budget - waited);
+  node.OnCall(node::CallId{reinterpret_cast<uintptr_t>(asking.call)}, std::move(asking.operation),
+              asking.budget, now, waited);
 }
 
-void Calls::Overload(const Call& call, Instant now) {
-  metrics_.End(call.begun_, Reason::kOverloaded, now);
-}
-
-bool Calls::PostEvent(uint32_t shard, uint64_t operations, runtime::Runtime::Event event) {
+bool Gateway::PostEvent(uint32_t shard, uint64_t operations, runtime::Runtime::Event event) {
   {
     const runtime::EffectLock lock(&mu_);
-    underway_ += operations;
+    in_flight_ += operations;
   }
   const bool posted = runtime_.TryPost(shard, std::move(event), operations);
   if (!posted) Answered(operations);
   return posted;
 }
 
-Refusal Calls::Overloaded() {
+Refusal Gateway::Overloaded() {
   return {.reason = Reason::kOverloaded,
           .message = "too many requests are queued at the node asked; try again in 50 ms",
           .retry_after = kRetryAfter};
 }
 
-ResponseBudget::Share Calls::TakeShare(Call& call, node::Answer& answer) {
+ResponseBudget::Share Gateway::TakeShare(Call& call, node::Answer& answer) {
   const uint64_t bytes = node::DataBytesOf(answer.result);
   if (bytes == 0) return {};
   if (auto share = response_budget_.Take(call.Reader(), bytes)) {
@@ -114,12 +108,12 @@ ResponseBudget::Share Calls::TakeShare(Call& call, node::Answer& answer) {
                                      "its share of {} (limits.max_inflight_bytes); not read, try "
                                      "again in 50 ms",
                                      FormatBytes(response_budget_.bytes()),
-                                     FormatBytes(response_budget_.room())),
+                                     FormatBytes(response_budget_.capacity())),
               .retry_after = kRetryAfter};
   return {};
 }
 
-void Calls::Answer(std::vector<node::CallAnswer> answers) {
+void Gateway::Answer(std::vector<node::CallAnswer> answers) {
   const Instant now = clock_.Now();
   std::vector<std::pair<Batch*, uint64_t>> batches;
   for (node::CallAnswer& one : answers) {
@@ -139,20 +133,20 @@ void Calls::Answer(std::vector<node::CallAnswer> answers) {
   Answered(answers.size());
 }
 
-bool Calls::IsIdle() {
+bool Gateway::IsIdle() {
   const runtime::EffectLock lock(&mu_);
-  return underway_ == 0;
+  return in_flight_ == 0;
 }
 
-void Calls::AwaitAnswered() {
-  const auto all_answered = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return underway_ == 0; };
+void Gateway::AwaitAnswered() {
+  const auto all_answered = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return in_flight_ == 0; };
   const runtime::EffectLock lock(&mu_, absl::Condition(&all_answered));
 }
 
-void Calls::Answered(uint64_t operations) {
+void Gateway::Answered(uint64_t operations) {
   const runtime::EffectLock lock(&mu_);
-  KVD_CHECK_OP(>=, underway_, operations);
-  underway_ -= operations;
+  KVD_CHECK_OP(>=, in_flight_, operations);
+  in_flight_ -= operations;
 }
 
-}  // namespace kvd::rpc
+}  // namespace kvd::gateway

@@ -1,11 +1,10 @@
-// Counts the bytes of values that wait for clients to read them, and decides who may add more. A
-// client that requests much and reads nothing is refused further values, so that it neither fills
-// the node's memory nor takes the room of others.
+// Limits the bytes of values that wait for clients to read them. A client that requests much and
+// reads nothing is refused further values, so that it neither fills the node's memory nor takes the
+// budget of other clients.
 //
-// A byte counts by half again for the machine that is to read it, by half for the connection, and
-// twice for the call. A call that reads nothing thus gets a quarter of the room if it is alone, all
-// calls of a connection half, all connections of a machine two thirds, and the next one still finds
-// some.
+// A reader is charged the total of all readers, plus half the bytes of its machine, half those of
+// its connection, and twice those of its call. A single call thus gets a quarter of the capacity,
+// a connection half, and a machine two thirds, so the next client still finds space.
 //
 // Threading: thread-safe, without a lock.
 #pragma once
@@ -18,18 +17,17 @@
 #include <string_view>
 #include <utility>
 
-namespace kvd::rpc {
+namespace kvd::gateway {
 
 class ResponseBudget {
  private:
   using Bytes = std::atomic<uint64_t>;
 
  public:
-  // One call, whose client is to read values. Must outlive the shares that it has.
+  // One call whose answers hold values. Must outlive its shares.
   class Reader {
    public:
-    // `connection`: a text that differs between connections, and up to its last colon between
-    // machines, like "ipv4:10.0.0.1:4711".
+    // `connection` names the connection, and up to its last colon the machine: "ipv4:10.0.0.1:47".
     Reader(ResponseBudget& budget, std::string_view connection)
         : all_(budget.bytes_),
           machine_(Of(budget.machines_, connection.substr(0, connection.rfind(':')))),
@@ -44,7 +42,7 @@ class ResponseBudget {
     Bytes call_ = 0;
   };
 
-  // A part of the room, given back when it is destroyed.
+  // A part of the budget, released on destruction.
   class Share {
    public:
     Share() = default;
@@ -58,7 +56,7 @@ class ResponseBudget {
     }
     ~Share() { GiveBack(); }
 
-    // Takes over another one of the same reader.
+    // REQUIRES: `other` has the same reader.
     void Add(Share other) {
       if (other.bytes_ > 0) of_ = other.of_;
       bytes_ += std::exchange(other.bytes_, uint64_t{0});
@@ -82,15 +80,15 @@ class ResponseBudget {
     uint64_t bytes_ = 0;
   };
 
-  explicit ResponseBudget(uint64_t room) : room_(room) {}
+  explicit ResponseBudget(uint64_t capacity) : capacity_(capacity) {}
 
-  // What holds shares keeps them.
-  void SetRoom(uint64_t bytes) { room_.store(bytes, std::memory_order_relaxed); }
-  [[nodiscard]] uint64_t room() const { return room_.load(std::memory_order_relaxed); }
+  // Existing shares stay valid.
+  void SetCapacity(uint64_t bytes) { capacity_.store(bytes, std::memory_order_relaxed); }
+  [[nodiscard]] uint64_t capacity() const { return capacity_.load(std::memory_order_relaxed); }
 
   [[nodiscard]] uint64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
 
-  // nullopt: there is no room for so many bytes. One value is let in, however large.
+  // nullopt: the budget is exhausted. An empty budget admits a value of any size.
   [[nodiscard]] std::optional<Share> Take(Reader& reader, uint64_t bytes) {
     const uint64_t all = reader.all_.fetch_add(bytes, std::memory_order_relaxed);
     const uint64_t machine = reader.machine_.fetch_add(bytes, std::memory_order_relaxed);
@@ -98,14 +96,14 @@ class ResponseBudget {
     const uint64_t call = reader.call_.fetch_add(bytes, std::memory_order_relaxed);
     Share share(reader, bytes);
     const uint64_t counted = all + (machine + connection) / 2 + 2 * call + bytes;
-    if (all > 0 && counted > room()) return std::nullopt;
+    if (all > 0 && counted > capacity()) return std::nullopt;
     return share;
   }
 
  private:
-  std::atomic<uint64_t> room_;
+  std::atomic<uint64_t> capacity_;
   Bytes bytes_ = 0;
-  // By a hash: what two of thousands have in common costs less than to know each of them.
+  // Indexed by a hash. A rare collision costs less than tracking every connection.
   using Table = std::array<Bytes, 4096>;
 
   static Bytes& Of(Table& table, std::string_view name) {
@@ -116,4 +114,4 @@ class ResponseBudget {
   Table connections_{};
 };
 
-}  // namespace kvd::rpc
+}  // namespace kvd::gateway

@@ -1,6 +1,5 @@
-// Counts and times what clients ask of this node, from the moment it is posted to the node to its
-// answer: per kind of operation, and per reason for which it was refused. What peers forward is
-// counted where the client asked.
+// Counts and times the operations of clients, from posting to answer, by kind and by the reason of
+// a refusal. A forwarded operation is counted only at the node that the client called.
 //
 // Threading: thread-safe, without a lock.
 #pragma once
@@ -12,31 +11,30 @@
 #include "common/clock.h"
 #include "common/durations.h"
 #include "common/refusal.h"
-#include "server/node/core/messages.h"
+#include "server/node/core/operation.h"
 #include "server/observability/metrics.h"
 
 namespace kvd::observability {
 class MetricsPage;
 }  // namespace kvd::observability
 
-namespace kvd::rpc {
+namespace kvd::gateway {
 
 class RequestMetrics {
  public:
-  // What is to be remembered of an operation until it ends.
+  // The state that End() needs.
   struct Begun {
     size_t kind = 0;  // The number of its node::Kind.
     uint64_t bytes = 0;
     Instant at{};
   };
 
-  // The operation is underway.
   [[nodiscard]] Begun Begin(const node::Operation& operation, Instant now);
 
-  // It was answered, or refused for this reason. REQUIRES: once for what Begin() gave.
+  // `refused`: nullopt if the operation succeeded. REQUIRES: once per Begin().
   void End(const Begun& begun, std::optional<Reason> refused, Instant now);
 
-  // What never began: its caller may not do it, or it is no operation, and `kind` is nullopt.
+  // Counts a request that was refused before Begin(). `kind` is nullopt if it was malformed.
   void CountRefused(std::optional<node::Kind> kind, Reason reason) {
     Count(kind ? static_cast<size_t>(*kind) : kMalformed, reason);
   }
@@ -49,17 +47,17 @@ class RequestMetrics {
 
  private:
   static constexpr size_t kKinds = node::kKindNames.size();
-  static constexpr size_t kMalformed = kKinds;  // As if it were a kind.
+  static constexpr size_t kMalformed = kKinds;  // Counted like a further kind.
   static constexpr size_t kReasons = static_cast<size_t>(Reason::kInternal) + 1;
 
   void Count(size_t kind, std::optional<Reason> refused);
   [[nodiscard]] Durations TookOf(bool writes) const;
 
-  // Of each kind by reason; the last one is of those that were not refused.
+  // By kind and reason. The last reason counts successes.
   std::array<std::array<observability::Counter, kReasons + 1>, kKinds + 1> ended_;
   std::array<observability::Histogram, kKinds> took_;
-  observability::Gauge underway_;
-  observability::Gauge underway_bytes_;
+  observability::Gauge in_flight_;
+  observability::Gauge in_flight_bytes_;
 };
 
-}  // namespace kvd::rpc
+}  // namespace kvd::gateway

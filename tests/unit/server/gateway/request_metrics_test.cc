@@ -1,6 +1,6 @@
 // What clients ask, and what the page says of it.
 
-#include "server/rpc/services/request_metrics.h"
+#include "server/gateway/request_metrics.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -11,7 +11,7 @@
 #include "server/observability/metrics_page.h"
 #include "tests/support/mutations.h"
 
-namespace kvd::rpc {
+namespace kvd::gateway {
 namespace {
 
 using namespace std::chrono_literals;
@@ -79,4 +79,4 @@ TEST(RequestMetricsTest, WhatIsUnderwayHoldsMemoryUntilItEnds) {
 }
 
 }  // namespace
-}  // namespace kvd::rpc
+}  // namespace kvd::gateway

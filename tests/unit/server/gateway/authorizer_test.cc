@@ -1,17 +1,16 @@
 // What each operation takes, asked of a client that may read below "r/", write below "w/", do both
 // below "rw/", and no more.
 
-#include "server/rpc/services/authorizer.h"
+#include "server/gateway/authorizer.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <vector>
 
-#include "server/runtime/steady_clock.h"
 #include "tests/support/mutations.h"
 
-namespace kvd::rpc {
+namespace kvd::gateway {
 namespace {
 
 using config::Permission;
@@ -22,10 +21,7 @@ class AuthorizerTest : public ::testing::Test {
  protected:
   // Why it is refused; empty: it is not.
   [[nodiscard]] std::string Refused(node::Operation operation) const {
-    Asked asked = std::move(operation);
-    authorizer_.Judge(alice_, asked);
-    const auto* refusal = std::get_if<Refusal>(&asked);
-    return refusal == nullptr ? "" : refusal->message;
+    return authorizer_.Authorize(alice_, operation).value_or(Refusal()).message;
   }
   [[nodiscard]] std::string Refused(partition::Mutation mutation) const {
     return Refused(node::Operation(node::Command{.mutation = std::move(mutation)}));
@@ -34,22 +30,14 @@ class AuthorizerTest : public ::testing::Test {
     return Refused(node::Administer{node::StartChange{std::move(change)}});
   }
 
-  class Lines final : public Logger {
-   public:
-    void Write(const LogLine& line) override { lines.push_back(line); }
-    std::vector<LogLine> lines;
-  };
-
-  const Credentials plaintext_{};
-  const runtime::SteadyClock clock_{};
-  Lines log_;
-  Refusals refusals_{log_, clock_};
-  Authorizer authorizer_{plaintext_,
-                         {{"*", {Permission::kRead}, "r/"},
-                          {"*", {Permission::kWrite}, "w/"},
-                          {"*", {Permission::kRead, Permission::kWrite}, "rw/"}},
-                         refusals_};
-  const Authorizer::Caller alice_ =
+  std::vector<std::pair<std::string, LogLine>> logged_;
+  Authorizer authorizer_{
+      {{"*", {Permission::kRead}, "r/"},
+       {"*", {Permission::kWrite}, "w/"},
+       {"*", {Permission::kRead, Permission::kWrite}, "rw/"}},
+      "kvd://demo/",
+      [this](const std::string& key, LogLine line) { logged_.emplace_back(key, std::move(line)); }};
+  const security::Identity alice_ =
       security::IdentityOf({"kvd://demo/client/alice"}, "kvd://demo/");
 };
 
@@ -113,22 +101,23 @@ TEST_F(AuthorizerTest, ChangesOfTheClusterTakeAnAdmin) {
 }
 
 TEST_F(AuthorizerTest, HowTheNodeWorksIsForAdminsToChange) {
-  const auto refusal = authorizer_.WhyNotTune(alice_, "set the log level");
+  const std::vector admin = {Permission::kAdmin};
+  const auto refusal = authorizer_.Authorize(alice_, {"set the log level", admin});
   ASSERT_TRUE(refusal);
   EXPECT_THAT(refusal->message, HasSubstr("may not set the log level (needs admin)"));
   authorizer_.SetRules({{"*", {Permission::kAdmin}, ""}});
-  EXPECT_FALSE(authorizer_.WhyNotTune(alice_, "set the log level"));
-  EXPECT_FALSE(authorizer_.WhyNotTune(std::nullopt, "set the log level"));
+  EXPECT_FALSE(authorizer_.Authorize(alice_, {"set the log level", admin}));
 }
 
 TEST_F(AuthorizerTest, ARefusalIsInTheLogWithWhoWhatAndWhichRule) {
   EXPECT_NE(Refused(partition::Put{"r/k", ""}), "");
   EXPECT_NE(Refused(partition::Put{"r/other", ""}), "");
   EXPECT_EQ(Refused(node::Get{"r/k"}), "");
-  ASSERT_EQ(log_.lines.size(), 1U);
-  EXPECT_EQ(log_.lines[0].message, "a client was refused: it may not put");
+  ASSERT_EQ(logged_.size(), 2U);
+  EXPECT_EQ(logged_[0].first, logged_[1].first) << "the second is a repetition";
+  EXPECT_EQ(logged_[0].second.message, "a client was refused: it may not put");
   EXPECT_THAT(
-      log_.lines[0].fields,
+      logged_[0].second.fields,
       ElementsAre(LogField("identity", "kvd://demo/client/alice"), LogField("needs", "write"),
                   LogField("rule", "auth.rules[0]"), LogField::StoredKey("key", "r/k")));
 }
@@ -139,39 +128,26 @@ TEST_F(AuthorizerTest, NewRulesApplyToWhoIsHereAlready) {
   EXPECT_THAT(Refused(partition::Put{"w/k", ""}), HasSubstr("needs write"));
 }
 
-TEST_F(AuthorizerTest, WhoeverNeedsNoCertificateMayDoEverything) {
-  Asked asked = node::Command{.mutation = partition::Put{"k", ""}};
-  authorizer_.Judge(std::nullopt, asked);
-  EXPECT_TRUE(std::holds_alternative<node::Operation>(asked));
-}
-
 TEST_F(AuthorizerTest, AChangeIsOfWhoeverProvedToBeSomebody) {
   authorizer_.SetRules({{"*", {Permission::kAdmin}, ""}});
-  Asked asked = node::Administer{node::StartChange{node::Rebalance(), "root@everywhere"}};
-  authorizer_.Judge(alice_, asked);
-  const auto& done = std::get<node::Administer>(std::get<node::Operation>(asked));
-  EXPECT_EQ(std::get<node::StartChange>(done.request).asked_by, "client 'alice'");
+  node::Operation change = node::Administer{node::StartChange{node::Rebalance(), "root@anywhere"}};
+  EXPECT_FALSE(authorizer_.Authorize(alice_, change));
+  EXPECT_EQ(std::get<node::StartChange>(std::get<node::Administer>(change).request).asked_by,
+            "client 'alice'");
 }
 
 TEST_F(AuthorizerTest, ARequestIdIsOfWhoeverSendsIt) {
-  const auto asker = [&](const Authorizer::Caller& caller) {
-    Asked asked = node::Command{.id = node::RequestId{.client = 1, .sequence = 1},
-                                .mutation = partition::Put{"w/k", ""}};
-    authorizer_.Judge(caller, asked);
-    return std::get<node::Command>(std::get<node::Operation>(asked)).purpose.who;
+  const auto asker = [&](const security::Identity& caller) {
+    node::Operation put = node::Command{.id = node::RequestId{.client = 1, .sequence = 1},
+                                        .mutation = partition::Put{"w/k", ""}};
+    EXPECT_FALSE(authorizer_.Authorize(caller, put));
+    return std::get<node::Command>(put).purpose.who;
   };
   const auto bob = security::IdentityOf({"kvd://demo/client/bob"}, "kvd://demo/");
   EXPECT_NE(asker(alice_), 0U);
   EXPECT_EQ(asker(alice_), asker(alice_));
   EXPECT_NE(asker(alice_), asker(bob));
-  EXPECT_EQ(asker(std::nullopt), 0U);
-}
-
-TEST_F(AuthorizerTest, WhatWasRefusedStaysSo) {
-  Asked asked = Refusal{.reason = Reason::kBadRequest, .message = "nonsense"};
-  authorizer_.Judge(alice_, asked);
-  EXPECT_EQ(std::get<Refusal>(asked).reason, Reason::kBadRequest);
 }
 
 }  // namespace
-}  // namespace kvd::rpc
+}  // namespace kvd::gateway

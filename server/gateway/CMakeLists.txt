@@ -1,0 +1,5 @@
+kvd_room(server/gateway
+  SOURCES authorizer.cc gateway.cc request_metrics.cc
+  DEPS kvd::common kvd::config kvd::node kvd::observability kvd::runtime kvd::security
+       absl::synchronization
+  PRIVATE fmt::fmt)

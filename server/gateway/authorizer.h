@@ -1,0 +1,60 @@
+// Decides whether a client may do what it asks for, and logs each refusal.
+//
+// Operations that another node forwards are not checked again: the node that the client called has
+// checked them.
+//
+// Threading: thread-safe.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "common/log.h"
+#include "config/cluster_file.h"
+#include "server/node/core/operation.h"
+#include "server/security/rules.h"
+
+namespace kvd::gateway {
+
+// The proven identity of a client. nullopt: clients need no certificate, and may do everything.
+using Caller = std::optional<security::Identity>;
+
+class Authorizer {
+ public:
+  // Equal refusals have the same `key`, so that the log can leave out repetitions.
+  using LogRefusal = std::function<void(const std::string& key, LogLine line)>;
+
+  Authorizer(std::vector<config::AuthRule> rules, std::string uri_prefix, LogRefusal log);
+
+  // Applies to all further requests, also on open connections and streams.
+  void SetRules(std::vector<config::AuthRule> rules) ABSL_LOCKS_EXCLUDED(mu_);
+
+  // Why the caller may not do the operation. If it may, its identity is noted in the operation.
+  [[nodiscard]] std::optional<Refusal> Authorize(const security::Identity& caller,
+                                                 node::Operation& operation) const;
+
+  // The same for a request that is no operation, such as a look at the ring.
+  [[nodiscard]] std::optional<Refusal> Authorize(const security::Identity& caller,
+                                                 const security::AccessRequest& access) const {
+    return WhyNot(*rules(), caller, access);
+  }
+
+ private:
+  [[nodiscard]] std::shared_ptr<const security::Rules> rules() const ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] std::optional<Refusal> WhyNot(const security::Rules& rules,
+                                              const security::Identity& who,
+                                              const security::AccessRequest& access) const;
+
+  const std::string uri_prefix_;
+  const LogRefusal log_;
+  mutable absl::Mutex mu_;
+  std::shared_ptr<const security::Rules> rules_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace kvd::gateway

@@ -1,0 +1,106 @@
+// The way of clients' operations to the node and back, whatever protocol they came by. The gateway
+// validates an operation, checks the caller's rights, posts it to its shard, limits the memory of
+// unread answers, and counts it in the metrics. A protocol only parses requests and writes answers.
+//
+// Threading: thread-safe. No method waits for a shard, except AwaitAnswered().
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "common/refusal.h"
+#include "server/gateway/authorizer.h"
+#include "server/gateway/request_metrics.h"
+#include "server/gateway/response_budget.h"
+#include "server/node/core/effects.h"
+#include "server/runtime/runtime.h"
+#include "server/runtime/steady_clock.h"
+
+namespace kvd::gateway {
+
+class Gateway {
+ public:
+  // `response_budget_bytes`: for values that clients have yet to read.
+  Gateway(runtime::Runtime& runtime, const Authorizer& authorizer, uint64_t response_budget_bytes)
+      : runtime_(runtime), authorizer_(authorizer), response_budget_(response_budget_bytes) {}
+
+  // Collects the answers of one round of a shard, to send them together.
+  class Batch {
+   public:
+    virtual ~Batch() = default;
+
+    // The round added `answered` answers. The batch may be destroyed after its last answer.
+    virtual void Send(uint64_t answered) = 0;
+  };
+
+  // A protocol's state for one posted operation. Its address is the node::CallId.
+  class Call {
+   public:
+    virtual ~Call() = default;
+
+    // May destroy the call. `share` is to be kept until the answer is sent. Returns the batch that
+    // the answer was added to; nullptr if it was sent alone.
+    virtual Batch* Answer(node::Answer answer, ResponseBudget::Share share) = 0;
+
+    // The client whose budget the values in the answer count against.
+    [[nodiscard]] virtual ResponseBudget::Reader& Reader() = 0;
+
+   private:
+    friend class Gateway;
+
+    RequestMetrics::Begun begun_;
+  };
+
+  struct Asking {
+    Call* call = nullptr;
+    node::Operation operation;
+    std::optional<Duration> budget = {};  // nullopt: the caller set no timeout.
+  };
+
+  // Why the operation is malformed or forbidden; such a refusal is counted. nullopt: post it.
+  [[nodiscard]] std::optional<Refusal> Admit(const Caller& caller, node::Operation& operation);
+
+  // The same for a request that the protocol serves itself, such as a look at the ring.
+  [[nodiscard]] std::optional<Refusal> Admit(const Caller& caller,
+                                             const security::AccessRequest& access);
+
+  // Posts an admitted operation. False: the mailbox is full, and the answer is Overloaded().
+  [[nodiscard]] bool Post(Asking asking) ABSL_LOCKS_EXCLUDED(mu_);
+
+  // Posts several operations at once. Returns the calls of those that were not posted.
+  [[nodiscard]] std::vector<Call*> Post(std::vector<Asking> asking) ABSL_LOCKS_EXCLUDED(mu_);
+
+  [[nodiscard]] static Refusal Overloaded();
+
+  // Passes the node's answers to their calls. REQUIRES: once per posted operation.
+  void Answer(std::vector<node::CallAnswer> answers) ABSL_LOCKS_EXCLUDED(mu_);
+
+  [[nodiscard]] RequestMetrics& metrics() { return metrics_; }
+  [[nodiscard]] ResponseBudget& response_budget() { return response_budget_; }
+
+  // Whether the node has answered all posted operations.
+  [[nodiscard]] bool IsIdle() ABSL_LOCKS_EXCLUDED(mu_);
+  void AwaitAnswered() ABSL_LOCKS_EXCLUDED(mu_);
+
+ private:
+  [[nodiscard]] bool PostEvent(uint32_t shard, uint64_t operations, runtime::Runtime::Event event)
+      ABSL_LOCKS_EXCLUDED(mu_);
+  static void HandOver(Asking& asking, node::Node& node, Instant now);
+  void Answered(uint64_t operations) ABSL_LOCKS_EXCLUDED(mu_);
+
+  // Turns the answer into a refusal if the budget has no space for its values.
+  [[nodiscard]] ResponseBudget::Share TakeShare(Call& call, node::Answer& answer);
+
+  runtime::Runtime& runtime_;
+  const Authorizer& authorizer_;
+  const runtime::SteadyClock clock_;
+  RequestMetrics metrics_;
+  ResponseBudget response_budget_;
+  absl::Mutex mu_;
+  uint64_t in_flight_ ABSL_GUARDED_BY(mu_) = 0;  // Operations that the node has yet to answer.
+};
+
+}  // namespace kvd::gateway

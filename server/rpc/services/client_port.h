@@ -1,0 +1,41 @@
+// What the services of the port for clients share: the gateway, and what gRPC adds to it.
+//
+// Threading: thread-safe.
+#pragma once
+
+#include <grpcpp/server_context.h>
+
+#include <optional>
+#include <variant>
+
+#include "server/gateway/gateway.h"
+#include "server/rpc/codec/convert.h"
+#include "server/rpc/transport/credentials.h"
+#include "server/rpc/transport/response_timeout.h"
+
+namespace kvd::rpc {
+
+using gateway::Caller;
+using gateway::Gateway;
+using gateway::ResponseBudget;
+
+struct ClientPort {
+  [[nodiscard]] Caller CallerOf(const grpc::ServerContext& call) const {
+    if (!credentials.asks_clients()) return std::nullopt;
+    return security::IdentityOf(UrisOf(*call.auth_context()), credentials.uri_prefix());
+  }
+
+  // As Gateway::Admit(). A request that could not be parsed is counted and refused.
+  [[nodiscard]] std::optional<Refusal> Admit(const Caller& caller, Asked& asked) const {
+    auto* operation = std::get_if<node::Operation>(&asked);
+    if (operation != nullptr) return gateway.Admit(caller, *operation);
+    gateway.metrics().CountRefused(std::nullopt, std::get<Refusal>(asked).reason);
+    return std::get<Refusal>(asked);
+  }
+
+  Gateway& gateway;
+  const Credentials& credentials;
+  ResponseTimeout& response_timeout;
+};
+
+}  // namespace kvd::rpc
