@@ -13,7 +13,7 @@ kvd_room(server/node
           replicas/local_replica.cc replicas/recovery.cc replicas/replica_registry.cc
           replicas/replicas.cc replicas/snapshots.cc replicas/timeline.cc
           requests/admission.cc requests/read_confirmations.cc requests/refusals.cc
-          requests/request_answers.cc requests/request_base.cc requests/request_execution.cc
+          requests/request_answers.cc requests/request_base.cc requests/get_executor.cc requests/write_executor.cc
           requests/request_router.cc requests/routing_table.cc requests/slow_log.cc
           scan/scan_executor.cc scan/scan_gatherer.cc
   DEPS kvd::common kvd::heartbeat kvd::partition kvd::raft kvd::storage kvd::topology

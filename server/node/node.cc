@@ -49,17 +49,16 @@ Node::Node(Options options, Instant now)
       expiry_(context_, effects_, replicas_, clocks_),
       heartbeats_(now, context_, outbox_, peers_, replicas_, disk_, damage_, leadership_, clocks_),
       admission_(options_.limits, context_, founding_),
-      requests_({.retry_every = options_.retry_every,
-                 .client_id = ClientId(context_),
-                 .last_ticket = LastNumber(context_)},
-                context_, effects_, outbox_, replicas_, routes_, admission_, disk_, system_,
-                clocks_, expiry_),
+      table_(context_.shard, LastNumber(context_)),
+      requests_({.retry_every = options_.retry_every, .client_id = ClientId(context_)}, context_,
+                table_, answers_, outbox_, replicas_, routes_, admission_, clocks_, expiry_),
       lifecycle_(
           {.inquire_every = options_.inquire_every, .reconciles = options_.system.reconciles}, now,
-          context_, effects_, outbox_, peers_, replicas_, snapshots_, routes_, requests_),
+          context_, effects_, outbox_, peers_, replicas_, snapshots_, routes_, expiry_, requests_),
       system_client_(context_, outbox_, peers_, replicas_, disk_, founding_, system_),
       membership_(options_.founding.peers, now, context_, effects_, outbox_, peers_, founding_,
                   system_client_) {
+  requests_.SetExecutors({&gets_, &writes_, &admin_, &scan_gatherer_, &scan_executor_});
   if (founding_.topology() != nullptr) Adopt(now);
   membership_.TakeFoundingEffects();
   effects_.shard_messages.clear();  // The other shards have it from the disk, too.
@@ -91,7 +90,7 @@ void Node::OnWallClock(UnixMillis wall, Instant now) {
 }
 
 Instant Node::NextWakeAt() const {
-  Instant wake = requests_.NextWakeAt();
+  Instant wake = std::min(requests_.NextWakeAt(), gets_.NextWakeAt());
   if (context_.shard.is_first()) wake = std::min(wake, founding_.NextWakeAt());
   if (!peers_) return wake;
   return std::min({wake, peers_->NextWakeAt(), replicas_->NextWakeAt(), snapshots_.NextWakeAt(),
@@ -309,13 +308,18 @@ void Node::OnApplied(const partition::Applied& applied, Instant now) {
   context_.now = now;
   if (replicas_->Find(applied.partition) == nullptr) return;  // It was removed meanwhile.
   replicas_->SetSize(applied.partition, {.keys = applied.keys, .bytes = applied.bytes});
-  requests_.OnApplied(applied, now);
+  const bool has_caught_up = expiry_.OnApplied(applied);
+  writes_.OnApplied(applied);
+  const Index index = applied.outcomes.back().index;
+  replicas_->OnApplied(applied.partition, {index, applied.time});
+  gets_.OnApplied(applied.partition, index);
+  if (has_caught_up) requests_.RouteWaiting(applied.partition, now);
 }
 
 void Node::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value, Instant now) {
   context_.now = now;
   damage_.Note(value.status());
-  requests_.OnRead(ticket, std::move(value));
+  gets_.OnRead(ticket, std::move(value));
 }
 
 void Node::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read, Instant now) {
@@ -366,8 +370,9 @@ void Node::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapsho
   if (replica == nullptr) return;
   if (!keys.ok()) return replica->raft().OnInstallFailed();
   replica->SetSize({.keys = *keys, .bytes = replica->size().bytes});
-  requests_.OnInstalled(partition, snapshot, now);
+  expiry_.OnInstalled(partition);
   replica->OnInstalled(snapshot);
+  writes_.OnInstalled(partition, snapshot);
   effects_.log.push_back(
       {LogLevel::kDebug,
        "node",
@@ -422,7 +427,7 @@ void Node::Settle() {
   const auto frame_to = [this](NodeId peer) -> Frame& { return outbox_.FrameTo(peer); };
   if (!replicas_) return;
   do {
-    requests_.ConfirmReads();
+    gets_.ConfirmReads();
     SettleReplicas();
     for (auto& [partition, follower, sent] : snapshots_.Collect(effects_, frame_to)) {
       LocalReplica* replica = replicas_->Change(partition);
@@ -430,7 +435,7 @@ void Node::Settle() {
     }
     SettleSystemGroup();
     SettleScans();
-  } while (replicas_->HasEffects() || requests_.MayConfirm() || !requests_.scans().empty());
+  } while (replicas_->HasEffects() || gets_.MayConfirm() || !scans_.empty());
 }
 
 void Node::SettleReplicas() {
@@ -441,10 +446,10 @@ void Node::SettleReplicas() {
     if (ScanExecutor::IsOfScan(read.id)) {
       scan_executor_.OnConfirmed(read);
     } else {
-      requests_.OnConfirmed(partition, read);
+      gets_.OnConfirmed(partition, read);
     }
   }
-  for (const raft::ReadId read : happened.lost_reads) requests_.OnReadLost(read);
+  for (const raft::ReadId read : happened.lost_reads) gets_.OnReadLost(read);
   for (const PartitionId partition : happened.leader_changed) {
     // If this node loses the leader, others may still hear it.
     const raft::Replica& replica = *replicas_->Find(partition);
@@ -463,8 +468,8 @@ void Node::SettleReplicas() {
 }
 
 void Node::SettleScans() {
-  if (!requests_.scans().empty()) {
-    ScanInbox inbox = std::exchange(requests_.scans(), {});
+  if (!scans_.empty()) {
+    ScanInbox inbox = std::exchange(scans_, {});
     for (ScanResult& result : inbox.results) scan_gatherer_.OnResult(std::move(result));
     for (const Ticket scan : inbox.scans) scan_gatherer_.OnScan(scan);
     for (const Ticket part : inbox.parts) scan_executor_.OnPart(part);

@@ -4,7 +4,8 @@
 //
 // Node hands each event to the parts that it concerns, in order, until nothing follows from it:
 //
-//   what clients ask       RequestRouter, with Admission, RoutingTable (who owns a partition)
+//   requests               Admission, RequestTable, RequestRouter, RoutingTable, RequestAnswers
+//   executing them         GetExecutor, WriteExecutor, AdminExecutor
 //   scans                  ScanGatherer for clients, ScanExecutor as an owner
 //   who is in the cluster  ClusterMembership, SystemGroupClient; SystemGroup, if it is led here
 //   the replicas here      Replicas, ReplicaLifecycle, Snapshots
@@ -52,9 +53,12 @@
 #include "server/node/replicas/leadership.h"
 #include "server/node/replicas/replicas.h"
 #include "server/node/replicas/snapshots.h"
+#include "server/node/requests/admin_executor.h"
 #include "server/node/requests/admission.h"
+#include "server/node/requests/get_executor.h"
 #include "server/node/requests/request_router.h"
 #include "server/node/requests/routing_table.h"
+#include "server/node/requests/write_executor.h"
 #include "server/node/scan/scan_executor.h"
 #include "server/node/scan/scan_gatherer.h"
 #include "server/partition/state_machines.h"
@@ -177,7 +181,7 @@ class Node {
   void GiveUp(Instant now);
 
   // True when nothing accepted is unanswered.
-  [[nodiscard]] bool IsIdle() const { return requests_.IsIdle(); }
+  [[nodiscard]] bool IsIdle() const { return table_.empty(); }
 
   // True when no partition that another node could lead is led here.
   [[nodiscard]] bool HasHandedOver() const { return leadership_.HasHandedOver(); }
@@ -239,13 +243,20 @@ class Node {
   Expiry expiry_;
   Heartbeats heartbeats_;
   Admission admission_;
+  RequestTable table_;
+  ScanInbox scans_;
+  RequestAnswers answers_{context_, effects_,   outbox_, replicas_,
+                          routes_,  admission_, system_, scans_};
   RequestRouter requests_;
   ReplicaLifecycle lifecycle_;
   SystemGroupClient system_client_;
   ClusterMembership membership_;
   CutLinks cut_links_{context_, peers_};
-  ScanGatherer scan_gatherer_{context_, effects_, routes_, admission_, requests_};
-  ScanExecutor scan_executor_{context_, effects_, peers_, replicas_, expiry_, requests_};
+  GetExecutor gets_{context_, effects_, replicas_, expiry_, requests_};
+  WriteExecutor writes_{context_, replicas_, routes_, disk_, expiry_, requests_};
+  AdminExecutor admin_{context_, system_, requests_};
+  ScanGatherer scan_gatherer_{context_, effects_, routes_, admission_, requests_, scans_};
+  ScanExecutor scan_executor_{context_, effects_, peers_, replicas_, expiry_, requests_, scans_};
 };
 
 // The options of each of the `count` shards of a node, of those of the whole.

@@ -116,6 +116,7 @@ ClusterView Node::ViewCluster(Instant now) const {
 
 Counts Node::CountsAt(Instant now) const {
   Counts counts = requests_.counts();
+  counts.duplicates = writes_.duplicates();
   if (!peers_) return counts;
   counts.groups = replicas_->counts();
   counts.led = replicas_->CountLed();

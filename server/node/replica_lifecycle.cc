@@ -81,7 +81,7 @@ void ReplicaLifecycle::StartFounding(PartitionId partition, RecoveredReplica fou
 
 void ReplicaLifecycle::StartReplica(RecoveredReplica found, Instant now) {
   found.first_index = context_.topology->FirstIndexOf(GroupOf(found.partition));
-  requests_.AddPartition(found.partition, found.restored.applied, found.time);
+  expiry_.AddPartition(found.partition, found.time);
   registry_.Found(found.partition, found.id);
   replicas_->Add(found, context_.DesiredNodes(found.partition), now);
 }
@@ -183,7 +183,8 @@ void ReplicaLifecycle::OnRemoval(const Removal& removal, Instant now) {
                 [&](const auto& each) { return each.group == removal.group; });
   effects_.appends.push_back(registry_.End(partition));
   if (last_known && last_known->node != context_.self) routes_.Learn(partition, *last_known);
-  requests_.RemovePartition(partition, now);
+  expiry_.RemovePartition(partition);
+  requests_.OnReplicaRemoved(partition);
 }
 
 void ReplicaLifecycle::OnDurable(GroupId group, uint64_t number, Instant now) {

@@ -38,7 +38,7 @@ class ReplicaLifecycle {
   ReplicaLifecycle(Options options, Instant now, const Context& context, Effects& effects,
                    PeerOutbox& outbox, const std::optional<Peers>& peers,
                    std::optional<Replicas>& replicas, Snapshots& snapshots, RoutingTable& routes,
-                   RequestRouter& requests)
+                   Expiry& expiry, RequestRouter& requests)
       : options_(options),
         context_(context),
         effects_(effects),
@@ -47,6 +47,7 @@ class ReplicaLifecycle {
         replicas_(replicas),
         snapshots_(snapshots),
         routes_(routes),
+        expiry_(expiry),
         requests_(requests),
         inquire_at_(now) {}
 
@@ -90,6 +91,7 @@ class ReplicaLifecycle {
   std::optional<Replicas>& replicas_;  // Likewise.
   Snapshots& snapshots_;
   RoutingTable& routes_;
+  Expiry& expiry_;
   RequestRouter& requests_;
   ReplicaRegistry registry_;
   Instant inquire_at_;

@@ -6,14 +6,13 @@ kvd_room(server/rpc
           codec/errors.cc
           peer/connector.cc peer/directory.cc peer/frame_queue.cc peer/hello_client.cc
           peer/link.cc peer/links.cc peer/peer_link.cc peer/peer_service.cc peer/probe.cc
-          services/admin_service.cc
-          services/cluster_service.cc services/health_service.cc services/kv_service.cc
-          services/pipeline_call.cc services/pipeline_flow.cc
+          services/admin_service.cc services/cluster_service.cc services/health_service.cc
+          services/kv_service.cc services/pipeline_call.cc services/pipeline_flow.cc
           transport/channel.cc transport/connection_limiter.cc transport/credentials.cc
           transport/event_loop.cc transport/file_budget.cc transport/goaway.cc
           transport/handover.cc transport/library_log.cc transport/refusals.cc
           transport/response_timeout.cc
   DEPS kvd_proto kvd_health_proto kvd::common kvd::config kvd::gateway kvd::machine kvd::node
-       kvd::observability kvd::raft kvd::runtime kvd::partition kvd::security kvd::topology absl::flat_hash_map absl::function_ref
-       absl::synchronization
+       kvd::observability kvd::raft kvd::runtime kvd::partition kvd::security kvd::topology
+       absl::flat_hash_map absl::function_ref absl::synchronization
   PRIVATE fmt::fmt gRPC::grpc++_reflection)

@@ -12,7 +12,7 @@ bool IsDecision(const Request& request, const Result& result) {
          refusal->reason == Reason::kRequestIdReused;
 }
 
-Ticket Requests::Add(Request request) {
+Ticket RequestTable::Add(Request request) {
   const Ticket ticket{next_ticket_};
   next_ticket_ += shards_;
   bytes_ += request.bytes;
@@ -24,12 +24,12 @@ Ticket Requests::Add(Request request) {
   return ticket;
 }
 
-Request* Requests::Find(Ticket ticket) {
+Request* RequestTable::Find(Ticket ticket) {
   const auto it = requests_.find(ticket);
   return it == requests_.end() ? nullptr : &it->second;
 }
 
-void Requests::Move(Ticket ticket, Stage stage, Instant now) {
+void RequestTable::Move(Ticket ticket, Stage stage, Instant now) {
   Request* request = Find(ticket);
   KVD_CHECK(request != nullptr, "only what is not answered moves on");
   request->stood.at(static_cast<size_t>(request->stage)) += now - request->since;
@@ -40,23 +40,23 @@ void Requests::Move(Ticket ticket, Stage stage, Instant now) {
   if (stage == Stage::kWaiting) waiting_.emplace(request->partition, ticket);
 }
 
-void Requests::Reserve(Ticket ticket, uint64_t bytes) {
+void RequestTable::Reserve(Ticket ticket, uint64_t bytes) {
   requests_.at(ticket).bytes += bytes;
   bytes_ += bytes;
 }
 
-uint64_t Requests::DoneBelow() const {
+uint64_t RequestTable::DoneBelow() const {
   return own_sequences_.empty() ? next_sequence_ : *own_sequences_.begin();
 }
 
-uint64_t Requests::UseOwnId(Ticket ticket) {
+uint64_t RequestTable::UseOwnId(Ticket ticket) {
   const uint64_t sequence = next_sequence_++;
   own_ids_.emplace(ticket, sequence);
   own_sequences_.insert(sequence);
   return sequence;
 }
 
-std::optional<Request> Requests::Take(Ticket ticket) {
+std::optional<Request> RequestTable::Take(Ticket ticket) {
   auto taken = requests_.extract(ticket);
   if (!taken) return std::nullopt;
   const Request& request = taken.mapped();
@@ -67,7 +67,7 @@ std::optional<Request> Requests::Take(Ticket ticket) {
   return std::move(taken.mapped());
 }
 
-std::vector<Request> Requests::Expire(Instant now) {
+std::vector<Request> RequestTable::Expire(Instant now) {
   constexpr size_t kAtATime = 8;
   std::vector<Request> expired;
   while (!deadlines_.empty() && NextDeadline() <= now && expired.size() < kAtATime) {
@@ -84,14 +84,14 @@ std::vector<Request> Requests::Expire(Instant now) {
   return expired;
 }
 
-std::vector<Ticket> Requests::Waiting() const {
+std::vector<Ticket> RequestTable::Waiting() const {
   std::vector<Ticket> tickets;
   for (const auto& [partition, ticket] : waiting_) tickets.push_back(ticket);
   std::ranges::sort(tickets);
   return tickets;
 }
 
-std::vector<Ticket> Requests::WaitingFor(PartitionId partition) const {
+std::vector<Ticket> RequestTable::WaitingFor(PartitionId partition) const {
   std::vector<Ticket> tickets;
   for (auto it = waiting_.lower_bound({partition, Ticket{}});
        it != waiting_.end() && it->first == partition; ++it) {
@@ -100,7 +100,7 @@ std::vector<Ticket> Requests::WaitingFor(PartitionId partition) const {
   return tickets;
 }
 
-std::vector<Ticket> Requests::ForwardedTo(NodeId peer) const {
+std::vector<Ticket> RequestTable::ForwardedTo(NodeId peer) const {
   std::vector<Ticket> tickets;
   for (const Ticket ticket : requests_.SortedKeys()) {
     const Request& request = requests_.at(ticket);
@@ -109,7 +109,7 @@ std::vector<Ticket> Requests::ForwardedTo(NodeId peer) const {
   return tickets;
 }
 
-Instant Requests::NextDeadline() const {
+Instant RequestTable::NextDeadline() const {
   return deadlines_.empty() ? Instant::max() : deadlines_.begin()->first;
 }
 

@@ -116,11 +116,11 @@ struct Request {
 // its way in the same way. Anything else, while an earlier try may be applied, is no answer.
 [[nodiscard]] bool IsDecision(const Request& request, const Result& result);
 
-class Requests {
+class RequestTable {
  public:
   // Tickets are numbers of `shard` and count up from above `last_ticket`: ids of forwards, which
   // must not repeat across restarts, or a late reply to an earlier run would answer this one.
-  explicit Requests(Shard shard = {}, uint64_t last_ticket = 0)
+  explicit RequestTable(Shard shard = {}, uint64_t last_ticket = 0)
       : shards_(shard.count), next_ticket_(shard.NumberAbove(last_ticket)) {}
 
   // Accepts a request. It waits.
@@ -157,7 +157,6 @@ class Requests {
   // Everything that waits, in order of ticket; or what waits for one partition.
   [[nodiscard]] std::vector<Ticket> Waiting() const;
   [[nodiscard]] std::vector<Ticket> WaitingFor(PartitionId partition) const;
-  [[nodiscard]] bool AnyWaiting() const { return !waiting_.empty(); }
 
   [[nodiscard]] std::vector<Ticket> ForwardedTo(NodeId peer) const;
 

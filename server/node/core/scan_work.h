@@ -27,7 +27,7 @@ struct ScanResult {
   std::vector<PartitionId> asked = {};  // By the part.
 };
 
-// What RequestRouter leaves to ScanGatherer and ScanExecutor.
+// Work for ScanGatherer and ScanExecutor. It is queued, so that they are never re-entered.
 struct ScanInbox {
   std::vector<Ticket> scans;  // Accepted from clients.
   std::vector<Ticket> parts;  // To be read on this node.

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <string>
+#include <utility>
 #include <variant>
 
 namespace kvd::node {
@@ -29,6 +30,12 @@ Refusal BehindOtherScans(const Context& context, const Request& request) {
 }
 
 }  // namespace
+
+Refusal RefusalOf(Reason reason, PartitionId partition, std::string message,
+                  std::map<std::string, std::string> metadata) {
+  metadata["partition"] = fmt::to_string(partition.value);
+  return {.reason = reason, .message = std::move(message), .metadata = std::move(metadata)};
+}
 
 Refusal TooLate(const Context& context) {
   const std::string& self = context.card.name;

@@ -6,6 +6,8 @@
 
 #include <string_view>
 
+#include <map>
+#include <string>
 #include "common/refusal.h"
 #include "common/types.h"
 #include "server/node/core/context.h"
@@ -13,6 +15,10 @@
 #include "server/node/requests/routing_table.h"
 
 namespace kvd::node {
+
+// A refusal whose metadata names the partition.
+[[nodiscard]] Refusal RefusalOf(Reason reason, PartitionId partition, std::string message,
+                                std::map<std::string, std::string> metadata = {});
 
 // The caller does not wait for the answer any more: serving the request would only delay others.
 [[nodiscard]] Refusal TooLate(const Context& context);

@@ -6,15 +6,17 @@
 #include <utility>
 #include <variant>
 
+#include <fmt/format.h>
 #include "server/node/requests/refusals.h"
+#include "server/node/requests/request_base.h"
 #include "server/topology/reports.h"
 
 namespace kvd::node {
 namespace {
 
-// Refusals that another try may not meet, a little later or at another node.
+// Whether another attempt may succeed, a little later or at another node.
 bool MayBeTriedAgain(const Request& request, Reason reason) {
-  // The parts of one page can fill a link. If the client repeated them all, they would again.
+  // The parts of one page can fill a link. A retry of all of them would fill it again.
   if (reason == Reason::kOverloaded) return request.is_scan_part();
   return reason == Reason::kNotOwner || reason == Reason::kNodeDraining ||
          reason == Reason::kNodeJoining || reason == Reason::kNoMajority;
@@ -45,7 +47,7 @@ void RequestRouter::OnCall(CallId call, Operation operation, std::optional<Durat
   }
   request.partition = context_.PartitionFor(operation);
   if (!context_.shard.Holds(request.partition)) return answers_.Give(request, TooEarly(context_));
-  // Between nodes and in the log, a base that is an index is a plain one.
+  // Between nodes and in the log, a base that is an index has no flag for key tags.
   if (auto* command = std::get_if<Command>(&operation); command != nullptr && command->id) {
     Index& base = command->id->base;
     if (!IsIssuedBase(base)) {
@@ -79,15 +81,21 @@ void RequestRouter::OnForward(NodeId peer, Forward forward, Instant now) {
 
 void RequestRouter::Route(Ticket ticket, Instant now) {
   Request& request = *requests_.Find(ticket);
-  if (request.is_scan()) return LeaveToScans(ticket);
+  Executor& executor = *executors_[request.operation.index()];
+  // Any node gathers a scan.
+  if (request.is_scan()) return executor.Execute(ticket, request);
   const raft::Replica* replica = replicas_->Find(request.partition);
-  if (replica != nullptr && replica->role() == raft::Role::kLeader) return Execute(ticket, now);
+  if (replica != nullptr && replica->role() == raft::Role::kLeader) {
+    request.owner = context_.self;
+    expiry_.OnRequest();
+    return executor.Execute(ticket, request);
+  }
   if (request.is_system()) return Finish(ticket, routes_.NotOwner(request.partition));
   if (request.is_stale_read() && request.awaited_end == 0 && !request.met_damage &&
       routes_.ServesStaleReads(request.partition)) {
     const auto as_of = replicas_->Get(request.partition)->applied_as_of();
     request.stale_by = as_of ? std::optional(now - *as_of) : std::nullopt;
-    return request.is_scan_part() ? LeaveToScans(ticket) : ReadHere(ticket);
+    return executor.ExecuteStale(ticket, request);
   }
   if (request.is_forward() && !request.is_relay()) {
     if (!request.maybe_applied) return Finish(ticket, routes_.NotOwner(request.partition));
@@ -126,7 +134,7 @@ void RequestRouter::Wait(Ticket ticket, Instant now) {
   retry_at_ = std::min(retry_at_, now + options_.retry_every);
 }
 
-// Without a replica that is in touch, the index known here may be far behind.
+// Without a replica here that hears its group, the index known here may be far behind.
 uint64_t RequestRouter::OwnBase(PartitionId partition) const {
   const uint64_t issued =
       replicas_->IsInTouch(partition, context_.now) ? 0 : IssueBase(context_, clocks_);
@@ -189,9 +197,9 @@ bool RequestRouter::TryAgain(Ticket ticket, const ForwardReply& reply, Instant n
   if (refusal == nullptr) return false;
   Request& request = *requests_.Find(ticket);
   if (refusal->reason == Reason::kOutcomeUnknown && request.id() != nullptr) {
-    request.maybe_applied = true;  // Its id makes another try safe.
+    request.maybe_applied = true;  // The request id makes a retry safe.
   } else if (refusal->reason == Reason::kBaseTooOld && request.own_id && !request.maybe_applied) {
-    // It was never applied, so a younger base is as true.
+    // The write was never applied, so a later base is valid for it.
     const auto base = refusal->metadata.find("base");
     if (base == refusal->metadata.end()) return false;
     std::get<Command>(request.operation).id->base =
@@ -255,11 +263,28 @@ void RequestRouter::AskForScan(Ticket scan, ScanPart part, Instant deadline) {
   Route(requests_.Add(std::move(request)), context_.now);
 }
 
-void RequestRouter::LeaveToScans(Ticket ticket) {
+void RequestRouter::OnDamaged(Ticket ticket, const Status& status) {
   Request& request = *requests_.Find(ticket);
-  request.owner = context_.self;
-  (request.is_scan() ? scans_.scans : scans_.parts).push_back(ticket);
-  requests_.Move(ticket, Stage::kReading, context_.now);
+  if (!request.answered && routes_.HasSuccessor(request.partition)) {
+    request.met_damage = true;
+    return Wait(ticket, context_.now);
+  }
+  Finish(ticket, RefusalOf(Reason::kDataDamaged, request.partition,
+                           fmt::format("the disk of {0}: {1}; replace the data of {0}",
+                                       context_.card.name, Message(status))));
+}
+
+// In reverse, so that writes are routed again before reads.
+void RequestRouter::OnReplicaRemoved(PartitionId partition) {
+  for (auto executor = executors_.rbegin(); executor != executors_.rend(); ++executor) {
+    (*executor)->OnReplicaRemoved(partition);
+  }
+}
+
+Index RequestRouter::AppliedOf(PartitionId partition) const {
+  const LocalReplica* replica = replicas_->Get(partition);
+  if (replica != nullptr) return replica->applied();
+  return context_.topology->FirstIndexOf(GroupOf(partition));
 }
 
 void RequestRouter::RouteWaiting(PartitionId partition, Instant now) {
@@ -292,7 +317,7 @@ void RequestRouter::Retry(Instant now) {
 }
 
 Instant RequestRouter::NextWakeAt() const {
-  return std::min({requests_.NextDeadline(), retry_at_, confirmations_.NextWakeAt()});
+  return std::min(requests_.NextDeadline(), retry_at_);
 }
 
 }  // namespace kvd::node

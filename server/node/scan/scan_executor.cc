@@ -35,8 +35,14 @@ Refusal SnapshotRefusal(partition::ScanRead::Obstacle obstacle, PartitionId of,
 
 }  // namespace
 
+void ScanExecutor::Execute(Ticket ticket, Request& request) {
+  request.owner = context_.self;
+  inbox_.parts.push_back(ticket);
+  router_.table().Move(ticket, Stage::kReading, context_.now);
+}
+
 void ScanExecutor::OnPart(Ticket ticket) {
-  const auto& asked = std::get<ScanPart>(router_.accepted().Find(ticket)->operation);
+  const auto& asked = std::get<ScanPart>(router_.table().Find(ticket)->operation);
   Part part{.ticket = ticket};
   for (const PartitionId partition : asked.partitions) {
     const raft::ReadId id{next_read_id_ + part.sources.size()};
@@ -96,9 +102,9 @@ void ScanExecutor::ReadReady() {
 }
 
 bool ScanExecutor::TryRead(Part& part) {
-  Request& request = *router_.accepted().Find(part.ticket);
+  Request& request = *router_.table().Find(part.ticket);
   if (request.answered) {
-    (void)router_.accepted().Take(part.ticket);
+    (void)router_.table().Take(part.ticket);
     return true;
   }
   for (; part.settled < part.sources.size(); ++part.settled) {

@@ -25,16 +25,21 @@
 
 namespace kvd::node {
 
-class ScanExecutor {
+class ScanExecutor final : public Executor {
  public:
   ScanExecutor(const Context& context, Effects& effects, const std::optional<Peers>& peers,
-               std::optional<Replicas>& replicas, Expiry& expiry, RequestRouter& router)
+               std::optional<Replicas>& replicas, Expiry& expiry, RequestRouter& router,
+               ScanInbox& inbox)
       : context_(context),
         effects_(effects),
         peers_(peers),
         replicas_(replicas),
         expiry_(expiry),
-        router_(router) {}
+        router_(router),
+        inbox_(inbox) {}
+
+  // Queues the request in the inbox, from which the node passes it to OnPart().
+  void Execute(Ticket ticket, Request& request) override;
 
   void OnPart(Ticket ticket);
 
@@ -88,6 +93,7 @@ class ScanExecutor {
   std::optional<Replicas>& replicas_;  // Likewise.
   Expiry& expiry_;
   RequestRouter& router_;
+  ScanInbox& inbox_;
 
   // By the read id of the first source. The other sources have the ids that follow it.
   std::map<uint64_t, Part> waiting_;

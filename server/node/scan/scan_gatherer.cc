@@ -50,6 +50,12 @@ uint64_t MemoryOfScan(const Scan& scan) {
 
 }  // namespace
 
+void ScanGatherer::Execute(Ticket ticket, Request& request) {
+  request.owner = context_.self;
+  inbox_.scans.push_back(ticket);
+  router_.table().Move(ticket, Stage::kReading, context_.now);
+}
+
 void ScanGatherer::OnScan(Ticket ticket) {
   waiting_.push_back(ticket);
   StartWaiting();
@@ -58,7 +64,7 @@ void ScanGatherer::OnScan(Ticket ticket) {
 // Scans reserve at most half of the memory for requests, so that gets and puts find room.
 void ScanGatherer::StartWaiting() {
   const uint64_t room = admission_.limits().max_inflight_bytes / context_.shard.count / 2;
-  Requests& requests = router_.accepted();
+  RequestTable& requests = router_.table();
   for (; !waiting_.empty(); waiting_.pop_front()) {
     const Ticket ticket = waiting_.front();
     const Request& request = *requests.Find(ticket);

@@ -24,19 +24,22 @@
 
 namespace kvd::node {
 
-class ScanGatherer {
+class ScanGatherer final : public Executor {
  public:
   static constexpr size_t kMaxRunning = 4;
 
   ScanGatherer(const Context& context, Effects& effects, const RoutingTable& routes,
-               const Admission& admission, RequestRouter& router)
+               const Admission& admission, RequestRouter& router, ScanInbox& inbox)
       : context_(context),
         effects_(effects),
         routes_(routes),
         admission_(admission),
-        router_(router) {}
+        router_(router),
+        inbox_(inbox) {}
 
-  // The router has accepted a scan.
+  // Queues the request in the inbox, from which the node passes it to OnScan().
+  void Execute(Ticket ticket, Request& request) override;
+
   void OnScan(Ticket ticket);
 
   void OnOrder(ScanOrder order);
@@ -67,6 +70,7 @@ class ScanGatherer {
   const RoutingTable& routes_;
   const Admission& admission_;
   RequestRouter& router_;
+  ScanInbox& inbox_;
   std::deque<Ticket> waiting_;
   std::map<Ticket, Gathering> running_;
 };

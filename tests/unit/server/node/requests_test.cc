@@ -46,7 +46,7 @@ class RequestsTest : public ::testing::Test {
     return ticket;
   }
 
-  Requests requests_;
+  RequestTable requests_;
 };
 
 TEST_F(RequestsTest, NothingIsEmpty) {
@@ -54,7 +54,7 @@ TEST_F(RequestsTest, NothingIsEmpty) {
   EXPECT_EQ(requests_.bytes(), 0U);
   EXPECT_EQ(requests_.NextDeadline(), Instant::max());
   EXPECT_THAT(requests_.Expire(At(1000)), IsEmpty());
-  EXPECT_FALSE(requests_.AnyWaiting());
+  EXPECT_TRUE(requests_.Waiting().empty());
 }
 
 TEST_F(RequestsTest, BytesAreCountedUntilTaken) {
@@ -117,7 +117,7 @@ TEST_F(RequestsTest, WhatWaitsOrIsElsewhereIsGoneWhenItExpires) {
     EXPECT_TRUE(requests_.empty());
     EXPECT_EQ(requests_.bytes(), 0U);
     EXPECT_EQ(requests_.Find(ticket), nullptr);
-    EXPECT_FALSE(requests_.AnyWaiting());
+    EXPECT_TRUE(requests_.Waiting().empty());
   }
 }
 
@@ -136,7 +136,7 @@ TEST_F(RequestsTest, WhatWaitsIsFoundInOrderOfArrivalAndByPartition) {
   const Ticket a = requests_.Add(CallFor(kP7));
   const Ticket b = requests_.Add(CallFor(kP4));
   const Ticket c = requests_.Add(CallFor(kP7));
-  EXPECT_TRUE(requests_.AnyWaiting());
+  EXPECT_FALSE(requests_.Waiting().empty());
   EXPECT_THAT(requests_.Waiting(), ElementsAre(a, b, c));
   EXPECT_THAT(requests_.WaitingFor(kP7), ElementsAre(a, c));
   EXPECT_THAT(requests_.WaitingFor(kP4), ElementsAre(b));
@@ -162,7 +162,7 @@ TEST_F(RequestsTest, EveryStageIsTimedHoweverOftenItComes) {
 
 TEST_F(RequestsTest, TicketsStartAboveWhatIsToldAndNeverRepeat) {
   constexpr uint64_t kLast = uint64_t{3} << 40U;
-  Requests requests({}, kLast);
+  RequestTable requests({}, kLast);
   const Ticket first = requests.Add(CallDue(1, 10));
   EXPECT_EQ(first.value, kLast + 1);
   (void)requests.Take(first);
@@ -171,7 +171,7 @@ TEST_F(RequestsTest, TicketsStartAboveWhatIsToldAndNeverRepeat) {
 
 TEST_F(RequestsTest, TicketsOfAShardAreItsOwn) {
   for (uint32_t index = 0; index < 3; ++index) {
-    Requests requests({.index = index, .count = 3}, 100);
+    RequestTable requests({.index = index, .count = 3}, 100);
     for (uint32_t i = 0; i < 4; ++i) {
       EXPECT_EQ(ShardOfNumber(requests.Add(CallDue(i, 10)).value, 3), index);
     }

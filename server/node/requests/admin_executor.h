@@ -1,0 +1,29 @@
+// Passes the requests of operators to the leader of the system group, which is on this node.
+//
+// Pure. Threading: confined to the node.
+#pragma once
+
+#include "server/node/cluster/system_group.h"
+#include "server/node/requests/executor.h"
+#include "server/node/requests/request_router.h"
+
+namespace kvd::node {
+
+class AdminExecutor final : public Executor {
+ public:
+  AdminExecutor(const Context& context, SystemGroup& system, RequestRouter& router)
+      : context_(context), system_(system), router_(router) {}
+
+  void Execute(Ticket ticket, Request& request) override {
+    if (!system_.term()) return router_.Wait(ticket, context_.now);
+    router_.table().Move(ticket, Stage::kReading, context_.now);
+    system_.OnAsked(ticket, std::get<Administer>(request.operation), context_.now);
+  }
+
+ private:
+  const Context& context_;
+  SystemGroup& system_;
+  RequestRouter& router_;
+};
+
+}  // namespace kvd::node

@@ -1,0 +1,59 @@
+// Serves gets. An owner first has its leadership confirmed (ReadConfirmations), then waits until the
+// confirmed index is applied, and then reads the store. A stale get on a follower reads at once.
+//
+// Pure. Threading: confined to the node.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "common/lookup_map.h"
+#include "server/node/core/effects.h"
+#include "server/node/expiry/expiry.h"
+#include "server/node/requests/executor.h"
+#include "server/node/requests/read_confirmations.h"
+#include "server/node/requests/request_router.h"
+
+namespace kvd::node {
+
+class GetExecutor final : public Executor {
+ public:
+  GetExecutor(const Context& context, Effects& effects, std::optional<Replicas>& replicas,
+              Expiry& expiry, RequestRouter& router)
+      : context_(context),
+        effects_(effects),
+        replicas_(replicas),
+        expiry_(expiry),
+        router_(router),
+        requests_(router.table()) {}
+
+  void Execute(Ticket ticket, Request& request) override;
+  void ExecuteStale(Ticket ticket, Request& /*request*/) override { ReadHere(ticket); }
+  void OnReplicaRemoved(PartitionId partition) override;
+
+  // Begins a round of confirmations, if one is due.
+  void ConfirmReads();
+  [[nodiscard]] bool MayConfirm() const { return confirmations_.MayBegin(context_.now); }
+  [[nodiscard]] Instant NextWakeAt() const { return confirmations_.NextWakeAt(); }
+
+  void OnConfirmed(PartitionId partition, const raft::ConfirmedRead& read);
+  void OnReadLost(raft::ReadId read);
+  void OnApplied(PartitionId partition, Index applied);
+  void OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value);
+
+ private:
+  void ReadHere(Ticket ticket);
+  void OnReadExpiring(Ticket ticket, storage::StoredValue found);
+
+  const Context& context_;
+  Effects& effects_;
+  std::optional<Replicas>& replicas_;
+  Expiry& expiry_;
+  RequestRouter& router_;
+  RequestTable& requests_;
+  ReadConfirmations confirmations_;
+  // Confirmed gets, by the index that must be applied first.
+  LookupMap<PartitionId, std::multimap<Index, Ticket>> confirmed_;
+};
+
+}  // namespace kvd::node

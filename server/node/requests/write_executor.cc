@@ -1,0 +1,211 @@
+#include "server/node/requests/write_executor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "server/node/requests/refusals.h"
+#include "server/node/requests/request_base.h"
+#include "server/partition/command.h"
+
+namespace kvd::node {
+namespace {
+
+constexpr std::string_view kOwnerLost = "an owner was lost while it worked on this";
+
+Refusal IdReused(PartitionId partition) {
+  return RefusalOf(Reason::kRequestIdReused, partition,
+                 "the request id was used before, for another operation; not written: every "
+                 "operation needs an id of its own",
+                 {{"field", "request_id"}});
+}
+
+// Turns the outcome of an entry into the answer for its client.
+struct ToResult {
+  PartitionId partition;
+  Index index = 0;
+
+  Result operator()(const partition::Nothing&) const {
+    return RefusalOf(Reason::kInternal, partition, "the entry was empty; not written");
+  }
+  Result operator()(const partition::Impossible& impossible) const {
+    return RefusalOf(Reason::kBadRequest, partition, fmt::format("{}; not written", impossible.why),
+                   {{"field", std::string(impossible.field)}});
+  }
+  Result operator()(const partition::Stale& stale) const {
+    return RefusalOf(Reason::kStaleRequest, partition,
+                   fmt::format("the client has called everything below request {} done; not "
+                               "applied by this call",
+                               stale.done_below),
+                   {{"done_below", fmt::to_string(stale.done_below)}});
+  }
+  Result operator()(const partition::Reused&) const { return IdReused(partition); }
+  // The floor itself would be a valid base, but it may rise before the client has sent again.
+  Result operator()(const partition::BaseTooOld& old) const {
+    return RefusalOf(Reason::kBaseTooOld, partition,
+                   fmt::format("partition {} has forgotten requests up to index {}; not applied by "
+                               "this call: send it with the base that this refusal names",
+                               partition.value, old.floor),
+                   {{"base", fmt::to_string(index)}});
+  }
+
+  template <typename Outcome>
+  Result operator()(const Outcome& outcome) const {
+    return outcome;
+  }
+};
+
+}  // namespace
+
+void WriteExecutor::Execute(Ticket ticket, Request& request) {
+  const PartitionId partition = request.partition;
+  const Instant now = context_.now;
+  if (disk_.LacksRoomFor(request) && routes_.HasSuccessor(partition)) {
+    return router_.Wait(ticket, now);
+  }
+  if (auto refusal = disk_.Refuse(request, now)) return Refuse(ticket, request, *std::move(refusal));
+  Command& command = std::get<Command>(request.operation);
+  if (auto refusal = expiry_.Refuse(partition, command.mutation)) {
+    return Refuse(ticket, request, *std::move(refusal));
+  }
+  command.now = expiry_.Now(partition);
+  // This node's own id may have got its base from a wrong clock, before the node was the owner.
+  if (request.own_id && !request.maybe_applied) command.id->base = router_.AppliedOf(partition);
+  if (command.id && IsIssuedBase(command.id->base)) {
+    if (replicas_->Get(partition)->timeline().empty()) return router_.Wait(ticket, now);
+    if (auto refusal = RefuseBase(request)) return Refuse(ticket, request, *std::move(refusal));
+  }
+  const bool has_purpose = command.id && context_.topology->Permits(Feature::kRequestPurpose);
+  command.purpose.what = has_purpose ? partition::DigestOf(command.mutation) : 0;
+  Propose(ticket, request);
+}
+
+void WriteExecutor::Propose(Ticket ticket, Request& request) {
+  using raft::Replica;
+  const PartitionId partition = request.partition;
+  const auto proposed = replicas_->Change(partition)->Propose(
+      EncodeForLog(std::get<Command>(request.operation), partition), context_.now);
+  if (const auto* at = std::get_if<Replica::Proposed>(&proposed)) {
+    pending_[partition].writes.emplace(at->index, Pending::Proposed{at->term, ticket});
+    request.entry = at->index;
+    return router_.table().Move(ticket, Stage::kLog, context_.now);
+  }
+  if (std::get<Replica::Refused>(proposed) != Replica::Refused::kTooMuchUncommitted) {
+    return router_.Wait(ticket, context_.now);
+  }
+  constexpr auto kRetryAfter = std::chrono::milliseconds(50);
+  Refusal refusal = RefusalOf(
+      Reason::kOverloaded, partition,
+      fmt::format("partition {} has too much that is not committed yet; not written; try again in "
+                  "{} ms",
+                  partition.value, kRetryAfter.count()),
+      {{"node", context_.card.name}});
+  refusal.retry_after = kRetryAfter;
+  Refuse(ticket, request, std::move(refusal));
+}
+
+// This attempt is refused, but an earlier one may have been applied.
+void WriteExecutor::Refuse(Ticket ticket, const Request& request, Refusal why) {
+  if (request.maybe_applied) why = OutcomeUnknown(context_, request, kOwnerLost);
+  router_.Finish(ticket, std::move(why));
+}
+
+// See request_base.h.
+std::optional<Refusal> WriteExecutor::RefuseBase(const Request& request) const {
+  const Command& command = std::get<Command>(request.operation);
+  if (TimeOfBase(command.id->base, context_.topology->cluster_id) <= command.now) return {};
+  return RefusalOf(Reason::kBaseTooOld, request.partition,
+                 fmt::format("the base is ahead of the clocks of partition {}; not applied by this "
+                             "call: send it with the base that this refusal names",
+                             request.partition.value),
+                 {{"base", fmt::to_string(router_.AppliedOf(request.partition))}});
+}
+
+// The command keeps an issued base, because the next owner has to look it up for itself.
+std::string WriteExecutor::EncodeForLog(Command& command, PartitionId partition) const {
+  if (!command.id || !IsIssuedBase(command.id->base)) return partition::EncodeCommand(command);
+  const UnixMillis time = TimeOfBase(command.id->base, context_.topology->cluster_id);
+  const LocalReplica& replica = *replicas_->Get(partition);
+  const Index index =
+      time == 0 ? 0 : std::max(replica.first_index(), replica.timeline().IndexBefore(time));
+  const uint64_t issued = std::exchange(command.id->base, index);
+  std::string payload = partition::EncodeCommand(command);
+  command.id->base = issued;
+  return payload;
+}
+
+void WriteExecutor::OnApplied(const partition::Applied& applied) {
+  Pending& pending = pending_[applied.partition];
+  for (const partition::Outcome& outcome : applied.outcomes) {
+    OnOutcome(applied.partition, pending, outcome);
+    if (outcome.duplicate) ++duplicates_;
+  }
+}
+
+// If another entry is applied at the index of a write, the write is applied nowhere and can be
+// retried. So can later writes of an older term, because the terms of a log never fall.
+void WriteExecutor::OnOutcome(PartitionId partition, Pending& pending,
+                              const partition::Outcome& outcome) {
+  auto& writes = pending.writes;
+  for (auto at = writes.find(outcome.index); at != writes.end(); at = writes.find(outcome.index)) {
+    const auto [term, ticket] = writes.extract(at).mapped();
+    if (term == outcome.term) {
+      Answer(ticket, partition, outcome);
+    } else {
+      router_.RouteElsewhere(ticket, context_.now);
+    }
+  }
+  if (outcome.term > pending.applied_term) RetryOlderTerms(pending, outcome.term);
+}
+
+void WriteExecutor::RetryOlderTerms(Pending& pending, Term term) {
+  pending.applied_term = term;
+  std::vector<Ticket> lost;
+  for (const auto& [index, proposed] : pending.writes) {
+    if (proposed.term < term) lost.push_back(proposed.ticket);
+  }
+  absl::erase_if(pending.writes, [term](const auto& each) { return each.second.term < term; });
+  for (const Ticket ticket : lost) router_.RouteElsewhere(ticket, context_.now);
+}
+
+void WriteExecutor::Answer(Ticket ticket, PartitionId partition, const partition::Outcome& outcome) {
+  const Request* request = router_.table().Find(ticket);
+  if (request == nullptr) return;
+  Result result = std::visit(ToResult{partition, outcome.index}, outcome.what);
+  if (!Fits(request->operation, result)) result = IdReused(partition);
+  if (request->maybe_applied && !IsDecision(*request, result)) {
+    result = OutcomeUnknown(context_, *request, kOwnerLost);
+  }
+  router_.Finish(ticket, std::move(result));
+}
+
+void WriteExecutor::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot) {
+  GiveUp(pending_[partition], snapshot.index);
+  RetryOlderTerms(pending_[partition], snapshot.term);
+}
+
+void WriteExecutor::OnReplicaRemoved(PartitionId partition) {
+  GiveUp(pending_[partition], ~Index{0});
+  pending_.erase(partition);
+}
+
+// This node will not learn whether the entries up to `through` were applied.
+void WriteExecutor::GiveUp(Pending& pending, Index through) {
+  auto& writes = pending.writes;
+  while (!writes.empty() && writes.begin()->first <= through) {
+    const Ticket ticket = writes.extract(writes.begin()).mapped().ticket;
+    Request* request = router_.table().Find(ticket);
+    if (request == nullptr) continue;
+    if (request->id() != nullptr && !request->answered) {
+      request->maybe_applied = true;
+      router_.RouteElsewhere(ticket, context_.now);
+    } else {
+      router_.Finish(ticket, OutcomeUnknown(context_, *request,
+                                            "the owner was replaced, and a snapshot took its place"));
+    }
+  }
+}
+
+}  // namespace kvd::node
