@@ -1,6 +1,6 @@
 // Everything that uses gRPC: the port for clients, the port for nodes, the links between nodes, and
 // the calls that found and join clusters. It is the runtime's way to the network
-// (runtime/transport.h). README.md explains how the parts belong together.
+// (driver/transport.h). README.md explains how the parts belong together.
 //
 // Threading: Start() and Stop() are called by one thread, the methods of Transport by whichever
 // thread runs a shard.
@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "common/status.h"
+#include "server/driver/transport.h"
 #include "server/gateway/authorizer.h"
 #include "server/gateway/gateway.h"
 #include "server/observability/metrics_page.h"
@@ -31,11 +32,10 @@
 #include "server/rpc/transport/refusals.h"
 #include "server/rpc/transport/response_timeout.h"
 #include "server/runtime/runtime.h"
-#include "server/runtime/transport.h"
 
 namespace kvd::rpc {
 
-class Server final : public runtime::Transport {
+class Server final : public driver::Transport {
  public:
   struct Options {
     std::string listen;       // host:port of clients; port 0 picks a free one.

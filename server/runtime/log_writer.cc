@@ -18,29 +18,10 @@ LogWriter::~LogWriter() {
   thread_.join();
 }
 
-void LogWriter::Append(std::vector<raft::Write> writes) {
-  jobs_.Push(std::move(writes));
-}
-void LogWriter::Bind(const topology::Binding& binding) {
-  jobs_.Push(binding);
-}
-void LogWriter::StoreTopology(const topology::Topology& topology) {
-  jobs_.Push(topology);
-}
-void LogWriter::StoreIncarnations(std::string record) {
-  jobs_.Push(IncarnationsRecord{std::move(record)});
-}
-void LogWriter::Truncate(LogTruncations truncations) {
-  jobs_.Push(std::move(truncations));
-}
-void LogWriter::Tell(std::function<void()> done) {
-  jobs_.Push(std::move(done));
-}
-
 void LogWriter::Run() {
   NameThread("kvd-log");
   while (!jobs_.IsFinished()) {
-    if (const Status done = Do(jobs_.TakeAll(Instant::max())); !done.ok()) {
+    if (const Status done = WriteBatch(jobs_.TakeAll(Instant::max())); !done.ok()) {
       callbacks_.on_fatal(done);
       jobs_.Close();
       return;
@@ -48,9 +29,11 @@ void LogWriter::Run() {
   }
 }
 
-Status LogWriter::Do(std::vector<LogJob> jobs) {
-  for (LogStep& step : StepsOf(std::move(jobs))) {
-    KVD_RETURN_IF_ERROR(std::visit([this](auto& one) { return Do(one); }, step));
+Status LogWriter::WriteBatch(std::vector<driver::LogJob> jobs) {
+  for (driver::LogStep& step : driver::StepsOf(std::move(jobs))) {
+    KVD_RETURN_IF_ERROR(std::visit([this](auto& one) { return this->Do(one); }, step));
+    driver::Reports reports = driver::ReportsOf(step);
+    if (!reports.empty()) callbacks_.on_done(std::move(reports));
   }
   return OkStatus();
 }
@@ -59,32 +42,23 @@ Status LogWriter::Do(const topology::Binding& binding) {
   storage::NodeIdentity identity = *data_dir_.identity();
   identity.cluster_id = binding.cluster_id;
   identity.founder_uuid = binding.founder;
-  KVD_RETURN_IF_ERROR(data_dir_.SetIdentity(identity));
-  callbacks_.on_bound();
-  return OkStatus();
+  return data_dir_.SetIdentity(identity);
 }
 
-Status LogWriter::Do(const IncarnationsRecord& incarnations) {
-  KVD_RETURN_IF_ERROR(data_dir_.Keep(storage::KeptRecord::kIncarnations, incarnations.bytes));
-  callbacks_.on_incarnations_stored();
-  return OkStatus();
+Status LogWriter::Do(const driver::IncarnationsRecord& incarnations) {
+  return data_dir_.Keep(storage::KeptRecord::kIncarnations, incarnations.bytes);
 }
 
-Status LogWriter::Do(LogAppend& append) {
-  KVD_RETURN_IF_ERROR(Annotate(log_.Append(append.writes), "write the log"));
-  append.writes.clear();  // Their memory is not kept while the next steps wait for the disk.
-  callbacks_.on_durable(std::move(append.durable));
-  return OkStatus();
+// Frees the entries at once, because the next steps may wait long for the disk.
+Status LogWriter::Do(driver::LogAppend& append) {
+  return Annotate(log_.Append(std::exchange(append.writes, {})), "write the log");
 }
 
 Status LogWriter::Do(const topology::Topology& topology) {
-  KVD_RETURN_IF_ERROR(
-      data_dir_.Keep(storage::KeptRecord::kTopology, topology::EncodeTopology(topology)));
-  callbacks_.on_topology_stored();
-  return OkStatus();
+  return data_dir_.Keep(storage::KeptRecord::kTopology, topology::EncodeTopology(topology));
 }
 
-Status LogWriter::Do(const LogTruncations& truncations) {
+Status LogWriter::Do(const driver::LogTruncations& truncations) {
   return Annotate(log_.TruncatePrefixes(truncations), "truncate the log");
 }
 

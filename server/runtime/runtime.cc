@@ -15,63 +15,6 @@
 namespace kvd::runtime {
 namespace {
 
-using Truncations = std::vector<partition::StateMachines::Truncation>;
-
-// Tells the node what the applier has done.
-struct Report {
-  node::Node& node;
-  Instant now;
-
-  void operator()(const partition::Applied& applied) const { node.OnApplied(applied, now); }
-  void operator()(ApplierThread::InstallResult installed) const {
-    node.OnInstalled(installed.partition, installed.snapshot, std::move(installed.keys), now);
-  }
-  void operator()(ApplierThread::ReadResult read) const {
-    node.OnRead(read.ticket, std::move(read.value), now);
-  }
-  void operator()(ApplierThread::FetchResult fetch) const {
-    node.OnFetched(fetch.partition, fetch.follower, std::move(fetch.entries), now);
-  }
-  void operator()(ApplierThread::ChunkResult read) const {
-    node.OnChunkRead(read.stream, std::move(read.chunk), now);
-  }
-  void operator()(ApplierThread::SweepResult sweep) const {
-    node.OnSwept(sweep.partition, std::move(sweep.swept), sweep.took, now);
-  }
-  void operator()(ApplierThread::DropResult dropped) const {
-    node.OnDropped(dropped.partition, now);
-  }
-  void operator()(ApplierThread::WriteResult written) const {
-    node.OnChunkWritten(written.stream, written.peer, written.ok, now);
-  }
-};
-
-// Which of `count` shards it is for.
-struct Addressee {
-  uint32_t count;
-
-  uint32_t operator()(const ApplierThread::ReadResult& read) const {
-    return node::ShardOfNumber(read.ticket.value, count);
-  }
-  uint32_t operator()(const ApplierThread::ChunkResult& read) const {
-    return node::ShardOfNumber(read.stream.value, count);
-  }
-  template <typename OfPartition>
-  uint32_t operator()(const OfPartition& result) const {
-    return node::ShardOf(result.partition, count);
-  }
-};
-
-// What all of them want of one kind.
-template <typename T>
-std::vector<T> Collect(std::span<node::Effects> from, std::vector<T> node::Effects::*kind) {
-  std::vector<T> all = std::move(from.front().*kind);
-  for (node::Effects& effects : from.subspan(1)) {
-    std::ranges::move(effects.*kind, std::back_inserter(all));
-  }
-  return all;
-}
-
 UnixMillis WallClock() {
   return std::max<int64_t>(Milliseconds(std::chrono::system_clock::now().time_since_epoch()), 0);
 }
@@ -99,13 +42,21 @@ Runtime::~Runtime() {
   Stop();
 }
 
-void Runtime::Start(Transport& transport) {
+void Runtime::Start(driver::Transport& transport) {
   transport_ = &transport;
-  writer_ = std::make_unique<LogWriter>(log_, data_dir_, WriterCallbacks());
+  writer_ = std::make_unique<LogWriter>(
+      log_, data_dir_,
+      LogWriter::Callbacks{.on_done = std::bind_front(&Runtime::Deliver, this),
+                           .on_fatal = std::bind_front(&Runtime::Fatal, this)});
   applier_ = std::make_unique<ApplierThread>(machines_, log_, clock_, options_.flush_every,
                                              ApplierCallbacks());
-  scanner_ = std::make_unique<ScanThread>(machines_.store(), clock_, disk_full_,
-                                          std::bind_front(&Runtime::OnScanned, this));
+  scanner_ = std::make_unique<ScanThread>(
+      machines_.store(), clock_, disk_full_,
+      [this](node::Ticket ticket, StatusOr<partition::ScanRead> read) {
+        driver::Reports reports;
+        reports.emplace_back(driver::ScanResult{ticket, std::move(read)});
+        Deliver(std::move(reports));
+      });
   auto divided = node::Divide(std::move(options_.node), shards());
   // All nodes before any thread: one shard posts to another.
   for (uint32_t i = 0; i < shards(); ++i) {
@@ -167,24 +118,24 @@ void Runtime::AwaitPosted() {
   handled.wait();
 }
 
-// Has each shard handle those of `items` that are for it.
-template <typename T, typename ShardOf, typename Handle>
-void Runtime::Deal(std::vector<T> items, const ShardOf& shard_of, const Handle& handle) {
-  std::vector<std::vector<T>> dealt(shards());
+// Posts one event to each shard that has reports.
+void Runtime::Deliver(driver::Reports reports) {
+  std::vector<driver::Reports> dealt(shards());
   if (shards() == 1) {
-    dealt.front() = std::move(items);
+    dealt.front() = std::move(reports);
   } else {
-    for (T& item : items) dealt[shard_of(item)].push_back(std::move(item));
+    for (driver::Report& report : reports) {
+      dealt[driver::ShardOf(report, shards())].push_back(std::move(report));
+    }
   }
   std::vector<Addressed> events;
   for (uint32_t i = 0; i < shards(); ++i) {
-    if (dealt[i].empty()) continue;
     const size_t work = dealt[i].size();
-    events.push_back({i,
-                      [handle, mine = std::move(dealt[i])](node::Node& node, Instant now) mutable {
-                        handle(node, std::move(mine), now);
-                      },
-                      work});
+    if (work == 0) continue;
+    auto event = [mine = std::move(dealt[i])](node::Node& node, Instant now) mutable {
+      for (driver::Report& report : mine) driver::Deliver(std::move(report), node, now);
+    };
+    events.push_back({i, std::move(event), work});
   }
   PostEach(std::move(events));
 }
@@ -250,7 +201,7 @@ void Runtime::Round(std::span<Shard* const> shards) {
   for (Shard* shard : shards) {
     if (!fatal_) Run(*shard, wanted);
   }
-  if (!wanted.empty()) Dispatch(wanted);
+  if (!wanted.empty()) driver::CarryOut(wanted, *this, *transport_);
   const Instant ended = clock_.Now();
   for (Shard* shard : shards) {
     shard->events.clear();
@@ -287,106 +238,35 @@ bool Runtime::AnswerFromMemory(node::Node& node, std::vector<node::ReadJob>& rea
          }) > 0;
 }
 
-// Everything that there is much of goes in one piece, whatever shard it is of.
-void Runtime::Dispatch(std::span<node::Effects> wanted) {
-  for (const node::Effects& effects : wanted) {
-    for (const LogLine& line : effects.log) logger_.Write(line);
-  }
-  // Who is condemned says nothing more.
-  for (const node::Effects& effects : wanted) {
-    if (!effects.condemned) continue;
-    if (!fatal_.exchange(true)) options_.on_condemned(*effects.condemned);
-    return;
-  }
-  DispatchToDisk(wanted);
-  for (node::Effects& effects : wanted) {
-    for (auto& [shard, message] : effects.shard_messages) {
-      Post(shard, [message = std::move(message)](node::Node& node, Instant now) mutable {
-        node.OnShardMessage(std::move(message), now);
-      });
-    }
-    if (effects.links) transport_->SetLinks(*std::move(effects.links));
-    for (auto& hello : effects.founding.hellos) transport_->SendHello(std::move(hello));
-    for (auto& [id, response] : effects.founding.answers) {
-      transport_->AnswerHello(id, std::move(response));
-    }
-  }
-  auto answers = Collect(wanted, &node::Effects::answers);
-  if (!answers.empty()) transport_->AnswerCalls(std::move(answers));
-  auto frames = Collect(wanted, &node::Effects::frames);
-  if (!frames.empty()) transport_->Send(std::move(frames));
-  for (const node::Effects& effects : wanted) {
-    if (effects.removed && options_.on_removed) options_.on_removed();
-    if (effects.renew && options_.on_renew) options_.on_renew();
-  }
+void Runtime::Write(driver::LogJob job) {
+  const auto* topology = std::get_if<topology::Topology>(&job);
+  if (topology != nullptr) key_tags_ = topology->key_tags;
+  writer_->Write(std::move(job));
 }
 
-void Runtime::DispatchToDisk(std::span<node::Effects> wanted) {
-  auto appends = Collect(wanted, &node::Effects::appends);
-  if (!appends.empty()) writer_->Append(std::move(appends));
-  for (node::Effects& effects : wanted) {
-    if (effects.founding.bind) writer_->Bind(*effects.founding.bind);
-    if (effects.founding.store) {
-      key_tags_ = effects.founding.store->key_tags;
-      writer_->StoreTopology(*effects.founding.store);
-    }
-    if (effects.incarnations) writer_->StoreIncarnations(*std::move(effects.incarnations));
-    for (node::ScanJob& job : effects.scans) scanner_->Do(std::move(job));
-  }
-  applier_->Do({.applies = Collect(wanted, &node::Effects::applies),
-                .installs = Collect(wanted, &node::Effects::installs),
-                .reads = Collect(wanted, &node::Effects::reads),
-                .fetches = Collect(wanted, &node::Effects::fetches),
-                .chunk_closes = Collect(wanted, &node::Effects::chunk_closes),
-                .chunk_reads = Collect(wanted, &node::Effects::chunk_reads),
-                .chunk_writes = Collect(wanted, &node::Effects::chunk_writes),
-                .drops = Collect(wanted, &node::Effects::drops),
-                .sweeps = Collect(wanted, &node::Effects::sweeps)});
-  auto truncations = Collect(wanted, &node::Effects::truncations);
-  if (!truncations.empty()) writer_->Truncate(std::move(truncations));
+void Runtime::SendToShard(uint32_t shard, node::ShardMessage message) {
+  Post(shard, [message = std::move(message)](node::Node& node, Instant now) mutable {
+    node.OnShardMessage(std::move(message), now);
+  });
 }
 
-LogWriter::Callbacks Runtime::WriterCallbacks() {
-  return {
-      .on_durable =
-          [this](LogWriter::Durable durable) {
-            Deal(
-                std::move(durable),
-                [this](const auto& each) { return node::ShardOf(each.first, shards()); },
-                [](node::Node& node, const LogWriter::Durable& mine, Instant now) {
-                  for (const auto& [group, number] : mine) node.OnDurable(group, number, now);
-                });
-          },
-      .on_bound = [this] { PostToFirst([](node::Node& node, Instant now) { node.OnBound(now); }); },
-      .on_topology_stored =
-          [this] {
-            PostToFirst([](node::Node& node, Instant now) { node.OnTopologyStored(now); });
-          },
-      .on_incarnations_stored =
-          [this] {
-            PostToFirst([](node::Node& node, Instant now) { node.OnIncarnationsStored(now); });
-          },
-      .on_fatal = [this](const Status& status) { Fatal(status); }};
+void Runtime::OnCondemned(const std::string& why) {
+  if (!fatal_.exchange(true)) options_.on_condemned(why);
+}
+
+void Runtime::OnRemoved() {
+  if (options_.on_removed) options_.on_removed();
+}
+
+void Runtime::OnRenew() {
+  if (options_.on_renew) options_.on_renew();
 }
 
 ApplierThread::Callbacks Runtime::ApplierCallbacks() {
-  return {.on_done =
-              [this](ApplierThread::Done done) {
-                Deal(
-                    std::move(done),
-                    [this](const auto& each) { return std::visit(Addressee{shards()}, each); },
-                    [](node::Node& node, ApplierThread::Done mine, Instant now) {
-                      for (auto& result : mine) std::visit(Report{node, now}, std::move(result));
-                    });
-              },
+  return {.on_done = std::bind_front(&Runtime::Deliver, this),
           .on_flushed =
-              [this](Truncations truncations) {
-                Deal(
-                    std::move(truncations),
-                    [this](const auto& each) { return node::ShardOf(each.partition, shards()); },
-                    [](node::Node& node, const Truncations& mine, Instant now) {
-                      node.OnFlushed(mine, now);
-                    });
+              [this](const std::vector<driver::Flushed>& flushed) {
+                Deliver({flushed.begin(), flushed.end()});
               },
           .on_disk =
               [this](const DiskUsage& disk) {
@@ -400,13 +280,6 @@ ApplierThread::Callbacks Runtime::ApplierCallbacks() {
           .on_fatal = [this](const Status& status) { OnApplierFailed(status); },
           .on_applied = options_.on_applied,
           .await_handled = [this] { AwaitPosted(); }};
-}
-
-void Runtime::OnScanned(node::Ticket ticket, StatusOr<partition::ScanRead> read) {
-  Post(node::ShardOfNumber(ticket.value, shards()),
-       [ticket, done = std::move(read)](node::Node& node, Instant now) mutable {
-         node.OnScanned(ticket, std::move(done), now);
-       });
 }
 
 // Nothing is applied any more. After damage the node still has the time to hand over and, if the

@@ -31,20 +31,21 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/status.h"
+#include "server/driver/host.h"
+#include "server/driver/transport.h"
 #include "server/node/core/shard.h"
 #include "server/node/node.h"
 #include "server/runtime/applier_thread.h"
 #include "server/runtime/log_writer.h"
 #include "server/runtime/mailbox.h"
+#include "server/runtime/round_runner.h"
 #include "server/runtime/scan_thread.h"
-#include "server/runtime/transport.h"
-#include "server/runtime/watch.h"
 #include "server/storage/data_dir.h"
 #include "server/storage/log.h"
 
 namespace kvd::runtime {
 
-class Runtime final : public Watch {
+class Runtime final : public RoundRunner, private driver::Host {
  public:
   struct Options {
     node::Node::Options node;
@@ -75,7 +76,7 @@ class Runtime final : public Watch {
   ~Runtime() override;
 
   // Starts the threads. `transport` must outlive Stop().
-  void Start(Transport& transport);
+  void Start(driver::Transport& transport);
 
   // Ends the threads: what was queued for the disk is written and flushed, what was not handled is
   // dropped. Nothing is posted to the transport afterwards. Repeating is a no-op.
@@ -118,7 +119,7 @@ class Runtime final : public Watch {
 
   // Calls `done`, on another thread, once everything that the log's writer was asked for before is
   // on the disk. REQUIRES: started, and not stopped.
-  void AfterWrites(std::function<void()> done) { writer_->Tell(std::move(done)); }
+  void AfterWrites(std::function<void()> done) { writer_->Write(std::move(done)); }
 
   // How far the log reaches. What is read later is never less.
   [[nodiscard]] storage::LogReach LogNow() const { return log_.reach(); }
@@ -164,8 +165,7 @@ class Runtime final : public Watch {
   using Wanted = absl::InlinedVector<node::Effects, 2>;
 
   bool Post(uint32_t shard, Event event, bool always, size_t work);
-  template <typename T, typename ShardOf, typename Handle>
-  void Deal(std::vector<T> items, const ShardOf& shard_of, const Handle& handle);
+  void Deliver(driver::Reports reports);
   void RunShard(Shard& shard);
   void AwaitPosted();
   void RoundOf(Shard& shard);
@@ -175,13 +175,18 @@ class Runtime final : public Watch {
                                       Instant now);
   [[nodiscard]] bool HoldsFor(uint32_t shard,
                               const std::function<bool(const node::Node&)>& predicate);
-  void Dispatch(std::span<node::Effects> wanted);
-  void DispatchToDisk(std::span<node::Effects> wanted);
   void OnApplierFailed(const Status& status);
   void Fatal(const Status& status);
-  [[nodiscard]] LogWriter::Callbacks WriterCallbacks();
   [[nodiscard]] ApplierThread::Callbacks ApplierCallbacks();
-  void OnScanned(node::Ticket ticket, StatusOr<partition::ScanRead> read);
+
+  void Log(const LogLine& line) override { logger_.Write(line); }
+  void Write(driver::LogJob job) override;
+  void Work(node::DiskJobs jobs) override { applier_->Do(std::move(jobs)); }
+  void Scan(node::ScanJob job) override { scanner_->Do(std::move(job)); }
+  void SendToShard(uint32_t shard, node::ShardMessage message) override;
+  void OnCondemned(const std::string& why) override;
+  void OnRemoved() override;
+  void OnRenew() override;
 
   Options options_;
   const uint32_t partitions_;
@@ -191,7 +196,7 @@ class Runtime final : public Watch {
   partition::StateMachines& machines_;
   const Clock& clock_;
   Logger& logger_;
-  Transport* transport_ = nullptr;
+  driver::Transport* transport_ = nullptr;
 
   std::vector<std::unique_ptr<Shard>> shards_;
   std::atomic<bool> fatal_ = false;

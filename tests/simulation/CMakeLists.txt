@@ -22,7 +22,7 @@ add_library(kvd_simulation STATIC
   world/wall_clocks.cc world/world.cc)
 target_compile_definitions(kvd_simulation PRIVATE KVD_RAFT_BREAKABLE KVD_TOPOLOGY_BREAKABLE)
 target_link_libraries(kvd_simulation
-  PUBLIC kvd::common kvd::node kvd::partition kvd::runtime kvd::storage kvd::topology
+  PUBLIC kvd::common kvd::driver kvd::node kvd::partition kvd::storage kvd::topology
          kvd_memory_storage fmt::fmt
   PRIVATE kvd_options)
 

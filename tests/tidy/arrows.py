@@ -16,6 +16,7 @@ LAYERS = (
     {"server/raft", "server/heartbeat", "server/security"},
     {"server/topology", "server/partition"},
     {"server/node"},
+    {"server/driver"},
     {"server/runtime"},
     {"server/gateway"},
     {"server/rpc"},

@@ -11,7 +11,7 @@ from arrows import room_of
 from tree import Finding, code_only, includes, line_of
 
 PURE = ("server/ring", "server/raft", "server/heartbeat", "server/partition", "server/topology",
-        "server/node")
+        "server/node", "server/driver")
 LIVES_IN_TIME = ("common/machine", "server/runtime", "server/gateway", "server/rpc",
                  "server/observability", "server/daemon", "client")
 EVERYWHERE = ("common", "config", "server", "client")

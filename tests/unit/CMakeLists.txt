@@ -1,6 +1,6 @@
 foreach(room common common/machine config client server/ring server/heartbeat server/storage server/raft
-             server/partition server/topology server/node server/runtime server/gateway
-             server/rpc server/observability server/security server/daemon)
+             server/partition server/topology server/node server/driver server/runtime
+             server/gateway server/rpc server/observability server/security server/daemon)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/CMakeLists.txt)
     add_subdirectory(${room})
   endif()

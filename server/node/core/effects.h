@@ -1,5 +1,5 @@
-// What a node wants done. The driver (runtime in the daemon, the simulator in tests) carries it out
-// and reports back through the node's On...() methods.
+// What a node wants done. server/driver carries it out, and reports back
+// through the node's On...() methods.
 //
 // Pure values.
 #pragma once
@@ -88,29 +88,25 @@ struct ShardMessage {
 
 using CallAnswer = std::pair<CallId, Answer>;
 
-struct Effects {
-  // Make durable in this order, together where possible; then call OnDurable() with the number of
-  // each group's last one.
-  std::vector<raft::Write> appends;
-
-  // Committed: apply, then call OnApplied().
-  std::vector<partition::ApplyJob> applies;
+// The work on the store and on stored entries of the log.
+struct DiskJobs {
+  std::vector<partition::ApplyJob> applies;  // Committed entries; reported with OnApplied().
+  std::vector<InstallJob> installs;
   std::vector<ReadJob> reads;
   std::vector<FetchJob> fetches;
   std::vector<ChunkRead> chunk_reads;
-  std::vector<ChunkWrite> chunk_writes;
   std::vector<partition::StreamId> chunk_closes;
-  std::vector<InstallJob> installs;
+  std::vector<ChunkWrite> chunk_writes;
+  std::vector<PartitionId> drops;  // The data of removed replicas; reported with OnDropped().
+  std::vector<partition::SweepJob> sweeps;  // Reported with OnSwept().
+};
 
-  // In any order with all other work on the disk.
+struct Effects : DiskJobs {
+  // To be made durable in this order. OnDurable() reports the number of each group's last write.
+  std::vector<raft::Write> appends;
+
+  // May be done in any order with all other work on the disk.
   std::vector<ScanJob> scans;
-
-  // Their replicas here were removed, durably: delete their data, behind everything above, then
-  // call OnDropped().
-  std::vector<PartitionId> drops;
-
-  // Sweep the expiry index, after the applies above, then call OnSwept().
-  std::vector<partition::SweepJob> sweeps;
 
   // What leaders of groups answered to steps that this node sent.
   std::vector<StepAnswer> step_answers;

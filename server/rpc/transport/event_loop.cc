@@ -73,7 +73,7 @@ void Drain(grpc::CompletionQueue& queue) {
 
 }  // namespace
 
-EventLoop::EventLoop(runtime::Watch& watch) : watch_(watch) {
+EventLoop::EventLoop(runtime::RoundRunner& rounds) : rounds_(rounds) {
   InstallHook();
 }
 
@@ -103,12 +103,12 @@ void EventLoop::Run() {
   runtime::NameThread("kvd-loop");
   current = this;
   while (true) {
-    const Next next = Await(ToGrpc(watch_.SleepUntil()));
-    if (next.status == Status::SHUTDOWN) return watch_.StopWatching();
+    const Next next = Await(ToGrpc(rounds_.SleepUntil()));
+    if (next.status == Status::SHUTDOWN) return rounds_.StopWatching();
     if (next.status == Status::GOT_EVENT) {
       HandleAllAtHand(next);
     } else {
-      watch_.RoundIfDue();
+      rounds_.RoundIfDue();
     }
   }
 }
@@ -122,7 +122,7 @@ EventLoop::Next EventLoop::Await(gpr_timespec deadline) {
 
 // Looking once more costs less than a round, and frames to every peer, for each event.
 void EventLoop::HandleAllAtHand(Next next) {
-  const bool gathers = watch_.Gather();
+  const bool gathers = rounds_.Gather();
   next.completion->Proceed(next.ok);
   if (!gathers) return;
   for (int i = 1; i < kMostAtHand; ++i) {
@@ -130,7 +130,7 @@ void EventLoop::HandleAllAtHand(Next next) {
     if (next.status != Status::GOT_EVENT) break;
     next.completion->Proceed(next.ok);
   }
-  watch_.RoundOfGathered();
+  rounds_.RoundOfGathered();
 }
 
 void EventLoop::Post(std::function<void()> function) {

@@ -21,7 +21,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "server/runtime/watch.h"
+#include "server/runtime/round_runner.h"
 
 namespace kvd::rpc {
 
@@ -47,7 +47,7 @@ class Tag final : public Completion {
 class EventLoop {
  public:
   // The loop's thread is also the one of `watch`.
-  explicit EventLoop(runtime::Watch& watch);
+  explicit EventLoop(runtime::RoundRunner& rounds);
   ~EventLoop();
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
@@ -87,7 +87,7 @@ class EventLoop {
   Next Await(gpr_timespec deadline);
   void HandleAllAtHand(Next next);
 
-  runtime::Watch& watch_;
+  runtime::RoundRunner& rounds_;
   std::unique_ptr<grpc::ServerCompletionQueue> queue_;
   std::vector<std::unique_ptr<grpc::ServerCompletionQueue>> unused_;  // Of the other servers.
   std::thread thread_;

@@ -5,11 +5,6 @@
 namespace kvd::simulation {
 namespace {
 
-template <typename T>
-void Take(std::vector<T>& to, std::vector<T>& from) {
-  to.insert(to.end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
-}
-
 // A snapshot that leaves out what is remembered of requests.
 std::string WithoutSessions(const std::string& bytes) {
   auto chunk = partition::DecodeChunk(bytes);
@@ -38,30 +33,15 @@ std::string WithoutNewest(const std::string& bytes, partition::ChunkContents::En
   return partition::EncodeChunk(*chunk);
 }
 
-std::function<uint32_t(uint32_t)> Of(PartitionId partition) {
-  return [partition](uint32_t shards) { return node::ShardOf(partition, shards); };
-}
-
-std::function<uint32_t(uint32_t)> OfNumber(uint64_t number) {
-  return [number](uint32_t shards) { return node::ShardOfNumber(number, shards); };
-}
-
 }  // namespace
-
-bool Applier::Jobs::empty() const {
-  return applies.empty() && installs.empty() && reads.empty() && fetches.empty() &&
-         chunk_closes.empty() && chunk_reads.empty() && chunk_writes.empty() && drops.empty() &&
-         sweeps.empty();
-}
 
 Applier::Applier(const Surroundings& around, std::string name, Life& life, Disk& disk,
                  partition::StateMachines& machines, Callbacks callbacks)
-    : around_(around),
+    : DiskWorker(machines, disk.log()),
+      around_(around),
       name_(std::move(name)),
       life_(life),
       disk_(disk),
-      machines_(machines),
-      transfers_(machines),
       callbacks_(std::move(callbacks)) {
   FlushLater();
 }
@@ -74,88 +54,78 @@ void Applier::FlushLater() {
   });
 }
 
-void Applier::Do(Jobs jobs) {
-  Take(jobs_.applies, jobs.applies);
-  Take(jobs_.installs, jobs.installs);
-  Take(jobs_.reads, jobs.reads);
-  Take(jobs_.fetches, jobs.fetches);
-  Take(jobs_.chunk_closes, jobs.chunk_closes);
-  Take(jobs_.chunk_reads, jobs.chunk_reads);
-  Take(jobs_.chunk_writes, jobs.chunk_writes);
-  Take(jobs_.drops, jobs.drops);
-  Take(jobs_.sweeps, jobs.sweeps);
+void Applier::Do(node::DiskJobs jobs) {
+  driver::MoveJobs(jobs, jobs_);
   Start();
 }
 
 void Applier::Start() {
-  if (busy_ || (jobs_.empty() && !flush_due_)) return;
+  if (busy_ || (driver::IsEmpty(jobs_) && !flush_due_)) return;
   busy_ = true;
-  life_.After(around_.DrawWriteTime() / 2, [this] { Work(); });
+  life_.After(around_.DrawWriteTime() / 2, [this] { Run(); });
 }
 
-void Applier::Work() {
-  Done done;
-  if (Status status = WorkOff(std::exchange(jobs_, {}), done); !status.ok()) {
-    return callbacks_.on_fatal(status);
-  }
+void Applier::Run() {
+  auto done = WorkOff(std::exchange(jobs_, {}));
+  if (!done.ok()) return callbacks_.on_fatal(done.status());
   if (std::exchange(flush_due_, false)) {
     if (Status status = Flush(); !status.ok()) return callbacks_.on_fatal(status);
   }
-  TellWhenDurable();
-  life_.After(around_.DrawWriteTime() / 2, [this, done = std::move(done)]() mutable {
-    if (!done.empty()) callbacks_.on_done(std::move(done));
+  ReportWhenDurable(std::move(done->after_flush));
+  life_.After(around_.DrawWriteTime() / 2, [this, reports = std::move(done->now)] {
+    callbacks_.on_done(reports);
     busy_ = false;
     Start();
   });
 }
 
-// Beside the work that follows.
-void Applier::TellWhenDurable() {
-  if (unflushed_.empty()) return;
-  life_.After(around_.DrawWriteTime(), [this, done = std::exchange(unflushed_, {})]() mutable {
-    if (Status status = machines_.FlushData(); !status.ok()) return callbacks_.on_fatal(status);
-    callbacks_.on_done(std::move(done));
+// Further jobs are done meanwhile.
+void Applier::ReportWhenDurable(driver::Reports reports) {
+  if (reports.empty()) return;
+  life_.After(around_.DrawWriteTime(), [this, durable = std::move(reports)] {
+    if (Status status = machines().FlushData(); !status.ok()) return callbacks_.on_fatal(status);
+    callbacks_.on_done(durable);
   });
 }
 
-Status Applier::WorkOff(const Jobs& jobs, Done& done) {
-  if (!jobs.applies.empty()) KVD_RETURN_IF_ERROR(Apply(jobs.applies, done));
-  for (const node::InstallJob& job : jobs.installs) KVD_RETURN_IF_ERROR(Install(job, done));
-  for (const node::ReadJob& job : jobs.reads) {
-    done.push_back({OfNumber(job.ticket.value),
-                    [ticket = job.ticket, value = ReadOne(job)](node::Node& node, Instant now) {
-                      node.OnRead(ticket, value, now);
-                    }});
+StatusOr<Applier::Done> Applier::WorkOff(node::DiskJobs jobs) {
+  for (node::ChunkRead& job : jobs.chunk_reads) {
+    job.max_bytes = std::min(job.max_bytes, around_.swarm.max_chunk_bytes);
   }
-  for (const node::FetchJob& job : jobs.fetches) KVD_RETURN_IF_ERROR(Fetch(job, done));
-  KVD_RETURN_IF_ERROR(Transfer(jobs, done));
-  for (const PartitionId partition : jobs.drops) {
-    KVD_RETURN_IF_ERROR(transfers_.Drop(partition));
-    unflushed_.push_back({Of(partition), [this, partition](node::Node& node, Instant now) {
-                            callbacks_.on_dropped(partition);
-                            node.OnDropped(partition, now);
-                          }});
+  KVD_ASSIGN_OR_RETURN(Done done, Work(jobs));
+  for (driver::Report& report : done.now) {
+    if (auto* read = std::get_if<driver::ChunkResult>(&report)) SabotageChunk(*read);
   }
-  for (const partition::SweepJob& job : jobs.sweeps) KVD_RETURN_IF_ERROR(Sweep(job, done));
-  return OkStatus();
+  for (const partition::SweepJob& job : jobs.sweeps) {
+    if (around_.sabotage == Sabotage::kExpireWithoutLog && job.is_owner) {
+      KVD_RETURN_IF_ERROR(DropExpired(job.partition, job.now));
+    }
+    driver::SweepResult result = Sweep(job);
+    result.took = std::chrono::milliseconds(1);
+    if (result.swept.ok() && around_.sabotage == Sabotage::kKeepExpired)
+      result.swept->expired.clear();
+    done.now.emplace_back(std::move(result));
+  }
+  return done;
 }
 
-Status Applier::Sweep(const partition::SweepJob& job, Done& done) {
-  if (around_.sabotage == Sabotage::kExpireWithoutLog && job.is_owner) {
-    KVD_RETURN_IF_ERROR(DropExpired(job.partition, job.now));
+StatusOr<std::vector<partition::Applied>> Applier::Apply(
+    std::span<const partition::ApplyJob> jobs) {
+  KVD_ASSIGN_OR_RETURN(auto applied, DiskWorker::Apply(jobs));
+  std::map<PartitionId, partition::ApplyJob> merged;
+  for (const partition::ApplyJob& job : jobs) {
+    auto& all = merged[job.partition];
+    all.partition = job.partition;
+    all.entries.insert(all.entries.end(), job.entries.begin(), job.entries.end());
   }
-  auto swept = machines_.Sweep(job);
-  if (swept.ok() && around_.sabotage == Sabotage::kKeepExpired) swept->expired.clear();
-  done.push_back(
-      {Of(job.partition), [job, swept = std::move(swept)](node::Node& node, Instant now) {
-         node.OnSwept(job.partition, swept, /*took=*/std::chrono::milliseconds(1), now);
-       }});
-  return OkStatus();
+  for (const partition::Applied& one : applied)
+    callbacks_.on_applied(merged.at(one.partition), one);
+  return applied;
 }
 
 // Sabotage: behind the back of the log.
 Status Applier::DropExpired(PartitionId partition, UnixMillis time) {
-  const storage::Generation generation = machines_.applied(partition).generation;
+  const storage::Generation generation = machines().applied(partition).generation;
   KVD_ASSIGN_OR_RETURN(const auto stored, disk_.store().Scan(partition, generation, "", 1000));
   storage::StoreBatch batch;
   for (const auto& [key, value] : stored) {
@@ -165,119 +135,53 @@ Status Applier::DropExpired(PartitionId partition, UnixMillis time) {
   return batch.empty() ? OkStatus() : disk_.store().Write(std::move(batch));
 }
 
-Status Applier::Apply(const std::vector<partition::ApplyJob>& jobs, Done& done) {
-  KVD_ASSIGN_OR_RETURN(auto applied, machines_.Apply(jobs));
-  std::map<PartitionId, partition::ApplyJob> merged;
-  for (const partition::ApplyJob& job : jobs) {
-    auto& all = merged[job.partition];
-    all.partition = job.partition;
-    all.entries.insert(all.entries.end(), job.entries.begin(), job.entries.end());
-  }
-  for (partition::Applied& one : applied) {
-    callbacks_.on_applied(merged.at(one.partition), one);
-    const PartitionId partition = one.partition;
-    done.push_back({Of(partition), [one = std::move(one)](node::Node& node, Instant now) {
-                      node.OnApplied(one, now);
-                    }});
-  }
-  return OkStatus();
-}
-
-Status Applier::Install(const node::InstallJob& job, Done& done) {
-  auto keys = transfers_.Install(job.partition, job.snapshot);
-  const StatusCode code = keys.status().code();
-  if (!keys.ok() && code != StatusCode::kNotFound && code != StatusCode::kFailedPrecondition) {
-    return Annotate(keys.status(), "install a snapshot");
-  }
-  Done& to = keys.ok() ? unflushed_ : done;
-  to.push_back(
-      {Of(job.partition), [this, job, keys = std::move(keys)](node::Node& node, Instant now) {
-         if (keys.ok()) callbacks_.on_installed(job.partition);
-         node.OnInstalled(job.partition, job.snapshot, keys, now);
-       }});
-  return OkStatus();
-}
-
-Status Applier::Fetch(const node::FetchJob& job, Done& done) {
-  auto entries =
-      disk_.log().Read(GroupOf(job.partition), job.fetch.from, job.fetch.to, job.fetch.max_bytes);
-  // A log that has failed is about to end its process.
-  const StatusCode code = entries.status().code();
-  if (!entries.ok() && code != StatusCode::kOutOfRange) return entries.status();
-  std::vector<storage::LogEntry> read;
-  if (entries.ok()) read = *std::move(entries);
-  done.push_back({Of(job.partition), [partition = job.partition, follower = job.fetch.follower,
-                                      read = std::move(read)](node::Node& node, Instant now) {
-                    node.OnFetched(partition, follower, read, now);
-                  }});
-  return OkStatus();
-}
-
-Status Applier::Transfer(const Jobs& jobs, Done& done) {
-  for (const node::ChunkRead& job : jobs.chunk_reads) {
-    auto chunk = transfers_.Read(job.stream, job.partition,
-                                 std::min(job.max_bytes, around_.swarm.max_chunk_bytes));
-    if (chunk.ok() && around_.sabotage == Sabotage::kSendNoSessions) {
-      chunk->bytes = WithoutSessions(chunk->bytes);
-    }
-    if (chunk.ok() && around_.sabotage == Sabotage::kSendStaleSnapshot) {
-      chunk->bytes = WithoutNewest(chunk->bytes, lacking_[job.stream]);
-    }
-    done.push_back({OfNumber(job.stream.value),
-                    [stream = job.stream, chunk = std::move(chunk)](node::Node& node, Instant now) {
-                      node.OnChunkRead(stream, chunk, now);
-                    }});
-  }
-  for (const partition::StreamId stream : jobs.chunk_closes) transfers_.Close(stream);
-  for (const node::ChunkWrite& job : jobs.chunk_writes) {
-    const Status written = transfers_.Write(job.peer, job.stream, job.partition, job.bytes);
-    if (written.code() == StatusCode::kInternal) return Annotate(written, "receive a snapshot");
-    done.push_back({Of(job.partition), [stream = job.stream, peer = job.peer, ok = written.ok()](
-                                           node::Node& node, Instant now) {
-                      node.OnChunkWritten(stream, peer, ok, now);
-                    }});
-  }
-  return OkStatus();
-}
-
 Status Applier::Flush() {
   if (around_.sabotage == Sabotage::kExpireByCompaction) {
     for (uint32_t p = 0; p < around_.swarm.partitions; ++p) {
-      KVD_RETURN_IF_ERROR(DropExpired(PartitionId{p}, machines_.applied(PartitionId{p}).time));
+      KVD_RETURN_IF_ERROR(DropExpired(PartitionId{p}, machines().applied(PartitionId{p}).time));
     }
   }
-  KVD_ASSIGN_OR_RETURN(auto truncations, machines_.Flush());
+  KVD_ASSIGN_OR_RETURN(auto truncations, machines().Flush());
   callbacks_.on_flushed(std::move(truncations));
   return OkStatus();
 }
 
 std::optional<Applier::Value> Applier::Peek(const node::ReadJob& job) {
   if (around_.world.random().Chance(500'000)) return std::nullopt;
-  return ReadOne(job);
-}
-
-Applier::Value Applier::ReadOne(const node::ReadJob& job) {
-  if (around_.sabotage == Sabotage::kReadStale) return ReadStale(job);
-  Value read = machines_.Read(job.partition, job.key);
-  if (!read.ok() || !read->has_value()) return read;
-  UnixMillis& end = (*read)->expires_at;
-  if (around_.sabotage == Sabotage::kReadExpired &&
-      storage::HasExpired(end, machines_.applied(job.partition).time)) {
-    end = 0;
-  }
-  if (around_.sabotage == Sabotage::kExpireByReadersClock &&
-      storage::HasExpired(end, around_.clocks.Of(name_))) {
-    read->reset();
-  }
+  Value read = Read(job).value;
+  SabotageRead(job, read);
   return read;
 }
 
-Applier::Value Applier::ReadStale(const node::ReadJob& job) {
-  const auto before = read_before_.find({job.partition, job.key});
-  if (before != read_before_.end() && around_.world.random().Chance(200'000)) return before->second;
-  Value value = machines_.Read(job.partition, job.key);
-  read_before_.insert_or_assign({job.partition, job.key}, value);
-  return value;
+void Applier::AfterRead(const node::ReadJob& job, driver::Reports& reports) {
+  SabotageRead(job, std::get<driver::ReadResult>(reports.back()).value);
+}
+
+void Applier::SabotageRead(const node::ReadJob& job, Value& read) {
+  if (around_.sabotage == Sabotage::kReadStale) {
+    const auto [before, is_first] = read_before_.try_emplace({job.partition, job.key}, read);
+    if (!is_first && around_.world.random().Chance(200'000)) read = before->second;
+    before->second = read;
+  }
+  if (!read.ok() || !read->has_value()) return;
+  UnixMillis& expires_at = (*read)->expires_at;
+  if (around_.sabotage == Sabotage::kReadExpired &&
+      storage::HasExpired(expires_at, machines().applied(job.partition).time)) {
+    expires_at = 0;
+  }
+  if (around_.sabotage == Sabotage::kExpireByReadersClock &&
+      storage::HasExpired(expires_at, around_.clocks.Of(name_))) {
+    read->reset();
+  }
+}
+
+void Applier::SabotageChunk(driver::ChunkResult& read) {
+  if (!read.chunk.ok()) return;
+  std::string& bytes = read.chunk->bytes;
+  if (around_.sabotage == Sabotage::kSendNoSessions) bytes = WithoutSessions(bytes);
+  if (around_.sabotage == Sabotage::kSendStaleSnapshot) {
+    bytes = WithoutNewest(bytes, lacking_[read.stream]);
+  }
 }
 
 }  // namespace kvd::simulation

@@ -9,124 +9,84 @@ namespace kvd::simulation {
 LogWriter::LogWriter(const Surroundings& around, Life& life, Disk& disk, Callbacks callbacks)
     : around_(around), life_(life), disk_(disk), callbacks_(std::move(callbacks)) {}
 
-void LogWriter::Push(runtime::LogJob job) {
+void LogWriter::Write(driver::LogJob job) {
   jobs_.push_back(std::move(job));
-  if (!busy_) TakeJobs();
-}
-
-void LogWriter::TakeJobs() {
-  for (runtime::LogStep& step : runtime::StepsOf(std::exchange(jobs_, {}))) {
-    steps_.push_back(std::visit([this](auto& one) { return StepOf(std::move(one)); }, step));
-  }
-  busy_ = true;
-  Next();
+  if (steps_.empty()) Next();
 }
 
 void LogWriter::Next() {
   if (steps_.empty()) {
-    busy_ = false;
-    if (!jobs_.empty()) TakeJobs();
-    return;
+    for (driver::LogStep& step : driver::StepsOf(std::exchange(jobs_, {}))) {
+      steps_.push_back(std::move(step));
+    }
   }
-  const Step step = std::move(steps_.front());
-  steps_.pop_front();
-  step.begin();
-  life_.After(DrawTime(), [this, end = step.end] { Finish(end); });
+  if (steps_.empty()) return;
+  Begin(steps_.front());
+  if (ReportsEarly(steps_.front())) callbacks_.on_done(driver::ReportsOf(steps_.front()));
+  life_.After(DrawTime(), [this] { Finish(); });
 }
 
 Duration LogWriter::DrawTime() {
   return std::max(around_.DrawWriteTime(), stalled_until_ - around_.world.now());
 }
 
-void LogWriter::Finish(const std::function<Status()>& end) {
-  if (around_.world.now() < stalled_until_) {
-    return life_.After(DrawTime(), [this, end] { Finish(end); });
-  }
-  if (const Status status = end(); !status.ok()) return callbacks_.on_fatal(status);  // For good.
+void LogWriter::Finish() {
+  if (around_.world.now() < stalled_until_) return life_.After(DrawTime(), [this] { Finish(); });
+  const driver::LogStep& step = steps_.front();
+  if (const Status status = End(step); !status.ok()) return callbacks_.on_fatal(status);
+  if (!ReportsEarly(step)) callbacks_.on_done(driver::ReportsOf(step));
+  steps_.pop_front();
   Next();
 }
 
-Status LogWriter::Sync() {
+bool LogWriter::ReportsEarly(const driver::LogStep& step) const {
+  if (std::holds_alternative<topology::Binding>(step)) {
+    return around_.sabotage == Sabotage::kAnswerBeforeBound;
+  }
+  return std::holds_alternative<driver::LogAppend>(step) &&
+         around_.sabotage == Sabotage::kAcknowledgeBeforeSync;
+}
+
+void LogWriter::Begin(driver::LogStep& step) {
+  if (auto* append = std::get_if<driver::LogAppend>(&step)) BeginAppend(*append);
+  if (const auto* binding = std::get_if<topology::Binding>(&step)) disk_.BeginBind(*binding);
+  if (const auto* topology = std::get_if<topology::Topology>(&step)) {
+    disk_.BeginKeep(storage::KeptRecord::kTopology, topology::EncodeTopology(*topology));
+  }
+  if (const auto* record = std::get_if<driver::IncarnationsRecord>(&step)) {
+    disk_.BeginKeep(storage::KeptRecord::kIncarnations, record->bytes);
+  }
+}
+
+void LogWriter::BeginAppend(driver::LogAppend& append) {
+  driver::Reports created;
+  for (storage::GroupWrite& write : append.writes) {
+    if (write.hard_state && around_.sabotage == Sabotage::kLoseVote)
+      write.hard_state->voted_for = {};
+    const bool begins = write.create && !write.hard_state && write.entries.empty();
+    if (begins && around_.sabotage == Sabotage::kCreateBeforeSync) {
+      created.emplace_back(driver::Durable{write.group, 0});
+    }
+  }
+  disk_.BeginWrite(append.writes);
+  callbacks_.on_done(created);
+}
+
+Status LogWriter::End(const driver::LogStep& step) {
+  if (std::holds_alternative<topology::Binding>(step)) disk_.EndBind();
+  if (std::holds_alternative<topology::Topology>(step))
+    disk_.EndKeep(storage::KeptRecord::kTopology);
+  if (std::holds_alternative<driver::IncarnationsRecord>(step)) {
+    disk_.EndKeep(storage::KeptRecord::kIncarnations);
+  }
+  if (const auto* truncations = std::get_if<driver::LogTruncations>(&step)) {
+    return disk_.Truncate(*truncations);
+  }
+  if (!std::holds_alternative<driver::LogAppend>(step)) return OkStatus();
   if (!around_.network.is_calm() && around_.world.random().Chance(around_.swarm.io_error_ppm)) {
     disk_.log().FailNextAppend(MakeStatus(StatusCode::kInternal, "fsync: input/output error"));
   }
   return disk_.EndWrite();
-}
-
-LogWriter::Step LogWriter::StepOf(const topology::Binding& binding) {
-  const bool early = around_.sabotage == Sabotage::kAnswerBeforeBound;
-  return {.begin =
-              [=, this] {
-                disk_.BeginBind(binding);
-                if (early) callbacks_.on_bound();
-              },
-          .end =
-              [=, this] {
-                disk_.EndBind();
-                if (!early) callbacks_.on_bound();
-                return OkStatus();
-              }};
-}
-
-LogWriter::Step LogWriter::StepOf(const topology::Topology& topology) {
-  return KeepStep(storage::KeptRecord::kTopology, topology::EncodeTopology(topology),
-                  callbacks_.on_topology_stored);
-}
-
-LogWriter::Step LogWriter::StepOf(const runtime::IncarnationsRecord& incarnations) {
-  return KeepStep(storage::KeptRecord::kIncarnations, incarnations.bytes,
-                  callbacks_.on_incarnations_stored);
-}
-
-LogWriter::Step LogWriter::KeepStep(storage::KeptRecord which, const std::string& record,
-                                    const std::function<void()>& on_stored) {
-  return {.begin = [=, this] { disk_.BeginKeep(which, record); },
-          .end =
-              [=, this] {
-                disk_.EndKeep(which);
-                on_stored();
-                return OkStatus();
-              }};
-}
-
-LogWriter::Step LogWriter::StepOf(const runtime::LogTruncations& truncations) {
-  return {.begin = [] {}, .end = [this, truncations] { return disk_.Truncate(truncations); }};
-}
-
-LogWriter::Step LogWriter::StepOf(const std::function<void()>& done) {
-  return {.begin = [] {},
-          .end =
-              [done] {
-                done();
-                return OkStatus();
-              }};
-}
-
-LogWriter::Step LogWriter::StepOf(runtime::LogAppend append) {
-  if (around_.sabotage == Sabotage::kLoseVote) {
-    for (storage::GroupWrite& write : append.writes) {
-      if (write.hard_state) write.hard_state->voted_for = {};
-    }
-  }
-  const bool early = around_.sabotage == Sabotage::kAcknowledgeBeforeSync;
-  Durable created;
-  for (const storage::GroupWrite& write : append.writes) {
-    const bool begins = write.create && !write.hard_state && write.entries.empty();
-    if (begins && around_.sabotage == Sabotage::kCreateBeforeSync)
-      created.emplace_back(write.group, 0);
-  }
-  return {.begin =
-              [=, this, durable = append.durable, writes = std::move(append.writes)] {
-                disk_.BeginWrite(writes);
-                if (early) callbacks_.on_durable(durable);
-                if (!created.empty()) callbacks_.on_durable(created);
-              },
-          .end =
-              [=, this, durable = append.durable] {
-                KVD_RETURN_IF_ERROR(Sync());
-                if (!early) callbacks_.on_durable(durable);
-                return OkStatus();
-              }};
 }
 
 }  // namespace kvd::simulation

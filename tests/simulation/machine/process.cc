@@ -107,8 +107,14 @@ node::Node::Options Process::NodeOptions() {
 }
 
 void Process::StartThreads() {
-  StartWriter();
-  StartApplier();
+  const auto deliver = std::bind_front(&Process::Deliver, this);
+  const auto fatal = std::bind_front(&Process::Fatal, this);
+  writer_ =
+      std::make_unique<LogWriter>(around_, life_, disk_, LogWriter::Callbacks{deliver, fatal});
+  applier_ = std::make_unique<Applier>(
+      around_, name_, life_, disk_, machines_,
+      Applier::Callbacks{deliver, std::bind_front(&Process::NoteFlushed, this), fatal,
+                         std::bind_front(&Process::NoteApplied, this)});
   uint32_t count = 1;
   if (around_.swarm.max_shards > 1) {
     count += static_cast<uint32_t>(around_.world.random().Below(around_.swarm.max_shards));
@@ -122,47 +128,16 @@ void Process::StartThreads() {
   MeasureDisk();
 }
 
-void Process::StartWriter() {
-  writer_ = std::make_unique<LogWriter>(
-      around_, life_, disk_,
-      LogWriter::Callbacks{
-          .on_durable =
-              [this](const LogWriter::Durable& durable) {
-                for (const auto& each : durable) {
-                  Post(node::ShardOf(each.first, shards()), [each](node::Node& node, Instant now) {
-                    node.OnDurable(each.first, each.second, now);
-                  });
-                }
-              },
-          .on_bound =
-              [this] { PostToFirst([](node::Node& node, Instant now) { node.OnBound(now); }); },
-          .on_topology_stored =
-              [this] {
-                PostToFirst([](node::Node& node, Instant now) { node.OnTopologyStored(now); });
-              },
-          .on_incarnations_stored =
-              [this] {
-                PostToFirst([](node::Node& node, Instant now) { node.OnIncarnationsStored(now); });
-              },
-          .on_fatal = [this](const Status& status) { Fatal(status); }});
-}
-
-void Process::StartApplier() {
-  applier_ = std::make_unique<Applier>(
-      around_, name_, life_, disk_, machines_,
-      Applier::Callbacks{
-          .on_done =
-              [this](const std::vector<Applier::Report>& done) {
-                for (const Applier::Report& report : done) {
-                  Post(report.shard_of(shards()), report.tell);
-                }
-              },
-          .on_flushed = [this](const Applier::Truncations& flushed) { NoteFlushed(flushed); },
-          .on_fatal = [this](const Status& status) { Fatal(status); },
-          .on_applied = [this](const partition::ApplyJob& job,
-                               const partition::Applied& applied) { NoteApplied(job, applied); },
-          .on_installed = [this](PartitionId partition) { NoteInstalled(partition); },
-          .on_dropped = [this](PartitionId partition) { NoteDropped(partition); }});
+void Process::Deliver(const driver::Reports& reports) {
+  for (const driver::Report& report : reports) {
+    Post(driver::ShardOf(report, shards()), [this, report](node::Node& node, Instant now) {
+      const auto* installed = std::get_if<driver::InstallResult>(&report);
+      if (installed != nullptr && installed->keys.ok()) NoteInstalled(installed->partition);
+      const auto* dropped = std::get_if<driver::DropResult>(&report);
+      if (dropped != nullptr) around_.consensus.Dropped(options_.host, dropped->partition);
+      driver::Deliver(driver::Report(report), node, now);
+    });
+  }
 }
 
 // Digests are taken of some indexes, the same everywhere, so that there is something to compare.
@@ -187,18 +162,12 @@ void Process::NoteInstalled(PartitionId partition) {
   if (digest.ok()) around_.truth.Digest(name_, partition, index, *digest);
 }
 
-void Process::NoteFlushed(const Applier::Truncations& flushed) {
-  for (const auto& [partition, through] : flushed) {
+void Process::NoteFlushed(std::vector<driver::Flushed> flushed) {
+  for (auto& [partition, through] : flushed) {
     around_.consensus.Flushed(options_.host, partition, through);
+    if (around_.sabotage == Sabotage::kTruncateUnflushed) through += 10;
   }
-  Applier::Truncations told = flushed;
-  if (around_.sabotage == Sabotage::kTruncateUnflushed) {
-    for (auto& [partition, through] : told) through += 10;
-  }
-  for (const auto& one : told) {
-    Post(node::ShardOf(one.partition, shards()),
-         [one](node::Node& node, Instant now) { node.OnFlushed({one}, now); });
-  }
+  Deliver({flushed.begin(), flushed.end()});
 }
 
 void Process::MeasureDisk() {
@@ -422,71 +391,54 @@ bool Process::TakeEffects(node::Node& node, Instant now) {
     return value.has_value();
   };
   const bool more = !effects.condemned && std::erase_if(effects.reads, answer) > 0;
-  Dispatch(std::move(effects));
+  driver::CarryOut({&effects, 1}, *this, *this);
   return more;
 }
 
-void Process::Dispatch(node::Effects effects) {
-  for (const LogLine& line : effects.log) {
-    around_.world.Trace(name_, line.message);
-    if (!IsExpected(line)) around_.world.Fail(FailureKind::kWrong, name_ + " says " + line.message);
+void Process::Log(const LogLine& line) {
+  around_.world.Trace(name_, line.message);
+  if (!IsExpected(line)) around_.world.Fail(FailureKind::kWrong, name_ + " says " + line.message);
+}
+
+void Process::Write(driver::LogJob job) {
+  const auto* topology = std::get_if<topology::Topology>(&job);
+  if (topology != nullptr) key_tags_ = topology->key_tags;
+  if (const auto* truncations = std::get_if<driver::LogTruncations>(&job)) {
+    for (const auto& prefix : *truncations) around_.consensus.Truncates(options_.host, prefix);
   }
-  if (effects.condemned) return options_.on_condemned();
-  if (!effects.appends.empty()) writer_->Append(std::move(effects.appends));
-  if (effects.founding.bind) writer_->Bind(*effects.founding.bind);
-  if (effects.founding.store) {
-    key_tags_ = effects.founding.store->key_tags;
-    writer_->StoreTopology(*effects.founding.store);
-  }
-  if (effects.incarnations) writer_->StoreIncarnations(*std::move(effects.incarnations));
-  applier_->Do({.applies = std::move(effects.applies),
-                .installs = std::move(effects.installs),
-                .reads = std::move(effects.reads),
-                .fetches = std::move(effects.fetches),
-                .chunk_closes = std::move(effects.chunk_closes),
-                .chunk_reads = std::move(effects.chunk_reads),
-                .chunk_writes = std::move(effects.chunk_writes),
-                .drops = std::move(effects.drops),
-                .sweeps = std::move(effects.sweeps)});
-  for (const node::ScanJob& job : effects.scans) ScanLater(job);
-  if (!effects.truncations.empty()) {
-    for (const auto& prefix : effects.truncations) {
-      around_.consensus.Truncates(options_.host, prefix);
-    }
-    writer_->Truncate(std::move(effects.truncations));
-  }
-  for (auto& [shard, message] : effects.shard_messages) {
-    Post(shard, [message = std::move(message)](node::Node& node, Instant now) {
-      node.OnShardMessage(message, now);
-    });
-  }
-  if (effects.links) around_.links.SetTargets(options_.host, *effects.links);
-  for (const auto& hello : effects.founding.hellos) options_.send_hello(hello);
-  for (auto& [id, response] : effects.founding.answers) {
-    around_.ledger.SaidBound(options_.host, disk_.node_uuid(), response.bound);
-    const auto hello = hellos_.extract(id);
-    if (!hello) {
-      around_.world.Fail(FailureKind::kWrong, name_ + " answered a Hello twice");
-      continue;
-    }
-    hello.mapped()(std::move(response));
-  }
-  for (auto& [call, answer] : effects.answers) Answer(call, std::move(answer));
-  for (const auto& answer : effects.step_answers) options_.reconciler.on_answer(answer);
-  for (auto& [peer, frame] : effects.frames) {
+  writer_->Write(std::move(job));
+}
+
+void Process::Scan(node::ScanJob job) {
+  life_.After(around_.DrawWriteTime(), [this, due = std::move(job)] {
+    Deliver({driver::ScanResult{due.ticket,
+                                ReadScanJob(around_, disk_.store(), scan_snapshots_, due)}});
+  });
+}
+
+void Process::SendToShard(uint32_t shard, node::ShardMessage message) {
+  Post(shard, [sent = std::move(message)](node::Node& node, Instant now) {
+    node.OnShardMessage(sent, now);
+  });
+}
+
+void Process::Send(std::vector<std::pair<NodeId, node::Frame>> frames) {
+  for (auto& [peer, frame] : frames) {
     frame.log = disk_.LogNow();
     Abstain(frame);
     around_.links.Send(options_.host, peer, std::move(frame));
   }
-  if (effects.removed) options_.on_removed();
 }
 
-void Process::ScanLater(const node::ScanJob& job) {
-  life_.After(around_.DrawWriteTime(), [this, job] {
-    Post(node::ShardOfNumber(job.ticket.value, shards()),
-         [ticket = job.ticket, read = ReadScanJob(around_, disk_.store(), scan_snapshots_, job)](
-             node::Node& node, Instant now) { node.OnScanned(ticket, read, now); });
-  });
+void Process::AnswerHello(topology::HelloId id, topology::HelloResponse response) {
+  around_.ledger.SaidBound(options_.host, disk_.node_uuid(), response.bound);
+  const auto hello = hellos_.extract(id);
+  if (!hello) return around_.world.Fail(FailureKind::kWrong, name_ + " answered a Hello twice");
+  hello.mapped()(std::move(response));
+}
+
+void Process::AnswerCalls(std::vector<node::CallAnswer> answers) {
+  for (auto& [call, answer] : answers) Answer(call, std::move(answer));
 }
 
 void Process::Answer(node::CallId id, node::Answer answer) {

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "server/driver/host.h"
 #include "server/node/node.h"
 #include "server/node/replicas/recovery.h"
 #include "server/partition/scan_snapshots.h"
@@ -40,7 +41,7 @@ struct LocalClock {
 using CallDone = std::function<void(std::optional<node::Answer>)>;
 
 // Sends a Hello to a node, by name.
-using SendHello = std::function<void(const topology::FoundingEffects::Hello&)>;
+using HelloSender = std::function<void(const topology::FoundingEffects::Hello&)>;
 
 // Whoever is told of groups and asks for steps.
 struct Reconciler {
@@ -48,13 +49,13 @@ struct Reconciler {
   std::function<void(const node::StepAnswer&)> on_answer;
 };
 
-class Process final : public LinkUser {
+class Process final : public LinkUser, private driver::Host, private driver::Transport {
  public:
   struct Options {
     HostId host;
     LocalClock clock;
     topology::Founding::Options founding;  // As the cluster file says; the rest is on the disk.
-    SendHello send_hello;
+    HelloSender send_hello;
     Reconciler reconciler;
     bool is_old = false;                 // It runs the first release.
     std::function<void()> on_fatal;      // The process cannot go on.
@@ -129,13 +130,10 @@ class Process final : public LinkUser {
 
   [[nodiscard]] Status Recover();
   void StartThreads();
-  void StartWriter();
-  void StartApplier();
   [[nodiscard]] node::Node::Options NodeOptions();
   void NoteApplied(const partition::ApplyJob& job, const partition::Applied& applied);
   void NoteInstalled(PartitionId partition);
-  void NoteDropped(PartitionId partition) { around_.consensus.Dropped(options_.host, partition); }
-  void NoteFlushed(const Applier::Truncations& flushed);
+  void NoteFlushed(std::vector<driver::Flushed> flushed);
   void MeasureDisk();
 
   void OnFrameForAnyone(NodeId peer, node::Frame frame);
@@ -149,11 +147,28 @@ class Process final : public LinkUser {
   void RunAfter(uint32_t shard, Duration delay);
   void Run(uint32_t shard);
   bool TakeEffects(node::Node& node, Instant now);
-  void Dispatch(node::Effects effects);
-  void ScanLater(const node::ScanJob& job);
+  void Deliver(const driver::Reports& reports);
   void Answer(node::CallId id, node::Answer answer);
   void CheckShown();
   void Fatal(const Status& status);
+
+  void Log(const LogLine& line) override;
+  void Write(driver::LogJob job) override;
+  void Work(node::DiskJobs jobs) override { applier_->Do(std::move(jobs)); }
+  void Scan(node::ScanJob job) override;
+  void SendToShard(uint32_t shard, node::ShardMessage message) override;
+  void OnCondemned(const std::string& /*why*/) override { options_.on_condemned(); }
+  void OnRemoved() override { options_.on_removed(); }
+  void OnRenew() override {}
+  void OnStepAnswer(const node::StepAnswer& answer) override {
+    options_.reconciler.on_answer(answer);
+  }
+
+  void SetLinks(node::LinkSet links) override { around_.links.SetTargets(options_.host, links); }
+  void Send(std::vector<std::pair<NodeId, node::Frame>> frames) override;
+  void SendHello(topology::FoundingEffects::Hello hello) override { options_.send_hello(hello); }
+  void AnswerHello(topology::HelloId id, topology::HelloResponse response) override;
+  void AnswerCalls(std::vector<node::CallAnswer> answers) override;
 
   const Surroundings& around_;
   Options options_;

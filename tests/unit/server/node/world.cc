@@ -6,7 +6,6 @@
 #include "common/check.h"
 #include "server/node/readiness.h"
 #include "server/node/replicas/recovery.h"
-#include "server/storage/merge.h"
 #include "tests/unit/server/topology/cards.h"
 
 namespace kvd::node {
@@ -123,7 +122,7 @@ void World::Start(NodeId node) {
   ++machine.incarnations;
   ++machine.starts;
   machine.state = std::make_unique<partition::StateMachines>(*machine.store);
-  machine.transfers = std::make_unique<partition::Transfers>(*machine.state);
+  machine.worker = std::make_unique<driver::DiskWorker>(*machine.state, *machine.log);
   machine.scan_snapshots = std::make_unique<partition::ScanSnapshots>(*machine.store);
   Node::Options options = OptionsOf(node);
   options.founding.incarnation = IncarnationOf(node);
@@ -153,21 +152,7 @@ void World::Stop(NodeId node) {
   for (const NodeId other : nodes()) Break(node, other);
   frozen_.erase(node);
   frozen_frames_.erase(node);
-  machine.log->Crash(/*tear_last_batch=*/true);
-  machine.store->Crash();
-  machine.written_incarnations.reset();
-  machine.appends.clear();
-  machine.applies.clear();
-  machine.reads.clear();
-  machine.fetches.clear();
-  machine.scans.clear();
-  machine.installs.clear();
-  machine.chunk_reads.clear();
-  machine.chunk_writes.clear();
-  machine.chunk_closes.clear();
-  machine.drops.clear();
-  machine.sweeps.clear();
-  machine.truncations.clear();
+  machine.Crash();
 }
 
 void World::Kill(NodeId node) {
@@ -402,41 +387,18 @@ void World::Settle() {
     moved = false;
     for (auto& [id, machine] : machines_) {
       if (!machine.node || frozen_.contains(id)) continue;
+      moved = machine.Work(now_) || moved;
       Collect(id, machine);
-      moved = WorkLog(machine) || moved;
-      moved = WorkApplier(machine) || moved;
-      moved = WorkTransfers(machine) || moved;
     }
     moved = WorkNetwork() || moved;
   }
 }
 
 void World::Collect(NodeId id, Machine& machine) {
-  Effects effects = machine.node->TakeEffects();
-  Append(machine.appends, effects.appends);
-  Append(machine.applies, effects.applies);
-  Append(machine.reads, effects.reads);
-  Append(machine.fetches, effects.fetches);
-  Append(machine.scans, effects.scans);
-  Append(machine.installs, effects.installs);
-  Append(machine.chunk_reads, effects.chunk_reads);
-  Append(machine.chunk_writes, effects.chunk_writes);
-  Append(machine.chunk_closes, effects.chunk_closes);
-  Append(machine.drops, effects.drops);
-  Append(machine.sweeps, effects.sweeps);
-  Append(machine.step_answers, effects.step_answers);
-  Append(machine.truncations, effects.truncations);
-  Append(machine.lines, effects.log);
-  machine.is_removed = machine.is_removed || effects.removed;
-  machine.wants_renewal = machine.wants_renewal || effects.renew;
-  if (effects.condemned) machine.condemned = std::move(effects.condemned);
-  if (effects.founding.store) machine.node->OnTopologyStored(now_);
-  if (effects.incarnations) machine.written_incarnations = std::move(effects.incarnations);
-  for (auto& [call, answer] : effects.answers) {
+  for (auto& [call, answer] : std::exchange(machine.answers, {})) {
     KVD_CHECK(answers_.emplace(call, std::move(answer)).second, "a call is answered once");
   }
-  for (auto& [to, frame] : effects.frames) {
-    frame.log = machine.log->reach();
+  for (auto& [to, frame] : std::exchange(machine.frames, {})) {
     Sent sent{id, to, std::move(frame)};
     if (distance_ > Duration::zero()) {
       underway_.emplace_back(now_ + distance_, std::move(sent));
@@ -444,106 +406,6 @@ void World::Collect(NodeId id, Machine& machine) {
       (network_held_ ? held_frames_ : frames_).push_back(std::move(sent));
     }
   }
-}
-
-// As the log writer does it: one write per group, one batch for all.
-bool World::WorkLog(Machine& machine) {
-  if (machine.log_held) return false;
-  bool moved = machine.written_incarnations.has_value();
-  if (moved) {
-    machine.kept_incarnations = std::exchange(machine.written_incarnations, std::nullopt);
-    machine.node->OnIncarnationsStored(now_);
-  }
-  std::map<GroupId, raft::Write> merged;
-  for (raft::Write& write : std::exchange(machine.appends, {})) {
-    if (write.write.remove) {
-      std::erase_if(machine.truncations,
-                    [&](const auto& each) { return each.group == write.write.group; });
-    }
-    const auto [at, fresh] = merged.try_emplace(write.write.group);
-    at->second.number = write.number;
-    if (fresh) {
-      at->second.write = std::move(write.write);
-    } else {
-      storage::Merge(at->second.write, std::move(write.write));
-    }
-  }
-  if (!merged.empty()) {
-    std::vector<storage::GroupWrite> batch;
-    for (const auto& [group, write] : merged) batch.push_back(write.write);
-    KVD_CHECK(machine.log->Append(batch).ok(), "append");
-    ++machine.batches;
-    for (const auto& [group, write] : merged) machine.node->OnDurable(group, write.number, now_);
-    moved = true;
-  }
-  for (const auto& [group, through] : std::exchange(machine.truncations, {})) {
-    KVD_CHECK(machine.log->TruncatePrefix(group, through).ok(), "truncate");
-  }
-  return moved;
-}
-
-bool World::WorkApplier(Machine& machine) {
-  if (machine.applier_held) return false;
-  bool moved = false;
-  for (const partition::ApplyJob& job : std::exchange(machine.applies, {})) {
-    const auto applied = machine.state->Apply(std::span(&job, 1)).value();
-    machine.node->OnApplied(applied.front(), now_);
-    moved = true;
-  }
-  for (const ReadJob& read : std::exchange(machine.reads, {})) {
-    machine.node->OnRead(read.ticket, machine.state->Read(read.partition, read.key), now_);
-    moved = true;
-  }
-  for (const ScanJob& job : std::exchange(machine.scans, {})) {
-    machine.node->OnScanned(job.ticket,
-                            machine.scan_snapshots->Read(job.query, job.sources, {}, now_), now_);
-    moved = true;
-  }
-  for (const FetchJob& job : std::exchange(machine.fetches, {})) {
-    auto entries = machine.log->Read(GroupOf(job.partition), job.fetch.from, job.fetch.to,
-                                     job.fetch.max_bytes);
-    machine.node->OnFetched(job.partition, job.fetch.follower,
-                            entries.ok() ? *std::move(entries) : std::vector<storage::LogEntry>{},
-                            now_);
-    moved = true;
-  }
-  for (const partition::SweepJob& job : std::exchange(machine.sweeps, {})) {
-    machine.node->OnSwept(job.partition, machine.state->Sweep(job), /*took=*/{}, now_);
-    moved = true;
-  }
-  return moved;
-}
-
-bool World::WorkTransfers(Machine& machine) {
-  if (machine.applier_held) return false;
-  bool moved = false;
-  for (const InstallJob& job : std::exchange(machine.installs, {})) {
-    const auto keys = machine.transfers->Install(job.partition, job.snapshot);
-    KVD_CHECK(machine.state->FlushData().ok(), "flush");
-    machine.node->OnInstalled(job.partition, job.snapshot, keys, now_);
-    moved = true;
-  }
-  for (const ChunkRead& job : std::exchange(machine.chunk_reads, {})) {
-    // Small pieces: so that there are several.
-    machine.node->OnChunkRead(
-        job.stream, machine.transfers->Read(job.stream, job.partition, /*max_bytes=*/1000), now_);
-    moved = true;
-  }
-  for (const partition::StreamId stream : std::exchange(machine.chunk_closes, {})) {
-    machine.transfers->Close(stream);
-  }
-  for (const ChunkWrite& job : std::exchange(machine.chunk_writes, {})) {
-    const Status written = machine.transfers->Write(job.peer, job.stream, job.partition, job.bytes);
-    machine.node->OnChunkWritten(job.stream, job.peer, written.ok(), now_);
-    moved = true;
-  }
-  for (const PartitionId partition : std::exchange(machine.drops, {})) {
-    KVD_CHECK(machine.transfers->Drop(partition).ok(), "drop");
-    KVD_CHECK(machine.state->FlushData().ok(), "flush");
-    machine.node->OnDropped(partition, now_);
-    moved = true;
-  }
-  return moved;
 }
 
 bool World::WorkNetwork() {

@@ -17,12 +17,11 @@
 #include <vector>
 
 #include "server/node/node.h"
-#include "server/partition/scan_snapshots.h"
 #include "server/partition/state_machines.h"
-#include "server/partition/transfers.h"
 #include "tests/support/mutations.h"
 #include "tests/support/storage/memory_log.h"
 #include "tests/support/storage/memory_store.h"
+#include "tests/unit/server/node/machine.h"
 #include "tests/unit/server/node/names.h"
 
 namespace kvd::node {
@@ -223,48 +222,11 @@ class World {
   [[nodiscard]] uint64_t DigestOf(NodeId node, PartitionId partition) const;
 
  private:
-  struct Machine {
-    uint64_t incarnations = 0;                        // As its disk counts them.
-    uint64_t starts = 0;                              // As they were.
-    std::optional<std::string> written_incarnations;  // Of the others.
-    std::optional<std::string> kept_incarnations;
-    std::optional<std::string> condemned;
-    std::unique_ptr<storage::MemoryLog> log = std::make_unique<storage::MemoryLog>();
-    std::unique_ptr<storage::MemoryStore> store = std::make_unique<storage::MemoryStore>();
-    std::unique_ptr<partition::StateMachines> state;
-    std::unique_ptr<partition::Transfers> transfers;
-    std::unique_ptr<partition::ScanSnapshots> scan_snapshots;
-    std::unique_ptr<Node> node;
-    bool log_held = false;
-    bool applier_held = false;
-    uint64_t batches = 0;
-    std::vector<raft::Write> appends;
-    std::vector<partition::ApplyJob> applies;
-    std::vector<ReadJob> reads;
-    std::vector<FetchJob> fetches;
-    std::vector<ScanJob> scans;
-    std::vector<InstallJob> installs;
-    std::vector<ChunkRead> chunk_reads;
-    std::vector<ChunkWrite> chunk_writes;
-    std::vector<partition::StreamId> chunk_closes;
-    std::vector<PartitionId> drops;
-    std::vector<partition::SweepJob> sweeps;
-    std::vector<StepAnswer> step_answers;
-    std::vector<storage::Log::Prefix> truncations;
-    std::vector<LogLine> lines;
-    bool is_removed = false;
-    bool wants_renewal = false;
-    Duration clock_ahead{};
-  };
-
   [[nodiscard]] Incarnation IncarnationOf(NodeId node) const;
   void Start(NodeId node);
   void Stop(NodeId node);
   void TellWallClock(Machine& machine) const;
   void Collect(NodeId id, Machine& machine);
-  [[nodiscard]] bool WorkLog(Machine& machine);
-  [[nodiscard]] bool WorkApplier(Machine& machine);
-  [[nodiscard]] bool WorkTransfers(Machine& machine);
   [[nodiscard]] bool WorkNetwork();
 
   const Options options_;

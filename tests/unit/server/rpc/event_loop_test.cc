@@ -13,7 +13,7 @@ namespace kvd::rpc {
 namespace {
 
 // Something is due a moment after the loop has first asked.
-class DueOnce final : public runtime::Watch {
+class DueOnce final : public runtime::RoundRunner {
  public:
   [[nodiscard]] Instant SleepUntil() override {
     if (due_ == Instant::min()) due_ = clock_.Now() + std::chrono::milliseconds(200);

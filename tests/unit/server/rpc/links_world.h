@@ -125,7 +125,7 @@ class LinksWorld {
   };
 
   // Frames go to the links, and nothing else anywhere.
-  class Wire final : public runtime::Transport {
+  class Wire final : public driver::Transport {
    public:
     explicit Wire(Links& links) : links_(links) {}
     void SetLinks(node::LinkSet) override {}

@@ -1,11 +1,11 @@
 // For an event loop that serves no node.
 #pragma once
 
-#include "server/runtime/watch.h"
+#include "server/runtime/round_runner.h"
 
 namespace kvd::rpc {
 
-class NothingIsDue final : public runtime::Watch {
+class NothingIsDue final : public runtime::RoundRunner {
  public:
   [[nodiscard]] Instant SleepUntil() override { return Instant::max(); }
   void RoundIfDue() override {}

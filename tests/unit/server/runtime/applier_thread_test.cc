@@ -49,7 +49,7 @@ KnownValue Known(Version version, const std::string& value) {
   return {storage::StoredValue{.version = version, .value = value}};
 }
 
-using Jobs = ApplierThread::Jobs;
+using Jobs = node::DiskJobs;
 
 // Jobs of one kind.
 template <typename T>
@@ -67,10 +67,10 @@ class ApplierThreadTest : public ::testing::Test {
         machines, log_, clock_, ApplierThread::FlushEvery{.interval = 1h},
         ApplierThread::Callbacks{
             .on_done =
-                [this](ApplierThread::Done done) {
+                [this](driver::Reports done) {
                   int reads = 0;
                   for (auto& one : done) {
-                    if (std::holds_alternative<ApplierThread::ReadResult>(one)) ++reads;
+                    if (std::holds_alternative<driver::ReadResult>(one)) ++reads;
                     done_.push_back(std::move(one));
                   }
                   reads_ += reads;
@@ -111,7 +111,7 @@ class ApplierThreadTest : public ::testing::Test {
   storage::MemoryLog log_;
   storage::MemoryStore store_;
   partition::StateMachines machines_{store_};
-  ApplierThread::Done done_;
+  driver::Reports done_;
   std::atomic<int> reads_ = 0;      // Among them.
   std::vector<int> awaited_after_;  // So many reads.
   std::vector<Index> flushed_;
@@ -178,7 +178,7 @@ TEST_F(ApplierThreadTest, ReadSeesWhatWasAppliedBeforeIt) {
   thread_->Do(Of(&Jobs::reads, {{.ticket = node::Ticket{7}, .partition = kP5, .key = "k"},
                                 {.ticket = node::Ticket{8}, .partition = kP5, .key = "absent"}}));
   End();
-  const auto values = DoneOf<ApplierThread::ReadResult>();
+  const auto values = DoneOf<driver::ReadResult>();
   ASSERT_THAT(values, SizeIs(2));
   EXPECT_EQ(values[0]->ticket, node::Ticket{7});
   EXPECT_EQ(values[0]->value.value(), (storage::StoredValue{1, "v"}));
@@ -190,7 +190,7 @@ TEST_F(ApplierThreadTest, ValueThatNobodyWantsIsLeftOut) {
   Apply(PutAt(1, "k", "v"));
   thread_->Do(Of(&Jobs::reads, {{node::Ticket{7}, kP5, "k", /*omit_value=*/true}}));
   End();
-  const auto values = DoneOf<ApplierThread::ReadResult>();
+  const auto values = DoneOf<driver::ReadResult>();
   ASSERT_THAT(values, SizeIs(1));
   EXPECT_EQ(values[0]->value.value(), (storage::StoredValue{1, ""}));
 }
@@ -229,8 +229,8 @@ TEST_F(ApplierThreadTest, ADropComesBehindAllThatWasAskedOfTheReplica) {
   jobs.drops = {kP5};
   thread_->Do(std::move(jobs));
   End();
-  EXPECT_EQ(DoneOf<ApplierThread::ReadResult>()[0]->value.value()->value, "v");
-  ASSERT_TRUE(std::holds_alternative<ApplierThread::DropResult>(done_.back()));
+  EXPECT_EQ(DoneOf<driver::ReadResult>()[0]->value.value()->value, "v");
+  ASSERT_TRUE(std::holds_alternative<driver::DropResult>(done_.back()));
   store_.Crash();
   EXPECT_THAT(store_.Partitions().value(), IsEmpty());
 }
@@ -277,7 +277,7 @@ TEST_F(ApplierThreadTest, DamagedValueIsAnAnswerNotTheEnd) {
   Start();
   thread_->Do(Of(&Jobs::reads, {{.ticket = node::Ticket{7}, .partition = kP5, .key = "k"}}));
   End();
-  const auto values = DoneOf<ApplierThread::ReadResult>();
+  const auto values = DoneOf<driver::ReadResult>();
   ASSERT_THAT(values, SizeIs(1));
   EXPECT_EQ(values[0]->value.status().code(), StatusCode::kDataLoss);
   EXPECT_THAT(fatal_, IsEmpty());
@@ -306,7 +306,7 @@ TEST(ApplierThreadFlushTest, WorkGoesOnWhileTheDataIsFlushed) {
   StoppedClock clock;
   std::promise<void> applied;
   ApplierThread thread(machines, log, clock, ApplierThread::FlushEvery{.interval = 0s},
-                       {.on_done = [&](const ApplierThread::Done&) { applied.set_value(); },
+                       {.on_done = [&](const driver::Reports&) { applied.set_value(); },
                         .on_flushed = [](const auto&) {},
                         .on_disk = [](const DiskUsage&) {},
                         .measure_disk = [] { return DiskUsage{}; },
@@ -329,9 +329,9 @@ TEST(ApplierThreadFlushTest, ADropIsToldWhenItIsDurable) {
   {
     ApplierThread thread(machines, log, clock, ApplierThread::FlushEvery{.interval = 0s},
                          {.on_done =
-                              [&](const ApplierThread::Done& done) {
+                              [&](const driver::Reports& done) {
                                 const bool is_drop =
-                                    std::holds_alternative<ApplierThread::DropResult>(done[0]);
+                                    std::holds_alternative<driver::DropResult>(done[0]);
                                 is_drop ? dropped.store(true) : applied.set_value();
                               },
                           .on_flushed = [](const auto&) {},
@@ -358,7 +358,7 @@ TEST(ApplierThreadFlushTest, SoManyBytesAreFlushedAtOnce) {
   bool is_first = true;
   ApplierThread thread(machines, log, clock,
                        ApplierThread::FlushEvery{.interval = 1h, .bytes = 100},
-                       {.on_done = [](const ApplierThread::Done&) {},
+                       {.on_done = [](const driver::Reports&) {},
                         .on_flushed =
                             [&](auto truncations) {
                               // Another one follows when the thread ends.
@@ -391,7 +391,7 @@ class FetchTest : public ApplierThreadTest {
   // The indexes of what was fetched.
   [[nodiscard]] std::vector<Index> Fetched() const {
     std::vector<Index> indexes;
-    for (const auto* result : DoneOf<ApplierThread::FetchResult>()) {
+    for (const auto* result : DoneOf<driver::FetchResult>()) {
       EXPECT_EQ(result->partition, kP5);
       EXPECT_EQ(result->follower, ReplicaId{3});
       for (const auto& entry : result->entries) indexes.push_back(entry.index);
@@ -412,7 +412,7 @@ TEST_F(FetchTest, EntriesThatAreGoneAreNoneNotTheEnd) {
   Start();
   thread_->Do(Of(&Jobs::fetches, {Fetch(3, 5)}));
   End();
-  EXPECT_THAT(DoneOf<ApplierThread::FetchResult>(), SizeIs(1));
+  EXPECT_THAT(DoneOf<driver::FetchResult>(), SizeIs(1));
   EXPECT_THAT(Fetched(), IsEmpty());
   EXPECT_THAT(fatal_, IsEmpty());
 }
@@ -438,7 +438,7 @@ class SnapshotThreadTest : public ApplierThreadTest {
     Apply(PutAt(1, "k", "v"));
     thread_->Do(Of(&Jobs::chunk_reads, {{.stream = kStream, .partition = kP5}}));
     End();
-    const auto chunks = DoneOf<ApplierThread::ChunkResult>();
+    const auto chunks = DoneOf<driver::ChunkResult>();
     EXPECT_THAT(chunks, SizeIs(1));
     auto chunk = chunks.at(0)->chunk.value();
     done_.clear();
@@ -451,8 +451,8 @@ class SnapshotThreadTest : public ApplierThreadTest {
     ApplierThread receiver(
         other_, log_, clock_, ApplierThread::FlushEvery{.interval = 1h},
         {.on_done =
-             [&](ApplierThread::Done done) {
-               const bool is_write = std::holds_alternative<ApplierThread::WriteResult>(done[0]);
+             [&](driver::Reports done) {
+               const bool is_write = std::holds_alternative<driver::WriteResult>(done[0]);
                for (auto& one : done) done_.push_back(std::move(one));
                if (is_write) written.set_value();
              },
@@ -473,8 +473,8 @@ TEST_F(SnapshotThreadTest, WhatIsSentIsWrittenAndInstalled) {
   const auto chunk = Send();
   ASSERT_TRUE(chunk.complete);
   Receive(chunk.bytes, *chunk.complete);
-  EXPECT_TRUE(DoneOf<ApplierThread::WriteResult>().at(0)->ok);
-  EXPECT_EQ(DoneOf<ApplierThread::InstallResult>().at(0)->keys.value(), 1U);
+  EXPECT_TRUE(DoneOf<driver::WriteResult>().at(0)->ok);
+  EXPECT_EQ(DoneOf<driver::InstallResult>().at(0)->keys.value(), 1U);
   EXPECT_EQ(other_.Read(kP5, "k").value()->value, "v");
 }
 
@@ -495,8 +495,8 @@ TEST_F(SnapshotThreadTest, WhatIsInstalledIsReadBesideTheThreadInItsPlace) {
 TEST_F(SnapshotThreadTest, ChunkThatIsNoneIsRefusedNotTheEnd) {
   const auto chunk = Send();
   Receive("nonsense", *chunk.complete);
-  EXPECT_FALSE(DoneOf<ApplierThread::WriteResult>().at(0)->ok);
-  EXPECT_FALSE(DoneOf<ApplierThread::InstallResult>().at(0)->keys.ok());
+  EXPECT_FALSE(DoneOf<driver::WriteResult>().at(0)->ok);
+  EXPECT_FALSE(DoneOf<driver::InstallResult>().at(0)->keys.ok());
   EXPECT_THAT(fatal_, IsEmpty());
 }
 
@@ -505,7 +505,7 @@ TEST_F(SnapshotThreadTest, AnotherSnapshotThanWasReceivedIsNotInstalled) {
   raft::SnapshotPoint other = *chunk.complete;
   other.index += 1;
   Receive(chunk.bytes, other);
-  EXPECT_FALSE(DoneOf<ApplierThread::InstallResult>().at(0)->keys.ok());
+  EXPECT_FALSE(DoneOf<driver::InstallResult>().at(0)->keys.ok());
   EXPECT_EQ(other_.Read(kP5, "k").value(), std::nullopt);
   EXPECT_THAT(fatal_, IsEmpty());
 }

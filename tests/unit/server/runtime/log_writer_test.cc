@@ -56,10 +56,19 @@ std::vector<raft::Write> EntryOf(PartitionId partition, Index index) {
 
 // What the writer reported. Read after it has ended.
 struct Reported {
-  std::vector<LogWriter::Durable> durable;
-  int bound = 0;
-  int stored = 0;
-  int incarnations_stored = 0;
+  void Add(const driver::Reports& reports) {
+    if (const auto* record = std::get_if<driver::Stored>(&reports.front())) {
+      return records.push_back(*record);
+    }
+    auto& batch = durable.emplace_back();
+    for (const driver::Report& report : reports) {
+      batch.emplace_back(std::get<driver::Durable>(report).group,
+                         std::get<driver::Durable>(report).number);
+    }
+  }
+
+  std::vector<std::vector<std::pair<GroupId, uint64_t>>> durable;
+  std::vector<driver::Stored> records;
   std::vector<std::string> fatal;
 };
 
@@ -77,10 +86,7 @@ class LogWriterTest : public ::testing::Test {
     return std::make_unique<LogWriter>(
         log, *data_dir_,
         LogWriter::Callbacks{
-            .on_durable = [this](auto durable) { reported_.durable.push_back(durable); },
-            .on_bound = [this] { ++reported_.bound; },
-            .on_topology_stored = [this] { ++reported_.stored; },
-            .on_incarnations_stored = [this] { ++reported_.incarnations_stored; },
+            .on_done = [this](const driver::Reports& reports) { reported_.Add(reports); },
             .on_fatal = [this](const Status& s) { reported_.fatal.push_back(Message(s)); }});
   }
 
@@ -91,7 +97,7 @@ class LogWriterTest : public ::testing::Test {
 };
 
 TEST_F(LogWriterTest, WhatIsReportedIsInTheLog) {
-  Start(log_)->Append(EntryOf(kP5, 1, /*number=*/7));
+  Start(log_)->Write(EntryOf(kP5, 1, /*number=*/7));
   EXPECT_THAT(reported_.durable, ElementsAre(ElementsAre(Pair(GroupOf(kP5), 7))));
   EXPECT_EQ(log_.Groups().value()[0].last, 1U);
 }
@@ -99,10 +105,10 @@ TEST_F(LogWriterTest, WhatIsReportedIsInTheLog) {
 TEST_F(LogWriterTest, WritesThatComeDuringABatchAreTheNextBatch) {
   GatedLog log;
   auto writer = Start(log);
-  writer->Append(EntryOf(kP5, 1));
+  writer->Write(EntryOf(kP5, 1));
   log.AwaitFirstBatch();
-  for (Index i = 2; i <= 100; ++i) writer->Append(EntryOf(kP5, i));
-  writer->Append(EntryOf(kP0, 1));
+  for (Index i = 2; i <= 100; ++i) writer->Write(EntryOf(kP5, i));
+  writer->Write(EntryOf(kP0, 1));
   log.LetThrough();
   writer.reset();
   EXPECT_EQ(log.batches(), 2);
@@ -115,15 +121,15 @@ TEST_F(LogWriterTest, WritesThatComeDuringABatchAreTheNextBatch) {
 TEST_F(LogWriterTest, WritesOfOneGroupBecomeOne) {
   GatedLog log;
   auto writer = Start(log);
-  writer->Append(EntryOf(kP0, 1));
+  writer->Write(EntryOf(kP0, 1));
   log.AwaitFirstBatch();
   std::vector<raft::Write> writes = EntryOf(kP5, 1, 1);
   writes[0].write.hard_state = storage::HardState{.term = 1, .voted_for = ReplicaId{3}};
-  writer->Append(writes);
+  writer->Write(writes);
   writes = EntryOf(kP5, 1, 2);
   writes[0].write.entries[0].term = 2;
   writes[0].write.hard_state = storage::HardState{.term = 2, .voted_for = {}};
-  writer->Append(writes);
+  writer->Write(writes);
   log.LetThrough();
   writer.reset();
   EXPECT_EQ(log.batches(), 2);
@@ -137,11 +143,11 @@ TEST_F(LogWriterTest, WritesOfOneGroupBecomeOne) {
 TEST_F(LogWriterTest, WhoWantsToKnowIsToldWhenWhatCameBeforeIsInTheLog) {
   GatedLog log;
   auto writer = Start(log);
-  writer->Append(EntryOf(kP5, 1));
+  writer->Write(EntryOf(kP5, 1));
   log.AwaitFirstBatch();
-  writer->Append(EntryOf(kP5, 2));
+  writer->Write(EntryOf(kP5, 2));
   std::promise<Index> last;
-  writer->Tell([&] { last.set_value(log.Groups().value()[0].last); });
+  writer->Write([&] { last.set_value(log.Groups().value()[0].last); });
   log.LetThrough();
   EXPECT_EQ(last.get_future().get(), 2U);
 }
@@ -149,9 +155,9 @@ TEST_F(LogWriterTest, WhoWantsToKnowIsToldWhenWhatCameBeforeIsInTheLog) {
 TEST_F(LogWriterTest, WhatIsQueuedIsWrittenBeforeTheEnd) {
   GatedLog log;
   auto writer = Start(log);
-  writer->Append(EntryOf(kP5, 1));
+  writer->Write(EntryOf(kP5, 1));
   log.AwaitFirstBatch();
-  writer->Append(EntryOf(kP5, 2));
+  writer->Write(EntryOf(kP5, 2));
   std::thread end([&] { writer.reset(); });
   log.LetThrough();
   end.join();
@@ -162,7 +168,7 @@ TEST_F(LogWriterTest, FailedWriteIsFatalOnceAndNothingFollows) {
   log_.FailNextAppend(MakeStatus(StatusCode::kInternal, "disk on fire"));
   {
     auto writer = Start(log_);
-    for (Index i = 1; i <= 10; ++i) writer->Append(EntryOf(kP5, i));
+    for (Index i = 1; i <= 10; ++i) writer->Write(EntryOf(kP5, i));
   }
   EXPECT_THAT(reported_.fatal, ElementsAre("write the log: disk on fire"));
   EXPECT_THAT(reported_.durable, IsEmpty());
@@ -170,8 +176,8 @@ TEST_F(LogWriterTest, FailedWriteIsFatalOnceAndNothingFollows) {
 
 TEST_F(LogWriterTest, BindingIsOnDiskWhenReported) {
   const topology::Binding binding = {{.bytes = {1, 2}}, {.bytes = {3, 4}}};
-  Start(log_)->Bind(binding);
-  EXPECT_EQ(reported_.bound, 1);
+  Start(log_)->Write(binding);
+  EXPECT_THAT(reported_.records, ElementsAre(driver::Stored::kBinding));
   data_dir_.reset();
   const auto reopened = storage::DataDir::Open(temp_ / "n1").value();
   EXPECT_EQ(reopened->identity()->cluster_id, binding.cluster_id);
@@ -186,16 +192,16 @@ TEST_F(LogWriterTest, TopologyIsOnDiskWhenReported) {
   const topology::Topology topology = topology::FoundTopology(
       card.uuid, {.name = "demo", .partitions = 16, .replication = 1, .node_names = {"n1"}},
       {card});
-  Start(log_)->StoreTopology(topology);
-  EXPECT_EQ(reported_.stored, 1);
+  Start(log_)->Write(topology);
+  EXPECT_THAT(reported_.records, ElementsAre(driver::Stored::kTopology));
   EXPECT_EQ(data_dir_->Read(storage::KeptRecord::kTopology).value(),
             topology::EncodeTopology(topology));
   EXPECT_THAT(log_.Groups().value(), IsEmpty());
 }
 
 TEST_F(LogWriterTest, IncarnationsAreOnDiskWhenReported) {
-  Start(log_)->StoreIncarnations("under which others were heard");
-  EXPECT_EQ(reported_.incarnations_stored, 1);
+  Start(log_)->Write(driver::IncarnationsRecord{"under which others were heard"});
+  EXPECT_THAT(reported_.records, ElementsAre(driver::Stored::kIncarnations));
   EXPECT_EQ(data_dir_->Read(storage::KeptRecord::kIncarnations).value(),
             "under which others were heard");
 }
@@ -203,9 +209,9 @@ TEST_F(LogWriterTest, IncarnationsAreOnDiskWhenReported) {
 TEST_F(LogWriterTest, TruncationForgetsThePrefix) {
   {
     auto writer = Start(log_);
-    for (Index i = 1; i <= 3; ++i) writer->Append(EntryOf(kP5, i));
+    for (Index i = 1; i <= 3; ++i) writer->Write(EntryOf(kP5, i));
   }
-  Start(log_)->Truncate({{GroupOf(kP5), 2}});
+  Start(log_)->Write(driver::LogTruncations{{GroupOf(kP5), 2}});
   EXPECT_EQ(log_.Groups().value()[0].first, 3U);
   EXPECT_THAT(reported_.fatal, IsEmpty());
 }
@@ -213,10 +219,11 @@ TEST_F(LogWriterTest, TruncationForgetsThePrefix) {
 TEST_F(LogWriterTest, OfARemovedReplicaNothingIsLeftToForget) {
   GatedLog log;
   auto writer = Start(log);
-  writer->Append(EntryOf(kP5, 1));
+  writer->Write(EntryOf(kP5, 1));
   log.AwaitFirstBatch();
-  writer->Truncate({{GroupOf(kP5), 1}});
-  writer->Append({{.number = 9, .write = {.group = GroupOf(kP5), .remove = ReplicaId{3}}}});
+  writer->Write(driver::LogTruncations{{GroupOf(kP5), 1}});
+  writer->Write(std::vector<raft::Write>{
+      {.number = 9, .write = {.group = GroupOf(kP5), .remove = ReplicaId{3}}}});
   log.LetThrough();
   writer.reset();
   EXPECT_THAT(reported_.fatal, IsEmpty());
@@ -224,9 +231,9 @@ TEST_F(LogWriterTest, OfARemovedReplicaNothingIsLeftToForget) {
 }
 
 TEST_F(LogWriterTest, FailedTruncationIsFatal) {
-  { Start(log_)->Append(EntryOf(kP5, 1)); }
+  { Start(log_)->Write(EntryOf(kP5, 1)); }
   log_.FailNextAppend(MakeStatus(StatusCode::kInternal, "disk on fire"));
-  { Start(log_)->Truncate({{GroupOf(kP5), 1}}); }
+  { Start(log_)->Write(driver::LogTruncations{{GroupOf(kP5), 1}}); }
   ASSERT_THAT(reported_.fatal, SizeIs(1));
   EXPECT_THAT(reported_.fatal[0], HasSubstr("disk on fire"));
 }

@@ -1,4 +1,4 @@
-#include "server/runtime/log_batch.h"
+#include "server/driver/log_batch.h"
 
 #include <algorithm>
 #include <iterator>
@@ -7,7 +7,7 @@
 
 #include "server/storage/merge.h"
 
-namespace kvd::runtime {
+namespace kvd::driver {
 namespace {
 
 using Merged = std::map<GroupId, raft::Write>;
@@ -75,4 +75,17 @@ std::vector<LogStep> StepsOf(std::vector<LogJob> jobs) {
   return steps;
 }
 
-}  // namespace kvd::runtime
+Reports ReportsOf(const LogStep& step) {
+  Reports reports;
+  if (const auto* append = std::get_if<LogAppend>(&step)) {
+    reports.reserve(append->durable.size());
+    for (const auto& [group, number] : append->durable)
+      reports.emplace_back(Durable{group, number});
+  }
+  if (std::holds_alternative<topology::Binding>(step)) reports.emplace_back(Stored::kBinding);
+  if (std::holds_alternative<topology::Topology>(step)) reports.emplace_back(Stored::kTopology);
+  if (std::holds_alternative<IncarnationsRecord>(step)) reports.emplace_back(Stored::kIncarnations);
+  return reports;
+}
+
+}  // namespace kvd::driver

@@ -1,10 +1,9 @@
-// Group commit, as a value: what a node asked of its log writer while one batch was being synced,
-// put in the order in which it is done next. The writes of all groups become one, so that one fsync
-// makes all of them durable.
+// The decisions of the log writer. All jobs that arrive while one batch is being synced become the
+// steps of the next batch (group commit): the writes of all groups are merged, so that one fsync
+// makes them durable. The caller performs each step, and then delivers its reports.
 //
-// The order keeps two promises. A topology is stored after the log, because the replicas of the
-// topology before it must have their names there when it is taken over. A truncation comes last,
-// because what it relies on was asked for before it.
+// A topology is stored after the log, because the replicas of the previous topology must be in the
+// log by then. Truncations come last, because they rely on earlier jobs.
 //
 // Pure. Threading: values.
 #pragma once
@@ -17,12 +16,13 @@
 #include <vector>
 
 #include "common/types.h"
+#include "server/driver/report.h"
 #include "server/raft/replica.h"
 #include "server/storage/log.h"
 #include "server/topology/messages.h"
 #include "server/topology/topology.h"
 
-namespace kvd::runtime {
+namespace kvd::driver {
 
 // The record of other nodes' incarnations.
 struct IncarnationsRecord {
@@ -31,14 +31,14 @@ struct IncarnationsRecord {
 
 using LogTruncations = std::vector<storage::Log::Prefix>;
 
-// What a node asks for. A function is called when everything asked for before it is on the disk.
+// A function among the jobs is called when all earlier jobs are on the disk.
 using LogJob = std::variant<std::vector<raft::Write>, topology::Binding, topology::Topology,
                             IncarnationsRecord, LogTruncations, std::function<void()>>;
 
 // The log copies a batch before it writes it. From this size on, groups go into the next one.
 inline constexpr uint64_t kEnoughAppendBytes = uint64_t{8} << 20U;
 
-// One write per group, and the number of the last one of each that is durable with them.
+// One write per group, and the number of the last raft::Write that each includes.
 struct LogAppend {
   std::vector<storage::GroupWrite> writes;
   std::vector<std::pair<GroupId, uint64_t>> durable;
@@ -47,8 +47,10 @@ struct LogAppend {
 using LogStep = std::variant<topology::Binding, IncarnationsRecord, LogAppend, topology::Topology,
                              LogTruncations, std::function<void()>>;
 
-// Of several topologies only the last one is stored. Of a replica that is removed nothing is
-// truncated.
+// Keeps only the last topology, and leaves out truncations of replicas that are removed.
 [[nodiscard]] std::vector<LogStep> StepsOf(std::vector<LogJob> jobs);
 
-}  // namespace kvd::runtime
+// What the node is to be told once the step is on the disk.
+[[nodiscard]] Reports ReportsOf(const LogStep& step);
+
+}  // namespace kvd::driver

@@ -1,5 +1,4 @@
-// What the runtime needs of the network. This is the only interface between the threads that run
-// the node and gRPC.
+// The network, as the effects of a node need it. gRPC implements this in the daemon.
 #pragma once
 
 #include <utility>
@@ -9,21 +8,20 @@
 #include "server/node/core/messages.h"
 #include "server/topology/messages.h"
 
-namespace kvd::runtime {
+namespace kvd::driver {
 
-// Called by the thread that runs a round of a shard, which may be a thread of gRPC's; SetLinks()
-// and SendHello() for the first shard only. Never blocks it. Reports come back through
-// Runtime::Post().
+// Called by the thread that runs a round of a shard, and never blocks it. Only the first shard
+// calls SetLinks() and SendHello().
 class Transport {
  public:
   virtual ~Transport() = default;
 
-  // Keeps a link with each of the targets and with nobody else.
+  // Keeps a link with exactly these targets.
   virtual void SetLinks(node::LinkSet links) = 0;
 
-  // Queues each frame behind what is pending for its peer; those for one peer leave together. What
-  // cannot be queued is reported with Node::OnNotSent(); a heartbeat is then lost, and a reply if
-  // there is no link.
+  // Queues each frame for its peer; the frames for one peer leave together. Forwards that cannot be
+  // queued are reported with Node::OnNotSent(). Heartbeats are then lost, and replies without a
+  // link.
   virtual void Send(std::vector<std::pair<NodeId, node::Frame>> frames) = 0;
 
   // Sends a Hello. An answer is reported with Node::OnHelloAnswer(); a failure is not.
@@ -33,4 +31,4 @@ class Transport {
   virtual void AnswerCalls(std::vector<node::CallAnswer> answers) = 0;
 };
 
-}  // namespace kvd::runtime
+}  // namespace kvd::driver

@@ -1,15 +1,17 @@
 // What a node asks of its log writer, in any order, and what becomes of it.
 
-#include "server/runtime/log_batch.h"
+#include "server/driver/log_batch.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "tests/unit/server/runtime/ids.h"
 
-namespace kvd::runtime {
+namespace kvd::driver {
 namespace {
 
+using runtime::kP0;
+using runtime::kP5;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 using ::testing::Pair;
@@ -74,4 +76,4 @@ TEST(LogBatchTest, GroupsBeyondEnoughBytesGoIntoTheNextAppend) {
 }
 
 }  // namespace
-}  // namespace kvd::runtime
+}  // namespace kvd::driver

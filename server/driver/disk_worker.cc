@@ -1,0 +1,104 @@
+#include "server/driver/disk_worker.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace kvd::driver {
+namespace {
+
+template <typename T>
+void MoveBehind(std::vector<T>& from, std::vector<T>& to) {
+  if (to.empty()) return to.swap(from);
+  std::ranges::move(from, std::back_inserter(to));
+  from.clear();
+}
+
+}  // namespace
+
+bool IsEmpty(const node::DiskJobs& jobs) {
+  return jobs.applies.empty() && jobs.installs.empty() && jobs.reads.empty() &&
+         jobs.fetches.empty() && jobs.chunk_reads.empty() && jobs.chunk_closes.empty() &&
+         jobs.chunk_writes.empty() && jobs.drops.empty() && jobs.sweeps.empty();
+}
+
+void MoveJobs(node::DiskJobs& from, node::DiskJobs& to) {
+  MoveBehind(from.applies, to.applies);
+  MoveBehind(from.installs, to.installs);
+  MoveBehind(from.reads, to.reads);
+  MoveBehind(from.fetches, to.fetches);
+  MoveBehind(from.chunk_reads, to.chunk_reads);
+  MoveBehind(from.chunk_closes, to.chunk_closes);
+  MoveBehind(from.chunk_writes, to.chunk_writes);
+  MoveBehind(from.drops, to.drops);
+  MoveBehind(from.sweeps, to.sweeps);
+}
+
+// Applies come first, so that a read is never older than the node expects, and a snapshot follows
+// all earlier entries. Drops come last, because the removed replica may have asked for the rest.
+StatusOr<DiskWorker::Done> DiskWorker::Work(const node::DiskJobs& jobs) {
+  Done done;
+  if (!jobs.applies.empty()) {
+    KVD_ASSIGN_OR_RETURN(auto applied, Apply(jobs.applies));
+    done.now.assign(std::make_move_iterator(applied.begin()), std::make_move_iterator(applied.end()));
+  }
+  for (const node::InstallJob& job : jobs.installs) KVD_RETURN_IF_ERROR(Install(job, done));
+  for (const node::ReadJob& job : jobs.reads) {
+    done.now.emplace_back(Read(job));
+    AfterRead(job, done.now);
+  }
+  for (const node::FetchJob& job : jobs.fetches) KVD_RETURN_IF_ERROR(Fetch(job, done.now));
+  KVD_RETURN_IF_ERROR(Transfer(jobs, done.now));
+  for (const PartitionId partition : jobs.drops) {
+    BeforeReplacing(partition);
+    KVD_RETURN_IF_ERROR(Annotate(transfers_.Drop(partition), "drop a removed replica's data"));
+    done.after_flush.emplace_back(DropResult{partition});
+  }
+  return done;
+}
+
+ReadResult DiskWorker::Read(const node::ReadJob& job) const {
+  auto value = machines_.Read(job.partition, job.key);
+  if (value.ok() && *value && job.omit_value) (*value)->value.clear();
+  return {job.ticket, std::move(value)};
+}
+
+Status DiskWorker::Install(const node::InstallJob& job, Done& done) {
+  BeforeReplacing(job.partition);
+  auto keys = transfers_.Install(job.partition, job.snapshot);
+  // If the snapshot is missing or outdated, the leader sends another. Other errors are the disk's.
+  const StatusCode code = keys.status().code();
+  if (!keys.ok() && code != StatusCode::kNotFound && code != StatusCode::kFailedPrecondition) {
+    return Annotate(keys.status(), "install a snapshot");
+  }
+  Reports& reports = keys.ok() ? done.after_flush : done.now;
+  reports.emplace_back(InstallResult{job.partition, job.snapshot, std::move(keys)});
+  return OkStatus();
+}
+
+Status DiskWorker::Fetch(const node::FetchJob& job, Reports& reports) const {
+  const raft::Fetch& fetch = job.fetch;
+  auto entries = log_.Read(GroupOf(job.partition), fetch.from, fetch.to, fetch.max_bytes);
+  if (!entries.ok() && entries.status().code() != StatusCode::kOutOfRange) {
+    return Annotate(entries.status(), "read the log");
+  }
+  reports.emplace_back(FetchResult{job.partition, fetch.follower,
+                                   std::move(entries).value_or(std::vector<storage::LogEntry>())});
+  return OkStatus();
+}
+
+Status DiskWorker::Transfer(const node::DiskJobs& jobs, Reports& reports) {
+  for (const node::ChunkRead& job : jobs.chunk_reads) {
+    reports.emplace_back(
+        ChunkResult{job.stream, transfers_.Read(job.stream, job.partition, job.max_bytes)});
+  }
+  for (const partition::StreamId stream : jobs.chunk_closes) transfers_.Close(stream);
+  for (const node::ChunkWrite& job : jobs.chunk_writes) {
+    const Status written = transfers_.Write(job.peer, job.stream, job.partition, job.bytes);
+    if (written.code() == StatusCode::kInternal) return Annotate(written, "receive a snapshot");
+    reports.emplace_back(WriteResult{job.stream, job.partition, job.peer, written.ok()});
+  }
+  return OkStatus();
+}
+
+}  // namespace kvd::driver

@@ -1,0 +1,70 @@
+// Does a node's jobs on the store and on stored log entries, in the order that keeps them correct,
+// and decides which errors are fatal. ApplierThread runs it in the daemon; the simulator and the
+// unit tests run the same code on stores in memory.
+//
+// Pure but for the store and the log. Threading: confined to the thread that applies.
+#pragma once
+
+#include <span>
+#include <vector>
+
+#include "common/status.h"
+#include "server/driver/report.h"
+#include "server/node/core/effects.h"
+#include "server/partition/state_machines.h"
+#include "server/partition/transfers.h"
+#include "server/storage/log.h"
+
+namespace kvd::driver {
+
+[[nodiscard]] bool IsEmpty(const node::DiskJobs& jobs);
+
+// Moves all jobs of `from` behind those of `to`.
+void MoveJobs(node::DiskJobs& from, node::DiskJobs& to);
+
+class DiskWorker {
+ public:
+  struct Done {
+    Reports now;
+    Reports after_flush;  // Installs and drops, which may be reported only once they are durable.
+  };
+
+  // Both outlive the worker.
+  DiskWorker(partition::StateMachines& machines, const storage::Log& log)
+      : machines_(machines), log_(log), transfers_(machines) {}
+  virtual ~DiskWorker() = default;
+
+  // Does all jobs but the sweeps, which no client waits for. After an error the node must stop.
+  [[nodiscard]] StatusOr<Done> Work(const node::DiskJobs& jobs);
+
+  [[nodiscard]] SweepResult Sweep(const partition::SweepJob& job,
+                                  const partition::AfterExpiredKey& after_key = {}) {
+    return {job.partition, machines_.Sweep(job, after_key)};
+  }
+
+  [[nodiscard]] ReadResult Read(const node::ReadJob& job) const;
+
+ protected:
+  // A subclass may measure, pace or observe the work with these.
+  [[nodiscard]] virtual StatusOr<std::vector<partition::Applied>> Apply(
+      std::span<const partition::ApplyJob> jobs) {
+    return machines_.Apply(jobs);
+  }
+  // The result of `job` is the last one in `reports`, which may be taken.
+  virtual void AfterRead(const node::ReadJob& /*job*/, Reports& /*reports*/) {}
+  // The data of the partition is about to be replaced by a snapshot, or deleted.
+  virtual void BeforeReplacing(PartitionId /*partition*/) {}
+
+  [[nodiscard]] partition::StateMachines& machines() const { return machines_; }
+
+ private:
+  [[nodiscard]] Status Install(const node::InstallJob& job, Done& done);
+  [[nodiscard]] Status Fetch(const node::FetchJob& job, Reports& reports) const;
+  [[nodiscard]] Status Transfer(const node::DiskJobs& jobs, Reports& reports);
+
+  partition::StateMachines& machines_;
+  const storage::Log& log_;
+  partition::Transfers transfers_;
+};
+
+}  // namespace kvd::driver

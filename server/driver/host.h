@@ -1,0 +1,44 @@
+// Carries out the effects of a node, in the order that its promises need. The daemon's runtime, the
+// simulator and the unit tests each are a Host, and differ only in when the work is done.
+//
+// Pure. Threading: that of the host.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+
+#include "common/log.h"
+#include "server/driver/log_batch.h"
+#include "server/driver/transport.h"
+#include "server/node/core/effects.h"
+
+namespace kvd::driver {
+
+// No method blocks. Results come back to the node through Deliver() (report.h).
+class Host {
+ public:
+  virtual ~Host() = default;
+
+  virtual void Log(const LogLine& line) = 0;
+
+  // Queue work for the log writer (log_batch.h), for the DiskWorker, and for the reader of scans.
+  virtual void Write(LogJob job) = 0;
+  virtual void Work(node::DiskJobs jobs) = 0;
+  virtual void Scan(node::ScanJob job) = 0;
+
+  // Queues a call of Node::OnShardMessage().
+  virtual void SendToShard(uint32_t shard, node::ShardMessage message) = 0;
+
+  // See the fields of node::Effects with these names.
+  virtual void OnCondemned(const std::string& why) = 0;
+  virtual void OnRemoved() = 0;
+  virtual void OnRenew() = 0;
+  virtual void OnStepAnswer(const node::StepAnswer& /*answer*/) {}
+};
+
+// Takes the effects of one or more shards, and merges their work into one batch per kind. If a
+// shard is condemned, nothing but its log lines leaves the node. REQUIRES: `all` is not empty.
+void CarryOut(std::span<node::Effects> all, Host& host, Transport& transport);
+
+}  // namespace kvd::driver

@@ -1,0 +1,71 @@
+#include "server/driver/report.h"
+
+#include <utility>
+
+#include "server/node/core/shard.h"
+#include "server/node/node.h"
+
+namespace kvd::driver {
+namespace {
+
+struct Addressee {
+  uint32_t shards;
+
+  uint32_t operator()(const Durable& durable) const { return node::ShardOf(durable.group, shards); }
+  uint32_t operator()(const Stored&) const { return node::kFirstShard; }
+  uint32_t operator()(const ReadResult& read) const { return ByNumber(read.ticket.value); }
+  uint32_t operator()(const ScanResult& scan) const { return ByNumber(scan.ticket.value); }
+  uint32_t operator()(const ChunkResult& read) const { return ByNumber(read.stream.value); }
+  template <typename OfPartition>
+  uint32_t operator()(const OfPartition& result) const {
+    return node::ShardOf(result.partition, shards);
+  }
+
+  [[nodiscard]] uint32_t ByNumber(uint64_t number) const {
+    return node::ShardOfNumber(number, shards);
+  }
+};
+
+struct Delivery {
+  node::Node& node;
+  Instant now;
+
+  void operator()(Durable& durable) const { node.OnDurable(durable.group, durable.number, now); }
+  void operator()(Stored& stored) const {
+    if (stored == Stored::kBinding) node.OnBound(now);
+    if (stored == Stored::kTopology) node.OnTopologyStored(now);
+    if (stored == Stored::kIncarnations) node.OnIncarnationsStored(now);
+  }
+  void operator()(partition::Applied& applied) const { node.OnApplied(applied, now); }
+  void operator()(ReadResult& read) const { node.OnRead(read.ticket, std::move(read.value), now); }
+  void operator()(ScanResult& scan) const { node.OnScanned(scan.ticket, std::move(scan.read), now); }
+  void operator()(FetchResult& fetch) const {
+    node.OnFetched(fetch.partition, fetch.follower, std::move(fetch.entries), now);
+  }
+  void operator()(ChunkResult& read) const {
+    node.OnChunkRead(read.stream, std::move(read.chunk), now);
+  }
+  void operator()(WriteResult& written) const {
+    node.OnChunkWritten(written.stream, written.peer, written.ok, now);
+  }
+  void operator()(InstallResult& installed) const {
+    node.OnInstalled(installed.partition, installed.snapshot, std::move(installed.keys), now);
+  }
+  void operator()(SweepResult& sweep) const {
+    node.OnSwept(sweep.partition, std::move(sweep.swept), sweep.took, now);
+  }
+  void operator()(DropResult& dropped) const { node.OnDropped(dropped.partition, now); }
+  void operator()(Flushed& flushed) const { node.OnFlushed({flushed}, now); }
+};
+
+}  // namespace
+
+uint32_t ShardOf(const Report& report, uint32_t shards) {
+  return std::visit(Addressee{shards}, report);
+}
+
+void Deliver(Report&& report, node::Node& node, Instant now) {
+  std::visit(Delivery{node, now}, report);
+}
+
+}  // namespace kvd::driver

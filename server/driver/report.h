@@ -1,0 +1,87 @@
+// The results of a node's work on the disk, and their way back to the shard that asked for them.
+//
+// Pure values.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <variant>
+#include <vector>
+
+#include "common/status.h"
+#include "common/types.h"
+#include "server/node/core/effects.h"
+
+namespace kvd::node {
+class Node;
+}
+
+namespace kvd::driver {
+
+// The group's writes up to `number` are on the disk.
+struct Durable {
+  GroupId group;
+  uint64_t number = 0;
+};
+
+// A record of the whole node is on the disk.
+enum class Stored : uint8_t { kBinding, kTopology, kIncarnations };
+
+struct ReadResult {
+  node::Ticket ticket;
+  StatusOr<std::optional<storage::StoredValue>> value;
+};
+
+struct ScanResult {
+  node::Ticket ticket;
+  StatusOr<partition::ScanRead> read;
+};
+
+struct FetchResult {
+  PartitionId partition;
+  ReplicaId follower;
+  std::vector<storage::LogEntry> entries;  // Empty if the log has been truncated.
+};
+
+struct ChunkResult {
+  partition::StreamId stream;
+  StatusOr<partition::Transfers::Chunk> chunk;
+};
+
+struct WriteResult {
+  partition::StreamId stream;
+  PartitionId partition;
+  NodeId peer;
+  bool ok = false;
+};
+
+struct InstallResult {
+  PartitionId partition;
+  raft::SnapshotPoint snapshot;
+  StatusOr<uint64_t> keys;
+};
+
+struct SweepResult {
+  PartitionId partition;
+  StatusOr<partition::Swept> swept;
+  Duration took{};
+};
+
+struct DropResult {
+  PartitionId partition;
+};
+
+using Flushed = partition::StateMachines::Truncation;
+
+using Report =
+    std::variant<Durable, Stored, partition::Applied, ReadResult, ScanResult, FetchResult,
+                 ChunkResult, WriteResult, InstallResult, SweepResult, DropResult, Flushed>;
+using Reports = std::vector<Report>;
+
+// The shard that the report is for, in a node of `shards` shards.
+[[nodiscard]] uint32_t ShardOf(const Report& report, uint32_t shards);
+
+// Calls the method of `node` that takes the report.
+void Deliver(Report&& report, node::Node& node, Instant now);
+
+}  // namespace kvd::driver

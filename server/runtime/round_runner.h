@@ -1,0 +1,32 @@
+// Lets the event loop run the rounds of the node while it is awake anyway. The loop then handles
+// the node's timers, so that no other thread has to wake up, and gathers all ready events into one
+// round.
+#pragma once
+
+#include "common/clock.h"
+
+namespace kvd::runtime {
+
+// Threading: called by one thread.
+class RoundRunner {
+ public:
+  virtual ~RoundRunner() = default;
+
+  // Call before the thread sleeps. Returns when it must wake up; Instant::max(): no timer is set.
+  [[nodiscard]] virtual Instant SleepUntil() = 0;
+
+  // Call when that time has come.
+  virtual void RoundIfDue() = 0;
+
+  // Makes all events that are posted from now on wait for RoundOfGathered(). False: another thread
+  // is running the node, and events do not wait.
+  [[nodiscard]] virtual bool Gather() = 0;
+
+  // REQUIRES: Gather() has just returned true.
+  virtual void RoundOfGathered() = 0;
+
+  // The thread will not call again.
+  virtual void StopWatching() = 0;
+};
+
+}  // namespace kvd::runtime

@@ -1,0 +1,70 @@
+#include "tests/unit/server/node/machine.h"
+
+#include "common/check.h"
+
+namespace kvd::node {
+
+bool Machine::Work(Instant now) {
+  now_ = now;
+  Effects effects = node->TakeEffects();
+  driver::CarryOut({&effects, 1}, *this, *this);
+  const bool wrote = WorkLog();
+  return WorkStore() || wrote;
+}
+
+void Machine::Crash() {
+  log->Crash(/*tear_last_batch=*/true);
+  store->Crash();
+  log_jobs_.clear();
+  disk_jobs_ = {};
+  scans_.clear();
+}
+
+// A topology counts as stored at once, also while the log is held.
+void Machine::Write(driver::LogJob job) {
+  if (std::holds_alternative<topology::Topology>(job)) return node->OnTopologyStored(now_);
+  log_jobs_.push_back(std::move(job));
+}
+
+void Machine::Send(std::vector<std::pair<NodeId, Frame>> sent) {
+  frames = std::move(sent);
+  for (auto& [peer, frame] : frames) frame.log = log->reach();
+}
+
+bool Machine::WorkLog() {
+  if (log_held || log_jobs_.empty()) return false;
+  for (const driver::LogStep& step : driver::StepsOf(std::exchange(log_jobs_, {}))) {
+    if (const auto* append = std::get_if<driver::LogAppend>(&step)) {
+      KVD_CHECK(log->Append(append->writes).ok(), "append");
+      ++batches;
+    } else if (const auto* record = std::get_if<driver::IncarnationsRecord>(&step)) {
+      kept_incarnations = record->bytes;
+    } else if (const auto* truncations = std::get_if<driver::LogTruncations>(&step)) {
+      KVD_CHECK(log->TruncatePrefixes(*truncations).ok(), "truncate");
+    }
+    Deliver(driver::ReportsOf(step));
+  }
+  return true;
+}
+
+bool Machine::WorkStore() {
+  if (applier_held || (driver::IsEmpty(disk_jobs_) && scans_.empty())) return false;
+  DiskJobs jobs = std::exchange(disk_jobs_, {});
+  for (ChunkRead& job : jobs.chunk_reads) job.max_bytes = 1000;  // So that there are several.
+  auto [done, after_flush] = worker->Work(jobs).value();
+  for (const ScanJob& job : std::exchange(scans_, {})) {
+    done.emplace_back(
+        driver::ScanResult{job.ticket, scan_snapshots->Read(job.query, job.sources, {}, now_)});
+  }
+  for (const partition::SweepJob& job : jobs.sweeps) done.emplace_back(worker->Sweep(job));
+  Deliver(std::move(done));
+  if (!after_flush.empty()) KVD_CHECK(state->FlushData().ok(), "flush");
+  Deliver(std::move(after_flush));
+  return true;
+}
+
+void Machine::Deliver(driver::Reports reports) {
+  for (driver::Report& report : reports) driver::Deliver(std::move(report), *node, now_);
+}
+
+}  // namespace kvd::node
