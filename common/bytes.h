@@ -1,6 +1,6 @@
-// Bytes as values: showing them to people, and the building blocks of every record kvd writes to
-// disk (little-endian integers, length-prefixed strings). Records themselves, with their format
-// byte and checksum, belong to the room that owns them.
+// Formats bytes for people, and provides the building blocks of every record that kvd writes to
+// disk: little-endian integers and length-prefixed strings. Each record format, with its format
+// byte and checksum, is defined by the module that uses it.
 //
 // Pure. Threading: values; a writer or reader is confined to its owner.
 #pragma once
@@ -18,18 +18,18 @@
 
 namespace kvd {
 
-// `bytes` between double quotes, everything but printable ASCII as \xNN, cut after `max_bytes` with
-// an ellipsis: safe in a log line or on a terminal.
+// Quotes `bytes` for a log line or terminal. Bytes other than printable ASCII become \xNN. Input
+// longer than `max_bytes` is truncated, with an ellipsis.
 [[nodiscard]] std::string Quoted(std::string_view bytes, size_t max_bytes = 64);
 
 // True if `bytes` is well-formed UTF-8 (Unicode 15, table 3-7: no surrogates, no overlong forms).
 [[nodiscard]] bool IsUtf8(std::string_view bytes);
 
-// "1 MiB", "6.0 MiB", "512 bytes": a size as people read it. Whole multiples have no fraction.
+// "1 MiB", "6.0 MiB", "512 bytes". Exact multiples of a unit have no fraction.
 [[nodiscard]] std::string FormatBytes(uint64_t bytes);
 
-// As FormatBytes(), for a sentence that also names `other`: in bytes to the last digit if rounding
-// would make the two look alike, "4097 bytes" beside "4 KiB".
+// Like FormatBytes(), but prints the exact count if rounding would make `bytes` look equal to
+// `other`: "4097 bytes" next to "4 KiB".
 [[nodiscard]] std::string FormatBytesBeside(uint64_t bytes, uint64_t other);
 
 // Appends fields to a record.
@@ -37,14 +37,14 @@ class ByteWriter {
  public:
   ByteWriter() = default;
 
-  // Goes on behind `bytes`.
+  // Appends to `bytes`.
   explicit ByteWriter(std::string bytes) : bytes_(std::move(bytes)) {}
 
   ByteWriter& U8(uint8_t value) { return Integers(value); }
   ByteWriter& U32(uint32_t value) { return Integers(value); }
   ByteWriter& U64(uint64_t value) { return Integers(value); }
 
-  // One behind the other, each as long as its type.
+  // Appends each value in little-endian order, with the width of its type.
   template <std::unsigned_integral... T>
   ByteWriter& Integers(T... values) {
     std::array<char, (sizeof(T) + ...)> bytes;  // NOLINT(*-member-init): filled at once.
@@ -56,7 +56,7 @@ class ByteWriter {
   // A u32 length, then the bytes. REQUIRES: fewer than 2^32 bytes.
   ByteWriter& String(std::string_view bytes);
 
-  // The bytes alone; the reader must know their length.
+  // Appends `bytes` without a length prefix.
   ByteWriter& Raw(std::string_view bytes) {
     const size_t size = bytes_.size() + bytes.size();
     if (size > bytes_.capacity()) Reserve(std::max({size, 2 * bytes_.capacity(), kFirstBytes}));
@@ -64,7 +64,7 @@ class ByteWriter {
     return *this;
   }
 
-  // Makes room for a record that will be `bytes` long: it is allotted once.
+  // Allocates capacity for a record of `bytes` bytes in total.
   ByteWriter& Reserve(size_t bytes) {
     bytes_.reserve(bytes);
     return *this;
@@ -74,7 +74,7 @@ class ByteWriter {
   [[nodiscard]] std::string Take() { return std::move(bytes_); }
 
  private:
-  // Most records that outgrow what a string holds without memory of its own fit in this.
+  // Size of the first heap allocation. Most records fit in it.
   static constexpr size_t kFirstBytes = 192;
 
   template <typename T>
@@ -87,8 +87,8 @@ class ByteWriter {
   std::string bytes_;
 };
 
-// Reads the fields of a record. Each read answers nullopt when the bytes are too short, and from
-// then on every read does: a decoder may check once, at the end, with `exhausted()`.
+// Reads the fields of a record. A read past the end returns nullopt, and so do all later reads. A
+// decoder therefore only needs to check exhausted() once, at the end.
 class ByteReader {
  public:
   explicit ByteReader(std::string_view bytes) : rest_(bytes) {}
@@ -114,7 +114,6 @@ class ByteReader {
     return field;
   }
 
-  // What has not been read yet.
   [[nodiscard]] std::string_view rest() const { return rest_; }
 
   // True if every byte was read and nothing was missing.

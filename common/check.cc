@@ -9,7 +9,7 @@
 namespace kvd::internal {
 
 void CheckFailed(const char* file, int line, const std::string& what) {
-  // Nobody may read it, which must not keep the process from ending.
+  // stderr may be a full pipe that is never read. That must not block the abort.
   pollfd room{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
   if (poll(&room, 1, 1000) == 1) {
     std::fprintf(stderr, "%s:%d: broken invariant: %s\n", file, line, what.c_str());

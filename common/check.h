@@ -1,6 +1,6 @@
-// Checks against our own mistakes. They are always on. A broken invariant stops the process with
-// the values on stderr (exit 134), so that it does not spread to the disk or to other nodes. For
-// errors of the environment see status.h.
+// Assertions, which are enabled in every build. A broken invariant prints the values to stderr and
+// aborts (exit 134), so that the error does not spread to the disk or to other nodes. For errors of
+// the environment see status.h.
 #pragma once
 
 #include <sstream>

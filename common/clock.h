@@ -1,6 +1,6 @@
-// Time as kvd reasons about it: instants on one node's monotonic time line. Nothing here reads a
-// real clock: the daemon derives instants from the operating system's monotonic clock, the
-// simulator from a virtual one, and pure rooms get `now` as an argument.
+// Monotonic time of one node. Nothing here reads a real clock. The daemon derives instants from the
+// operating system's monotonic clock and the simulator from a virtual one. Pure modules get `now`
+// as an argument.
 //
 // Instants of different nodes are not comparable, and never leave a node: messages carry durations.
 #pragma once
@@ -12,12 +12,12 @@ namespace kvd {
 
 using Duration = std::chrono::nanoseconds;
 
-// Whole ones; the rest is cut off.
+// Rounds toward zero.
 constexpr int64_t Milliseconds(Duration duration) {
   return duration / std::chrono::milliseconds(1);
 }
 
-// The tag of the time line. It has no now(): asking it for the time does not compile.
+// The clock type of Instant. It has no now(), so code cannot read the time from it.
 struct NodeTimeline {
   using duration = Duration;
   using rep = Duration::rep;
@@ -27,16 +27,16 @@ struct NodeTimeline {
 
 using Instant = std::chrono::time_point<NodeTimeline, Duration>;
 
-// Milliseconds since 1970, in which keys end. Unlike instants, these are compared between nodes.
+// Milliseconds since 1970, used for expiry times. Unlike instants, comparable between nodes.
 using UnixMillis = uint64_t;
 
-// Where an instant comes from, for the rooms that live in time (runtime, rpc).
+// The source of the current time for modules that are not pure (runtime, rpc).
 // Threading: thread-safe.
 class Clock {
  public:
   virtual ~Clock() = default;
 
-  // Never before an earlier answer.
+  // Never decreases.
   [[nodiscard]] virtual Instant Now() const = 0;
 };
 

@@ -1,6 +1,6 @@
-// The code that differs between the versions of gRPC, protobuf, abseil and RocksDB that kvd is
-// built with. No other source asks for the version of a library. A room links only the libraries
-// whose functions it calls.
+// The code that differs between the supported versions of gRPC, protobuf, abseil and RocksDB. No
+// other source file checks a library version. A module only needs to link the libraries whose
+// functions it calls.
 //
 // Threading: thread-safe.
 #pragma once
@@ -22,7 +22,7 @@
 #include "common/check.h"
 #include "common/log.h"
 
-#if __has_include(<grpcpp/version_info.h>)  // Without it gRPC is older than all versions below.
+#if __has_include(<grpcpp/version_info.h>)  // Absent if gRPC is older than all versions below.
 #include <grpcpp/version_info.h>
 #endif
 #define KVD_GRPC_LOGS_BY_ABSEIL (GRPC_CPP_VERSION_MINOR >= 65)
@@ -39,8 +39,7 @@
 
 namespace kvd::compat {
 
-// The bytes that hexadecimal digits stand for.
-// REQUIRES: an even number of digits, and nothing else.
+// REQUIRES: `hex` is an even number of hexadecimal digits.
 inline std::string HexToBytes(const std::string& hex) {
 #if ABSL_LTS_RELEASE_VERSION >= 20240722
   std::string bytes;
@@ -52,7 +51,7 @@ inline std::string HexToBytes(const std::string& hex) {
 #endif
 }
 
-// An empty message that `arena` owns, with all its fields.
+// Creates an empty message. `arena` owns the message and all its fields.
 template <typename Message>
 Message* NewMessage(google::protobuf::Arena& arena) {
 #if GOOGLE_PROTOBUF_VERSION >= 5026000
@@ -75,7 +74,7 @@ auto OpenRocksDb(const Options& options, const std::string& path, std::unique_pt
   }
 }
 
-// Credentials of gRPC's C interface, for its C++ interface. Owns them.
+// Wraps credentials of gRPC's C API for use with its C++ API. Takes ownership of `core`.
 class CoreServerCredentials final : public grpc::ServerCredentials {
 #if GRPC_CPP_VERSION_MINOR >= 63
  public:
@@ -130,8 +129,8 @@ inline std::atomic<LibraryLineHandler> library_line_handler = nullptr;
 class AbseilSink final : public absl::LogSink {
  public:
   AbseilSink() {
-    // GRPC_VERBOSITY=NONE, which gRPC reads when it starts, would silence protobuf, too, and the
-    // last words of both.
+    // gRPC reads GRPC_VERBOSITY at startup. NONE would also silence protobuf, and the fatal
+    // messages of both libraries.
     grpc_init();
     grpc_is_silent_ = absl::MinLogLevel() == absl::LogSeverityAtLeast::kInfinity;
     if (grpc_is_silent_) absl::SetMinLogLevel(absl::LogSeverityAtLeast::kError);
@@ -186,7 +185,7 @@ inline void OnGrpcLine(gpr_log_func_args* args) {
 
 }  // namespace internal
 
-// From now on the lines of gRPC and protobuf go to `handler` instead of stderr, on any thread.
+// Redirects the log lines of gRPC and protobuf from stderr to `handler`, which runs on any thread.
 inline void ForwardLibraryLogs(LibraryLineHandler handler) {
   if (internal::library_line_handler.exchange(handler) != nullptr) return;
 #if KVD_GRPC_LOGS_BY_ABSEIL || KVD_PROTOBUF_LOGS_BY_ABSEIL

@@ -1,5 +1,5 @@
-// Counts durations in buckets, and their sum. The buckets are the same everywhere in kvd, so that
-// those of several nodes, and of several versions, can be added up.
+// A histogram of durations, with their sum. All of kvd uses the same buckets, so that histograms of
+// different nodes and releases can be added.
 //
 // Pure. Threading: values.
 #pragma once
@@ -16,8 +16,7 @@
 namespace kvd {
 
 struct Durations {
-  // Each bucket holds what took at most this long, and longer than the one before; one more holds
-  // the rest.
+  // Inclusive upper bounds of the buckets. One more bucket counts all longer durations.
   static constexpr std::array<Duration, 18> kBounds = {
       std::chrono::microseconds(50),   std::chrono::microseconds(100),
       std::chrono::microseconds(250),  std::chrono::microseconds(500),
@@ -29,12 +28,12 @@ struct Durations {
       std::chrono::milliseconds(2500), std::chrono::seconds(5),
       std::chrono::seconds(10),        std::chrono::seconds(30)};
 
-  // Of what is negative: the first one's.
+  // A negative duration falls into the first bucket.
   [[nodiscard]] static size_t BucketOf(Duration took) {
     return static_cast<size_t>(std::ranges::lower_bound(kBounds, took) - kBounds.begin());
   }
 
-  // A negative duration counts as none.
+  // A negative duration counts as zero.
   void Add(Duration took) {
     ++counts[BucketOf(took)];
     sum += std::max(took, Duration::zero());
@@ -45,7 +44,6 @@ struct Durations {
     sum += others.sum;
   }
 
-  // How many there were.
   [[nodiscard]] uint64_t count() const {
     return std::accumulate(counts.begin(), counts.end(), uint64_t{0});
   }

@@ -9,8 +9,8 @@
 namespace kvd {
 
 struct Incarnation {
-  uint64_t counter = 0;  // Counts up by one per start.
-  uint64_t nonce = 0;    // Random: tells two starts of copies of one directory apart.
+  uint64_t counter = 0;  // Incremented at each start.
+  uint64_t nonce = 0;    // Random. Distinguishes starts on copies of the same directory.
 
   friend bool operator==(const Incarnation&, const Incarnation&) = default;
 };

@@ -22,17 +22,17 @@ struct KeyPlacement {
   uint32_t partitions = 1;  // A power of two.
   bool tags = false;
 
-  // The tag that places `key`; nullopt: the whole key does.
+  // The tag that determines the partition of `key`; nullopt if the entire key is hashed.
   [[nodiscard]] std::optional<std::string_view> TagOf(std::string_view key) const;
 
   [[nodiscard]] PartitionId PartitionOf(std::string_view key) const;
 
-  // The partition of all keys that begin with `prefix`, if the prefix holds a whole tag.
+  // The partition of all keys that begin with `prefix`, if the prefix contains a complete tag.
   [[nodiscard]] std::optional<PartitionId> PartitionOfPrefix(std::string_view prefix) const;
 
-  // The base of a request id is an index of the key's partition. A client that does not know tags
-  // takes it from the wrong partition, and a base that is too high lets a retry apply twice. For a
-  // key that is placed by its tag, a base therefore counts only if its highest bit is set.
+  // Convert between a log index of the key's partition and the base of a request id. A client that
+  // does not know tags takes its base from the wrong partition, and too high a base lets a retry
+  // apply twice. The base for a tagged key is therefore valid only if its highest bit is set.
   [[nodiscard]] Index BaseFromIndex(std::string_view key, Index index) const;
   [[nodiscard]] Index IndexFromBase(std::string_view key, Index base) const;
 

@@ -11,7 +11,7 @@ namespace kvd {
 
 struct KeyRange {
   std::string start = {};  // Inclusive.
-  std::string end = {};    // Exclusive. Empty: the range has no end.
+  std::string end = {};    // Exclusive. Empty: unbounded.
 
   // All keys that begin with `prefix`.
   [[nodiscard]] static KeyRange OfPrefix(std::string_view prefix) {

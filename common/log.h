@@ -1,6 +1,5 @@
-// One line of the operator's log, as a value. Pure rooms return lines among their effects; rooms
-// that live in time write them to a Logger. Where lines go and what they look like is decided by
-// observability.
+// One line of the operator's log, as a value. Pure modules return lines among their effects, and
+// other modules write them to a Logger. server/observability formats and outputs the lines.
 #pragma once
 
 #include <concepts>
@@ -14,7 +13,7 @@ namespace kvd {
 
 enum class LogLevel : uint8_t { kTrace, kDebug, kInfo, kWarn, kError };
 
-// A fact beside a line. A number is one to machines, too.
+// A name=value pair of a log line. Numbers stay numbers in JSON output.
 struct LogField {
   enum class Kind : uint8_t { kText, kNumber, kStoredKey };
 
@@ -23,7 +22,7 @@ struct LogField {
   LogField(std::string field_name, std::integral auto number)
       : name(std::move(field_name)), value(std::to_string(number)), kind(Kind::kNumber) {}
 
-  // A key that a client stored: whether it may be read in the log is the operator's choice.
+  // A field that holds a client's key. The setting log.keys decides whether the key is hashed.
   [[nodiscard]] static LogField StoredKey(std::string name, std::string key) {
     LogField field(std::move(name), std::move(key));
     field.kind = Kind::kStoredKey;
@@ -37,11 +36,11 @@ struct LogField {
   friend bool operator==(const LogField&, const LogField&) = default;
 };
 
-// An event in lower case with its reason ("peer suspected, silent for three average gaps"), and the
-// facts as name=value. Stored values appear in neither, and stored keys only as what they are.
+// `message` is an event and its reason, in lower case: "peer suspected, silent for three average
+// gaps". Never log stored values, and log stored keys only with LogField::StoredKey().
 struct LogLine {
   LogLevel level = LogLevel::kInfo;
-  std::string_view room;  // A literal: the room that speaks.
+  std::string_view room;  // The module that logs the line. Must be a string literal.
   std::string message;
   std::vector<LogField> fields;
 };

@@ -1,6 +1,6 @@
-// A hash map for pure rooms. It cannot be iterated, because the order of a hash table differs from
-// run to run, and a simulation could then not be repeated. References to values stay valid until
-// these are erased.
+// A hash map for pure modules. It cannot be iterated, because the order of a hash table differs
+// between runs, which would make simulations nondeterministic. A reference to a value stays valid
+// until the value is erased.
 //
 // Pure. Threading: a value.
 #pragma once

@@ -9,7 +9,7 @@
 namespace kvd {
 namespace {
 
-// Without it a formatter makes typography of what is to be typed.
+// Escapes characters that roff would interpret or replace by typographic ones.
 std::string Escaped(std::string_view text) {
   std::string out;
   for (const char c : text) {
@@ -39,7 +39,7 @@ std::string Escaped(std::string_view text) {
   return out;
 }
 
-// A line that begins with a dot would be a request.
+// roff would read a line that begins with a dot as a command.
 std::string Line(std::string_view text) {
   return fmt::format("{}{}\n", text.starts_with('.') ? "\\&" : "", Escaped(text));
 }
@@ -56,7 +56,7 @@ bool IsPlaceholder(std::string_view word) {
          std::ranges::none_of(word, [](unsigned char c) { return std::islower(c) != 0; });
 }
 
-// Placeholders in italics, what is typed as it is in bold, and what only says how in neither.
+// Sets placeholders in italics, literal words in bold, and punctuation in roman.
 std::string Styled(std::string_view typed) {
   constexpr std::string_view kGrammar = " []|,=.";
   std::string out;
@@ -129,7 +129,7 @@ void ManualPage::Verbatim(std::string_view text) {
   text_ += ".fi\n";
 }
 
-// A heading begins one by itself.
+// Emits no .PP after a heading, which already starts a paragraph.
 void ManualPage::Paragraph() {
   const size_t last = text_.rfind('\n', text_.size() - 2) + 1;
   if (text_.compare(last, 2, ".S") != 0) text_ += ".PP\n";

@@ -1,4 +1,4 @@
-// A manual page, in the man(7) language, from plain text: nothing in the text is a request.
+// Builds a manual page in the man(7) language from plain text, which it escapes.
 //
 // Pure. Threading: values.
 #pragma once
@@ -14,23 +14,23 @@ class ManualPage {
     std::string_view name;     // "kvctl".
     std::string_view section;  // "1".
     std::string_view date;     // "2026-12-18".
-    std::string_view text;     // What it is, in a few words.
+    std::string_view text;     // A summary of a few words.
   };
   explicit ManualPage(const Title& title);
 
   void Section(std::string_view name);
   void Subsection(std::string_view name);
 
-  // As help pages have it: an empty line ends a paragraph, and what is indented keeps its lines.
+  // Adds help text. An empty line ends a paragraph, and indented lines are kept verbatim.
   void Text(std::string_view text);
 
-  // Something that is typed, and what it means. Words in capitals stand for others.
+  // Adds a command or option and its description. Words in capitals are placeholders.
   void Item(std::string_view typed, std::string_view text);
 
-  // The same without its meaning.
+  // Like Item(), without a description.
   void Typed(std::string_view typed);
 
-  // Keeps its lines and its blanks.
+  // Adds `text` with its line breaks and spaces preserved.
   void Verbatim(std::string_view text);
 
   [[nodiscard]] const std::string& text() const { return text_; }

@@ -1,4 +1,4 @@
-// Which names a node may have. The cluster file and all other places have the same rule.
+// The rule for node names, shared by the cluster file and all other inputs.
 //
 // Pure. Threading: values.
 #pragma once

@@ -25,8 +25,7 @@ class Random {
   // Uniform in [0, bound). REQUIRES: bound > 0.
   uint64_t Below(uint64_t bound) {
     KVD_CHECK_OP(>, bound, uint64_t{0});
-    const uint64_t reject_below =
-        (0 - bound) % bound;  // Makes the remaining range a multiple of it.
+    const uint64_t reject_below = (0 - bound) % bound;  // Avoids modulo bias.
     while (true) {
       const uint64_t draw = Next();
       if (draw >= reject_below) return draw % bound;
@@ -36,7 +35,7 @@ class Random {
   // Uniform in [low, high]. REQUIRES: low <= high.
   uint64_t Between(uint64_t low, uint64_t high) { return low + Below(high - low + 1); }
 
-  // True in `per_million` of a million draws.
+  // Returns true with probability per_million / 1,000,000.
   bool Chance(uint64_t per_million) { return Below(1'000'000) < per_million; }
 
  private:

@@ -1,6 +1,6 @@
-// The protocol's own "no": why an operation was not (known to be) done. Reasons are stable names
-// that travel in google.rpc.ErrorInfo (domain "kvd"), in kvctl's JSON and in metrics; they are only
-// ever added to. An absent key and a failed condition are answers, not refusals.
+// Refusals: why an operation was not done, or is not known to be done. The names of reasons appear
+// in google.rpc.ErrorInfo (domain "kvd"), kvctl's JSON and metrics, so they are never changed or
+// removed. An absent key and a failed condition are normal results, not refusals.
 //
 // Pure. Threading: values.
 #pragma once
@@ -20,8 +20,8 @@ enum class Reason : uint8_t {
   kNoMajority,      // The partition cannot be served now.
   kNodeDraining,    // This node is stopping.
   kNodeJoining,     // This node has no topology yet.
-  kNotOwner,        // Forwarded once already; metadata hints at the owner.
-  kOutcomeUnknown,  // The write may or may not have been applied. The only reason that says so.
+  kNotOwner,        // Already forwarded once. The metadata hints at the owner.
+  kOutcomeUnknown,  // The write may have been applied. No other reason allows this.
   kKeyTooLarge,
   kValueTooLarge,
   kBadRequest,
@@ -31,16 +31,16 @@ enum class Reason : uint8_t {
   kWrongNode,
   kNameInUse,
   kNodeRemoved,
-  kNodeTooOld,  // Its release does not know what the cluster uses, see common/features.h.
+  kNodeTooOld,  // A node's release lacks a needed feature level; see common/features.h.
   kUnauthenticated,
   kPermissionDenied,
   kDataDamaged,
-  kBaseTooOld,       // Nobody can tell any more whether this request id was applied before.
-  kStaleRequest,     // The client has called this request id finished.
+  kBaseTooOld,       // The request id is too old to check whether it was already applied.
+  kStaleRequest,     // The client has already declared this request id finished.
   kRequestIdReused,  // The request id belongs to another operation.
-  kUnsafeChange,     // Of the cluster: it could lose replicas or a majority.
-  kJobConflict,      // Another job is in the way; metadata names it.
-  kNotFound,         // No such node, or no such job. Of a key it is an answer, and no refusal.
+  kUnsafeChange,     // The cluster change could lose replicas or a majority.
+  kJobConflict,      // Conflicts with another job, which the metadata names.
+  kNotFound,         // No such node or job. Not used for absent keys.
   kInternal,
 };
 

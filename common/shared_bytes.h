@@ -1,5 +1,5 @@
-// Bytes that never change and that several owners may hold. A copy is another reference, and so is
-// a part. This is for data that one thread hands to several others, such as an entry of the log.
+// Immutable, reference-counted bytes. Neither a copy nor Part() copies the data. Used for data that
+// one thread hands to several others, such as a log entry.
 //
 // Pure. Threading: values; copies may be used by different threads.
 #pragma once
@@ -17,11 +17,11 @@ class SharedBytes {
  public:
   SharedBytes() = default;
 
-  // Implicit: wherever bytes are expected, a string is one way to write them.
+  // Implicit, so that a string can be passed as SharedBytes.
   SharedBytes(std::string bytes) : size_(bytes.size()) {
     if (bytes.empty()) return;
-    // A few are copied to where they are counted: one thread allots them, another frees them, and
-    // that is dearer than the copy.
+    // Copy short strings into the allocation of the reference count. Freeing a second allocation on
+    // another thread costs more than the copy.
     constexpr size_t kFew = 4096;
     if (size_ <= kFew) {
       const auto held = std::make_shared_for_overwrite<char[]>(size_);
@@ -34,7 +34,7 @@ class SharedBytes {
   }
   SharedBytes(const char* bytes) : SharedBytes(std::string(bytes)) {}
 
-  // The part that `part`, a view of these bytes, shows. It keeps all of them in memory.
+  // Shares `part`, which must point into these bytes. The result keeps the entire buffer alive.
   [[nodiscard]] SharedBytes Part(std::string_view part) const {
     SharedBytes shared;
     if (part.empty()) return shared;
@@ -61,7 +61,7 @@ class SharedBytes {
   }
 
  private:
-  std::shared_ptr<const char> bytes_;  // Null: none.
+  std::shared_ptr<const char> bytes_;  // Null if empty.
   size_t size_ = 0;
 };
 

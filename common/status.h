@@ -1,8 +1,8 @@
 // Errors of the environment, such as a full disk. A Status says in one sentence what was being
-// done, what went wrong and what to do. Refusals of the protocol are in refusal.h, because callers
-// switch over them. Our own mistakes are in check.h.
+// done, what went wrong and what to do. Protocol refusals, which callers switch over, are in
+// refusal.h. Programming errors are handled by check.h.
 //
-// This is the only place that knows abseil's own string_view. All others use std::string_view.
+// Only this file uses absl::string_view. All others use std::string_view.
 #pragma once
 
 #include <string>
@@ -27,13 +27,12 @@ inline Status OkStatus() {
   return Status(code, absl::string_view(message.data(), message.size()));
 }
 
-// The sentence of a status.
 [[nodiscard]] inline std::string Message(const Status& status) {
   return std::string(status.message());
 }
 
-// Puts what was being done in front of what went wrong: "open /data/n1: no such directory". The
-// code is kept; an OK status stays OK.
+// Prefixes the message with `doing`: "open /data/n1: no such directory". The code is kept, and an
+// OK status stays OK.
 [[nodiscard]] inline Status Annotate(const Status& status, std::string_view doing) {
   if (status.ok()) return status;
   return MakeStatus(status.code(), std::string(doing) + ": " + Message(status));

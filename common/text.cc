@@ -7,8 +7,8 @@
 namespace kvd {
 namespace {
 
-// How many bytes of `line` fit into `columns`, and end where a fact or else a word does; 0: there
-// is no such place behind the first `indent`. Colours take no column.
+// Returns the last offset within `columns` at which to break `line`: before three spaces if
+// possible, else after a word; 0 if there is none after `indent`. Colour codes have no width.
 size_t FindBreak(std::string_view line, size_t columns, size_t indent) {
   size_t word = 0;
   size_t fact = 0;

@@ -1,4 +1,4 @@
-// Sentences for people, in kvd and in kvctl.
+// Text formatting for the messages of kvd and kvctl.
 //
 // Pure. Threading: values.
 #pragma once
@@ -17,12 +17,11 @@ namespace kvd {
 // "1 node", "2 nodes".
 [[nodiscard]] std::string Plural(uint64_t count, std::string_view noun);
 
-// Where nobody looks at it on a terminal, a line may be as wide as it likes.
+// The line width for output that does not go to a terminal.
 inline constexpr size_t kAnyWidth = std::numeric_limits<size_t>::max();
 
-// `page` with its lines no wider than `columns`: the rest of a line follows on the next one, a
-// little to the right. Lines are broken between facts, which three spaces separate, or else between
-// words; a longer word stays whole. REQUIRES: UTF-8.
+// Wraps the lines of `page` to `columns`, indenting continuation lines by two more spaces. Breaks
+// at a run of three spaces if possible, else between words, but never in a word. REQUIRES: UTF-8.
 [[nodiscard]] std::string Fold(std::string_view page, size_t columns);
 
 }  // namespace kvd

@@ -1,6 +1,5 @@
-// The vocabulary of identity: who a node is, which partition, which replica, which epoch.
-// Identities are types and do not convert into one another, so that a partition cannot be passed
-// for a node.
+// The ids of nodes, partitions, replicas, groups and epochs. They are distinct types that do not
+// convert into one another, so that a partition cannot be passed for a node.
 //
 // Pure values. Threading: values, copy freely.
 #pragma once
@@ -14,8 +13,7 @@
 
 namespace kvd {
 
-// An integer that is the name of one kind of thing. Ordered, so that pure rooms can keep it in
-// ordered containers, and hashed by Abseil's others; printable, so that checks can show it.
+// A strongly typed integer id. Ordered, hashable by Abseil, and printable.
 template <typename Tag, typename Rep>
 struct Id {
   Rep value{};
@@ -28,14 +26,14 @@ struct Id {
   }
 };
 
-// A member of the cluster, numbered by the topology from 1, never reused. 0 names nobody. The
-// number is short-hand within one cluster; who a node *is* across restarts is its Uuid.
+// A member of the cluster. The topology assigns ids from 1 and never reuses them; 0 means none. An
+// id is only meaningful within one cluster. A node's permanent identity is its Uuid.
 using NodeId = Id<struct NodeIdTag, uint32_t>;
 
-// One of P equal arcs of the 2^64 hash space, 0..P-1.
+// One of P equal ranges of the 64-bit hash space, 0..P-1.
 using PartitionId = Id<struct PartitionIdTag, uint32_t>;
 
-// Names a replica of a partition; allotted by the topology from 1, never reused. 0 names none.
+// A replica of a partition. The topology assigns ids from 1 and never reuses them; 0 means none.
 using ReplicaId = Id<struct ReplicaIdTag, uint64_t>;
 
 // A consensus group: 0 is the system group, partition p is group p + 1.
@@ -45,12 +43,12 @@ constexpr GroupId GroupOf(PartitionId partition) {
   return GroupId{partition.value + 1};
 }
 
-// The partition whose group it is. REQUIRES: not the system group.
+// REQUIRES: `group` is not the system group.
 constexpr PartitionId PartitionOf(GroupId group) {
   return PartitionId{group.value - 1};
 }
 
-// The number of a topology: consecutive, one content each. 0 is "none yet".
+// The version number of the topology, incremented by each change. 0 means no topology yet.
 using Epoch = Id<struct EpochTag, uint64_t>;
 
 // A position in a group's log, from 1; 0 is "before the first". The index of the entry that wrote a
@@ -58,7 +56,7 @@ using Epoch = Id<struct EpochTag, uint64_t>;
 using Index = uint64_t;
 using Version = Index;
 
-// A leadership period of a group, from 1.
+// A Raft term, from 1.
 using Term = uint64_t;
 
 }  // namespace kvd

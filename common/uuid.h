@@ -1,4 +1,4 @@
-// A 128-bit identity: of a cluster, of a node. Drawn once, kept on disk, never reused.
+// The 128-bit identity of a cluster or node. Generated once, kept on disk, never reused.
 //
 // Pure. Threading: values.
 #pragma once
@@ -18,7 +18,7 @@ namespace kvd {
 struct Uuid {
   std::array<uint8_t, 16> bytes{};
 
-  // Marks the bits of version 4 (RFC 9562) on 122 bits from `random`.
+  // Generates a version 4 UUID (RFC 9562) from 122 bits of `random`.
   [[nodiscard]] static Uuid Draw(Random& random);
 
   // Parses "6f1c2a9e-0b1d-4c3e-8f5a-112233445566" (either case); nullopt for anything else.
@@ -30,7 +30,6 @@ struct Uuid {
   [[nodiscard]] std::string ToString() const;
   [[nodiscard]] std::string ToBytes() const;
 
-  // The nil UUID names nobody.
   [[nodiscard]] bool is_nil() const { return *this == Uuid{}; }
 
   friend auto operator<=>(const Uuid&, const Uuid&) = default;

@@ -16,13 +16,13 @@ std::string ReadAll(const std::filesystem::path& path) {
   return {std::istreambuf_iterator<char>(file), {}};
 }
 
-// Whether "cpu" is one of "rw,cpu,cpuacct".
+// Whether a list such as "rw,cpu,cpuacct" contains "cpu".
 bool NamesCpu(const std::string& list) {
   return ("," + list + ",").find(",cpu,") != std::string::npos;
 }
 
-// The process's group in the hierarchy of version 2 or, `version` being 1, in that of the
-// controller cpu. Lines are "0::/kvd" and "4:cpu,cpuacct:/kvd".
+// Returns the process's cgroup: in the unified hierarchy if `version` is 2, else in that of the cpu
+// controller. `groups` has lines such as "0::/kvd" and "4:cpu,cpuacct:/kvd".
 std::filesystem::path GroupOf(int version, const std::string& groups) {
   std::istringstream lines(groups);
   for (std::string line; std::getline(lines, line);) {
@@ -36,9 +36,9 @@ std::filesystem::path GroupOf(int version, const std::string& groups) {
   return {};
 }
 
-// The group and those around it, up to what is mounted at `point`, which is the group `root`. A
-// group that is not below it was named by somebody outside of the container: all that can be seen
-// from inside is what is mounted.
+// Adds the folders of `group` and its ancestors up to the cgroup `root`, which is mounted at
+// `point`. If `group` is not under `root`, its path is relative to the outside of the container,
+// and only the mount point is visible.
 void AddFolders(const std::filesystem::path& group, const std::filesystem::path& root,
                 const std::filesystem::path& point, std::vector<std::filesystem::path>& folders) {
   std::filesystem::path below = group.lexically_relative(root);
@@ -49,9 +49,9 @@ void AddFolders(const std::filesystem::path& group, const std::filesystem::path&
   folders.push_back(point);
 }
 
-// Version 1 has two files, which say the same as version 2's one.
+// Returns the quota in the format of cpu.max (cgroup v2). cgroup v1 splits it into two files.
 std::string QuotaIn(const std::filesystem::path& folder) {
-  const std::string quota = ReadAll(folder / "cpu.cfs_quota_us");  // -1: none.
+  const std::string quota = ReadAll(folder / "cpu.cfs_quota_us");  // -1: no quota.
   if (quota.empty()) return ReadAll(folder / "cpu.max");
   return quota + " " + ReadAll(folder / "cpu.cfs_period_us");
 }
@@ -61,7 +61,7 @@ uint32_t PermittedCpus() {
   if (sched_getaffinity(0, sizeof(permitted), &permitted) == 0) {
     return static_cast<uint32_t>(CPU_COUNT(&permitted));
   }
-  return std::thread::hardware_concurrency();  // More than fit into the set.
+  return std::thread::hardware_concurrency();  // More CPUs than cpu_set_t can hold.
 }
 
 }  // namespace

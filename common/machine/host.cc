@@ -83,7 +83,7 @@ bool SocketAddress::is_loopback() const {
   return IN6_IS_ADDR_LOOPBACK(&v6.sin6_addr);
 }
 
-// A target is of one family: among IPv6 addresses an IPv4 one is written as such.
+// A gRPC target has one address family, so IPv4 addresses in a mixed list become IPv4-mapped IPv6.
 std::string GrpcTarget(const std::vector<SocketAddress>& addresses) {
   KVD_CHECK(!addresses.empty(), "there is somewhere to go");
   const bool all_v4 = std::ranges::all_of(addresses, IsV4);
@@ -119,13 +119,13 @@ Addresses Host::Find(Deadline deadline) {
     return found_;
   }
   Addresses answer = asked_.get();
-  // Who was there once is not lost because nobody knows the name for a while.
+  // If a lookup fails, keep the addresses of the last successful one.
   if (answer.ok() || !found_.ok()) found_ = std::move(answer);
   if (found_.ok()) good_until_ = SteadyClock::now() + kGoodFor;
   return found_;
 }
 
-// The thread owns what it touches.
+// The detached thread may outlive this Host, so it captures only copies.
 void Host::Ask() {
   auto promise = std::make_shared<std::promise<Addresses>>();
   asked_ = promise->get_future();

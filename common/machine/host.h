@@ -1,6 +1,6 @@
-// Where a host is, as this machine knows it: by getaddrinfo(), and thus by its hosts file, mDNS,
-// LDAP and DNS in the configured order. All names to which kvd connects are looked up here. gRPC
-// would ask DNS directly, so it is only given addresses.
+// Resolves host names with getaddrinfo(), which uses the hosts file, mDNS, LDAP and DNS in the
+// configured order. kvd resolves all names that it connects to here. gRPC would query DNS directly,
+// so it is only given addresses.
 //
 // Threading: values; a Host is confined to its owner.
 #pragma once
@@ -17,7 +17,7 @@
 
 namespace kvd::machine {
 
-// When somebody stops waiting; max() is never.
+// max() means no deadline.
 using Deadline = std::chrono::steady_clock::time_point;
 
 struct SocketAddress {
@@ -27,27 +27,26 @@ struct SocketAddress {
   // "10.0.0.1", "::1"
   [[nodiscard]] std::string ToString() const;
 
-  // 127.0.0.0/8 or ::1: no other machine gets there.
+  // 127.0.0.0/8 or ::1.
   [[nodiscard]] bool is_loopback() const;
 };
 
-// At least one, in the system's order of preference; or what the resolver says ("name or service
-// not known").
+// At least one address, in the system's order of preference, or the resolver's error.
 using Addresses = StatusOr<std::vector<SocketAddress>>;
 
-// All of them as one target for gRPC, which tries one after the other: "ipv4:10.0.0.1:7400",
-// "ipv6:[::1]:7400,[::ffff:127.0.0.1]:7400". REQUIRES: there is one.
+// Formats a target whose addresses gRPC tries in order: "ipv4:10.0.0.1:7400",
+// "ipv6:[::1]:7400,[::ffff:127.0.0.1]:7400". REQUIRES: `addresses` is not empty.
 [[nodiscard]] std::string GrpcTarget(const std::vector<SocketAddress>& addresses);
 
 class Host {
  public:
-  // `name`: also an address, which needs no look-up.
+  // `name` may also be an IP address, which needs no lookup.
   Host(std::string name, uint16_t port);
 
-  // What was found last, at once: it is looked up anew meanwhile if that is a second ago. As long
-  // as nothing was found yet this waits, until the deadline. The system's resolver knows none, and
-  // takes half a minute if a DNS server is silent: it is asked on a thread of its own, which is
-  // left to itself with the host, and once at a time.
+  // Returns the cached addresses at once, and refreshes them in the background if they are over a
+  // second old. If no lookup has succeeded yet, waits until `deadline`. getaddrinfo() has no
+  // deadline and blocks for half a minute if a DNS server is silent, so lookups run on a detached
+  // thread, one at a time.
   [[nodiscard]] Addresses Find(Deadline deadline);
 
  private:

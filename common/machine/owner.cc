@@ -16,21 +16,21 @@ namespace {
 
 constexpr uid_t kRoot = 0;
 
-// By the folder's descriptor, and never through a link: whoever owns the folder may have put one
-// there, or may move the folder meanwhile, and must get nothing that is elsewhere.
+// Works relative to the folder's descriptor and never follows a symlink. The folder's owner could
+// add a link or move the folder, and must not gain ownership of a file outside it.
 void Leave(int folder, const char* name) {
   struct stat around {};
   struct stat made {};
   if (fstat(folder, &around) != 0 || around.st_uid == kRoot) return;
   if (fstatat(folder, name, &made, AT_SYMLINK_NOFOLLOW) != 0 || made.st_uid != kRoot) return;
-  if (S_ISREG(made.st_mode) && made.st_nlink > 1) return;  // It may have been elsewhere before.
+  if (S_ISREG(made.st_mode) && made.st_nlink > 1) return;  // May be a hard link to an outside file.
   if (fchownat(folder, name, around.st_uid, around.st_gid, AT_SYMLINK_NOFOLLOW) != 0) return;
-  // Root of a container may lack the right to open what is another user's.
+  // Undo the change if root loses access, which can happen in a container.
   if (S_ISLNK(made.st_mode) || faccessat(folder, name, R_OK | W_OK, AT_EACCESS) == 0) return;
   (void)!fchownat(folder, name, made.st_uid, made.st_gid, AT_SYMLINK_NOFOLLOW);
 }
 
-// Takes the descriptor.
+// Closes the descriptor `folder`.
 void LeaveAll(int folder) {
   DIR* const entries = fdopendir(folder);
   if (entries == nullptr) return (void)close(folder);

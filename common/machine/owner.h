@@ -16,11 +16,11 @@ namespace kvd::machine {
 // and file managers create lost+found, .snapshot, .gitkeep, .DS_Store and the like on new volumes.
 [[nodiscard]] bool IsIgnoredEntry(std::string_view name);
 
-// Gives the file or folder, which this process has just made, to the owner of the folder it is in.
-// No-op unless this process is root's, or if root would lose access by it, or may not do it.
+// Gives a file or folder that this process just created to the owner of its parent folder. No-op
+// unless the process runs as root, or if root would lose access or lacks the permission.
 void LeaveToOwner(const std::string& path);
 
-// Likewise everything in the folder, and in those in it, that is root's, except ignored entries.
+// Applies LeaveToOwner() recursively to everything in `folder`, except ignored entries.
 void LeaveAllToOwner(const std::string& folder);
 
 // "kvd", or "1000" for a user without a name.

@@ -1,5 +1,5 @@
-// Which sources a program was built from. A room of its own, so that a new commit links only the
-// programs that print it again.
+// The commit that a program was built from. A separate module, so that a new commit relinks only
+// the programs that print it.
 #pragma once
 
 #include <string>
@@ -7,7 +7,7 @@
 
 namespace kvd::version {
 
-// "78b7dc5", or "78b7dc5-dirty" if files were changed. "unknown" if the sources do not say.
+// "78b7dc5", or "78b7dc5-dirty" with uncommitted changes. "unknown" if the commit is not available.
 [[nodiscard]] std::string_view Commit();
 
 // As --version prints it: "0.2.0 (commit 78b7dc5)".
