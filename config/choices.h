@@ -1,5 +1,5 @@
-// The keys whose value is one of a few words, as enums, and the words: one table each, which the
-// parser, the printer, the flags and the JSON Schema's test all read.
+// The enum-valued keys of the cluster file, each with a table of its names. The parser, the
+// printer, the flags and the test of the JSON Schema all use these tables.
 //
 // Pure. Threading: values.
 #pragma once
@@ -32,7 +32,7 @@ inline constexpr std::array kTlsModes = {NamedValue<TlsMode>{"disabled", TlsMode
                                          NamedValue<TlsMode>{"server", TlsMode::kServer},
                                          NamedValue<TlsMode>{"mutual", TlsMode::kMutual}};
 
-// Of identities, PREFIX{node,admin,client}/NAME; kNone has no name.
+// The roles in an identity, PREFIX{node,admin,client}/NAME. kNone has no name.
 inline constexpr std::array kRoles = {NamedValue<IdentityRole>{"node", IdentityRole::kNode},
                                       NamedValue<IdentityRole>{"admin", IdentityRole::kAdmin},
                                       NamedValue<IdentityRole>{"client", IdentityRole::kClient}};
@@ -64,7 +64,6 @@ inline constexpr std::array kReflections = {NamedValue<Reflection>{"auto", Refle
                                             NamedValue<Reflection>{"true", Reflection::kOn},
                                             NamedValue<Reflection>{"false", Reflection::kOff}};
 
-// The value called `name`; nullopt if there is none.
 template <typename T, size_t N>
 [[nodiscard]] std::optional<T> ByName(const std::array<NamedValue<T>, N>& choices,
                                       std::string_view name) {
@@ -74,7 +73,7 @@ template <typename T, size_t N>
   return std::nullopt;
 }
 
-// What `value` is called. REQUIRES: the table has it.
+// REQUIRES: `choices` contains `value`.
 template <typename T, size_t N>
 [[nodiscard]] std::string_view NameOf(const std::array<NamedValue<T>, N>& choices, const T& value) {
   for (const NamedValue<T>& each : choices) {

@@ -1,12 +1,12 @@
-// The cluster file, as a value: one YAML file, copied unchanged to every node, that says what the
-// cluster is, which nodes found it and how each runs. This room decides what a file may say
-// (parse.h), says what is wrong with it (diagnostic.h), finds out which of its nodes this process
-// is (which_node.h), merges what that node runs with (node_settings.h), and prints it (print.h).
+// The parsed cluster file. This YAML file is copied unchanged to every node, and describes the
+// cluster, its founding nodes and their settings. This module validates the file (parse.h), reports
+// errors (diagnostic.h), finds the entry of this process (which_node.h), merges that node's
+// settings (node_settings.h), and prints them (print.h).
 //
-// The members below are the keys of the file, with the built-in defaults. Keys without a default
-// are optional where "not given" means something of its own.
+// The members below are the keys of the file, with the built-in defaults. A member is optional if
+// omitting the key has a meaning of its own.
 //
-// Pure, but for load.h. Threading: values; share as shared_ptr<const ClusterFile>.
+// Pure, except for load.h. Threading: values; share as shared_ptr<const ClusterFile>.
 #pragma once
 
 #include <chrono>
@@ -29,23 +29,23 @@ inline constexpr uint32_t kMinPartitions = 16;
 inline constexpr uint32_t kMaxPartitions = 16384;
 inline constexpr size_t kMaxNodes = 1000;
 
-// Leaves as many versions again below 2^53, up to which readers of JSON keep integers exact.
+// Leaves 2^52 versions below 2^53, the limit up to which JSON parsers keep integers exact.
 inline constexpr uint64_t kMaxFirstIndex = uint64_t{1} << 52U;
 
 // `cluster:`, the same on all nodes, fixed when the cluster is founded.
 struct ClusterSettings {
   std::string name;
-  std::optional<Uuid> id;  // Given: this node joins and never founds.
+  std::optional<Uuid> id;  // If set, the node only joins and never founds a cluster.
   uint32_t partitions = 256;
-  std::optional<uint32_t> replication;  // Not given: kDefaultReplication as soon as nodes suffice.
-  uint64_t first_index = 0;             // Every version is above it.
+  std::optional<uint32_t> replication;  // Unset: kDefaultReplication, once enough nodes exist.
+  uint64_t first_index = 0;             // All versions are greater than this index.
 
   [[nodiscard]] uint32_t copies() const { return replication.value_or(kDefaultReplication); }
 
   friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
 };
 
-// `topology:`. Each node goes by its own file.
+// `topology:`. Each node uses the values in its own file.
 struct TopologySettings {
   Duration heartbeat_interval = std::chrono::milliseconds(100);
   Duration remove_after = std::chrono::minutes(5);  // Zero: never.
@@ -54,17 +54,17 @@ struct TopologySettings {
   friend bool operator==(const TopologySettings&, const TopologySettings&) = default;
 };
 
-// Where /metrics, /livez and /readyz are served; nowhere if `at` is not set.
+// The address of /metrics, /livez and /readyz. HTTP is disabled if `at` is unset.
 struct HttpListen {
   std::optional<HostPort> at;
 
-  // As HostPort::Parse, but "" turns it off.
+  // Like HostPort::Parse(), but "" disables HTTP.
   [[nodiscard]] static StatusOr<HttpListen> Parse(std::string_view text);
 
   friend bool operator==(const HttpListen&, const HttpListen&) = default;
 };
 
-// What a node may say for itself and `defaults:` for all of them. ${node} stands for its name.
+// Options of one entry of `nodes:`, or of all nodes in `defaults:`. ${node} is the node's name.
 struct NodeOptions {
   std::optional<HostPort> peer_address;
   std::optional<HostPort> listen;
@@ -88,7 +88,7 @@ struct NodeEntry {
 
 struct TlsSettings {
   TlsMode mode = TlsMode::kDisabled;
-  bool allow_insecure = false;  // Plaintext on addresses that other machines reach.
+  bool allow_insecure = false;  // Permits plaintext on non-loopback addresses.
   std::string ca_file;          // Empty: not given. ${node} is left in place; see node_settings.h.
   std::string cert_file;
   std::string key_file;
@@ -100,7 +100,7 @@ struct TlsSettings {
 // The first rule whose identity (identity_pattern.h) and key prefix match decides.
 struct AuthRule {
   std::string identity;
-  std::vector<Permission> allow;  // Empty: nothing.
+  std::vector<Permission> allow;  // Empty: no permissions.
   std::string prefix;             // Empty: every key.
 
   friend bool operator==(const AuthRule&, const AuthRule&) = default;
@@ -124,7 +124,7 @@ struct LimitSettings {
 struct TimeoutSettings {
   Duration request = std::chrono::seconds(2);  // When a client sends no deadline.
   Duration request_max = std::chrono::seconds(30);
-  Duration peer_connect = std::chrono::seconds(5);  // TCP, TLS and the first answer.
+  Duration peer_connect = std::chrono::seconds(5);  // Covers TCP, TLS and the first reply.
   Duration drain_delay = std::chrono::seconds(5);
   Duration drain_grace = std::chrono::seconds(20);
 
@@ -139,7 +139,7 @@ struct RebalanceSettings {
   friend bool operator==(const RebalanceSettings&, const RebalanceSettings&) = default;
 };
 
-// Disk to keep free: a share of the disk, or a size. One of the two is zero.
+// Disk space to keep free, as a percentage or a size. One of the two is zero.
 struct MinFree {
   uint32_t percent = 5;
   uint64_t bytes = 0;
@@ -166,7 +166,7 @@ struct LogSettings {
   LogFormat format = LogFormat::kAuto;
   std::string file;  // Empty: stderr.
   LogKeys keys = LogKeys::kHashed;
-  // Operations that take as long are told; 0: none.
+  // Operations that take at least this long are logged. 0 disables this.
   Duration slow = std::chrono::milliseconds(500);
 
   friend bool operator==(const LogSettings&, const LogSettings&) = default;
@@ -178,9 +178,9 @@ struct DebugSettings {
   friend bool operator==(const DebugSettings&, const DebugSettings&) = default;
 };
 
-// What parse.h returns holds to every rule of the file; a hand-made one is as good as its maker.
+// Only a ClusterFile that Parse() returned is known to be valid.
 struct ClusterFile {
-  uint32_t version = 1;  // Of the file's schema.
+  uint32_t version = 1;  // The schema version.
   ClusterSettings cluster;
   TopologySettings topology;
   std::vector<NodeEntry> nodes;  // At least one.

@@ -8,7 +8,7 @@
 namespace kvd::config {
 namespace {
 
-// Where `place` is in the text; nullopt: there is no such place.
+// The byte offset of `place` in `text`; nullopt if it is outside the text.
 std::optional<size_t> OffsetOf(std::string_view text, const Place& place) {
   size_t line = 0;
   for (uint32_t number = 1; number < place.line; ++number) {
@@ -27,7 +27,7 @@ const YamlNode* Find(const YamlNode& map, std::string_view key) {
   return nullptr;
 }
 
-// As the first key: a block's next line begins where this one does.
+// Inserts `entry` before the first key of `map`, keeping the map's style and indentation.
 std::optional<std::string> WithFirstKey(std::string text, const YamlNode& map,
                                         const std::string& entry) {
   const auto begin = OffsetOf(text, map.place);
@@ -55,7 +55,7 @@ std::optional<std::string> WithClusterId(std::string_view text, const Uuid& id) 
   } else {
     changed = WithFirstKey(std::string(text), *cluster, "id: " + value);
   }
-  // Whatever else the text is, it is not written over with something else.
+  // Parse the result again, so that a bad edit never replaces the user's file.
   const auto after = changed ? Parse(*changed).file : std::nullopt;
   return after && after->cluster.id == id ? changed : std::nullopt;
 }

@@ -1,4 +1,4 @@
-// Writes `cluster.id` into a cluster file that people wrote, whose comments and order stay.
+// Writes `cluster.id` into a hand-written cluster file, preserving its comments and order.
 //
 // Pure. Threading: values.
 #pragma once
@@ -11,8 +11,7 @@
 
 namespace kvd::config {
 
-// `text` with `id` as its cluster.id, in the place of another one if there is any. nullopt: there
-// are mistakes in it.
+// Returns `text` with cluster.id added or replaced; nullopt if `text` has errors.
 [[nodiscard]] std::optional<std::string> WithClusterId(std::string_view text, const Uuid& id);
 
 }  // namespace kvd::config

@@ -31,12 +31,12 @@ bool StartsCharacter(char c) {
   return (static_cast<uint8_t>(c) & 0xc0U) != 0x80U;
 }
 
-// How many columns `bytes` take on a terminal, near enough: one per character.
+// Approximates the width on a terminal as one column per character.
 size_t Width(std::string_view bytes) {
   return static_cast<size_t>(std::count_if(bytes.begin(), bytes.end(), StartsCharacter));
 }
 
-// What could move the cursor becomes a space, so that the caret stays under its text.
+// Replaces control characters by spaces, so that the caret stays aligned with the text.
 std::string Printable(std::string_view line) {
   std::string out(line);
   for (char& c : out) {

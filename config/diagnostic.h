@@ -1,4 +1,4 @@
-// Errors and warnings about a file, with their places. They are collected in one pass and shown
+// Errors and warnings about a file, with their positions. They are collected in one pass and shown
 // like a compiler's messages.
 //
 // Pure. Threading: values.
@@ -26,20 +26,19 @@ struct Diagnostic {
   Severity severity = Severity::kError;
   uint32_t line = 1;
   uint32_t column = 1;
-  // Bytes to underline where the place says more than the message; 0: the source line is not shown.
+  // The number of bytes to underline. 0: the source line is not shown.
   uint32_t length = 0;
   std::string message;
 };
 
 [[nodiscard]] bool HasErrors(const std::vector<Diagnostic>& diagnostics);
 
-// Errors first, each kind in the order of the file.
+// Sorts errors before warnings, and then by position.
 void Sort(std::vector<Diagnostic>& diagnostics);
 
-// One line per diagnostic, "cluster.yaml:14:17: error: ...", with the source line and a caret under
-// it where there is something to underline, and last the count: "5 errors, 1 warning". Empty if
-// there are none. After 100 only the count goes on. `text` is what was parsed; places outside it
-// are shown without source.
+// Prints one line per diagnostic, "cluster.yaml:14:17: error: ...", with the underlined source line
+// if there is one, and then the totals: "5 errors, 1 warning". Diagnostics after the first 100 are
+// only counted. Returns "" if there are none. `text` is the parsed source.
 [[nodiscard]] std::string Render(const std::vector<Diagnostic>& diagnostics, std::string_view text,
                                  std::string_view file_name);
 

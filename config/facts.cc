@@ -10,7 +10,7 @@
 namespace kvd::config {
 namespace {
 
-// Between double quotes, as YAML reads it back.
+// Formats `text` as a double-quoted YAML string.
 std::string Text(std::string_view text) {
   std::string out = "\"";
   for (const char c : text) {

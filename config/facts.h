@@ -11,8 +11,8 @@
 
 namespace kvd::config {
 
-// One key and its value as the file would spell it. Names, paths and addresses are in double
-// quotes. Keys that are not given and have no default have no fact.
+// One key and its value in the file's syntax. Names, paths and addresses are in double quotes. An
+// omitted key without a default has no Fact.
 struct Fact {
   std::string key;  // "cluster.partitions"
   std::string value;
@@ -24,7 +24,7 @@ struct Fact {
 // ("nodes.n1.address"), rules by number from 0 ("auth.rules[0].identity").
 [[nodiscard]] std::vector<Fact> Facts(const ClusterFile& file);
 
-// A key whose value differs; "not given" where there is none.
+// A key whose value differs between two files. A missing value is "not given".
 struct SettingChange {
   std::string key;
   std::string before;
@@ -33,11 +33,11 @@ struct SettingChange {
   friend bool operator==(const SettingChange&, const SettingChange&) = default;
 };
 
-// In the order of the keys; empty if and only if the files mean the same.
+// Returns the changes sorted by key; empty if and only if the files are equivalent.
 [[nodiscard]] std::vector<SettingChange> Compare(const ClusterFile& before,
                                                  const ClusterFile& after);
 
-// The facts of one entry and of one rule, keys without prefix.
+// The keys and values of one node, options block or rule, without the path prefix.
 [[nodiscard]] std::vector<Fact> FactsOf(const NodeEntry& node);
 [[nodiscard]] std::vector<Fact> FactsOf(const NodeOptions& options);
 [[nodiscard]] std::vector<Fact> FactsOf(const AuthRule& rule);

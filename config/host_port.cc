@@ -12,7 +12,7 @@
 namespace kvd::config {
 namespace {
 
-// inet_pton() of the whole text: it would stop at a NUL.
+// Rejects text that contains a NUL, at which inet_pton() would stop.
 bool IsAddress(int family, std::string_view text, void* bytes) {
   if (text.find('\0') != std::string_view::npos) return false;
   return inet_pton(family, std::string(text).c_str(), bytes) == 1;
@@ -76,7 +76,7 @@ StatusOr<std::string> ParseHost(std::string_view text, std::string_view host, bo
         text, "has no host; write a name or an address (to listen on every interface: 0.0.0.0)");
   }
   if (IsV4(host)) return std::string(host);
-  if (host.ends_with('.')) host.remove_suffix(1);  // The root of all names.
+  if (host.ends_with('.')) host.remove_suffix(1);  // A fully qualified name.
   std::string name = LowerCase(host);
   if (!LooksLikeV4(host) && IsDnsName(name)) return name;
   return Refused(text, LooksLikeV4(host)

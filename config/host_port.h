@@ -15,13 +15,13 @@
 namespace kvd::config {
 
 struct HostPort {
-  // An IPv4 address, an IPv6 address in its canonical form without brackets, or a DNS name in lower
-  // case; so that equal hosts are equal strings.
+  // An IPv4 address, a canonical IPv6 address without brackets, or a DNS name in lower case. Equal
+  // hosts are thus equal strings.
   std::string host;
   uint16_t port = 0;
 
-  // Port 0 is accepted (a listener's "any free port"); whoever dials must refuse it. The error
-  // begins with the quoted text and says how to write it.
+  // Accepts port 0, "any free port" for a listener; callers that dial must reject it. An error
+  // message begins with the quoted text and shows the correct form.
   [[nodiscard]] static StatusOr<HostPort> Parse(std::string_view text);
 
   // Parses back to the same value.
@@ -40,8 +40,7 @@ struct HostPort {
   }
 };
 
-// `host` in the form HostPort keeps: lower case, IPv6 canonical. Anything else is returned as it
-// is.
+// Normalizes `host` like HostPort::host: lower case, and IPv6 in canonical form.
 [[nodiscard]] std::string CanonicalHost(std::string_view host);
 
 }  // namespace kvd::config

@@ -9,7 +9,7 @@
 namespace kvd::config {
 namespace {
 
-// What identities begin with that kvd's own commands make, whatever the cluster.
+// The scheme of the identities that kvd's own commands create, for any cluster.
 constexpr std::string_view kOwnScheme = "kvd://";
 
 }  // namespace

@@ -1,8 +1,8 @@
-// The clients that a rule of `auth:` is about: one URI of a certificate, or, with a * at the end,
-// every URI that begins so. A pattern that ends before it names a trust domain, like * or
-// spiffe://*, fits only identities of this cluster. Clients of another domain must be named.
+// Selects the clients that a rule of `auth:` applies to: one certificate URI or, with a trailing *,
+// every URI with that prefix. A pattern without a trust domain, like * or spiffe://*, matches only
+// identities of this cluster. To match clients of another domain, name the domain.
 //
-// Pure. Threading: values; refers to the text it was made of.
+// Pure. Threading: values. The text of the pattern must outlive the object.
 #pragma once
 
 #include <optional>
@@ -20,16 +20,16 @@ class IdentityPattern {
   // `of_cluster`: the URI names a node, an admin or a client of this cluster.
   [[nodiscard]] bool Fits(std::string_view uri, bool of_cluster) const;
 
-  // Whether it fits everybody whom `other` fits. `uri_prefix`: of this cluster's identities.
+  // Whether this pattern matches every URI that `other` matches. `uri_prefix` is this cluster's.
   [[nodiscard]] bool Covers(const IdentityPattern& other, std::string_view uri_prefix) const;
 
-  // Why it fits nobody, as in "PATTERN has ..."; nullopt: it may fit somebody.
+  // Why the pattern can never match, worded to follow the pattern in a message; nullopt if it can.
   [[nodiscard]] std::optional<std::string> WhyNobody(std::string_view uri_prefix) const;
 
  private:
   [[nodiscard]] bool NamesDomain() const;
 
-  // Whether it fits anybody whose URI begins with `prefix`, and goes on.
+  // Whether the pattern matches some URI that begins with `prefix` and is longer.
   [[nodiscard]] bool Reaches(std::string_view prefix) const;
   [[nodiscard]] bool ReachesCluster(std::string_view uri_prefix) const;
 

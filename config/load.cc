@@ -59,13 +59,13 @@ Status ReadError(const std::string& path, int error) {
                     fmt::format("read {}: {}", path, std::generic_category().message(error)));
 }
 
-// As Windows saves "Unicode". What cannot be read is left to whoever looks for text.
+// Converts UTF-16, which Windows saves as "Unicode". Returns other or malformed input unchanged.
 std::string InUtf8(std::string text) {
   if (!text.starts_with("\xff\xfe") && !text.starts_with("\xfe\xff")) return text;
   const iconv_t conversion = iconv_open("UTF-8", "UTF-16");
-  // NOLINTNEXTLINE(performance-no-int-to-ptr): what POSIX says.
+  // NOLINTNEXTLINE(performance-no-int-to-ptr): the error value that POSIX defines.
   if (conversion == iconv_t(-1)) return text;
-  std::string out(2 * text.size(), '\0');  // Two bytes become three at most, and mostly one.
+  std::string out(2 * text.size(), '\0');  // A UTF-16 unit becomes at most three bytes.
   char* from = text.data();
   char* to = out.data();
   size_t left = text.size();

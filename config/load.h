@@ -1,4 +1,4 @@
-// Reads the bytes of a cluster file: the only file this room opens.
+// Reads the bytes of a cluster file, the only file that this module opens.
 //
 // Threading: thread-safe, stateless.
 #pragma once
@@ -11,13 +11,12 @@
 
 namespace kvd::config {
 
-// Where kvd looks when it is not told, in this order.
+// Searched in this order if no cluster file is specified.
 inline constexpr std::array<std::string_view, 2> kDefaultPaths = {"cluster.yaml",
                                                                   "/etc/kvd/cluster.yaml"};
 
-// The content of the file at `path`, which may be a pipe; in UTF-8, if it is marked as UTF-16.
-// Fails, saying what to do, if there is no such file, it may not be read, is a directory, or is
-// larger than a cluster file may be.
+// Reads the file or pipe at `path`, converting UTF-16 with a byte order mark to UTF-8. Fails if the
+// file is missing, unreadable, a directory, or larger than kMaxFileBytes.
 [[nodiscard]] StatusOr<std::string> Load(const std::string& path);
 
 // The first of the default paths that exists; kNotFound, naming them, if none does.

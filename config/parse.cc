@@ -19,7 +19,7 @@ using std::chrono::milliseconds;
 using std::chrono::minutes;
 using std::chrono::seconds;
 
-// Forms of text.
+// Validators of text values.
 
 bool AllOf(std::string_view text, bool (*accepts)(char)) {
   return std::all_of(text.begin(), text.end(), accepts);
@@ -81,7 +81,7 @@ constexpr TextForm kIdentity = {IsIdentity, "an identity like kvd://demo/client/
 constexpr TextForm kUriPrefix = {IsUriPrefix, "a URI that ends in '/', like kvd://demo/"};
 constexpr TextForm kKeyPrefix = {IsKeyPrefix, "printable text of at most 4 KiB"};
 
-// Values with a form of their own.
+// Parsers of values that have their own syntax.
 
 StatusOr<Uuid> ParseUuid(std::string_view text) {
   if (const auto id = Uuid::Parse(text); id && !id->is_nil()) return *id;
@@ -131,7 +131,7 @@ void ReadTopology(Section in, TopologySettings& out) {
   in.End();
 }
 
-// A node that could override these would run another cluster.
+// These keys must be equal on all nodes, so a node must not override them.
 void RefuseClusterWideKeys(Section& in) {
   for (const char* key : {"cluster", "id", "partitions", "replication", "first_index"}) {
     in.Refuse(key, "is cluster-wide: it belongs under 'cluster' and cannot be set per node");

@@ -1,6 +1,6 @@
-// Reads a cluster file strictly: every mistake is an error with its place, all of them at once, and
-// nothing is guessed. What YAML would quietly accept (duplicate and unknown keys, `0700`, `yes`, a
-// second document) is refused; so is a file whose keys are well-formed and do not fit together.
+// Parses a cluster file strictly, and reports all errors at once with their positions. Rejects what
+// YAML would silently accept (duplicate and unknown keys, `0700`, `yes`, a second document), and
+// well-formed keys that contradict each other.
 //
 // Pure: load.h reads the bytes. Threading: values.
 #pragma once
@@ -20,12 +20,11 @@ struct ParseResult {
 };
 
 struct ParseOptions {
-  // The node joins a cluster that exists, whose nodes need not all be listed. `cluster.id` says the
-  // same.
+  // The node joins an existing cluster, so the file may omit nodes. Implied by `cluster.id`.
   bool joins = false;
 };
 
-// Any bytes get an answer. Show the diagnostics with Render().
+// Accepts arbitrary bytes. Show the diagnostics with Render().
 [[nodiscard]] ParseResult Parse(std::string_view text, ParseOptions options = {});
 
 }  // namespace kvd::config

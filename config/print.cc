@@ -10,7 +10,7 @@
 namespace kvd::config {
 namespace {
 
-// The file as this node understands it: its own entry merged, what was implied written out.
+// Returns `file` with the node's effective settings written out in its entry.
 ClusterFile Merged(ClusterFile file, const NodeSettings& settings) {
   const auto entry = std::find_if(file.nodes.begin(), file.nodes.end(),
                                   [&](const auto& each) { return each.name == settings.name; });
@@ -29,7 +29,7 @@ ClusterFile Merged(ClusterFile file, const NodeSettings& settings) {
   return file;
 }
 
-// "  - name: ...", the rest of the item below it.
+// Appends `facts` as one item of a YAML list.
 void AppendItem(std::string& out, std::string_view indent, const std::vector<Fact>& facts) {
   std::string_view bullet = "- ";
   for (const Fact& each : facts) {
@@ -38,7 +38,7 @@ void AppendItem(std::string& out, std::string_view indent, const std::vector<Fac
   }
 }
 
-// Every `section.key` of `facts`, under its section.
+// Appends the facts whose keys begin with `section.` as one YAML section.
 void AppendSection(std::string& out, const std::vector<Fact>& facts, std::string_view section) {
   const std::string prefix = fmt::format("{}.", section);
   fmt::format_to(std::back_inserter(out), "{}:\n", section);

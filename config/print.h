@@ -1,5 +1,4 @@
-// Prints a cluster file: the settings in force, for `kvd --print-config`, and a sample with
-// comments.
+// Prints a cluster file: the effective settings, for `kvd --print-config`, or a commented sample.
 //
 // Pure. Threading: values.
 #pragma once
@@ -12,18 +11,17 @@
 
 namespace kvd::config {
 
-// The whole file with every default written out and the entry of `settings` merged. It is a cluster
-// file: parsed again, the node resolves to the same settings, without any overrides. File names
-// under tls keep their ${node}, so that the text remains right for the other nodes.
+// Prints `file` with every default written out and `settings` merged into the node's entry. Parsing
+// the output gives the node the same settings without overrides. Paths under tls keep ${node}, so
+// that they stay correct for the other nodes.
 // REQUIRES: `settings` was resolved from `file` and passes CheckOverridden().
 [[nodiscard]] std::string PrintEffective(const ClusterFile& file, const NodeSettings& settings);
 
-// The same without a node of one's own: what the file says to all, with every default written out.
+// Prints `file` with every default written out, but no node's settings merged.
 [[nodiscard]] std::string PrintClusterWide(const ClusterFile& file);
 
-// A cluster file of three nodes on loopback that explains every key and runs as it is; the sections
-// that need more than a file, tls and auth, are comments. Parses without errors and warnings, with
-// those sections too.
+// A runnable cluster file of three loopback nodes that explains every key. The sections tls and
+// auth need certificates and are commented out. Parses without warnings, with or without them.
 [[nodiscard]] std::string_view Sample();
 
 }  // namespace kvd::config

@@ -15,7 +15,6 @@ std::string Substituted(std::string text, std::string_view node) {
   return text;
 }
 
-// The first that says something.
 template <typename T>
 T FirstOf(const std::optional<T>& override, const std::optional<T>& node,
           const std::optional<T>& defaults, T built_in) {

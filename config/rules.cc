@@ -99,7 +99,7 @@ void CheckZones(const ClusterFile& file, Reading& reading) {
 
 // Ports.
 
-// True if the built-in ports derived from the node's address are ports. REQUIRES: an address.
+// Checks that the default ports derived from the node's address are at most 65535.
 bool CheckDerivedPorts(const ClusterFile& file, size_t node, Reading& reading) {
   const NodeEntry& entry = file.nodes[node];
   const bool peer_given = entry.options.peer_address || file.defaults.peer_address;
@@ -115,14 +115,14 @@ bool CheckDerivedPorts(const ClusterFile& file, size_t node, Reading& reading) {
   return fits(kHttpPortOffset, http_given, "http_listen") && peer_fits;
 }
 
-// One endpoint of one node; `key` may be its default's, if it was not given.
+// One address of a node. `key` names the setting, even if its value is a default.
 struct Endpoint {
   size_t node = 0;
   std::string key;
   HostPort at;
 };
 
-// Finds two nodes, or two keys of a node, that want one port.
+// Detects port conflicts between two nodes, or between two addresses of one node.
 class PortBook {
  public:
   PortBook(const ClusterFile& file, Reading& reading) : file_(file), reading_(reading) {}
@@ -133,7 +133,7 @@ class PortBook {
       const auto [it, fresh] = dialled_.try_emplace(each.at, each);
       if (!fresh) return Report(each, it->second);
     }
-    // Where two nodes share a machine they share its ports: loopback is one machine.
+    // Nodes on the same machine share its ports. All loopback addresses count as one machine.
     const std::string machine = settings.address.is_loopback() ? "" : settings.address.host;
     for (Listener& listener : Listeners(settings)) {
       const Endpoint each{node, std::move(listener.key), std::move(listener.at)};
@@ -174,7 +174,7 @@ void CheckPorts(const ClusterFile& file, Reading& reading) {
   }
 }
 
-// Data directories of nodes on one machine.
+// Nodes on the same machine must not share a data directory.
 void CheckDataDirs(const ClusterFile& file, Reading& reading) {
   std::map<std::pair<std::string, std::string>, size_t> first;
   for (size_t i = 0; i < file.nodes.size(); ++i) {
@@ -243,7 +243,7 @@ void CheckAuth(const ClusterFile& file, Reading& reading) {
                 "auth.rules need tls.mode: mutual; without it nobody has an identity");
 }
 
-// Cluster files that began as the sample of the first release say 500 ms.
+// The sample file of the first release set peer_connect to 500 ms, which is too short.
 void CheckDistance(const ClusterFile& file, Reading& reading) {
   constexpr Duration kShort = std::chrono::seconds(1);
   if (file.nodes.size() < 2 || file.timeouts.peer_connect >= kShort) return;
@@ -254,7 +254,7 @@ void CheckDistance(const ClusterFile& file, Reading& reading) {
                            FormatDuration(TimeoutSettings{}.peer_connect)));
 }
 
-// The first rule before `later` that decides wherever it would; nullopt: there is none.
+// The first earlier rule that matches every request that rule `later` matches, if any.
 std::optional<size_t> CoveredBy(const std::vector<AuthRule>& rules, size_t later,
                                 std::string_view uri_prefix) {
   const IdentityPattern identity(rules[later].identity);
@@ -265,7 +265,7 @@ std::optional<size_t> CoveredBy(const std::vector<AuthRule>& rules, size_t later
   return std::nullopt;
 }
 
-// Rules that were written for something, and never decide anything.
+// Warns about auth rules that can never apply.
 void CheckIdleRules(const ClusterFile& file, Reading& reading) {
   if (file.cluster.name.empty() || !reading.Sound("tls.uri_prefix")) return;
   const std::string uri_prefix = UriPrefixOf(file);
@@ -285,7 +285,7 @@ void CheckIdleRules(const ClusterFile& file, Reading& reading) {
   }
 }
 
-// A number without a unit is bytes, which few mean.
+// Warns about tiny sizes, which usually mean that the unit was forgotten.
 void CheckUnits(const ClusterFile& file, Reading& reading) {
   const MinFree& free = file.storage.min_free;
   if (free.percent == 0 && free.bytes > 0 && free.bytes <= 100) {

@@ -1,5 +1,5 @@
-// The rules of the cluster file that are about more than one key: counts that must fit the nodes,
-// names and ports that must differ, plaintext that must not leave the machine.
+// The checks that involve several keys of the cluster file: counts must fit the number of nodes,
+// names and ports must be unique, and plaintext must not leave the machine.
 //
 // Pure. Threading: confined to the parse it belongs to.
 #pragma once
@@ -9,9 +9,9 @@
 
 namespace kvd::config {
 
-// Reports what does not fit together. Keys that could not be read have their defaults in `file`,
-// and addresses that could not be read have port 0; what depends on them is not judged.
-// `cluster_exists`: more nodes may be in it than are listed.
+// Reports violations to `reading`. Invalid keys have their defaults in `file`, and invalid
+// addresses have port 0; checks that depend on them are skipped. `cluster_exists`: the cluster may
+// have more nodes than the file lists.
 void CheckRules(const ClusterFile& file, bool cluster_exists, Reading& reading);
 
 }  // namespace kvd::config

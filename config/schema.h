@@ -1,5 +1,5 @@
-// Every key a cluster file may have, as the parser itself asks for them: what keeps the JSON Schema
-// for editors (cluster.schema.json) in step with the parser.
+// Lists every key that the parser reads. A test uses the list to keep the JSON Schema for editors
+// (cluster.schema.json) consistent with the parser.
 //
 // Pure. Threading: values.
 #pragma once
@@ -13,16 +13,16 @@ namespace kvd::config {
 enum class KeyKind : uint8_t {
   kSection,     // A map.
   kList,        // A list of maps.
-  kNumber,      // A whole number.
+  kNumber,      // An integer.
   kBoolean,     // true or false.
   kSize,        // 512, 4KiB.
   kShare,       // 5%, or a size.
   kDuration,    // 250ms.
-  kText,        // Any text of the key's own form.
+  kText,        // Text, validated per key.
   kAddress,     // host:port.
   kChoice,      // One of a few words.
-  kChoiceList,  // A list of them.
-  kIgnored,     // Anything. Has no effect; files written for earlier releases may have it.
+  kChoiceList,  // A list of such words.
+  kIgnored,     // Any value, without effect. Accepted for files of earlier releases.
 };
 
 struct KnownKey {
@@ -32,7 +32,7 @@ struct KnownKey {
   std::vector<std::string> choices;
 };
 
-// In the order in which they are read; a section comes before its keys.
+// Returns the keys in parsing order. A section comes before its keys.
 [[nodiscard]] std::vector<KnownKey> KnownKeys();
 
 }  // namespace kvd::config

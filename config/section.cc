@@ -51,7 +51,7 @@ std::string_view Describe(YamlNode::Kind kind) {
   return "nothing";
 }
 
-// What YAML's readers turn into a boolean or a number unless it is quoted.
+// Whether YAML parsers would read the unquoted `text` as a boolean or a number.
 bool LooksLikeAnotherType(std::string_view text) {
   constexpr std::array<std::string_view, 8> kBooleans = {"true", "false", "yes", "no",
                                                          "on",   "off",   "y",   "n"};

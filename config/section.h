@@ -1,9 +1,9 @@
-// Reads one map of the cluster file, key by key. The code that reads a section thus looks like its
-// schema: each call names a key, what it may hold, and its bounds. An error is reported and gives
-// nullopt, as does a missing key. Reading continues, so that all errors are found at once.
+// Reads one map of the cluster file, key by key. Each call names a key, its type and its bounds, so
+// the calling code reads like a schema. A missing key returns nullopt. An invalid value is reported
+// and also returns nullopt. Reading continues, so that all errors are found at once.
 //
-// The same calls describe themselves. Without a document, a Reading collects every key that it is
-// asked for. The JSON Schema is tested with that list.
+// Without a document, a Reading only collects the keys that are requested. The JSON Schema is
+// tested against that list.
 //
 // Pure. Threading: confined to the parse it belongs to.
 #pragma once
@@ -25,23 +25,21 @@
 
 namespace kvd::config {
 
-// One pass over a document: what was found wrong, where each key stood, which keys there are.
+// The state of one pass over a document: the diagnostics, the positions of keys, the known keys.
 class Reading {
  public:
-  // `describing`: there is no document, only the keys are wanted.
+  // `describing`: there is no document; only collect the known keys.
   explicit Reading(bool describing = false) : describing_(describing) {}
 
-  // Underlines `length` bytes; with 0 the message says enough.
+  // Underlines `length` bytes. With 0 the source line is not shown.
   void Error(Place place, std::string message, uint32_t length = 0);
   void Warn(Place place, std::string message);
 
-  // Where the value at `path` ("nodes[1].zone") stood; where its nearest parent stood if it was not
-  // given.
+  // The position of the value at `path` ("nodes[1].zone") or, if omitted, of its nearest parent.
   [[nodiscard]] Place PlaceOf(std::string_view path) const;
   [[nodiscard]] bool Given(std::string_view path) const { return places_.contains(path); }
 
-  // False if an error was reported where `path` or its nearest given parent stood: what `file` says
-  // there is then a default, not what its author meant.
+  // False if an error was reported at PlaceOf(path). The parsed value is then only a default.
   [[nodiscard]] bool Sound(std::string_view path) const;
 
   [[nodiscard]] bool describing() const { return describing_; }
@@ -59,13 +57,13 @@ class Reading {
   std::vector<KnownKey> keys_;
 };
 
-// What a text may be; `description` completes "must be ...".
+// A validator for a text value. `description` completes the message "must be ...".
 struct TextForm {
   bool (*accepts)(std::string_view text);
   std::string_view description;
 };
 
-// Both ends included.
+// Both bounds are inclusive.
 struct NumberRange {
   uint64_t low = 0;
   uint64_t high = 0;
@@ -81,8 +79,8 @@ enum class AddressUse : uint8_t { kDial, kBind };
 
 class Section {
  public:
-  // `node` may be null: nothing is given. If it is no map that is reported, and nothing below it is
-  // missed. Reports duplicate keys at once.
+  // `node` is null if the section is omitted. Reports duplicate keys, and a `node` that is not a
+  // map; the required keys of such a node are not reported as missing.
   Section(Reading& reading, const YamlNode* node, std::string path);
 
   std::optional<uint32_t> Number(std::string_view key, NumberRange range);
@@ -94,7 +92,7 @@ class Section {
   std::optional<std::string> Text(std::string_view key, const TextForm& form);
   std::optional<HostPort> Address(std::string_view key, AddressUse use);
 
-  // A value whose text `parse` turns into a T or refuses with a sentence beginning with the text.
+  // Reads a value with `parse`, whose error messages must begin with the quoted text.
   template <typename T>
   std::optional<T> Parsed(std::string_view key, KeyKind kind,
                           StatusOr<T> (*parse)(std::string_view text));
@@ -102,27 +100,27 @@ class Section {
   template <typename T, size_t N>
   std::optional<T> OneOf(std::string_view key, const std::array<NamedValue<T>, N>& choices);
 
-  // A list of different words, which may be empty.
+  // Reads a list of distinct choices, which may be empty.
   template <typename T, size_t N>
   std::vector<T> SomeOf(std::string_view key, const std::array<NamedValue<T>, N>& choices);
 
-  // A map below; empty if not given, or if every key below is commented out.
+  // Reads a nested map. The result is empty if `key` is omitted or has no value.
   [[nodiscard]] Section Sub(std::string_view key);
 
-  // A list of maps.
+  // Reads a list of maps.
   [[nodiscard]] std::vector<Section> Each(std::string_view key);
 
-  // Reports `key` if it is not given, unless this whole section is not. Call after it was read.
+  // Reports an error if the section is present and lacks `key`. Call after reading the key.
   void Require(std::string_view key);
 
-  // Reports `key`, which belongs elsewhere, if it is given: "'key' " + `why`.
+  // Reports the error "'key' " + `why` if `key` is present.
   void Refuse(std::string_view key, std::string_view why);
 
-  // Accepts `key` with any value: an earlier release knew it, and it has no effect. Warns unless
-  // the value is `silent`, the default, which the sample of that release wrote out.
+  // Accepts an obsolete `key` with any value. Warns unless the value is `silent`, the default that
+  // the sample file of an earlier release contained.
   void Ignore(std::string_view key, std::string_view silent);
 
-  // Reports whatever was not asked for. Call last.
+  // Reports all keys that were not read as unknown. Call last.
   void End();
 
   [[nodiscard]] const std::string& path() const { return path_; }
@@ -140,10 +138,10 @@ class Section {
 
   Reading* reading_;
   const YamlNode* map_ = nullptr;  // Null: not given.
-  bool broken_ = false;            // Given, but no map.
+  bool broken_ = false;            // Given, but not a map.
   std::string path_;
   std::vector<std::string> known_;
-  std::vector<std::string> settled_;  // Refused or ignored.
+  std::vector<std::string> settled_;  // Keys passed to Refuse() or Ignore().
 };
 
 template <typename T, size_t N>

@@ -8,14 +8,13 @@
 namespace kvd::config {
 namespace {
 
-constexpr size_t kLongestWord = 64;  // Beyond, nobody mistyped a word.
+constexpr size_t kLongestWord = 64;  // Longer input gets no suggestion.
 
 char Lower(char c) {
   return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
 }
 
-// Optimal string alignment: insertions, deletions, changes and swaps of neighbours; upper and lower
-// case are the same.
+// Case-insensitive edit distance that also counts swaps of neighbours (optimal string alignment).
 size_t Distance(std::string_view a, std::string_view b) {
   std::vector<size_t> before_last(b.size() + 1);
   std::vector<size_t> last(b.size() + 1);

@@ -10,8 +10,8 @@
 
 namespace kvd::config {
 
-// The known word nearest to `word`, the first of equals; nullopt if none is near: a third of the
-// letters may be missing, added, changed or swapped with their neighbour, but always one.
+// Returns the known word with the smallest edit distance to `word`, the first if tied. nullopt if
+// that distance exceeds both 1 and a third of the length of `word`.
 [[nodiscard]] std::optional<std::string> Suggest(std::string_view word,
                                                  std::span<const std::string> known);
 

@@ -28,7 +28,7 @@ constexpr std::array kSizeUnits = {
     Unit{"TB", 1'000'000'000'000},
 };
 
-// In nanoseconds, the largest first: formatting takes the first that divides.
+// Factors are in nanoseconds. Descending, because formatting uses the first unit that divides.
 constexpr std::array kDurationUnits = {
     Unit{"d", 86'400'000'000'000},
     Unit{"h", 3'600'000'000'000},
@@ -53,7 +53,7 @@ bool HasLeadingZero(std::string_view digits) {
   return digits.size() > 1 && digits.front() == '0';
 }
 
-// nullopt beyond 2^64 - 1. REQUIRES: `digits` are digits.
+// Returns nullopt on overflow. REQUIRES: `digits` contains only digits.
 std::optional<uint64_t> Value(std::string_view digits) {
   uint64_t value = 0;
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
@@ -71,7 +71,7 @@ Status LeadingZero(std::string_view digits) {
                                      WithoutLeadingZeros(digits)));
 }
 
-// A number and one of `units`, not above `max`; nullopt for anything else.
+// Parses a number followed by one of `units`; nullopt if malformed or above `max`.
 template <size_t N>
 std::optional<uint64_t> WithUnit(std::string_view text, const std::array<Unit, N>& units,
                                  uint64_t max) {

@@ -1,6 +1,6 @@
-// Numbers as people write them: sizes (512, 4KiB, 1MiB; KB and MB are powers of ten), durations
-// (250ms, 5s, 10m, 2h, 7d) and plain whole numbers. One number, one unit, nothing around it. What
-// these functions format, they parse back to the same value.
+// Parses and formats sizes (512, 4KiB, 1MiB; KB and MB are powers of ten), durations (250ms, 5s,
+// 10m, 2h, 7d) and integers. The text is exactly one number and one unit, without spaces. Formatted
+// values parse back to the same value.
 //
 // Pure. Threading: values.
 #pragma once
@@ -22,27 +22,25 @@ inline constexpr uint64_t kTiB = 1024 * kGiB;
 // Each parser's error begins with the quoted text, so that a caller can put its key in front:
 // "'4MB ' is not a size (examples: 512, 4KiB, 1MiB)".
 
-// Decimal digits only. What other readers of YAML would take for octal, hex or a fraction is
-// refused with its reason.
+// Accepts decimal digits only. Rejects what YAML would read as octal, hex or a fraction.
 [[nodiscard]] StatusOr<uint64_t> ParseNumber(std::string_view text);
 
 // Units: none or B, KiB MiB GiB TiB, KB MB GB TB.
 [[nodiscard]] StatusOr<uint64_t> ParseSize(std::string_view text);
 
-// Units: ns us ms s m h d. Only 0 needs none.
+// Units: ns us ms s m h d. Only 0 may omit the unit.
 [[nodiscard]] StatusOr<Duration> ParseDuration(std::string_view text);
 
-// "4KiB", "1MiB", "513": the largest binary unit that loses nothing.
+// "4KiB", "1MiB", "513": uses the largest binary unit that is exact.
 [[nodiscard]] std::string FormatSize(uint64_t bytes);
 
-// "250ms", "90s", "2h": the largest unit that loses nothing; "0s" for zero.
+// "250ms", "90s", "2h": uses the largest unit that is exact; "0s" for zero.
 [[nodiscard]] std::string FormatDuration(Duration duration);
 
-// `text` between single quotes, safe in a message: what is not printable ASCII as \xNN, cut after
-// 64 bytes.
+// Single-quotes `text` for a message. Escapes all but printable ASCII, and truncates at 64 bytes.
 [[nodiscard]] std::string InQuotes(std::string_view text);
 
-// The error of a parser that does not take `text`: quoted, and then why not.
+// Returns kInvalidArgument with the quoted `text`, followed by `why`.
 [[nodiscard]] Status Refused(std::string_view text, std::string_view why);
 
 }  // namespace kvd::config

@@ -1,7 +1,7 @@
-// Which of the file's nodes is this process? A person may say it; otherwise the machine's names and
-// addresses tell, as long as they leave no doubt.
+// Finds the entry of this process in the cluster file. The user may name the node. Otherwise the
+// machine's host names and addresses decide, if they match exactly one entry.
 //
-// Pure: the caller finds out what the machine is called. Threading: values.
+// Pure: the caller looks up the host names and addresses. Threading: values.
 #pragma once
 
 #include <cstddef>
@@ -21,13 +21,12 @@ struct Whereabouts {
       std::nullopt;                               // KVD_NODE; empty counts as not given.
   std::string short_host_name = {};               // "web7"
   std::string full_host_name = {};                // "web7.example.net"
-  std::vector<std::string> local_addresses = {};  // Of the interfaces: "10.0.0.1", "fe80::1".
+  std::vector<std::string> local_addresses = {};  // Interface addresses: "10.0.0.1", "fe80::1".
 };
 
-// The index of this node in `file.nodes`, by the first that answers: the flag; the environment; the
-// only entry; the one entry named like the host, short or full; the one entry whose address is on a
-// local interface. A name that was said and is not listed is an error, whatever else would answer.
-// `file_name` is for the message.
+// Returns the index of this node in `file.nodes`. Tries in order: the flag; the environment; the
+// only entry; the only entry with the short or full host name; the only entry with a local address.
+// An explicit name that is not listed is an error. `file_name` is used in error messages.
 [[nodiscard]] StatusOr<size_t> WhichNode(const ClusterFile& file, std::string_view file_name,
                                          const Whereabouts& here);
 

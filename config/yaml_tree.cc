@@ -16,7 +16,7 @@
 namespace kvd::config {
 namespace {
 
-// yaml-cpp counts from 0, and from -1 where it does not know.
+// yaml-cpp counts from 0, and uses -1 for an unknown position.
 Place PlaceOf(const YAML::Mark& mark) {
   if (mark.line < 0 || mark.column < 0) return {};
   return {static_cast<uint32_t>(mark.line) + 1, static_cast<uint32_t>(mark.column) + 1};
@@ -119,20 +119,19 @@ class TreeBuilder : public YAML::EventHandler {
     YamlNode& parent = open_.back();
     const bool is_key =
         parent.kind == YamlNode::Kind::kMap && parent.keys.size() == parent.items.size();
-    // The parser sees that a value is missing when it is at the next one.
+    // The parser reports a missing value at the next token, so use the position of its key.
     const bool is_missing = !is_key && node.kind == YamlNode::Kind::kNull;
     if (is_missing && parent.kind == YamlNode::Kind::kMap) node.place = parent.keys.back().place;
     (is_key ? parent.keys : parent.items).push_back(std::move(node));
   }
 
   int documents_ = 0;
-  std::vector<YamlNode> open_;  // From the root to where the parser is.
+  std::vector<YamlNode> open_;  // The unfinished maps and lists, outermost first.
   std::optional<YamlNode> root_;
   std::vector<Diagnostic> errors_;
 };
 
-// What is wrong with one line before YAML is considered. `is_json`: it is in brackets, where tabs
-// are no indentation.
+// Checks the characters of one line. `is_json`: the document is in brackets, so tabs are allowed.
 std::optional<Diagnostic> CheckLine(std::string_view line, uint32_t number, bool is_json) {
   const size_t indent = line.find_first_not_of(" \t");
   const size_t tab = line.substr(0, indent).find('\t');
@@ -153,7 +152,7 @@ std::optional<Diagnostic> CheckLine(std::string_view line, uint32_t number, bool
   return std::nullopt;
 }
 
-// The first of what is wrong: who saved the file in a wrong way did so with every line.
+// Returns only the first error, because a wrong encoding or indentation affects every line.
 std::optional<Diagnostic> CheckText(std::string_view text) {
   if (text.size() > kMaxFileBytes) {
     return Error({}, 0,
@@ -174,7 +173,7 @@ std::optional<Diagnostic> CheckText(std::string_view text) {
   return std::nullopt;
 }
 
-// What people paste, and the parser has no words for.
+// Explains a syntax error, with specific messages for pasted code fences and no-break spaces.
 Diagnostic WhyNoYaml(std::string_view text, const YAML::Exception& error) {
   const Place at = PlaceOf(error.mark);
   for (uint32_t number = 1; number <= at.line; ++number) {
@@ -182,7 +181,7 @@ Diagnostic WhyNoYaml(std::string_view text, const YAML::Exception& error) {
     if (line.starts_with("```")) {
       return Error({number, 1}, 3, "``` is no YAML; remove this line, and the one at the end");
     }
-    // The parser may notice it in the next line only.
+    // The parser may report the error one line after the no-break space.
     const std::string_view near = number + 1 < at.line ? "" : line;
     if (const size_t space = near.find("\u00a0"); space != std::string_view::npos) {
       return Error({number, static_cast<uint32_t>(space) + 1}, 1,

@@ -1,7 +1,7 @@
-// YAML as the cluster file uses it: maps, lists and scalars with their places, and nothing clever.
-// Every scalar stays text, because what YAML makes of `0700`, `yes` or `1e3` is not what people
-// mean. Refused: anchors and aliases, tags, several documents, tabs as indentation outside
-// of brackets, control characters, text that is not UTF-8, files above 1 MiB.
+// Parses the subset of YAML that cluster files use: maps, lists and scalars, with their positions.
+// Every scalar stays text, because YAML's conversions of `0700`, `yes` or `1e3` surprise users.
+// Rejects anchors, aliases, tags, multiple documents, tabs as indentation outside of brackets,
+// control characters, text that is not UTF-8, and files above 1 MiB.
 //
 // Pure. Threading: values.
 #pragma once
@@ -23,14 +23,14 @@ struct YamlNode {
 
   Kind kind = Kind::kNull;
   Place place;
-  uint32_t length = 1;          // Of the scalar in the source, roughly.
-  std::string text;             // Of a scalar.
+  uint32_t length = 1;          // Approximate length of a scalar in the source.
+  std::string text;             // The value of a scalar.
   bool quoted = false;          // A scalar in quotes is text, whatever it looks like.
-  std::vector<YamlNode> keys;   // Of a map, parallel to `items`; duplicates and all.
-  std::vector<YamlNode> items;  // Of a map or list.
+  std::vector<YamlNode> keys;   // A map's keys, parallel to `items`, including duplicates.
+  std::vector<YamlNode> items;  // A map's values or a list's elements.
 };
 
-// The root, if there are no errors. An empty document has a root of kind kNull.
+// `root` is set if there are no errors. An empty document has a root of kind kNull.
 struct YamlTree {
   std::optional<YamlNode> root;
   std::vector<Diagnostic> errors;
