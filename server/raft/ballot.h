@@ -1,4 +1,4 @@
-// Counts the answers to one campaign.
+// Counts the votes of one campaign.
 //
 // Pure. Threading: confined to the group's shard.
 #pragma once
@@ -15,14 +15,12 @@ enum class VoteOutcome : uint8_t { kOpen, kWon, kLost };
 
 class Ballot {
  public:
-  // Forgets every answer: a new campaign begins.
   void Clear() { votes_.clear(); }
 
-  // The first answer of a replica stands, repeats change nothing.
+  // Only a replica's first vote counts.
   void Count(ReplicaId from, bool granted) { votes_.try_emplace(from, granted); }
 
-  // Only voters of `configuration` count. Lost once the missing answers cannot win it any more;
-  // silence is not an answer.
+  // Counts only voters of `configuration`. kLost once the outstanding votes cannot make a majority.
   [[nodiscard]] VoteOutcome OutcomeIn(const Configuration& configuration) const;
 
  private:

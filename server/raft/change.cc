@@ -44,8 +44,8 @@ std::optional<Replica::ChangeRefused> Leader::WhyNot(const Replica::Change& chan
   return std::nullopt;
 }
 
-// A voter to be has to be fed everything that is committed within one window, and those who are
-// alive have to be a majority of both sets: otherwise the change itself would stop the group.
+// Every new voter must be active and have been sent all committed entries. The active members must
+// be a majority of both the old and the new voters. Otherwise the change would stall the group.
 bool Leader::IsCaughtUp(const Configuration& next) const {
   const auto is_ready = [this](const ReplicaDescriptor& member) {
     if (log_.configuration().IsVoter(member.id)) return true;
@@ -78,8 +78,7 @@ void Leader::LeaveJoint() {
   Append(storage::EntryKind::kConfiguration, EncodeConfiguration(next));
 }
 
-// The last act of a leader that is no member any more: the voter that has most of the log campaigns
-// at once.
+// Before a removed leader steps down, it asks the active voter with the longest log to campaign.
 void Leader::TellSuccessor() {
   const ReplicaDescriptor* successor = nullptr;
   for (const ReplicaDescriptor& voter : log_.configuration().voters) {

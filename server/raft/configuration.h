@@ -1,6 +1,6 @@
-// The members of a group. Voters count in elections and commits. Outgoing voters are those of
-// before a change that is under way, and count too (joint consensus, Ongaro's dissertation 4.3).
-// Learners receive everything and do not count.
+// The members of a Raft group. Voters count in elections and commits. During a change the previous
+// (outgoing) voters count too (joint consensus, Ongaro's dissertation 4.3). Learners receive the
+// log but do not count.
 //
 // Pure values.
 #pragma once
@@ -27,38 +27,38 @@ struct ReplicaDescriptor {
 };
 
 struct Configuration {
-  // Each list is in order of id.
+  // Each list is sorted by id.
   std::vector<ReplicaDescriptor> voters;
-  std::vector<ReplicaDescriptor> outgoing;  // The voters before a change; not empty while joint.
-  std::vector<ReplicaDescriptor> learners;  // Disjoint from both.
+  std::vector<ReplicaDescriptor> outgoing;  // The previous voters. Empty unless joint.
+  std::vector<ReplicaDescriptor> learners;  // Disjoint from `voters` and `outgoing`.
 
   [[nodiscard]] bool IsJoint() const { return !outgoing.empty(); }
-  [[nodiscard]] bool IsVoter(ReplicaId id) const;  // Of either set.
+  [[nodiscard]] bool IsVoter(ReplicaId id) const;  // In `voters` or `outgoing`.
   [[nodiscard]] bool Contains(ReplicaId id) const;
 
   // nullptr: no such member.
   [[nodiscard]] const ReplicaDescriptor* Find(ReplicaId id) const;
 
-  // Everyone once, in order of id.
+  // All members, without duplicates, sorted by id.
   [[nodiscard]] std::vector<ReplicaDescriptor> All() const;
 
-  // Whether those for whom `yes` holds are a majority of the voters, and of the outgoing ones while
-  // joint. An empty set of voters has no majority.
+  // Whether `yes` holds for a majority of the voters and, while joint, of the outgoing voters. An
+  // empty set of voters has no majority.
   [[nodiscard]] bool HasMajority(const std::function<bool(ReplicaId)>& yes) const;
 
-  // The highest index that a majority (both, while joint) has reached.
+  // The highest index that a majority has reached; while joint, a majority of both sets.
   using Reached = absl::FunctionRef<Index(const ReplicaDescriptor&)>;
   [[nodiscard]] Index MajorityIndex(Reached reached) const;
 
   friend bool operator==(const Configuration&, const Configuration&) = default;
 };
 
-// Whether it is one: there are voters, each list is in order of id and names nobody twice, a
-// learner is no voter, and nobody is on two nodes.
+// True if there is a voter, each list is sorted by id without duplicates, no learner is a voter,
+// and no replica is on two nodes.
 [[nodiscard]] bool IsWellFormed(const Configuration& configuration);
 
-// The payload of a configuration entry, and of storage::AppliedRecord::configuration. DATA_LOSS if
-// the bytes are no configuration, FAILED_PRECONDITION if they are of a newer format.
+// The format of a configuration entry's payload and of storage::AppliedRecord::configuration.
+// Decoding fails with DATA_LOSS for malformed bytes, and FAILED_PRECONDITION for a newer format.
 [[nodiscard]] std::string EncodeConfiguration(const Configuration& configuration);
 [[nodiscard]] StatusOr<Configuration> DecodeConfiguration(std::string_view bytes);
 

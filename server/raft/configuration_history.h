@@ -1,5 +1,5 @@
-// The configurations of a log that may still be cut off: the one in force, and those to which the
-// group returns if entries are cut off. A configuration is in force from the moment it is appended.
+// The current configuration, and the earlier ones that the group reverts to if uncommitted entries
+// are truncated. A configuration takes effect as soon as its entry is appended.
 //
 // Pure. Threading: confined to the group's shard.
 #pragma once
@@ -14,21 +14,19 @@ namespace kvd::raft {
 
 class ConfigurationHistory {
  public:
-  // `configuration` is in force behind entry `index`.
+  // `configuration` is the one in effect after entry `index`.
   ConfigurationHistory(Index index, Configuration configuration);
 
-  // REQUIRES: `index` is above the index in force.
+  // REQUIRES: `index` > index().
   void Append(Index index, Configuration configuration);
 
-  // The entries from `from` on were cut off: what they brought is in force no more.
-  // REQUIRES: not all configurations go.
+  // Drops the configurations of entries at or after `from`. REQUIRES: at least one remains.
   void CutFrom(Index from);
 
-  // Entry `committed` is never cut off: what was in force before the last configuration up to it is
-  // forgotten.
+  // Drops the configurations that were superseded at or before entry `committed`.
   void ForgetBelow(Index committed);
 
-  // Whether the configuration in force names it as a voter, or one that it may fall back to.
+  // Whether `id` is a voter in the current configuration, or in one that the group may revert to.
   [[nodiscard]] bool MayBeVoter(ReplicaId id) const;
 
   // The reference is valid until the history changes.

@@ -19,7 +19,7 @@ void Durability::Reset(Index index, Term term) {
   reset_ = {.index = index, .term = term};
   last_ = index;
   written_ = index;
-  durable_ = index;  // The state behind it is: the snapshot was installed.
+  durable_ = index;  // The installed snapshot is already durable.
 }
 
 bool Durability::IsDirty() const {

@@ -1,9 +1,8 @@
-// Keeps track of what is durable: which writes the disk has finished, which it has been given, and
-// which it must be given next. Everything that a message may claim has the number of the write that
-// it must wait for.
+// Tracks which log writes of a replica are durable, in flight, or not yet started. Writes are
+// numbered, so that a message can wait for the write that makes its content durable.
 //
-// Writes become durable in order. If a later write overwrites a suffix, that suffix no longer
-// counts as durable from that moment, even when the earlier write is reported as done afterwards.
+// Writes become durable in order. A truncated suffix stops counting as durable at once, even if the
+// write that contained it is reported as done afterwards.
 //
 // Pure. Threading: confined to the group's shard.
 #pragma once
@@ -19,7 +18,7 @@ namespace kvd::raft {
 
 class Durability {
  public:
-  // What the next write has to carry.
+  // The contents of the next write.
   struct Plan {
     uint64_t number = 0;
     bool hard_state = false;
@@ -28,30 +27,29 @@ class Durability {
     std::optional<storage::GroupWrite::Reset> reset;
   };
 
-  // Everything up to `last` is on the disk.
+  // The entries up to `last` are already durable.
   explicit Durability(Index last) : last_(last), written_(last), durable_(last) {}
 
-  // What changed in memory since the last Begin().
+  // These four methods record changes in memory, which the next Begin() picks up.
   void HardStateChanged() { hard_state_changed_ = true; }
   void Appended(Index last) { last_ = last; }
   void CutFrom(Index from);
   void Reset(Index index, Term term);
 
-  // Whether there is anything to write.
   [[nodiscard]] bool IsDirty() const;
 
-  // All of it becomes the next write. REQUIRES: IsDirty().
+  // Starts a write of all recorded changes. REQUIRES: IsDirty().
   [[nodiscard]] Plan Begin();
 
-  // Write `number` and all before it are durable. An old number is a no-op.
-  // REQUIRES: it was begun.
+  // Marks write `number` and all earlier ones as durable. Repeating is a no-op. REQUIRES: Begin()
+  // has returned `number`.
   void OnDurable(uint64_t number);
 
-  // The last entry that is durable with all before it.
+  // The last index of the durable prefix of the log.
   [[nodiscard]] Index durable() const { return durable_; }
 
-  // The write that makes the present term and vote durable, or entry `index`; of the past if they
-  // are already.
+  // The number of the write that makes the current term and vote, or entry `index`, durable. If
+  // they are durable already, IsDone() holds for the result.
   [[nodiscard]] uint64_t HardStateNumber() const;
   [[nodiscard]] uint64_t NumberOf(Index index) const;
   [[nodiscard]] bool IsDone(uint64_t number) const { return number <= done_; }
@@ -64,7 +62,7 @@ class Durability {
   };
 
   Index last_;
-  Index written_;  // The last entry that a write was given.
+  Index written_;  // The last entry included in a started write.
   Index durable_;
   absl::InlinedVector<Written, 3> under_way_;
   uint64_t next_ = 1;

@@ -1,4 +1,4 @@
-// Time, suspicion, campaigns and votes.
+// Elections: timeouts, suspicion of the leader, campaigns and votes.
 #include <algorithm>
 
 #include "server/raft/rules.h"
@@ -12,7 +12,7 @@ void Replica::State::Advance() {
     return;
   }
   if (timer.now() < timer.campaign_at() || !CanCampaign()) return;
-  // The disk is slow; another term would not make it faster.
+  // This replica's own vote is not durable yet. A new term would only add another disk write.
   if (own_vote.has_value()) return timer.Retry();
   StartPreVote();
 }
@@ -22,15 +22,15 @@ Instant Replica::State::NextWakeAt() const {
   return CanCampaign() ? timer.campaign_at() : Instant::max();
 }
 
-// A snapshot being installed is ahead of the log: such a replica could only lose. A voter that the
-// configuration in force leaves out is still needed as long as that one is not committed: it may be
-// the only one that has its entry, and those in it cannot win without. It does not count itself
-// then (Ongaro's dissertation, 4.2.2).
+// A replica that is installing a snapshot has an outdated log and would lose. A voter that an
+// uncommitted configuration removes must still campaign: it may be the only one with that entry,
+// and the others may be unable to win without it. It does not count its own vote then (Ongaro's
+// dissertation, 4.2.2).
 bool Replica::State::CanCampaign() const {
   return log.MayBeVoter(id()) && !log.IsInstalling();
 }
 
-// A leader always hears itself: it steps down by itself when a majority does not hear it.
+// Always true on a leader, which steps down by check-quorum if it loses its majority.
 bool Replica::State::HearsLeader() const {
   return office || (leader.has_value() && timer.HearsLeader());
 }
@@ -115,13 +115,13 @@ void Replica::State::OnVoteRequest(const VoteRequest& request, const Message& me
   if (GoesBefore(request, message)) {
     timer.OnWentBefore();
     Send(message.from, node, VoteReply{.pre = true, .granted = false});
-    // The rival ignored this replica's first request if it still heard the leader then.
+    // Ask the rival again: it ignored the first request if it still heard the leader then.
     return AskVoter({message.from, node}, {.pre = true}, term + 1);
   }
   if (!covered || !MayVoteFor(request, message)) {
     Send(message.from, node, VoteReply{.pre = request.pre, .granted = false});
-    // Nobody with the shorter log can win, so whoever has the longer one need not wait. Not for one
-    // that was removed and does not know it: asked again and again, all would campaign together.
+    // The candidate's log is shorter, so this replica campaigns without waiting. Non-voters do not
+    // trigger this: a removed replica keeps asking, and would make all voters campaign at once.
     const bool rival = configuration().IsVoter(message.from);
     const bool idle = role == Role::kFollower || role == Role::kPreCandidate;
     const bool leaderless = timer.is_suspected() || !leader.has_value();

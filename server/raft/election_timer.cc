@@ -36,8 +36,8 @@ Duration ElectionTimer::DrawTimeout() {
   return Duration(longest + random_.Below(longest));
 }
 
-// While the leader is suspected the next campaign is soon, but later after every election that
-// decided nothing: a slow disk must not be outrun, nor a slow network.
+// While the leader is suspected, campaigns are retried quickly. The pause doubles after each
+// undecided election, so that an election can finish on a slow disk or network.
 Duration ElectionTimer::DrawPause() {
   if (!suspected_) return DrawTimeout();
   const Duration interval = campaign_interval_ * (1U << std::min(elections_, 4U));

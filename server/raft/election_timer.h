@@ -1,5 +1,5 @@
-// When a replica campaigns: after the silence of its leader, sooner if the leader's node is
-// suspected, and later after every election that decided nothing.
+// Decides when a replica campaigns: after an election timeout without a leader, sooner if the
+// leader's node is suspected, and with backoff after undecided elections.
 //
 // Pure. Threading: confined to the group's shard.
 #pragma once
@@ -16,7 +16,7 @@ namespace kvd::raft {
 
 class ElectionTimer {
  public:
-  // `seed`: other replicas of the group, and other groups of the node, must have another one.
+  // `seed` must differ between the replicas of a group, and between the groups of a node.
   ElectionTimer(const Replica::Options& options, uint64_t seed, Instant now)
       : election_timeout_(options.election_timeout),
         campaign_interval_(options.campaign_interval),
@@ -26,21 +26,21 @@ class ElectionTimer {
   void Advance(Instant now) { now_ = std::max(now_, now); }
   [[nodiscard]] Instant now() const { return now_; }
 
-  // The longest one to another member.
+  // The longest round-trip time to another member.
   void SetRoundTrip(Duration round_trip) { round_trip_ = round_trip; }
   [[nodiscard]] Duration round_trip() const { return round_trip_; }
 
   // The silence after which a leader, or a majority, counts as lost.
   [[nodiscard]] Duration timeout() const { return election_timeout_ + round_trip_; }
 
-  // When to campaign next: at once, after a whole timeout, or after a pause.
+  // The time of the next campaign. Restart() waits a full election timeout, Retry() a backoff.
   [[nodiscard]] Instant campaign_at() const { return campaign_at_; }
   void CampaignNow() { campaign_at_ = now_; }
   void Restart() { campaign_at_ = now_ + DrawTimeout(); }
   void Retry() { campaign_at_ = now_ + DrawPause(); }
 
-  // The leader was heard; the link to it broke; its node is suspected: campaign after `delay`, or
-  // after a pause.
+  // OnLeaderLost(): the link to the leader broke. Suspect(): the leader's node is suspected, so
+  // campaign after `delay` or, if nullopt, after a backoff.
   void OnLeaderHeard();
   void OnLeaderLost() { heard_at_ = Instant::min(); }
   void Suspect(std::optional<Duration> delay);
@@ -48,12 +48,13 @@ class ElectionTimer {
   [[nodiscard]] bool HearsLeader() const { return !suspected_ && now_ < heard_at_ + timeout(); }
   [[nodiscard]] bool is_suspected() const { return suspected_; }
 
-  // This replica asks for pre-votes; it votes, for itself or another one; it is elected.
+  // Call when this replica starts a pre-vote, casts a vote (also for itself), or becomes leader.
   void OnCampaign();
   void OnVote();
   void OnElected();
 
-  // It may refuse the pre-vote of a rival during one campaign, and again after an election.
+  // Whether this replica may refuse a rival's pre-vote to break a tie: in one campaign per
+  // election.
   [[nodiscard]] bool MayGoBefore() const { return went_before_.value_or(campaigns_) == campaigns_; }
   void OnWentBefore() { went_before_ = campaigns_; }
 
@@ -69,9 +70,9 @@ class ElectionTimer {
   Instant heard_at_ = Instant::min();
   Instant campaign_at_;
   bool suspected_ = false;
-  uint32_t elections_ = 0;               // Since a leader was last heard.
-  uint32_t campaigns_ = 0;               // Pre-votes that this replica asked for since then.
-  std::optional<uint32_t> went_before_;  // In which of these campaigns.
+  uint32_t elections_ = 0;               // Votes cast since a leader was last heard.
+  uint32_t campaigns_ = 0;               // Pre-votes started since a leader was last heard.
+  std::optional<uint32_t> went_before_;  // The campaign in which a rival was refused.
 };
 
 }  // namespace kvd::raft

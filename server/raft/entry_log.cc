@@ -22,7 +22,7 @@ EntryLog::EntryLog(const Restored& restored, uint64_t cache_bytes)
     runs_.push_back({});
   }
   KVD_CHECK_OP(==, runs_.front().from, restored.first - 1);
-  // The tail says its terms itself.
+  // Append() below rebuilds the terms of the unapplied entries.
   while (runs_.size() > 1 && runs_.back().from > applied_) runs_.pop_back();
   for (const storage::LogEntry& entry : restored.tail) Append(entry);
   KVD_CHECK_OP(==, last_, restored.last);

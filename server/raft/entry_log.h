@@ -1,5 +1,5 @@
-// The log as one replica sees it: the term of every entry, and the newest entries themselves. All
-// entries above the applied one are in memory, and below it as many as the budget allows. The
+// A replica's in-memory view of its log: the term of every entry, and the newest entries
+// themselves. All unapplied entries are cached, and as many applied ones as the budget allows. The
 // others are only on disk.
 //
 // Pure. Threading: confined to the group's shard.
@@ -17,14 +17,13 @@
 
 namespace kvd::raft {
 
-// What an entry counts for, against every budget in bytes: what it costs beside its payload is the
-// same everywhere, whatever the compiler makes of it.
+// The size that an entry is charged in all byte budgets. The overhead is a constant, not a sizeof,
+// so that it is the same with every compiler.
 [[nodiscard]] inline uint64_t BytesOf(const storage::LogEntry& entry) {
   constexpr uint64_t kOverhead = 56;
   return kOverhead + entry.payload.size();
 }
 
-// A position and its term.
 struct Position {
   Index index = 0;
   Term term = 0;
@@ -34,7 +33,7 @@ struct Position {
 
 class EntryLog {
  public:
-  // REQUIRES: `restored` is consistent, as replica.h says.
+  // REQUIRES: `restored` satisfies the invariants documented at Restored.
   EntryLog(const Restored& restored, uint64_t cache_bytes);
 
   [[nodiscard]] Index first() const { return first_; }
@@ -44,22 +43,22 @@ class EntryLog {
   // nullopt: outside [first - 1, last].
   [[nodiscard]] std::optional<Term> TermAt(Index index) const;
 
-  // The last entry at or below `limit.index` whose term is not above `limit.term`: where a log that
-  // ends in `limit` can at most agree with this one. The position before the log if none is known.
+  // The last entry with index <= limit.index and term <= limit.term: the furthest point at which a
+  // log that ends at `limit` can match this one. If there is none, a position before first().
   [[nodiscard]] Position LastWithin(Position limit) const;
 
-  // Whether a candidate whose log ends in `end` has at least what this log has.
+  // Whether a log that ends at `end` is at least as up to date as this one (Raft's vote rule).
   [[nodiscard]] bool IsCoveredBy(Position end) const;
 
   // Whether entries from `from` on can be read from memory.
   [[nodiscard]] bool IsCached(Index from) const { return from >= cached_from_; }
   [[nodiscard]] Index cached_from() const { return cached_from_; }
 
-  // The entries from `from` on, at least one and then as many as fit `max_bytes`; empty if there
-  // are none. REQUIRES: they are cached.
+  // Returns the entries from `from` on that fit in `max_bytes`, but at least one if there is any.
+  // REQUIRES: IsCached(from).
   [[nodiscard]] std::vector<storage::LogEntry> Slice(Index from, uint64_t max_bytes) const;
 
-  // Exactly [from, to]. REQUIRES: they are cached.
+  // Returns the entries [from, to]. REQUIRES: IsCached(from), unless the range is empty.
   [[nodiscard]] std::vector<storage::LogEntry> Range(Index from, Index to) const;
 
   // REQUIRES: the entry is cached.
@@ -71,13 +70,13 @@ class EntryLog {
   // Drops the entries from `from` on. REQUIRES: first <= from <= last.
   void CutFrom(Index from);
 
-  // A snapshot took the place of the log: it is empty, and begins behind `position`.
+  // Empties the log after a snapshot was installed. The next entry follows `position`.
   void Reset(Position position);
 
-  // The entries up to `through` are gone from the disk. REQUIRES: through <= applied.
+  // Forgets the entries up to `through`, which the disk has dropped. REQUIRES: through <= applied.
   void ForgetThrough(Index through);
 
-  // The entries up to `index` need not be kept in memory. REQUIRES: index <= last.
+  // Marks the entries up to `index` as applied, and thus evictable. REQUIRES: index <= last.
   void Applied(Index index);
   [[nodiscard]] Index applied() const { return applied_; }
 
@@ -95,7 +94,7 @@ class EntryLog {
 
   std::deque<storage::LogEntry> cache_;  // [cached_from_, last_].
   Index cached_from_ = 1;
-  uint64_t applied_bytes_ = 0;  // Of the cached entries up to applied_.
+  uint64_t applied_bytes_ = 0;  // The size of the cached entries up to applied_.
 };
 
 }  // namespace kvd::raft

@@ -1,4 +1,4 @@
-// Obeying a leader: entries, heartbeats, and snapshots, whose data travels beside this room.
+// The follower role: entries, heartbeats and snapshots. Snapshot data is sent outside this module.
 #include <algorithm>
 
 #include "server/raft/rules.h"
@@ -6,8 +6,8 @@
 
 namespace kvd::raft {
 
-// The message is of the present term. False: another one leads in it, so the sender does not keep
-// the rules.
+// Records the sender as the leader. Returns false if this term already has another leader, which is
+// a protocol violation. REQUIRES: `message` is of the current term.
 bool Replica::State::HeardLeader(const Message& message, NodeId node) {
   if (leader.has_value() && leader->id != message.from) return false;
   const ReplicaDescriptor sender{message.from, node};
@@ -39,8 +39,8 @@ void Replica::State::AcceptUpTo(Index index, ReplicaId to, NodeId node) {
   Send(to, node, AppendReply{.accepted = true, .index = index}, number);
 }
 
-// A log that ends before what its leader knows it to hold has lost something: it says so by `last`
-// and commits nothing.
+// If beat.commit is beyond this log, entries were lost here. The follower then commits nothing, and
+// the leader sees the loss from `last` in the reply.
 void Replica::State::OnBeat(const Beat& beat, const Message& message, NodeId node) {
   if (!HeardLeader(message, node)) return;
   if (!log.IsInstalling() && beat.commit <= log.last()) log.CommitTo(beat.commit);
@@ -51,7 +51,7 @@ void Replica::State::OnBeat(const Beat& beat, const Message& message, NodeId nod
 void Replica::State::OnInstallRequest(const InstallRequest& request, const Message& message,
                                       NodeId node) {
   if (!HeardLeader(message, node)) return;
-  if (log.IsInstalling()) return;  // The leader asks again.
+  if (log.IsInstalling()) return;  // The leader will retry.
   const SnapshotPoint& snapshot = request.snapshot;
   if (snapshot.index <= log.commit()) return AcceptUpTo(log.commit(), message.from, node);
   if (log.entries().TermAt(snapshot.index) == snapshot.term) {

@@ -47,10 +47,10 @@ bool Progress::Accepted(Index index, Index first) {
     }
     return moved;
   }
-  // A repeat of an old answer does not say where the logs agree now; at match they do in any case.
+  // A duplicate of an old reply says nothing about where the logs match now.
   if (index < match_) return moved;
   if (match_ + 1 < first) {
-    // The snapshot is there, but the log has moved on beyond it meanwhile: another one is needed.
+    // The log was compacted past the installed snapshot, so the follower needs another one.
     if (snapshot_.has_value() && match_ >= snapshot_->index) BecomeProbe();
     return moved;
   }

@@ -1,11 +1,11 @@
-// How much of the log one follower has, as its leader knows, and what may be sent to it now.
+// The leader's view of one follower: how much of the log it has, and what may be sent to it now.
 //
-//   probe      it is not known where the logs agree: one request at a time
-//   replicate  it is known: requests follow one another without waiting, up to a window in bytes
-//   snapshot   the log no longer has what the follower needs: it gets a snapshot first
+//   probe      the match index is unknown: one request at a time
+//   replicate  the match index is known: requests are pipelined, up to a window in bytes
+//   snapshot   the entries that the follower needs are compacted: it gets a snapshot first
 //
-// Heartbeats (beats) show what was lost. The answer to a beat that was sent after a request says
-// whether the request had arrived.
+// Heartbeats (beats) detect lost messages. The reply to a beat that was sent after a request shows
+// whether the request arrived.
 //
 // Pure. Threading: confined to the group's shard.
 #pragma once
@@ -24,12 +24,12 @@ class Progress {
  public:
   enum class Mode : uint8_t { kProbe, kReplicate, kSnapshot };
 
-  // What a beat's answer asks the leader to do.
+  // What the leader must do after the reply to a beat.
   enum class Repair : uint8_t {
     kNone,
-    kSend,         // Something was lost: send again from next().
-    kConfirm,      // It has arrived, and its answer has not: ask once more.
-    kInstallAgain  // The same for the request to install.
+    kSend,         // Entries were lost: resend from next().
+    kConfirm,      // The entries arrived, but the reply was lost: ask again.
+    kInstallAgain  // Resend the InstallRequest.
   };
 
   Progress(Index next, Instant now, Index match = 0) : match_(match), next_(next), heard_at_(now) {}
@@ -37,41 +37,39 @@ class Progress {
   [[nodiscard]] Mode mode() const { return mode_; }
   [[nodiscard]] Index match() const { return match_; }
   [[nodiscard]] Index next() const { return next_; }
-  // When an answer came last; when it began, if none did.
+  // The time of the follower's last reply, or of construction if there was none.
   [[nodiscard]] Instant heard_at() const { return heard_at_; }
   [[nodiscard]] bool was_heard() const { return was_heard_; }
   [[nodiscard]] bool link_down() const { return link_down_; }
 
-  // An answer came, of any kind.
+  // Records a reply of any kind.
   void Heard(Instant now);
 
-  // Nothing is to be sent before the follower has answered: its link may be down.
+  // True while nothing may be sent until the follower replies, because its link may be down.
   [[nodiscard]] bool is_paused() const { return mode_ == Mode::kProbe && probing_; }
 
-  // Whether a request may go out now.
   [[nodiscard]] bool CanSend(uint64_t window_bytes) const;
 
-  // A request with entries up to `last` went out after beat `round`; last == next - 1 if it had
-  // none.
+  // Records a request with entries up to `last` (next() - 1 if empty), sent after beat `round`.
   void Sent(Index last, uint64_t bytes, uint64_t round);
 
-  // Everything up to `index` is durable there. `first`: of the leader's log. Answers whether match
-  // moved.
+  // Records that the follower has the log up to `index` on disk. `first` is the first index of the
+  // leader's log. Returns whether match() advanced.
   bool Accepted(Index index, Index first);
 
-  // The follower has no such entry before those of the request behind `previous`, but may agree at
-  // `agreed` or below. Answers whether that is news.
+  // Records that the follower rejected the request with previous_index `previous`. The logs may
+  // match at `agreed` or below. Returns false if the rejection is stale.
   bool Rejected(Index previous, Index agreed);
 
-  // What was on its way is lost, and so would be what is sent before the next beat is answered.
+  // Treats the requests in flight as lost, and pauses until a beat after `round` is answered.
   void LinkDown(uint64_t round);
 
-  // Entries are being read from the disk: nothing is sent meanwhile. Ended by EndFetch().
+  // Nothing is sent while entries for this follower are being read from disk.
   void BeginFetch() { fetching_ = true; }
   void EndFetch() { fetching_ = false; }
   [[nodiscard]] bool fetching() const { return fetching_; }
 
-  // They could not be read: try again after the next beat.
+  // Stops sending until a beat after `round` is answered.
   void Pause(uint64_t round);
 
   void BeginSnapshot();
@@ -82,8 +80,8 @@ class Progress {
   [[nodiscard]] const std::optional<SnapshotPoint>& snapshot() const { return snapshot_; }
   void InstallSent(uint64_t round) { sent_round_ = round; }
 
-  // A beat of `round` went out, saying that `commit` is committed; it was answered, by a log that
-  // ends at `last`.
+  // Records that beat `round` was sent with the commit index `commit`. BeatAnswered() records the
+  // reply, in which `last` is the follower's last index.
   void BeatSent(uint64_t round, Index commit) {
     beat_round_ = round;
     beat_commit_ = commit;
@@ -92,8 +90,8 @@ class Progress {
   [[nodiscard]] Repair BeatAnswered(uint64_t round, Index last);
   [[nodiscard]] uint64_t answered_round() const { return answered_round_; }
 
-  // Whether the follower of a log that ends at `last` has all of it, was told that it is committed,
-  // and has answered since: there is nothing to tell it but that its leader lives.
+  // Whether the follower has all entries up to `last`, knows that they are committed, and has
+  // answered the latest beat. Further beats then only prove that the leader is alive.
   [[nodiscard]] bool HasHeardAll(Index last) const {
     return mode_ == Mode::kReplicate && !link_down_ && match_ == last && beat_commit_ == last &&
            answered_round_ == beat_round_;
@@ -114,12 +112,12 @@ class Progress {
   Instant heard_at_;
   bool was_heard_ = false;
   bool link_down_ = false;
-  bool probing_ = false;  // One is on its way.
+  bool probing_ = false;  // A probe is in flight.
   bool fetching_ = false;
   std::deque<InFlight> in_flight_;
   uint64_t in_flight_bytes_ = 0;
   std::optional<SnapshotPoint> snapshot_;
-  uint64_t sent_round_ = 0;  // The newest beat before the newest request.
+  uint64_t sent_round_ = 0;  // The last beat sent before the latest request.
   uint64_t beat_round_ = 0;
   Index beat_commit_ = 0;
   uint64_t answered_round_ = 0;

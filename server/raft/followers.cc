@@ -42,7 +42,7 @@ void Followers::SendTo(Fed& one) {
   }
 }
 
-// Whether more could follow. Who is held back is only asked how far its log is.
+// Returns whether more can be sent. A follower that is held back only gets empty probes.
 bool Followers::SendNext(Fed& one) {
   const EntryLog& log = log_.entries();
   Progress& progress = one.progress;
@@ -106,7 +106,7 @@ bool Followers::OnAppendReply(const AppendReply& reply, ReplicaId from, Instant 
   if (it == fed_.end()) return false;
   Progress& progress = it->second.progress;
   const EntryLog& log = log_.entries();
-  if (reply.accepted && reply.index > log.last()) return false;  // It cannot have that from us.
+  if (reply.accepted && reply.index > log.last()) return false;  // Beyond the leader's log.
   progress.Heard(now);
   WantToSend();
   if (!reply.accepted) {
@@ -164,7 +164,7 @@ void Followers::OnFetched(ReplicaId follower, std::vector<storage::LogEntry> ent
   if (entries.empty()) return progress.Pause(round_);
   WantToSend();
   if (it->second.held) return;
-  // The follower's place may have changed meanwhile; then this is read for nothing.
+  // Discard the fetched entries if the follower's next index or the log changed during the read.
   const EntryLog& log = log_.entries();
   if (progress.next() < log.first() || !progress.CanSend(options_.max_inflight_bytes)) return;
   Index index = progress.next();

@@ -1,5 +1,5 @@
-// The members that a leader feeds, each with what it is known to have, and the requests that keep
-// their logs equal to the leader's: entries, snapshots and heartbeats (beats). Lives for one term.
+// Replication from a leader to the other members: their progress, and the entries, snapshots and
+// heartbeats (beats) that keep their logs equal to the leader's. Exists for one term.
 //
 // Pure. Threading: confined to the group's shard.
 #pragma once
@@ -23,23 +23,23 @@ namespace kvd::raft {
 
 class Followers {
  public:
-  // Everything referred to must outlive it. `round`: of the newest beat that this replica sent in
-  // an earlier term.
+  // All references must outlive this object. `round` is the number of the last beat that this
+  // replica sent in an earlier term.
   Followers(const Replica::Options& options, Term term, uint64_t round, const LocalLog& log,
             Outbox& outbox)
       : options_(options), term_(term), log_(log), outbox_(outbox), round_(round) {}
 
-  // Feeds the members of the configuration in force, and nobody else.
+  // Adds and drops followers to match the current configuration.
   void Follow(Instant now);
 
   // nullptr: not a member, or the leader itself.
   [[nodiscard]] const Progress* Find(ReplicaId member) const;
   [[nodiscard]] const Progress* FindOn(NodeId node) const;
 
-  // See Replica::HoldBack(). REQUIRES: it is fed.
+  // See Replica::HoldBack(). REQUIRES: Find(member) != nullptr.
   [[nodiscard]] bool IsHeld(ReplicaId member) const { return fed_.at(member).held; }
 
-  // Whether `holds` is true of some member, or of all.
+  // Whether `holds(id, progress)` is true for any follower, or for all.
   template <typename Holds>
   [[nodiscard]] bool Any(const Holds& holds) const {
     return std::ranges::any_of(
@@ -51,23 +51,23 @@ class Followers {
         [&](ReplicaId member, const Progress& progress) { return !holds(member, progress); });
   }
 
-  // Something may be to be sent: SendAll() does it, for everything that happened since.
+  // Marks that there may be something to send. The next SendAll() sends it in one batch.
   void WantToSend() { wants_to_send_ = true; }
   void SendAll();
 
-  // A request outside of the log. A leader's term is durable since its election.
+  // Sends a message without waiting for the disk, because a leader's term is already durable.
   void Send(const ReplicaDescriptor& to, decltype(Message::body) body);
 
-  // The line for `node` in the next frame; nullopt: no member there. `is_current`: an entry of this
-  // term is committed.
+  // Returns the next beat for the member on `node`; nullopt if there is none. `is_current`: an
+  // entry of this term is committed.
   [[nodiscard]] std::optional<Message> BeatFor(NodeId node, bool is_current);
   [[nodiscard]] uint64_t round() const { return round_; }
 
-  // Answers. False: ignored, or a refusal.
+  // Handle a follower's reply. Return false if the reply is ignored or is a rejection.
   bool OnAppendReply(const AppendReply& reply, ReplicaId from, Instant now);
   bool OnBeatReply(const BeatReply& reply, ReplicaId from, Instant now);
 
-  // See Replica.
+  // See the methods of the same names in Replica.
   void OnLinkDown(NodeId node);
   [[nodiscard]] bool HoldBack(NodeId node, bool held);
   void OnFetched(ReplicaId follower, std::vector<storage::LogEntry> entries);
@@ -85,8 +85,8 @@ class Followers {
   struct Fed {
     ReplicaDescriptor member;
     Progress progress;
-    bool confirm = false;  // Ask whether what was sent is there.
-    bool install = false;  // Ask to install the snapshot that was sent.
+    bool confirm = false;  // Send an empty append to get a lost acknowledgement again.
+    bool install = false;  // Send an InstallRequest for the transferred snapshot.
     bool held = false;     // See HoldBack().
   };
 

@@ -29,7 +29,7 @@ void Leader::Leave() {
   std::ranges::copy(reads_.TakeAll(), std::back_inserter(outcomes_.lost));
 }
 
-// Looks at the majority again only when the answers known at the last look have become too old.
+// Check-quorum. Recomputed only when the replies known at the previous check have timed out.
 bool Leader::Advance() {
   const Instant now = timer_.now();
   if (transfer_.has_value() && now >= transfer_->until) transfer_.reset();
@@ -61,7 +61,7 @@ Replica::Proposed Leader::Append(storage::EntryKind kind, std::string payload) {
 
 std::variant<Replica::Proposed, Replica::Refused> Leader::Propose(std::string payload) {
   if (transfer_.has_value()) return Replica::Refused::kTransferring;
-  // One entry must fit, however large it is.
+  // With nothing uncommitted, accept an entry of any size.
   const bool full = uncommitted_bytes_ + payload.size() > options_.max_uncommitted_bytes;
   if (full && log_.commit() < log_.last()) return Replica::Refused::kTooMuchUncommitted;
   return Append(storage::EntryKind::kCommand, std::move(payload));
@@ -109,14 +109,14 @@ void Leader::Read(ReadId read) {
     outcomes_.confirmed.push_back({read, log_.commit()});
     return;
   }
-  // The round under way began before this read arrived: it proves nothing for it.
+  // The round in flight began before this read arrived, so only the next one can confirm the read.
   reads_.Add(read, followers_.round() + 1,
              HasCommittedInTerm() ? std::optional(log_.commit()) : std::nullopt);
   ConfirmReads();
 }
 
 void Leader::ConfirmReads() {
-  if (!reads_.newest_round()) return;  // As after almost every answer to a beat.
+  if (!reads_.newest_round()) return;  // No read is pending: the common case.
   const auto answered = [this](const ReplicaDescriptor& member) -> uint64_t {
     if (member.id == options_.self.id) return std::numeric_limits<uint64_t>::max();
     const Progress* progress = followers_.Find(member.id);
@@ -160,7 +160,7 @@ Lag Leader::LagOn(NodeId node) const {
   if (progress == nullptr) return {};
   const Index forgotten = log_.entries().first() - 1;
   const bool is_probed = progress->mode() == Progress::Mode::kProbe;
-  // A recovered group's log begins far above what a new member has.
+  // Count only entries still in the log: after a recovery it begins far above a new member's match.
   return {.entries = log_.last() - std::clamp(progress->match(), forgotten, log_.last()),
           .snapshots = progress->match() < forgotten ? 1U : 0U,
           .probed = is_probed && progress->match() < log_.commit() ? 1U : 0U};
@@ -176,14 +176,14 @@ bool Leader::Transfer(ReplicaId to) {
   if (to == options_.self.id || transfer_.has_value()) return false;
   const std::vector<ReplicaDescriptor>& voters = log_.configuration().voters;
   if (std::ranges::find(voters, to, &ReplicaDescriptor::id) == voters.end()) return false;
-  // What is on its way is acknowledged, the other one is elected, and says so.
+  // Three round trips: to acknowledge the entries in flight, to elect `to`, and to hear the result.
   transfer_ = Transferring{
       .to = to, .until = timer_.now() + options_.transfer_timeout + 3 * timer_.round_trip()};
   TellTransferTarget();
   return true;
 }
 
-// Once only: a second request could depose the leader that the first one made.
+// Sends TimeoutNow only once, because a second one could depose the leader that the first elected.
 void Leader::TellTransferTarget() {
   if (!transfer_.has_value() || transfer_->told) return;
   const Progress* progress = followers_.Find(transfer_->to);
@@ -192,7 +192,7 @@ void Leader::TellTransferTarget() {
   followers_.Send(*log_.configuration().Find(transfer_->to), TimeoutNow{});
 }
 
-// As far as a new leader knows, whom it has not heard yet may be.
+// Unlike IsActive(), gives a member that has not replied yet one election timeout to do so.
 bool Leader::MayBeActive(ReplicaId member) const {
   if (member == options_.self.id) return true;
   const Progress* progress = followers_.Find(member);

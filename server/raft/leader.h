@@ -1,8 +1,8 @@
-// A replica's time in office: proposals, commit by counting, reads, changes of the configuration,
-// and the transfer of the leadership. Lives for one term.
+// The leader role: proposals, commitment, reads, configuration changes and leadership transfer.
+// Exists for one term.
 //
-// Methods that may end the time in office return whether it goes on. If it does not, the replica
-// becomes a follower and calls Leave().
+// Advance(), CommitByCounting() and OnAppendReply() return false if the leader must step down. The
+// replica then calls Leave() and becomes a follower.
 //
 // Pure. Threading: confined to the group's shard.
 #pragma once
@@ -27,18 +27,18 @@ namespace kvd::raft {
 
 class Leader {
  public:
-  // Begins the term with an entry of its own: entries of earlier terms commit with that one, never
-  // by themselves. Everything referred to must outlive it. `round`: see Followers.
+  // Appends an empty entry, because entries of earlier terms only commit with one of this term. All
+  // references must outlive this object. For `round` see Followers.
   Leader(const Replica::Options& options, const ElectionTimer& timer, Term term, uint64_t round,
          LocalLog& log, Outbox& outbox, ReadOutcomes& outcomes);
 
-  // Every pending read is lost with the term: the next leader may know more.
+  // Reports all pending reads as lost, because the next leader may have newer data.
   void Leave();
 
   [[nodiscard]] Followers& followers() { return followers_; }
   [[nodiscard]] const Followers& followers() const { return followers_; }
 
-  // See Replica.
+  // See the methods of the same names in Replica.
   [[nodiscard]] bool Advance();
   [[nodiscard]] Instant NextWakeAt() const;
   [[nodiscard]] std::variant<Replica::Proposed, Replica::Refused> Propose(std::string payload);
@@ -56,7 +56,7 @@ class Leader {
   [[nodiscard]] bool IsServing() const { return HasCommittedInTerm() && !IsTransferring(); }
   [[nodiscard]] std::optional<Replica::Progress> ProgressOf(ReplicaId member) const;
 
-  // Commits what a majority has. Call it when something became durable here.
+  // Commits the entries that are durable on a majority. Call after each local write completes.
   [[nodiscard]] bool CommitByCounting();
 
   [[nodiscard]] bool OnAppendReply(const AppendReply& reply, ReplicaId from);
@@ -94,7 +94,7 @@ class Leader {
   ReadOutcomes& outcomes_;
   Followers followers_;
   Reads reads_;
-  Index own_term_from_ = 0;  // The entry that the term began with.
+  Index own_term_from_ = 0;  // The index of the first entry of this term.
   uint64_t uncommitted_bytes_ = 0;
   Instant check_quorum_at_;
   std::optional<Transferring> transfer_;

@@ -9,8 +9,8 @@
 namespace kvd::raft {
 namespace {
 
-// An entry that costs more than what is saved by applying it with others. One that deletes many
-// short keys is such an entry.
+// Followers apply entries of this size without delay, because batching would gain little. An
+// example is an entry that deletes many short keys.
 constexpr size_t kLargePayload = 512;
 
 Configuration DecodeOwn(const storage::LogEntry& entry) {
@@ -59,7 +59,7 @@ void LocalLog::CutFrom(Index from) {
   entries_.CutFrom(from);
   durability_.CutFrom(from);
   if (configurations_.index() >= from) configurations_.CutFrom(from);
-  handed_out_ = std::min(handed_out_, from - 1);  // Only if a test broke the rules.
+  handed_out_ = std::min(handed_out_, from - 1);  // Matters only if a test breaks a RaftRule.
 }
 
 void LocalLog::CommitTo(Index index) {
@@ -73,8 +73,8 @@ void LocalLog::ApplySoon() {
   apply_now_ = std::max(apply_now_, commit_);
 }
 
-// What is installed stands behind everything that was handed out before it, and nothing of what it
-// replaces may follow.
+// The last index that may be applied now. Nothing is handed out during a snapshot installation,
+// because entries that the snapshot replaces must not be applied after it.
 Index LocalLog::HandOutLimit(bool is_follower) const {
   if (IsInstalling()) return handed_out_;
   const Index decided = IsBroken(RaftRule::kApplyBeforeCommit) ? last() : commit_;

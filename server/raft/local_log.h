@@ -1,6 +1,6 @@
-// The log of one replica as a whole: its entries, the configurations among them, what of it is
-// durable, committed, and handed out to be applied. Entries are handed out in order, once they are
-// committed and durable here.
+// The log of one replica: its entries and configurations, and how far it is durable, committed, and
+// handed out to be applied. Entries are handed out in order, once they are committed and durable on
+// this replica.
 //
 // Pure. Threading: confined to the group's shard.
 #pragma once
@@ -26,7 +26,7 @@ class LocalLog {
   [[nodiscard]] Index last() const { return entries_.last(); }
   [[nodiscard]] Index commit() const { return commit_; }
 
-  // In force, and the index of its entry.
+  // The current configuration, and the index of its entry.
   [[nodiscard]] const Configuration& configuration() const { return configurations_.current(); }
   [[nodiscard]] Index configuration_index() const { return configurations_.index(); }
   [[nodiscard]] bool MayBeVoter(ReplicaId id) const { return configurations_.MayBeVoter(id); }
@@ -37,35 +37,36 @@ class LocalLog {
   // REQUIRES: the entry follows the last one.
   void Append(storage::LogEntry entry);
 
-  // Appends what the log does not have yet. Entries that contradict it are cut off first.
-  // REQUIRES: `entries` follow an entry of this log that is committed or above.
+  // Appends the entries that the log lacks, after truncating any conflicting suffix. REQUIRES:
+  // `entries` follow an entry of this log at or above the commit index.
   void Take(const std::vector<storage::LogEntry>& entries);
 
-  // Everything up to `index` is committed. No-op if it was. REQUIRES: the log has it.
+  // Raises the commit index to `index`, if it is lower. REQUIRES: index <= last().
   void CommitTo(Index index);
 
-  // What is committed now waits for no other entries to be applied with.
+  // Releases the entries committed so far, without waiting for a full batch.
   void ApplySoon();
 
-  // The next entries to apply. A follower hands small ones out together, see Options.
+  // Whether there are entries to apply. Followers batch small ones (Options::applied_together).
   [[nodiscard]] bool HasCommitted(bool is_follower) const;
-  [[nodiscard]] std::vector<storage::LogEntry> TakeCommitted(bool is_follower);  // REQUIRES: some.
+  // REQUIRES: HasCommitted().
+  [[nodiscard]] std::vector<storage::LogEntry> TakeCommitted(bool is_follower);
 
-  // Everything that is not on the disk yet. REQUIRES: durability().IsDirty().
+  // Returns the next write, with all changes since the last one. REQUIRES: durability().IsDirty().
   [[nodiscard]] Write TakeWrite(const storage::HardState& hard_state);
 
-  // What is committed up to `index` is applied; the entries up to `through` are gone from the disk.
+  // See the methods of the same names in Replica.
   void OnApplied(Index index);
   void OnTruncated(Index through) { entries_.ForgetThrough(through); }
 
-  // A snapshot takes the place of the log: from BeginInstall() until the data is there, or is
-  // known not to be, nothing else happens to the log.
+  // Starts to replace the log by a snapshot. The log does not change until OnInstalled() or
+  // OnInstallFailed().
   void BeginInstall(const SnapshotPoint& snapshot);
   [[nodiscard]] bool IsInstalling() const { return installing_.has_value(); }
   [[nodiscard]] bool HasInstall() const { return installing_.has_value() && !install_told_; }
   [[nodiscard]] const SnapshotPoint& TakeInstall();  // REQUIRES: HasInstall().
   void OnInstalled(const SnapshotPoint& snapshot);
-  [[nodiscard]] SnapshotPoint OnInstallFailed();  // The one that was wanted.
+  [[nodiscard]] SnapshotPoint OnInstallFailed();  // Returns the snapshot that failed.
 
  private:
   void CutFrom(Index from);
@@ -77,7 +78,7 @@ class LocalLog {
   Durability durability_;
   Index commit_;
   Index handed_out_;
-  Index apply_now_ = 0;  // A follower's entries up to here wait for no others to be applied with.
+  Index apply_now_ = 0;  // A follower applies entries up to here without batching.
   std::optional<SnapshotPoint> installing_;
   bool install_told_ = false;
 };

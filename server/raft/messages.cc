@@ -3,7 +3,7 @@
 namespace kvd::raft {
 namespace {
 
-// Beyond this an index is nobody's: sums of indexes cannot overflow.
+// Larger indexes are rejected, so that sums of indexes cannot overflow.
 constexpr Index kMaxIndex = Index{1} << 62U;
 
 bool IsConfiguration(std::string_view payload) {
@@ -23,7 +23,7 @@ bool Follows(const storage::LogEntry& entry, Index previous_index, Term previous
   return false;
 }
 
-// One function per body: whether it could be said in `term`.
+// Each overload checks whether a correct replica could send `body` in `term`.
 bool IsBody(const VoteRequest& body, Term term) {
   if (body.last_index > kMaxIndex || body.last_term >= term) return false;
   return body.last_index > 0 || body.last_term == 0;
@@ -53,7 +53,7 @@ bool IsBody(const Beat& body, Term /*term*/) {
   return body.commit <= kMaxIndex;
 }
 
-// What is left are answers, which are compared with what was asked, and TimeoutNow.
+// Replies are checked later, against their requests. TimeoutNow has no fields.
 template <typename Body>
 bool IsBody(const Body& /*body*/, Term /*term*/) {
   return true;

@@ -1,6 +1,5 @@
-// What the replicas of a group say to one another (Ongaro & Ousterhout 2014, figure 2; Ongaro's
-// dissertation 3-6, 9.6). A message names both replicas: it is for that replica and no other on
-// the node.
+// The Raft messages (Ongaro & Ousterhout 2014, figure 2; Ongaro's dissertation 3-6, 9.6). A message
+// is addressed to a replica id, and no other replica on that node accepts it.
 //
 // Pure values.
 #pragma once
@@ -21,7 +20,7 @@ namespace kvd::raft {
 // nothing.
 struct VoteRequest {
   bool pre = false;
-  bool transfer = false;  // The leader asked for it: a live leader is no reason to refuse.
+  bool transfer = false;  // Part of a leadership transfer: vote even if the leader is alive.
   Index last_index = 0;
   Term last_term = 0;
 
@@ -44,9 +43,9 @@ struct AppendRequest {
   friend bool operator==(const AppendRequest&, const AppendRequest&) = default;
 };
 
-// Accepted: everything up to `index` is durable and equal to the leader's log. Rejected: `index` is
-// the rejected previous_index, and the leader should try again no later than behind `hint_index`,
-// an entry of `hint_term` in the follower's log.
+// Accepted: the log up to `index` is durable and matches the leader's. Rejected: `index` is the
+// rejected previous_index. The leader should retry with a previous_index of at most `hint_index`,
+// whose term in the follower's log is `hint_term`.
 struct AppendReply {
   bool accepted = false;
   Index index = 0;
@@ -56,7 +55,7 @@ struct AppendReply {
   friend bool operator==(const AppendReply&, const AppendReply&) = default;
 };
 
-// The state behind entry `index`: complete, with the configuration in force there.
+// Identifies a snapshot: the last entry that it includes, and the configuration at that entry.
 struct SnapshotPoint {
   Index index = 0;
   Term term = 0;
@@ -65,7 +64,7 @@ struct SnapshotPoint {
   friend bool operator==(const SnapshotPoint&, const SnapshotPoint&) = default;
 };
 
-// The data of this snapshot has arrived, whole, and is ready to be switched to. Answered by an
+// Asks a follower to install a snapshot whose data it has fully received. The reply is an
 // AppendReply.
 struct InstallRequest {
   SnapshotPoint snapshot;
@@ -73,20 +72,19 @@ struct InstallRequest {
   friend bool operator==(const InstallRequest&, const InstallRequest&) = default;
 };
 
-// The leader gives its place to the addressee: campaign at once.
+// Leadership transfer: asks the receiver to campaign at once.
 struct TimeoutNow {
   friend bool operator==(const TimeoutNow&, const TimeoutNow&) = default;
 };
 
-// One group's line in the frame that a leader's node sends to a follower's every heartbeat, and at
-// once when a read waits. `round` counts up; an answer to round n confirms that the sender still
-// led after every read that joined round n or an earlier one had arrived.
+// A leader's heartbeat for one group. It is sent with the node's heartbeat frame, or at once if a
+// read is waiting. `round` counts up. Replies of a majority to round n confirm every read that
+// joined round n or an earlier one.
 struct Beat {
-  Index commit = 0;  // At most what the addressee is known to match.
+  Index commit = 0;  // Capped at the receiver's match index.
   uint64_t round = 0;
 
-  // `commit` is all there is: everything that was answered as written before this leader was asked
-  // whether it still leads is at or below it.
+  // `commit` is up to date: it covers every write that was acknowledged before this beat.
   bool current = false;
 
   friend bool operator==(const Beat&, const Beat&) = default;
@@ -94,7 +92,7 @@ struct Beat {
 
 struct BeatReply {
   uint64_t round = 0;
-  Index last = 0;  // The follower's last index, durable or not: shows appends that were lost.
+  Index last = 0;  // The follower's last index, durable or not. Reveals lost appends.
 
   friend bool operator==(const BeatReply&, const BeatReply&) = default;
 };
@@ -110,12 +108,11 @@ struct Message {
   friend bool operator==(const Message&, const Message&) = default;
 };
 
-// Whether it is what only a leader asks for.
+// Whether `message` is an AppendRequest, InstallRequest or Beat.
 [[nodiscard]] bool IsFromLeader(const Message& message);
 
-// Whether a replica that keeps the rules could have sent it, as far as the message alone tells:
-// entries follow one another, terms do not fall, configurations are some. A peer's bytes that fail
-// this are dropped before they touch anything.
+// Checks what can be checked from the message alone: entries are consecutive, terms do not
+// decrease, and configurations are valid. A replica drops messages that fail this check.
 [[nodiscard]] bool IsWellFormed(const Message& message);
 
 }  // namespace kvd::raft

@@ -1,5 +1,5 @@
-// Outgoing messages. A message that claims something waits until that is durable; the others may
-// leave. To send a message late is harmless. To send it early can lose acknowledged data.
+// Holds outgoing messages until the state that they report (term, vote, entries) is durable.
+// Sending a message late is harmless. Sending it early can lose acknowledged data.
 //
 // Pure. Threading: confined to the group's shard.
 #pragma once
@@ -15,15 +15,15 @@ namespace kvd::raft {
 
 class Outbox {
  public:
-  // May leave at once.
+  // Queues a message that can be sent at once.
   void Put(Outgoing message) { ready_.push_back(std::move(message)); }
 
-  // May leave when write `number` is durable.
+  // Holds a message until write `number` is durable.
   void Hold(uint64_t number, Outgoing message) { held_.emplace(number, std::move(message)); }
 
-  // Lets go of what waited for write `number` or an earlier one, in the order it was put in. What
-  // was said in a term below `term` is dropped: nobody listens to it any more, and the entries it
-  // spoke of may have been overwritten meanwhile.
+  // Releases the messages that wait for write `number` or an earlier one, in order. Drops those of
+  // a term below `term`: they are stale, and the entries they acknowledge may have been
+  // overwritten.
   void Release(uint64_t number, Term term);
 
   [[nodiscard]] bool HasReady() const { return !ready_.empty(); }

@@ -1,7 +1,7 @@
-// Reads that wait for the confirmation that their leader still led after they arrived (ReadIndex,
-// Ongaro's dissertation 6.4). A read joins a round of beats that has not begun; it is confirmed
-// when a majority has answered that round or a later one, and once an entry of the leader's own
-// term is committed.
+// Reads that wait for confirmation that the leader still led after they arrived (ReadIndex,
+// Ongaro's dissertation 6.4). A read joins the next round of heartbeats (beats). It is confirmed
+// once a majority has answered that round or a later one, and an entry of the leader's term is
+// committed.
 //
 // Pure. Threading: confined to the group's shard.
 #pragma once
@@ -15,7 +15,7 @@
 
 namespace kvd::raft {
 
-// What came of reads, to be told to those who asked.
+// Finished reads that have not been reported yet.
 struct ReadOutcomes {
   std::vector<ConfirmedRead> confirmed;
   std::vector<ReadId> lost;
@@ -23,21 +23,20 @@ struct ReadOutcomes {
 
 class Reads {
  public:
-  // Joins `round`. `index`: the commit index, if an entry of the own term is committed.
-  // REQUIRES: rounds do not go down.
+  // Adds a read that waits for `round`. `index` is the commit index, or nullopt if no entry of this
+  // term is committed yet. REQUIRES: `round` never decreases.
   void Add(ReadId id, uint64_t round, std::optional<Index> index);
 
-  // An entry of the own term is committed, at `commit` or below: reads that arrived before may be
-  // served there.
+  // Call once an entry of this term is committed. Reads without a read index get `commit`.
   void OnReadable(Index commit);
 
-  // The reads that are confirmed by answers of a majority to `round`, in order of arrival.
+  // Removes and returns the reads that a majority's replies to `round` confirm, oldest first.
   [[nodiscard]] std::vector<ConfirmedRead> TakeConfirmed(uint64_t round);
 
-  // All that are left: their leader leads no more.
+  // Removes and returns all pending reads.
   [[nodiscard]] std::vector<ReadId> TakeAll();
 
-  // The round the youngest read waits for; nullopt if none does.
+  // The round that the newest read waits for; nullopt if no read is pending.
   [[nodiscard]] std::optional<uint64_t> newest_round() const;
 
  private:

@@ -60,13 +60,13 @@ void Replica::State::Step(const Message& message, NodeId node) {
 
 void Replica::State::StepHigherTerm(const Message& message, NodeId node) {
   if (const auto* request = std::get_if<VoteRequest>(&message.body)) {
-    // Whoever cannot hear a leader that others hear must not depose it.
+    // A replica that has lost contact with a healthy leader must not depose it.
     if (!request->transfer && HearsLeader()) return;
-    if (request->pre) return Dispatch(message, node);  // Only asks.
+    if (request->pre) return Dispatch(message, node);  // A pre-vote does not change the term.
   }
   if (const auto* reply = std::get_if<VoteReply>(&message.body);
       reply != nullptr && reply->pre && reply->granted) {
-    return Dispatch(message, node);  // Speaks of the term that would be.
+    return Dispatch(message, node);  // A granted pre-vote carries the prospective term.
   }
   if (IsLeadersRequest(message)) {
     BecomeFollower(message.term, ReplicaDescriptor{message.from, node});
@@ -76,8 +76,8 @@ void Replica::State::StepHigherTerm(const Message& message, NodeId node) {
   Dispatch(message, node);
 }
 
-// A sender that is behind learns the term: a deposed leader steps down, and a replica whose own
-// term is ahead of its leader's is freed by a new election.
+// Sends the current term to a stale sender, so that a deposed leader steps down. The election that
+// follows also lets this replica rejoin if its term ran ahead of the group's.
 void Replica::State::AnswerLowerTerm(const Message& message, NodeId node) {
   if (const auto* request = std::get_if<VoteRequest>(&message.body)) {
     Send(message.from, node, VoteReply{.pre = request->pre, .granted = false});
@@ -164,7 +164,7 @@ bool Replica::State::HasEffects() const {
          !outcomes.lost.empty() || log.HasInstall() || (office && office->followers().HasEffects());
 }
 
-// Mostly there is little to take: what is empty is not touched.
+// Most effects are usually empty, so each one is checked before it is moved.
 ReplicaEffects Replica::State::TakeEffects() {
   ReplicaEffects effects;
   if (office && office->followers().HasEffects()) {

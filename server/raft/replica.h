@@ -1,18 +1,18 @@
-// Consensus of one group as one replica runs it: Raft (Ongaro & Ousterhout 2014; Ongaro's
-// dissertation 2014) in the manner of etcd's library. Messages, time, proposals, reads and reports
-// of the disk come in; out come what to make durable, what to send, what is committed, which reads
-// are confirmed, and what is missing. With PreVote, check-quorum, pipelined appends, joint
-// consensus with learners, snapshots, leader transfer and ReadIndex.
+// One replica of a Raft group (Ongaro & Ousterhout 2014; Ongaro's dissertation 2014), in the style
+// of etcd's library. The inputs are messages, time, proposals, reads and disk completions. The
+// outputs (ReplicaEffects) are writes, messages, committed entries, confirmed reads and requests
+// for data. Implements PreVote, check-quorum, pipelined appends, joint consensus with learners,
+// snapshots, leadership transfer and ReadIndex.
 //
-// Rules kept here (and broken, one at a time, by the switches of the simulation):
-//   - term, vote and entries are durable before any message that claims them is given out;
-//   - a leader counts itself only for what is durable on its own disk;
-//   - only entries of the leader's own term commit by counting;
-//   - an entry is handed out to be applied once it is committed *and* durable here;
-//   - no read before an entry of the leader's own term is committed; a confirmation counts if it
-//     answers a round begun after the read arrived, in the same term;
-//   - a configuration is in force when it is appended, and no more when it is cut off; one change
-//     at a time, none before an entry of the own term is committed; only its members count.
+// Safety rules (rules.h lets tests break them one at a time):
+//   - term, vote and entries are durable before any message that reports them is released;
+//   - a leader counts itself only for entries that are durable on its own disk;
+//   - only entries of the leader's own term commit by counting replicas;
+//   - an entry is applied only once it is committed and also durable on this replica;
+//   - a read needs a committed entry of the leader's term, and a majority's replies, in that term,
+//     to a round of heartbeats that began after the read arrived;
+//   - a configuration takes effect when appended and is undone if truncated; only its members
+//     count; changes happen one at a time, after an entry of the leader's term is committed.
 //
 // Pure: no thread, clock, disk, network or hidden randomness.
 //
@@ -38,19 +38,19 @@ namespace kvd::raft {
 
 enum class Role : uint8_t { kFollower, kPreCandidate, kCandidate, kLeader };
 
-// A read that waits for its confirmation, named by whoever asked; never used twice.
+// Identifies a pending read. Chosen by the caller, and never reused.
 using ReadId = Id<struct ReadIdTag, uint64_t>;
 
-// What recovery found on the disk. Entries up to `applied` are committed.
+// The state of a replica as read from disk at startup. Entries up to `applied` are committed.
 struct Restored {
   storage::HardState hard_state;
 
-  // In force behind `applied`.
+  // The configuration in effect after entry `applied`.
   Configuration configuration;
   Index applied = 0;
 
-  // The log holds [first, last]. `terms`: where each term begins, ascending, from first - 1 on: the
-  // first one says the term of entry first - 1 (0 if the log begins at 1).
+  // The log holds [first, last]. `terms` lists where each term begins, ascending. Its first element
+  // gives the term of entry first - 1 (0 if the log begins at 1).
   Index first = 1;
   Index last = 0;
   struct TermStart {
@@ -65,8 +65,8 @@ struct Restored {
   std::vector<storage::LogEntry> tail;
 };
 
-// To be made durable; then call OnDurable(number). Numbers count up; a report of n is one of all
-// below.
+// A write that the caller must make durable, and then report with OnDurable(number). Numbers count
+// up, and reporting one implies all lower ones.
 struct Write {
   uint64_t number = 0;
   storage::GroupWrite write;
@@ -79,13 +79,13 @@ struct Outgoing {
 
 struct ConfirmedRead {
   ReadId id;
-  Index index = 0;  // To be served once this much is applied.
+  Index index = 0;  // Serve the read once this index is applied.
 
   friend bool operator==(const ConfirmedRead&, const ConfirmedRead&) = default;
 };
 
-// A follower needs entries that are no longer in memory: read [from, to], or the beginning of it,
-// from the disk and call OnFetched().
+// A follower needs entries that are no longer in memory. The caller reads [from, to], or a prefix
+// of that range, from disk and calls OnFetched().
 struct Fetch {
   ReplicaId follower;
   Index from = 0;
@@ -101,9 +101,9 @@ struct SnapshotWanted {
 
 // What a follower, or all followers on one node, have yet to receive.
 struct Lag {
-  uint64_t entries = 0;    // That are in the leader's log.
-  uint32_t snapshots = 0;  // In the place of entries that are not.
-  uint32_t probed = 0;  // Followers that lack committed entries, and are not being sent them yet.
+  uint64_t entries = 0;    // Missing entries that are still in the leader's log.
+  uint32_t snapshots = 0;  // Followers that need a snapshot.
+  uint32_t probed = 0;     // Followers that lack committed entries and are still being probed.
 
   Lag& operator+=(const Lag& other) {
     entries += other.entries;
@@ -115,23 +115,22 @@ struct Lag {
   friend bool operator==(const Lag&, const Lag&) = default;
 };
 
-// Why an election was begun.
 enum class ElectionCause : uint8_t {
   kSuspicion,  // The leader's node was suspected.
   kSilence,    // No leader was heard for the election timeout.
-  kTransfer,   // The leader asked for it, to give its place away.
+  kTransfer,   // The leader transferred leadership to this replica.
 };
 
 struct ReplicaEffects {
-  std::optional<ElectionCause> election;  // One was begun. Nothing is to be done.
+  std::optional<ElectionCause> election;  // Set if an election began. Informational.
   std::optional<Write> write;
   std::vector<Outgoing> messages;
-  std::vector<storage::LogEntry> committed;  // Next ones to apply, in order, without a gap.
+  std::vector<storage::LogEntry> committed;  // The next entries to apply, in order, without gaps.
   std::vector<ConfirmedRead> reads;
-  std::vector<ReadId> lost_reads;  // This replica can confirm them no more: ask the new leader.
+  std::vector<ReadId> lost_reads;  // Reads that must be retried at the new leader.
   std::vector<Fetch> fetches;
   std::vector<SnapshotWanted> snapshots;
-  std::optional<SnapshotPoint> install;  // Switch to the data received, then OnInstalled().
+  std::optional<SnapshotPoint> install;  // Install this snapshot, then call OnInstalled().
 };
 
 class Replica {
@@ -140,28 +139,28 @@ class Replica {
     GroupId group;
     ReplicaDescriptor self;
 
-    // Silence of the leader before this replica campaigns by itself: drawn anew in [t, 2t). Also
-    // the period in which a leader must hear a majority, or step down.
+    // A follower campaigns after a random time in [t, 2t) without a leader. A leader steps down if
+    // it does not hear a majority for t.
     Duration election_timeout;
 
-    // Between two campaigns of a replica whose leader is suspected, about.
+    // The approximate initial pause between campaigns while the leader is suspected.
     Duration campaign_interval = std::chrono::milliseconds(100);
 
-    // A transfer that takes longer is given up: the leader goes on.
+    // A leadership transfer that takes longer is abandoned, and the leader resumes.
     Duration transfer_timeout = std::chrono::milliseconds(500);
 
-    uint64_t max_append_bytes;       // Entries in one message, at least one.
-    uint64_t max_inflight_bytes;     // Entries on their way to one follower.
-    uint64_t max_uncommitted_bytes;  // Beyond: proposals are refused.
-    uint64_t cache_bytes;            // Applied entries kept in memory for followers, about.
+    uint64_t max_append_bytes;       // Per message, which always has at least one entry.
+    uint64_t max_inflight_bytes;     // Unacknowledged entries per follower.
+    uint64_t max_uncommitted_bytes;  // Proposals beyond this limit are refused.
+    uint64_t cache_bytes;            // Applied entries kept in memory for followers.
 
-    // Nobody waits for what a follower applies, and a few entries together cost little more than
-    // one: it hands small ones out once there are so many, or its leader's next beat has come.
+    // A follower applies small entries in batches of this many, or when the next beat arrives. No
+    // client waits for a follower, and a batch costs little more than one entry.
     Index applied_together;
 
-    uint64_t seed = 0;  // Of election timeouts.
+    uint64_t seed = 0;  // Seeds the election timeouts.
 
-    // Where the blank log of every member ends, in term 0. All logs agree up to here.
+    // The index at which every member's empty log ends, in term 0. All logs match up to here.
     Index first_index = 0;
   };
 
@@ -170,32 +169,31 @@ class Replica {
   Replica(Replica&&) noexcept;
   Replica& operator=(Replica&&) noexcept;
 
-  // Time passed. Call at NextWakeAt(), early calls are harmless.
+  // Advances time. Call at NextWakeAt(); earlier calls are harmless.
   void Advance(Instant now);
   [[nodiscard]] Instant NextWakeAt() const;
 
-  // How long the answer of another member takes, at the longest: whatever waits for one waits so
-  // much longer than the options say, from the next time on.
+  // Sets the longest round-trip time to another member, which is added to future timeouts.
   void SetRoundTrip(Duration round_trip);
 
-  // A message arrived from a replica on node `from`, where the answer goes. One that is for another
-  // replica, or that no replica which keeps the rules would send, changes nothing. The same holds
-  // for a stranger's answer; a stranger's request is obeyed: it may be a member of a configuration
-  // that this replica has not received yet (Ongaro's dissertation, 4.1).
+  // Handles a message from a replica on node `from`, which also gets the reply. Ignores malformed
+  // and misaddressed messages, and replies from non-members. Requests from non-members are handled,
+  // because the sender may be in a configuration that this replica has not received yet (Ongaro's
+  // dissertation, 4.1).
   void Step(const Message& message, NodeId from, Instant now);
 
-  // The node of the leader is suspected: campaign after `delay`, unless a leader is heard before;
-  // meanwhile others' campaigns are not refused for its sake. No-op on a leader. Whoever refuses a
-  // pre-vote because its own log is longer campaigns at once.
+  // Reports that the leader's node is suspected. Until a leader is heard, this replica no longer
+  // ignores vote requests, and campaigns after `delay`, or at once if it refuses a pre-vote because
+  // its own log is longer. No-op on a leader.
   void OnLeaderSuspected(Duration delay, Instant now);
 
-  // The connection to `node` broke: what was on its way is lost. If the leader is there, it is not
-  // heard until it is heard again: this replica does not campaign for that, and lets others win.
+  // Reports that the connection to `node` broke, losing the messages in flight. If the leader is on
+  // `node`, this replica stops ignoring vote requests, but does not campaign sooner itself.
   void OnLinkDown(NodeId node);
 
-  // From now on the member on `node` is sent neither entries nor a snapshot, or is again: it has no
-  // room for them. It is led and counts as before. Whether that changes anything; no-op on another
-  // than the leader.
+  // Stops or resumes sending entries and snapshots to the member on `node`, which lacks disk space.
+  // The member still gets beats and counts as before. Returns whether the setting changed. No-op
+  // unless this replica leads.
   bool HoldBack(NodeId node, bool held);
 
   enum class Refused : uint8_t { kNotLeader, kTransferring, kTooMuchUncommitted };
@@ -207,34 +205,33 @@ class Replica {
   // Appends an entry to the leader's log.
   [[nodiscard]] std::variant<Proposed, Refused> Propose(std::string payload);
 
-  // Asks for a confirmation that this replica leads: comes out as `reads` or `lost_reads`. False:
-  // not the leader. The caller sends BeatFor() all members soon.
+  // Starts a ReadIndex confirmation, whose result appears in `reads` or `lost_reads`. Returns false
+  // if this replica is not the leader. The caller must soon send BeatFor() to all members.
   [[nodiscard]] bool Read(ReadId id);
 
-  // A leader's line in the next frame to `node`, and whether frames to all members should go out at
-  // once because reads wait for a round that some live voter was not sent yet. nullopt: not the
-  // leader, or no member there.
+  // BeatFor() returns the heartbeat for the next frame to `node`; nullopt if this replica is not
+  // the leader or no member is there. WantsBeat() is true if beats should be sent at once, because
+  // reads wait for a round that some live voter has not been sent yet.
   [[nodiscard]] std::optional<Message> BeatFor(NodeId node);
   [[nodiscard]] bool WantsBeat() const;
 
-  // Whether a beat would tell the member on `node`, or any, nothing but that its leader lives.
+  // Whether a beat to the member on `node`, or to every member, would only prove the leader alive.
   [[nodiscard]] bool IsQuietWith(NodeId node) const;
   [[nodiscard]] bool IsQuiet() const;
 
-  // What the member on `node` is not known to have; nothing: not the leader, or no member there.
+  // The replication lag of the member on `node`. Zero if not the leader, or if no member is there.
   [[nodiscard]] Lag LagOn(NodeId node) const;
 
-  // Whether a member that this leader hears, and does not hold back, has yet to get entry `index`.
+  // Whether an active member that is not held back still lacks entry `index`.
   [[nodiscard]] bool IsCatchingUpFrom(Index index) const;
 
-  // Gives the leadership to `to`, once it has caught up. False: not the leader, `to` is no voter or
-  // this replica, or a transfer is under way.
+  // Transfers leadership to `to` once it has caught up. Returns false if this replica is not the
+  // leader, `to` is this replica or not a voter, or a transfer is in progress.
   bool Transfer(ReplicaId to, Instant now);
 
-  // A change of the configuration, decided elsewhere. kEnterJoint: the voters become `voters` (the
-  // old ones outgoing) and the learners `learners`; a leader that finds the joint entry committed
-  // leaves it by itself. A change that leaves the voters as they are is not joint. Refused unless
-  // `if_index` is the index of the configuration in force.
+  // A request to change the members to `voters` and `learners`. If the voters change, the group
+  // enters a joint configuration, which the leader leaves automatically once it is committed.
+  // Refused unless `if_index` equals configuration_index().
   // REQUIRES: no replica is named twice, none is on another node than before, and no voter becomes
   // a learner (it is removed, and a new replica added).
   struct Change {
@@ -245,17 +242,17 @@ class Replica {
   enum class ChangeRefused : uint8_t {
     kNotLeader,
     kTransferring,
-    kOtherConfiguration,  // if_index is not the index in force.
-    kChangeUnderWay,      // The last one is not committed, or joint.
+    kOtherConfiguration,  // if_index differs from configuration_index().
+    kChangeUnderWay,      // The previous change is uncommitted, or still joint.
     kNoEntryOfOwnTerm,    // Nothing of this term is committed yet.
-    kNotCaughtUp,         // A learner to be promoted is behind, or the live ones are no majority.
+    kNotCaughtUp,         // A new voter is behind, or the active members are not a majority.
     kNoVoters,
   };
   [[nodiscard]] std::variant<Proposed, ChangeRefused> ProposeChange(const Change& change,
                                                                     Instant now);
 
-  // Reports. OnApplied: the state machine has done everything up to `index`. OnTruncated: the log
-  // now begins behind `through`. OnFetched: empty if they could not be read any more.
+  // Completion reports. OnApplied(): the entries up to `index` are applied. OnTruncated(): the log
+  // on disk now begins after `through`. OnFetched(): `entries` is empty if the read failed.
   void OnDurable(uint64_t number, Instant now);
   void OnApplied(Index index);
   void OnTruncated(Index through);
@@ -263,7 +260,7 @@ class Replica {
   void OnSnapshotSent(ReplicaId follower, std::optional<SnapshotPoint> sent);
   void OnInstalled(const SnapshotPoint& snapshot);
 
-  // Instead of OnInstalled(): the data is not there (any more). The leader will send it again.
+  // Call instead of OnInstalled() if the snapshot's data is missing. The leader will resend it.
   void OnInstallFailed();
 
   [[nodiscard]] bool HasEffects() const;
@@ -274,27 +271,27 @@ class Replica {
   [[nodiscard]] Role role() const;
   [[nodiscard]] Term term() const;
 
-  // The leader as known here; nullopt: none in this term.
+  // nullopt if no leader is known in this term.
   [[nodiscard]] std::optional<ReplicaDescriptor> leader() const;
 
-  // The leader is on `node`, or a replica there that this one voted for may just have become it.
+  // True if the leader is on `node` or, if none is known, this replica voted for a member there.
   [[nodiscard]] bool MayBeLedBy(NodeId node) const;
 
-  // True for a leader that has committed an entry of its own term and is not giving its place away:
-  // it can serve reads at once.
+  // True for a leader that has committed an entry of its term and is not transferring leadership.
+  // Such a leader can serve reads at once.
   [[nodiscard]] bool IsServing() const;
   [[nodiscard]] bool IsTransferring() const;
   [[nodiscard]] Index commit() const;
   [[nodiscard]] Index last() const;
   [[nodiscard]] Index first() const;
   [[nodiscard]] std::optional<Term> TermAt(Index index) const;
-  [[nodiscard]] const Configuration& configuration() const;  // In force.
+  [[nodiscard]] const Configuration& configuration() const;  // The latest, committed or not.
 
-  // Of its entry; if that one came in a snapshot or before the last start, the index from which on
-  // this replica knows it: an index names one configuration as long as a leader's term lasts.
+  // The index of the current configuration's entry or, if that entry precedes the last snapshot or
+  // restart, the applied index at that time. Identifies a configuration within one leader's term.
   [[nodiscard]] Index configuration_index() const;
 
-  // As the leader sees a member; nullopt: not the leader, or no member.
+  // The leader's view of a member. nullopt if this is not the leader, or for a non-member.
   struct Progress {
     Index match = 0;
     bool active = false;    // Heard by this leader, within the last election timeout.

@@ -1,7 +1,7 @@
-// Which rules of consensus are broken, one at a time, to prove that the tests would notice.
+// Switches that each break one rule of Raft, to prove that the tests detect the violation.
 //
-// In kvd none is, and none can be: IsBroken() is a constant, the branches vanish. Only a test that
-// compiles this room once more with KVD_RAFT_BREAKABLE can break one, through `broken`.
+// In kvd, IsBroken() is constant false and the compiler removes the branches. Only a test that
+// compiles this module with KVD_RAFT_BREAKABLE can break a rule, by adding it to `broken`.
 #pragma once
 
 #include <cstdint>
@@ -12,16 +12,16 @@
 namespace kvd::raft {
 
 enum class RaftRule : uint8_t {
-  kVoteBeforeSync,           // Term and vote are claimed before they are durable.
+  kVoteBeforeSync,           // Term and vote are sent before they are durable.
   kAckBeforeSync,            // Entries are acknowledged, and counted, before they are durable.
-  kReadWithoutConfirmation,  // A leader answers reads without asking anybody.
-  kCommitOldTermByCounting,  // Copies of an older term's entries are counted as committed.
-  kApplyBeforeCommit,        // Entries are handed out as soon as they are durable here.
+  kReadWithoutConfirmation,  // A leader serves reads without confirming its leadership.
+  kCommitOldTermByCounting,  // An older term's entries commit by counting replicas.
+  kApplyBeforeCommit,        // Entries are applied as soon as they are locally durable.
   kConfirmationAcrossTerms,  // An answer in another term confirms a read.
   kNewMajorityOnly,          // A joint configuration counts its new voters alone.
   kLearnerCounted,           // Learners count as voters.
   kVoteWithoutLogCheck,      // A vote is given to a candidate whose log is behind.
-  kTwoChangesAtOnce,         // A change begins while the one before is not committed, or joint.
+  kTwoChangesAtOnce,         // A change begins while the previous one is uncommitted or joint.
   kPromoteUnfilled,          // A learner that is behind is promoted.
 };
 

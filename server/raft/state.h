@@ -1,5 +1,5 @@
-// All of one replica: its term and vote, and the role that it has. Private to the room. Followers
-// and candidates are here; what only a leader does is in Leader.
+// The state of one replica, private to this module. It implements the follower and candidate roles;
+// the leader role is in Leader.
 //
 // Pure. Threading: confined to the group's shard.
 #pragma once
@@ -20,7 +20,7 @@ namespace kvd::raft {
 struct Replica::State {
   State(const Options& given, const Restored& restored, Instant start);
 
-  // replica.cc: what arrives, and what all roles do alike.
+  // replica.cc: message dispatch, and logic common to all roles.
   void Step(const Message& message, NodeId node);
   void StepHigherTerm(const Message& message, NodeId node);
   void AnswerLowerTerm(const Message& message, NodeId node);
@@ -31,7 +31,7 @@ struct Replica::State {
   [[nodiscard]] bool HasEffects() const;
   [[nodiscard]] ReplicaEffects TakeEffects();
 
-  // A message of the present term that claims term and vote; `number`: what else it waits for.
+  // Sends a message once the current term and vote, and write `number`, are durable.
   void Send(ReplicaId to, NodeId node, decltype(Message::body) body, uint64_t number = 0);
   void SendInTerm(Term in_term, ReplicaId to, NodeId node, decltype(Message::body) body,
                   uint64_t number = 0);
@@ -55,7 +55,7 @@ struct Replica::State {
   void OnVoteReply(const VoteReply& reply, const Message& message);
   void OnTimeoutNow(const Message& message);
 
-  // follower.cc: obeying a leader.
+  // follower.cc: requests from the leader.
   [[nodiscard]] bool HeardLeader(const Message& message, NodeId node);
   void OnAppendRequest(const AppendRequest& request, const Message& message, NodeId node);
   void AcceptUpTo(Index index, ReplicaId to, NodeId node);
@@ -77,12 +77,12 @@ struct Replica::State {
   Outbox outbox;
 
   Ballot ballot;
-  std::optional<uint64_t> own_vote;  // Counts when this write is durable.
+  std::optional<uint64_t> own_vote;  // The write that must be durable before the own vote counts.
 
-  std::optional<Leader> office;  // As long as it leads.
-  uint64_t round = 0;            // Of the newest beat of earlier terms.
+  std::optional<Leader> office;  // Set while this replica is the leader.
+  uint64_t round = 0;            // The last beat sent in earlier terms.
 
-  // Ready to be taken.
+  // Pending output for TakeEffects().
   std::optional<ElectionCause> election_begun;
   ReadOutcomes outcomes;
 };
