@@ -1,5 +1,5 @@
-// A ring in the making: which member holds which partition, unordered and possibly incomplete, but
-// never in breach of the rule of zones: whatever is assigned can be completed.
+// A ring under construction: which members hold which partition, unordered and possibly incomplete.
+// It never violates the ZoneRule, so it can always be completed.
 //
 // Threading: confined to its owner.
 #pragma once
@@ -15,7 +15,7 @@ namespace kvd::ring {
 class Assignment {
  public:
   // Starts with `kept`, one list per partition.
-  // REQUIRES: each list keeps the rule. `table` and `rule` outlive the assignment.
+  // REQUIRES: each list satisfies `rule`. `table` and `rule` outlive the assignment.
   Assignment(const MemberTable& table, const ZoneRule& rule,
              std::span<const std::vector<MemberIndex>> kept);
 
@@ -36,7 +36,7 @@ class Assignment {
   [[nodiscard]] bool Holds(uint32_t partition, MemberIndex member) const;
   [[nodiscard]] bool IsComplete(uint32_t partition) const;
 
-  // True if `member` may get a replica in addition to those there are.
+  // True if `member` may be added as another holder of `partition`.
   [[nodiscard]] bool Admits(uint32_t partition, MemberIndex member) const;
 
   // True if a replica in `zone` may be added without another one leaving.
@@ -45,13 +45,12 @@ class Assignment {
   // True if `to` may take over the replica that `from` holds.
   [[nodiscard]] bool Exchangeable(uint32_t partition, MemberIndex from, MemberIndex to) const;
 
-  // True if one of the zone's replicas may be exchanged for a replica in another zone, and the
-  // reverse.
+  // True if the rule lets a replica of `partition` move out of `zone`, or into it.
   [[nodiscard]] bool CanLeaveZone(uint32_t partition, ZoneIndex zone) const;
   [[nodiscard]] bool CanEnterZone(uint32_t partition, ZoneIndex zone) const;
 
-  // How often `member` already shares a partition with the holders of this one: the fewer, the more
-  // nodes will share the load of one that dies.
+  // How many partitions `member` already shares with the holders of `partition`, summed. Preferring
+  // low values spreads the load of a failed node over more nodes.
   [[nodiscard]] uint64_t Acquaintance(uint32_t partition, MemberIndex member) const;
 
  private:

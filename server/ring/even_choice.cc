@@ -21,9 +21,9 @@ class SemiMatching {
     }
   }
 
-  // Takes the fullest member and looks for a chain to one with at least two less. If there is none,
-  // nobody within its reach can ever improve, and no later chain passes through there: all of them
-  // are settled. So every member is searched from once per improvement and once more.
+  // Repeatedly searches for a chain of reassignments from the most loaded member to one whose load
+  // is at least two lower. If there is none, all reachable members are final and are skipped from
+  // then on. Each member thus starts one search per improvement, plus one.
   std::vector<MemberIndex> Solve() {
     std::set<MemberIndex> open;
     for (const auto& options : options_) open.insert(options.begin(), options.end());
@@ -57,8 +57,8 @@ class SemiMatching {
                              [&](MemberIndex a, MemberIndex b) { return load_[a] < load_[b]; });
   }
 
-  // Passes one item on along the shortest chain to a member with at least two less, or returns all
-  // members within reach.
+  // Moves one unit of load along the shortest chain to a member whose load is at least two lower,
+  // and returns nullopt. If there is no such chain, returns all reachable members.
   std::optional<std::vector<MemberIndex>> ShiftFrom(MemberIndex start,
                                                     const std::set<MemberIndex>& open) {
     std::vector<std::optional<Step>> reached(load_.size());

@@ -1,10 +1,10 @@
-// Chooses one member for each of several items, from the few that each item allows, so that no
-// member is chosen much more often than another. It decides owners (an item is a partition, its
-// replicas are the options) and next owners (the partitions of one owner).
+// Assigns each item to one of its allowed members, so that the members' loads are even. Used to
+// choose each partition's owner among its replicas, and then the next owners of each owner's
+// partitions.
 //
 // The result is an optimal semi-matching (Harvey, Ladner, Lovasz, Tamir, WADS 2003): no chain of
-// changed minds could bring a member's load closer to another's, and so the largest load is the
-// smallest possible, and the loads are as even as the options permit.
+// reassignments can bring two loads closer. The largest load is thus the smallest possible, and the
+// loads are as even as the options permit.
 //
 // Pure. Threading: values.
 #pragma once
@@ -19,12 +19,12 @@ namespace kvd::ring {
 
 struct EvenChoice {
   std::vector<std::vector<MemberIndex>> options;   // By item, at least one each.
-  std::vector<std::optional<MemberIndex>> chosen;  // By item: what stands, if it can.
-  std::vector<uint32_t> load;                      // By member: what it carries in any case.
+  std::vector<std::optional<MemberIndex>> chosen;  // By item: the current choice, if any.
+  std::vector<uint32_t> load;                      // By member: load besides these items.
 };
 
-// One option per item. A standing choice is changed only for evenness. Among equal options of an
-// item without a choice, the first is taken.
+// Returns one option per item. An existing choice changes only to improve the balance. An item
+// without a choice gets the first of its least loaded options.
 [[nodiscard]] std::vector<MemberIndex> ChooseEvenly(EvenChoice problem);
 
 }  // namespace kvd::ring

@@ -1,6 +1,5 @@
-// The members as the algorithms of this room see them: numbered 0..N-1 in the order of their ids,
-// and grouped by zone. The order in which they were given is lost here, and with it any influence
-// on the ring.
+// The members of a ring, numbered 0..N-1 in the order of their ids and grouped by zone. The order
+// in which the caller lists them therefore has no influence on the ring.
 //
 // Pure. Threading: immutable.
 #pragma once
@@ -32,7 +31,7 @@ class MemberTable {
     return zones_[zone];
   }
 
-  // A number without pattern for the pair, to break ties differently for every partition.
+  // A hash of the partition and the member, to break ties differently for every partition.
   [[nodiscard]] uint64_t Scatter(uint32_t partition, MemberIndex member) const;
 
  private:
@@ -41,11 +40,11 @@ class MemberTable {
   std::vector<std::vector<MemberIndex>> zones_;
 };
 
-// The survivors of `previous` among the members, partition by partition and in ring order.
+// For each partition, its replicas in `previous` that are still members, in ring order.
 [[nodiscard]] std::vector<std::vector<MemberIndex>> Survivors(const MemberTable& table,
                                                               const Ring& previous);
 
-// How many of `lists` name each member.
+// For each member, the number of `lists` that contain it.
 [[nodiscard]] std::vector<uint32_t> CountHeld(const MemberTable& table,
                                               std::span<const std::vector<MemberIndex>> lists);
 

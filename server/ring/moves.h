@@ -1,5 +1,5 @@
-// What changes between two rings: the work that the topology's reconciler has to do, the plan that
-// an operator is shown, and the measure of how good a plan is.
+// The difference between two rings. It is the work that the reconciler has to do, the plan that an
+// operator is shown, and the measure of how good a plan is.
 //
 // Pure. Threading: values.
 #pragma once
@@ -20,8 +20,8 @@ struct OwnerChange {
   friend bool operator==(const OwnerChange&, const OwnerChange&) = default;
 };
 
-// All that changes for one partition. At least one of its parts is not empty; the order of the
-// replicas behind the owner is not a change.
+// The changes of one partition, of which there is at least one. Reordering the replicas after the
+// owner is not a change.
 struct Move {
   PartitionId partition;
   std::vector<NodeId> added;  // In NodeId order, as is `removed`.
@@ -46,10 +46,9 @@ struct MoveCount {
 
 [[nodiscard]] MoveCount Count(std::span<const Move> moves);
 
-// A number of added replicas that no ring with the promises of placement.h can go below: what the
-// members' fair shares and the rule of zones, each taken alone, leave of the replicas there are. It
-// is the exact minimum unless zones are unequal and both bind at once. REQUIRES: as for
-// Rebalance().
+// A lower bound on the replicas that any ring with the guarantees of placement.h must add. It
+// considers the quotas and the zone rule separately, so it is exact unless zones are unequal and
+// both constraints bind at once. REQUIRES: as for Rebalance().
 [[nodiscard]] uint64_t MinimumMoves(const Ring& previous, std::span<const RingMember> members,
                                     uint32_t replication);
 

@@ -15,7 +15,7 @@ namespace {
 
 using Lists = std::vector<std::vector<MemberIndex>>;
 
-// In an order of their own for every partition, whatever order they were found in.
+// Sorts each partition's replicas into a pseudo-random order, independent of the input order.
 void Scatter(const MemberTable& table, Lists& replicas) {
   for (uint32_t partition = 0; partition < replicas.size(); ++partition) {
     std::sort(replicas[partition].begin(), replicas[partition].end(),
@@ -26,14 +26,14 @@ void Scatter(const MemberTable& table, Lists& replicas) {
   }
 }
 
-// Puts the chosen member at `place`; those before it stay where they are.
+// Moves `chosen` to position `place`. Earlier positions are unchanged.
 void BringForward(std::vector<MemberIndex>& replicas, size_t place, MemberIndex chosen) {
   const auto first = replicas.begin() + static_cast<std::ptrdiff_t>(place);
   std::rotate(first, std::find(first, replicas.end(), chosen),
               std::find(first, replicas.end(), chosen) + 1);
 }
 
-// Owners stay where the owner of `before` still holds the partition, as far as evenness permits.
+// Keeps each partition's owner from `before` if it still holds a replica and the balance permits.
 std::vector<MemberIndex> ChooseOwners(const MemberTable& table, const Lists& replicas,
                                       const std::vector<std::optional<MemberIndex>>& before) {
   EvenChoice choice{.options = replicas,
@@ -49,8 +49,8 @@ std::vector<MemberIndex> ChooseOwners(const MemberTable& table, const Lists& rep
   return ChooseEvenly(std::move(choice));
 }
 
-// Brings forward the next owners of one member's partitions, so that those who would inherit them
-// end up with even loads.
+// Chooses the second replica of each of one owner's `partitions`, so that loads stay even if that
+// owner fails.
 void ChooseNextOwners(std::span<const uint32_t> partitions, const std::vector<uint32_t>& owned,
                       Lists& replicas) {
   EvenChoice choice{.options = {},

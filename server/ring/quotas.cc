@@ -7,8 +7,7 @@
 namespace kvd::ring {
 namespace {
 
-// Shares zones out like connected vessels: each wants `level` per node, within what its rule
-// allows.
+// Water-filling over zones: each zone takes `level` replicas per node, clamped by the zone rule.
 class Vessels {
  public:
   Vessels(const MemberTable& table, const ZoneRule& rule, uint32_t partitions)
@@ -20,7 +19,7 @@ class Vessels {
     return std::clamp(level * members_.MembersOf(zone).size(), least, most);
   }
 
-  // The highest level at which everything poured in suffices.
+  // The highest level at which the zones together hold at most total() replicas.
   [[nodiscard]] uint64_t FullLevel() const {
     uint64_t enough = 0;
     uint64_t too_high = uint64_t{partitions_} + 1;
@@ -53,7 +52,7 @@ uint64_t Holders(const MemberTable& table, ZoneIndex zone, uint64_t share,
       members.begin(), members.end(), [&](MemberIndex member) { return held[member] > share; }));
 }
 
-// Splits a zone's total evenly; the larger shares go to the members holding most.
+// Splits a zone's total evenly. The remainder goes to the members that already hold the most.
 void Split(std::span<const MemberIndex> members, uint64_t total, std::span<const uint32_t> held,
            std::vector<uint32_t>& quotas) {
   std::vector<MemberIndex> order(members.begin(), members.end());
@@ -82,7 +81,7 @@ Quotas::Quotas(const MemberTable& table, const ZoneRule& rule, uint32_t partitio
   }
   uint64_t left = vessels.total() - vessels.Content(level);
 
-  // One more for members who hold it already, and then for whoever may.
+  // Give the remainder first to zones whose members already hold extra replicas, then to any zone.
   for (ZoneIndex zone = 0; zone < table.zones(); ++zone) {
     Zone& z = zones_[zone];
     const uint64_t size = table.MembersOf(zone).size();

@@ -1,6 +1,6 @@
-// The fair share of every node: how many replicas it will hold in the finished ring. Fixing the
-// shares first is what makes counts exact: any shares made here can be met (each partition can take
-// q/P of every node's share q as a fraction, and flows with integer bounds have integer solutions).
+// The quota of every node: how many replicas it will hold in the finished ring. Fixing quotas first
+// makes the counts exact. They can always be met: giving each partition q/P of every quota q is a
+// fractional solution, and a flow with integer bounds then also has an integer solution.
 //
 // Pure. Threading: values.
 #pragma once
@@ -15,14 +15,14 @@ namespace kvd::ring {
 
 class Quotas {
  public:
-  // Shares out rule.replicas() * partitions replicas. Where rounding leaves a choice, the larger
-  // share goes to members who hold (`held`) that much already: it is a move saved.
+  // Distributes rule.replicas() * partitions replicas. Where rounding leaves a choice, the larger
+  // quota goes to members that already hold that many (`held`), which saves moves.
   Quotas(const MemberTable& table, const ZoneRule& rule, uint32_t partitions,
          std::span<const uint32_t> held);
 
   [[nodiscard]] uint32_t Of(MemberIndex member) const { return quotas_[member]; }
 
-  // True if the shares are as fair when `to` has the larger share instead of `from`.
+  // True if moving one unit of quota from `from` to `to` keeps the quotas equally fair.
   [[nodiscard]] bool Shiftable(MemberIndex from, MemberIndex to) const;
 
   // REQUIRES: Shiftable(from, to).
@@ -30,10 +30,10 @@ class Quotas {
 
  private:
   struct Zone {
-    uint64_t least;  // What its members hold in all is in this range
+    uint64_t least;  // `least` and `most` bound `total`.
     uint64_t most;
-    uint64_t total;  // and now this;
-    uint64_t small;  // each of them holds this or one more.
+    uint64_t total;  // The sum of the quotas of the zone's members.
+    uint64_t small;  // Each member's quota is this or one more.
   };
 
   const MemberTable& members_;

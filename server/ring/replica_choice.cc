@@ -14,8 +14,8 @@ namespace {
 
 using Lists = std::vector<std::vector<MemberIndex>>;
 
-// What of `before` may stay under the rule. Where one of several replicas must go, it is that of
-// the member furthest beyond its share, and rather a follower's than the owner's.
+// Returns the replicas of `before` that the zone rule lets stay. Given a choice, drops the replica
+// of the member furthest above its quota, and a follower's before the owner's.
 Lists Keep(const MemberTable& table, const ZoneRule& rule,
            std::span<const std::vector<MemberIndex>> before) {
   Lists kept(before.begin(), before.end());
@@ -27,7 +27,7 @@ Lists Keep(const MemberTable& table, const ZoneRule& rule,
       for (auto it = list.begin(); it != list.end(); ++it) {
         std::vector<MemberIndex> rest = list;
         rest.erase(rest.begin() + (it - list.begin()));
-        if (rule.Keepable(rest) < rule.Keepable(list)) continue;  // Not one of those in the way.
+        if (rule.Keepable(rest) < rule.Keepable(list)) continue;  // Dropping it does not help.
         const auto excess = [&](MemberIndex m) { return int64_t{held[m]} - int64_t{quotas.Of(m)}; };
         if (worst == list.end() || excess(*it) >= excess(*worst)) worst = it;
       }
@@ -96,8 +96,7 @@ class ReplicaChoice {
     --zone_room_[members_.ZoneOf(to)];
   }
 
-  // Gives a member with excess the chance to hand replicas to those who had them before: such a
-  // move costs nothing.
+  // Returns excess replicas of `from` to their holders in the previous ring, which copies no data.
   void ReturnReplicas(MemberIndex from) {
     if (Excess(from) == 0) return;
     const std::vector<uint32_t> held(assignment_.HeldBy(from).begin(),
@@ -112,7 +111,7 @@ class ReplicaChoice {
     }
   }
 
-  // Hands a member's excess to members with room.
+  // Moves excess replicas of `from` to members below their quota.
   void HandOver(MemberIndex from) {
     if (Excess(from) == 0) return;
     std::vector<MemberIndex> takers;
@@ -128,8 +127,8 @@ class ReplicaChoice {
     }
   }
 
-  // What `from` holds: first partitions it does not own, so that owners stay, and of those first
-  // the ones it shares with the companion it shares most with, so that companions stay mixed.
+  // The order in which `from` gives up its partitions. Those it does not own come first, so that
+  // owners stay. Then come those with its most frequent Companion(), so that pairings stay mixed.
   [[nodiscard]] std::vector<uint32_t> OrderToGive(MemberIndex from) const {
     std::vector<std::tuple<uint64_t, uint32_t>> scattered;
     for (const uint32_t partition : assignment_.HeldBy(from)) {
@@ -158,7 +157,7 @@ class ReplicaChoice {
     return member;
   }
 
-  // Completes a partition as far as members with room can.
+  // Adds holders to `partition` from members below their quota, as far as possible.
   void Fill(uint32_t partition) {
     while (!assignment_.IsComplete(partition)) {
       const auto member = BestInBestZone(partition);
@@ -167,8 +166,8 @@ class ReplicaChoice {
     }
   }
 
-  // The zone with most room first: always taking from the largest is what never gets stuck when
-  // rows and columns of a table of zeros and ones are given (Gale and Ryser, 1957).
+  // Picks from the zone furthest below its quota. This greedy order never gets stuck when filling a
+  // 0/1 matrix with given row and column sums (Gale and Ryser, 1957).
   [[nodiscard]] std::optional<MemberIndex> BestInBestZone(uint32_t partition) const {
     std::optional<MemberIndex> best;
     uint64_t best_room = 1;
@@ -185,7 +184,7 @@ class ReplicaChoice {
     return best;
   }
 
-  // The member with most room, and among equals the one who suits best.
+  // The allowed candidate that is furthest below its quota. Suitability breaks ties.
   template <typename Allowed>
   [[nodiscard]] std::optional<MemberIndex> Best(uint32_t partition,
                                                 std::span<const MemberIndex> candidates,
@@ -218,7 +217,7 @@ class ReplicaChoice {
     return members_.Scatter(partition, a) < members_.Scatter(partition, b);
   }
 
-  // True if `a` is to be preferred to `b`, both having as much room.
+  // True if `a` is preferable to `b`, given that both are equally far below their quota.
   [[nodiscard]] bool Suits(uint32_t partition, MemberIndex a, MemberIndex b) const {
     const Suitability suits_a = SuitabilityOf(partition, a);
     const Suitability suits_b = SuitabilityOf(partition, b);
@@ -230,7 +229,7 @@ class ReplicaChoice {
   Quotas quotas_;
   Assignment assignment_;
   Reroute reroute_;
-  std::vector<uint64_t> zone_room_;  // The replicas a zone's members have yet to take.
+  std::vector<uint64_t> zone_room_;  // By zone: the unfilled quota of its members.
 };
 
 }  // namespace

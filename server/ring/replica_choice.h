@@ -1,6 +1,6 @@
-// Decides which nodes hold which partition, in four steps: drop what the rule of zones forbids, fix
-// the fair shares, let nodes beyond their share hand replicas to nodes below it, and fill the gaps.
-// Each step takes the best direct choice and leaves what is blocked to reroute.h.
+// Decides which nodes hold which partition, in four steps: drop the replicas that the zone rule
+// forbids, fix the quotas, move replicas from nodes above their quota to nodes below it, and fill
+// the gaps. Each step is greedy, and leaves blocked cases to reroute.h.
 //
 // Pure. Threading: values.
 #pragma once
@@ -13,8 +13,8 @@
 
 namespace kvd::ring {
 
-// Who holds each partition, in no order. `before` lists, partition by partition and in ring order,
-// the members that hold it now; empty lists for a new ring.
+// Returns the holders of each partition, unordered. `before` lists each partition's current holders
+// in ring order; its lists are empty for a new ring.
 [[nodiscard]] std::vector<std::vector<MemberIndex>> ChooseReplicas(
     const MemberTable& table, const ZoneRule& rule,
     std::span<const std::vector<MemberIndex>> before);

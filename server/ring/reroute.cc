@@ -39,7 +39,7 @@ void Reroute::FollowToRoom() {
   while (!frontier_.empty()) {
     const auto [cost, full, member] = frontier_.top();
     frontier_.pop();
-    if (cost > reached_[member]->cost) continue;  // Reached more cheaply since.
+    if (cost > reached_[member]->cost) continue;  // A stale queue entry.
     if (HasRoom(member) || FindRoom(member)) return Apply(member);
     ExpandMember(member);
   }
@@ -50,7 +50,7 @@ bool Reroute::HasRoom(MemberIndex member) const {
   return assignment_.CountOf(member) < quotas_.Of(member);
 }
 
-// Raises the member's share at the expense of one that does not need it.
+// Raises the quota of `member` by taking one unit from a member that is below its own quota.
 bool Reroute::FindRoom(MemberIndex member) {
   for (MemberIndex other = 0; other < members_.size(); ++other) {
     if (!HasRoom(other) || !quotas_.Shiftable(other, member)) continue;
@@ -60,7 +60,7 @@ bool Reroute::FindRoom(MemberIndex member) {
   return false;
 }
 
-// Keeps the cheapest step. On a tie the first stands, which keeps paths free of loops.
+// Keeps the cheapest step. On a tie the first step wins, which keeps paths free of loops.
 void Reroute::Reach(MemberIndex member, const Step& step) {
   auto& reached = reached_[member];
   if (reached && reached->cost <= step.cost) return;
@@ -68,8 +68,7 @@ void Reroute::Reach(MemberIndex member, const Step& step) {
   frontier_.emplace(step.cost, !HasRoom(member), member);
 }
 
-// Hands on each of the member's replicas: within its zone, or to any zone that may take the extra
-// one.
+// Explores giving each replica of `member` away: within its zone, or to another zone if allowed.
 void Reroute::ExpandMember(MemberIndex member) {
   const uint32_t cost = reached_[member]->cost;
   const ZoneIndex zone = members_.ZoneOf(member);
@@ -97,7 +96,7 @@ void Reroute::ExpandZone(ZoneIndex zone, const Step& step) {
   }
 }
 
-// Carries the path out from its end, where there is room.
+// Applies the path backwards from `last`, the member that is below its quota.
 void Reroute::Apply(MemberIndex last) {
   for (MemberIndex to = last; to != root_;) {
     const Step& step = *reached_[to];

@@ -1,12 +1,11 @@
-// Finds room where no direct choice is left. A node may have to give a replica away, or a partition
-// to find one more holder, while the nodes with room are all barred (they hold that partition, or
-// their zone is full). Then a third node steps aside: it takes the replica and hands on one of its
-// own. Such alternating paths are what finds maximum matchings; they always exist here, because the
-// shares of quotas.h can be met.
+// Places a replica when no direct choice is left, because every node below its quota already holds
+// the partition or is in a full zone. A third node then takes the replica and passes on one of its
+// own. This is an alternating path, as in maximum matching. Such a path always exists, because the
+// quotas of quotas.h can be met.
 //
-// A path may also end at a member without room, if another one with room can cede it the larger
-// share. Of all paths it takes the one with the fewest moves of data, counting every hop as one
-// more, so that a replica that has to move anyway is preferred over one that could stay.
+// A path may also end at a full member, if a member below its quota can cede it a unit of quota.
+// The search picks the cheapest path, where each replica added to or removed from the previous ring
+// costs 1. It thus prefers a replica that has to move anyway over one that could stay.
 //
 // Threading: confined to its owner.
 #pragma once
@@ -29,12 +28,12 @@ class Reroute {
   Reroute(const MemberTable& table, std::span<const std::vector<MemberIndex>> before,
           Quotas& quotas, Assignment& assignment);
 
-  // Relieves `member` of one replica, or grants it the larger share if somebody can cede that.
-  // Along the path every member ends with as many replicas as it had, except `member` (one less)
-  // and the last (one more). REQUIRES: it holds more than its quota.
+  // Takes one replica from `member`, or raises its quota if another member can cede a unit. The
+  // last member of the path gains a replica, and those in between keep their count. REQUIRES:
+  // `member` holds more than its quota.
   void Relieve(MemberIndex member);
 
-  // Gives `partition` one more holder, likewise. REQUIRES: it is incomplete.
+  // Adds one holder to `partition` along such a path. REQUIRES: `partition` is incomplete.
   void Complete(uint32_t partition);
 
  private:
@@ -60,12 +59,12 @@ class Reroute {
   Quotas& quotas_;
   Assignment& assignment_;
 
-  // Of one search: the member to be relieved, the cheapest step to each member, and the least cost
-  // at which a partition's extra replica was set free.
+  // The state of one search: the member to relieve, the cheapest step to each member, and for each
+  // partition the lowest cost at which moving it to another zone was explored.
   std::optional<MemberIndex> root_;
   std::vector<std::optional<Step>> reached_;
   std::vector<std::optional<uint32_t>> freed_;
-  // Cheapest first, and then those with room.
+  // Ordered by cost, and then members below their quota first.
   using Entry = std::tuple<uint32_t, bool, MemberIndex>;
   std::priority_queue<Entry, std::vector<Entry>, std::greater<>> frontier_;
 };

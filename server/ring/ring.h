@@ -1,11 +1,10 @@
-// The ring: which nodes should hold a replica of which partition, and in which order. This room
-// decides placement: placement.h makes rings from members and zones, moves.h compares two of them.
-// Whether a node really holds a replica is not known here: the ring is the desired placement, a
-// group's configuration the truth.
+// The ring: which nodes should hold a replica of which partition, and in which order. placement.h
+// computes rings from members and zones, and moves.h compares two rings. The ring is only the
+// desired placement. The actual replicas are in each Raft group's configuration.
 //
-// All of the room is pure and deterministic: integers and sorted containers only, so that every
+// This module is pure and deterministic. It uses only integers and sorted containers, so that every
 // node computes the same ring from the same members. A ring is stored, not recomputed, so a later
-// release may place better without moving a byte of existing clusters.
+// release can change the algorithm without moving data in existing clusters.
 //
 // Threading: immutable.
 #pragma once
@@ -29,7 +28,7 @@ struct RingMember {
   friend bool operator==(const RingMember&, const RingMember&) = default;
 };
 
-// What a ring asks of one node.
+// The load that a ring assigns to one node.
 struct RingLoad {
   uint32_t owned = 0;     // Partitions it is the preferred owner of.
   uint32_t replicas = 0;  // Partitions it holds a replica of, the owned ones included.
@@ -57,7 +56,7 @@ class Ring {
 
   [[nodiscard]] uint32_t partitions() const { return partitions_; }
 
-  // The replicas each partition has: what was asked for, or one per member if members were fewer.
+  // Replicas per partition: the requested number, or the number of members if that is smaller.
   [[nodiscard]] uint32_t replication() const { return replication_; }
 
   // The nodes that should hold `partition`, preferred owner first, next owner second.
@@ -75,8 +74,8 @@ class Ring {
   // Every node that holds a replica.
   [[nodiscard]] const std::map<NodeId, RingLoad>& loads() const { return loads_; }
 
-  // The fullest node over the mean of `members` nodes: 1 is perfect. The number of members is given
-  // because a ring does not know of a node without replicas. REQUIRES: members > 0.
+  // The load of the fullest node divided by the mean over `members` nodes; 1 is perfect. The caller
+  // passes `members` because a ring omits nodes without replicas. REQUIRES: members > 0.
   [[nodiscard]] Ratio FullestByReplicas(size_t members) const;
   [[nodiscard]] Ratio FullestByOwned(size_t members) const;
 

@@ -7,7 +7,7 @@
 namespace kvd::ring {
 namespace {
 
-// What all zones together take if none takes more than `limit`.
+// How many replicas of one partition fit in all zones, with at most `limit` per zone.
 uint32_t Capacity(const MemberTable& table, uint32_t limit) {
   uint32_t capacity = 0;
   for (ZoneIndex zone = 0; zone < table.zones(); ++zone) {

@@ -1,4 +1,4 @@
-// How many replicas of one partition a zone may hold: the rule of zones in placement.h, as numbers.
+// How many replicas of one partition each zone may hold: the guarantee "Zones" of placement.h.
 //
 // Pure. Threading: immutable.
 #pragma once
@@ -16,7 +16,6 @@ class ZoneRule {
   // REQUIRES: `replicas` is at least 1 and at most the number of members.
   ZoneRule(const MemberTable& table, uint32_t replicas);
 
-  // The replicas each partition has.
   [[nodiscard]] uint32_t replicas() const { return replicas_; }
 
   // Every partition has Low() or High() replicas in the zone; High() is Low() or one more.
@@ -26,13 +25,13 @@ class ZoneRule {
   // The replicas of a partition beyond the Low() of every zone. They go to different zones.
   [[nodiscard]] uint32_t extras() const { return extras_; }
 
-  // The extras that `placed`, the members holding a partition, use up.
+  // How many extras() the holders `placed` of a partition use.
   [[nodiscard]] uint32_t ExtrasUsed(std::span<const MemberIndex> placed) const;
 
   // The replicas among `placed` that are in `zone`.
   [[nodiscard]] uint32_t ReplicasIn(ZoneIndex zone, std::span<const MemberIndex> placed) const;
 
-  // How many of `placed` could stay.
+  // How many of the holders `placed` can stay without violating the rule.
   [[nodiscard]] uint32_t Keepable(std::span<const MemberIndex> placed) const;
 
  private:
