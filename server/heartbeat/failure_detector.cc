@@ -81,7 +81,7 @@ void FailureDetector::SetPause(NodeId peer, Duration pause, Instant now) {
 void FailureDetector::Missed(NodeId peer, Instant now) {
   const auto it = peers_.find(peer);
   if (it == peers_.end()) return;
-  // The question and its answer need the whole round trip.
+  // Keep a full round trip for the heartbeat request and its reply.
   EndPauseBy(it, now - (TimeoutOf(it->second) - it->second.state.round_trip) / 2, now);
 }
 
@@ -106,7 +106,7 @@ void FailureDetector::PeerHeardUs(NodeId peer, std::optional<Duration> ago, Inst
   if (it == peers_.end()) return;
 
   Peer& state = it->second;
-  // Compared as durations: `ago` is whatever the wire said, and must not overflow an instant.
+  // Compare as durations: `ago` comes from the network, and could overflow an instant.
   if (ago && *ago < now - state.heard_us_at) {
     state.heard_us_at = now - std::max(*ago, Duration::zero());
   }
@@ -188,10 +188,9 @@ std::optional<Suspicion> FailureDetector::Evidence(const Peer& peer, Instant now
   return std::nullopt;
 }
 
-// Counts a link that is half way to suspicion: when the first peer's timeout ends, the frames of
-// the others stopped just as long ago, though their timeout ends a little later. Two links at
-// least: one silent peer is not "most peers". Peers never heard did not fall silent, and
-// peers that pause count for neither side.
+// A peer counts as silent after half its timeout, because peers that stopped together have slightly
+// different timeouts. At least two peers must be silent. Peers that were never heard, and peers in
+// a granted pause, are not counted at all.
 bool FailureDetector::MostFellSilentTogether(Instant now) const {
   size_t talking = 0;
   size_t fading = 0;
@@ -205,8 +204,8 @@ bool FailureDetector::MostFellSilentTogether(Instant now) const {
   return fading >= 2 && 2 * fading > talking;
 }
 
-// Until when the evidence against `peer` is held back; nullopt if no longer, or not at all. The
-// delay counts from when the evidence was first *seen*: after we were stopped, that is now.
+// Returns until when the suspicion of `peer` is delayed; nullopt if it is not. The delay counts
+// from when the evidence was first noticed, so it starts now if this process was just resumed.
 std::optional<Instant> FailureDetector::DoubtedUntil(NodeId peer, Suspicion why, Instant now) {
   if (why == Suspicion::kRefused || peers_.at(peer).confirmed) return std::nullopt;
   const auto doubted = doubted_.find(peer);
@@ -240,8 +239,8 @@ std::optional<HealthChange> FailureDetector::Grade(Peers::iterator it, Instant n
   return HealthChange{.peer = peer, .to = to, .why = evidence};
 }
 
-// Puts the peer on the agenda after its evidence changed: now if its health may change, else when
-// its timeout ends.
+// Schedules the peer's next evaluation after its evidence changed: now if its health may change,
+// else at its timeout.
 void FailureDetector::Reschedule(Peers::iterator it, Instant now) {
   if (most_silent_ && !doubted_.empty()) reconsider_at_ = std::min(reconsider_at_, now);
 

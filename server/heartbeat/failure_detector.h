@@ -4,12 +4,11 @@
 // Pure: no clock, no timer, no I/O. The caller passes `now` to every call and asks NextChangeAt()
 // when to call again, so a whole cluster of detectors can be driven by one virtual clock.
 //
-// The detector doubts itself before it blames most of the others (after Lifeguard, DSN'18): if its
-// own loop ran late, or if more than half of its peers fell silent together, the likelier patient
-// is this node. Suspicion is then delayed, by at most `max_doubt` per peer, and never vetoed. A
-// node that was stopped and continues therefore hears its peers again before it suspects them. A
-// refused connection is no matter of timing and is never doubted, nor is the silence of a peer that
-// another node does not hear, either: nodes that share an overloaded machine are all late.
+// If this node's own loop ran late, or more than half of its peers fell silent together, the fault
+// is probably local (after Lifeguard, DSN'18). Suspicion is then delayed by at most `max_doubt` per
+// peer, but never suppressed. A node that is stopped and resumed thus hears its peers before it
+// suspects them. A refused connection is never doubted. Neither is the silence of a peer that
+// another node also misses, because nodes that share an overloaded machine are all late.
 //
 // Threading: confined to the shard that runs the node's heartbeats.
 #pragma once
@@ -29,9 +28,9 @@ enum class PeerHealth : uint8_t { kAlive, kSuspect };
 
 // Why a peer is suspected.
 enum class Suspicion : uint8_t {
-  kSilent,         // No frame of its came for longer than its rhythm allows.
-  kRefused,        // It refused a connection twice in a row: nobody is listening.
-  kDoesNotHearUs,  // Its frames come, and say that ours do not arrive.
+  kSilent,         // No frame arrived within the peer's timeout.
+  kRefused,        // The peer refused a connection twice in a row.
+  kDoesNotHearUs,  // The peer's frames arrive, but report that ours do not.
 };
 
 // "silent", "refused", "does not hear us", for logs and status.
@@ -50,24 +49,23 @@ struct PeerState {
   std::optional<Suspicion> why;     // Set if suspect: what started the suspicion.
   Instant since;                    // When `health` was reported, or the peer added.
   std::optional<Instant> heard_at;  // The last frame of any kind; "silent 4m12s" counts from here.
-  Duration average_gap{};           // Between its frames.
-  Duration round_trip{};            // To it and back.
-  Duration excused{};  // So much of the time after `heard_at` is a pause, and no silence.
+  Duration average_gap{};           // The average time between the peer's frames.
+  Duration round_trip{};
+  Duration excused{};  // The granted pause after `heard_at`, which does not count as silence.
 };
 
 class FailureDetector {
  public:
-  // A peer is suspected once it has been silent for `gaps` of its average gaps between frames, but
-  // never sooner than `floor` nor later than `ceiling`; and for a round trip, after which a packet
-  // that was lost is there.
+  // A peer's timeout is `gaps` times the average gap between its frames, clamped to [floor,
+  // ceiling], plus one round trip to allow for the retransmission of a lost packet.
   struct Options {
     int gaps = 3;
     Duration floor = std::chrono::milliseconds(300);
     Duration ceiling = std::chrono::milliseconds(600);    // Must exceed floor.
-    Duration on_time = std::chrono::milliseconds(50);     // Lateness of our own loop not minded.
+    Duration on_time = std::chrono::milliseconds(50);     // Tolerated lateness of the local loop.
     Duration max_doubt = std::chrono::milliseconds(500);  // 0 switches self-doubt off.
 
-    // What connecting to a peer may take: its first frame is due so much later.
+    // The time allowed for connecting, which is added to the timeout for a peer's first frame.
     Duration connecting{};
   };
 
@@ -86,49 +84,47 @@ class FailureDetector {
   // REQUIRES: `now` is not before an earlier frame of the same peer.
   void Heard(NodeId peer, Instant now);
 
-  // Records how long it takes to `peer` and back.
   void SetRoundTrip(NodeId peer, Duration round_trip);
 
-  // From its next frame on, `peer` may pause for so long after each frame before its silence
-  // begins. A pause that has begun ends within `pause`. Ignores peers not being watched.
+  // Lets `peer` stay silent for `pause` after each future frame before its timeout starts. A pause
+  // in progress ends within `pause`. Ignores peers not being watched.
   void SetPause(NodeId peer, Duration pause, Instant now);
 
-  // Records that `peer` is overdue at another node. If it pauses, it has half of its timeout left.
-  // The caller must ask it for a frame. Ignores peers not being watched.
+  // Records that `peer` is overdue at another node. If `peer` is pausing, only half of its timeout
+  // remains. The caller must ask it for a frame. Ignores peers not being watched.
   void Missed(NodeId peer, Instant now);
 
   // When half of the timeout of `peer` is over; Instant::max() if it was never heard.
   [[nodiscard]] Instant OverdueAt(NodeId peer) const;
 
-  // Records what a frame of `peer` says of the other direction: it heard us `ago` before it sent
-  // the frame; nullopt: never since it started. Call it besides Heard(). Once this age exceeds
-  // `ceiling` the peer is suspected, however well it is heard, until a frame says better. Ignores
-  // peers not being watched.
+  // Records that `peer` last heard this node `ago` before sending its frame; nullopt: never since
+  // it started. Call in addition to Heard(). While this age exceeds `ceiling`, the peer is
+  // suspected even though its frames arrive. Ignores peers not being watched.
   void PeerHeardUs(NodeId peer, std::optional<Duration> ago, Instant now);
 
   // Records that `peer` refused a connection and, dialled again at once, refused again: it is
   // suspected without waiting for silence, until it is next heard.
   void Refused(NodeId peer, Instant now);
 
-  // Records that another node does not hear `peer`: until it is heard here again, evidence against
-  // it is not held back. Ignores peers not being watched.
+  // Records that another node does not hear `peer` either. Until `peer` is heard again, self-doubt
+  // does not delay its suspicion. Ignores peers not being watched.
   void Confirm(NodeId peer, Instant now);
 
-  // Records that this node's own loop ran `by` later than it had planned: for twice that time, at
-  // most for `max_doubt`, silence is not held against anyone. Ignored within `on_time`. Advance()
-  // sees by itself when it is called late; callers add the timers that only they know.
+  // Records that this node's loop ran `by` late. Suspicions are then delayed for twice that time,
+  // at most `max_doubt`. Lateness up to `on_time` is ignored. Advance() detects its own lateness,
+  // so callers only report that of their other timers.
   void LoopWasLate(Duration by, Instant now);
 
-  // Re-grades the peers that are due and returns the changes since the last call. Nothing changes
-  // between calls to Advance(), so Of() always agrees with the changes already reported. Being
-  // called before NextChangeAt() costs one comparison and returns nothing; being called well after
-  // it is taken as lateness of our own loop.
+  // Evaluates the peers that are due and returns the changes since the last call. Nothing changes
+  // between calls, so Of() always agrees with the changes already reported. A call before
+  // NextChangeAt() costs one comparison and returns nothing. A call well after NextChangeAt()
+  // counts as lateness of the local loop.
   [[nodiscard]] std::vector<HealthChange> Advance(Instant now);
 
   // The health last reported for `peer`; kSuspect for a peer not being watched.
   [[nodiscard]] PeerHealth Of(NodeId peer) const;
 
-  // Whether `peer` is alive, and there is no evidence against it, held back or not.
+  // Whether `peer` is alive with no evidence against it, not even evidence that self-doubt delays.
   [[nodiscard]] bool IsHeard(NodeId peer, Instant now) const;
 
   // Nullopt for a peer not being watched.
@@ -140,14 +136,13 @@ class FailureDetector {
  private:
   struct Peer {
     PeerState state;
-    Instant silent_at;    // When its timeout ends.
-    Instant heard_us_at;  // When it last heard us, by its own account; until then, when it began
-                          // to speak.
-    Duration heard_us_before{};  // The age of that when it was last told.
+    Instant silent_at;           // When the peer's timeout ends.
+    Instant heard_us_at;         // When the peer last heard this node; initially, its first frame.
+    Duration heard_us_before{};  // The age of `heard_us_at` when the peer last reported.
     Duration pause{};
     bool refused = false;
-    bool confirmed = false;  // Others do not hear it, either.
-    Instant wake_at;         // When it is next graded: its place in agenda_.
+    bool confirmed = false;  // Another node does not hear the peer either.
+    Instant wake_at;         // The time of the next evaluation; the key in agenda_.
   };
   using Peers = std::map<NodeId, Peer>;  // Ordered: reports must not depend on hashing.
 
@@ -168,9 +163,9 @@ class FailureDetector {
   Peers peers_;
   std::set<std::pair<Instant, NodeId>> agenda_;  // Every peer once, by wake_at.
 
-  std::map<NodeId, Instant> doubted_;       // Evidence held back, and since when.
-  Instant late_until_ = Instant::min();     // Our own loop was late: no suspicion before this.
-  bool most_silent_ = false;                // As of the last Advance() that graded anyone.
+  std::map<NodeId, Instant> doubted_;       // Peers whose suspicion is delayed, and since when.
+  Instant late_until_ = Instant::min();     // The local loop was late: no suspicion before this.
+  bool most_silent_ = false;                // MostFellSilentTogether() at the last evaluation.
   Instant reconsider_at_ = Instant::max();  // Set when a frame may have ended most_silent_.
 };
 

@@ -1,6 +1,6 @@
-// Decides when a returned node may own partitions again. Ownership moves away at once and comes
-// back slowly, so that a node that flaps does not make its partitions flap with it: after a
-// suspicion a node must stay healthy for a while, for twice as long after each further one.
+// Decides when a recovered node may own partitions again. Ownership moves away at once but returns
+// slowly, so that a flapping node does not make its partitions flap. After a suspicion a node must
+// stay healthy for a while, and twice as long after each further suspicion.
 //
 // Pure: driven by the failure detector's changes and by `now`. Threading: confined to the shard
 // that runs the node's heartbeats.
@@ -16,7 +16,7 @@ namespace kvd::heartbeat {
 class Handback {
  public:
   // A node waits `first` after its first suspicion and twice the last wait after each further one,
-  // up to `longest`. A node that stayed healthy for `longest` has a clean record again.
+  // up to `longest`. The wait is reset once the node has stayed healthy for `longest`.
   struct Options {
     Duration first = std::chrono::seconds(10);
     Duration longest = std::chrono::minutes(10);  // Not below first.
@@ -30,8 +30,8 @@ class Handback {
   // Forgets `peer`; it is as if never suspected.
   void Forget(NodeId peer);
 
-  // The earliest instant at which `peer` may own again if it stays healthy: Instant::min() if it
-  // was never suspected, Instant::max() while it is.
+  // The earliest instant at which `peer` may own partitions again if it stays healthy.
+  // Instant::min() if it was never suspected, and Instant::max() while it is suspected.
   [[nodiscard]] Instant MayOwnAt(NodeId peer) const;
 
  private:
@@ -41,7 +41,7 @@ class Handback {
   };
 
   const Options options_;
-  std::map<NodeId, Record> records_;  // Of peers that were suspected.
+  std::map<NodeId, Record> records_;  // Only peers that were ever suspected.
 };
 
 }  // namespace kvd::heartbeat

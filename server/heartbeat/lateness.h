@@ -1,5 +1,5 @@
-// How late a node's own timers were in the last minute or two, at the worst. A node that is late
-// suspects others wrongly, and is suspected itself.
+// The worst lateness of a node's own timers in the last minute or two. A late node wrongly suspects
+// its peers, and is suspected itself.
 //
 // Pure: no clock. Threading: confined to the shard that runs the node's heartbeats.
 #pragma once
@@ -13,11 +13,10 @@ namespace kvd::heartbeat {
 
 class Lateness {
  public:
-  // What is worst is remembered for this long, and forgotten before twice that time.
+  // A maximum is remembered for between one and two times this duration.
   static constexpr Duration kRemembered = std::chrono::minutes(1);
 
-  // Something was done this much later than it was due.
-  // REQUIRES: `now` is not before an earlier one.
+  // Records that a timer fired `by` late. REQUIRES: `now` never decreases.
   void Note(Duration by, Instant now) {
     if (now - since_ >= kRemembered) {
       before_ = Worst(now);
@@ -34,8 +33,8 @@ class Lateness {
 
  private:
   Instant since_{};
-  Duration worst_{};   // Since then,
-  Duration before_{};  // and before.
+  Duration worst_{};   // The maximum in the window that began at since_.
+  Duration before_{};  // The maximum in the previous window.
 };
 
 }  // namespace kvd::heartbeat

@@ -66,8 +66,8 @@ void Pacer::OnGrant(NodeId peer, Duration pause, Instant now) {
   if (found == nullptr) return;
   if (pause < std::exchange(found->allowed, pause)) Hurry(*found, now);
   found->has_spoken = true;
-  // Heartbeats carry the answers to the beats of groups. If the two nodes have changed their order,
-  // the peer would get no answers for two pauses.
+  // Heartbeats carry the replies to Raft beats. If the two nodes have swapped their sending order,
+  // the peer would get no replies for two pauses, so send at the next interval.
   if (found->spoke_twice) found->is_wanted = true;
 }
 
@@ -94,7 +94,8 @@ std::vector<Pacer::Due> Pacer::TakeDue(bool is_beat, Instant now) {
   return due;
 }
 
-// A node that was stalled reads its frames before it alerts anyone. It waits for them once.
+// After a local stall the neighbour's frames may still be unread. Waits kTimeToRead for them, once,
+// before the neighbour is reported as missed.
 bool Pacer::MayBeUnread(Instant overdue_at, Instant now) {
   if (now > overdue_at + kTimeToRead && reads_until_ < overdue_at) reads_until_ = now + kTimeToRead;
   return now < reads_until_;
@@ -113,7 +114,7 @@ void Pacer::FindMissed(Instant now) {
   }
 }
 
-// The ids form a circle.
+// The neighbours are the nearest live peers above and below this node's id, wrapping around.
 void Pacer::WatchNeighbours(Instant now) {
   neighbours_.clear();
   if (!enabled_) return;

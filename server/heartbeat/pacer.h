@@ -1,8 +1,8 @@
 // Decides which peers get a heartbeat, so that an idle node sends about as many in a large cluster
 // as in a small one.
 //
-// Each heartbeat grants its addressee a pause, which the failure detector does not count as
-// silence. Both nodes of a pair keep to the shorter of their two grants.
+// Each heartbeat grants its receiver a pause, which the failure detector does not count as silence.
+// Both nodes of a pair use the shorter of their two grants.
 //
 //   the peer                                          its pause
 //   is a neighbour: the next live id above or below   none
@@ -11,10 +11,10 @@
 //   leads or follows this node in an idle group       350 ms, which the group's beats allow
 //   any other                                         50 to 100 ms for each member of the cluster
 //
-// A node whose neighbour is half way to suspicion tells all peers that it misses the neighbour.
-// They withdraw their grants, which a healthy node answers at once, and wait for the other half of
-// the timeout. All nodes thus suspect a frozen node as soon as without pauses, and none of them
-// does so only because another one says it.
+// When half of a neighbour's timeout has passed, a node reports the neighbour as missed to all
+// peers. They withdraw their grants, which a healthy node answers at once, and wait for the other
+// half of the timeout. All nodes thus suspect a frozen node as soon as they would without pauses,
+// and none relies on another node's report alone.
 //
 // Pure: no clock, no timer, no I/O. Calls about unknown peers are ignored.
 //
@@ -30,7 +30,7 @@
 
 namespace kvd::heartbeat {
 
-// A cluster of so many members is cheap enough without pauses.
+// Clusters of up to this many members do not pause heartbeats.
 inline constexpr size_t kFewMembers = 9;
 
 // With a longer interval, a punctual neighbour would be overdue before its next heartbeat.
@@ -43,26 +43,26 @@ class Pacer {
   Pacer(const Pacer&) = delete;
   Pacer& operator=(const Pacer&) = delete;
 
-  // Unless it is `enabled`, the pacer grants and takes no pauses. REQUIRES: `peers` is sorted.
+  // Unless `enabled`, the pacer neither grants nor takes pauses. REQUIRES: `peers` is sorted.
   void SetPeers(NodeId self, const std::vector<NodeId>& peers, bool enabled);
   [[nodiscard]] bool is_enabled() const { return enabled_; }
 
   // The link to `peer` opened or closed, which ends the grants of both sides.
   void OnLinkChanged(NodeId peer, Instant now);
 
-  // Withdraws the grant of `peer` for a second, because something depends on that peer.
+  // Grants `peer` no pause for the next second. Call when work depends on that peer.
   void Watch(NodeId peer, Instant now);
 
-  // The beat of a group went to `peer`, or came from it.
+  // Records that a Raft group's heartbeat was sent to `peer` or received from it.
   void OnSharedGroup(NodeId peer, Instant now);
 
   // A heartbeat of `peer` grants this node a pause.
   void OnGrant(NodeId peer, Duration pause, Instant now);
 
-  // Another node misses `peer`.
+  // Records that another node reported `peer` as overdue.
   void OnMissed(NodeId peer, Instant now);
 
-  // This node has news: every peer is due at the next beat.
+  // Makes every peer due at the next heartbeat interval, to spread a change of this node's state.
   void TellAll();
 
   // A heartbeat that the caller has to send now.
@@ -75,7 +75,7 @@ class Pacer {
   // `is_beat`: a heartbeat interval is over. Otherwise only urgent heartbeats are due.
   [[nodiscard]] std::vector<Due> TakeDue(bool is_beat, Instant now);
 
-  // The neighbours that were overdue at the last TakeDue(). Its heartbeats name them.
+  // The neighbours that were overdue at the last TakeDue(), to be reported in heartbeats.
   [[nodiscard]] const std::vector<NodeId>& missed() const { return missed_; }
 
   // When a heartbeat becomes urgent; Instant::max() if none does.
@@ -85,13 +85,13 @@ class Pacer {
   struct Peer {
     NodeId id;
     bool is_urgent = false;
-    bool is_wanted = false;    // At the next beat, whatever its pause is.
-    bool has_spoken = false;   // Since our last heartbeat.
-    bool spoke_twice = false;  // This node did, and heard no heartbeat in between.
+    bool is_wanted = false;    // Due at the next interval, regardless of the pause.
+    bool has_spoken = false;   // The peer sent a heartbeat since this node's last one.
+    bool spoke_twice = false;  // This node sent two heartbeats with none from the peer in between.
     Instant sent_at = {};
-    Duration pause{};    // That this node takes after `sent_at`.
-    Duration granted{};  // By this node.
-    Duration allowed{};  // By the peer.
+    Duration pause{};    // The pause that this node takes after `sent_at`.
+    Duration granted{};  // The pause that this node granted the peer.
+    Duration allowed{};  // The pause that the peer granted this node.
     Instant watched_until = Instant::min();
     Instant shares_until = Instant::min();
   };
