@@ -38,7 +38,7 @@ using Trusted = std::unique_ptr<X509_STORE, Free<X509_STORE_free>>;
 using Verification = std::unique_ptr<X509_STORE_CTX, Free<X509_STORE_CTX_free>>;
 using Names = std::unique_ptr<GENERAL_NAMES, Free<GENERAL_NAMES_free>>;
 
-// Those in it are somebody else's.
+// Frees the stack, but not the certificates in it.
 struct FreeStack {
   void operator()(STACK_OF(X509) * stack) const { sk_X509_free(stack); }
 };
@@ -55,7 +55,7 @@ struct Source {
   }
 };
 
-// OpenSSL's own words for what it just refused.
+// Returns OpenSSL's last error message, and clears its error queue.
 std::string WhatOpensslSays() {
   const char* reason = ERR_reason_error_string(ERR_peek_last_error());
   ERR_clear_error();
@@ -89,7 +89,7 @@ StatusOr<Chain> ParseCertificates(const Source& source, const std::string& text)
   while (X509* next = PEM_read_bio_X509(in.get(), nullptr, nullptr, nullptr)) {
     chain.emplace_back(next);
   }
-  // The end of the text is an error to OpenSSL as well.
+  // OpenSSL also reports the end of the input as an error.
   const bool ended = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
   const std::string why = WhatOpensslSays();
   if (!ended) return source.Bad("a certificate in it is damaged: " + why);
@@ -98,7 +98,7 @@ StatusOr<Chain> ParseCertificates(const Source& source, const std::string& text)
 }
 
 StatusOr<Key> ParseKey(const Source& source, const std::string& text) {
-  // Asked for a passphrase, which nobody is there to give.
+  // A daemon cannot prompt for a passphrase, so only record that the key is encrypted.
   const auto no_passphrase = [](char*, int, int, void* asked) {
     *static_cast<bool*>(asked) = true;
     return -1;
@@ -115,7 +115,7 @@ StatusOr<Key> ParseKey(const Source& source, const std::string& text) {
 
 Status CheckRights(const Source& key) {
   struct stat info {};
-  if (stat(key.path.c_str(), &info) != 0) return OkStatus();  // Reading it says why.
+  if (stat(key.path.c_str(), &info) != 0) return OkStatus();  // ReadText() reports the error.
   if ((info.st_mode & S_IRWXO) == 0) return OkStatus();
   return key.Bad(fmt::format("the key is open to every user of this machine (mode {:04o}); "
                              "chmod 600 it, or 640 if a group shares it",
@@ -143,7 +143,7 @@ Status CheckTimes(const Source& source, const Chain& chain, sys_seconds now) {
     if (now < begins) {
       return source.Bad(fmt::format("valid only from {}; is the clock of this machine right?",
                                     FormatTime(begins)),
-                        StatusCode::kUnavailable);  // It passes.
+                        StatusCode::kUnavailable);  // Resolves itself with time.
     }
   }
   return OkStatus();
@@ -163,7 +163,7 @@ std::vector<std::string> UrisOf(const Certificate& certificate) {
   return uris;
 }
 
-// What a connection would need: gRPC makes one like this, and only says that it failed.
+// Loads the certificate and key as gRPC will, because gRPC reports a failure without the reason.
 Status CheckUsable(const Source& certificate, const Source& key, const Chain& chain,
                    const Key& private_key, SSL_CTX* context) {
   if (SSL_CTX_use_certificate(context, chain.front().get()) != 1) {
@@ -180,7 +180,7 @@ Status CheckUsable(const Source& certificate, const Source& key, const Chain& ch
   return key.Bad("OpenSSL will not use it: " + WhatOpensslSays());
 }
 
-// As nodes and clients do: a node is both a server and a client of other nodes.
+// Verifies the chain as peers will, for both purposes: a node is a TLS server and a TLS client.
 Status CheckTrusted(const Source& source, const Chain& chain, const Source& authorities,
                     const Chain& trusted, const SSL_CTX* context, sys_seconds now) {
   const Trusted store(X509_STORE_new());

@@ -1,6 +1,5 @@
-// The certificate of this node, its key, and the authorities that it trusts. They are read from
-// their files and validated as the other side will do it. So errors are reported here in full, and
-// not there as "handshake failed".
+// Loads this node's certificate, its key and the trusted CAs, and validates them as a peer would.
+// Errors are thus reported here in detail, and not at the peer as "handshake failed".
 //
 // Reads files. Threading: values.
 #pragma once
@@ -14,33 +13,32 @@ namespace kvd::security {
 
 struct CertificateFiles {
   std::string authorities;  // tls.ca_file
-  std::string
-      certificate;  // tls.cert_file: the node's own first, then those between it and the CA.
-  std::string key;  // tls.key_file
+  std::string certificate;  // tls.cert_file: the node's certificate, then the intermediate ones.
+  std::string key;          // tls.key_file
 
   friend bool operator==(const CertificateFiles&, const CertificateFiles&) = default;
 };
 
-// PEM texts that go together.
+// The contents of the three PEM files.
 struct Certificates {
   std::string authorities;
   std::string chain;
   std::string key;
-  std::chrono::sys_seconds issued{};   // The node's own.
-  std::chrono::sys_seconds expires{};  // The first of the chain that does.
+  std::chrono::sys_seconds issued{};   // notBefore of the node's certificate.
+  std::chrono::sys_seconds expires{};  // The earliest notAfter in the chain.
 
   friend bool operator==(const Certificates&, const Certificates&) = default;
 };
 
-// The contents of the files, if this node can be `uri` with them at `now`. Else PERMISSION_DENIED
-// if the rights of a file are wrong (the key must not be readable by others), UNAVAILABLE if it is
-// too early for a certificate, or FAILED_PRECONDITION, naming the key of the cluster file, the
-// file, and what to do.
+// Reads the files and checks that they authenticate this node as `uri` at `now`. Fails with
+// PERMISSION_DENIED for wrong file permissions (others must not have access to the key),
+// UNAVAILABLE if a certificate is not valid yet, and otherwise FAILED_PRECONDITION. The message
+// names the setting, the file and the remedy.
 [[nodiscard]] StatusOr<Certificates> ReadCertificates(const CertificateFiles& files,
                                                       const std::string& uri,
                                                       std::chrono::sys_seconds now);
 
-// Whether whoever dials `host`, a name or an address, will accept the certificate.
+// Whether the certificate covers `host`, a DNS name or an IP address.
 [[nodiscard]] bool IsValidFor(const Certificates& certificates, const std::string& host);
 
 // "2027-03-01 12:00 UTC"

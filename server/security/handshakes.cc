@@ -20,8 +20,8 @@ int index_of_listener = -1;
 
 thread_local OnHandshakeFailed next_listener;
 
-// gRPC closes a connection without a word if the client did not agree to HTTP/2 in the handshake.
-// The client's last message of the handshake comes after that was settled.
+// Detects a handshake that finishes without ALPN, after which gRPC silently closes the connection.
+// ALPN is settled by the time of the client's Finished message.
 bool EndsWithoutHttp2(const SSL* connection, int type, std::span<const uint8_t> message) {
   if (type != SSL3_RT_HANDSHAKE || message[0] != SSL3_MT_FINISHED) return false;
   const unsigned char* protocol = nullptr;
@@ -30,8 +30,8 @@ bool EndsWithoutHttp2(const SSL* connection, int type, std::span<const uint8_t> 
   return size == 0;
 }
 
-// What ends a handshake, if this is it: an alert, the first bytes of another protocol, or the end
-// of one that did not settle on HTTP/2.
+// Returns why the handshake fails, if `message` shows it: a fatal alert, bytes that are not TLS, or
+// a Finished message without HTTP/2.
 std::optional<std::string> WhyOver(const SSL* connection, bool is_ours, int type,
                                    std::span<const uint8_t> message) {
   if (type == SSL3_RT_HEADER && !is_ours) {
@@ -52,8 +52,8 @@ std::optional<std::string> WhyOver(const SSL* connection, bool is_ours, int type
   return error != nullptr ? error : alert;
 }
 
-// With every message of the connection: to take the callback away from within would be a fault.
-// gRPC has the one that hears of the handshake's steps.
+// Runs for every TLS message of a connection, because the callback cannot safely remove itself. The
+// handshake-only info callback is already taken by gRPC.
 void OnMessage(int is_ours, int /*version*/, int type, const void* data, size_t size,
                SSL* connection, void* /*unused*/) {
   auto* listener = static_cast<OnHandshakeFailed*>(SSL_get_ex_data(connection, index_of_listener));
@@ -65,7 +65,7 @@ void OnMessage(int is_ours, int /*version*/, int type, const void* data, size_t 
   if (why || SSL_is_init_finished(connection) != 0) on_failed = nullptr;
 }
 
-// Connections inherit the callback. From OpenSSL 3.2 on, one that is being made cannot be given it.
+// Connections inherit the callback. Since OpenSSL 3.2 it cannot be set while one is being created.
 void OnNewContext(void* context, void* /*value*/, CRYPTO_EX_DATA* /*data*/, int /*index*/,
                   long /*unused*/, void* /*unused*/) {
   SSL_CTX_set_msg_callback(static_cast<SSL_CTX*>(context), &OnMessage);

@@ -1,7 +1,7 @@
-// Finds out why TLS handshakes fail, which gRPC does not report. OpenSSL calls a function for every
-// context and every connection that is made in the process, and another one for every message.
+// Finds out why TLS handshakes fail, which gRPC does not report. It installs OpenSSL hooks that run
+// for every new context and connection in the process, and for every TLS message.
 //
-// Threading: thread-safe. The functions that are given are called on any thread.
+// Threading: thread-safe. Callbacks run on any thread.
 #pragma once
 
 #include <functional>
@@ -11,11 +11,11 @@ namespace kvd::security {
 
 using OnHandshakeFailed = std::function<void(const std::string& why)>;
 
-// Connections can be followed if their context is made after this call. Repeating is a no-op.
+// Installs the hooks, which only affect TLS contexts created afterwards. Repeating is a no-op.
 void EnableFollowingHandshakes();
 
-// `on_failed` hears if the handshake of the next connection that this thread makes fails at this
-// end, the server's. An empty function: nobody.
+// Calls `on_failed` if the server-side handshake of the next connection that this thread creates
+// fails. An empty function cancels the request.
 void FollowNextHandshake(OnHandshakeFailed on_failed);
 
 }  // namespace kvd::security

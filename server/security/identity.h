@@ -3,7 +3,7 @@
 // (identity.h). Rules say what clients may do (rules.h). This node's own certificate is validated
 // before it is used (certificates.h).
 //
-// This room knows OpenSSL but no connections: rpc makes those.
+// This module uses OpenSSL but opens no connections; server/rpc does.
 //
 // Pure. Threading: values.
 #pragma once
@@ -20,24 +20,24 @@ namespace kvd::security {
 using config::IdentityRole;
 
 struct Identity {
-  IdentityRole role = IdentityRole::kNone;  // kNone: the certificate names nobody of this cluster.
+  IdentityRole role = IdentityRole::kNone;  // kNone: not an identity of this cluster.
   std::string name = {};
-  std::string uri = {};  // Empty: it has none.
+  std::string uri = {};  // Empty: the certificate has no URI.
 
   friend bool operator==(const Identity&, const Identity&) = default;
 };
 
-// Whom the URIs of a certificate name: the first one that begins with `prefix` and has a role and a
-// name, else the first one, without a role.
+// Returns the identity in the first URI of the form `prefix`ROLE/NAME. If there is none, returns
+// the first URI with the role kNone.
 [[nodiscard]] Identity IdentityOf(const std::vector<std::string>& uris, std::string_view prefix);
 
 // "client 'alice'"; the URI between quotes if there is no role.
 [[nodiscard]] std::string Describe(const Identity& identity);
 
-// The same for the same URI, and never 0; kept beside request ids (partition/request_id.h).
+// A nonzero hash of the URI, stored with request ids (partition/request_id.h).
 [[nodiscard]] uint32_t DigestOf(const Identity& identity);
 
-// The nodes a certificate speaks for: one, or several that share it.
+// The names of all nodes in a certificate's URIs. Several nodes may share one certificate.
 [[nodiscard]] std::vector<std::string> NodesOf(const std::vector<std::string>& uris,
                                                std::string_view prefix);
 

@@ -37,22 +37,22 @@ bool Suffices(std::span<const Permission> allowed, std::span<const Permission> n
       needs, [&](Permission need) { return std::ranges::find(allowed, need) != allowed.end(); });
 }
 
-// Whether the rule decides about the request. Any right of any prefix lets somebody look at the
-// cluster; only a rule for every key takes that.
+// Whether `rule` decides `request`. A request without `needs`, such as reading the cluster's
+// status, is allowed by any permission on any prefix, and denied only by a rule without a prefix.
 bool Decides(const config::AuthRule& rule, const AccessRequest& request) {
   if (request.needs.empty()) return !rule.allow.empty() || rule.prefix.empty();
   if (request.range != nullptr) return KeyRange::OfPrefix(rule.prefix).Covers(*request.range);
   return request.key ? request.key->starts_with(rule.prefix) : rule.prefix.empty();
 }
 
-// Whether the rule is for some keys of the range, and not for all.
+// Whether `rule` covers some keys of the requested range, but not all.
 bool Splits(const config::AuthRule& rule, const AccessRequest& request) {
   if (request.range == nullptr) return false;
   const KeyRange ruled = KeyRange::OfPrefix(rule.prefix);
   return ruled.Overlaps(*request.range) && !ruled.Covers(*request.range);
 }
 
-// What follows the verb in a message.
+// The key or range of `request`, as it follows the verb in an error message.
 std::string ObjectOf(const AccessRequest& request) {
   if (request.range == nullptr) return request.key ? " " + Quoted(*request.key) : "";
   const KeyRange& range = *request.range;

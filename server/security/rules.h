@@ -1,6 +1,6 @@
-// Decides what a client may do. The first rule that fits both the client and the key decides. If
-// there are rules and none fits, the operation is denied. Without rules clients read and write,
-// admins do everything, and nodes nothing: they have a port of their own.
+// Decides what a client may do. The first rule that matches both the client and the key applies. If
+// there are rules and none matches, the operation is denied. Without rules, clients may read and
+// write, admins may do everything, and nodes nothing, because they use the peer port.
 //
 // Pure. Threading: immutable.
 #pragma once
@@ -20,35 +20,35 @@ namespace kvd::security {
 
 // What a client wants to do.
 struct AccessRequest {
-  std::string_view what;  // "put", "leave": what one may, or may not, do.
+  std::string_view what;  // The operation's name for messages: "put", "leave".
 
-  // All of them are needed. Empty: any right will do, of any prefix.
+  // All of these permissions are required. Empty: any permission on any prefix suffices.
   std::span<const config::Permission> needs;
 
-  // nullopt: it is about no key, so a rule with a prefix does not fit.
+  // nullopt: the request has no key, so rules with a prefix do not match.
   std::optional<std::string_view> key = std::nullopt;
 
-  // Instead of `key`. The first rule that fits any key of the range decides, and it allows nothing
-  // unless it fits all of them.
+  // Set instead of `key` for a range. The first rule that matches any key of the range applies, and
+  // denies the request unless it matches all of them.
   const KeyRange* range = nullptr;
 };
 
-// What somebody may do, and which rule says so.
+// The permissions that apply to a request, and the rule that grants them.
 struct Rights {
   std::span<const config::Permission> allowed;
-  std::optional<size_t> rule = std::nullopt;  // As the file counts, from 0; nullopt: none fits.
+  std::optional<size_t> rule = std::nullopt;  // Index in auth.rules; nullopt: no rule matches.
 };
 
 class Rules {
  public:
-  // `uri_prefix`: of the cluster, for messages.
+  // `uri_prefix` is the prefix of the cluster's identities, used in messages.
   Rules(std::vector<config::AuthRule> rules, std::string uri_prefix);
 
-  // What decides about the request. Refers to this object.
+  // The result refers to this object, and must not outlive it.
   [[nodiscard]] Rights RightsFor(const Identity& who, const AccessRequest& request) const;
 
-  // PERMISSION_DENIED, which names `who` and what the request needs, or UNAUTHENTICATED if the
-  // certificate names nobody; nullopt: it may.
+  // Returns nullopt if the request is allowed. Otherwise UNAUTHENTICATED if `who` has no role in
+  // this cluster and no rule matches, or else PERMISSION_DENIED, naming `who` and the needs.
   [[nodiscard]] std::optional<Refusal> WhyNot(const Identity& who,
                                               const AccessRequest& request) const;
 
