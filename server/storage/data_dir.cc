@@ -31,7 +31,7 @@ constexpr std::string_view kSetAside = "DAMAGED";
 constexpr std::string_view kBeingSetAside = "DAMAGED.tmp";
 constexpr std::string_view kBeingDeleted = "DAMAGED.deleted";
 
-// What a process that died before it had an identity left.
+// Entries that a directory without an IDENTITY may contain, for example after a crash.
 constexpr std::array<std::string_view, 5> kLeftBehind = {kLock, "IDENTITY.tmp", "RESERVE",
                                                          kSetAside, kBeingSetAside};
 
@@ -43,7 +43,7 @@ std::string_view FileOf(KeptRecord which) {
   return which == KeptRecord::kTopology ? "TOPOLOGY" : "BOOTS";
 }
 
-// Errors of the disk other than "may not" keep the code that DataDir promises.
+// Maps a file error to one of the two codes that DataDir documents: PERMISSION_DENIED or INTERNAL.
 Status AsDataDirError(const Status& status, const std::string& path) {
   const bool may_not =
       status.code() == StatusCode::kPermissionDenied || status.code() == StatusCode::kNotFound;
@@ -66,7 +66,7 @@ Status CreateFolder(const std::string& path) {
   return SyncFolder(parent.empty() ? "." : parent);
 }
 
-// The first name in the folder that only a data directory, or somebody else's, would hold.
+// The first entry that makes the folder non-blank: kvd's data, or a foreign file.
 StatusOr<std::optional<std::string>> FirstData(const std::string& path) {
   KVD_ASSIGN_OR_RETURN(const std::vector<std::string> names, ListFolder(path));
   for (const std::string& name : names) {
@@ -76,7 +76,7 @@ StatusOr<std::optional<std::string>> FirstData(const std::string& path) {
   return std::nullopt;
 }
 
-// Where it cannot be told, it may be.
+// Also fails if it cannot be determined whether the CONDEMNED file exists.
 Status CheckNotCondemned(const std::string& path) {
   const auto why = ReadFile(In(path, kCondemned));
   if (why.ok()) {
@@ -119,7 +119,7 @@ Status DeleteFolder(const std::string& path) {
   return MakeStatus(StatusCode::kInternal, fmt::format("delete {}: {}", path, error.message()));
 }
 
-// IDENTITY goes last, so that a start that dies half-way leaves no data without one.
+// IDENTITY is moved last, so that a crash half-way never leaves data without an IDENTITY.
 Status FinishSetAside(const std::string& path) {
   KVD_RETURN_IF_ERROR(DeleteFolder(In(path, kBeingDeleted)));
   const std::string aside = In(path, kBeingSetAside);
@@ -143,7 +143,7 @@ std::string HostName() {
   return name.data();
 }
 
-// When the file was last written: the file system tells the time, so that this room needs no clock.
+// The file's modification time. Using it as the current time keeps clocks out of this module.
 std::string WrittenAt(int fd) {
   struct stat info {};
   std::tm utc{};
@@ -153,7 +153,7 @@ std::string WrittenAt(int fd) {
   return {text.data(), size};
 }
 
-// Tells the next process who holds the lock. Only for people: the lock itself is the kernel's.
+// Writes pid, host and time into the lock file. They serve error messages only; flock() locks.
 Status SignLock(int fd, const std::string& path) {
   if (ftruncate(fd, 0) != 0) return ErrnoStatus("write " + path);
   KVD_RETURN_IF_ERROR(WriteAll(fd, fmt::format("pid {} on {}", getpid(), HostName()), path));
@@ -191,7 +191,7 @@ StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path, Condem
   if (const Status created = CreateFolder(path); !created.ok()) {
     return AsDataDirError(created, path);
   }
-  // Before LOCK is created too, so that nothing is left in a folder that is somebody else's.
+  // Checked before LOCK is created too, so that kvd leaves no file in a foreign folder.
   if (const auto identity = ReadIdentity(path, condemned); !identity.ok()) {
     return identity.status();
   }
@@ -205,13 +205,13 @@ StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path, Condem
     if (errno == EWOULDBLOCK) return HeldBy(path);
     return AsDataDirError(ErrnoStatus("lock " + lock_path), path);
   }
-  // On a full disk it stays unsigned: nothing else may keep a node from its data.
+  // A full disk must not prevent the start, so the lock file may stay empty.
   const Status signed_lock = SignLock(state->lock.get(), lock_path);
   if (!signed_lock.ok() && signed_lock.code() != StatusCode::kResourceExhausted) {
     return AsDataDirError(signed_lock, path);
   }
 
-  // What root left here before is its owner's, too.
+  // Gives files that an earlier run as root created to the owner of the directory.
   machine::LeaveAllToOwner(path);
   if (const Status moved = FinishSetAside(path); !moved.ok()) return AsDataDirError(moved, path);
   KVD_ASSIGN_OR_RETURN(state->identity, ReadIdentity(path, condemned));

@@ -2,9 +2,9 @@
 //
 //   LOCK      held (flock) by the running process: pid, host, when it started
 //   IDENTITY  cluster id, node UUID, names, format, incarnation; replaced atomically, fsynced
-//   TOPOLOGY  the newest topology this node keeps, a record of its owner's; replaced likewise
-//   BOOTS     under which incarnations other nodes were heard; likewise
-//   CONDEMNED why the directory must not be used again; only then present
+//   TOPOLOGY  the newest topology that this node knows; replaced in the same way
+//   BOOTS     the incarnation last heard from each other node; replaced in the same way
+//   CONDEMNED why the directory must not be used again; absent otherwise
 //   CLEAN     present after a clean stop; removed, durably, before anything is written
 //   RESERVE   space that is released when the disk is full, see reserve.h
 //   DAMAGED/  what the directory held before it was set aside, see BeginSetAside()
@@ -15,7 +15,7 @@
 // IDENTITY is refused, as is an IDENTITY of a newer format. CheckBelongsTo() checks whether it is
 // the right cluster and node. kvd never adopts the data of another node.
 //
-// Threading: confined to its opener.
+// Threading: confined to the thread that opened the directory.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +35,7 @@ struct NodeIdentity {
   std::string node_name;
   std::string cluster_name;
 
-  // Nil until the node has been bound to a cluster, by founding it or by answering its founder.
+  // Nil until the node is bound to a cluster, as its founder or by confirming to the founder.
   Uuid cluster_id;
   Uuid founder_uuid;
 
@@ -44,8 +44,8 @@ struct NodeIdentity {
   friend bool operator==(const NodeIdentity&, const NodeIdentity&) = default;
 };
 
-// IDENTITY's record: a format byte, the fields, a checksum. Decode refuses damage (DATA_LOSS) and a
-// newer format (FAILED_PRECONDITION, naming both).
+// The IDENTITY file: a format byte, the fields, a checksum. Decoding fails with DATA_LOSS for
+// damage, and with FAILED_PRECONDITION for a newer format.
 [[nodiscard]] std::string EncodeIdentity(const NodeIdentity& identity);
 [[nodiscard]] StatusOr<NodeIdentity> DecodeIdentity(std::string_view bytes);
 
@@ -53,20 +53,19 @@ struct NodeIdentity {
 [[nodiscard]] Status CheckBelongsTo(const NodeIdentity& identity, std::string_view node_name,
                                     std::string_view cluster_name);
 
-// What is kept for other rooms, who alone know what is in it, and tell by a checksum of their own
-// whether it is damaged.
+// Opaque records that DataDir stores for other modules, which add their own checksums.
 enum class KeptRecord : uint8_t { kTopology, kIncarnations };
 
 class DataDir {
  public:
-  // Creates (0700) and locks `path`, and reads its identity. Errors by code, each with what to do:
+  // Creates (0700) and locks `path`, and reads its identity. Error messages include a remedy:
   //   UNAVAILABLE          locked by another process, which is named
   //   FAILED_PRECONDITION  data without an IDENTITY, of a newer format, or condemned
   //   DATA_LOSS            IDENTITY is damaged
   //   PERMISSION_DENIED    cannot create or open
   //   INTERNAL             any other I/O error
-  // A condemned one is still good for a cluster in which nobody has heard its node: whoever makes
-  // one of it takes it, and calls Absolve().
+  // kTaken opens a condemned directory too. That is safe only for creating a cluster in which no
+  // member has heard this node. The caller then calls Absolve().
   enum class Condemned : uint8_t { kRefused, kTaken };
   [[nodiscard]] static StatusOr<std::unique_ptr<DataDir>> Open(
       const std::string& path, Condemned condemned = Condemned::kRefused);
@@ -75,36 +74,36 @@ class DataDir {
   DataDir(const DataDir&) = delete;
   DataDir& operator=(const DataDir&) = delete;
 
-  // nullopt: blank.
+  // nullopt if the directory is blank.
   [[nodiscard]] const std::optional<NodeIdentity>& identity() const;
 
   // Replaces the identity, durable on return.
   [[nodiscard]] Status SetIdentity(const NodeIdentity& identity);
 
-  // What Keep() last made durable, read from the disk; nullopt: nothing yet. INTERNAL,
-  // PERMISSION_DENIED as for Open().
+  // Reads the record last stored by Keep() from disk; nullopt if there is none. Fails with INTERNAL
+  // or PERMISSION_DENIED, as Open() does.
   [[nodiscard]] StatusOr<std::optional<std::string>> Read(KeptRecord which) const;
 
   // Replaces the record, durable on return.
   [[nodiscard]] Status Keep(KeptRecord which, std::string_view record);
 
-  // From now on Open() refuses the directory, saying `why`; durable on return. Thread-safe.
+  // Makes Open() refuse the directory with the message `why`. Durable on return. Thread-safe.
   [[nodiscard]] Status Condemn(std::string_view why) const;
   [[nodiscard]] bool is_condemned() const;
-  [[nodiscard]] Status Absolve();  // Takes it back; likewise.
+  [[nodiscard]] Status Absolve();  // Undoes Condemn(). Durable on return.
 
   // The next Open() moves everything into the folder DAMAGED, and finds the directory blank.
   // Durable on return. Thread-safe, as are the next two. REQUIRES: nothing is set aside yet.
   [[nodiscard]] Status BeginSetAside() const;
 
-  // The record of the topology in that folder; nullopt: there is no such folder.
+  // The topology record in the folder DAMAGED; nullopt if there is no such folder.
   [[nodiscard]] StatusOr<std::optional<std::string>> ReadSetAside() const;
   [[nodiscard]] Status DeleteSetAside() const;
 
-  // True if the directory was blank or the last process stopped cleanly: then nothing may be torn.
+  // True if the directory was blank or the last stop was clean, so no write can be torn.
   [[nodiscard]] bool was_clean() const;
 
-  // MarkRunning() before the first write of a run, MarkClean() after the last; durable on return.
+  // Call MarkRunning() before a run's first write, MarkClean() after its last. Durable on return.
   [[nodiscard]] Status MarkRunning();
   [[nodiscard]] Status MarkClean();
 

@@ -1,5 +1,5 @@
-// What a write does to the extent of one group's log. Every Log has these rules. A write that
-// breaks them (a gap, a falling term, forgetting entries that were never there) stops the process.
+// How a write changes the extent (index range, term, vote) of one group's log, in every Log. An
+// invalid write (a gap, a lower term, truncation beyond the last entry) aborts the process.
 //
 // Pure. Threading: values.
 #pragma once
@@ -11,18 +11,18 @@ namespace kvd::storage {
 // The extent after `write`. REQUIRES: what Log::Append() requires of one write.
 [[nodiscard]] GroupExtent Extended(GroupExtent extent, const GroupWrite& write);
 
-// The extent of a group of which nothing is left but the tombstone. REQUIRES: removed >= the
-// replica that is here.
+// The extent after replica `removed` is removed: only the tombstone remains. REQUIRES: removed >=
+// extent.replica.
 [[nodiscard]] GroupExtent Without(const GroupExtent& extent, ReplicaId removed);
 
-// The extent after forgetting everything up to and including `through`; unchanged if that is gone
-// already. `term` is that of entry `through`. REQUIRES: through <= extent.last.
+// The extent after dropping the entries up to and including `through`; unchanged if they are gone
+// already. `term` is the term of entry `through`. REQUIRES: through <= extent.last.
 [[nodiscard]] GroupExtent Truncated(GroupExtent extent, Index through, Term term);
 
-// Whether `write` changes nothing, and so creates no group either.
+// Whether `write` changes nothing. An empty write does not create its group.
 [[nodiscard]] bool IsEmpty(const GroupWrite& write);
 
-// The answer to a read of entries that are not, or no longer, in the log: OUT_OF_RANGE.
+// The OUT_OF_RANGE error for a read of entries that are not, or no longer, in the log.
 [[nodiscard]] Status NotInLog(GroupId group, Index from, Index to);
 
 }  // namespace kvd::storage

@@ -48,7 +48,7 @@ std::string ParentOf(const std::string& path) {
   return parent.empty() ? "." : parent;
 }
 
-// Makes a file that belongs to whom `like` belongs to.
+// Creates and syncs a file with the owner and mode given in `like`.
 Status WriteLike(const struct stat& like, const std::string& path, std::string_view bytes) {
   const FileHandle file(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kFileMode));
   if (!file.ok()) return ErrnoStatus("create " + path);
@@ -117,7 +117,7 @@ Status ReplaceKeptFile(const std::string& path, std::string_view bytes) {
   struct stat like {};
   if (stat(file.c_str(), &like) != 0) return ErrnoStatus("find " + file);
   const std::string temporary = file + ".tmp";
-  unlink(temporary.c_str());  // Whoever died half-way left it.
+  unlink(temporary.c_str());  // A crashed process may have left this file.
   Status replaced = WriteLike(like, temporary, bytes);
   if (replaced.ok() && rename(temporary.c_str(), file.c_str()) != 0) {
     replaced = ErrnoStatus(fmt::format("rename {} to {}", temporary, file));
@@ -128,7 +128,7 @@ Status ReplaceKeptFile(const std::string& path, std::string_view bytes) {
 }
 
 Status RemoveFile(const std::string& path) {
-  // Synced even if the file is gone: whoever removed it may have died before its own sync.
+  // Synced even if the file is gone: the process that removed it may have crashed before syncing.
   if (unlink(path.c_str()) != 0 && errno != ENOENT) return ErrnoStatus("remove " + path);
   return SyncFolder(ParentOf(path));
 }
@@ -164,7 +164,7 @@ uint64_t FolderBytes(const std::string& path) {
   std::filesystem::directory_iterator it(path, error);
   uint64_t bytes = 0;
   for (; !error && it != std::filesystem::directory_iterator(); it.increment(error)) {
-    std::error_code gone;  // Files come and go beneath a running database.
+    std::error_code gone;  // A running database may delete the file at any time.
     const auto size = it->file_size(gone);
     if (!gone) bytes += size;
   }

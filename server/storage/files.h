@@ -1,5 +1,5 @@
-// Files as this room needs them: read whole, replaced atomically, removed, cut, each durable on
-// return. Errors say which path and why.
+// File helpers: read, replace atomically, remove. Replacement and removal are durable on return.
+// Errors name the path and the cause.
 //
 // Threading: thread-safe; two calls must not change one path at the same time.
 #pragma once
@@ -15,11 +15,11 @@
 
 namespace kvd::storage {
 
-// The error a system call left in errno, about `doing`: PERMISSION_DENIED for what the caller may
-// not do or what is no such file or folder, RESOURCE_EXHAUSTED for a full disk, else INTERNAL.
+// Converts errno to a Status prefixed with `doing`: PERMISSION_DENIED for a forbidden or unusable
+// path, NOT_FOUND for a missing one, RESOURCE_EXHAUSTED for a full disk, otherwise INTERNAL.
 [[nodiscard]] Status ErrnoStatus(std::string_view doing);
 
-// An open file descriptor, closed at the end. -1 is none.
+// Owns a file descriptor and closes it on destruction. -1 means none.
 class FileHandle {
  public:
   explicit FileHandle(int fd) : fd_(fd) {}
@@ -34,7 +34,7 @@ class FileHandle {
   int fd_;
 };
 
-// Of every file made here: only the daemon's user reads it.
+// The mode of every file that this module creates: only the daemon's user has access.
 inline constexpr mode_t kFileMode = 0600;
 
 // NOT_FOUND if there is no such file.
@@ -42,15 +42,15 @@ inline constexpr mode_t kFileMode = 0600;
 
 [[nodiscard]] Status WriteAll(int fd, std::string_view bytes, const std::string& path);
 
-// Makes `path` hold `bytes`, all or nothing, whatever happens meanwhile: writes `path`.tmp, syncs
-// it, renames it and syncs the folder.
+// Atomically replaces the content of `path`, even across a crash: writes `path`.tmp, syncs it,
+// renames it and syncs the folder.
 [[nodiscard]] Status ReplaceFile(const std::string& path, std::string_view bytes);
 
-// Likewise for a file that people keep, and that is there: it keeps its owner and mode. Where
-// `path` is a link, it stays one, and the file that it leads to is replaced.
+// Like ReplaceFile(), for an existing file that users maintain. Preserves its owner and mode. If
+// `path` is a symbolic link, the link's target is replaced.
 [[nodiscard]] Status ReplaceKeptFile(const std::string& path, std::string_view bytes);
 
-// Removes the file, or makes it durable that it is gone already.
+// Removes the file durably. Succeeds if the file does not exist.
 [[nodiscard]] Status RemoveFile(const std::string& path);
 
 // Makes the creation, renaming and removal of files in `path` durable.
@@ -59,14 +59,14 @@ inline constexpr mode_t kFileMode = 0600;
 // The names in a folder, sorted, without "." and "..". NOT_FOUND if there is no such folder.
 [[nodiscard]] StatusOr<std::vector<std::string>> ListFolder(const std::string& path);
 
-// The disk that `path` is on.
+// The file system that contains a path.
 struct Volume {
-  uint64_t free_bytes = 0;  // For this process: without what the system keeps to itself.
+  uint64_t free_bytes = 0;  // Available to this process, without the blocks reserved for root.
   uint64_t capacity_bytes = 0;
 };
 [[nodiscard]] StatusOr<Volume> VolumeOf(const std::string& path);
 
-// The sum of the sizes of the files in a folder, not below; 0 if it cannot be read.
+// The total size of the files in a folder, without subfolders; 0 if the folder cannot be read.
 [[nodiscard]] uint64_t FolderBytes(const std::string& path);
 
 }  // namespace kvd::storage

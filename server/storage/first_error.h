@@ -1,7 +1,7 @@
-// Remembers the first error that leaves the content of the disk in doubt. It ends the use of the
-// disk for good, and is reported once.
+// Remembers the first error that leaves the content of the disk in doubt. The error is permanent,
+// and is reported once.
 //
-// Threading: thread-safe; calls out without its lock.
+// Threading: thread-safe. The callback runs without the lock.
 #pragma once
 
 #include <atomic>
@@ -16,7 +16,7 @@ namespace kvd::storage {
 
 class FirstError {
  public:
-  // `on_fatal` is called at most once, by whoever fails first; may be empty.
+  // `on_fatal` is called at most once, by the first thread that calls Fail(). It may be empty.
   explicit FirstError(std::function<void(const Status&)> on_fatal)
       : on_fatal_(std::move(on_fatal)) {}
 
@@ -30,7 +30,7 @@ class FirstError {
     if (on_fatal_) on_fatal_(error);
   }
 
-  // The first error; OK until then.
+  // Returns the first error, or OK if there was none.
   [[nodiscard]] Status Check() const ABSL_LOCKS_EXCLUDED(mu_) {
     if (!failed_.load(std::memory_order_acquire)) return OkStatus();
     const absl::MutexLock lock(&mu_);
@@ -39,7 +39,7 @@ class FirstError {
 
  private:
   const std::function<void(const Status&)> on_fatal_;
-  std::atomic<bool> failed_ = false;  // Spares the lock on the way that is always taken.
+  std::atomic<bool> failed_ = false;  // Lets Check() skip the lock while there is no error.
   mutable absl::Mutex mu_;
   Status error_ ABSL_GUARDED_BY(mu_);
 };

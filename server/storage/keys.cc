@@ -9,7 +9,7 @@ namespace {
 
 constexpr size_t kDataPrefixBytes = 12;
 
-// What stands beside each other in a generation.
+// The key spaces within one generation, in key order.
 enum class DataSpace : uint8_t { kSessions = 1, kValues = 2, kExpiryIndex = 3 };
 
 template <typename T>
@@ -17,7 +17,7 @@ void AppendBigEndian(std::string& out, T value) {
   for (size_t i = sizeof(T); i > 0; --i) out += static_cast<char>(value >> (8 * (i - 1)));
 }
 
-// REQUIRES: at least as many bytes as T has.
+// REQUIRES: bytes.size() >= sizeof(T).
 template <typename T>
 T ParseBigEndian(std::string_view bytes) {
   T value = 0;

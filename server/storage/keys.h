@@ -6,7 +6,7 @@
 //   expiry index     partition u32 | generation u64 | space u8 | due u64 | key
 //   applied record   partition u32 | generation 0, which no data has
 //
-// These layouts are a contract with every disk, held by golden vectors.
+// These layouts are part of the on-disk format. Tests with golden vectors pin them.
 //
 // Pure. Threading: values.
 #pragma once
@@ -31,8 +31,7 @@ namespace kvd::storage {
 // Above every key of the partition, and below every key of the next one.
 [[nodiscard]] std::string EndOfPartition(PartitionId partition);
 
-// The smallest key of the generation; the smallest ones above every session, every value, and every
-// key of the generation.
+// Bounds within a generation. BeginOfGeneration() is inclusive; the EndOf...() keys are exclusive.
 [[nodiscard]] std::string BeginOfGeneration(PartitionId partition, Generation generation);
 [[nodiscard]] std::string EndOfSessions(PartitionId partition, Generation generation);
 [[nodiscard]] std::string EndOfValues(PartitionId partition, Generation generation);
@@ -41,13 +40,13 @@ namespace kvd::storage {
 // The user's key within a data key. REQUIRES: made by DataKey().
 [[nodiscard]] std::string_view UserKey(std::string_view data_key);
 
-// The client of a session's key; nullopt for every other key.
+// The client id in a key made by SessionKey(); nullopt for any other key.
 [[nodiscard]] std::optional<uint64_t> ClientOfSessionKey(std::string_view session_key);
 
-// The entry that a key of the expiry index stands for; nullopt for every other key.
+// The entry in a key made by IndexKey(); nullopt for any other key.
 [[nodiscard]] std::optional<DueKey> EntryOfIndexKey(std::string_view index_key);
 
-// The partition a key of the data belongs to; nullopt for what is no such key.
+// The partition that a database key belongs to; nullopt if the key is too short.
 [[nodiscard]] std::optional<PartitionId> PartitionOfDataKey(std::string_view data_key);
 
 }  // namespace kvd::storage

@@ -1,15 +1,14 @@
-// The durable memory of consensus. For every group it holds which replica is on this node, its
-// term, its vote and its entries. When Append() has returned, they are on disk. Nothing else is
-// promised.
+// Raft's durable state. For every group the log holds the id of this node's replica, and its term,
+// vote and entries. They are on disk when Append() returns.
 //
 // A replica that was removed leaves a tombstone, so that no replica is ever created again under its
 // id. Such a replica would have forgotten its votes and what it acknowledged.
 //
-// The log does not know what entries mean. Whether a suffix may be overwritten or a prefix
-// forgotten is decided above this interface, so that the simulator covers it.
+// The log does not interpret entries. Its callers decide whether a suffix may be overwritten or a
+// prefix dropped, so that the simulator covers these decisions.
 //
 // Threading: one thread appends, truncates and removes (the log writer), one batch at a time. Reads
-// are thread-safe beside it.
+// may run concurrently on any thread.
 #pragma once
 
 #include <cstdint>
@@ -24,33 +23,31 @@
 
 namespace kvd::storage {
 
-// What Raft keeps beside the entries (Ongaro & Ousterhout 2014, figure 2): never decreasing in
-// term.
+// Raft's persistent term and vote (Ongaro & Ousterhout 2014, figure 2). The term never decreases.
 struct HardState {
   Term term = 0;
-  ReplicaId voted_for;  // 0: nobody in this term.
+  ReplicaId voted_for;  // 0: no vote in this term.
 
   friend bool operator==(const HardState&, const HardState&) = default;
 };
 
-// What an entry is for: a command of the group's state machine (an empty one does nothing), or a
-// configuration of the group itself.
+// An entry holds a state machine command (an empty one is a no-op) or a Raft configuration.
 enum class EntryKind : uint8_t { kCommand = 0, kConfiguration = 1 };
 
 struct LogEntry {
   Index index = 0;
   Term term = 0;
-  SharedBytes payload;  // Means something to whoever `kind` is for; may be empty.
+  SharedBytes payload;  // Opaque to the log; may be empty.
   EntryKind kind = EntryKind::kCommand;
 
   friend bool operator==(const LogEntry&, const LogEntry&) = default;
 };
 
-// What one group adds. Entries are consecutive. If they start at or below the group's last index,
-// what stood from there on is deleted in the same batch.
+// One group's changes to the log. Entries are consecutive. If they start at or below the group's
+// last index, the existing entries from that index on are deleted in the same batch.
 struct GroupWrite {
-  // A snapshot took the place of the whole log: every entry is deleted, and the log begins behind
-  // `index`, an entry of `term`. Entries in the same write come after it.
+  // A snapshot replaces the log: every entry is deleted, and the log continues after entry `index`
+  // of `term`. Entries in the same write are appended after the reset.
   struct Reset {
     Index index = 0;
     Term term = 0;
@@ -58,11 +55,11 @@ struct GroupWrite {
     friend bool operator==(const Reset&, const Reset&) = default;
   };
 
-  // A replica begins here. It is blank, unless the group's log is older than this record: then it
-  // gives that log its name.
+  // Creates a replica on this node. If the group already has a log without a replica id, the new
+  // replica takes over that log. Otherwise it starts empty.
   struct Create {
     ReplicaId id;
-    std::string initial = {};  // The configuration the group began with, encoded by its owner.
+    std::string initial = {};  // The group's first Raft configuration; opaque to the log.
 
     friend bool operator==(const Create&, const Create&) = default;
   };
@@ -72,8 +69,8 @@ struct GroupWrite {
   std::vector<LogEntry> entries = {};
   std::optional<Reset> reset = {};
 
-  // The replica of this id ends, if it is here: its term, its vote and its entries are deleted. No
-  // replica up to this id is here ever again. Comes before everything else, `create` second.
+  // Removes this replica, if present, with its term, vote and entries. No replica with this or a
+  // lower id can be created again. Applied first, then `create`, then the other fields.
   std::optional<ReplicaId> remove = {};
   std::optional<Create> create = {};
 };
@@ -85,23 +82,22 @@ struct GroupExtent {
   Index first = 1;
   Index last = 0;
   Term last_term = 0;      // 0 if the log never held an entry.
-  Term previous_term = 0;  // Of entry first - 1; 0 if the log begins at 1.
+  Term previous_term = 0;  // The term of entry first - 1; 0 if the log begins at 1.
 
-  // The replica that is here, and the configuration its group began with. 0: none, or, if none was
-  // removed either, one whose name was never written: it is of the time of the founding.
+  // This node's replica, and the group's first configuration. `replica` is 0 if there is none. If
+  // `removed` is 0 too, there may be a replica from the founding whose id was never written.
   ReplicaId replica = {};
   SharedBytes initial = {};
-  ReplicaId removed = {};  // The tombstone: no replica up to this id; 0: none was removed.
+  ReplicaId removed = {};  // The tombstone: the highest removed replica id; 0 if none.
 
   friend bool operator==(const GroupExtent&, const GroupExtent&) = default;
 };
 
-// How far a log is durable. Whatever is made durable is a batch, and batches are counted over the
-// log's whole life. So a log never ends before a count that somebody was told, unless the disk is
-// not what it was: rolled back, copied, or without what it said was written.
+// How many batches a log has made durable over its whole life. The count never decreases, unless
+// the disk was rolled back, was replaced by a copy, or lost synced writes.
 struct LogReach {
-  uint64_t synced = 0;      // The last batch that is durable now.
-  uint64_t at_opening = 0;  // The last one that was there when the log was opened.
+  uint64_t synced = 0;      // The number of the last durable batch.
+  uint64_t at_opening = 0;  // The number of the last batch when the log was opened.
 
   friend bool operator==(const LogReach&, const LogReach&) = default;
 };
@@ -110,31 +106,28 @@ class Log {
  public:
   virtual ~Log() = default;
 
-  // Makes all writes durable together, in order: one batch, one fsync. Merge() (merge.h) makes one
-  // write of several of a group. After an error the log is unusable: an
-  // fsync that failed is never tried again, the process must stop.
-  // REQUIRES: a group's entries leave no gap: they start at most one above its last index, and not
-  // below its first. A reset goes to no index below first - 1. What is created is above the
-  // tombstone, and the replica before it was removed; creating the one that is here is a no-op.
-  // What is removed is not below the replica that is here.
+  // Makes all writes durable together, in order: one batch, one fsync. Merge() (merge.h) combines
+  // several writes of a group. After an error the process must stop: fsync is never retried.
+  // REQUIRES: a group's entries start at most one above its last index, and not below its first. A
+  // reset's index is at least first - 1. A created id is above the tombstone, and the previous
+  // replica was removed; creating the current replica again is a no-op. A removed id is not below
+  // the current replica's.
   [[nodiscard]] virtual Status Append(std::span<const GroupWrite> writes) = 0;
 
   // Every group that has a record, in order of GroupId.
   [[nodiscard]] virtual StatusOr<std::vector<GroupExtent>> Groups() const = 0;
 
-  // The entries of `group` in [from, to], or fewer: at least one, then as many as fit `max_bytes`
-  // of payload. OUT_OF_RANGE unless all of [from, to] is within the group's extent: it may have
-  // been overwritten or truncated since the caller looked. An entry that should be there and is
-  // not, or is damaged, is a DATA_LOSS error. REQUIRES: from <= to.
+  // Returns the entries of `group` in [from, to]: at least one, then as many as fit `max_bytes` of
+  // payload. OUT_OF_RANGE unless all of [from, to] is in the log; a concurrent write may have
+  // overwritten or truncated it. DATA_LOSS for a missing or damaged entry. REQUIRES: from <= to.
   [[nodiscard]] virtual StatusOr<std::vector<LogEntry>> Read(GroupId group, Index from, Index to,
                                                              uint64_t max_bytes) const = 0;
 
-  // Forgets the entries of `group` up to and including `through`; no-op if they are gone already.
-  // The term of entry `through` stays known as long as the log is empty above it. REQUIRES: through
-  // <= the group's last index.
+  // Drops the entries of `group` up to and including `through`; no-op if they are gone already. The
+  // term of entry `through` stays known. REQUIRES: through <= the group's last index.
   [[nodiscard]] virtual Status TruncatePrefix(GroupId group, Index through) = 0;
 
-  // The same for several groups, as one batch with one fsync where the log is on a disk.
+  // TruncatePrefixes() truncates several groups. A log on disk uses one batch and one fsync.
   struct Prefix {
     GroupId group;
     Index through = 0;
@@ -146,10 +139,10 @@ class Log {
     return OkStatus();
   }
 
-  // Thread-safe, beside the writer too.
+  // Thread-safe, even during a write.
   [[nodiscard]] virtual LogReach reach() const = 0;
 
-  // Bytes on disk, about.
+  // Approximate size on disk.
   [[nodiscard]] virtual uint64_t disk_bytes() const = 0;
 };
 

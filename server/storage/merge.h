@@ -8,10 +8,10 @@
 
 namespace kvd::storage {
 
-// Appending `into` afterwards is the same as appending `into` and then `next` before: the later
-// hard state stands, entries of `next` take the place of those of `into` from their index on, a
-// reset takes the place of all entries before it, and a removal that of everything. REQUIRES: both
-// are of one group, and `next` may follow `into` (see Log::Append()).
+// Changes `into` so that appending it equals appending the old `into` and then `next`. The later
+// hard state wins, entries of `next` replace those of `into` from their index on, a reset discards
+// all earlier entries, and a removal discards everything earlier. REQUIRES: both writes are of one
+// group, and `next` may follow `into` (see Log::Append()).
 void Merge(GroupWrite& into, GroupWrite&& next);
 
 }  // namespace kvd::storage

@@ -15,12 +15,12 @@
 
 namespace kvd::storage {
 
-// Valid during the call of the visitor.
+// The views are valid only during the call of the visitor.
 struct RangeRecord {
   std::string_view key;
 
-  // nullopt: only a mark of progress among deleted keys. All keys below `key` were shown, and `key`
-  // is above the start of the range.
+  // nullopt: this record is only a progress marker within a run of deleted keys. All keys below
+  // `key` have been visited, and `key` is above the start of the range.
   std::optional<StoredHead> head = {};
   std::string_view value = {};
 };
@@ -36,8 +36,8 @@ class RangeReader {
   // A default record if the partition was never applied. May block on the disk.
   [[nodiscard]] virtual StatusOr<AppliedRecord> Applied() const = 0;
 
-  // Shows the records in order, expired ones too, until `visit` answers false. May block on the
-  // disk. REQUIRES: `generation` is that of Applied().
+  // Visits the records in order, expired ones too, until `visit` returns false. May block on the
+  // disk. REQUIRES: `generation` is the generation in Applied().
   using Visitor = std::function<bool(const RangeRecord&)>;
   [[nodiscard]] virtual Status Visit(Generation generation, const Visitor& visit) const = 0;
 };

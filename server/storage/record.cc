@@ -10,7 +10,7 @@ namespace kvd::storage {
 namespace {
 
 constexpr uint8_t kEntryFormat = 1;
-constexpr uint8_t kFormatWithTime = 2;  // Of values and applied records.
+constexpr uint8_t kFormatWithTime = 2;  // For values and applied records.
 constexpr uint8_t kPlainBytes = 0;      // The only kind of value so far.
 constexpr size_t kChecksumBytes = 4;
 constexpr size_t kLeastBytes = 2 + kChecksumBytes;
@@ -113,7 +113,7 @@ StatusOr<LogEntry> DecodeEntry(GroupId group, Index index, std::string_view byte
     return Annotate(MalformedRecord(fmt::format("holds entry {}", found)), EntryName(group, index));
   }
   if (kind > static_cast<uint8_t>(EntryKind::kConfiguration)) {
-    // Never skipped: its effect would be missing here and not on other replicas.
+    // Skipping an unknown entry would make this replica diverge from the others.
     return Annotate(NewerKind(kind, static_cast<uint8_t>(EntryKind::kConfiguration)),
                     EntryName(group, index));
   }
@@ -224,7 +224,7 @@ DataSize ReadDataSize(ByteReader& fields) {
   return data_size;
 }
 
-// Records of before there was a sample end where it would begin.
+// Records written by older releases end before the sample.
 SizeEstimate ReadSizeEstimate(const DataSize& total, ByteReader& fields) {
   if (fields.exhausted()) return SizeEstimate::Of(total);
   SizeEstimate size_estimate{.all = total, .sample = ReadDataSize(fields)};

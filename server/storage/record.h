@@ -1,14 +1,13 @@
-// Every record kvd keeps on disk, to bytes and back:
+// Encodes and decodes the records that kvd keeps on disk:
 //
 //   format u8 | kind u8 | fields, little-endian | checksum u32 of all that precedes it
 //
-// Formats count per kind, from 1: a new one of one kind leaves all other records as they are, and
-// the release before able to read them. A new format is written when common/features.h permits it.
+// Each kind numbers its formats from 1. A new format of one kind thus leaves all other records
+// readable by the previous release. A new format is written when common/features.h permits it.
 //
 // The format byte and the checksum keep their places in every future format, so that damage is
-// never taken for a newer format. Decoders check the checksum first: damage is DATA_LOSS, a newer
-// format FAILED_PRECONDITION naming both formats; each error names the record it is about. Decoding
-// never repairs and never guesses: a record is read as it was written or not at all.
+// never mistaken for a newer format. Decoders check the checksum first. Damage is DATA_LOSS, and a
+// newer format is FAILED_PRECONDITION. Errors name the record. Decoders never repair a record.
 //
 // Pure. Threading: values.
 #pragma once
@@ -25,7 +24,7 @@
 
 namespace kvd::storage {
 
-// Part of every record, so that none is read as another kind.
+// Stored in every record, so that a record is never decoded as another kind.
 enum class RecordKind : uint8_t {
   kEntry = 'e',
   kHardState = 'h',
@@ -40,8 +39,7 @@ enum class RecordKind : uint8_t {
   kCheckpoint = 'x',
 };
 
-// Where a group's log begins, and the term of the entry before: what a prefix leaves behind when it
-// is forgotten.
+// The first index of a group's truncated log, and the term of the entry before that index.
 struct LogStart {
   Index first = 1;
   Term previous_term = 0;
@@ -49,20 +47,20 @@ struct LogStart {
   friend bool operator==(const LogStart&, const LogStart&) = default;
 };
 
-// The frame. The fields are written to what BeginRecord() returns, and read from what Unseal()
-// returns; its errors do not name the record. `newest`: the newest format of this kind that the
-// caller reads. Which one a record has is its first byte.
+// Record framing. Write the fields to the result of BeginRecord(), and read them from the result of
+// Unseal(), whose errors do not name the record. `newest` is the newest format of this kind that
+// the caller can read. A record's first byte is its format.
 [[nodiscard]] ByteWriter BeginRecord(RecordKind kind, uint8_t format = 1);
 [[nodiscard]] std::string Seal(ByteWriter record);
 [[nodiscard]] StatusOr<ByteReader> Unseal(RecordKind kind, std::string_view bytes,
                                           uint8_t newest = 1);
 
-// The error for a record whose checksum holds and whose fields do not make sense.
+// The DATA_LOSS error for a record with a valid checksum but invalid fields.
 [[nodiscard]] Status MalformedRecord(std::string_view why);
 
 [[nodiscard]] std::string EncodeEntry(const LogEntry& entry);
 
-// The same behind what `out` holds, and how long it is.
+// WriteEntry() appends the encoded entry to `out`. EntryRecordBytes() is the encoded size.
 void WriteEntry(const LogEntry& entry, ByteWriter& out);
 [[nodiscard]] size_t EntryRecordBytes(const LogEntry& entry);
 [[nodiscard]] StatusOr<LogEntry> DecodeEntry(GroupId group, Index index, std::string_view bytes);
@@ -79,13 +77,13 @@ void WriteEntry(const LogEntry& entry, ByteWriter& out);
 [[nodiscard]] std::string EncodeTombstone(ReplicaId removed);
 [[nodiscard]] StatusOr<ReplicaId> DecodeTombstone(GroupId group, std::string_view bytes);
 
-// A value that expires has format 2: version u64 | end u64 | kind of value u8 | bytes.
+// A value that expires has format 2: version u64 | expiry time u64 | kind of value u8 | bytes.
 // Errors name a key by its length and hash: stored keys do not belong in logs.
 [[nodiscard]] std::string EncodeStoredValue(const StoredValue& value);
 [[nodiscard]] StatusOr<StoredValue> DecodeStoredValue(PartitionId partition, std::string_view key,
                                                       std::string_view bytes);
 
-// A record with a time has format 2, which begins with it.
+// An applied record with a nonzero `time` has format 2, in which the time is the first field.
 [[nodiscard]] std::string EncodeApplied(const AppliedRecord& record);
 [[nodiscard]] StatusOr<AppliedRecord> DecodeApplied(PartitionId partition, std::string_view bytes);
 

@@ -17,9 +17,9 @@
 namespace kvd::storage {
 namespace {
 
-constexpr uint64_t kStatBlock = 512;  // What st_blocks counts, whatever the file system's own.
+constexpr uint64_t kStatBlock = 512;  // The unit of st_blocks on every file system.
 
-// What of the file is really on the disk, and not a hole.
+// The file's size without holes; 0 if the file does not exist.
 uint64_t AllocatedBytes(const std::string& path) {
   struct stat info {};
   if (stat(path.c_str(), &info) != 0) return 0;
@@ -33,7 +33,7 @@ Status Allocate(const std::string& path, uint64_t bytes) {
   machine::LeaveToOwner(path);
   int error = EINTR;
   while (error == EINTR) error = posix_fallocate(file.get(), 0, static_cast<off_t>(bytes));
-  errno = error;  // It answers the error instead.
+  errno = error;  // posix_fallocate() returns the error and does not set errno.
   if (error != 0) return ErrnoStatus(fmt::format("allocate {} in {}", FormatBytes(bytes), path));
   if (fsync(file.get()) != 0) return ErrnoStatus("fsync " + path);
   return OkStatus();
@@ -62,7 +62,7 @@ Status Reserve::Take(uint64_t keep_free) {
                     FormatBytes(bytes_), path_, FormatBytes(free), FormatBytes(keep_free)));
   }
   if (const Status allocated = Allocate(path_, bytes_); !allocated.ok()) {
-    // Half a reserve would only take room that others need now.
+    // A partial reserve would only take space that other files need now.
     const Status released = Release();
     return released.ok() ? allocated : released;
   }

@@ -1,9 +1,9 @@
-// Reserved space for the day on which the disk is full: a file without content. It is deleted then,
-// so that votes and deletes can still be written, and created again when there is room.
+// Disk space reserved in a file without content. The file is deleted when the disk is full, so that
+// votes and deletes can still be written, and is created again when there is space.
 //
-//   RESERVE   beside the databases, all of its blocks allocated
+//   RESERVE   in the data directory, with all of its blocks allocated
 //
-// Threading: confined to its opener.
+// Threading: confined to one thread.
 #pragma once
 
 #include <cstdint>
@@ -15,19 +15,18 @@ namespace kvd::storage {
 
 class Reserve {
  public:
-  // Takes up what a run before this one left, which may be less; nothing is allocated yet. `folder`
-  // is the data directory.
+  // Adopts an existing reserve file in the data directory `folder`, even if the file is smaller
+  // than `bytes`. Allocates nothing.
   Reserve(const std::string& folder, uint64_t bytes);
 
-  // Allocates the file, or the rest of it, durable on return. No-op if it is there. If the disk has
-  // no room for it beside `keep_free` more bytes, RESOURCE_EXHAUSTED and nothing is allocated;
-  // other errors as files.h.
+  // Allocates the missing part of the reserve, durable on return. Fails with RESOURCE_EXHAUSTED and
+  // allocates nothing if less than `keep_free` bytes would remain free. Other errors as in files.h.
   [[nodiscard]] Status Take(uint64_t keep_free = 0);
 
-  // Gives its room back to the disk, durable on return. No-op if it is not there.
+  // Deletes the reserve file, durable on return. No-op if there is none.
   [[nodiscard]] Status Release();
 
-  // The whole reserve is there.
+  // Whether the reserve is fully allocated.
   [[nodiscard]] bool held() const { return held_bytes_ >= bytes_; }
   [[nodiscard]] uint64_t held_bytes() const { return held_bytes_; }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }

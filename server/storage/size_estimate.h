@@ -1,8 +1,7 @@
 // How many keys a partition holds, and how large they are. In small partitions all keys are
-// counted, for which each write has to look up what it overwrites. In large ones that would cost
-// more than the write itself, because not all keys are in memory. There only every 16th key is
-// looked up, chosen by its hash, and stands for 16. The count of 10,000 keys is then usually within
-// 4 %, and that of more keys closer.
+// counted, which makes each write look up the value that it overwrites. In large partitions the
+// lookup would go to disk and cost more than the write. They count only a sample: every 16th key,
+// chosen by hash. The estimate is usually within 4 % for 10,000 keys, and closer for more.
 //
 // Pure. Threading: values.
 #pragma once
@@ -15,7 +14,7 @@ namespace kvd::storage {
 
 struct DataSize {
   uint64_t keys = 0;
-  uint64_t bytes = 0;  // Of keys and values.
+  uint64_t bytes = 0;  // Keys plus values.
 
   friend bool operator==(const DataSize&, const DataSize&) = default;
 };
@@ -29,26 +28,26 @@ struct KeyCount {
 };
 
 struct SizeEstimate {
-  std::optional<DataSize> all = DataSize{};  // nullopt: there are, or have been, too many.
+  std::optional<DataSize> all = DataSize{};  // Exact size; nullopt once there were too many keys.
   DataSize sample;
 
-  // Whether Add() and Remove() have to be told of this key.
+  // Whether Add() and Remove() must be called for this key.
   [[nodiscard]] bool Counts(std::string_view key) const;
 
-  // A key is there, with a value of so many bytes, and is no more. No-ops for what is not counted.
+  // Account for an added or a removed key. Both are no-ops unless Counts(key).
   void Add(std::string_view key, uint64_t value_bytes);
   void Remove(std::string_view key, uint64_t value_bytes);
 
-  // Of keys that were counted without a sample, which is then a guess.
+  // Builds an estimate from an exact size that has no sample. The sample is set to 1/16 of `all`.
   [[nodiscard]] static SizeEstimate Of(const DataSize& all);
 
-  // Whether keys that were counted are missing in `found`. In a large partition a gap of 200 keys
-  // goes unnoticed three times in a million.
+  // Whether `found` has fewer keys than were counted. In a large partition the loss of 200 keys
+  // goes unnoticed with a probability of three in a million.
   [[nodiscard]] bool IsMoreThan(const KeyCount& found) const {
     return all ? found.all < all->keys : found.sample < sample.keys;
   }
 
-  // Of all keys: counted, or estimated.
+  // The size of all keys: exact if known, otherwise extrapolated from the sample.
   [[nodiscard]] DataSize total() const;
 
   friend bool operator==(const SizeEstimate&, const SizeEstimate&) = default;

@@ -8,21 +8,21 @@ namespace {
 constexpr uint64_t kMiB = uint64_t{1} << 20U;
 constexpr uint64_t kSmallDisk = uint64_t{64} << 30U;
 
-// Segments of the log that are made ahead.
+// Space for log segments that are prepared in advance.
 constexpr uint64_t kLogAhead = 16 * kMiB;
 
 }  // namespace
 
 uint64_t Sizing::flush_bytes() const {
-  return 3 * write_buffer_bytes + kLogAhead;  // One is filled, one is written, one waits in front.
+  return 3 * write_buffer_bytes + kLogAhead;  // Two memtables and the write-back buffer.
 }
 
 uint64_t Sizing::needed_bytes() const {
   return flush_bytes() + static_cast<uint64_t>(stop_after) * write_buffer_bytes + 2 * level_bytes;
 }
 
-// No larger than what it replaces, or the disk would fill. Both are there until files are merged,
-// and the less room there is for that, the smaller it must be.
+// A snapshot larger than the data it replaces would fill the disk. Both copies exist until a
+// compaction, so the limit shrinks with the space that is left for compactions.
 uint64_t Sizing::TakesUpTo(uint64_t partition_bytes, uint64_t free_bytes) const {
   const uint64_t to_merge = needed_bytes() - flush_bytes();
   const uint64_t left = std::min(free_bytes - std::min(free_bytes, flush_bytes()), to_merge);

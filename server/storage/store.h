@@ -1,11 +1,11 @@
 // The data of a node: for every partition its keys and values, and how far its log has been applied
 // to them. README.md lists all files of a node and says when they are durable.
 //
-// Writes are not durable by themselves. Flushes make them durable, those of one partition in the
-// order in which they were made, and the log restores the rest after a crash. What a batch holds of
-// one partition is atomic: after a crash all of it is there, or none.
+// A write is not durable until a flush; after a crash the log restores the rest. The writes of one
+// partition become durable in order. A batch is atomic per partition: after a crash all of its
+// changes to that partition are present, or none.
 //
-// Threading: thread-safe. Calls may block on the disk, except Peek(): never call them from a shard.
+// Threading: thread-safe. All calls but Peek() may block on the disk, so a shard must not use them.
 #pragma once
 
 #include <compare>
@@ -25,7 +25,7 @@
 
 namespace kvd::storage {
 
-// Partitions are filled anew (by a snapshot) under the next generation, and switched in one batch.
+// Numbers the copies of a partition's data. A received snapshot is written as the next generation.
 using Generation = uint64_t;
 
 struct StoredValue {
@@ -36,17 +36,17 @@ struct StoredValue {
   friend bool operator==(const StoredValue&, const StoredValue&) = default;
 };
 
-// What a key holds; nullopt: it is absent.
+// The result of a lookup. `value` is nullopt if the key is absent.
 struct KnownValue {
   std::optional<StoredValue> value;
 
   friend bool operator==(const KnownValue&, const KnownValue&) = default;
 };
 
-// What there is to say of a key's value beside its bytes.
+// The metadata of a stored value.
 struct StoredHead {
   Version version = 0;
-  uint64_t bytes = 0;  // Of the value.
+  uint64_t bytes = 0;  // The size of the value.
   UnixMillis expires_at = 0;
 
   friend bool operator==(const StoredHead&, const StoredHead&) = default;
@@ -58,7 +58,7 @@ struct StoredHead {
       .version = value->version, .bytes = value->value.size(), .expires_at = value->expires_at};
 }
 
-// Whether a value with this end is absent in a partition whose time is `time`.
+// Whether a value has expired at the partition's time `time`. An `expires_at` of 0 means never.
 constexpr bool HasExpired(UnixMillis expires_at, UnixMillis time) {
   return expires_at != 0 && expires_at <= time;
 }
@@ -68,17 +68,17 @@ struct AppliedRecord {
   Index index = 0;
   Term term = 0;
   Generation generation = 1;
-  SizeEstimate size_estimate = {};  // Of the keys in this generation.
-  std::string configuration = {};   // Of the group here, encoded by its owner; empty: the initial.
+  SizeEstimate size_estimate = {};  // Covers the keys of this generation.
+  std::string configuration = {};   // Encoded Raft configuration; empty for the initial one.
 
   // Sessions touched at or below this index may have been forgotten (partition/sessions.h).
   Index floor = 0;
 
-  // Where a snapshot installed this generation; 0: none did. The data may be ahead of its log at
-  // this very index, because the log is reset after the switch.
+  // The index of the snapshot that installed this generation; 0 if none did. The data may be ahead
+  // of the log only at this index, because the log is reset after the snapshot is installed.
   Index snapshot_index = 0;
 
-  // The latest time that an entry carried. It alone decides what has expired.
+  // The latest time in any applied entry. Only this time decides which keys have expired.
   UnixMillis time = 0;
 
   friend bool operator==(const AppliedRecord&, const AppliedRecord&) = default;
@@ -91,7 +91,7 @@ struct StoredKey {
   friend bool operator==(const StoredKey&, const StoredKey&) = default;
 };
 
-// What a partition remembers of one client, beside its keys; `state` is encoded by its owner.
+// A partition's record of one client's requests. `state` is opaque; see partition/sessions.h.
 struct StoredSession {
   uint64_t client = 0;
   std::string state;
@@ -140,7 +140,7 @@ class StoreBatch {
     Generation generation;
     uint64_t client = 0;
   };
-  // Deletes everything of a partition, its applied record included: it was never applied then.
+  // Deletes all of a partition, including its applied record, as if it had never been applied.
   struct DropPartition {
     PartitionId partition;
   };
@@ -166,28 +166,26 @@ class StoreBatch {
   std::vector<Change> changes_;
 };
 
-// See range_reader.h.
 class RangeReader;
 
-// One partition as it stood at one moment, whatever is written meanwhile. Does not outlive its
-// store.
+// A point-in-time view of one partition. Must not outlive its store.
 //
 // Threading: thread-safe. Calls may block on the disk.
 class PartitionSnapshot {
  public:
   virtual ~PartitionSnapshot() = default;
 
-  // The record as of that moment; a default one if the partition was never applied. What follows is
-  // of its generation.
+  // The applied record at the time of the snapshot; a default record if the partition was never
+  // applied. The methods below read this record's generation.
   [[nodiscard]] virtual const AppliedRecord& applied() const = 0;
 
-  // As Store's.
+  // Like Store::Scan() and Store::ScanSessions().
   [[nodiscard]] virtual StatusOr<std::vector<StoredKey>> Scan(std::string_view from,
                                                               size_t max_keys) const = 0;
   [[nodiscard]] virtual StatusOr<std::vector<StoredSession>> ScanSessions(
       uint64_t from, size_t max_sessions) const = 0;
 
-  // The reader does not outlive the snapshot.
+  // The reader must not outlive the snapshot.
   [[nodiscard]] virtual std::unique_ptr<RangeReader> OpenRange(const KeyRange& range) const = 0;
 };
 
@@ -195,8 +193,8 @@ class Store {
  public:
   virtual ~Store() = default;
 
-  // Visible to readers when it returns; durable after the next Flush(). After an error the store is
-  // unusable and the process must stop.
+  // The changes are visible on return, and durable after the next Flush(). After an error the store
+  // is unusable and the process must stop.
   [[nodiscard]] virtual Status Write(StoreBatch batch) = 0;
 
   // nullopt: the key is absent. A damaged record is a DATA_LOSS error, never an absence.
@@ -204,13 +202,13 @@ class Store {
                                                                  Generation generation,
                                                                  std::string_view key) const = 0;
 
-  // As Get(), without the bytes: for whoever writes over them.
+  // Like Get(), but returns only the metadata of the value.
   [[nodiscard]] virtual StatusOr<std::optional<StoredHead>> Head(PartitionId partition,
                                                                  Generation generation,
                                                                  std::string_view key) const;
 
-  // As Get(), of what is in memory: never blocks on the disk, nor on anybody who might. nullopt:
-  // ask Get(), which may find it, or say what is wrong.
+  // Like Get(), but reads only memory, and never waits for the disk or for a thread that uses it.
+  // nullopt means unknown: call Get(), which returns the value or the error.
   [[nodiscard]] virtual std::optional<KnownValue> Peek(PartitionId partition, Generation generation,
                                                        std::string_view key) const = 0;
 
@@ -220,23 +218,23 @@ class Store {
                                                               std::string_view from,
                                                               size_t max_keys) const = 0;
 
-  // Up to `max_sessions` sessions of a generation of clients at or above `from`, in their order. A
-  // damaged one is a DATA_LOSS error.
+  // Up to `max_sessions` sessions of a generation, in order of client id, starting at `from`.
+  // DATA_LOSS if a session is damaged.
   [[nodiscard]] virtual StatusOr<std::vector<StoredSession>> ScanSessions(
       PartitionId partition, Generation generation, uint64_t from, size_t max_sessions) const = 0;
 
   [[nodiscard]] virtual StatusOr<std::unique_ptr<PartitionSnapshot>> OpenSnapshot(
       PartitionId partition) const = 0;
 
-  // Entries of the expiry index at or after `from`, in order: those due up to `through` and the
-  // next one, `max_entries` at most. REQUIRES: max_entries > 0.
+  // Up to `max_entries` entries of the expiry index, in order, starting at `from`. Stops after the
+  // first entry that is due later than `through`. REQUIRES: max_entries > 0.
   [[nodiscard]] virtual StatusOr<std::vector<DueKey>> ScanDue(PartitionId partition,
                                                               Generation generation,
                                                               const DueKey& from,
                                                               UnixMillis through,
                                                               size_t max_entries) const = 0;
 
-  // A range of the partition as of its latest applied record. REQUIRES: it is not empty.
+  // Opens a point-in-time reader of a range of the partition. REQUIRES: `range` is not empty.
   [[nodiscard]] virtual StatusOr<std::unique_ptr<RangeReader>> OpenRange(
       PartitionId partition, const KeyRange& range) const = 0;
 
@@ -253,7 +251,7 @@ class Store {
   // Makes everything written so far durable.
   [[nodiscard]] virtual Status Flush() = 0;
 
-  // Bytes on disk, about.
+  // Approximate size on disk.
   [[nodiscard]] virtual uint64_t disk_bytes() const = 0;
 };
 

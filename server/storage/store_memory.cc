@@ -8,14 +8,14 @@
 namespace kvd::storage {
 namespace {
 
-// What a session or an entry of the expiry index costs beside its bytes, about.
+// Approximate memory overhead of one session or one entry of the expiry index.
 constexpr uint64_t kOverhead = 128;
 
-// A partition is handed on after so many removals from its expiry index. Expired keys are rarely
-// written again, so keeping their deletions saves nothing and makes one long pause of many short.
+// A partition is written back after this many removals from its expiry index. Expired keys are
+// rarely written again, so buffering their deletions saves nothing and only lengthens the pause.
 constexpr uint64_t kMaxRemovedDue = 64;
 
-// The changes of a partition are copied while nobody can read.
+// Bounds the time for which readers are blocked while a partition's changes are copied.
 constexpr uint64_t kMaxDirtyOfPartition = uint64_t{2} << 20U;
 
 void AddDirtyValues(PartitionId partition, Generation generation, ValueTable& table,
@@ -104,7 +104,7 @@ std::optional<AppliedRecord> StoreMemory::Applied(PartitionId partition) const {
   return handing_on_ == partition ? handed_record_ : std::nullopt;
 }
 
-// A newer write still has its row, unless it was handed on, which begins another epoch.
+// Never hides a newer write: its row is still in the table, or its write-back changed the epoch.
 void StoreMemory::Remember(PartitionId partition, Generation generation, std::string_view key,
                            const std::optional<StoredValue>& value, uint64_t as_of) {
   if (as_of != epoch_ || handing_on_) return;
@@ -185,7 +185,7 @@ bool StoreMemory::IsOverfull(const Partition& kept) const {
          kept.removed_due >= kMaxRemovedDue;
 }
 
-// REQUIRES: the store behind has every clean row.
+// REQUIRES: the backing store has every clean row.
 void StoreMemory::Evict(PartitionId grown) {
   for (auto& [generation, table] : Of(grown).values) table.EvictDownTo(ValueTable::kMaxCleanRows);
   const auto evicts = [](auto& table) { return table.second.EvictNext(); };

@@ -1,7 +1,7 @@
-// What WriteBackStore has in memory: the changes that the store behind it does not have yet, and a
-// cache of values that it has.
+// The in-memory state of WriteBackStore: dirty changes that the backing store does not have yet,
+// and a cache of clean values. To "hand on" changes is to write them to the backing store.
 //
-// Threading: const calls may run at the same time, all others need it alone.
+// Threading: const calls may run concurrently. All other calls need exclusive access.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,7 @@
 namespace kvd::storage {
 
 struct MemoryLimits {
-  uint64_t dirty_bytes = 0;  // Of changes. One partition has a quarter of this at most.
+  uint64_t dirty_bytes = 0;  // Limit for dirty changes. One partition may use a quarter of it.
   uint64_t cache_bytes = 0;
 };
 
@@ -29,30 +29,30 @@ class StoreMemory {
   StoreMemory(const StoreMemory&) = delete;
   StoreMemory& operator=(const StoreMemory&) = delete;
 
-  // REQUIRES: the batch drops nothing.
+  // REQUIRES: `batch` has no DropGeneration and no DropPartition.
   void Write(StoreBatch& batch);
 
-  // nullptr, nullopt: the store behind knows.
+  // nullptr or nullopt: not in memory; ask the backing store.
   [[nodiscard]] const TableRow* Find(PartitionId partition, Generation generation,
                                      std::string_view key) const;
   [[nodiscard]] std::optional<AppliedRecord> Applied(PartitionId partition) const;
 
-  // Caches what the store behind has answered, unless that may be outdated. `as_of`: epoch() from
-  // when Find() did not find the key.
+  // Caches a value read from the backing store, unless the value may be stale. `as_of` is epoch()
+  // at the time when Find() missed the key.
   void Remember(PartitionId partition, Generation generation, std::string_view key,
                 const std::optional<StoredValue>& value, uint64_t as_of);
   [[nodiscard]] uint64_t epoch() const { return epoch_; }
 
-  // Empties the cache of a partition that has changed in the store behind.
+  // Empties the cache of a partition that was changed directly in the backing store.
   void Forget(PartitionId partition);
 
-  // All changes of a partition. They can still be found here until OnHandedOn() says that the store
-  // behind has them. One partition at a time.
+  // Returns all dirty changes of a partition. Find() and Applied() still see them until
+  // OnHandedOn() confirms that the backing store has them. One partition at a time.
   [[nodiscard]] StoreBatch TakeChanges(PartitionId partition);
   void OnHandedOn();
   [[nodiscard]] bool IsHandedOn(PartitionId partition) const;
 
-  // Whose changes have to go now; nullopt: the limits are kept.
+  // The next partition to write to the backing store; nullopt if dirty data is within its limits.
   [[nodiscard]] std::optional<PartitionId> NextToHandOn();
 
   [[nodiscard]] std::vector<PartitionId> partitions() const { return partitions_.SortedKeys(); }
@@ -64,7 +64,7 @@ class StoreMemory {
     std::map<std::pair<Generation, uint64_t>, std::optional<std::string>> sessions;
     std::map<std::pair<Generation, DueKey>, bool> due;  // Whether the entry is present.
     std::optional<AppliedRecord> applied;
-    uint64_t other_bytes = 0;  // Of `sessions` and `due`.
+    uint64_t other_bytes = 0;  // Memory used by `sessions` and `due`.
     uint64_t removed_due = 0;
   };
 
@@ -86,13 +86,13 @@ class StoreMemory {
   const MemoryLimits limits_;
   TableBytes bytes_;
   LookupMap<PartitionId, Partition> partitions_;
-  std::vector<PartitionId> turns_;  // All of them. They take turns to hand on, and to evict.
+  std::vector<PartitionId> turns_;  // All partitions, for round-robin write-back and eviction.
   size_t hand_on_turn_ = 0;
   size_t evict_turn_ = 0;
   std::vector<PartitionId> overfull_;
   std::optional<PartitionId> handing_on_;
-  std::optional<AppliedRecord> handed_record_;  // Of that partition.
-  uint64_t epoch_ = 0;                          // Counts the changes of the store behind.
+  std::optional<AppliedRecord> handed_record_;  // The applied record of `handing_on_`.
+  uint64_t epoch_ = 0;                          // Counts changes to the backing store.
 };
 
 }  // namespace kvd::storage

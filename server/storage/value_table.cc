@@ -7,7 +7,7 @@
 namespace kvd::storage {
 namespace {
 
-// Of a row in the index, in the list and in the allocator, on average.
+// Average bytes per row used by the hash index, the row vector and the allocator.
 constexpr uint64_t kRowBookkeeping = 32;
 
 // Bounds the time of an eviction when all rows are being read.
@@ -115,7 +115,7 @@ void ValueTable::MakeDirty(TableRow& row) {
   total_.clean -= MemoryOf(row);
 }
 
-// A row leaves by way of the dirty ones, which keeps both kinds together.
+// The row is made dirty first, so that clean rows and dirty rows each stay contiguous.
 void ValueTable::Remove(TableRow& row) {
   MakeDirty(row);
   MoveTo(row, rows_.size() - 1);

@@ -5,7 +5,7 @@
 // A key and its value are one block of memory, which a value of the same size overwrites in place.
 // Nothing depends on the order of the hash table, so simulations can be repeated.
 //
-// Threading: const calls may run at the same time, all others need the table alone.
+// Threading: const calls may run concurrently. All other calls need exclusive access.
 #pragma once
 
 #include <atomic>
@@ -22,7 +22,7 @@
 
 namespace kvd::storage {
 
-// The bytes of the key and of the value follow it in memory.
+// The header of a row. The bytes of the key and of the value follow the header in memory.
 class TableRow {
  public:
   [[nodiscard]] std::string_view key() const { return {bytes(), key_bytes_}; }
@@ -31,14 +31,14 @@ class TableRow {
   [[nodiscard]] std::optional<StoredHead> head() const;
   [[nodiscard]] std::optional<StoredValue> value() const;
 
-  // Has the CPU load the cache lines of a small row at once, instead of one after the other.
+  // Loads the cache lines of a small row in parallel, instead of one after the other.
   void Prefetch() const {
     for (const int offset : {0, 64, 128}) {
       __builtin_prefetch(reinterpret_cast<const char*>(this) + offset);
     }
   }
 
-  // Eviction spares the row once.
+  // Makes eviction skip this row once.
   void MarkRead() const { was_read_.store(true, std::memory_order_relaxed); }
 
  private:
@@ -51,12 +51,12 @@ class TableRow {
   UnixMillis expires_at_ = 0;
   uint32_t key_bytes_ = 0;
   uint32_t value_bytes_ = 0;
-  uint32_t position_ = 0;  // Among the rows of its table.
+  uint32_t position_ = 0;  // The index of this row in ValueTable::rows_.
   bool is_present_ = false;
   mutable std::atomic<bool> was_read_ = false;
 };
 
-// The memory of several tables together, about.
+// Approximate memory use, summed over several tables.
 struct TableBytes {
   uint64_t clean = 0;
   uint64_t dirty = 0;
@@ -69,10 +69,10 @@ class ValueTable {
   };
   using OwnedRow = std::unique_ptr<TableRow, FreeRow>;
 
-  // Resizing or emptying a table stops all reads, so its size is bounded.
+  // Resizing or emptying a table blocks all reads, so the size of a table is bounded.
   static constexpr size_t kMaxCleanRows = 50'000;
 
-  // Counts its rows in `total`.
+  // The table accounts for the memory of its rows in `total`.
   explicit ValueTable(TableBytes& total) : total_(total) {}
 
   // nullptr: nothing is known of the key. The row is valid until the table changes.
@@ -87,8 +87,8 @@ class ValueTable {
   // Makes the dirty rows clean, and returns them. They are valid until the table changes.
   [[nodiscard]] std::span<const OwnedRow> TakeDirty();
 
-  // Evicts a clean row by the CLOCK algorithm. False: the hand has passed the last row instead, and
-  // starts again with the next call.
+  // Evicts a clean row by the CLOCK algorithm. Returns false without evicting if the hand has
+  // passed the last row. The next call then starts at the first row.
   bool EvictNext();
   void EvictDownTo(size_t clean_rows);
 
@@ -119,7 +119,7 @@ class ValueTable {
 
   TableBytes& total_;
   absl::flat_hash_set<TableRow*, ByKey, ByKey> index_;
-  std::vector<OwnedRow> rows_;  // The clean ones first.
+  std::vector<OwnedRow> rows_;  // Clean rows first, then dirty rows.
   size_t clean_ = 0;
   size_t hand_ = 0;
   uint64_t dirty_bytes_ = 0;

@@ -101,7 +101,7 @@ std::optional<KnownValue> WriteBackStore::FromMemory(PartitionId partition, Gene
   return KnownValue{row->value()};
 }
 
-// Caching the value is not worth a wait, nor the eviction of thousands of others.
+// Caching is best effort: it never waits for the lock, and skips values that would evict many rows.
 void WriteBackStore::OnMiss(PartitionId partition, Generation generation, std::string_view key,
                             const std::optional<StoredValue>& value, uint64_t epoch) const {
   misses_.fetch_add(1, std::memory_order_relaxed);

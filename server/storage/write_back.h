@@ -1,11 +1,10 @@
-// A store in front of another one. It keeps writes in memory and hands them on later, a partition
-// at a time. Applied records and request ids change with every batch, and are handed on once. It
-// also caches the values that were written or read, which are then found without a search.
+// A write-back cache in front of another store. It keeps writes in memory and later hands them on
+// to the backing store, a partition at a time. Applied records and request ids change with every
+// batch, so this saves most of their writes. It also caches values that were written or read.
 //
-// Nothing is lost that the store behind it would keep: the log restores whatever is not flushed.
-// All changes of a partition are handed on as one batch, so that its record and its data stay
-// consistent. Reads and writes wait only while that batch is copied. Batches of several partitions
-// are divided.
+// Durability is unchanged, because the log restores whatever is not flushed. All changes of a
+// partition are handed on as one batch, so that its applied record and its data stay consistent.
+// Reads and writes wait only while that batch is copied. A batch of several partitions is split.
 #pragma once
 
 #include <atomic>
@@ -24,14 +23,14 @@ namespace kvd::storage {
 
 struct CacheFigures {
   uint64_t bytes = 0;
-  uint64_t hits = 0;         // Reads of values that were answered from memory,
-  uint64_t misses = 0;       // or by the store behind.
-  uint64_t dirty_bytes = 0;  // Of changes that are not handed on yet.
+  uint64_t hits = 0;         // Value reads served from memory.
+  uint64_t misses = 0;       // Value reads served by the backing store.
+  uint64_t dirty_bytes = 0;  // Changes not yet written to the backing store.
 };
 
 class WriteBackStore final : public Store {
  public:
-  // `behind` must outlive this, and everybody else must leave it alone.
+  // `behind` is the backing store. It must outlive this object and must not be used directly.
   WriteBackStore(Store& behind, MemoryLimits limits) : behind_(behind), memory_(limits) {}
 
   [[nodiscard]] Status Write(StoreBatch batch) override;
@@ -62,8 +61,7 @@ class WriteBackStore final : public Store {
   [[nodiscard]] Status Flush() override;
   [[nodiscard]] uint64_t disk_bytes() const override { return behind_.disk_bytes(); }
 
-  // Of keys and values put since the start: what the disk would have to write if it wrote each of
-  // them once.
+  // Total bytes of keys and values put since the start, before any write amplification.
   [[nodiscard]] uint64_t put_bytes() const { return put_bytes_.load(std::memory_order_relaxed); }
 
   [[nodiscard]] CacheFigures cache_figures() const;
@@ -84,10 +82,10 @@ class WriteBackStore final : public Store {
   mutable std::atomic<uint64_t> hits_ = 0;
   mutable std::atomic<uint64_t> misses_ = 0;
   mutable absl::Mutex turnstile_;
-  mutable absl::Mutex behind_mu_;  // Orders the writes to the store behind, which may be slow.
-  mutable absl::Mutex mu_ ABSL_ACQUIRED_AFTER(behind_mu_);  // Never held while the disk works.
+  mutable absl::Mutex behind_mu_;  // Serializes the slow writes to the backing store.
+  mutable absl::Mutex mu_ ABSL_ACQUIRED_AFTER(behind_mu_);  // Never held during disk I/O.
   mutable StoreMemory memory_ ABSL_GUARDED_BY(mu_);
-  mutable Status handed_on_ ABSL_GUARDED_BY(behind_mu_);  // No write may follow one that failed.
+  mutable Status handed_on_ ABSL_GUARDED_BY(behind_mu_);  // First write error; blocks later writes.
 };
 
 }  // namespace kvd::storage

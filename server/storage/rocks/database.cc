@@ -30,15 +30,15 @@ StatusCode CodeOf(const rocksdb::Status& status) {
   return StatusCode::kInternal;
 }
 
-// What helps against damage depends on the copies that other nodes have: the daemon says it.
+// Corruption gets no `remedy`: the daemon adds one, which depends on the other nodes' replicas.
 Status Convert(const rocksdb::Status& status, std::string_view doing, std::string_view remedy) {
   std::string message = fmt::format("{}: {}", doing, status.ToString());
   if (!status.IsCorruption()) message += fmt::format("; {}", remedy);
   return MakeStatus(CodeOf(status), std::move(message));
 }
 
-// RocksDB fails when its files reach the bound that it is given, and puts merges off that would
-// reach it, with a buffer to spare. This buffer is more than any disk has: it only puts merges off.
+// RocksDB fails when its files reach the space limit, and postpones compactions that would come
+// within a buffer of it. Adding this huge buffer to the limit leaves only the postponing.
 constexpr uint64_t kBeyondAnyDisk = uint64_t{1} << 60U;
 
 uint64_t IntProperty(rocksdb::DB& db, const std::string& property) {
@@ -47,7 +47,7 @@ uint64_t IntProperty(rocksdb::DB& db, const std::string& property) {
   return value;
 }
 
-// Only the statistics know, which are text.
+// Total stall time. RocksDB exposes it only as text in its statistics.
 Duration StalledSince(rocksdb::DB& db) {
   std::map<std::string, std::string> stats;
   db.GetMapProperty(rocksdb::DB::Properties::kDBStats, &stats);
@@ -69,13 +69,13 @@ std::string_view View(const rocksdb::Slice& slice) {
 
 }  // namespace
 
-// Background threads have nobody to return an error to.
+// Collects errors, including those of background threads, which have no caller to return them to.
 class Errors : public rocksdb::EventListener {
  public:
   Errors(std::string path, Database::OnFatal on_fatal)
       : fatal(std::move(on_fatal)), path_(std::move(path)) {}
 
-  // A merge that meets damage has changed nothing, so the database can go on without it.
+  // A compaction that finds corruption has changed nothing, so the database stays usable.
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
     const Status converted = Convert(*error, "flush or compact " + path_, kMustStop);
     if (reason != rocksdb::BackgroundErrorReason::kCompaction || !error->IsCorruption()) {
@@ -151,9 +151,9 @@ rocksdb::Options SafeOptions(bool must_exist) {
   options.wal_compression = rocksdb::kNoCompression;
   // The default mode silently drops everything after the first damaged batch.
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
-  // The destructor flushes. RocksDB's own last flush waits for merges, for ever if they lack room.
+  // ~Database() flushes. RocksDB's shutdown flush waits for compactions, forever on a full disk.
   options.avoid_flush_during_shutdown = true;
-  // Statistics of RocksDB's own, which nobody here reads, would cost it a timer thread.
+  // kvd does not read RocksDB's periodic statistics, and they would need a timer thread.
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
   return options;
@@ -170,7 +170,7 @@ StatusOr<std::unique_ptr<Database>> Database::Open(rocksdb::Options options,
   options.env = FilesOfTheOwner();
   options.sst_file_manager.reset(rocksdb::NewSstFileManager(options.env));
   options.sst_file_manager->SetCompactionBufferSize(kBeyondAnyDisk);
-  // What is in the folder counts too, as soon as it is found: this is on the safe side.
+  // Existing files count against this limit too, which errs on the safe side.
   if (room) options.sst_file_manager->SetMaxAllowedSpaceUsage(kBeyondAnyDisk + *room);
   std::unique_ptr<rocksdb::DB> db;
   const rocksdb::Status opened = compat::OpenRocksDb(options, path, db);
@@ -218,8 +218,8 @@ Status Database::Fatal(const rocksdb::Status& status, std::string_view doing) co
 }
 
 Status Database::ReadError(const rocksdb::Status& status) const {
-  // RocksDB 7.8 may lose data if it goes on after the disk failed to be read; damage it has noticed
-  // stays where it is.
+  // RocksDB 7.8 may lose data if it continues after an I/O error on a read. Detected corruption
+  // does not spread, so it is not fatal.
   if (!status.IsCorruption()) return Fatal(status, "read");
   Status error = Convert(status, "read " + path_, "");
   errors_->damage.Fail(error);
@@ -235,7 +235,7 @@ Status Database::Write(const rocksdb::WriteOptions& options, rocksdb::WriteBatch
 Status Database::Flush() {
   KVD_RETURN_IF_ERROR(Check());
   rocksdb::FlushOptions at_once;
-  at_once.allow_write_stall = true;  // What it would wait for may be put off for want of room.
+  at_once.allow_write_stall = true;  // Do not wait for compactions, which may be postponed.
   const rocksdb::Status flushed = db_->Flush(at_once);
   return flushed.ok() ? OkStatus() : Fatal(flushed, "flush");
 }
@@ -341,7 +341,7 @@ StatusOr<std::optional<std::string>> Database::VisitWith(rocksdb::ReadOptions op
 uint64_t Database::BytesIn(const std::string& from, const std::string& to) const {
   const rocksdb::Range range(from, to);
   uint64_t bytes = 0;
-  db_->GetApproximateSizes(&range, 1, &bytes).PermitUncheckedError();  // 0 is a guess, too.
+  db_->GetApproximateSizes(&range, 1, &bytes).PermitUncheckedError();  // On error, estimate 0.
   return bytes;
 }
 
@@ -372,7 +372,7 @@ Status Database::Merge(const std::string& from, const std::string& to) {
   return merged.IsCorruption() ? ReadError(merged) : Fatal(merged, "merge files of");
 }
 
-// A merge that has met damage would meet it again and again.
+// After a compaction has found corruption, compactions get no space: they would fail repeatedly.
 void Database::SetRoomToMerge(uint64_t bytes) {
   if (errors_->has_merge_failed) bytes = 0;
   files_->SetMaxAllowedSpaceUsage(files_->GetTotalSize() + bytes + kBeyondAnyDisk);
@@ -383,7 +383,7 @@ uint64_t Database::sequence() const {
 }
 
 bool Database::HasMomentBefore(uint64_t write) const {
-  uint64_t oldest = 0;  // 0: there is none.
+  uint64_t oldest = 0;  // Stays 0 if there is no snapshot.
   db_->GetIntProperty(rocksdb::DB::Properties::kOldestSnapshotSequence, &oldest);
   return oldest != 0 && oldest < write;
 }

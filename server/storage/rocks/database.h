@@ -1,7 +1,7 @@
 // One RocksDB database. It is opened with options that are known to be safe in RocksDB 7.8.3, and
 // cannot be used any more after the first error that leaves its state in doubt.
 //
-// Private to rocks/: the room's other headers do not show RocksDB's types.
+// Private to rocks/: the module's public headers do not expose RocksDB's types.
 //
 // Threading: thread-safe.
 #pragma once
@@ -24,24 +24,24 @@
 
 namespace kvd::storage {
 
-// The options that were found safe, whatever is stored.
+// Base options that are safe in RocksDB 7.8.3, independent of the stored data.
 [[nodiscard]] rocksdb::Options SafeOptions(bool must_exist);
 
-// The first fatal error, and the first damage.
+// Records the first fatal error and the first corruption.
 class Errors;
 
-// What background threads have done.
+// Counts flushes, compactions and write stalls.
 class EventCounters;
 
 class Database {
  public:
-  // Called at most once, from any thread and never under a lock of ours, with the error that made
-  // the database unusable.
+  // Called at most once with the error that made the database unusable. It may run on any thread,
+  // but never under a lock of kvd.
   using OnFatal = std::function<void(const Status&)>;
 
-  // `room`: see SetRoomToMerge(), until that is called; nullopt: any.
-  // DATA_LOSS if the files contradict each other, or if `options` does not allow to create the
-  // database and there is none; FAILED_PRECONDITION if a newer RocksDB wrote them.
+  // `room` limits compactions until SetRoomToMerge() is called; nullopt means no limit. DATA_LOSS
+  // if the files are inconsistent, or if there is no database and `options` forbids creating one.
+  // FAILED_PRECONDITION if a newer RocksDB wrote the files.
   [[nodiscard]] static StatusOr<std::unique_ptr<Database>> Open(rocksdb::Options options,
                                                                 const std::string& path,
                                                                 OnFatal on_fatal,
@@ -52,12 +52,11 @@ class Database {
   Database(const Database&) = delete;
   Database& operator=(const Database&) = delete;
 
-  // The error that made the database unusable; OK until then. Every command and query below checks
-  // it first.
+  // The error that made the database unusable, or OK. Reads and writes check it first.
   [[nodiscard]] Status Check() const;
 
-  // The first damage that a read or a merge has met; OK until then. The rest can still be read and
-  // written.
+  // The first corruption that a read or a compaction found, or OK. Undamaged data can still be read
+  // and written.
   [[nodiscard]] Status damage() const;
 
   // Any error is fatal.
@@ -73,7 +72,7 @@ class Database {
   [[nodiscard]] StatusOr<std::optional<std::string>> Get(const rocksdb::ReadOptions& options,
                                                          const std::string& key) const;
 
-  // As Get(), of what is in memory; nullopt: ask Get().
+  // Peek() is like Get(), but reads only memory. It returns nullopt if the caller must use Get().
   struct Known {
     std::optional<std::string> value;
   };
@@ -83,17 +82,17 @@ class Database {
   [[nodiscard]] StatusOr<std::optional<Record>> First(const std::string& from,
                                                       const std::string& to) const;
 
-  // As First(), for whoever looks at much that nobody else will ask for: leaves the cache as it is.
+  // Like First(), but does not fill the block cache.
   [[nodiscard]] StatusOr<std::optional<Record>> Glance(const std::string& from,
                                                        const std::string& to) const;
 
-  // Shows the records in [from, to), in order and as of one moment, until there is none or `visit`
-  // answers false or fails. After an error, what was shown may be wrong.
+  // Visits the records in [from, to), in order and from one snapshot, until `visit` returns false
+  // or fails. After an error, the records already visited may be wrong.
   using Visitor = std::function<StatusOr<bool>(std::string_view key, std::string_view value)>;
   [[nodiscard]] Status Visit(const std::string& from, const std::string& to,
                              const Visitor& visit) const;
 
-  // One moment, kept readable until it is destroyed, which must be before the database is.
+  // A RocksDB snapshot. Must be destroyed before the database.
   class Moment {
    public:
     explicit Moment(const Database& db) : db_(db), snapshot_(db.db_->GetSnapshot()) {}
@@ -108,46 +107,45 @@ class Database {
     const rocksdb::Snapshot* const snapshot_;
   };
 
-  // As of `moment`.
+  // Like Visit() above, but reads from the snapshot `moment`.
   [[nodiscard]] Status Visit(const Moment& moment, const std::string& from, const std::string& to,
                              const Visitor& visit) const;
 
-  // Likewise, and leaves the cache as it is. Gives up after `max_skips` deleted or overwritten
-  // records in a row, and then answers a key below which it has shown everything.
+  // Like Visit(), but does not fill the block cache. Stops after `max_skips` consecutive deleted or
+  // overwritten records, and then returns a key below which all records were visited.
   [[nodiscard]] StatusOr<std::optional<std::string>> VisitUncached(const Moment& moment,
                                                                    const std::string& from,
                                                                    const std::string& to,
                                                                    uint64_t max_skips,
                                                                    const Visitor& visit) const;
 
-  // Of the files, what [from, to) takes, about.
+  // Approximate bytes that [from, to) occupies in the files.
   [[nodiscard]] uint64_t BytesIn(const std::string& from, const std::string& to) const;
 
-  // What a byte of keys and values takes in the files, on average; 1 while there are none.
+  // Average bytes on disk per byte of keys and values; 1 while there are no files.
   [[nodiscard]] double BytesOnDisk() const;
 
-  // Merges the files that hold [from, to), level by level, so that nothing that is deleted or
-  // overwritten is left of it. Takes as long as writing that much. RESOURCE_EXHAUSTED, CANCELLED:
-  // there is no room for that, or no time, and part of it may be done. Any other error but damage
-  // is fatal.
+  // Compacts the files that hold [from, to), level by level, dropping all deleted and overwritten
+  // records. Takes as long as writing the range. May stop half-way with RESOURCE_EXHAUSTED (no disk
+  // space) or CANCELLED (StopMerging()). Any other error except corruption is fatal.
   [[nodiscard]] Status Merge(const std::string& from, const std::string& to);
 
-  // Merges take so many bytes of the disk at most, of all that is free now. One for which that is
-  // not enough is put off: without room for what it writes the database would fail.
+  // Lets compactions use at most `bytes` of the currently free disk space. A compaction that needs
+  // more is postponed, because running out of space would make the database fail.
   void SetRoomToMerge(uint64_t bytes);
 
-  // The number of the latest write.
+  // The sequence number of the latest write.
   [[nodiscard]] uint64_t sequence() const;
 
-  // Whether a Moment from before that write exists. A merge keeps all that it can see.
+  // Whether a snapshot older than sequence number `write` exists. Compactions keep what it sees.
   [[nodiscard]] bool HasMomentBefore(uint64_t write) const;
 
-  // Ends every Merge(), and lets none begin any more.
+  // Cancels running and future calls of Merge().
   void StopMerging();
 
   [[nodiscard]] uint64_t disk_bytes() const;
-  [[nodiscard]] uint64_t passing_bytes() const;  // Of files that are replaced, or not yet in use.
-  [[nodiscard]] uint64_t flushed_bytes() const;  // As figures() has them.
+  [[nodiscard]] uint64_t passing_bytes() const;  // Size of obsolete or not yet live files.
+  [[nodiscard]] uint64_t flushed_bytes() const;
   [[nodiscard]] RocksFigures figures() const;
 
  private:

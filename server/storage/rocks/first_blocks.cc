@@ -11,7 +11,7 @@ namespace {
 
 rocksdb::Status SeekError(rocksdb::DB& db, const std::string& key) {
   rocksdb::ReadOptions options;
-  options.ignore_range_deletions = true;  // Errors are dropped where those are merged.
+  options.ignore_range_deletions = true;  // RocksDB drops errors when it merges range deletions.
   options.max_skippable_internal_keys = 1;
   const std::unique_ptr<rocksdb::Iterator> it(db.NewIterator(options));
   it->Seek(key);
@@ -33,7 +33,7 @@ rocksdb::Status FirstBlocks::Check(rocksdb::DB& db, rocksdb::Iterator& used, std
   return status;
 }
 
-// A later set of files is as good: what a merge has replaced could be read.
+// A newer list of files is good enough: files that a compaction has replaced were readable.
 std::shared_ptr<const FirstBlocks::Files> FirstBlocks::FilesOf(rocksdb::DB& db, uint64_t version) {
   {
     const absl::MutexLock lock(&mu_);

@@ -1,7 +1,7 @@
 // RocksDB 7.8 drops the error when an iterator steps into a file whose first block cannot be read,
 // and goes on without the rest of that level (rocksdb#11782). Keys are then missing, or show old
-// values. A seek to the first key of the file reports the error, unless it was a passing one of the
-// disk. Private to rocks/.
+// values. A seek to the first key of the file reports the error, unless the disk error was
+// transient. Private to rocks/.
 //
 // Threading: thread-safe.
 #pragma once
@@ -20,15 +20,15 @@ namespace kvd::storage {
 
 class FirstBlocks {
  public:
-  // Reads the first block of each file that begins in [from, through]. `used`: the iterator that
-  // has passed these keys.
+  // Reads the first block of each file that begins in [from, through]. `used` is the iterator that
+  // has just traversed this range.
   [[nodiscard]] rocksdb::Status Check(rocksdb::DB& db, rocksdb::Iterator& used,
                                       std::string_view from, std::string_view through)
       ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
   struct Files {
-    uint64_t version = 0;                 // Of the set of files, or an earlier one.
+    uint64_t version = 0;                 // RocksDB super-version; the list is at least as new.
     std::vector<std::string> first_keys;  // Sorted.
   };
 

@@ -1,5 +1,4 @@
-// Makes files that RocksDB creates belong to the right user. RocksDB does not know whose folder
-// they are in.
+// Gives the files that RocksDB creates to the owner of the data directory.
 //
 // Private to rocks/. Threading: thread-safe.
 #pragma once
@@ -8,8 +7,8 @@
 
 namespace kvd::storage {
 
-// RocksDB's own environment, but that what root makes is left to the owner of the folder, see
-// common/machine/owner.h. Lives as long as the process.
+// RocksDB's default Env, except that files created by root are given to the owner of their folder
+// (see common/machine/owner.h). Lives as long as the process.
 [[nodiscard]] rocksdb::Env* FilesOfTheOwner();
 
 }  // namespace kvd::storage

@@ -11,10 +11,10 @@
 namespace kvd::storage {
 namespace {
 
-// Less garbage than this, in all, is left to RocksDB.
+// If the total garbage is smaller than this, it is left to RocksDB's own compactions.
 constexpr uint64_t kWorthIt = uint64_t{8} << 20U;
 
-// What a key and its value take in a file beside their own bytes.
+// Bytes that a record takes in a file in addition to its key and value.
 constexpr uint64_t kOverhead = 35;
 
 constexpr absl::Duration kTryAgainAfter = absl::Seconds(20);
@@ -57,8 +57,8 @@ void Reclaimer::Run() {
       changed_ = false;
     }
     if (Reclaim().ok()) continue;
-    // Damage is met, and told, by whoever reads it; other errors are fatal, and were told. Where
-    // room was missing or a snapshot was in the way, that may soon be over.
+    // Database has already recorded corruption and fatal errors. A lack of space or a blocking
+    // snapshot may be temporary, so retry later.
     const absl::MutexLock lock(&mu_);
     changed_ = true;
     mu_.AwaitWithTimeout(absl::Condition(&wanted), kTryAgainAfter);
@@ -90,14 +90,14 @@ StatusOr<std::vector<Reclaimer::Stretch>> Reclaimer::Stretches() const {
     if (record->key != AppliedKey(*partition)) continue;  // A snapshot is being received.
     KVD_ASSIGN_OR_RETURN(auto applied, DecodeApplied(*partition, record->value));
     stretches.back().to = record->key;
-    if (stretches.back().from == record->key) stretches.clear();  // It was empty.
+    if (stretches.back().from == record->key) stretches.clear();  // The previous range is empty.
     stretches.push_back(
         {.partition = *partition, .from = record->key, .to = end, .applied = std::move(applied)});
   }
 }
 
 StatusOr<std::optional<Reclaimer::Stretch>> Reclaimer::WorstStretch() {
-  // To look at what is in the files costs reading some of it.
+  // Estimating garbage reads from the files, so skip it for a small database.
   if (db_.BytesIn(AppliedKey(PartitionId{0}), EndOfPartition(kLastPartition)) < kWorthIt) {
     return std::nullopt;
   }
@@ -117,11 +117,11 @@ StatusOr<std::optional<Reclaimer::Stretch>> Reclaimer::WorstStretch() {
   return *std::ranges::max_element(stretches, {}, &Stretch::garbage);
 }
 
-// `bytes_on_disk`: that a byte of keys and values takes.
+// `bytes_on_disk` is the average size on disk per byte of keys and values.
 StatusOr<uint64_t> Reclaimer::GarbageIn(const Stretch& stretch, double bytes_on_disk) const {
   const auto& applied = stretch.applied;
   const Generation generation = applied ? applied->generation : 0;
-  // A snapshot that is being received is counted when it is complete.
+  // A partition that is receiving a snapshot is skipped until the snapshot is complete.
   const std::string next = BeginOfGeneration(stretch.partition, generation + 1);
   KVD_ASSIGN_OR_RETURN(const auto received, db_.Glance(next, stretch.to));
   if (received) return 0;

@@ -1,15 +1,14 @@
-// Frees the disk space of deleted and overwritten data. RocksDB drops such data only when it merges
-// the files that hold it, which it does after a number of new files. After a large deletion there
-// are no new files.
+// Frees the disk space of deleted and overwritten data. RocksDB drops such data only in
+// compactions, which new files trigger. After a large deletion there may be no new files.
 //
-// After each flush the garbage of every partition is estimated: the bytes of its files less those
-// of the keys that its applied record counts. This is skipped if so much was written that RocksDB
-// will merge soon by itself. If more than a quarter is garbage, and more than a few MiB in all, the
-// partition with the most garbage is merged, and all are looked at again. Freeing a byte thus costs
-// the rewriting of at most three others, and data that turns out to be no garbage is rewritten
-// once. Merges wait for snapshots that still see the garbage, such as those of a backup.
+// After each flush the garbage of every partition is estimated: its bytes in files minus the size
+// in its applied record. This is skipped if so much was written that RocksDB will compact soon
+// anyway. If more than a quarter is garbage, and more than a few MiB in all, the partition with the
+// most garbage is compacted, and the estimate is repeated. Freeing a byte thus rewrites at most
+// three others, and data mistaken for garbage is rewritten only once. Compactions wait for
+// snapshots that still see the garbage, such as those of a backup.
 //
-// Owns: a thread, because merging takes as long as writing the data does. Threading: thread-safe.
+// Owns: a thread, because a compaction takes as long as writing the data. Threading: thread-safe.
 #pragma once
 
 #include <atomic>
@@ -31,39 +30,39 @@ namespace kvd::storage {
 
 class Reclaimer {
  public:
-  // `db`, a store's, must outlive this. `busy_bytes`: whoever puts as much between two flushes
-  // makes RocksDB merge soon.
+  // `db` must outlive this object. If at least `busy_bytes` are put between two flushes, RocksDB is
+  // expected to compact soon by itself.
   Reclaimer(Database& db, uint64_t busy_bytes);
 
-  // Gives up what is underway.
+  // Cancels a compaction in progress.
   ~Reclaimer();
   Reclaimer(const Reclaimer&) = delete;
   Reclaimer& operator=(const Reclaimer&) = delete;
 
-  // A mass expiry takes minutes. Its garbage is merged once at the end instead of after each flush,
-  // unless it lasts for more flushes than this.
+  // A mass expiry takes minutes. Its garbage is compacted once at the end instead of after each
+  // flush, but at the latest after kMaxPostponed flushes.
   static constexpr uint64_t kMassExpiry = 50'000;  // Removals between two flushes.
   static constexpr int kMaxPostponed = 10;
 
-  // So many bytes of keys and values were put, and entries removed from expiry indexes.
+  // Counts a batch: its bytes of keys and values, and its removals from expiry indexes.
   void OnWritten(uint64_t put_bytes, uint64_t removed_due) {
     put_bytes_ += put_bytes;
     removed_due_ += removed_due;
   }
 
-  // Everything written so far is in files.
+  // Call after every flush. May start a search for garbage.
   void OnFlushed() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
-  // The keys from a partition's first one to the next partition's: what is between them belonged to
-  // partitions that are gone.
+  // The key range from the start of one partition to the start of the next. It includes leftovers
+  // of dropped partitions in between.
   struct Stretch {
     PartitionId partition;
     std::string from;
     std::string to;
     std::optional<AppliedRecord> applied = {};
-    uint64_t bytes = 0;    // Of files.
-    uint64_t garbage = 0;  // Thereof, about.
+    uint64_t bytes = 0;    // The size of the range in files.
+    uint64_t garbage = 0;  // The estimated part of `bytes` that is garbage.
   };
 
   void Run() ABSL_LOCKS_EXCLUDED(mu_);
@@ -75,21 +74,21 @@ class Reclaimer {
   Database& db_;
   const uint64_t busy_bytes_;
 
-  // The thread's alone: what was taken for garbage and is still there after a merge.
+  // Bytes estimated as garbage that survived a compaction. Used only by `thread_`.
   std::map<PartitionId, uint64_t> stays_;
 
   std::atomic<uint64_t> flushed_sequence_ = 0;
   std::atomic<uint64_t> removed_due_ = 0;  // Since the last flush.
-  std::atomic<uint64_t> put_bytes_ = 0;    // Likewise.
+  std::atomic<uint64_t> put_bytes_ = 0;    // Since the last flush.
 
   absl::Mutex mu_;
-  uint64_t flushed_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // When it was looked at last.
-  bool changed_ ABSL_GUARDED_BY(mu_) = true;         // Since all garbage was gone.
+  uint64_t flushed_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // db_.flushed_bytes() at the last OnFlushed().
+  bool changed_ ABSL_GUARDED_BY(mu_) = true;         // Files changed since garbage was reclaimed.
   int postponed_ ABSL_GUARDED_BY(mu_) = 0;
   bool asked_ ABSL_GUARDED_BY(mu_) = false;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
 
-  std::thread thread_;  // The last member: it uses the others.
+  std::thread thread_;  // Declared last, because the thread uses the other members.
 };
 
 }  // namespace kvd::storage

@@ -11,7 +11,7 @@
 namespace kvd::storage {
 namespace {
 
-// Deleted and overwritten records between two marks of progress.
+// The number of deleted or overwritten records skipped between two progress markers.
 constexpr uint64_t kSkipsPerMark = 256;
 
 }  // namespace
@@ -23,7 +23,7 @@ StatusOr<AppliedRecord> RocksRange::Applied() const {
 }
 
 Status RocksRange::Visit(Generation generation, const Visitor& visit) const {
-  std::string unseen = DataKey(partition_, generation, range_.start);  // All below it was shown.
+  std::string unseen = DataKey(partition_, generation, range_.start);  // The next key to visit.
   const std::string end = range_.end.empty() ? EndOfValues(partition_, generation)
                                              : DataKey(partition_, generation, range_.end);
   const auto show = [&](std::string_view data_key, std::string_view record) -> StatusOr<bool> {
@@ -39,7 +39,7 @@ Status RocksRange::Visit(Generation generation, const Visitor& visit) const {
                          db_.VisitUncached(*moment_, from, end, max_skips, show));
     if (!stopped) break;
     if (*stopped <= unseen) {
-      max_skips *= 2;  // All were versions of one key.
+      max_skips *= 2;  // All skipped records were versions of one key.
       continue;
     }
     unseen = *stopped;

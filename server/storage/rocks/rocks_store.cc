@@ -24,18 +24,18 @@
 namespace kvd::storage {
 namespace {
 
-// The newest that RocksDB 7.8 reads. With its own default a later RocksDB would write files that a
-// kvd on Debian 12 cannot open.
+// The newest table format that RocksDB 7.8 reads. A later RocksDB's default would produce files
+// that a kvd on Debian 12 cannot open.
 constexpr uint32_t kTableFormat = 5;
 
 constexpr double kFilterBitsPerKey = 10;
 constexpr double kMemtableFilterShare = 0.02;
 
-// Few shards, because earlier releases wrote the index of a file as one block, which must fit one.
+// Few cache shards: earlier releases wrote a file's index as one block, which must fit in a shard.
 constexpr int kCacheShardBits = 2;
-constexpr double kCacheShareOfIndexes = 0.75;  // Blocks of data do not evict them from so much.
+constexpr double kCacheShareOfIndexes = 0.75;  // Data blocks cannot evict indexes from this share.
 
-// Adds each kind of change to a batch.
+// Translates the changes of a StoreBatch into a rocksdb::WriteBatch.
 class BatchBuilder {
  public:
   void operator()(const StoreBatch::Put& put) {
@@ -81,7 +81,7 @@ class BatchBuilder {
   [[nodiscard]] uint64_t removed_due() const { return removed_due_; }
 
  private:
-  // Building a batch in memory cannot fail for reasons of the world.
+  // Building a batch in memory can fail only through a programming error.
   static void Expect(const rocksdb::Status& status) { KVD_CHECK(status.ok(), status.ToString()); }
 
   rocksdb::WriteBatch batch_;
@@ -89,8 +89,8 @@ class BatchBuilder {
   uint64_t removed_due_ = 0;
 };
 
-// The changes in an order with the same effect, in which neighbouring puts and deletes ascend by
-// key. RocksDB then finds the place of each from the one before.
+// Sorts each run of consecutive puts and deletes by key, which does not change the batch's effect.
+// RocksDB inserts ascending keys faster, because each search starts at the previous key.
 std::vector<const StoreBatch::Change*> InKeyOrder(const StoreBatch& batch) {
   std::vector<const StoreBatch::Change*> ordered;
   std::vector<std::pair<std::string_view, const StoreBatch::Change*>> run;
@@ -113,13 +113,12 @@ std::vector<const StoreBatch::Change*> InKeyOrder(const StoreBatch& batch) {
   return ordered;
 }
 
-// The data of one partition.
 struct Place {
   PartitionId partition;
   Generation generation = 0;
 };
 
-// `moment` may be null: as it is now.
+// A null `moment` reads the current state.
 Status VisitAt(const Database& db, const Database::Moment* moment, const std::string& from,
                const std::string& to, const Database::Visitor& visit) {
   return moment == nullptr ? db.Visit(from, to, visit) : db.Visit(*moment, from, to, visit);
@@ -309,7 +308,7 @@ StatusOr<std::vector<PartitionId>> RocksStore::Partitions() const {
                                     "writes",
                                     record->key.size()));
     }
-    // A partition without the record is a snapshot that was being received.
+    // A partition without an applied record holds only an incompletely received snapshot.
     if (record->key == AppliedKey(*partition)) partitions.push_back(*partition);
     from = EndOfPartition(*partition);
   }
@@ -342,15 +341,15 @@ rocksdb::Options StoreOptions(const RocksStoreOptions& options) {
   rocksdb::Options rocks = SafeOptions(options.must_exist);
   rocks.write_buffer_size = options.sizing.write_buffer_bytes;
   rocks.compression = CompressionType(options.compression);
-  // Every replica that arrives or leaves costs a flush, mostly of little, and small files in level
-  // 0 cost every read a filter each, but merging them costs a rewrite of level 1.
+  // Each added or removed replica causes a small flush. Each level-0 file costs every read a filter
+  // check, but compacting these files rewrites level 1. The triggers balance the two costs.
   rocks.level0_file_num_compaction_trigger = options.sizing.merge_after;
   rocks.level0_slowdown_writes_trigger = options.sizing.slow_after;
-  // Merges are put off while the disk has no room for them: whoever deletes then must not wait.
+  // Never stop writes: compactions are postponed on a full disk, and deletes must still proceed.
   rocks.level0_stop_writes_trigger = std::numeric_limits<int>::max();
   rocks.max_bytes_for_level_base = options.sizing.level_bytes;
   rocks.target_file_size_base = options.sizing.file_bytes;
-  // Most lookups miss the memtable. A filter spares them the search.
+  // Most lookups miss the memtable. A Bloom filter lets them skip the search.
   rocks.memtable_whole_key_filtering = true;
   rocks.memtable_prefix_bloom_size_ratio = kMemtableFilterShare;
   rocks.level_compaction_dynamic_level_bytes = false;  // The default differs between versions.
@@ -359,7 +358,7 @@ rocksdb::Options StoreOptions(const RocksStoreOptions& options) {
   table.checksum = rocksdb::kXXH3;
   table.block_cache = rocksdb::NewLRUCache(options.block_cache_bytes, kCacheShardBits,
                                            /*strict_capacity_limit=*/false, kCacheShareOfIndexes);
-  // Indexes and filters grow with the data, so they are in the cache too, in small parts.
+  // Indexes and filters grow with the data, so they are partitioned and kept in the block cache.
   table.cache_index_and_filter_blocks = true;
   table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
   table.partition_filters = true;
@@ -368,8 +367,7 @@ rocksdb::Options StoreOptions(const RocksStoreOptions& options) {
   return rocks;
 }
 
-// DATA_LOSS if `path` holds a database's files and not the one that says which of them count:
-// opening would begin an empty one.
+// DATA_LOSS if `path` has database files but no CURRENT: RocksDB would create an empty database.
 Status CheckNotHeadless(const std::string& path) {
   const auto names = ListFolder(path);
   if (names.status().code() == StatusCode::kNotFound) return OkStatus();

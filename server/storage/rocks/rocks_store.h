@@ -1,6 +1,6 @@
-// The data on disk: a RocksDB database of its own, without a write-ahead log, because the log
-// rebuilds what a crash takes. Values and applied records share one column family, so that every
-// flush is a consistent cut.
+// The Store on disk: a RocksDB database without a write-ahead log, because the Raft log restores
+// what a crash loses. Values and applied records share one column family, so that every flush
+// leaves a consistent state.
 #pragma once
 
 #include <cstdint>
@@ -18,36 +18,36 @@
 namespace kvd::storage {
 
 struct RocksStoreOptions {
-  // Refuse to begin an empty store.
+  // Fail instead of creating an empty store.
   bool must_exist = false;
 
-  // Its buffer bounds what is replayed after a crash: the store flushes by itself when it is full.
+  // The store flushes when its write buffer is full, which bounds the replay after a crash.
   Sizing sizing = {};
 
-  // Of the disk, until SetRoom() says more; nullopt: any number.
+  // Free disk space, assumed until SetRoom() is called; nullopt means unlimited.
   std::optional<uint64_t> free_bytes = {};
 
   Compression compression = Compression::kLz4;
 
   uint64_t block_cache_bytes = uint64_t{64} << 20U;
 
-  // Told once, from any thread, of the error after which every call fails: stop the process.
+  // Called once, on any thread, with the error that made the store unusable. Must stop the process.
   std::function<void(const Status&)> on_fatal;
 };
 
 class StoreOnDisk : public Store {
  public:
-  // Thread-safe; waits for no disk.
+  // Thread-safe. Never blocks on the disk.
   [[nodiscard]] virtual RocksFigures figures() const = 0;
 
-  // The first damaged block that a read or a merge has met; OK until then. After such a merge
-  // there is no further one.
+  // The first corruption that a read or a compaction found, or OK. Once a compaction has found
+  // corruption, no further compactions run.
   [[nodiscard]] virtual Status damage() const = 0;
 
-  // The disk has so much free: files are merged only if that leaves enough for new ones.
+  // Reports the free disk space. A compaction runs only if it leaves enough space for flushes.
   virtual void SetRoom(uint64_t free_bytes) = 0;
 
-  // Of disk_bytes(), what is gone when the merges underway are done.
+  // The part of disk_bytes() that is freed when the running compactions finish.
   [[nodiscard]] virtual uint64_t passing_bytes() const = 0;
 };
 

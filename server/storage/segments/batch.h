@@ -1,17 +1,16 @@
-// The bytes of a segment: its header, then batches one behind the other, then zeros where the
-// header of the next batch would stand. What follows those zeros has no meaning: zeros, or what a
-// recycled file held before.
+// The format of a log segment: a header, consecutive batches, then zeros in place of the next batch
+// header. The bytes after those zeros are ignored; a recycled file has stale data there.
 //
 //   segment   a record (record.h) of number u64 | salt u64 | filled u64
 //   batch     magic u32 | body length u32 | number u64 | checksum of the body u64
 //             | checksum u64 of the salt and all that precedes it | body
 //   body      changes, see changes.h
 //
-// Every segment has a salt of its own, drawn when its file is prepared, so that neither stale bytes
-// of a recycled file nor a value that looks like a batch is ever taken for one.
+// Every segment has its own random salt, so that neither stale bytes of a recycled file nor a value
+// that looks like a batch is ever mistaken for a batch.
 //
-// A batch and the zeros behind it are one write. So what stands at the end of the last batch tells
-// whether another was begun: it is zero, or a torn write, or damage.
+// A batch and the zeros after it are one write. Nonzero bytes after the last intact batch therefore
+// mean a torn write or damage.
 //
 // Pure. Threading: values.
 #pragma once
@@ -31,7 +30,7 @@ using SegmentNumber = uint32_t;  // From 1, consecutive, never reused within a l
 struct SegmentHeader {
   SegmentNumber number = 0;
   uint64_t salt = 0;
-  uint64_t filled_bytes = 0;  // The size of the file from the beginning: it never has less.
+  uint64_t filled_bytes = 0;  // The initial size of the file. The file never gets shorter.
 
   friend bool operator==(const SegmentHeader&, const SegmentHeader&) = default;
 };
@@ -39,21 +38,21 @@ struct SegmentHeader {
 inline constexpr uint32_t kSegmentHeaderBytes = 30;
 inline constexpr uint32_t kBatchHeaderBytes = 32;
 
-// The batch may take so many bytes, its header included: offsets are of 32 bits.
+// The size limit of a batch, including its header. Offsets within a segment have 32 bits.
 inline constexpr uint64_t kMaxSegmentBytes = uint64_t{3} << 30U;
 
 [[nodiscard]] std::string EncodeSegmentHeader(const SegmentHeader& header);
 
-// From the beginning of a segment. Errors as in record.h.
+// `bytes` starts at the beginning of a segment. Errors as in record.h.
 [[nodiscard]] StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes);
 
-// A batch and the zeros behind it.
+// Returns the batch, followed by kBatchHeaderBytes zeros.
 [[nodiscard]] std::string EncodeBatch(uint64_t salt, uint64_t number, std::string_view body);
 
 struct LogBatch {
   uint64_t number = 0;
-  uint32_t body_at = 0;   // Within the segment.
-  std::string_view body;  // A view of the segment.
+  uint32_t body_at = 0;   // The offset of the body in the segment.
+  std::string_view body;  // Points into the segment's bytes.
 
   [[nodiscard]] uint64_t end() const { return uint64_t{body_at} + body.size(); }
 };
@@ -64,13 +63,13 @@ struct LogBatch {
 
 struct SegmentScan {
   std::vector<LogBatch> batches;        // Intact and consecutive.
-  uint64_t end = kSegmentHeaderBytes;   // Of the last of them.
-  bool begun = false;                   // What follows is not zero: torn or damaged.
-  std::optional<uint64_t> stray_batch;  // A batch that cannot follow, whose header is intact.
+  uint64_t end = kSegmentHeaderBytes;   // The offset after the last intact batch.
+  bool begun = false;                   // Nonzero bytes follow `end`: a torn write or damage.
+  std::optional<uint64_t> stray_batch;  // The number of an intact but out-of-sequence batch header.
 };
 
-// What `segment` holds, whose header was read. `expected` is the number of its first batch, nullopt
-// for any.
+// Finds the batches in `segment`. `expected` is the required number of the first batch; nullopt
+// accepts any number.
 [[nodiscard]] SegmentScan ScanSegment(std::string_view segment, uint64_t salt,
                                       std::optional<uint64_t> expected);
 

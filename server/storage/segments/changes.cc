@@ -33,7 +33,7 @@ GroupExtent ReadExtent(ByteReader& reader) {
   return extent;
 }
 
-// `read` takes one extent from the reader.
+// `read` decodes one extent from `reader`.
 template <typename Read>
 StatusOr<std::vector<GroupExtent>> ReadExtents(ByteReader& reader, Read read) {
   std::vector<GroupExtent> extents;

@@ -1,4 +1,4 @@
-// What a batch says, one change after the other: kind u8 | group u32 | length u32 | bytes.
+// The body of a log batch is a sequence of changes: kind u8 | group u32 | length u32 | bytes.
 //
 // Pure. Threading: values; a reader is confined to its owner.
 #pragma once
@@ -16,36 +16,35 @@
 namespace kvd::storage {
 
 enum class ChangeKind : uint8_t {
-  kCheckpoint = 'x',    // The extents of all groups, before this batch: a segment's first change.
-  kPlainExtents = 'k',  // The same as earlier builds wrote it, without replicas; only read.
-  kRemove = 'd',        // The tombstone: everything of the group but it is gone.
-  kCreate = 'r',        // The replica that is here from now on.
-  kHardState = 'h',     // Its record.
-  kReset = 's',         // The start of the log: every entry is gone.
-  kTruncate = 't',      // The start of the log: entries below are gone.
-  kEntry = 'e',         // Its record; what stood at its index and above is gone.
-  kMoved = 'm',         // The record of an entry that stands here from now on.
+  kCheckpoint = 'x',    // The extents of all groups before this batch. First in every segment.
+  kPlainExtents = 'k',  // An older checkpoint format without replica ids. Read, never written.
+  kRemove = 'd',        // A tombstone. Deletes all other state of the group.
+  kCreate = 'r',        // Creates the group's replica on this node.
+  kHardState = 'h',     // The group's term and vote.
+  kReset = 's',         // A LogStart. Deletes all entries of the group.
+  kTruncate = 't',      // A LogStart. Deletes the entries before it.
+  kEntry = 'e',         // An entry. Replaces the entries at and above its index.
+  kMoved = 'm',         // An existing entry, copied here from an older segment.
   kCleanStop = 'c',     // Nothing follows until the log is opened again.
 };
 
-// What a batch says of one group; the group means nothing to a checkpoint and a clean stop.
+// One change in a batch. `group` is ignored for a checkpoint and a clean stop.
 struct LogChange {
   ChangeKind kind = ChangeKind::kCleanStop;
   GroupId group;
   std::string_view bytes;
-  uint32_t offset = 0;  // Of the change, within the body.
+  uint32_t offset = 0;  // The offset of the change in the batch's body.
 };
 
 inline constexpr uint32_t kChangeHeaderBytes = 9;
 
 void AddChange(std::string& body, ChangeKind kind, GroupId group, std::string_view bytes);
 
-// Walks through the changes of a body.
 class ChangeReader {
  public:
   explicit ChangeReader(std::string_view body) : body_(body) {}
 
-  // nullopt at the end, and where the body makes no sense.
+  // nullopt at the end of the body, or if the next change is malformed.
   [[nodiscard]] std::optional<LogChange> Next();
 
   // True if every byte was read.
@@ -58,18 +57,18 @@ class ChangeReader {
 
 [[nodiscard]] std::string EncodeCheckpoint(const std::vector<GroupExtent>& extents);
 
-// DATA_LOSS unless these are extents in order of their groups; FAILED_PRECONDITION if they are of a
-// newer format.
+// DATA_LOSS unless `bytes` holds valid extents sorted by group. FAILED_PRECONDITION for a newer
+// format.
 [[nodiscard]] StatusOr<std::vector<GroupExtent>> DecodeCheckpoint(std::string_view bytes);
 [[nodiscard]] StatusOr<std::vector<GroupExtent>> DecodePlainExtents(std::string_view bytes);
 
-// The changes that `write` makes.
+// Appends the changes of `write` to `body`.
 void AddWrite(std::string& body, const GroupWrite& write);
 
-// How many bytes a change adds to the payload of its entry.
+// The size of an entry's change, not counting the payload.
 [[nodiscard]] uint64_t EntryOverheadBytes();
 
-// The entry in the change that `bytes` are. DATA_LOSS, naming the entry, unless it is this one.
+// Decodes the change in `bytes`. DATA_LOSS unless it is the entry with this group, index and term.
 [[nodiscard]] StatusOr<LogEntry> DecodeEntryChange(GroupId group, Index index, Term term,
                                                    std::string_view bytes);
 

@@ -11,7 +11,7 @@
 namespace kvd::storage {
 namespace {
 
-// More would not fit into memory: what says so was not written by kvd.
+// More entries would not fit in memory, so a checkpoint that claims more is invalid.
 constexpr uint64_t kMaxEntries = uint64_t{1} << 32U;
 
 struct EntryHead {
@@ -19,7 +19,7 @@ struct EntryHead {
   Term term = 0;
 };
 
-// The beginning of an entry's record, whose checksum is left to who reads the entry.
+// Reads the index and term of an entry's record. The checksum is verified when the entry is read.
 StatusOr<EntryHead> ReadHead(std::string_view record) {
   ByteReader reader(record);
   reader.Raw(2);  // Format and kind.

@@ -1,6 +1,5 @@
-// What the batches of a log add up to: the extent of every group, and the segment of each of its
-// entries. Batches are applied in order, in the same way when they are written and when the log is
-// read again.
+// The in-memory index of the log: the extent of every group, and the location of each entry. It is
+// built by applying batches in order, in the same way for new writes and during recovery.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -21,10 +20,10 @@
 
 namespace kvd::storage {
 
-// Where the change that holds an entry stands. Kept for every entry of the log.
+// The location of an entry's change in the segments. Every entry of the log has one in memory.
 struct Slot {
   Term term = 0;
-  SegmentNumber segment = 0;  // 0: in a segment that is not there.
+  SegmentNumber segment = 0;  // 0: the entry's segment no longer exists.
   uint32_t offset = 0;
   uint32_t bytes = 0;
 
@@ -39,12 +38,11 @@ class LogIndex {
   LogIndex& operator=(LogIndex&&) = default;
 
   // Applies `batch` of segment `segment`. The first batch must begin with a checkpoint, whose
-  // entries are missing until they are moved or gone; a later checkpoint must say what is so.
-  // DATA_LOSS if the batch does not fit what was applied before it; what the index holds then
-  // means nothing.
+  // entries count as missing until they are moved or deleted. A later checkpoint must match the
+  // index. DATA_LOSS if the batch contradicts earlier batches; the index is then unusable.
   [[nodiscard]] Status Apply(const LogBatch& batch, SegmentNumber segment);
 
-  // The last batch was a clean stop.
+  // Whether the last batch was a clean stop.
   [[nodiscard]] bool stopped() const { return stopped_; }
 
   // nullptr for a group without a record.
@@ -56,24 +54,24 @@ class LogIndex {
   // nullptr if `index` is not within the group's extent.
   [[nodiscard]] const Slot* At(GroupId group, Index index) const;
 
-  // An entry that is within its group's extent and stands in no segment.
+  // Missing() returns an entry that is within its group's extent but in no segment, if any.
   struct EntryName {
     GroupId group;
     Index index = 0;
   };
   [[nodiscard]] std::optional<EntryName> Missing() const;
 
-  // The entries that stand in `segment`. Looks at every entry of the log.
+  // The entries stored in `segment`. Takes time linear in the size of the whole log.
   [[nodiscard]] std::vector<EntryName> In(SegmentNumber segment) const;
   [[nodiscard]] bool IsDead(SegmentNumber segment) const { return !live_.contains(segment); }
 
-  // Of all changes that hold an entry.
+  // The total size of the changes that hold live entries.
   [[nodiscard]] uint64_t live_bytes() const { return live_bytes_; }
 
  private:
   struct Group {
     GroupExtent extent;
-    std::deque<Slot> slots;  // Of [extent.first, extent.last].
+    std::deque<Slot> slots;  // One for each index in [extent.first, extent.last].
   };
 
   [[nodiscard]] Status ApplyChange(const LogChange& change, Slot slot);
@@ -93,8 +91,8 @@ class LogIndex {
   void Leave(const Slot& slot);
 
   LookupMap<GroupId, Group> groups_;
-  Group* last_used_ = nullptr;              // Most changes are of the same group as the one before.
-  std::map<SegmentNumber, uint64_t> live_;  // How many entries stand in each, if any.
+  Group* last_used_ = nullptr;              // Consecutive changes are mostly of the same group.
+  std::map<SegmentNumber, uint64_t> live_;  // Live entries per segment; no key if there are none.
   uint64_t live_bytes_ = 0;
   bool started_ = false;
   bool stopped_ = false;

@@ -15,7 +15,7 @@ Status Damaged(std::string_view where, std::string_view why) {
                     fmt::format("{}: {}; acknowledged writes may be lost", where, why));
 }
 
-// A log of RocksDB, as pre-releases wrote it, is not read and not written over.
+// Pre-releases kept the log in RocksDB. Such a log is neither read nor overwritten.
 Status RefuseOtherFormats(const std::string& path, const std::vector<std::string>& names) {
   for (const std::string& name : names) {
     if (name != "CURRENT" && !name.starts_with("MANIFEST-")) continue;
@@ -35,7 +35,7 @@ class Recovery {
   [[nodiscard]] StatusOr<Recovered> Run();
 
  private:
-  // Where bytes stand that are no batch and not zero.
+  // The location of nonzero bytes that are not an intact batch.
   struct Remains {
     std::shared_ptr<SegmentFile> file;
     uint64_t at = 0;
@@ -53,7 +53,7 @@ class Recovery {
   const RecoveryOptions options_;
   Recovered log_;
   std::optional<Remains> remains_;
-  std::string last_bytes_;  // Of the last batch, with the zeros behind it.
+  std::string last_bytes_;  // The encoded last batch, with its trailing zeros.
 };
 
 StatusOr<Recovered> Recovery::Run() {
@@ -77,7 +77,7 @@ StatusOr<Recovered> Recovery::Run() {
 }
 
 StatusOr<std::vector<SegmentNumber>> Recovery::Numbers(const std::vector<std::string>& names) {
-  std::vector<SegmentNumber> numbers;  // In order, because the names are.
+  std::vector<SegmentNumber> numbers;  // Ascending, because `names` is sorted.
   for (const std::string& name : names) {
     const auto number = NumberOfSegment(name);
     if (!number) continue;
@@ -140,8 +140,8 @@ Status Recovery::ApplyAll(const std::shared_ptr<SegmentFile>& file, const Segmen
   return OkStatus();
 }
 
-// Only the segment behind the last one in use may be empty. The one after it is made when it is in
-// use itself, and the first one is dropped when others are.
+// Only the last segment may be empty, because a segment is prepared only once its predecessor is in
+// use. The only segment of a log may be empty only if it is segment 1.
 Status Recovery::CheckEmpty(const std::shared_ptr<SegmentFile>& file, bool is_last) const {
   if (!is_last) return Damaged(file->path(), "holds no intact batch although others follow");
   if (log_.segments.empty() && file->number() != 1) {
@@ -175,9 +175,8 @@ Status Recovery::CheckWhole() const {
                              log_.last_batch));
 }
 
-// Whoever wrote the last batch may have died before, or of, its sync, and the same goes for the
-// renaming of files: that it can be read says nothing of the disk. Written again, because pages
-// whose sync failed count as clean.
+// The previous process may have crashed before syncing the last batch or a rename, so readable data
+// may not be on disk. The batch is rewritten, because pages whose sync failed are marked clean.
 Status Recovery::SecureLastBatch() const {
   KVD_RETURN_IF_ERROR(SyncFolder(path_));
   if (log_.segments.empty()) return OkStatus();
@@ -187,7 +186,7 @@ Status Recovery::SecureLastBatch() const {
 
 Status Recovery::Cut() {
   if (!remains_) return OkStatus();
-  // Where the header of a batch would stand: what is behind it means nothing without.
+  // Zeroing the batch header is enough: the bytes after a zero header are ignored.
   const std::string zeros(kBatchHeaderBytes, '\0');
   KVD_RETURN_IF_ERROR(remains_->file->WriteSynced(remains_->at, zeros));
   log_.cut = fmt::format(

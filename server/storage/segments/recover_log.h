@@ -1,15 +1,14 @@
 // Reads the segments of a log and decides whether they are intact, end in a write that a crash
 // tore, or are damaged. Damage is refused, and nothing is changed then.
 //
-// A batch is begun only when the one before it is durable and was reported. So after a crash only
-// the last batch may be incomplete. It is cut off if no batch follows it. Everything else is
-// damage. A clean stop is a batch of its own, and after it every incomplete batch is damage. What
-// is kept of a log that was not stopped cleanly is durable on return.
+// A batch is written only after the previous batch is durable. So after a crash only the last batch
+// may be incomplete, and it is truncated. An incomplete batch that is followed by another batch is
+// damage, as is any incomplete batch after a clean stop, which is a batch of its own. After a
+// crash, the recovered log is durable on return.
 //
-// Some damage after a crash looks like a torn write: damage to the very last batch although it was
-// acknowledged, and damage that takes every batch from some place to the end, as when the last
-// sectors written read as zeros again. A disk that does this loses what it reported as written. The
-// other replicas have it.
+// After a crash, two kinds of damage look like a torn write: damage to an acknowledged last batch,
+// and the loss of all batches from some offset on, as when the last sectors read as zeros again.
+// Such a disk has lost synced writes, which only the other replicas still have.
 //
 // Threading: confined to the opener of the log.
 #pragma once
@@ -29,16 +28,16 @@ namespace kvd::storage {
 
 struct Segment {
   std::shared_ptr<SegmentFile> file;
-  uint64_t end = 0;  // Of its last batch.
+  uint64_t end = 0;  // The offset after the segment's last batch.
 };
 
 struct Recovered {
   LogIndex index;
-  std::map<SegmentNumber, Segment> segments;  // Those that hold a batch; empty if the log is new.
-  std::shared_ptr<SegmentFile> ready;         // The one behind them, if it was made already.
+  std::map<SegmentNumber, Segment> segments;  // Segments with batches; none if the log is new.
+  std::shared_ptr<SegmentFile> ready;         // The next, empty segment, if already prepared.
   std::vector<std::string> spares;
   uint64_t last_batch = 0;
-  std::optional<std::string> cut;  // A sentence about what was cut off, if something was.
+  std::optional<std::string> cut;  // A log message, if a torn write was truncated.
 };
 
 struct RecoveryOptions {
@@ -46,7 +45,7 @@ struct RecoveryOptions {
   bool must_exist = false;
 };
 
-// Errors as OpenSegmentLog(). A folder that is not there holds no log.
+// Errors as for OpenSegmentLog(). A missing folder is treated as an empty log.
 [[nodiscard]] StatusOr<Recovered> RecoverLog(const std::string& path,
                                              const RecoveryOptions& options);
 

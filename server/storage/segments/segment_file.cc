@@ -55,7 +55,7 @@ Status Resize(int fd, uint64_t bytes, const std::string& path) {
   return ftruncate(fd, static_cast<off_t>(bytes)) == 0 ? OkStatus() : ErrnoStatus("cut " + path);
 }
 
-// Piece by piece, each synced, so that the writes of others to this disk never wait for long.
+// Writes and syncs in small pieces, so that other writes to this disk never wait long.
 Status FillWithZeros(int fd, uint64_t from, uint64_t to, const std::string& path,
                      const std::function<SegmentFile::Filling()>& how) {
   const std::string zeros(std::min(kPieceBytes, to - from), '\0');
@@ -71,8 +71,8 @@ Status FillWithZeros(int fd, uint64_t from, uint64_t to, const std::string& path
   return OkStatus();
 }
 
-// Makes the file `bytes` long, or empty where the disk has no room or nobody the time. The size it
-// has then.
+// Makes the file `bytes` long, or empty if the disk is full or `how` returns kLeave. Returns the
+// resulting size.
 StatusOr<uint64_t> BringTo(int fd, uint64_t bytes, const std::string& path,
                            const std::function<SegmentFile::Filling()>& how) {
   struct stat info {};
@@ -131,7 +131,7 @@ StatusOr<std::shared_ptr<SegmentFile>> SegmentFile::Make(const std::string& fold
   if (!file->ok()) return ErrnoStatus("create " + before);
   machine::LeaveToOwner(before);
   KVD_ASSIGN_OR_RETURN(header.filled_bytes, BringTo(file->get(), header.filled_bytes, before, how));
-  // Of what the file held before, nothing may stand where the first batch will begin.
+  // A recycled file has stale data, so zero the place of the first batch header.
   std::string bytes = EncodeSegmentHeader(header);
   bytes.append(kBatchHeaderBytes, '\0');
   KVD_RETURN_IF_ERROR(WriteAt(file->get(), 0, bytes, before));

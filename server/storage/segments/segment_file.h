@@ -1,7 +1,7 @@
 // One file of the log. It is filled with zeros in advance, or recycled, so that writing into it
 // changes no metadata of the file system. A synced write is then one write to the disk.
 //
-// Threading: thread-safe; the bytes of one place are written by one thread and read after that.
+// Threading: thread-safe. Each byte range must be written by one thread, and read only afterwards.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@
 
 namespace kvd::storage {
 
-// "0000000012.segment". A spare is a file that may become a segment: its content means nothing.
+// A segment's name is like "0000000012.segment". A spare is an unused file kept for recycling.
 [[nodiscard]] std::string SegmentName(SegmentNumber number);
 [[nodiscard]] std::optional<SegmentNumber> NumberOfSegment(std::string_view name);
 [[nodiscard]] std::string SpareName(SegmentNumber number);
@@ -26,21 +26,21 @@ namespace kvd::storage {
 
 class SegmentFile {
  public:
-  // Opens a file that is there, and reads its header. Errors name the path: as record.h for the
-  // header, as files.h for the rest.
+  // Opens an existing file and reads its header. Errors name the path. Their codes are as in
+  // record.h for the header, and otherwise as in files.h.
   [[nodiscard]] static StatusOr<std::shared_ptr<SegmentFile>> Open(const std::string& path);
 
-  // What becomes of a file that is being filled.
+  // Whether to continue filling a file with zeros.
   enum class Filling : uint8_t {
     kGoOn,
-    kLeave,  // It is needed now: it will grow.
-    kStop    // It is not needed any more.
+    kLeave,  // The file is needed now. Leave it empty; appends will grow it.
+    kStop    // The file is no longer needed.
   };
 
-  // Makes the file `from` of `folder` segment `header.number`, durable on return: brings it to
-  // `header.filled_bytes` with zeros, creating it if it is not there, and renames it. Where the
-  // disk has no room for that, or nobody has the time, the file is made without, and will grow.
-  // Asks between pieces of 512 KiB how to go on. CANCELLED: stopped.
+  // Turns the file `from` in `folder` into segment `header.number`, durable on return. Creates the
+  // file if needed, fills it with zeros to `header.filled_bytes`, and renames it. Calls `how` after
+  // every 512 KiB. On a full disk or after kLeave the file is left unfilled, and grows with
+  // appends. Returns CANCELLED after kStop.
   [[nodiscard]] static StatusOr<std::shared_ptr<SegmentFile>> Make(
       const std::string& folder, const std::string& from, SegmentHeader header,
       const std::function<Filling()>& how);
@@ -52,7 +52,7 @@ class SegmentFile {
   [[nodiscard]] SegmentNumber number() const { return header_.number; }
   [[nodiscard]] const std::string& path() const { return path_; }
 
-  // DATA_LOSS if the file ends before.
+  // DATA_LOSS if the file ends before `offset + bytes`.
   [[nodiscard]] StatusOr<std::string> Read(uint64_t offset, uint64_t bytes) const;
 
   // Durable on return.

@@ -31,11 +31,10 @@
 namespace kvd::storage {
 namespace {
 
-// Of the first segment, so that a node that is hardly used need not fill more; it is made while
-// somebody waits for the node to start.
+// The first segment is small, because filling it delays the node's first start.
 constexpr uint64_t kFirstSegmentBytes = uint64_t{1} << 20U;
 
-// How much of old entries is written again with a batch, at most, unless the batch is larger.
+// A batch carries along about this many bytes of old entries, or its own size if that is larger.
 constexpr uint64_t kMoveBytes = uint64_t{64} << 10U;
 
 constexpr std::string_view kMustStop = "kvd must stop: check the disk and its free space";
@@ -58,10 +57,10 @@ class SegmentLog : public Log {
                  .ready = std::move(recovered.ready)},
                 first_error_) {}
 
-  // The clean stop.
+  // Records a clean stop.
   ~SegmentLog() override;
 
-  // Makes the log ready for the first append. Everything else is after it.
+  // Prepares the log for the first append. Call it before any other method.
   [[nodiscard]] Status Begin();
 
   [[nodiscard]] Status Append(std::span<const GroupWrite> writes) override;
@@ -76,10 +75,10 @@ class SegmentLog : public Log {
   [[nodiscard]] uint64_t disk_bytes() const override { return FolderBytes(path_); }
 
  private:
-  // Bytes to be read for consecutive entries, and where.
+  // Consecutive entries that one read of a segment can fetch.
   struct Run {
     std::shared_ptr<SegmentFile> file;
-    std::vector<Slot> slots;  // One behind the other in the file.
+    std::vector<Slot> slots;  // Adjacent in the file.
   };
 
   [[nodiscard]] GroupExtent ExtentOf(GroupId group) const;
@@ -93,11 +92,11 @@ class SegmentLog : public Log {
   [[nodiscard]] Status CommitTo(const Segment& segment, std::string body);
   [[nodiscard]] Status WriteSynced(const Segment& segment, const std::string& batch) const;
 
-  // Where a batch of `body_bytes` goes, a new segment if it does not fit into the last one.
+  // The last segment, or a new one if a batch of `body_bytes` does not fit into the last.
   [[nodiscard]] StatusOr<Segment> SegmentFor(uint64_t body_bytes);
   [[nodiscard]] Segment LastSegment() const;
 
-  // Changes that let entries of the oldest segment stand here, as far as they fit `max_bytes`.
+  // Returns about `max_bytes` of kMoved changes, which copy entries out of the oldest segment.
   [[nodiscard]] StatusOr<std::string> MovedEntries(uint64_t max_bytes);
   void ChooseWhatToMove();
 
@@ -113,18 +112,17 @@ class SegmentLog : public Log {
   mutable FirstError first_error_;
 
   const uint64_t at_opening_;
-  std::atomic<uint64_t> last_batch_;  // Durable. Only the writer changes it.
+  std::atomic<uint64_t> last_batch_;  // The last durable batch. Only the writer changes it.
 
-  // The writer's alone.
-  std::vector<LogIndex::EntryName> to_move_;  // Of the oldest segment.
+  std::vector<LogIndex::EntryName> to_move_;  // Entries of the oldest segment. Writer thread only.
 
-  // Guards the two below, which the writer alone changes. With std::shared_mutex, against the house
-  // rule: with abseil's the log takes 7 % more instructions per put (tests/bench/instructions).
+  // Guards `index_` and `segments_`, which only the writer changes. Not an absl::Mutex, with which
+  // the log takes 7 % more instructions per put (tests/bench/instructions).
   mutable std::shared_mutex mu_;
   LogIndex index_;
   std::map<SegmentNumber, Segment> segments_;
 
-  SegmentSupply supply_;  // The last member: its thread ends before the others go.
+  SegmentSupply supply_;  // Declared last, so that its thread stops first.
 };
 
 SegmentLog::~SegmentLog() {
@@ -135,7 +133,7 @@ SegmentLog::~SegmentLog() {
   if (!first_error_.Check().ok()) return;
   std::string stop;
   AddChange(stop, ChangeKind::kCleanStop, kSystemGroup, "");
-  CommitTo(LastSegment(), std::move(stop)).IgnoreError();  // It was told.
+  CommitTo(LastSegment(), std::move(stop)).IgnoreError();  // Errors have gone to `on_fatal`.
 }
 
 Status SegmentLog::Begin() {
@@ -307,7 +305,7 @@ Segment SegmentLog::LastSegment() const {
   return segments_.rbegin()->second;
 }
 
-// A file for which the disk had no room grows.
+// The capacity of a segment. An unfilled file may grow to `segment_bytes_`.
 uint64_t SegmentLog::RoomOf(const SegmentFile& file) const {
   const uint64_t filled = file.header().filled_bytes;
   return filled > 0 ? filled : segment_bytes_;
@@ -315,7 +313,7 @@ uint64_t SegmentLog::RoomOf(const SegmentFile& file) const {
 
 StatusOr<Segment> SegmentLog::SegmentFor(uint64_t body_bytes) {
   const Segment last = LastSegment();
-  // The end and a clean stop must fit behind it too.
+  // Leave space for the batch header, the trailing zeros and a clean stop.
   const uint64_t bytes = body_bytes + uint64_t{4} * kBatchHeaderBytes;
   if (last.end + bytes <= RoomOf(*last.file)) return last;
   KVD_ASSIGN_OR_RETURN(auto next, supply_.Take(last.file->number() + 1));
@@ -355,7 +353,7 @@ StatusOr<std::string> SegmentLog::MovedEntries(uint64_t max_bytes) {
       const std::shared_lock lock(mu_);
       const auto& [oldest, segment] = *segments_.begin();
       const Slot* found = index_.At(group, index);
-      if (found == nullptr || found->segment != oldest) continue;  // It is gone meanwhile.
+      if (found == nullptr || found->segment != oldest) continue;  // Deleted or replaced since.
       slot = *found;
       file = segment.file;
     }
@@ -369,7 +367,7 @@ StatusOr<std::string> SegmentLog::MovedEntries(uint64_t max_bytes) {
 Status MakeFolder(const std::string& path) {
   if (mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) return ErrnoStatus("create " + path);
   machine::LeaveToOwner(path);
-  // Even if it is there: whoever made it may have died before its own sync.
+  // Synced even if the folder exists: the process that created it may have crashed before syncing.
   const std::string parent = std::filesystem::path(path).parent_path().string();
   return SyncFolder(parent.empty() ? "." : parent);
 }

@@ -20,36 +20,36 @@
 namespace kvd::storage {
 
 struct SegmentLogOptions {
-  // After a clean stop nothing may be torn: any damage is refused.
+  // If true, no write can be torn, so an incomplete last batch is refused as damage.
   bool last_stop_was_clean = false;
 
-  // Refuse to begin an empty log: the node has been bound to a cluster and may have voted.
+  // Fail instead of creating an empty log. Set once the node is in a cluster and may have voted.
   bool must_exist = false;
 
-  // A batch that is larger has a segment of its own size. REQUIRES: 1 KiB to 512 MiB.
+  // A batch larger than this makes its segment grow. REQUIRES: 1 KiB to 512 MiB.
   uint64_t segment_bytes = uint64_t{4} << 20U;
 
-  // Told once, from any thread, of the error after which every call fails: stop the process.
+  // Called once, on any thread, with the error that made the log unusable. Must stop the process.
   std::function<void(const Status&)> on_fatal = {};
 
-  // Told of every batch when it is durable, by whoever appended: its bytes, and how long it took,
-  // by `clock`, to write and to sync them. Both are given, or neither; the clock outlives the log.
+  // Called on the appending thread for every durable batch, with its size and the time to write and
+  // sync it. Set both `on_synced` and `clock`, or neither. The clock must outlive the log.
   std::function<void(uint64_t bytes, Duration took)> on_synced = {};
   const Clock* clock = nullptr;
 };
 
 struct OpenedSegmentLog {
-  std::unique_ptr<Log> log;  // Destroying it is the clean stop: it says so in the log.
+  std::unique_ptr<Log> log;  // Its destructor records a clean stop in the log.
 
-  // A sentence for the operator's log, if a write torn by a crash was cut off.
+  // A message for the operator's log, if a write torn by a crash was truncated.
   std::optional<std::string> cut;
 };
 
-// Opens the log in the folder `path`, creating it (its parent must exist). What can be told from a
-// torn write and what not is said in recovery.h. Errors:
-//   DATA_LOSS            damage that is no torn write, naming the file; nothing was changed
+// Opens the log in the folder `path`, creating it (its parent must exist). recover_log.h explains
+// how damage is distinguished from a torn write. Errors:
+//   DATA_LOSS            damage other than a torn write, naming the file; nothing was changed
 //   FAILED_PRECONDITION  written by a newer kvd, or by a pre-release
-//   INTERNAL, RESOURCE_EXHAUSTED, PERMISSION_DENIED  as the operating system says
+//   INTERNAL, RESOURCE_EXHAUSTED, PERMISSION_DENIED  errors of the operating system
 [[nodiscard]] StatusOr<OpenedSegmentLog> OpenSegmentLog(const std::string& path,
                                                         const SegmentLogOptions& options);
 

@@ -74,7 +74,7 @@ void SegmentSupply::Run() {
   while (true) {
     changed_.wait(lock, [this] { return stopping_ || !retired_.empty() || made_ < wanted_; });
     if (stopping_) return;
-    if (!retired_.empty()) {  // First: it may be what the next one is made of.
+    if (!retired_.empty()) {  // Retire first: the next segment may recycle this file.
       const std::shared_ptr<SegmentFile> file = std::move(retired_.front());
       retired_.pop_front();
       lock.unlock();
@@ -93,7 +93,7 @@ void SegmentSupply::Run() {
 }
 
 Status SegmentSupply::Put(const std::shared_ptr<SegmentFile>& file) {
-  // Somebody may be reading it: then it goes, and its bytes stay for as long as they are open.
+  // A file that a reader still has open is not recycled. Unlinking it keeps its bytes readable.
   const bool recycle = spares_.size() < kMaxSpares && file.use_count() == 1 &&
                        file->header().filled_bytes >= segment_bytes_;
   if (!recycle) return RemoveFile(file->path());

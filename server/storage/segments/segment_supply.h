@@ -27,27 +27,27 @@ class SegmentSupply {
   struct Options {
     std::string folder;
     uint64_t segment_bytes = 0;
-    std::vector<std::string> spares = {};          // The names of such files in the folder.
-    std::shared_ptr<SegmentFile> ready = nullptr;  // A segment that was made before; or null.
+    std::vector<std::string> spares = {};          // The names of recyclable files in the folder.
+    std::shared_ptr<SegmentFile> ready = nullptr;  // An already prepared segment, or null.
   };
 
   // Errors outside of an append are reported to `first_error`, which must outlive this.
   SegmentSupply(Options options, FirstError& first_error);
 
-  // Ends at once: what was asked for and is not done is left undone.
+  // Stops the thread and abandons pending work.
   ~SegmentSupply();
   SegmentSupply(const SegmentSupply&) = delete;
   SegmentSupply& operator=(const SegmentSupply&) = delete;
 
-  // Begins to make segment `number`. No-op if that was asked for before.
+  // Starts preparing segment `number`. No-op if it was already requested.
   void Prepare(SegmentNumber number);
 
-  // Segment `number`, once it is there. What is not filled by then is left to grow: an append waits
-  // for one piece at most.
+  // Waits for segment `number` and returns it. An incomplete zero-fill is abandoned, so an append
+  // waits for at most one 512 KiB piece.
   [[nodiscard]] StatusOr<std::shared_ptr<SegmentFile>> Take(SegmentNumber number);
 
-  // The file is no part of the log any more: keeps it as a spare or removes it. Files go one after
-  // the other, each durably before the next, so that a crash never leaves a gap.
+  // Keeps a segment that the log no longer needs as a spare, or removes it. Segments are retired in
+  // order, each durably before the next, so that a crash never leaves a gap.
   void Retire(std::shared_ptr<SegmentFile> file);
 
  private:
@@ -59,22 +59,22 @@ class SegmentSupply {
   const std::string folder_;
   const uint64_t segment_bytes_;
   FirstError& first_error_;
-  std::vector<std::string> spares_;  // The thread's alone.
+  std::vector<std::string> spares_;  // Used only by `thread_`.
 
-  // std, because abseil's analysis does not follow a condition variable.
+  // A std::mutex, because Abseil's thread analysis does not follow a condition variable.
   std::mutex mu_;
   std::condition_variable changed_;
   std::deque<std::shared_ptr<SegmentFile>> retired_;
-  SegmentNumber wanted_ = 0;  // The last one asked for.
-  SegmentNumber made_ = 0;    // The last one that was made, or could not be.
+  SegmentNumber wanted_ = 0;  // The last segment requested.
+  SegmentNumber made_ = 0;    // The last segment prepared, successfully or not.
   StatusOr<std::shared_ptr<SegmentFile>> ready_;
-  bool awaited_ = false;  // Somebody waits in Take().
+  bool awaited_ = false;  // A thread is waiting in Take().
   bool stopping_ = false;
 
-  std::thread thread_;  // The last member: it uses the others.
+  std::thread thread_;  // Declared last, because the thread uses the other members.
 };
 
-// A header for a new segment, its salt drawn from the machine.
+// A header for a new segment, with a random salt.
 [[nodiscard]] SegmentHeader NewSegmentHeader(SegmentNumber number, uint64_t bytes);
 
 }  // namespace kvd::storage
