@@ -1,5 +1,5 @@
-// Lists the nodes that a node calls while it looks for its cluster: those that its file lists,
-// addresses that it was told, and the members of a topology that it has seen.
+// Lists the nodes that a node calls while it looks for its cluster: the nodes in its cluster file,
+// the --join addresses, and the members of a topology that it has seen.
 //
 // Pure. Threading: values.
 #pragma once
@@ -11,17 +11,17 @@
 
 namespace kvd::topology {
 
-// A node and where it may be. `name` is empty for an address of which no more is known.
+// A node and its presumed address. `name` is empty if only the address is known.
 struct Peer {
   std::string name;
   std::string peer_address;
-  std::string address{};  // For clients, if the cluster file has it. It is only shown.
+  std::string address{};  // The client address from the cluster file, if any. For display only.
 
   friend bool operator==(const Peer&, const Peer&) = default;
 };
 
-// As Hello calls name it: by its name, or by its address, if it has no name or is not the first of
-// its name.
+// A target of Hello calls. `label` is the peer's name, or its address if the name is unknown or is
+// used by an earlier addressee.
 struct Addressee {
   std::string label;
   Peer peer;
@@ -29,8 +29,8 @@ struct Addressee {
   friend bool operator==(const Addressee&, const Addressee&) = default;
 };
 
-// Those of `known` first, in order, then the members of `seen`, if any, but `self`. One per address
-// and name.
+// Returns the peers in `known`, then the members of `seen` other than `self`, without duplicates.
+// `seen` may be null.
 [[nodiscard]] std::vector<Addressee> AddresseesOf(const std::vector<Peer>& known,
                                                   const Topology* seen, const Uuid& self);
 

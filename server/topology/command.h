@@ -12,7 +12,7 @@
 
 namespace kvd::topology {
 
-// Nodes that are no members join, all at once.
+// Adds several new nodes to the cluster in one job.
 struct AddMembers {
   std::vector<NodeCard> cards;
   std::string asked_by;
@@ -20,7 +20,7 @@ struct AddMembers {
   friend bool operator==(const AddMembers&, const AddMembers&) = default;
 };
 
-// A member leaves. `accept_fewer_copies`: also if too few nodes remain for the replicas there are.
+// Starts a member's leave. `accept_fewer_copies` permits fewer remaining nodes than replicas.
 struct StartLeave {
   NodeId node;
   bool accept_fewer_copies = false;
@@ -29,7 +29,7 @@ struct StartLeave {
   friend bool operator==(const StartLeave&, const StartLeave&) = default;
 };
 
-// A member is lost: the same, of a node that takes no part in it.
+// Like StartLeave, but for a lost member, which does not take part.
 struct StartRemove {
   NodeId node;
   bool accept_fewer_copies = false;
@@ -38,7 +38,7 @@ struct StartRemove {
   friend bool operator==(const StartRemove&, const StartRemove&) = default;
 };
 
-// A node that is no member takes the place of one that is.
+// Replaces the member `old` by a new node.
 struct StartReplace {
   NodeId old;
   NodeCard card;
@@ -47,8 +47,8 @@ struct StartReplace {
   friend bool operator==(const StartReplace&, const StartReplace&) = default;
 };
 
-// A member came back with an empty disk, hence with a new UUID: it takes the place, and the name,
-// of its old self. Whether that one is silent is judged before (silence.h).
+// A member came back with an empty disk, hence with a new UUID, and takes the place and name of its
+// former entry. The caller has checked that the former entry is silent (silence.h).
 struct ReplaceWiped {
   NodeId old;
   NodeCard card;
@@ -56,14 +56,14 @@ struct ReplaceWiped {
   friend bool operator==(const ReplaceWiped&, const ReplaceWiped&) = default;
 };
 
-// The ring is made as even as its zones permit.
+// Makes the ring as even as the zones permit.
 struct StartRebalance {
   std::string asked_by;
 
   friend bool operator==(const StartRebalance&, const StartRebalance&) = default;
 };
 
-// A member announces addresses or a zone that differ from those known. Nothing moves for it.
+// Records a member's changed addresses or zone. Moves no replicas.
 struct NoteCard {
   NodeId node;
   NodeCard card;
@@ -71,44 +71,43 @@ struct NoteCard {
   friend bool operator==(const NoteCard&, const NoteCard&) = default;
 };
 
-// The system group gets these voters.
+// Sets the voters of the system group.
 struct SetVoters {
-  std::vector<NodeId> voters;  // In order.
+  std::vector<NodeId> voters;  // Ascending.
 
   friend bool operator==(const SetVoters&, const SetVoters&) = default;
 };
 
-// A joining member holds all that it should hold.
+// Marks a joining member as active, once it holds all of its replicas.
 struct FinishJoin {
   NodeId node;
 
   friend bool operator==(const FinishJoin&, const FinishJoin&) = default;
 };
 
-// A leaving member is in no group's committed configuration any more, as all groups' leaders
-// reported: it is removed.
+// Removes a leaving member, once all leaders have reported committed configurations without it.
 struct FinishRemoval {
   NodeId node;
 
   friend bool operator==(const FinishRemoval&, const FinishRemoval&) = default;
 };
 
-// What a job was to do is done, or after an abort undone.
+// Marks a job as done, or as aborted once its changes are undone.
 struct FinishJob {
   JobId job;
 
   friend bool operator==(const FinishJob&, const FinishJob&) = default;
 };
 
-// A job is to be undone.
+// Starts to undo a job.
 struct StartAbort {
   JobId job;
 
   friend bool operator==(const StartAbort&, const StartAbort&) = default;
 };
 
-// Every member has said that it knows `level`: from now on that is written, and nodes that know
-// less are not let in.
+// Raises the cluster's feature level, once every member supports `level`. From then on the level's
+// formats are written, and nodes with a lower level are refused.
 struct RaiseLevel {
   uint32_t level = 0;
 

@@ -18,7 +18,7 @@ Topology NextOf(const Topology& now) {
   return next;
 }
 
-// Of those who are known to be there.
+// REQUIRES: `node` is a member.
 Member& MemberOf(Topology& topology, NodeId node) {
   return *std::ranges::lower_bound(topology.members, node, {}, &Member::id);
 }
@@ -37,7 +37,7 @@ void ForgetOldJobs(Topology& topology) {
   });
 }
 
-// The desired placement of `next`, as a job that started with what `now` was.
+// Recomputes the desired placement of `next`, and adds `job` to move the replicas from `now`.
 Decision Begin(const Topology& now, Topology next, Job job) {
   next = WithDesiredPlacement(std::move(next));
   job.id = next.next_job;
@@ -74,7 +74,7 @@ std::optional<Rejection> CheckNewcomer(const Topology& now, const NodeCard& card
   return Rejection{.why = Rejection::Why::kNameInUse, .node = namesake->id};
 }
 
-// The job that brings in exactly these nodes, if one does.
+// The running join job for exactly these nodes, or nullptr.
 const Job* FindJoinOf(const Topology& now, const std::vector<NodeCard>& cards) {
   std::vector<NodeId> nodes;
   for (const NodeCard& card : cards) {
@@ -107,7 +107,7 @@ Decision Apply(const Topology& now, Index at, const AddMembers& command) {
   return Begin(now, std::move(next), std::move(job));
 }
 
-// Whether a job for the node may start.
+// Returns a rejection unless `node` is a member and in no job.
 std::optional<Rejection> CheckIdle(const Topology& now, NodeId node) {
   if (now.Find(node) == nullptr) return Rejection{.why = Rejection::Why::kNoSuchNode, .node = node};
   const Job* job = now.FindJobOf(node);
@@ -150,9 +150,9 @@ void Inherit(Topology& next, std::vector<raft::ReplicaDescriptor>& list, NodeId 
 }
 
 // The new node takes exactly the replicas of the old one. A new placement might give some of them
-// to other nodes of equal load: one more replica would move, or the job would never end if that
-// node is down as well. It also takes the vote in the system group, so that the job does not end
-// while that group lacks a voter.
+// to other nodes of equal load: one more replica would move, and the job would never end if such a
+// node is down as well. The new node also takes the vote in the system group, so that the job does
+// not end while that group lacks a voter.
 NodeId TakePlace(Topology& next, NodeId old, const NodeCard& card) {
   MemberOf(next, old).state = MemberState::kLeaving;
   const NodeId successor = Admit(next, card);
@@ -184,15 +184,15 @@ Decision Apply(const Topology& now, Index at, const StartReplace& command) {
   return Substitute(now, command.old, command.card, {.asked_by = command.asked_by, .asked_at = at});
 }
 
-// A node that gets replicas by the job was wiped. The job goes on with the node that replaces it.
+// For a node that was wiped while receiving replicas: `job` continues with the node's successor.
 Decision SubstituteAgain(const Topology& now, JobId job, NodeId old, const NodeCard& card) {
   Topology next = NextOf(now);
   JobOf(next, job).nodes.push_back(TakePlace(next, old, card));
   return WithDesiredPlacement(std::move(next));
 }
 
-// One at a time, because after each of them one node less has the data. The exception is a node
-// that gets replicas by a job under way: this job, and others too, would wait for it.
+// Wiped nodes are replaced one at a time, because each wipe loses a copy of the data. A node that
+// is receiving replicas in a job is replaced at once, because jobs would otherwise wait for it.
 Decision Apply(const Topology& now, Index at, const ReplaceWiped& command) {
   const Member* old = now.Find(command.old);
   if (old == nullptr) return Rejection{.why = Rejection::Why::kNoSuchNode, .node = command.old};
@@ -301,7 +301,7 @@ Decision Apply(const Topology& now, Index /*at*/, const FinishJob& command) {
   return next;
 }
 
-// Whether all that the job changed can be changed back: nobody was removed, no disk was wiped.
+// Whether the job can be undone: it is no rebalance, and none of its nodes was removed or wiped.
 bool HasWayBack(const Topology& now, const Job& job) {
   if (job.kind == JobKind::kRebalance) return false;
   std::set<std::string> names;

@@ -1,14 +1,14 @@
-// What a command does to a topology: it makes the next one, or it is rejected for a reason.
+// Applies a command to a topology. The result is the next topology, or a rejection with a reason.
 // Decisions are deterministic and total. The same commands in the same order give the same bytes on
-// every node, whatever the commands say.
+// every node, even if the commands are invalid.
 //
 // Every change of the members that hold replicas makes a new desired placement
 // (desired_placement.h) and starts a job. The reconciler (reconciler.h) carries it out step by
-// step. What has been reached comes back as commands (progress.h): FinishJoin, FinishRemoval,
-// FinishJob.
+// step. Progress comes back as the commands FinishJoin, FinishRemoval and FinishJob
+// (job_progress.h).
 //
-// Several jobs may run at the same time if no node is in two of them. There is one desired
-// placement, and so never more than one change of a partition to make.
+// Several jobs may run at the same time if no node is in two of them. They share one desired
+// placement, so a partition never has more than one target.
 //
 // Pure. Threading: values.
 #pragma once
@@ -22,29 +22,29 @@
 
 namespace kvd::topology {
 
-// Why a command changes nothing.
+// Why a command was rejected.
 struct Rejection {
   enum class Why : uint8_t {
-    kBadCard,        // A card without name, UUID or peer address, or two of one name.
-    kNoMembers,      // A list of nodes that is empty, not in order, or names one who cannot.
-    kNameInUse,      // By `node`.
-    kUuidInUse,      // By `node`.
-    kIsMember,       // `node` cannot replace another one: it is a member already.
-    kRemovedBefore,  // The UUID was that of `node`, which was removed.
-    kNoSuchNode,     // `node` is no member.
-    kBusy,           // `node` is in `job`.
-    kUnderWay,       // `job` does just that.
-    kFewerCopies,    // Without `node`, too few nodes remain for the replicas there are.
-    kNobodyLeft,     // No node would take replicas.
-    kStillDesired,   // `node` should still hold something.
-    kWrongState,     // `node` is not joining, or not leaving, as it should.
-    kNotDone,        // A node of `job` is still on its way: `node`.
-    kNoSuchJob,      // `job`.
-    kJobEnded,       // `job`.
+    kBadCard,        // A card lacks a name, UUID or peer address, or conflicts with another.
+    kNoMembers,      // The list of nodes is empty or not in ascending order.
+    kNameInUse,      // `node` has this name.
+    kUuidInUse,      // `node` has this UUID.
+    kIsMember,       // `node` cannot replace another node: it is a member already.
+    kRemovedBefore,  // The UUID belonged to `node`, which was removed.
+    kNoSuchNode,     // `node` is not a member.
+    kBusy,           // `job` is in progress and blocks this change of `node`.
+    kUnderWay,       // `job` is already making this change.
+    kFewerCopies,    // Without `node` there would be fewer nodes than replicas.
+    kNobodyLeft,     // No node would be left to hold replicas.
+    kStillDesired,   // The desired placement still has a replica on `node`.
+    kWrongState,     // The member state of `node` does not permit the command.
+    kNotDone,        // `node` of `job` is still joining or leaving.
+    kNoSuchJob,      // `job` is unknown.
+    kJobEnded,       // `job` has already ended.
     kNoWayBack,      // `job` cannot be undone.
     kTooOld,         // The node's release does not know the cluster's feature level.
-    kCountedOn,      // `job` lets `node` go only because those stay that would leave.
-    kNothingToDo,    // The topology is so already.
+    kCountedOn,      // The abort would leave too few nodes once `job` has taken out `node`.
+    kNothingToDo,    // The command would change nothing.
   };
   Why why = Why::kNothingToDo;
   std::optional<NodeId> node = std::nullopt;
@@ -55,11 +55,11 @@ struct Rejection {
 
 using Decision = std::variant<Topology, Rejection>;
 
-// The topology after `command`, with the next epoch, or why it stays. `at` is the index of the
-// command's entry.
+// Returns the topology after `command`, with the next epoch, or a rejection. `at` is only stored,
+// as Job::asked_at of a new job.
 [[nodiscard]] Decision Decide(const Topology& now, Index at, const Command& command);
 
-// For people. `now` is the topology that the command was decided against.
+// Turns a rejection into a refusal for users. `now` is the topology that was passed to Decide().
 [[nodiscard]] Refusal Explain(const Rejection& rejection, const Topology& now);
 
 }  // namespace kvd::topology

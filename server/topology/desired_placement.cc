@@ -10,7 +10,7 @@
 namespace kvd::topology {
 namespace {
 
-// One allotment: ids of replicas that stay, and numbers for those that come.
+// One replica per node. A node that is in `before` keeps its id; the others get ids from `next`.
 std::vector<raft::ReplicaDescriptor> Allot(std::span<const NodeId> nodes,
                                            const std::vector<raft::ReplicaDescriptor>& before,
                                            ReplicaId& next) {

@@ -1,6 +1,5 @@
-// Computes the desired placement of replicas from the members. Where replicas should be is decided
-// in server/ring. Here they get their ids: a replica that stays keeps its id, and a new one gets a
-// number that no replica ever had.
+// Computes the desired placement of replicas from the members. server/ring chooses the nodes, and
+// this file assigns the ids: a replica that stays keeps its id, and a new one gets an unused id.
 //
 // Pure. Threading: values.
 #pragma once
@@ -12,20 +11,19 @@
 
 namespace kvd::topology {
 
-// `topology` with the ring its members should have: those who take replicas share them, as few move
-// as server/ring/placement.h promises. Repeating it changes nothing. Lists of the ring that are all
-// empty are placed anew.
+// Returns `topology` with its ring spread over the members that take replicas, moving as few as
+// server/ring/placement.h promises. An empty ring is placed from scratch. Idempotent.
 // REQUIRES: some member takes replicas.
 [[nodiscard]] Topology WithDesiredPlacement(Topology topology);
 
-// `topology` with these voters of the system group. Who votes already keeps its replica id.
-// REQUIRES: `voters` are different members, in order.
+// Returns `topology` with these voters of the system group. Existing voters keep their replica ids.
+// REQUIRES: `voters` are distinct members, in ascending order.
 [[nodiscard]] Topology WithVoters(Topology topology, const std::vector<NodeId>& voters);
 
-// The nodes of the ring. REQUIRES: no list is empty.
+// The topology's ring without replica ids. REQUIRES: every partition has a replica.
 [[nodiscard]] ring::Ring RingOf(const Topology& topology);
 
-// The members who take replicas.
+// The members that take replicas, which are all that are not leaving.
 [[nodiscard]] std::vector<ring::RingMember> Placeable(const Topology& topology);
 
 }  // namespace kvd::topology

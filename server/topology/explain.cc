@@ -1,4 +1,4 @@
-// Explain(): a rejection as a sentence with the values that matter.
+// Implements Explain() of decision.h.
 #include <fmt/format.h>
 
 #include <chrono>

@@ -1,5 +1,4 @@
-// Which single failures the cluster would not survive unharmed: a node or a zone whose loss would
-// cost data or a majority.
+// Finds single points of failure: nodes and zones whose loss would cost data or a majority.
 //
 // Pure. Threading: values.
 #pragma once
@@ -21,14 +20,14 @@ struct Zone {
 
 struct Exposure {
   std::variant<NodeId, Zone> failure;
-  uint32_t lost = 0;     // Partitions whose every replica is there.
+  uint32_t lost = 0;     // Partitions that would lose all replicas.
   uint32_t stopped = 0;  // Partitions that would have no majority, the lost ones included.
 
   friend bool operator==(const Exposure&, const Exposure&) = default;
 };
 
-// The failures of one node, in order of id, and then of one zone of several nodes, in order of
-// name, that the ring of `topology` would not bear. Empty: it bears any of them.
+// Every node (in order of id), then every zone of several nodes (in order of name), whose failure
+// would leave a partition of `topology` without a majority.
 [[nodiscard]] std::vector<Exposure> ExposuresOf(const Topology& topology);
 
 }  // namespace kvd::topology

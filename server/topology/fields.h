@@ -1,8 +1,7 @@
-// The fields that the records of this room have in common: how a node's card, its name for a member
-// and lists of them are written and read back. A reader answers nullopt for bytes that are none.
+// Encodes the fields that this module's records share: node cards, node ids and lists. Readers
+// return nullopt for malformed bytes.
 //
-// Counts are not trusted: every element read must exist, so a wrong count ends at the end of the
-// bytes.
+// Counts are not trusted: reading stops at the end of the bytes, whatever a count claims.
 //
 // Pure. Threading: values.
 #pragma once
@@ -16,14 +15,14 @@
 
 namespace kvd::topology {
 
-// `with_level`: records of the first release have no feature level; read back it is the first one.
+// Without `with_level` (the first release's format), a card is read with kFirstFeatureLevel.
 void WriteCard(ByteWriter& out, const NodeCard& card, bool with_level);
 [[nodiscard]] std::optional<NodeCard> ReadCard(ByteReader& in, bool with_level);
 
 void WriteNodes(ByteWriter& out, const std::vector<NodeId>& nodes);
 [[nodiscard]] std::optional<std::vector<NodeId>> ReadNodes(ByteReader& in);
 
-// `count` elements, or a count of them first.
+// ReadEach() reads `count` elements with `read`. ReadCounted() first reads the count from `in`.
 template <typename Read>
 [[nodiscard]] auto ReadEach(uint32_t count, Read read)
     -> std::optional<std::vector<typename decltype(read())::value_type>> {

@@ -12,7 +12,7 @@
 namespace kvd::topology {
 namespace {
 
-// A binding without a founder is one to a cluster that exists.
+// A binding without a founder means that the node joins an existing cluster.
 bool IsToJoin(const Binding& binding) {
   return !binding.cluster_id.is_nil() && binding.founder.is_nil();
 }
@@ -42,7 +42,7 @@ bool Founding::IsFounder() const {
                              [&](const Peer& peer) { return options_.self.name < peer.name; });
 }
 
-// Who was handed a topology asks for nothing; who founded hands it on until all have it.
+// Whether this node has just founded the cluster and must still send the topology to some peers.
 bool Founding::HandsOn() const {
   return topology_ && !options_.topology && IsFounder() && informed_.size() < options_.peers.size();
 }
@@ -61,7 +61,7 @@ std::vector<Addressee> Founding::Addressees() const {
   return AddresseesOf(known_, seen_ ? &*seen_ : nullptr, options_.self.uuid);
 }
 
-// A founding that was begun is given up before another cluster is asked.
+// `join` is set only after this node has abandoned any founding of its own.
 HelloRequest Founding::MakeHello(const Addressee& to) const {
   const auto known = bound_.find(to.label);
   return {.envelope = MakeEnvelope(known == bound_.end() ? Uuid{} : known->second.uuid),
@@ -105,12 +105,12 @@ Instant Founding::NextWakeAt() const {
 void Founding::OnHelloAnswer(const std::string& name, const HelloResponse& response) {
   heard_.insert(name);
   if (topology_) return OnAnswerToMember(name, response);
-  // Also if refused: the topology explains why. A wiped founder meets its old cluster.
+  // Use a topology even from a refusal: this is how a wiped founder learns of its old cluster.
   if (!response.topology.empty()) {
     return ConsiderTopology(response.topology, name, response.refused);
   }
   if (storing_) return;
-  // Whatever it said before: a node that was wiped meanwhile must not be founded with its old UUID.
+  // Forget the peer's earlier answer: if it was wiped since, its old UUID must not become a member.
   bound_.erase(name);
   if (response.refused) return SetObstacle(name, response.refused->message);
   if (const auto old = RefuseOldFounder(response.from)) return SetObstacle(name, old->message);
@@ -146,7 +146,7 @@ void Founding::OnBound() {
                                      binding_.cluster_id.ToString(), binding_.founder.ToString()));
   }
   if (joining_) Store(*std::exchange(joining_, std::nullopt));
-  // Hello calls that came meanwhile are judged anew: another founder's are now refused.
+  // Handle the Hello calls that arrived during the write. Those of another founder are now refused.
   for (auto& [id, request] : std::exchange(waiting_for_bind_, {})) OnHello(id, request);
   FoundIfComplete();
 }
@@ -184,7 +184,7 @@ void Founding::OnStored() {
   if (!is_first) return AnnounceIfMisplaced();
   seen_.reset();
   obstacles_.clear();
-  hello_at_ = Instant::min();  // The founder hands epoch 1 on at once.
+  hello_at_ = Instant::min();  // The founder distributes epoch 1 at once.
   const std::string& name = topology_->cluster_name;
   Say(LogLevel::kInfo,
       fmt::format("{}, epoch {}, {}, {}",
@@ -195,7 +195,7 @@ void Founding::OnStored() {
                   Plural(topology_->partitions(), "partition")));
 }
 
-// A copy of this disk that was started at another address has said so of this node.
+// Announces this node again if the topology has a wrong card for it, as from a copy of its disk.
 void Founding::AnnounceIfMisplaced() {
   const Member* self = topology_->Find(options_.self.uuid);
   if (self == nullptr || self->card == topology_->AsKept(options_.self)) return;
@@ -242,7 +242,7 @@ void Founding::Say(LogLevel level, std::string message) {
 
 void Founding::SetObstacle(const std::string& peer, std::string obstacle) {
   std::string& known = obstacles_[peer];
-  if (known == obstacle) return;  // The calls repeat; the operator is told once.
+  if (known == obstacle) return;  // Calls repeat, so log each problem only once.
   known = std::move(obstacle);
   effects_.log.push_back({LogLevel::kWarn, "topology", known, {{"peer", peer}}});
 }

@@ -8,17 +8,17 @@
 //
 //   Blank --bind--> Bound --all answered (founder) / topology received--> Storing --stored--> Done
 //
-// A node asks to join an existing cluster, and never founds one, if it is told to (`cluster.id` in
-// the file, --join) or if it is shown a topology of which it is no member. If it was founding a
-// cluster itself, it first gives that up on disk. It then calls one member after another until a
-// topology names it, and binds itself to that cluster. Members report to their node which nodes ask
-// to join. The answer of the cluster comes back by SetJoinAnswer().
+// A node asks to join an existing cluster, and never founds one, if it is configured to (--join,
+// `cluster.id`) or if it receives a topology of which it is not a member. It first abandons any
+// founding of its own, durably. It then calls one member after another until a topology includes
+// it, and binds itself to that cluster. On a member, Founding reports join requests in its effects,
+// and gets the cluster's answer through SetJoinAnswer().
 //
 // A member that starts again announces itself too, until a member that knows its card has answered.
 // The others thus learn its new address, and it learns whether it was removed.
 //
-// Pure: what must be on disk before it is said goes out as a request and comes back as On...().
-// Until then Founding says nothing that depends on it.
+// Pure: disk writes are requested as effects and confirmed by OnBound() and OnStored(). Founding
+// sends no message that depends on a write before that write is confirmed.
 //
 // Threading: confined to the node.
 #pragma once
@@ -39,14 +39,14 @@
 
 namespace kvd::topology {
 
-// Names one Hello that awaits its answer.
+// Identifies an incoming Hello call until it is answered.
 using HelloId = Id<struct HelloIdTag, uint64_t>;
 
-// What Founding asks to be done, in order.
+// The actions that Founding requests from its caller, in order.
 struct FoundingEffects {
   struct Hello {
-    std::string name;     // Of the called node, or its address where the name is not known.
-    std::string address;  // Its peer_address.
+    std::string name;     // The called node's name, or its address if the name is unknown.
+    std::string address;  // The called node's peer_address.
     HelloRequest request;
   };
   struct Answer {
@@ -60,12 +60,12 @@ struct FoundingEffects {
   std::optional<Topology> store;  // Make durable, then call OnStored().
   std::vector<LogLine> log;
 
-  // Member: who asked to join, and members that called with another card than the topology has, in
-  // order. Repeated as the calls are.
+  // Only on a member: the callers that asked to join, and members whose card differs from the
+  // topology's, in order of arrival. A repeated call is reported again.
   std::vector<NodeCard> announced;
 
-  // Member: another one showed a later topology of the cluster. This node is a member of it, or was
-  // removed. Nothing is done about it here.
+  // Only on a member: a newer topology received from a peer, in which this node is a member or was
+  // removed. Founding does not act on it.
   std::optional<Topology> newer;
 };
 
@@ -78,61 +78,60 @@ class Founding {
     Incarnation incarnation;
     ClusterTerms terms;
     std::vector<Peer> peers;           // The other nodes listed in the file.
-    std::vector<std::string> join;     // --join: peer addresses to ask; then never found.
-    std::optional<Uuid> cluster_id;    // `cluster.id` of the file: join this one, never found.
+    std::vector<std::string> join;     // Peer addresses from --join. If set, never found a cluster.
+    std::optional<Uuid> cluster_id;    // From the cluster file. If set, only join this cluster.
     Binding binding;                   // As read from the data directory.
-    std::optional<Topology> topology;  // Likewise; then there is nothing left to found.
-    Uuid fresh_cluster_id;             // Drawn by the caller; used if this node founds.
-    std::string unreached = {};        // Why other nodes may not get to this one; empty: they do.
-    Duration hello_every = std::chrono::milliseconds(100);     // All, while a cluster is founded.
-    Duration ask_every = std::chrono::milliseconds(200);       // One of a cluster that exists.
-    Duration announce_every = std::chrono::milliseconds(500);  // All, after a restart.
+    std::optional<Topology> topology;  // As read from the data directory. If set, founding is over.
+    Uuid fresh_cluster_id;             // Random; used if this node founds the cluster.
+    std::string unreached = {};        // Why peers may be unable to reach this node, or empty.
+    Duration hello_every = std::chrono::milliseconds(100);     // To all peers, during founding.
+    Duration ask_every = std::chrono::milliseconds(200);       // To one member, while joining.
+    Duration announce_every = std::chrono::milliseconds(500);  // To all peers, after a restart.
   };
 
   explicit Founding(Options options);
 
-  // Calls the nodes that still have to be called. Call at NextWakeAt().
+  // Sends the Hello calls that are due. Call at NextWakeAt().
   void Advance(Instant now);
 
-  // A node calls this one. Every Hello is answered exactly once, now or after OnBound().
+  // Handles an incoming Hello. Every Hello is answered exactly once, now or after OnBound().
   void OnHello(HelloId id, const HelloRequest& request);
 
-  // `name` answered a Hello. An answer that never comes is not reported: the calls repeat.
+  // Handles the answer of `name` to a Hello. Failed calls need no report, because calls repeat.
   void OnHelloAnswer(const std::string& name, const HelloResponse& response);
 
   void OnBound();
   void OnStored();
 
-  // The cluster decided a newer topology, which this node is to hold: it is stored, and in force
-  // here from OnStored() on. An older one is ignored. REQUIRES: there is a topology.
+  // Requests that `newer` be stored. It takes effect at OnStored(). Ignored unless its epoch is the
+  // highest so far. REQUIRES: topology() != nullptr.
   void Supersede(const Topology& newer);
 
-  // Likewise, and it is on this node's disk already, by the hand of who does all of the above for
-  // this node: from now on it is in force here, too.
+  // Adopts a topology at once. For a topology that another Founding of this node has already
+  // stored.
   void TakeOver(Topology topology) { topology_ = std::move(topology); }
 
-  // Calls a member that nobody hears: it may have missed that this node has moved, and all that was
-  // decided since. REQUIRES: there is a topology.
+  // Sends a Hello to a silent member, which may have missed this node's new address and all later
+  // topologies. REQUIRES: topology() != nullptr.
   void Seek(const Member& member);
 
-  // What `node`, which asks to join, is told from now on, for a minute unless it is said again;
-  // nullopt: nothing is in its way.
+  // Sets the refusal that join requests of `node` get for the next minute. nullopt clears it.
   void SetJoinAnswer(const Uuid& node, std::optional<Refusal> refusal);
 
-  // Moves out what is to be done.
+  // Returns the pending effects and clears them.
   [[nodiscard]] FoundingEffects TakeEffects();
 
   // The topology, once it is on this node's disk; nullptr before.
   [[nodiscard]] const Topology* topology() const { return topology_ ? &*topology_ : nullptr; }
   [[nodiscard]] const Binding& binding() const { return binding_; }
 
-  // What is waited for, as a sentence for people; empty when done.
+  // Describes for the operator what this node is waiting for; empty once it has a topology.
   [[nodiscard]] std::string WaitingFor() const;
 
   // Whether a listed node has answered a Hello of this process.
   [[nodiscard]] bool HasHeard(const std::string& name) const { return heard_.contains(name); }
 
-  // When Advance() has something to do; Instant::max() when done.
+  // When to call Advance() next; Instant::max() if no call is pending.
   [[nodiscard]] Instant NextWakeAt() const;
 
  private:
@@ -143,7 +142,7 @@ class Founding {
   [[nodiscard]] HelloRequest MakeHello(const Addressee& to) const;
   void SendHello(const Addressee& to);
 
-  // Being called.
+  // Answering Hello calls.
   [[nodiscard]] HelloResponse MakeAnswer(const HelloRequest& request) const;
   [[nodiscard]] std::optional<Refusal> Refuse(const HelloRequest& request) const;
   [[nodiscard]] std::optional<Refusal> RefuseFounder(const HelloRequest& request) const;
@@ -166,7 +165,7 @@ class Founding {
                                            const std::optional<Refusal>& refused) const;
   [[nodiscard]] bool IsBoundElsewhere(const Topology& topology) const;
 
-  // Being a member again.
+  // Rejoining after a restart.
   void OnAnswerToMember(const std::string& from, const HelloResponse& response);
   void ConsiderSuccessor(const HelloResponse& response);
 
@@ -174,24 +173,24 @@ class Founding {
   void SetObstacle(const std::string& peer, std::string obstacle);
 
   const Options options_;
-  std::vector<Peer> known_;  // Of the file and of --join.
+  std::vector<Peer> known_;  // From the cluster file and --join.
   Binding binding_;
   std::optional<Binding> binding_underway_;
   std::optional<Topology> joining_;  // To be stored once the binding to its cluster is durable.
   std::optional<Topology> storing_;
-  std::optional<Topology> to_store_;  // Newer than that.
+  std::optional<Topology> to_store_;  // To be stored after `storing_`.
   std::optional<Topology> topology_;
 
-  std::map<std::string, NodeCard> bound_;         // Founder: who answered that it is bound to us.
-  std::map<std::string, std::string> obstacles_;  // Per peer, why it does not help; reported once.
+  std::map<std::string, NodeCard> bound_;  // On the founder: the peers that have bound to it.
+  std::map<std::string, std::string> obstacles_;  // The last logged problem with each peer.
   std::vector<std::pair<HelloId, HelloRequest>> waiting_for_bind_;
   std::set<std::string> informed_;  // Peers that hold the topology.
 
-  bool asks_ = false;             // To join a cluster that exists.
-  std::optional<Topology> seen_;  // Of that cluster, without this node.
-  std::set<std::string> heard_;   // Who has answered.
-  size_t next_ = 0;               // Whom to ask, counted up.
-  bool announcing_ = false;       // A member, until another one knows its card.
+  bool asks_ = false;             // This node asks to join an existing cluster.
+  std::optional<Topology> seen_;  // That cluster's newest topology, which lacks this node.
+  std::set<std::string> heard_;   // Peers that have answered a Hello.
+  size_t next_ = 0;               // Round-robin counter for the next peer to ask.
+  bool announcing_ = false;       // True until another member confirms this node's card.
   JoinRefusals join_refusals_;
 
   Instant now_{};

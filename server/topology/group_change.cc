@@ -15,14 +15,14 @@ const raft::ReplicaDescriptor* FindOn(const Members& members, NodeId node) {
   return it != members.end() ? &*it : nullptr;
 }
 
-// The desired and the present configuration side by side, by node.
+// A group's replicas, classified by comparing the desired and the current configuration by node.
 struct Comparison {
-  Members voting;     // Desired, and votes.
-  Members ready;      // Desired, a learner, and caught up.
-  Members behind;     // Desired, a learner, and not.
-  Members missing;    // Desired, and no member yet.
-  Members surplus;    // Votes, and is not desired.
-  Members abandoned;  // A learner, and not desired.
+  Members voting;     // Desired voters.
+  Members ready;      // Desired learners that have caught up.
+  Members behind;     // Desired learners that have not caught up.
+  Members missing;    // Desired replicas that are not in the group yet.
+  Members surplus;    // Voters that are not desired.
+  Members abandoned;  // Learners that are not desired.
 };
 
 bool IsReady(const GroupReport& report, ReplicaId id, uint64_t caught_up) {
@@ -67,7 +67,7 @@ Members Sorted(Members members) {
   return members;
 }
 
-// Whether the live ones could carry a change to these voters, and go on alone after it.
+// Whether the live replicas are a majority of both the current voters and `voters`.
 bool HasMajorities(const GroupReport& report, const Members& voters) {
   const raft::Configuration joint{
       .voters = Sorted(voters), .outgoing = report.configuration.voters, .learners = {}};
@@ -82,7 +82,7 @@ Step MakeStep(const GroupReport& report, Members voters, Members learners) {
           .learners = std::move(learners)};
 }
 
-// The first desired replica, no voter yet, that nobody hears.
+// The first silent node whose desired replica is missing or has not caught up.
 std::optional<NodeId> FindSilent(const Comparison& compared, const std::set<NodeId>& silent) {
   for (const Members* waited_for : {&compared.missing, &compared.behind}) {
     for (const raft::ReplicaDescriptor& member : *waited_for) {
@@ -92,8 +92,8 @@ std::optional<NodeId> FindSilent(const Comparison& compared, const std::set<Node
   return std::nullopt;
 }
 
-// The voters after learners that are ready have taken the places of those not desired: of the
-// silent ones, and of all if a desired replica is not heard; nullopt if there is no such pair.
+// The step in which caught-up learners replace undesired voters early: the silent voters, or any if
+// a desired replica is silent. nullopt if there is no such pair, or no majority for the change.
 std::optional<Step> TakeOver(const Comparison& compared, const GroupReport& report,
                              const std::set<NodeId>& silent) {
   Members leaving = compared.surplus;

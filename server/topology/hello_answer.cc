@@ -77,17 +77,17 @@ std::optional<Refusal> Founding::Refuse(const HelloRequest& request) const {
                    .metadata = {{"expected", options_.self.name}, {"actual", request.to_name}}};
   }
   if (auto refusal = RefuseFounder(request)) return refusal;
-  // Files come before ids: two founders by two lists have two ids, and the lists are the mistake.
+  // Compare cluster files before ids: differing node lists cause two founders, and thus two ids.
   if (auto refusal = RefuseTerms(request)) return refusal;
   const Uuid& ours = topology_ ? topology_->cluster_id : binding_.cluster_id;
-  // A cluster that was recovered without a node has another id than that node knows.
+  // Before the id check, because a cluster that was recovered without the caller has a new id.
   if (auto refusal = RefuseRemoved(request)) return refusal;
   if (auto refusal = CheckEnvelope(request.envelope, ours, options_.self)) return refusal;
   if (!topology_ || request.envelope.feature_level >= topology_->feature_level) return std::nullopt;
   return Explain({.why = Rejection::Why::kTooOld}, *topology_);
 }
 
-// Who waits to be taken in by a cluster that exists takes part in the founding of no other one.
+// A node that is waiting to join an existing cluster refuses to help found another one.
 std::optional<Refusal> Founding::RefuseFounder(const HelloRequest& request) const {
   if (!request.found || topology_ || !asks_) return std::nullopt;
   const Uuid& theirs = request.envelope.cluster_id;
@@ -127,7 +127,7 @@ std::optional<Refusal> Founding::RefuseTerms(const HelloRequest& request) const 
     return disagree("cluster.replication", fmt::to_string(ours.replication),
                     fmt::to_string(theirs.replication));
   }
-  // After founding, and to who asks to join, the list only says whom to ask.
+  // Node lists must match only during founding. Later they are merely addresses to call.
   const bool founding = !topology_ && !asks_ && request.topology.empty() && !request.join;
   if (founding && ours.node_names != theirs.node_names) {
     return disagree("nodes", fmt::format("{}", fmt::join(ours.node_names, ", ")),
@@ -139,7 +139,7 @@ std::optional<Refusal> Founding::RefuseTerms(const HelloRequest& request) const 
                   fmt::to_string(theirs.first_index));
 }
 
-// An older release does not see the first index in a Hello, and would agree to any.
+// An older release ignores `first_index` in a Hello, and would agree to any value.
 std::optional<Refusal> Founding::RefuseOldFounder(const NodeCard& card) const {
   if (options_.terms.first_index == 0 || Includes(card.feature_level, Feature::kFirstIndex)) {
     return std::nullopt;

@@ -1,9 +1,9 @@
 // Remembers on disk the incarnation under which every other member was last heard. A member that
-// returns under an older one, or under one with the same count and another nonce, has a disk that
-// was rolled back or copied. It has forgotten what it promised, and its messages are ignored.
+// returns with a lower counter, or the same counter and another nonce, has a disk that was rolled
+// back or copied. It has forgotten votes and writes, so its messages are ignored.
 //
-// Two cases cannot be told from a restart: a disk that was rolled back to an earlier moment of the
-// remembered incarnation, and one that was started often enough while no member heard it.
+// Two cases look like a restart: a disk that was rolled back to an earlier moment of the remembered
+// incarnation, and an old disk that was started often enough while no member heard it.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -28,27 +28,27 @@ class IncarnationTable {
  public:
   enum class Heard : uint8_t { kRemembered, kNotYetOnDisk, kSuperseded };
 
-  // Nobody was heard yet in this cluster.
+  // Creates an empty table.
   explicit IncarnationTable(const Uuid& cluster_id) : cluster_id_(cluster_id) {}
 
-  // What an earlier run kept. The record of another cluster is forgotten: it was recovered
-  // meanwhile, from whatever disks were left. DATA_LOSS: it is damaged; FAILED_PRECONDITION: its
-  // format is newer than this build.
+  // Decodes a stored table. A record of another cluster id yields an empty table, because the
+  // cluster was recovered since, possibly from older disks. DATA_LOSS if the record is damaged;
+  // FAILED_PRECONDITION if its format is newer than this build.
   [[nodiscard]] static StatusOr<IncarnationTable> Decode(std::string_view record,
                                                          const Uuid& cluster_id);
 
-  // `node` speaks under `incarnation`. What it says counts only once that is remembered.
+  // Records a message from `node`. The message may be used only if the result is kRemembered.
   [[nodiscard]] Heard Hear(const Uuid& node, const Incarnation& incarnation);
 
   // The incarnation under which `node` was heard last; nullopt: never.
   [[nodiscard]] std::optional<Incarnation> Find(const Uuid& node) const;
 
-  // A record to be made durable, then call OnStored(); nullopt: nothing new, or the last one is
-  // still on its way.
+  // Returns a record that the caller must make durable and then confirm with OnStored(). nullopt if
+  // nothing has changed, or if the previous record is still being written.
   [[nodiscard]] std::optional<std::string> TakeRecord();
   void OnStored();
 
-  // Who is no member is forgotten.
+  // Forgets the nodes that are not members of `topology`.
   void KeepOnly(const Topology& topology);
 
  private:

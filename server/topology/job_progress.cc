@@ -17,17 +17,17 @@ bool IsDesiredIn(const std::vector<raft::ReplicaDescriptor>& desired, NodeId nod
   return std::ranges::find(desired, node, &raft::ReplicaDescriptor::node) != desired.end();
 }
 
-// Whether the replica on `node` counts in what the group has committed.
+// Whether `node` is a voter in the group's committed configuration.
 bool Votes(const GroupReport* report, NodeId node) {
   return report != nullptr && report->settled && IsOn(report->configuration.voters, node);
 }
 
-// Whether the group's leader knows that the node is out for good.
+// Whether the group has a committed configuration without `node`.
 bool IsGone(const GroupReport* report, NodeId node) {
   return report != nullptr && report->settled && !IsOn(report->configuration.All(), node);
 }
 
-// Calls `holds(desired, report)` for every group, the system group included; true if all did.
+// Whether `holds(desired, report)` is true for every group, including the system group.
 bool ForAllGroups(const Topology& topology, const Reports& reports, const auto& holds) {
   if (!holds(topology.system_voters, reports.Of(kSystemPartition))) return false;
   for (uint32_t p = 0; p < topology.partitions(); ++p) {
@@ -68,7 +68,7 @@ bool IsDone(const Job& job, const Topology& topology, const Reports& reports) {
   });
 }
 
-// Whether a node of the job is to come to the group or to go from it.
+// Whether a node of the job still has to join or leave the group.
 bool IsConcerned(const Job& job, const std::vector<raft::ReplicaDescriptor>& desired,
                  const GroupReport* report) {
   if (job.kind == JobKind::kRebalance) return !IsAsDesired(desired, report);
@@ -77,7 +77,7 @@ bool IsConcerned(const Job& job, const std::vector<raft::ReplicaDescriptor>& des
   });
 }
 
-// Whether time alone will not do.
+// Whether the obstacle is a failure, rather than work that only needs time.
 bool HoldsUp(Obstacle::Why why) {
   return why == Obstacle::Why::kNoReport || why == Obstacle::Why::kNodeSilent ||
          why == Obstacle::Why::kNoMajority;

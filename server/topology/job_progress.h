@@ -1,5 +1,5 @@
-// Finds out from the reports of the groups how far the jobs of the topology are, and which commands
-// follow from that. It is the counterpart of reconciler.h, which asks for the changes.
+// Derives the progress of jobs from the reports of the groups, and the commands that finish them.
+// It is the counterpart of reconciler.h, which requests the changes.
 //
 // Pure. Threading: values.
 #pragma once
@@ -15,31 +15,29 @@
 
 namespace kvd::topology {
 
-// The commands that can be decided because all groups' leaders reported what they need:
-// - FinishJoin: the node's replica votes wherever one is desired there;
+// Returns the commands whose conditions the reports of the groups' leaders prove:
+// - FinishJoin: the node is a voter in every group that should have a replica on it;
 // - FinishRemoval: nothing is desired on the node, and no group's committed configuration names it;
-// - FinishJob: its nodes have arrived or are gone; of a rebalance, every partition is as desired.
-// While a group has not reported in this term, no removal is due. A step that was asked for while
-// the node was still desired, and arrives after its group's last report, can add it as a learner
-// once more: it counts for nothing, and the next pass drops it. Commands due are decided like any
-// other; one that was overtaken is rejected.
+// - FinishJob: the job's nodes have joined or left; for a rebalance, every group is as desired.
+// No removal is due until every group has reported in this term. A delayed step may add a removed
+// node as a learner again after its group's last report. That is harmless, and the next pass drops
+// the learner. The commands go through Decide(), which rejects any that have become stale.
 [[nodiscard]] std::vector<Command> CommandsDue(const Topology& topology, const Reports& reports);
 
-// The feature level that every member of `topology` knows, if that is more than the topology's:
-// what a member said of itself last, be it silent since. `told`: in this term; of all others the
-// cards know.
+// Returns a RaiseLevel if all members support a higher feature level than the topology has. `told`
+// has the levels that members reported in this term. For other members, their cards count.
 [[nodiscard]] std::optional<RaiseLevel> RiseDue(const Topology& topology,
                                                 const std::map<NodeId, uint32_t>& told);
 
 struct JobProgress {
   JobId job;
-  uint64_t copies = 0;       // To be added when it was asked for.
-  uint64_t copies_left = 0;  // That are still missing in the partitions it concerns: more than
-                             // `copies` if other jobs move these too.
-  uint64_t bytes_left = 0;   // Of these, as far as their sizes are reported.
+  uint64_t copies = 0;       // Replicas to add, as computed when the job started.
+  uint64_t copies_left = 0;  // Replicas still missing in the job's partitions. May exceed
+                             // `copies` if other jobs move these partitions too.
+  uint64_t bytes_left = 0;   // The reported size of the missing replicas.
 
-  // A partition that the job waits for, and why: the first that nothing but somebody else can
-  // help, else the first. nullopt: only the last commands are due.
+  // A partition that the job waits for, and why. Partitions that are stuck take precedence over
+  // those that only need time. nullopt: only the finishing commands remain.
   struct Waiting {
     PartitionId partition;
     Obstacle obstacle;
@@ -47,12 +45,12 @@ struct JobProgress {
   std::optional<Waiting> waiting;
 };
 
-// What holds a job up, for people: "n4 is silent; partition 12 and others wait for it". Empty if it
-// advances: others come first for a while, or a step is under way.
+// Describes why a job is stuck, as in "n4 is silent; partition 12 waits for it". Empty if the job
+// only needs time.
 [[nodiscard]] std::string Describe(const JobProgress::Waiting& waiting, const Topology& topology);
 
-// How far a job is. It concerns every partition in which one of its nodes is to come or to go; a
-// rebalance concerns them all. `pass` is the reconciler's last word.
+// The progress of `job` in the partitions that its nodes join or leave; for a rebalance, in all
+// partitions. `pass` is the latest result of Reconcile().
 // REQUIRES: the job has not ended.
 [[nodiscard]] JobProgress ProgressOf(const Job& job, const Topology& topology,
                                      const Reports& reports, const Reconciliation& pass);

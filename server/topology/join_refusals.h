@@ -1,5 +1,5 @@
-// Remembers why nodes that ask to join are refused, as the leader of the system group last said, to
-// answer them when they ask again.
+// Caches the refusals that the system group's leader has returned for join requests, so that this
+// node can answer repeated requests.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -15,11 +15,10 @@ namespace kvd::topology {
 
 class JoinRefusals {
  public:
-  // Takes the place of what was said of `node` before. nullopt: nothing is in its way. The oldest
-  // is forgotten for the latest once there are many.
+  // Replaces the refusal of `node`; nullopt clears it. A full cache evicts its oldest entry.
   void Set(const Uuid& node, std::optional<Refusal> refusal, Instant now);
 
-  // nullopt: nothing was said of `node`, or so long ago that it may have changed.
+  // nullopt if `node` has no refusal, or if the refusal has expired.
   [[nodiscard]] std::optional<Refusal> Find(const Uuid& node, Instant now) const;
 
  private:

@@ -1,4 +1,4 @@
-// How a node finds its place in a cluster that exists: for the first time, or again.
+// How a node joins an existing cluster, or rejoins it after a restart.
 
 #include <fmt/format.h>
 
@@ -10,8 +10,8 @@
 namespace kvd::topology {
 namespace {
 
-// That the sender is bound to no, or to another, cluster is explained by the topology that comes
-// with it; that files differ is not.
+// Whether the refusal says more than the topology that came with it. A mismatch of cluster ids does
+// not; a difference between cluster files does.
 bool SaysMore(const Refusal& refusal) {
   return refusal.reason != Reason::kWrongCluster || refusal.metadata.contains("field");
 }
@@ -48,8 +48,8 @@ void Founding::ConsiderTopology(const std::string& record, const std::string& fr
   Bind({.cluster_id = joining_->cluster_id, .founder = {}});
 }
 
-// A founder may still count on whoever is bound by it: but for itself, and for one that has become
-// a member of the other cluster, and so gave its own founding up.
+// Whether this node must stay bound to another cluster, because its founder may rely on that. The
+// binding is void if the founder is this node, or has become a member of `topology`.
 bool Founding::IsBoundElsewhere(const Topology& topology) const {
   if (binding_.cluster_id.is_nil() || binding_.cluster_id == topology.cluster_id) return false;
   return binding_.founder != options_.self.uuid && topology.Find(binding_.founder) == nullptr;
@@ -87,7 +87,7 @@ std::string Founding::WhatIsInTheWay(const Topology& topology,
   return Explain({.why = Rejection::Why::kNameInUse, .node = namesake->id}, topology).message;
 }
 
-// The cluster was recovered without this node, under a new id: nobody else has its UUID.
+// Detects that the cluster was recovered under a new id, and lists this node's UUID as removed.
 void Founding::ConsiderSuccessor(const HelloResponse& response) {
   auto topology = DecodeTopology(response.topology);
   if (!topology.ok() || topology->FindRemoved(options_.self.uuid) == nullptr) return;
@@ -110,7 +110,7 @@ void Founding::OnAnswerToMember(const std::string& from, const HelloResponse& re
   }
   const Member* self = topology->Find(options_.self.uuid);
   if (self != nullptr && response.refused) SetObstacle(from, response.refused->message);
-  // Until a member knows this card, as it is now.
+  // Keep announcing until a member's topology has this node's current card.
   announcing_ = announcing_ && self != nullptr &&
                 (response.refused || self->card != topology->AsKept(options_.self));
   const bool concerns = self != nullptr || topology->FindRemoved(options_.self.uuid) != nullptr;

@@ -16,36 +16,36 @@
 
 namespace kvd::topology {
 
-// Who sends, whom to, and what the sender knows. Nil UUIDs mean "not known".
+// The sender, the recipient, and the sender's view of the cluster. A nil UUID means unknown.
 struct Envelope {
   Uuid cluster_id;
   Uuid from;
   Incarnation from_incarnation;
   Uuid to;
   Epoch epoch;
-  uint32_t feature_level = kFeatureLevel;  // That the sender knows.
+  uint32_t feature_level = kFeatureLevel;  // The level that the sender's release supports.
 
   friend bool operator==(const Envelope&, const Envelope&) = default;
 };
 
-// Who refuses an envelope that is not for `self` of `cluster_id`: WRONG_CLUSTER or WRONG_NODE,
-// naming both values. A nil value on either side of a comparison agrees with everything.
+// Returns WRONG_CLUSTER or WRONG_NODE, naming both values, unless the envelope is addressed to
+// `self` in `cluster_id`. A nil UUID matches everything.
 [[nodiscard]] std::optional<Refusal> CheckEnvelope(const Envelope& envelope, const Uuid& cluster_id,
                                                    const NodeCard& self);
 
 struct HelloRequest {
   Envelope envelope;
   NodeCard from;
-  std::string to_name;  // Empty: whoever is at this address.
+  std::string to_name;  // Empty: any node at this address.
   ClusterTerms terms;
-  bool found = false;    // "Bind yourself to the envelope's cluster and to me."
+  bool found = false;    // Asks the recipient to bind to the sender's new cluster.
   std::string topology;  // A topology record; empty: none.
-  bool join = false;     // "Take me in." Not with `found`.
+  bool join = false;     // Asks to join the recipient's cluster. Excludes `found`.
 
   friend bool operator==(const HelloRequest&, const HelloRequest&) = default;
 };
 
-// What a node is durably bound to. Nil: blank.
+// The cluster and founder that a node has durably committed to. Both are nil on a blank node.
 struct Binding {
   Uuid cluster_id;
   Uuid founder;

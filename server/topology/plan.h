@@ -1,5 +1,5 @@
-// What a change would do, before it is asked for: the values that an operator is shown. A plan is
-// made by deciding the command on the topology there is (decision.h) and comparing the two.
+// A preview of a change of the cluster, for the operator. A plan is made by deciding the command on
+// the current topology (decision.h) and comparing the two topologies.
 //
 // Pure. Threading: values.
 #pragma once
@@ -17,7 +17,7 @@ namespace kvd::topology {
 
 // Replicas that one node takes over from another.
 struct Transfer {
-  std::optional<NodeId> from;  // Unset: additional replicas, nobody gives one up.
+  std::optional<NodeId> from;  // nullopt: additional replicas, which no node gives up.
   NodeId to;
   uint64_t copies = 0;
   uint64_t bytes = 0;
@@ -26,17 +26,17 @@ struct Transfer {
 };
 
 struct Balance {
-  ring::Ratio replicas;  // The fullest node over the mean.
-  ring::Ratio owned;     // The node that owns most over the mean.
+  ring::Ratio replicas;  // The highest replica count of a node, divided by the mean.
+  ring::Ratio owned;     // The highest count of owned partitions, divided by the mean.
 };
 
 struct Plan {
   std::vector<Transfer> transfers;                // In order of `from` and `to`.
-  uint64_t copies = 0;                            // The sum of the transfers,
-  uint64_t bytes = 0;                             // likewise: as far as sizes are known.
-  uint64_t minimum_copies = 0;                    // That no fair ring could do without.
-  std::map<NodeId, uint64_t> bytes_to_take;       // By node.
-  std::map<NodeId, ring::RingLoad> loads_before;  // Of nodes that hold a replica.
+  uint64_t copies = 0;                            // The sum over `transfers`.
+  uint64_t bytes = 0;                             // The sum over `transfers`; unknown sizes are 0.
+  uint64_t minimum_copies = 0;                    // Lower bound on `copies` for any balanced ring.
+  std::map<NodeId, uint64_t> bytes_to_take;       // The bytes that each node receives.
+  std::map<NodeId, ring::RingLoad> loads_before;  // Only nodes that hold a replica.
   std::map<NodeId, ring::RingLoad> loads_after;
   Balance balance_before;
   Balance balance_after;
@@ -44,8 +44,8 @@ struct Plan {
   std::vector<Exposure> exposures_after;
 };
 
-// What leads from one topology to the other. `sizes` are those of the partitions, as reported.
-// REQUIRES: both have the same number of partitions, and members who take replicas.
+// The plan that leads from `before` to `after`. `sizes` has the reported bytes of each partition.
+// REQUIRES: both have the same number of partitions, and members that take replicas.
 [[nodiscard]] Plan MakePlan(const Topology& before, const Topology& after,
                             const std::map<PartitionId, uint64_t>& sizes);
 

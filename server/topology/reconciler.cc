@@ -14,7 +14,7 @@ struct Candidate {
   size_t live_voters = 0;
 };
 
-// Of a place that is taken by one transfer.
+// The part of a transfer slot that one transfer of this group occupies, in bytes.
 uint64_t ShareOf(const GroupReport& report) {
   return std::clamp(report.bytes, kLeastOfAPlace, kBytesPerPlace);
 }
@@ -39,7 +39,7 @@ class Pass {
     candidates_.push_back({report, std::move(change), static_cast<size_t>(live)});
   }
 
-  // Fewest replicas first; the order of partitions keeps one pass like the next.
+  // Groups with the fewest live voters go first. The stable sort keeps successive passes alike.
   Reconciliation Finish() {
     std::ranges::stable_sort(candidates_, {}, &Candidate::live_voters);
     for (const Candidate& candidate : candidates_) Begin(candidate);

@@ -15,14 +15,14 @@
 
 namespace kvd::topology {
 
-// The number under which the system group reports and takes steps: GroupOf() makes group 0 of it.
+// The pseudo partition id of the system group in reports and steps. GroupOf() maps it to group 0.
 inline constexpr PartitionId kSystemPartition{UINT32_MAX};
 static_assert(GroupOf(kSystemPartition) == kSystemGroup);
 
-// As the leader sees a member of its group; of itself it has nothing to say.
+// A leader's view of another member of its group.
 struct MemberProgress {
   ReplicaId id;
-  uint64_t behind = 0;    // Entries.
+  uint64_t behind = 0;    // In log entries.
   bool active = false;    // Heard within the last election timeout.
   bool snapshot = false;  // Waits for a snapshot, or receives one.
 
@@ -34,28 +34,28 @@ struct GroupReport {
   raft::ReplicaDescriptor leader;
   Term term = 0;
   Index configuration_index = 0;
-  bool settled = false;  // The configuration in force is committed and not joint.
+  bool settled = false;  // The current configuration is committed and not joint.
   raft::Configuration configuration;
   std::vector<MemberProgress> members;
   uint64_t bytes = 0;
   uint64_t keys = 0;
 
-  // nullptr: not reported.
+  // nullptr if the report has no progress for this replica.
   [[nodiscard]] const MemberProgress* Find(ReplicaId id) const;
 
-  // Whether the leader hears this member; it hears itself.
+  // Whether the leader hears this member. True for the leader itself.
   [[nodiscard]] bool IsActive(ReplicaId id) const;
 
   friend bool operator==(const GroupReport&, const GroupReport&) = default;
 };
 
-// What a group's leader is to propose, if its configuration is still that of `if_index` and its
-// term that of `term`. Desired voters come first: those who vote already, then others, in ring
-// order.
+// A configuration that a group's leader should propose, if its current configuration still has
+// index `if_index` and its term is `term`. `voters` lists the desired replicas first: existing
+// voters, then promoted learners, each in ring order.
 //
-// A leader that is not among `voters` first hands its leadership to a voter that is among them and
-// active. The step is then repeated to that successor, once it reports. If there is no such voter,
-// the leader proposes the step, and leads the group until the change that removes it is committed.
+// A leader that is not in `voters` first transfers its leadership to an active voter that is. The
+// step is then sent again to the new leader, once that leader reports. If there is no such voter,
+// the leader proposes the step, and leads the group until its own removal is committed.
 struct Step {
   PartitionId partition;
   Term term = 0;
@@ -66,23 +66,22 @@ struct Step {
   friend bool operator==(const Step&, const Step&) = default;
 };
 
-// The newest report of each group that one leader of the system group was given in its term. A new
-// leader starts with none: what was reported to its predecessor may have been overtaken by steps
-// that it does not know of.
+// The newest report of each group that the system group's leader has received in its term. A new
+// leader starts empty, because steps that it does not know of may have made older reports stale.
 class Reports {
  public:
-  // `term` is that of the system group's leader.
+  // `term` is the term of the system group's leader.
   explicit Reports(Term term) : term_(term) {}
 
-  // Takes a report that was made for the leader of `asked_in`. False: not for this term, malformed,
-  // or older than what is known; a report of the same configuration replaces what is known of the
-  // progress.
+  // Stores a report that was made for the system group's leader of term `asked_in`. Returns false
+  // if the term differs, or if the report is malformed or older than the stored one. A report of
+  // the same configuration replaces the stored one.
   bool Take(Term asked_in, GroupReport report);
 
-  // nullptr: none yet.
+  // nullptr if the group has not reported yet.
   [[nodiscard]] const GroupReport* Of(PartitionId partition) const;
 
-  // The bytes of each of the cluster's `partitions` of which there is a report.
+  // The size in bytes of each reported partition. `partitions` is the number of partitions.
   [[nodiscard]] std::map<PartitionId, uint64_t> Sizes(uint32_t partitions) const;
 
   [[nodiscard]] size_t size() const { return reports_.size(); }

@@ -1,8 +1,7 @@
-// Which rules of changing a cluster's shape are broken, one at a time, to prove that the tests
-// would notice.
+// Lets tests break a safety rule of topology changes on purpose, to prove that they would notice.
 //
-// In kvd none is, and none can be: IsBroken() is a constant, the branches vanish. Only a test that
-// compiles this room once more with KVD_TOPOLOGY_BREAKABLE can break one, through `broken`.
+// In kvd itself IsBroken() is constant false, so the branches are compiled out. Only a test that
+// compiles this module with KVD_TOPOLOGY_BREAKABLE can break a rule, by adding it to `broken`.
 #pragma once
 
 #include <cstdint>

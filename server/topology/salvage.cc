@@ -15,7 +15,7 @@ namespace {
 using Loss = GroupSalvage::Loss;
 using FoundReplicas = std::vector<FoundReplica>;
 
-// What the lost ones may have decided or written, and the survivors never saw, is less.
+// A recovery advances epoch and indexes by more than the lost nodes can have been ahead.
 constexpr uint64_t kEpochsBeyond = uint64_t{1} << 20U;
 constexpr Index kIndexesBeyond = Index{1} << 40U;
 
@@ -32,9 +32,8 @@ bool IsGiven(const FoundReplicas& replicas, ReplicaId id) {
   });
 }
 
-// Where every group goes on: above all indexes at which any may have stood. A replica that is given
-// may be a blank one, or there may be none; but each earlier recovery took every group, and the
-// epoch, one leap further.
+// The index at which all groups continue, above any index that a group may have reached. Surviving
+// replicas may be blank or absent, so the number of earlier recoveries is derived from the epoch.
 Index IndexBeyond(const Topology& newest, const FoundReplicas& replicas) {
   Index highest = newest.first_index + newest.epoch.value / kEpochsBeyond * kIndexesBeyond;
   for (const FoundReplica& found : replicas) highest = std::max(highest, found.last_index);
@@ -61,7 +60,7 @@ GroupSalvage SalvageOf(GroupId group, const FoundReplicas& replicas, Index index
   return salvage;
 }
 
-// Above every id that a survivor knows of: one of a replica that ended is never given again.
+// Above every replica id that a survivor knows, because ids are never reused.
 ReplicaId FirstFreeId(const Topology& newest, const FoundReplicas& replicas) {
   ReplicaId free = newest.next_replica;
   const auto see = [&free](ReplicaId id) { free = std::max(free, ReplicaId{id.value + 1}); };
@@ -92,8 +91,7 @@ Topology WithoutLost(const Topology& newest, const std::set<NodeId>& survivors,
   return next;
 }
 
-// The replica that is there keeps its id; all other replicas of the desired placement are yet to be
-// made.
+// The surviving replica `best` keeps its id. All other desired replicas get new ids.
 void AllotAnew(std::vector<raft::ReplicaDescriptor>& desired,
                const std::optional<FoundReplica>& best, ReplicaId& next) {
   for (raft::ReplicaDescriptor& replica : desired) {

@@ -1,19 +1,17 @@
-// Decides how a cluster continues that has lost a majority for good, from what the disks of the
-// surviving nodes hold: from which replica each group continues, and what the cluster is from then
-// on.
+// Plans the recovery of a cluster that has permanently lost a majority. From the disks of the
+// surviving nodes it chooses the replica from which each group continues, and the new topology.
 //
-// Each group continues from the replica with the highest last entry, by term, then index, then the
-// lower node. It is the only voter, and what it holds counts as committed. All other replicas end,
-// and new ones are made from this one. A group without any replica begins anew, empty.
+// Each group continues from the replica with the highest last entry: by term, then index, then the
+// lower node id. That replica becomes the only voter, and its whole log counts as committed. All
+// other replicas are removed and rebuilt from it. A group without any replica restarts empty.
 //
-// The next term of a group is above all that its replicas have seen. The next index is far above
-// that of every group, so that no version is ever given to two values, not even to one that is lost
-// now. The highest index of the group itself would not be enough: after an earlier recovery, a
-// group of which little is left may have stood as high as the others.
+// A group's next term is above every term that its replicas have seen. Its next index is far above
+// the last index of every group, so that no version is ever reused, not even that of a lost value.
+// The group's own highest index would not be enough: after an earlier recovery, its lost replicas
+// may have been as far ahead as the other groups.
 //
-// The resulting cluster has a new id, drawn each time. No node of the old cluster is therefore ever
-// heard in it, nor a copy of a surviving node, nor a node of a cluster that was made from the same
-// backup before.
+// The recovered cluster gets a new random id. It therefore ignores nodes of the old cluster, copies
+// of surviving nodes, and nodes of a cluster that was recovered from the same backup before.
 //
 // Pure. Threading: values.
 #pragma once
@@ -30,33 +28,32 @@
 
 namespace kvd::topology {
 
-// A replica of a group that a survivor's disk holds.
+// A replica found on the disk of a surviving node.
 struct FoundReplica {
   GroupId group;
   raft::ReplicaDescriptor replica;
-  Term term = 0;       // The newest it knows.
-  Term last_term = 0;  // Of its last entry; 0: it has none.
+  Term term = 0;       // The replica's current term.
+  Term last_term = 0;  // The term of its last entry; 0 if it has none.
   Index last_index = 0;
   raft::Configuration configuration;  // The last one in its log, committed or not.
 
-  // Its node has run on since: what it acknowledged then may be missing. Such a replica may still
-  // be the best one, and proves nothing.
+  // The node ran on after this state of its disk, so acknowledged writes may be missing. The
+  // replica may still be chosen as the best, but does not count towards a majority.
   bool outdated = false;
 };
 
 struct GroupSalvage {
-  // kNone: its voters given, without outdated ones, are a majority, and so hold all that was ever
-  // acknowledged. kLastWrites: they are none; what was acknowledged last may be missing.
-  // kEverything: no replica is given.
+  // kNone: the surviving voters, without outdated ones, are a majority, so they have every
+  // acknowledged write. kLastWrites: they are a minority, so the latest acknowledged writes may be
+  // missing. kEverything: no replica survived.
   enum class Loss : uint8_t { kNone, kLastWrites, kEverything };
 
   GroupId group;
   Loss loss = Loss::kNone;
-  std::optional<FoundReplica> best = {};  // nullopt: there is none.
-  size_t voters_given = 0;  // Of those in the configuration of `best`; outdated ones do not count.
+  std::optional<FoundReplica> best = {};  // The replica to continue from, if any survived.
+  size_t voters_given = 0;  // Surviving voters of `best`'s configuration, except outdated ones.
 
-  // What the group goes on as: this replica alone, as if a snapshot had been taken of it at this
-  // index, of this term.
+  // The group continues with `replica` as its only voter, as if from a snapshot at `index`, `term`.
   raft::ReplicaDescriptor replica = {};
   Term term = 0;
   Index index = 0;
@@ -68,22 +65,21 @@ struct Salvage {
 
   [[nodiscard]] size_t Count(GroupSalvage::Loss loss) const;
 
-  // Then the survivors need only be started.
+  // If true, no recovery is needed: starting the survivors is enough.
   [[nodiscard]] bool LosesNothing() const {
     return Count(GroupSalvage::Loss::kNone) == groups.size();
   }
 };
 
-// `newest` is the newest topology that a survivor holds. Those who are not among `survivors` are
-// lost: they are removed from it. Jobs that were under way are aborted, and whoever was about to
-// join or to leave is a member like all others. `cluster_id`: what no other cluster has.
-// REQUIRES: `survivors` are members of `newest`, at least one; `replicas` are theirs, one per group
-// and node.
+// `newest` is the newest topology on any survivor. Members that are not in `survivors` are removed.
+// Running jobs are aborted, and joining or leaving survivors become active. `cluster_id` must be a
+// new, unique id. REQUIRES: `survivors` is a non-empty set of members of `newest`; `replicas` are
+// theirs, at most one per group and node.
 [[nodiscard]] Salvage PlanSalvage(const Topology& newest, const std::set<NodeId>& survivors,
                                   const std::vector<FoundReplica>& replicas,
                                   const Uuid& cluster_id);
 
-// Whether a cluster went on as this one after a loss, be it long ago.
+// Whether this cluster has ever been recovered by PlanSalvage().
 [[nodiscard]] bool WasSalvaged(const Topology& topology);
 
 }  // namespace kvd::topology

@@ -11,7 +11,7 @@
 namespace kvd::topology {
 namespace {
 
-// The member that should go: down for longest, and in no job.
+// The member to remove: down for the longest time, and in no job. nullptr if there is none.
 const Member* FindLost(const Topology& topology, const Silences& silences, Duration remove_after) {
   const Member* lost = nullptr;
   for (const auto& [node, silence] : silences) {
@@ -25,7 +25,7 @@ const Member* FindLost(const Topology& topology, const Silences& silences, Durat
   return lost;
 }
 
-// Whoever is leaving has been decided about, and holds nothing up.
+// Halts the removal if another member or the whole zone is down. Leaving members do not count.
 std::optional<RemovalHalted> CheckOthers(const Topology& topology, const std::set<NodeId>& down,
                                          const Member& lost) {
   bool zone_is_down = !lost.card.zone.empty();

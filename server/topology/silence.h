@@ -1,8 +1,8 @@
-// What follows from a node's silence and from its return: whether a node that no other node hears
-// is to be removed, and whether a node that announces itself is a known member, a replacement or
-// new. Ownership of partitions is not decided here: it moves by election, at once.
+// Decides whether a silent node is to be removed, and whether a node that announces itself is a
+// known member, a replacement or new. Ownership of partitions is not decided here: it moves by
+// election, at once.
 //
-// Pure: how long a silence has lasted comes in as an argument. Threading: values.
+// Pure: the durations of silence are passed in. Threading: values.
 #pragma once
 
 #include <cstdint>
@@ -19,15 +19,13 @@
 
 namespace kvd::topology {
 
-// For how long a majority of the system group's voters has not heard a node. A node that is heard
-// is not in it.
+// For each silent node, how long a majority of the system group's voters has not heard it.
 using Silences = std::map<NodeId, Duration>;
 
-// From then on a node counts as down: it may be replaced by its own wiped self, gives its vote in
-// the system group away, and holds up the removal of others.
+// A node that is silent for this long counts as down. It may then be replaced by a wiped node of
+// the same name, loses its vote in the system group, and blocks the automatic removal of others.
 inline constexpr Duration kDownAfter = std::chrono::seconds(30);
 
-// The nodes that are down.
 [[nodiscard]] std::set<NodeId> DownNodes(const Silences& silences);
 
 struct Disk {
@@ -39,17 +37,17 @@ struct Disk {
 
 struct RemovalRules {
   Duration remove_after = std::chrono::minutes(5);  // Zero: never.
-  uint64_t fullest_percent = 80;                    // Of a disk that takes replicas over.
+  uint64_t fullest_percent = 80;  // How full a disk may get by taking over replicas.
 };
 
-// A node is down for so long that its replicas should be rebuilt elsewhere, and they are not.
+// A node has been down long enough to be removed automatically, but a safety rule prevents that.
 struct RemovalHalted {
   enum class Why : uint8_t {
-    kOthersDown,   // `other` is down too: this may be the network, or us.
+    kOthersDown,   // `other` is down too, so the cause may be a network partition.
     kZoneDown,     // All nodes of its zone are down: they may come back together.
-    kNoTarget,     // Too few nodes remain for the replicas there are.
-    kDiskFull,     // The disk of `other` would be too full,
-    kDiskUnknown,  // or nobody knows.
+    kNoTarget,     // There would be fewer nodes than replicas.
+    kDiskFull,     // The disk of `other` would be too full.
+    kDiskUnknown,  // The disk usage of `other` is unknown.
   };
   Why why = Why::kNoTarget;
   NodeId node;
@@ -58,7 +56,7 @@ struct RemovalHalted {
   friend bool operator==(const RemovalHalted&, const RemovalHalted&) = default;
 };
 
-// For people: "n3 is not removed by itself: its whole zone is down".
+// A message for the operator, such as "n3 is not removed by itself: its whole zone is down".
 [[nodiscard]] std::string Describe(const RemovalHalted& halted, const Topology& topology);
 
 struct NoRemoval {
@@ -67,31 +65,31 @@ struct NoRemoval {
 
 using RemovalDecision = std::variant<NoRemoval, StartRemove, RemovalHalted>;
 
-// Whether to remove the node that has been silent longest. Nodes in a job are left to it. `sizes`
-// are those of the partitions.
+// Decides whether to remove the node that has been silent longest. Nodes in a job are skipped.
+// `sizes` has the bytes of each partition.
 [[nodiscard]] RemovalDecision JudgeSilence(const Topology& topology, const Silences& silences,
                                            const std::map<NodeId, Disk>& disks,
                                            const std::map<PartitionId, uint64_t>& sizes,
                                            const RemovalRules& rules);
 
-// Who announced itself is a member, as known.
+// The announcing node is a member, and its card is unchanged.
 struct Known {
   NodeId node;
 
   friend bool operator==(const Known&, const Known&) = default;
 };
 
-// It never was one, and its name is free: it may ask to join.
+// The announcing node was never a member and its name is free, so it may ask to join.
 struct Stranger {
   friend bool operator==(const Stranger&, const Stranger&) = default;
 };
 
 using ReturnDecision = std::variant<Known, NoteCard, ReplaceWiped, Stranger, Refusal>;
 
-// What a node that announces `card` is to the cluster. A member at a new address is noted; a wiped
-// one, with a new UUID, replaces its old self if that one is down and no other replacement is under
-// way. Refusals: NAME_IN_USE, naming the UUID and the address, or JOB_CONFLICT, naming the job, of
-// a name that is in use; NODE_REMOVED of a UUID that was removed; NODE_TOO_OLD.
+// Classifies a node that announces `card`. A member with a changed card yields NoteCard. A wiped
+// node (known name, new UUID) yields ReplaceWiped if its former entry is down and no other
+// replacement is in progress. Otherwise it is refused with NAME_IN_USE or JOB_CONFLICT. A removed
+// UUID is refused with NODE_REMOVED, and an old release with NODE_TOO_OLD.
 [[nodiscard]] ReturnDecision JudgeReturn(const Topology& topology, const NodeCard& card,
                                          const Silences& silences);
 

@@ -24,32 +24,31 @@
 
 namespace kvd::topology {
 
-// What the cluster file says of the cluster as a whole, equal on every node at founding.
+// The cluster-wide settings of the cluster file, which must be equal on all nodes at founding.
 struct ClusterTerms {
   std::string name;
   uint32_t partitions = 0;
-  uint32_t replication = 0;             // As the file asks; see Topology::replication.
+  uint32_t replication = 0;             // As configured; see Topology::replication.
   std::vector<std::string> node_names;  // All nodes listed, in order of name.
   Index first_index = 0;
 
   friend bool operator==(const ClusterTerms&, const ClusterTerms&) = default;
 };
 
-// How a node introduces itself. Addresses are attributes; the UUID is who it is.
+// How a node introduces itself. The UUID is its identity; the addresses may change.
 struct NodeCard {
   std::string name;
   Uuid uuid;
   std::string address;
   std::string peer_address;
   std::string zone;
-  uint32_t feature_level = kFeatureLevel;  // What the node's release knows, see common/features.h.
+  uint32_t feature_level = kFeatureLevel;  // Supported by the node's release (common/features.h).
 
   friend bool operator==(const NodeCard&, const NodeCard&) = default;
 };
 
-// kJoining: should hold replicas, and does not hold all of them yet. kActive: takes part in
-// everything. kLeaving: should hold nothing, and still may. From there a member goes to
-// Topology::removed, or back to kActive if its job is aborted.
+// kJoining: still receiving its replicas. kActive: a full member. kLeaving: its replicas are being
+// moved away. A leaving member ends up in Topology::removed, or active again if its job is aborted.
 enum class MemberState : uint8_t { kJoining = 1, kActive = 2, kLeaving = 3 };
 
 struct Member {
@@ -62,12 +61,12 @@ struct Member {
   friend bool operator==(const Member&, const Member&) = default;
 };
 
-// Who was a member. Kept for good: a node that was away is told, and its UUID is never taken again.
+// A former member. Kept forever, so that the node learns of its removal and cannot reuse its UUID.
 struct Removed {
   NodeId id;
   Uuid uuid;
   std::string name;
-  Epoch at;  // The first epoch without it.
+  Epoch at;  // The first epoch without this node.
 
   friend bool operator==(const Removed&, const Removed&) = default;
 };
@@ -77,24 +76,24 @@ using JobId = Id<struct JobIdTag, uint64_t>;
 
 enum class JobKind : uint8_t {
   kJoin = 1,
-  kLeave = 2,    // Of a node that lives and stops at the end.
-  kRemove = 3,   // Of a node that is lost.
-  kReplace = 4,  // One node goes, another one comes.
+  kLeave = 2,    // A live node hands over its replicas and then stops.
+  kRemove = 3,   // The replicas of a lost node are rebuilt on other nodes.
+  kReplace = 4,  // A new node takes the place of a member.
   kRebalance = 5,
 };
 
-// Why a running job does not advance is no state: it follows from the reports of the groups.
+// There is no "blocked" state: why a job does not advance is derived from the groups' reports.
 enum class JobState : uint8_t { kRunning = 1, kAborting = 2, kDone = 3, kAborted = 4 };
 
-// A change of the cluster that takes its time.
+// A long-running change of the cluster.
 struct Job {
   JobId id = {};
   JobKind kind = JobKind::kJoin;
   JobState state = JobState::kRunning;
   std::string asked_by = {};
-  Index asked_at = 0;              // Of the command's entry in the system group's log.
-  std::vector<NodeId> nodes = {};  // Who joins or goes, in order of id; of a replacement both.
-  uint64_t copies_to_add = 0;      // Of the desired ones, when it was asked for.
+  Index asked_at = 0;              // The epoch in which the job started.
+  std::vector<NodeId> nodes = {};  // The nodes that join, leave or are replaced, in order of id.
+  uint64_t copies_to_add = 0;      // Replicas to create, as computed when the job started.
 
   [[nodiscard]] bool HasEnded() const {
     return state == JobState::kDone || state == JobState::kAborted;
@@ -104,7 +103,7 @@ struct Job {
   friend bool operator==(const Job&, const Job&) = default;
 };
 
-// Of every cluster's first topology: the one that its founders agreed on.
+// The epoch of every cluster's first topology.
 inline constexpr Epoch kFoundingEpoch{1};
 
 struct Topology {
@@ -112,36 +111,35 @@ struct Topology {
   std::string cluster_name;
   Epoch epoch;
 
-  // What every member knows. Ask Permits().
+  // The feature level that every member supports. Test it with Permits().
   uint32_t feature_level = kFeatureLevel;
 
-  // How many replicas of each key the cluster file asks for, and how many the ring has. These are
-  // fewer if there are too few nodes.
+  // The number of replicas that the cluster file asks for, and the number that the ring has. The
+  // ring has fewer if there are too few nodes.
   uint32_t desired_replication = 0;
   uint32_t replication = 0;
 
-  // Whether keys are placed by their tags: all founders knew them. It never changes.
+  // Whether keys are placed by their tags. Fixed at founding: true if all founders supported tags.
   bool key_tags = false;
 
-  // A blank replica of a partition stands at this index, in term 0, and has forgotten all requests
-  // up to it. So no version and no request id of an earlier cluster is valid here. It never
-  // changes.
+  // A blank replica of a partition starts at this index, in term 0, and refuses request ids with a
+  // lower base. So no version or request id of an earlier cluster is valid here. Fixed at founding.
   Index first_index = 0;
 
   std::vector<Member> members;  // In order of id.
 
-  // Per partition, in ring order: the first one is the preferred owner's. An id is never reused.
-  // It is the one that a replica gets if one has to be made there. One that is on the node already,
-  // from an earlier placement, is as good and keeps its id.
+  // The desired replicas of each partition, the preferred owner first. The id is for a replica that
+  // has to be created, and is never reused. A replica that is already on the node, from an earlier
+  // placement, keeps its own id.
   std::vector<std::vector<raft::ReplicaDescriptor>> ring;
 
-  // Who should vote in the system group, in order of node.
+  // The desired voters of the system group, in order of node id.
   std::vector<raft::ReplicaDescriptor> system_voters;
 
   std::vector<Removed> removed;  // In order of removal.
-  std::vector<Job> jobs;         // In order of id; of those that ended only the latest.
+  std::vector<Job> jobs;         // In order of id. Only the latest ended jobs are kept.
 
-  // The next ones to be allotted: all ids in use are below.
+  // The next ids to allocate. All ids in use are lower.
   NodeId next_node{1};
   ReplicaId next_replica{1};
   JobId next_job{1};
@@ -155,26 +153,26 @@ struct Topology {
   // Whether nodes of this cluster may write, propose and send `feature`: every member can read it.
   [[nodiscard]] bool Permits(Feature feature) const { return Includes(feature_level, feature); }
 
-  // `card` as members of this topology keep it: below kLevelInCards there is no place for its
-  // level. Cards are compared with those of members in this form.
+  // Returns `card` as this topology would store it: without its feature level, unless kLevelInCards
+  // is permitted. Use this form to compare a card with a member's.
   [[nodiscard]] NodeCard AsKept(NodeCard card) const;
 
   // REQUIRES: partition < partitions().
   [[nodiscard]] const raft::ReplicaDescriptor& PreferredOwner(PartitionId partition) const;
 
-  // nullptr: no such member. While the old self of a wiped node is leaving, its name is that of the
-  // new one.
+  // nullptr if there is no such member. While a wiped node's former entry is leaving, two members
+  // have the same name, and FindName() returns the newer.
   [[nodiscard]] const Member* Find(NodeId id) const;
   [[nodiscard]] const Member* Find(const Uuid& uuid) const;
   [[nodiscard]] const Member* FindName(std::string_view name) const;
 
-  // nullptr: was never removed.
+  // nullptr if no removed node had this UUID.
   [[nodiscard]] const Removed* FindRemoved(const Uuid& uuid) const;
 
   // nullptr: no such job, or ended so long ago that it is forgotten.
   [[nodiscard]] const Job* FindJob(JobId id) const;
 
-  // The job under way that concerns the node; nullptr: none.
+  // The unfinished job that includes `node`; nullptr if there is none.
   [[nodiscard]] const Job* FindJobOf(NodeId node) const;
 
   // Whether the ring or the system group should have a replica on the node.
@@ -183,25 +181,23 @@ struct Topology {
   friend bool operator==(const Topology&, const Topology&) = default;
 };
 
-// Epoch 1: numbers `cards` in order of name, allots replica ids, places the ring and chooses the
-// voters of the system group. Its feature level is the lowest of the cards.
-// REQUIRES: names are unique, `terms.partitions` is a power of two, and all cards know a first
-// index if there is one.
+// Builds the topology of epoch 1: assigns node ids in order of name, places the replicas and
+// chooses the voters of the system group. Its feature level is the lowest among the cards.
+// REQUIRES: names are unique, `terms.partitions` is a power of two, and all cards support
+// Feature::kFirstIndex if `terms.first_index` is set.
 [[nodiscard]] Topology FoundTopology(const Uuid& cluster_id, const ClusterTerms& terms,
                                      std::vector<NodeCard> cards);
 
-// The record in which a topology is kept and handed on: a format byte, the fields, a checksum.
-// Decoding refuses damage and inconsistency with DATA_LOSS, and a newer format or a feature level
-// that this build does not know with FAILED_PRECONDITION. A record of format 1, which knew members
-// and ring alone, is read as what FoundTopology() would make of it today. Format 3 adds the cards'
-// feature levels: until all members can read it, format 2 is written. Format 4 has the same
-// fields, and says that the cluster has key tags. Format 5 adds a first index that is not 0.
+// The encoding of a topology on disk and on the wire: a format byte, the fields, a checksum.
+// Decoding fails with DATA_LOSS for damage or inconsistency, and with FAILED_PRECONDITION for a
+// format or feature level newer than this build. Format 2 is the oldest that is read. Format 3 adds
+// the cards' feature levels, and is written once all members can read it. Format 4 has the same
+// fields, and means that the cluster has key tags. Format 5 adds a nonzero first index.
 [[nodiscard]] std::string EncodeTopology(const Topology& topology);
 [[nodiscard]] StatusOr<Topology> DecodeTopology(std::string_view bytes);
 
-// FAILED_PRECONDITION, naming both values, unless `terms` (a cluster file's) agree with `topology`
-// in what is fixed at founding: name, partitions, replication, and the first index if they have
-// one.
+// FAILED_PRECONDITION, naming both values, unless a cluster file's `terms` match what was fixed at
+// founding: name, partitions, replication, and the first index if the file sets one.
 [[nodiscard]] Status CheckTerms(const ClusterTerms& terms, const Topology& topology);
 
 }  // namespace kvd::topology

@@ -1,4 +1,4 @@
-// EncodeTopology() and DecodeTopology().
+// Implements EncodeTopology() and DecodeTopology() of topology.h.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -18,7 +18,7 @@ namespace {
 constexpr uint8_t kTopologyFormat = 5;
 constexpr uint8_t kFormatWithoutFirstIndex = 4;
 constexpr uint8_t kFormatWithoutTags = 3;
-constexpr uint8_t kFormatWithoutLevels = 2;  // Of the cards: the first release writes it.
+constexpr uint8_t kFormatWithoutLevels = 2;  // No feature levels in cards; the first release's.
 
 void WriteReplica(ByteWriter& out, const raft::ReplicaDescriptor& replica) {
   out.U64(replica.id.value).U32(replica.node.value);
@@ -122,7 +122,7 @@ bool ReadChanges(ByteReader& in, Topology& topology) {
   return true;
 }
 
-// The fields behind the format byte.
+// Reads the fields that follow the format byte.
 std::optional<Topology> ReadFields(ByteReader& in, uint8_t format) {
   Topology topology;
   const auto cluster_id = in.Raw(16);
@@ -168,7 +168,7 @@ bool Ascends(const List& list, Projection id) {
   return std::ranges::adjacent_find(list, std::ranges::greater_equal{}, id) == list.end();
 }
 
-// That no id is named which is not allotted, and none twice.
+// Whether every id in the topology has been allocated, and no replica id occurs twice.
 bool IdsAreConsistent(const Topology& topology) {
   std::set<ReplicaId> seen;
   const auto known = [&](const raft::ReplicaDescriptor& replica) {
@@ -181,7 +181,7 @@ bool IdsAreConsistent(const Topology& topology) {
          (topology.jobs.empty() || topology.jobs.back().id < topology.next_job);
 }
 
-// What every member knows is not above what one of them does.
+// Whether every member supports the cluster's feature level.
 bool LevelsAreConsistent(const Topology& topology) {
   return topology.feature_level >= kFirstFeatureLevel &&
          std::ranges::all_of(topology.members, [&](const Member& member) {

@@ -1,9 +1,9 @@
-// Chooses the voters of the system group: all nodes up to 3, 3 of up to 6, and 5 from 7 on, spread
-// over zones. They are few, because each votes on every change of the topology and each is told
-// which nodes are silent. They are enough to lose one or two of them.
+// Chooses the voters of the system group, spread over zones: all nodes of up to 3, 3 of up to 6,
+// and 5 of 7 or more. That tolerates the loss of one or two voters. More would be costly, because
+// each votes on every change of the topology and receives all reports of silent nodes.
 //
-// A joining node counts from the beginning. The group's one value is copied at once, while the
-// node's partitions may take hours, and until then the group would be a voter short.
+// A joining node can be a voter at once. The group's single value is copied quickly, while the
+// node's partitions may take hours, during which the group would lack a voter.
 //
 // Pure. Threading: values.
 #pragma once
@@ -20,15 +20,15 @@ namespace kvd::topology {
 // How many voters a cluster of `nodes` has.
 [[nodiscard]] size_t VotersFor(size_t nodes);
 
-// The voters, in order of id, among the members that take replicas: as many zones as possible, of
-// equals those who vote already (`present`). Members in `down` are passed over while others can be
-// had. If all members are leaving there is none.
+// Chooses voters among the members that take replicas, and returns them in order of id. Covers as
+// many zones as possible, and breaks ties in favor of the current voters (`present`). Members in
+// `down` are chosen last. Empty if all members are leaving.
 [[nodiscard]] std::vector<NodeId> ChooseVoters(const std::vector<Member>& members,
                                                const std::set<NodeId>& present,
                                                const std::set<NodeId>& down);
 
-// The voters that `topology` should have if the members in `down` are agreed to be silent; nullopt:
-// those it has. Somebody silent keeps the vote as long as nobody can take it over.
+// The voters that `topology` should have, given the members that are `down`; nullopt if no change
+// is needed. A voter that is down keeps its vote until a live member can take over.
 [[nodiscard]] std::optional<std::vector<NodeId>> VotersDue(const Topology& topology,
                                                            const std::set<NodeId>& down);
 
