@@ -9,13 +9,13 @@
 namespace kvd::partition {
 namespace {
 
-// Of one sweep. Clients may have to wait for it, and for the entry that follows, so it should take
-// about a millisecond. To learn a value's end, the store reads the whole value.
+// Limits of one sweep. Clients may wait for the sweep and its deletions, so it should take about a
+// millisecond. Value bytes count because the store reads a whole value to get its expiry time.
 constexpr size_t kMaxEntries = 64;
 constexpr uint64_t kSweptKeyBytes = uint64_t{64} << 10U;
 constexpr uint64_t kSweptValueBytes = uint64_t{4} << 20U;
 
-// Whether `due` is `end` with some of its low bits cleared, or none.
+// Whether `due` equals the expiry time `end` with zero or more low bits cleared.
 bool IsDueOf(UnixMillis due, UnixMillis end) {
   if (due == 0) return false;
   const int cleared = std::countr_zero(due);
@@ -30,7 +30,7 @@ UnixMillis RoundedDue(UnixMillis end, UnixMillis time) {
   return end - end % step;
 }
 
-// A partition that never had a time has no keys that expire.
+// A partition whose time is still 0 has no keys that expire.
 ExpiryIndex::ExpiryIndex(PartitionId partition, const storage::AppliedRecord& applied)
     : partition_(partition),
       generation_(applied.generation),

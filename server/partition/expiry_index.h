@@ -1,15 +1,14 @@
 // Finds the keys of a partition that have expired, without looking at the others.
 //
-// The index is a set of (due, key) in the store. It belongs to one replica: it is in no snapshot
-// and no digest, and decides nothing. A write adds an entry without reading the one before, so
-// entries may be stale. To keep them few, `due` is the key's end with its low bits cleared, up to
-// 1/16 of the TTL: a key that is renewed all the time has 32 entries at most. A sweep that meets
-// such an entry files it again under the exact end, and removes stale ones.
+// The index is a set of (due, key) in the store. It is local to one replica: it is in no snapshot
+// or digest, and affects no outcome. A write adds an entry without reading the previous one, so
+// entries may be stale. To keep them few, `due` is the expiry time rounded down by up to 1/16 of
+// the TTL, so a constantly renewed key has at most 32 entries. A sweep moves a rounded entry to the
+// exact expiry time, and removes stale entries.
 //
-// Invariant: every stored value with an end has an entry whose `due` is that end, rounded in this
-// way or exact.
+// Invariant: every stored value that expires has an entry at its exact or rounded expiry time.
 //
-// Pure but for reading the store. Threading: confined to the thread that applies.
+// Pure except for reading the store. Threading: confined to the applier thread.
 #pragma once
 
 #include <cstddef>
@@ -27,27 +26,27 @@ namespace kvd::partition {
 
 inline constexpr UnixMillis kNothingDue = std::numeric_limits<UnixMillis>::max();
 
-// Called after each key that is swept or cleared up, with no lock held: nobody waits for this work,
-// so its thread may let others run. May be empty.
+// Called after each key that is swept or deleted as expired, with no lock held, so that this
+// background work can yield the CPU. May be empty.
 using AfterExpiredKey = std::function<void()>;
 
-// Look at the entries that are due at `now`.
+// A request to visit the expiry index entries of a partition that are due at `now`.
 struct SweepJob {
   PartitionId partition;
   UnixMillis now = 0;
 
-  // Only the owner can have expired keys deleted. Other replicas stop at the first one.
+  // Only the owner can propose deletions. Other replicas stop at the first expired key.
   bool is_owner = false;
 };
 
 struct Swept {
-  std::vector<std::string> expired = {};  // As many as one log entry should delete.
-  bool has_more = false;                  // A limit ended the sweep.
-  UnixMillis next_due = kNothingDue;      // See ExpiryIndex.
-  uint64_t visited = 0;                   // Entries.
+  std::vector<std::string> expired = {};  // Expired keys, few enough for one log entry.
+  bool has_more = false;                  // The sweep stopped at a limit.
+  UnixMillis next_due = kNothingDue;      // See ExpiryIndex::next_due().
+  uint64_t visited = 0;                   // The number of index entries visited.
 };
 
-// Where to file a key that ends at `end`, at the partition's time `time`. REQUIRES: time < end.
+// The expiry time `end`, rounded down for the index at partition time `time`. REQUIRES: time < end.
 [[nodiscard]] UnixMillis RoundedDue(UnixMillis end, UnixMillis time);
 
 class ExpiryIndex {
@@ -57,20 +56,20 @@ class ExpiryIndex {
   void Add(storage::DueKey entry, storage::StoreBatch& batch);
   void Remove(storage::DueKey entry, storage::StoreBatch& batch) const;
 
-  // The entries of expired keys stay until the keys are deleted. The caller writes `batch`, unless
-  // this fails.
+  // Finds expired keys, and adds index changes to `batch`, which the caller writes on success. The
+  // entry of an expired key stays until the key is deleted.
   [[nodiscard]] StatusOr<Swept> Sweep(const SweepJob& job, const storage::Store& store,
                                       storage::StoreBatch& batch, const AfterExpiredKey& after_key);
 
-  // No entry is due earlier.
+  // A lower bound on the due time of all entries.
   [[nodiscard]] UnixMillis next_due() const { return first_.due; }
 
  private:
   PartitionId partition_;
   storage::Generation generation_;
 
-  // No entry is below this one. Sweeps begin here, because the store would have to step over the
-  // tombstones of all removed entries if they began at the front.
+  // A lower bound on all entries. Sweeps begin here, because a sweep from the front would have to
+  // step over the store's tombstones of all removed entries.
   storage::DueKey first_;
 };
 

@@ -42,8 +42,8 @@ void KeySpace::Expire(const std::string& key, const Before& before) {
   if (after_key_) after_key_();
 }
 
-// Most keys keep their first end. Filed under exactly that, they cost a sweep one visit. If they
-// are renewed, that entry stays until it is due, so this is only for short TTLs.
+// A first, short TTL is indexed at its exact expiry time, so the sweeper visits the key once. Other
+// TTLs are rounded down, so that repeated renewals share one index entry.
 void KeySpace::Refile(const std::string& key, const Before& before, UnixMillis end) {
   constexpr uint64_t kShortTtlMs = 3'600'000;
   const UnixMillis old_end = before.stored ? before.stored->expires_at : 0;
@@ -54,7 +54,7 @@ void KeySpace::Refile(const std::string& key, const Before& before, UnixMillis e
     return index_.Add({.due = is_exact ? end : RoundedDue(end, time()), .key = key},
                       index_changes_);
   }
-  // Where its entry most likely is. Any other one is removed when it is due.
+  // Removes the key's most likely index entries. A sweep removes any other when it is due.
   index_.Remove({.due = old_end, .key = key}, index_changes_);
   if (before.exists)
     index_.Remove({.due = RoundedDue(old_end, time()), .key = key}, index_changes_);

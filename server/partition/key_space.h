@@ -1,8 +1,7 @@
-// The keys of one partition while a run of entries is applied: the store, and on top of it what the
-// entries so far have changed. Keeps the count of keys and the expiry index in step with the
-// values.
+// A view of one partition's keys while a run of log entries is applied: the store, overlaid with
+// the run's changes so far. Keeps the key count and the expiry index consistent with the values.
 //
-// Pure but for reading the store. Threading: confined to the thread that applies.
+// Pure except for reading the store. Threading: confined to the applier thread.
 #pragma once
 
 #include <map>
@@ -17,30 +16,30 @@
 
 namespace kvd::partition {
 
-// What a run of entries did that their outcomes do not tell.
+// Counters for the side effects of a run of log entries.
 struct RunCounts {
-  uint64_t expired = 0;        // Keys that were cleared up.
-  uint64_t touched_bytes = 0;  // Of values that were written anew, and are not in the log.
+  uint64_t expired = 0;        // Expired keys that were deleted.
+  uint64_t touched_bytes = 0;  // Value bytes that touches rewrote, and that are not in the log.
   uint64_t filed = 0;          // Entries added to the expiry index.
 };
 
 class KeySpace {
  public:
-  // How much a write has to know of its key. A blind write does not wait for the disk.
+  // What a write must read of the key's old state. A blind write usually avoids the disk.
   enum class Need : uint8_t { kNothing, kHead, kValue };
 
-  // What a write finds.
+  // The state of a key before a write.
   struct Before {
-    bool is_known = false;                           // False: nobody looked.
-    std::optional<storage::StoredHead> stored = {};  // Expired or not.
+    bool is_known = false;                           // False if the key was not looked up.
+    std::optional<storage::StoredHead> stored = {};  // Set even if the value has expired.
     bool exists = false;                             // Stored, and not expired.
-    std::string value = {};                          // With Need::kValue.
+    std::string value = {};                          // Set only for Need::kValue.
 
     [[nodiscard]] Version version() const { return exists ? stored->version : 0; }
     [[nodiscard]] UnixMillis end() const { return exists ? stored->expires_at : 0; }
   };
 
-  // Everything referred to must outlive this.
+  // All reference arguments must outlive this object.
   KeySpace(PartitionId partition, storage::AppliedRecord& applied, ExpiryIndex& index,
            const storage::Store& store, const AfterExpiredKey& after_key)
       : partition_(partition),
@@ -53,11 +52,11 @@ class KeySpace {
 
   [[nodiscard]] StatusOr<Before> Find(const std::string& key, Need need) const;
 
-  // A value that has expired already erases the key.
+  // Stores `value`, or erases the key if `value` has already expired.
   void Write(std::string&& key, const Before& before, storage::StoredValue&& value);
   void Erase(const std::string& key, const Before& before);
 
-  // Erases the key if it has expired, and counts that.
+  // Erases the key if it has expired, and counts it in RunCounts::expired.
   void Expire(const std::string& key, const Before& before);
 
   void CountTouched(uint64_t bytes) { counts_.touched_bytes += bytes; }

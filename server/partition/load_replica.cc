@@ -11,7 +11,7 @@ namespace {
 
 using TermStart = raft::Restored::TermStart;
 
-constexpr uint64_t kReadBytes = 4U << 20U;  // At once.
+constexpr uint64_t kReadBytes = 4U << 20U;  // Per call of Log::Read().
 
 Status Contradiction(const storage::GroupExtent& extent, const storage::AppliedRecord& applied) {
   return MakeStatus(
@@ -25,7 +25,7 @@ bool CameBySnapshot(const storage::AppliedRecord& applied) {
   return applied.index > 0 && applied.index == applied.snapshot_index;
 }
 
-// The whole log, read in chunks.
+// Reads a group's whole log in chunks, and collects its terms and unapplied entries.
 class Reading {
  public:
   Reading(const storage::GroupExtent& extent, Index applied) : applied_(applied) {
@@ -42,7 +42,7 @@ class Reading {
     return OkStatus();
   }
 
-  // nullopt: not in the log, nor right before it.
+  // nullopt unless `index` is in the log or immediately before its first entry.
   [[nodiscard]] std::optional<Term> TermAt(Index index) const {
     const auto& terms = loaded_.restored.terms;
     const Index before = terms.front().from;
@@ -72,13 +72,13 @@ class Reading {
   LoadedReplica loaded_;
 };
 
-// The log as it will be once it is reset to the snapshot.
+// Changes `loaded` to the state after resetting the log to the snapshot, and requests that reset.
 void ResetTo(const storage::AppliedRecord& applied, const storage::GroupExtent& extent,
              LoadedReplica& loaded) {
   storage::GroupWrite reset{.group = extent.group};
   reset.reset = {.index = applied.index, .term = applied.term};
   if (extent.hard_state.term < applied.term) {
-    // The snapshot was switched to before the term it came in was durable: no vote in it was given.
+    // The snapshot was installed before its term was durable, so no vote was cast in that term.
     reset.hard_state = {.term = applied.term, .voted_for = {}};
     loaded.restored.hard_state = *reset.hard_state;
   }

@@ -1,15 +1,15 @@
-// What a replica of a partition starts from: its log and its data, which a crash may have left at
-// different points, put together for Raft. What contradicts itself is refused, never guessed.
+// Builds the Raft state of a replica at startup from its log and its data, which a crash may have
+// left at different indexes. Inconsistent states are refused.
 //
-//   the data is behind the log          as always: what lies between waits in the log until Raft
-//                                       commits it
-//   the data is ahead of the log,       the process died between the switch to a snapshot and the
-//   and a snapshot brought it there     reset of the log: the log is to be reset now
-//   the data is ahead otherwise,        DATA_LOSS: entries that were applied, and so promised, are
-//   or the log begins behind it,        gone, or the two are not of one node
+//   the data is behind the log          normal: the remaining entries wait in the log until Raft
+//                                       commits them
+//   the data is ahead of the log,       the process crashed after installing the snapshot and
+//   and came from a snapshot            before resetting the log: the log must be reset now
+//   the data is ahead otherwise,        DATA_LOSS: acknowledged entries are gone, or log and data
+//   or the log starts after the data,   are from different nodes
 //   or their terms differ
 //
-// Pure but for reading the log. Threading: confined to the thread that starts.
+// Pure except for reading the log. Threading: confined to the thread that starts the node.
 #pragma once
 
 #include <cstdint>
@@ -27,17 +27,16 @@ namespace kvd::partition {
 struct LoadedReplica {
   raft::Restored restored;
 
-  // To be made durable before the replica is started from `restored`, which is what the log will be
-  // then.
+  // If set, append this to the log before starting the replica. `restored` already reflects it.
   std::optional<storage::GroupWrite> reset;
 
-  // Read from the log: what recovery time is made of.
+  // How much was read from the log, which determines the recovery time.
   uint64_t entries = 0;
   uint64_t bytes = 0;
 };
 
-// `applied` is the partition's record in the store, a default one if there is none; `initial` is in
-// force if it names no configuration. DATA_LOSS as said above, and for damaged entries.
+// `applied` is the partition's record in the store, or a default record. `initial` is used if the
+// record has no configuration. DATA_LOSS in the cases above, and for damaged entries.
 [[nodiscard]] StatusOr<LoadedReplica> LoadReplica(const storage::Log& log,
                                                   const storage::GroupExtent& extent,
                                                   const storage::AppliedRecord& applied,

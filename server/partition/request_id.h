@@ -1,5 +1,5 @@
-// What makes a retry safe (after RIFL, Lee et al., SOSP 2015): a name for one operation of one
-// client, under which a partition applies it at most once.
+// A request id names one operation of one client. A partition applies the operation at most once,
+// which makes retries safe (after RIFL, Lee et al., SOSP 2015).
 //
 // Pure values.
 #pragma once
@@ -15,18 +15,18 @@ struct RequestId {
   uint64_t client = 0;    // Drawn at random, once per client.
   uint64_t sequence = 0;  // From 1, counted up by the client.
 
-  // Every sequence of this client below this one is finished for it: its record may be forgotten.
+  // The client has finished all requests with lower sequences, so their records may be dropped.
   uint64_t done_below = 0;
 
-  // The partition's index the client knew when it first sent the operation. If records that old
-  // have been forgotten meanwhile, nobody can tell whether this is a retry, and it is refused.
+  // The partition's log index that the client knew at its first attempt. If records that old have
+  // been dropped, a retry cannot be recognized, so the request is refused.
   Index base = 0;
 
   friend auto operator<=>(const RequestId&, const RequestId&) = default;
 };
 
-// What a request id was used for: digests of the operation and of who asked for it. 0: not known,
-// which agrees with everything; releases of the first feature level keep and forward none.
+// Digests of the operation and of the caller, to detect misuse of a request id. 0 means unknown and
+// matches everything: releases of the first feature level neither store nor forward digests.
 struct Purpose {
   uint32_t what = 0;
   uint32_t who = 0;

@@ -20,7 +20,7 @@ enum class ScanWant : uint8_t { kKeys, kHeads, kValues, kCount };
 
 // Makes all pages of a scan of one partition come from one snapshot, see scan_snapshots.h.
 struct ScanSnapshot {
-  std::optional<Index> index = {};  // nullopt: open one.
+  std::optional<Index> index = {};  // The snapshot's applied index; nullopt opens a new snapshot.
   Index known = 0;                  // Values up to this version are replaced by their hash.
 
   friend bool operator==(const ScanSnapshot&, const ScanSnapshot&) = default;
@@ -28,22 +28,22 @@ struct ScanSnapshot {
 
 struct ScanQuery {
   KeyRange range = {};
-  uint32_t limit = 0;      // Entries, at least 1.
-  uint32_t max_bytes = 0;  // Of their keys and values. The first entry may be larger.
+  uint32_t limit = 0;      // The most entries in a page; at least 1.
+  uint32_t max_bytes = 0;  // Limit on keys plus values. The first entry may exceed it.
   ScanWant want = ScanWant::kValues;
   std::optional<ScanSnapshot> snapshot = {};  // Only with kValues.
 
   friend bool operator==(const ScanQuery&, const ScanQuery&) = default;
 };
 
-// Fields that are not wanted are empty or 0.
+// Fields that ScanQuery::want does not ask for are empty or 0.
 struct ScanEntry {
   std::string key;
   std::string value = {};
   Version version = 0;
   uint64_t value_bytes = 0;
   UnixMillis expires_at = 0;   // 0: never.
-  uint64_t expires_in_ms = 0;  // At least 1 if it expires, but 0 in a snapshot.
+  uint64_t expires_in_ms = 0;  // At least 1 if the key expires, but always 0 in a snapshot scan.
   std::optional<uint64_t> value_hash = {};
 
   friend bool operator==(const ScanEntry&, const ScanEntry&) = default;
@@ -52,38 +52,38 @@ struct ScanEntry {
 // All keys that `partitions` have from the start of the range up to `next`.
 struct ScanPage {
   std::vector<ScanEntry> entries = {};       // In order of key.
-  uint64_t count = 0;                        // Keys that were only counted.
+  uint64_t count = 0;                        // The number of keys, for ScanWant::kCount.
   std::string next = {};                     // Exclusive. Empty: the end of the range.
   std::vector<PartitionId> partitions = {};  // Ascending.
-  Index index = 0;                           // Of the snapshot, if one was read.
+  Index index = 0;                           // The applied index of the snapshot, if one was read.
 
-  // In memory or in a message, about.
+  // Approximate size in memory or in a message.
   [[nodiscard]] uint64_t bytes() const;
 
   friend bool operator==(const ScanPage&, const ScanPage&) = default;
 };
 
-// Takes entries in any order, and keeps the smallest that fit the limits of a query.
+// Accepts entries in any order, and keeps the lowest keys that fit the limits of a query.
 class PageBuilder {
  public:
   explicit PageBuilder(const ScanQuery& query) : limit_(query.limit), max_bytes_(query.max_bytes) {}
 
-  // Where the page ends so far, as in ScanPage. It only moves down.
+  // The exclusive end of the page so far (see ScanPage::next). It only decreases.
   [[nodiscard]] const std::string& next() const { return next_; }
   [[nodiscard]] bool Reaches(std::string_view key) const { return next_.empty() || key < next_; }
 
   void Add(ScanEntry entry);
 
-  // A count cannot be cut afterwards, so only a page of one partition may have one.
+  // Counts one key. Only for a page of one partition, because CutAt() cannot correct a count.
   void Count() { ++count_; }
 
-  // Some partition was not read from `key` on, so the page ends before it. Empty: no-op.
+  // Ends the page before `key`, where the read of a partition stopped. No-op if `key` is empty.
   void CutAt(std::string_view key);
 
   // Adds a page of other partitions.
   void Merge(ScanPage page);
 
-  // Without `partitions`.
+  // The caller must fill in the result's `partitions`.
   [[nodiscard]] ScanPage Build() &&;
 
  private:
@@ -91,7 +91,7 @@ class PageBuilder {
     bool operator()(const ScanEntry& a, const ScanEntry& b) const { return a.key < b.key; }
   };
 
-  // Returns its key.
+  // Removes the last entry and returns its key.
   std::string DropLast();
 
   uint32_t limit_;

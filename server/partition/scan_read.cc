@@ -13,8 +13,8 @@ namespace {
 
 constexpr uint64_t kValueBytesPerStep = 16U << 10U;
 
-// A page stands for so many times its size in hashed values. A client that paces its calls thereby
-// limits the reads from the disk, too.
+// A page ends once it has hashed values of this many times its size limit. A client that paces its
+// calls thereby also limits the reads from disk.
 constexpr uint64_t kHashedPerPageByte = 16;
 
 ScanEntry ScanEntryOf(const storage::RangeRecord& record, ScanWant want, UnixMillis time) {
@@ -33,7 +33,7 @@ class PageReader {
   PageReader(const ScanQuery& query, const ScanPace& pace)
       : query_(query), pace_(pace), page_(query) {}
 
-  // What the page may still need of a partition.
+  // The part of the query's range that can still be in the page.
   [[nodiscard]] KeyRange Wanted() const { return query_.range.Intersect({.end = page_.next()}); }
 
   Status Read(const storage::RangeReader& reader, const ScanSource& source) {
@@ -58,7 +58,7 @@ class PageReader {
   }
 
  private:
-  // Ends the page before the record if the time is up.
+  // Ends the page before `record` if the read has run out of time.
   void Step(const storage::RangeRecord& record) {
     pace_.between_steps();
     if (steps_ >= pace_.min_steps) {
@@ -100,7 +100,7 @@ class PageReader {
   const ScanPace& pace_;
   PageBuilder page_;
   std::vector<PartitionId> partitions_;
-  uint64_t steps_ = 0;  // In this partition, since the time was looked at.
+  uint64_t steps_ = 0;  // Steps in this partition since the last call of is_late().
   uint64_t hashed_bytes_ = 0;
   ScanRead read_;
 };

@@ -1,9 +1,9 @@
 // Reads one page of a scan from the partitions of a store. Keys that have expired by the time of
 // their partition are left out.
 //
-// Partitions are read one after the other, each at one moment, and only up to where the page ends
-// so far. A read thus holds one page and one iterator, however many partitions it has. For L keys
-// that are spread over P partitions it looks at about L ln P records.
+// Partitions are read one after the other, each from its own snapshot, and only up to the current
+// end of the page. A read thus holds one page and one iterator, however many partitions it covers.
+// For L keys that are spread over P partitions it visits about L ln P records.
 //
 // Pure. Threading: any thread that may wait for the disk.
 #pragma once
@@ -24,12 +24,12 @@ namespace kvd::partition {
 struct ScanSource {
   PartitionId partition;
 
-  // If less is applied, the replica was deleted meanwhile, and the page leaves the partition out.
+  // If the store's applied index is lower, the replica was deleted, and the partition is skipped.
   Index applied = 0;
 };
 
-// When a read ends early. It still makes `min_steps` in every partition, so that each page moves
-// on. A step is a record, 16 KiB of a value, or a run of deleted keys.
+// Lets a read end early. It still makes `min_steps` steps in every partition, so that each page
+// makes progress. A step is a record, 16 KiB of a value, or a run of deleted keys.
 struct ScanPace {
   std::function<bool()> is_late = [] { return false; };
   uint64_t min_steps = 16;                      // At least 1.
@@ -41,22 +41,22 @@ struct ScanRead {
 
   ScanPage page = {};
 
-  // Of partitions in which the read met keys that will expire: the earliest of their ends.
+  // For each partition, the earliest expiry time among the unexpired keys that were read.
   std::map<PartitionId, UnixMillis> earliest_ends = {};
-  uint64_t records = 0;                 // That were looked at.
-  Obstacle obstacle = Obstacle::kNone;  // Why nothing was read.
+  uint64_t records = 0;                 // The number of records visited.
+  Obstacle obstacle = Obstacle::kNone;  // Why nothing was read, if so.
 
-  // Of a snapshot: the keys of the page, and expired ones among them.
+  // Only for a snapshot scan: the stored keys in the page's range, including expired keys.
   storage::KeyCount stored = {};
 };
 
-// REQUIRES: the range is not empty, `sources` ascend, and a count has at most one.
+// REQUIRES: the range is not empty; `sources` is ascending, with at most one element for kCount.
 [[nodiscard]] StatusOr<ScanRead> ReadPage(const storage::Store& store, const ScanQuery& query,
                                           std::span<const ScanSource> sources,
                                           const ScanPace& pace);
 
-// The same from a snapshot of `partition`. It has no `earliest_ends`, because a snapshot cannot
-// catch up with the clock. REQUIRES: query.snapshot.
+// Reads a page from a snapshot of `partition`. `earliest_ends` stays empty, because the time of a
+// snapshot never advances. REQUIRES: query.snapshot is set.
 [[nodiscard]] StatusOr<ScanRead> ReadPage(const storage::PartitionSnapshot& snapshot,
                                           PartitionId partition, const ScanQuery& query,
                                           const ScanPace& pace);

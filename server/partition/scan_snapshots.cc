@@ -9,7 +9,7 @@
 namespace kvd::partition {
 namespace {
 
-// Of one snapshot. A page that is asked for again leaves a place behind.
+// Limit on the reader positions per snapshot. A retried page leaves a stale position behind.
 constexpr size_t kMaxPlaces = 1024;
 
 }  // namespace

@@ -1,12 +1,12 @@
 // The snapshots that a node holds between the pages of ReadPartition.
 //
-// A snapshot is named by its partition and its applied index, because all replicas show the same
-// keys at one index. Readers of one index share it. It keeps overwritten data on the disk, so the
-// number of snapshots and their lifetime are bounded. It stays readable when its replica is
+// A snapshot is identified by its partition and its applied index, because all replicas have the
+// same keys at one index. Readers of one index share a snapshot. Snapshots keep overwritten data on
+// disk, so their number and lifetime are bounded. A snapshot stays readable when its replica is
 // replaced or deleted.
 //
-// Readers have no names. They are told apart by the key at which their next page begins. The last
-// page of a reader fails if its pages together have fewer keys than the partition has counted.
+// Readers are anonymous, and are distinguished by the key at which their next page begins. A
+// reader's last page fails if all its pages together have fewer keys than the partition counted.
 //
 // Pure. Threading: confined to one thread, which may wait for the disk.
 #pragma once
@@ -37,12 +37,12 @@ class ScanSnapshots {
   // `store` must outlive this.
   explicit ScanSnapshots(const storage::Store& store) : store_(store) {}
 
-  // As ReadPage(), and from a snapshot if the query asks for one.
+  // Like ReadPage(), but reads from a held snapshot if the query asks for one.
   // REQUIRES: such a query has at most one source.
   [[nodiscard]] StatusOr<ScanRead> Read(const ScanQuery& query, std::span<const ScanSource> sources,
                                         const ScanPace& pace, Instant now);
 
-  // Releases the snapshots whose time is over.
+  // Releases the snapshots that have timed out.
   void Advance(Instant now, bool disk_full = false);
   [[nodiscard]] Instant NextWakeAt() const;
 
@@ -52,17 +52,17 @@ class ScanSnapshots {
   // The readers whose next page begins at one key.
   struct Place {
     uint32_t readers = 0;
-    std::optional<storage::KeyCount> before = {};  // All keys below it; nullopt: not known.
+    std::optional<storage::KeyCount> before = {};  // Count of the keys below; nullopt: unknown.
   };
 
   struct Held {
     std::unique_ptr<storage::PartitionSnapshot> snapshot;
     Instant opened;
     Instant until = {};
-    std::map<uint64_t, Place> places = {};  // By the hash of the key.
+    std::map<uint64_t, Place> places = {};  // By the hash of the next page's first key.
 
-    // Its readers have had their last pages. Such an answer may get lost, so the snapshot stays
-    // unless its room is needed.
+    // Whether all readers have received their last page. That response may get lost, so the
+    // snapshot is kept until it times out or its slot is needed.
     [[nodiscard]] bool is_finished() const { return places.empty(); }
   };
 
@@ -72,7 +72,7 @@ class ScanSnapshots {
                                                    const ScanQuery& query, const ScanPace& pace,
                                                    Instant now);
 
-  // False: all places are taken by unfinished reads.
+  // Evicts a finished snapshot if all slots are in use. Returns false if no snapshot is finished.
   [[nodiscard]] bool MakeRoom();
 
   const storage::Store& store_;

@@ -13,7 +13,7 @@
 namespace kvd::partition {
 namespace {
 
-constexpr size_t kReadAtOnce = 64;  // Sessions, or values of up to a few MiB each.
+constexpr size_t kReadAtOnce = 64;  // Records per read. A value may have a few MiB.
 
 uint64_t SizeOf(const storage::StoredSession& session) {
   return 12 + session.state.size();
@@ -51,7 +51,7 @@ Status VisitAll(const storage::PartitionSnapshot& stored, See see) {
   return OkStatus();
 }
 
-// Each record is hashed together with the hash of all before it.
+// A hash chain: each record is hashed together with the hash of all earlier records.
 class Digest {
  public:
   void operator()(const storage::StoredSession& session) {
@@ -65,8 +65,7 @@ class Digest {
             .U64(value.value.expires_at)
             .String(value.value.value));
   }
-  // Neither the generation nor how it came nor whether all keys are counted: they differ between
-  // replicas.
+  // Omits the generation, `snapshot_index` and the exact key count, which differ between replicas.
   void operator()(const storage::AppliedRecord& applied) {
     const storage::DataSize& sample = applied.size_estimate.sample;
     Add(ByteWriter().U64(hash_).U64(applied.index).U64(applied.term).U64(sample.keys));

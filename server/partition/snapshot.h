@@ -1,6 +1,6 @@
-// A partition as a stream of chunks, sent from a replica that has it to one that needs it. It holds
-// the whole state behind one entry, with request ids, configuration and floor. A replica that
-// starts from it thus decides as all others do.
+// A partition as a stream of chunks, sent from a replica that has it to one that needs it. The
+// stream holds the whole state after one log entry, including request ids, configuration and the
+// sessions' floor. A replica that starts from it thus produces the same outcomes as all others.
 //
 // The sender reads a snapshot of the store, so writes continue. The receiver fills the next
 // generation beside the one in use, and switches when everything has arrived and is consistent
@@ -12,10 +12,10 @@
 //           the last one: keys u64 | value bytes u64 | sessions u64 | floor u64 | configuration
 //           checksum u32 of all that precedes it
 //
-// A chunk with an end or a time has format 2: each value is followed by its end u64, and the
+// A chunk that contains a time has format 2: each value is followed by its expiry time u64, and the
 // configuration by the partition's time u64. The receiver builds its own expiry index.
 //
-// Pure but for the store.
+// Pure except for access to the store.
 #pragma once
 
 #include <cstdint>
@@ -37,17 +37,16 @@ namespace kvd::partition {
 [[nodiscard]] Status CheckComplete(PartitionId partition, const storage::AppliedRecord& applied,
                                    const storage::KeyCount& found);
 
-// One chunk, taken apart. Sessions come in order of client, all before the first value; values in
-// order of key.
+// A decoded chunk. In a stream, all sessions come first, by client, then all values, by key.
 struct ChunkContents {
   PartitionId partition;
-  Index index = 0;  // The snapshot is the state behind this entry ...
-  Term term = 0;    // ... of this term.
+  Index index = 0;  // The last log entry that the snapshot includes.
+  Term term = 0;    // The term of entry `index`.
   uint32_t sequence = 0;
   std::vector<storage::StoredSession> sessions = {};
   std::vector<storage::StoredKey> values = {};
 
-  // Of the whole snapshot; in its last chunk.
+  // Totals and metadata of the whole snapshot. Only the last chunk has them.
   struct End {
     uint64_t keys = 0;
     uint64_t value_bytes = 0;
@@ -63,28 +62,28 @@ struct ChunkContents {
   friend bool operator==(const ChunkContents&, const ChunkContents&) = default;
 };
 
-// Decode answers DATA_LOSS for damage and FAILED_PRECONDITION for a newer format.
+// DecodeChunk() fails with DATA_LOSS for damage and FAILED_PRECONDITION for a newer format.
 [[nodiscard]] std::string EncodeChunk(const ChunkContents& chunk);
 [[nodiscard]] StatusOr<ChunkContents> DecodeChunk(std::string_view bytes);
 
-// Threading: confined to whoever sends; any thread, beside all others.
+// Encodes a snapshot as chunks. Threading: confined to one thread, which may be any thread.
 class SnapshotReader {
  public:
-  // REQUIRES: `stored` is of `partition`, and its store outlives the reader.
+  // REQUIRES: `stored` is a snapshot of `partition`, and its store outlives the reader.
   SnapshotReader(PartitionId partition, std::unique_ptr<storage::PartitionSnapshot> stored);
 
-  // What the snapshot holds: its index, term, encoded configuration and floor.
+  // The snapshot's applied record: its index, term, encoded configuration and floor.
   [[nodiscard]] const storage::AppliedRecord& point() const { return stored_->applied(); }
 
-  // The next chunk: records of about `max_bytes`, at least one if there is any. An error of the
-  // store, DATA_LOSS included, ends the reader. REQUIRES: !done().
+  // Returns the next chunk, with about `max_bytes` of records, and at least one if any is left.
+  // After an error the reader is unusable. REQUIRES: !done().
   [[nodiscard]] StatusOr<std::string> Next(uint64_t max_bytes);
 
-  // Next() has answered the last chunk.
+  // Whether Next() has returned the last chunk.
   [[nodiscard]] bool done() const { return done_; }
 
  private:
-  // Whether there is a further one at hand, after reading more if need be.
+  // Whether another session or value is left to send. Refills the buffer from the store if needed.
   [[nodiscard]] StatusOr<bool> HasSession();
   [[nodiscard]] StatusOr<bool> HasValue();
 
@@ -96,33 +95,33 @@ class SnapshotReader {
   uint64_t sent_bytes_ = 0;
   bool done_ = false;
 
-  // Read and not yet sent; where reading goes on, nullopt at the end.
+  // Records read but not yet sent, and the positions to read next (nullopt at the end).
   std::deque<storage::StoredSession> sessions_;
   std::deque<storage::StoredKey> values_;
   std::optional<uint64_t> next_client_ = 0;
   std::optional<std::string> next_key_ = "";
 };
 
-// Fills the generation above the one in use. After an error it is of no more use: begin again.
+// Writes a received snapshot into the partition's next generation. After an error, start over.
 //
-// Threading: confined to whoever receives; beside the thread that applies.
+// Threading: confined to one thread, which may run concurrently with the applier.
 class SnapshotWriter {
  public:
   // `in_use`: the generation of the partition's applied record. The store outlives the writer.
   SnapshotWriter(storage::Store& store, PartitionId partition, storage::Generation in_use);
 
-  // Removes what an attempt before this one left. To be called first.
+  // Deletes the leftovers of an earlier attempt. Must be called first.
   [[nodiscard]] Status Begin();
 
-  // Writes one chunk. A repeat of an earlier one is a no-op. DATA_LOSS and FAILED_PRECONDITION as
-  // DecodeChunk(); INVALID_ARGUMENT for a chunk of another snapshot, out of order, or that the sums
-  // at the end contradict; else an error of the store.
+  // Writes one chunk. A repeated chunk is a no-op. Fails like DecodeChunk() or the store, or with
+  // INVALID_ARGUMENT if the chunk belongs to another snapshot, is out of order, or has wrong
+  // totals.
   [[nodiscard]] Status Add(std::string_view chunk);
 
-  // Everything has arrived.
+  // Whether the last chunk has been added.
   [[nodiscard]] bool complete() const { return end_.has_value(); }
 
-  // The record to be switched to. REQUIRES: complete().
+  // The applied record to pass to StateMachines::SwitchTo(). REQUIRES: complete().
   [[nodiscard]] storage::AppliedRecord received() const;
 
  private:
@@ -142,15 +141,14 @@ class SnapshotWriter {
   uint32_t next_sequence_ = 0;
   ChunkContents::End sums_;
   storage::SizeEstimate size_estimate_;
-  Sessions sessions_;  // To know that they can be.
+  Sessions sessions_;  // Only to validate the received sessions.
   std::optional<uint64_t> last_client_;
   std::optional<std::string> last_key_;
   std::optional<ChunkContents::End> end_;
 };
 
-// A number that is the same for two replicas of a partition if, and, but for chance, only if they
-// hold the same behind the same entry: values, versions, ends, sessions, configuration, counts,
-// floor and time.
+// A hash of a partition's state: index, values, versions, expiry times, sessions, configuration,
+// counts, floor and time. Barring collisions, two replicas match exactly if their hashes do.
 [[nodiscard]] StatusOr<uint64_t> DigestOf(const storage::PartitionSnapshot& stored);
 
 }  // namespace kvd::partition

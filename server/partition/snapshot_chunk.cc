@@ -1,4 +1,4 @@
-// The codec of chunks.
+// Implements EncodeChunk() and DecodeChunk() of snapshot.h.
 
 #include <fmt/format.h>
 
@@ -26,7 +26,7 @@ bool HasTimes(const ChunkContents& chunk) {
   return (chunk.end && chunk.end->time != 0) || std::ranges::any_of(chunk.values, expires);
 }
 
-// The counts are not trusted: memory grows with the records that are there.
+// Counts are not trusted: memory is allocated only for records that are really present.
 void ReadSessions(ByteReader& in, ChunkContents& chunk) {
   const uint32_t count = in.U32().value_or(0);
   for (uint32_t i = 0; i < count && in.ok(); ++i) {

@@ -11,7 +11,7 @@
 namespace kvd::partition {
 namespace {
 
-// Without its log, a partition's votes and last entries are lost.
+// DATA_LOSS if a partition has data but no log, because its votes and last entries are then lost.
 Status CheckLogsExist(std::span<const PartitionId> partitions,
                       std::span<const storage::GroupExtent> extents) {
   for (const PartitionId partition : partitions) {
@@ -35,12 +35,12 @@ std::vector<storage::LogEntry> Join(std::span<const ApplyJob* const> jobs) {
   return entries;
 }
 
-// Each run is written at once, while the CPU still has its keys and values in its cache.
+// Each run of entries is written immediately, while its keys and values are still in the CPU cache.
 Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, storage::Store& store,
                 const AfterExpiredKey& after_key, Applied& done) {
   do {
     storage::StoreBatch batch;
-    batch.changes().reserve(entries.size() + 2);  // With a session and the applied record.
+    batch.changes().reserve(entries.size() + 2);  // Plus a session and the applied record.
     KVD_ASSIGN_OR_RETURN(auto outcomes, applier.Apply(entries, store, batch, after_key));
     KVD_RETURN_IF_ERROR(store.Write(std::move(batch)));
     entries = entries.subspan(outcomes.size());

@@ -4,7 +4,7 @@
 // It has no thread, clock or disk of its own. The daemon runs it on RocksDB, and the simulator on
 // stores in memory.
 //
-// Threading: confined to the thread that applies, except FlushData() and Peek().
+// Threading: confined to the applier thread, except FlushData(), Peek() and store().
 #pragma once
 
 #include <optional>
@@ -26,15 +26,15 @@ namespace kvd::partition {
 struct ApplyJob {
   PartitionId partition;
   std::vector<storage::LogEntry> entries;
-  Index first_index = 0;  // Where a partition stands that was never applied, and its floor.
+  Index first_index = 0;  // The initial applied index and floor of a new partition.
 };
 
-// What a job did.
+// The result of applying a partition's ApplyJobs.
 struct Applied {
   PartitionId partition;
   std::vector<Outcome> outcomes;
-  uint64_t keys = 0;   // Of the partition behind it, see storage::SizeEstimate.
-  uint64_t bytes = 0;  // Of keys and values.
+  uint64_t keys = 0;   // Keys in the partition afterwards; see storage::SizeEstimate.
+  uint64_t bytes = 0;  // The size of these keys and their values.
   UnixMillis time = 0;
   UnixMillis next_due = kNothingDue;  // See ExpiryIndex.
   uint64_t expired = 0;               // See RunCounts.
@@ -48,18 +48,18 @@ class StateMachines {
   explicit StateMachines(storage::Store& store, Index forget_after = Sessions::kForgetAfter)
       : store_(store), forget_after_(forget_after) {}
 
-  // Opens every partition of the store, as it stands there: to be called once, first. Entries above
-  // the applied record stay in the log until Raft commits them (see recovery.h). `extents` are the
-  // log's; DATA_LOSS, naming it, if a partition has data and no log, and for damage. Of a partition
-  // whose replica was removed the data is dropped, if the process died before it was.
+  // Open() loads every partition of the store, and must be called once, first. Entries above the
+  // applied index stay in the log until Raft commits them (see load_replica.h). `extents` come from
+  // the log. Leftover data of removed replicas is dropped. DATA_LOSS for damage, or if a partition
+  // has data but no log.
   struct Opened {
     PartitionId partition;
-    uint64_t clients = 0;  // Read with their sessions: what recovery time is made of.
+    uint64_t clients = 0;  // The number of sessions loaded, which determines the recovery time.
   };
   [[nodiscard]] StatusOr<std::vector<Opened>> Open(std::span<const storage::GroupExtent> extents);
 
-  // Writes one batch of the store for each partition, or several if it touches large values. After
-  // an error the node must stop.
+  // Applies the entries with one store batch per partition, or several if they touch large values.
+  // After an error the node must stop.
   [[nodiscard]] StatusOr<std::vector<Applied>> Apply(std::span<const ApplyJob> jobs,
                                                      const AfterExpiredKey& after_key = {});
 
@@ -70,8 +70,8 @@ class StateMachines {
   [[nodiscard]] StatusOr<std::optional<storage::StoredValue>> Read(PartitionId partition,
                                                                    std::string_view key) const;
 
-  // As Store::Peek(). `generation` is the one in which the partition is applied, for as long as the
-  // call takes: neither SwitchTo() nor Drop() may be called meanwhile, or the answer means nothing.
+  // Like Store::Peek(). `generation` must be the partition's current generation throughout the
+  // call: the result is meaningless if SwitchTo() or Drop() runs concurrently.
   // Threading: thread-safe.
   [[nodiscard]] std::optional<storage::KnownValue> Peek(PartitionId partition,
                                                         storage::Generation generation,
@@ -82,48 +82,46 @@ class StateMachines {
   // For ReadPage() (scan_read.h). Threading: thread-safe.
   [[nodiscard]] const storage::Store& store() const { return store_; }
 
-  // How far a partition is applied; a default record if it never was.
+  // The partition's applied record; a default record if the partition was never applied.
   [[nodiscard]] const storage::AppliedRecord& applied(PartitionId partition) const;
 
   // How many bytes of keys and values a partition holds, on average.
   [[nodiscard]] uint64_t average_bytes() const;
 
-  // The memory that decided requests of all partitions take, about.
+  // Approximate memory used by the recorded outcomes of requests, in all partitions.
   [[nodiscard]] uint64_t session_bytes() const;
 
-  // Begins to send, or to receive, a snapshot of a partition, which goes on being applied and read.
-  // One is received at a time for each partition.
+  // Start sending or receiving a snapshot. The partition can still be applied and read meanwhile. A
+  // partition may receive only one snapshot at a time.
   [[nodiscard]] StatusOr<SnapshotReader> ReadSnapshot(PartitionId partition) const;
   [[nodiscard]] StatusOr<SnapshotWriter> WriteSnapshot(PartitionId partition) const;
 
-  // Makes what SnapshotWriter::Finish() answered the partition's state, and the state before it
-  // gone. Once it is durable, after a FlushData() that begins later, the caller has the log reset;
-  // a crash in between is recovered by LoadReplica(). Refused, with nothing changed:
-  // FAILED_PRECONDITION if the partition has been applied as far already, or switched since. After
-  // any other error the node must stop.
+  // Installs the snapshot `received` (see SnapshotWriter::received()) and drops the old state. The
+  // caller resets the log after a later FlushData(); LoadReplica() recovers from a crash in
+  // between. Fails with FAILED_PRECONDITION, changing nothing, if the partition is already applied
+  // that far or has changed its generation. After any other error the node must stop.
   [[nodiscard]] Status SwitchTo(PartitionId partition, const storage::AppliedRecord& received);
 
-  // Deletes everything of the partition: its replica here was removed from the log, and another one
-  // may begin once this is durable, after a FlushData() that begins later. A no-op for a partition
-  // that was never applied.
+  // Deletes all data of a partition whose replica was removed from the log. A new replica may be
+  // created after a later FlushData(). No-op for a partition that was never applied.
   [[nodiscard]] Status Drop(PartitionId partition);
 
   // See DigestOf() (snapshot.h).
   [[nodiscard]] StatusOr<uint64_t> Digest(PartitionId partition) const;
 
-  // Makes what was applied before the call durable, whatever is applied meanwhile. Takes its time.
+  // Makes everything applied before the call durable. Slow; applying may continue meanwhile.
   // Threading: thread-safe.
   [[nodiscard]] Status FlushData() { return store_.Flush(); }
 
-  // Up to where the log of each partition is needed no more, after what was flushed. A partition
-  // that a snapshot has just been switched to is left out: its log is yet to be reset.
+  // Flushed() returns how far the log of each partition may be truncated, given the flushed data.
+  // It omits a partition that has just installed a snapshot, because that log must be reset first.
   struct Truncation {
     PartitionId partition;
     Index through = 0;
   };
   [[nodiscard]] StatusOr<std::vector<Truncation>> Flushed() const;
 
-  // Both in one.
+  // FlushData(), then Flushed().
   [[nodiscard]] StatusOr<std::vector<Truncation>> Flush();
 
  private:

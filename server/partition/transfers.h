@@ -1,11 +1,11 @@
-// The snapshots that a node is sending and receiving, on the side of the store. They are read chunk
-// by chunk on one node and written chunk by chunk on another, which switches to the new data when
-// consensus says so. At most one snapshot is received per partition. A newer one replaces it.
+// The storage side of the snapshots that a node is sending and receiving. One node reads a snapshot
+// chunk by chunk. Another node writes the chunks, and installs the snapshot when Raft tells it to.
+// A partition receives at most one snapshot at a time; a new stream replaces the previous one.
 //
 // It has no thread, clock or disk of its own. The daemon runs it on RocksDB, and the simulator on
 // stores in memory.
 //
-// Threading: confined to the thread that applies.
+// Threading: confined to the applier thread.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@
 
 namespace kvd::partition {
 
-// One attempt to send one snapshot, named by the sender.
+// Identifies one attempt to send a snapshot. Chosen by the sender.
 using StreamId = Id<struct StreamIdTag, uint64_t>;
 
 class Transfers {
@@ -31,26 +31,26 @@ class Transfers {
 
   struct Chunk {
     std::string bytes;
-    std::optional<raft::SnapshotPoint> complete = {};  // In the last one: what was sent.
+    std::optional<raft::SnapshotPoint> complete = {};  // Set in the last chunk: the snapshot sent.
   };
 
-  // The next chunk of a stream, about this large. The first call opens it.
+  // Returns the stream's next chunk, of about `max_bytes`. The first call opens the stream.
   [[nodiscard]] StatusOr<Chunk> Read(StreamId stream, PartitionId partition, uint64_t max_bytes);
 
-  // Ends a stream that is sent, done or not.
+  // Closes an outgoing stream, finished or not.
   void Close(StreamId stream);
 
-  // Takes in a chunk that came from `peer`. A stream that was not heard of begins a new attempt,
+  // Writes a chunk received from `peer`. An unknown stream starts a new attempt, and must begin
   // with its first chunk.
   [[nodiscard]] Status Write(NodeId peer, StreamId stream, PartitionId partition,
                              std::string_view chunk);
 
-  // Lets the partition be what was received. NOT_FOUND if that is not the snapshot `point`, or not
-  // complete. Returns the keys it has now. Durable as StateMachines::SwitchTo().
+  // Installs the received snapshot and returns its number of keys. NOT_FOUND if that snapshot is
+  // incomplete or is not `point`. Becomes durable as described at StateMachines::SwitchTo().
   [[nodiscard]] StatusOr<uint64_t> Install(PartitionId partition, const raft::SnapshotPoint& point);
 
-  // The partition's replica here was removed: ends its snapshots, both ways, and has its data
-  // dropped (StateMachines::Drop()).
+  // For a removed replica: cancels the partition's incoming and outgoing snapshots, and drops its
+  // data (StateMachines::Drop()).
   [[nodiscard]] Status Drop(PartitionId partition);
 
  private:
