@@ -1,14 +1,14 @@
-// Changes of the cluster, from any node: which nodes are members, and where the replicas are.
+// Administers a cluster through any node: changes which nodes are members and where replicas are.
 //
 //   const kvd::client::Admin admin(client);
 //   auto job = admin.StartChange(kvd::client::Leave{.node = "n2"}, {.asked_by = "alice@laptop"});
 //
-// A change is a job, which continues by itself once it has begun. Every call may be repeated: if
-// the change is already under way, the answer is its job. So calls are tried again like reads, at
-// all endpoints, and never end with ErrorKind::kOutcomeUnknown.
+// A change runs as a job, which continues by itself once started. Every call is idempotent: if the
+// change is already in progress, the call returns its job. Calls are therefore retried like reads,
+// at all endpoints, and never fail with ErrorKind::kOutcomeUnknown.
 //
-// Refused with UNSAFE_CHANGE, JOB_CONFLICT, NOT_FOUND (no such node, or job), NAME_IN_USE,
-// NODE_REMOVED; without a majority of the system group with NO_MAJORITY.
+// Calls can be refused with UNSAFE_CHANGE, JOB_CONFLICT, NOT_FOUND (no such node or job),
+// NAME_IN_USE, NODE_REMOVED, or NO_MAJORITY (the system group has no majority).
 #pragma once
 
 #include <cstdint>
@@ -27,42 +27,42 @@ namespace kvd::client {
 
 struct ChangeOptions {
   std::optional<Duration> timeout{};
-  std::string asked_by{};  // Who asks, as jobs will show it: at most 128 bytes.
+  std::string asked_by{};  // The requester, shown in Job::asked_by. At most 128 bytes.
 };
 
-// Threading: thread-safe, as Client.
+// Threading: thread-safe.
 class Admin {
  public:
-  // Over the connections of `client`, which stay open as long as either of the two exists.
+  // Shares the connections of `client`. They stay open as long as either object exists.
   explicit Admin(const Client& client);
 
-  // Over connections of its own. Fails as Client::Open().
+  // Uses its own connections. Fails like Client::Open().
   static Result<Admin> Open(const Options& options);
 
-  // What the change would do, if it began now. Changes nothing.
+  // Dry run: returns what the change would do if it started now.
   Result<Plan> PlanChange(const Change& change, CallOptions options = {}) const;
 
-  // Begins it. A job without a number waits for a node that has not called in.
+  // Starts the change. A job with id 0 is waiting for its new node to contact the cluster.
   Result<Job> StartChange(const Change& change, const ChangeOptions& options = {}) const;
 
-  // Leads back to where the job began; it is over when its state is kAborted.
+  // Starts to roll the job back. The rollback is complete when the job's state is kAborted.
   Result<Job> AbortJob(uint64_t job, CallOptions options = {}) const;
 
-  // Withdraws the change that waits for `node` to call in; refused with NOT_FOUND if none does.
+  // Withdraws the change that is waiting for `node` to contact the cluster. NOT_FOUND if none is.
   Result<Job> Withdraw(const std::string& node, CallOptions options = {}) const;
 
-  // The jobs under way and the latest of those that ended, in order of number. With `job` that one
-  // alone, refused with NOT_FOUND if there is none, or none any more.
+  // Returns the jobs in progress and the most recently finished ones, ordered by id. If `job` is
+  // set, returns only that job, or NOT_FOUND if the cluster does not know it (any more).
   Result<std::vector<Job>> ListJobs(std::optional<uint64_t> job = std::nullopt,
                                     CallOptions options = {}) const;
 
-  // What the groups of partitions consist of: of `partition`, refused with NOT_FOUND if there is
-  // none; or of all those that are not as they should be.
+  // Returns the Raft groups of all partitions that are not in their desired state. If `partition`
+  // is set, returns only its group, or NOT_FOUND if there is no such partition.
   Result<std::vector<Group>> ListGroups(std::optional<PartitionId> partition = std::nullopt,
                                         CallOptions options = {}) const;
 
-  // How much `node` writes to its log, until it restarts or reads its file again. Only that node
-  // can be asked: refused with WRONG_NODE by any other endpoint. Returns the level before.
+  // Sets the log level of `node` until it restarts or reloads its cluster file, and returns the
+  // previous level. The endpoint must be that node: any other node refuses with WRONG_NODE.
   Result<LogLevel> SetLogLevel(const std::string& node, LogLevel level,
                                const ChangeOptions& options = {}) const;
 

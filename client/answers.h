@@ -1,4 +1,4 @@
-// What nodes answer, as plain values: entries, the ring, the state of the cluster.
+// The responses of nodes, as plain values: entries, the ring, the state of the cluster.
 //
 // Threading: values.
 #pragma once
@@ -22,10 +22,10 @@ namespace kvd::client {
 // How an operation was served.
 struct Served {
   PartitionId partition;
-  std::string owner;     // The node, by name, that owned the partition and decided.
-  uint32_t hops = 0;     // 0: the node asked is the owner; 1: it forwarded; 2: by way of another.
-  std::string endpoint;  // The node asked, as it was given in the options.
-  Duration took{};       // From sending to the answer.
+  std::string owner;     // The name of the partition's owner (its Raft leader).
+  uint32_t hops = 0;     // How often the request was forwarded, 0 to 2. 0: sent to the owner.
+  std::string endpoint;  // The contacted node, as written in Options::endpoints.
+  Duration took{};       // From sending the request to receiving the response.
 };
 
 struct Entry {
@@ -33,8 +33,8 @@ struct Entry {
   Version version = 0;  // Increases with every write of a partition.
 };
 
-// A read with Consistency::kStale also says how stale: every write answered longer ago than
-// `stale_by` is in the answer; nullopt if the node cannot tell.
+// With Consistency::kStale, `stale_by` bounds the staleness: the result reflects every write that
+// was acknowledged more than `stale_by` ago. nullopt if the node knows no bound.
 struct GetAnswer {
   std::optional<Entry> entry;  // nullopt: the key is absent.
   std::optional<Duration> stale_by;
@@ -49,41 +49,41 @@ struct ExistsAnswer {
   std::optional<Expires> expires{};
 };
 
-// Writes with a condition that failed wrote nothing, and say what was found: the version the key is
-// at, 0 if it is absent.
+// A write whose condition failed has written nothing. `actual_version` is then the key's current
+// version, or 0 if the key is absent.
 struct PutAnswer {
   Version version = 0;                    // The version this write created.
-  std::optional<Version> actual_version;  // Set: the condition failed.
+  std::optional<Version> actual_version;  // Set only if the condition failed.
   Served served;
 
   [[nodiscard]] bool written() const { return !actual_version; }
 };
 
 struct DeleteAnswer {
-  std::optional<Version> version;         // Of the deletion; nullopt: nothing was deleted.
-  std::optional<Version> actual_version;  // Set: the condition failed.
+  std::optional<Version> version;         // The deletion's version; nullopt: nothing was deleted.
+  std::optional<Version> actual_version;  // Set only if the condition failed.
   Served served;
 };
 
 struct IncrementAnswer {
-  int64_t value = 0;    // The sum.
+  int64_t value = 0;    // The value after the increment.
   Version version = 0;  // The version this write created.
   Served served;
-  std::optional<Version> actual_version{};  // Set: the condition failed.
+  std::optional<Version> actual_version{};  // Set only if the condition failed.
 
   [[nodiscard]] bool written() const { return !actual_version; }
 };
 
 struct TouchAnswer {
   std::optional<Version>
-      version;  // The new one; nullopt: the key is absent, or a condition failed.
-  std::optional<Version> actual_version;  // Set: the condition failed.
+      version;  // The new version; nullopt: the key is absent, or a condition failed.
+  std::optional<Version> actual_version;  // Set only if the condition failed.
   Served served;
 };
 
 struct BatchAnswer {
-  Version version = 0;                    // Of every key written.
-  std::optional<Version> actual_version;  // Set: the condition of `failed_key` failed.
+  Version version = 0;                    // The new version, shared by all written keys.
+  std::optional<Version> actual_version;  // Set only if the condition on `failed_key` failed.
   std::string failed_key;
   Served served;
 
@@ -92,9 +92,9 @@ struct BatchAnswer {
 
 struct ScanEntry {
   std::string key;
-  std::string value{};  // Only with Want::kValues.
+  std::string value{};  // Filled only with Want::kValues.
 
-  // Not with Want::kKeys.
+  // The following fields are not filled with Want::kKeys.
   Version version = 0;
   uint64_t value_bytes = 0;
   std::optional<Expires> expires{};
@@ -102,19 +102,19 @@ struct ScanEntry {
 
 struct ScanPage {
   std::vector<ScanEntry> entries{};  // In key order.
-  uint64_t count = 0;                // The keys of this page, also with Want::kCount.
+  uint64_t count = 0;                // The number of keys in this page, also with Want::kCount.
 
-  // For ScanOptions::after. Only an empty `next` ends a scan: a page may be short, or empty.
+  // The cursor for ScanOptions::after. Only an empty cursor ends a scan; an empty page does not.
   std::string next{};
 };
 
 enum class NodeState : uint8_t {
   kUp,
-  kSuspect,   // Silent for longer than its rhythm allows.
+  kSuspect,   // Silent for longer than its usual heartbeat gaps allow.
   kDown,      // Unreachable.
-  kJoining,   // Known from the cluster file, not founded yet.
-  kDraining,  // Stopping on request; it still answers.
-  kUnknown,   // A state of a newer version.
+  kJoining,   // Listed in the cluster file, but the cluster is not founded yet.
+  kDraining,  // Shutting down gracefully, and still serving.
+  kUnknown,   // A state added by a newer release.
 };
 
 // "up", "suspect", ... as in kvctl's output.
@@ -123,7 +123,7 @@ enum class NodeState : uint8_t {
 struct PingAnswer {
   std::string cluster;
   std::string node;
-  std::optional<Uuid> cluster_id;  // nullopt: not founded yet.
+  std::optional<Uuid> cluster_id;  // nullopt: the cluster is not founded yet.
   Uuid node_uuid;
   std::string version;
   uint32_t feature_level = 0;
@@ -131,30 +131,30 @@ struct PingAnswer {
   Duration took{};
 };
 
-// What a node last told about itself.
+// The load that a node last reported.
 struct NodeLoad {
   uint64_t keys = 0;
   uint64_t disk_bytes = 0;
   Duration uptime{};
   std::string version;
 
-  // Of the whole disk, by whomever; 0: not known.
+  // Both cover the entire disk, including other programs' files. 0: unknown.
   uint64_t disk_free_bytes = 0;
   uint64_t disk_capacity_bytes = 0;
-  bool disk_full = false;     // Puts to what the node owns are refused.
-  bool disk_stalled = false;  // Writes take too long: the node gives what it owns to others.
+  bool disk_full = false;     // Puts to the node's partitions are refused.
+  bool disk_stalled = false;  // Disk writes are too slow, so the node hands over its partitions.
 
-  // Of the partitions that the node has a replica of, the one with the most keys.
+  // Among the node's replicas, the partition with the most keys.
   uint32_t largest_partition = 0;
   uint64_t largest_partition_keys = 0;
 
-  uint32_t awaited_snapshots = 0;  // Its replicas that need one.
-  bool damaged = false;            // It has found damage in its data.
+  uint32_t awaited_snapshots = 0;  // The node's replicas that need a snapshot.
+  bool damaged = false;            // The node has found corruption in its data.
 
-  // How far its machine's clock is ahead of the one by which it lets keys expire.
+  // How far the machine's wall clock is ahead of the clock that the node uses for expiry.
   std::chrono::milliseconds wall_clock_ahead = {};
 
-  // In percent, rounded down; nullopt: not known.
+  // Rounded down. nullopt if the capacity is unknown.
   [[nodiscard]] std::optional<uint64_t> disk_free_percent() const {
     if (disk_capacity_bytes == 0) return std::nullopt;
     return static_cast<uint64_t>(100.0 * static_cast<double>(disk_free_bytes) /
@@ -169,61 +169,61 @@ struct NodeStatus {
   std::string peer_address;
   std::string zone;
   NodeState state = NodeState::kUnknown;
-  Duration silent{};          // How long in a state other than up.
+  Duration silent{};          // How long the node has been in a state other than kUp.
   std::string silent_reason;  // "connection refused", "silent".
   uint32_t owned = 0;
   uint32_t replicas = 0;
-  std::optional<NodeLoad> load;  // nullopt: never heard.
+  std::optional<NodeLoad> load;  // nullopt: the node has never been heard from.
 
-  // Log entries committed and not yet applied by its replicas; nullopt: not known.
+  // Log entries that the node's replicas have committed but not yet applied; nullopt: unknown.
   std::optional<uint64_t> behind;
 
-  // How far its clock is ahead of the answering node's; negative: behind. nullopt: not known.
+  // This node's clock minus the responding node's clock; nullopt: unknown.
   std::optional<std::chrono::milliseconds> clock_ahead = {};
 };
 
-// What clients asked of a node since it started: how many operations were answered within each of
-// the Durations::kBounds of common/durations.h, and longer than the one before; then the rest.
+// Latency histograms of the client operations that a node has served since it started. Element i
+// counts latencies in (kBounds[i-1], kBounds[i]] of common/durations.h. The last counts the rest.
 struct Traffic {
   std::vector<uint64_t> reads;
   std::vector<uint64_t> writes;
 };
 
-// The cluster as the answering node sees it.
+// The cluster as the responding node sees it.
 struct ClusterStatus {
   std::string cluster;
-  Epoch epoch;  // 0 before founding.
+  Epoch epoch;  // 0 until the cluster is founded.
   uint32_t partitions = 0;
-  uint32_t replication = 0;         // Replicas of each key now,
-  uint32_t replication_wished = 0;  // and as the cluster file has it.
+  uint32_t replication = 0;         // The current replication factor.
+  uint32_t replication_wished = 0;  // The replication factor in the cluster file.
   std::string answered_by;
   std::vector<NodeStatus> nodes;  // In order of name.
-  std::string waiting_for;        // Empty when founded.
-  uint32_t leaderless = 0;        // Partitions without an owner: not served now.
-  std::string halted;             // Why what is due is not done; empty: nothing is in the way.
+  std::string waiting_for;        // Why the cluster is not founded yet; empty once it is.
+  uint32_t leaderless = 0;        // Partitions that have no owner and are unavailable.
+  std::string halted;             // Why a pending change is blocked; empty if none is.
   std::string endpoint;
 
-  // Partitions with fewer than `replication` replicas that vote and are caught up, and whether the
-  // group that decides about members lacks a voter: one more failure may stop them.
+  // The number of partitions with fewer than `replication` caught-up voters, and whether the system
+  // group lacks a voter. One more failure may make such a group unavailable.
   uint32_t weakened_partitions = 0;
   bool weakened_system_group = false;
 
-  std::optional<Traffic> traffic;  // Of the answering node; nullopt: it does not tell.
+  std::optional<Traffic> traffic;  // Served by the responding node; nullopt: not reported.
 
-  // The cluster was just founded: some partitions still move to the nodes that shall own them.
+  // The cluster was just founded, and some partitions are still moving to their preferred owners.
   bool settling = false;
 
-  std::optional<Uuid> cluster_id = {};  // nullopt: not founded yet.
-  Index first_index = 0;                // Every version is above it.
+  std::optional<Uuid> cluster_id = {};  // nullopt: the cluster is not founded yet.
+  Index first_index = 0;                // All versions in the cluster are higher than this.
 
-  // The clock by which the answering node lets keys expire. 0: it does not tell.
+  // The time on the clock that the responding node uses for expiry. 0: not reported.
   UnixMillis clock = 0;
 
-  // The limits of the answering node. 0: it does not tell.
+  // The limits of the responding node. 0: not reported.
   uint64_t max_key_bytes = 0;
   uint64_t max_value_bytes = 0;
 
-  // The names of nodes that are up and cannot reach each other.
+  // Pairs of nodes, by name, that are up but cannot reach each other.
   std::vector<std::pair<std::string, std::string>> cut_links = {};
 };
 
@@ -235,13 +235,13 @@ struct RingNode {
   Duration silent{};
 };
 
-// Positions are in Ring::nodes, and within its bounds.
+// `replicas` and `owner` are valid indexes into Ring::nodes.
 struct RingPartition {
   std::vector<uint32_t> replicas;  // In ring order: the first is the preferred owner.
   uint32_t owner = 0;
-  Term term = 0;  // 0: not known to the answering node.
+  Term term = 0;  // 0: unknown to the responding node.
   Index base = 0;
-  bool leaderless = false;  // Nobody owns it; `owner` is the preferred one.
+  bool leaderless = false;  // The partition has no owner, and `owner` is the preferred one.
 };
 
 struct Ring {
@@ -249,11 +249,10 @@ struct Ring {
   Epoch epoch;
   uint32_t replication = 0;
   std::vector<RingNode> nodes;
-  std::vector<RingPartition> partitions;  // A power of two of them.
+  std::vector<RingPartition> partitions;  // The size is a power of two.
   std::string endpoint;
   bool key_tags = false;
 
-  // Finds the partition of a key.
   [[nodiscard]] KeyPlacement key_placement() const {
     return {static_cast<uint32_t>(partitions.size()), key_tags};
   }

@@ -1,4 +1,4 @@
-// Changes of the cluster: what can be asked for, what it would do, and the job that does it.
+// Changes of the cluster: the requests, the plan of a change, and the job that executes it.
 //
 // Pure. Threading: values.
 #pragma once
@@ -15,33 +15,33 @@
 
 namespace kvd::client {
 
-// A node that is no member becomes one, once it has called in. `zone` is for the plan alone: the
-// node brings its own.
+// Adds a node as soon as it has contacted the cluster. `zone` is used only for planning: the node
+// reports its actual zone.
 struct Join {
   std::string node;
   std::string zone{};
 };
 
-// A member that lives hands everything over, and stops at the end.
+// Decommissions a live member, which hands over all its replicas and then stops.
 struct Leave {
   std::string node;
-  bool accept_fewer_copies = false;  // Even if a key has more replicas than nodes remain.
+  bool accept_fewer_copies = false;  // Proceed even if the replication factor must drop.
 };
 
-// A member is lost; its replicas are created anew from the others. Refused while it is heard.
+// Removes a lost member and rebuilds its replicas from the others. Refused while it is responding.
 struct Remove {
   std::string node;
   bool accept_fewer_copies = false;
 };
 
-// `by`, which is no member, takes the place of `node`, once it has called in.
+// Replaces the member `node` by the new node `by`, as soon as `by` has contacted the cluster.
 struct Replace {
   std::string node;
   std::string by;
   std::string zone{};
 };
 
-// The replicas are spread as evenly as the zones permit.
+// Spreads the replicas as evenly as the zones permit.
 struct Rebalance {};
 
 using Change = std::variant<Join, Leave, Remove, Replace, Rebalance>;
@@ -52,52 +52,50 @@ enum class JobKind : uint8_t {
   kRemove,
   kReplace,
   kRebalance,
-  kUnknown,  // A kind of a newer version.
+  kUnknown,  // A kind added by a newer release.
 };
 
-// "join", "leave", ... as kvctl's commands are called.
+// "join", "leave", ...: the names of kvctl's commands.
 [[nodiscard]] std::string_view JobKindName(JobKind kind);
 
-// The kind of job that makes the change.
 [[nodiscard]] JobKind KindOf(const Change& change);
 
-// The nodes it is about, as in Job::nodes.
+// Returns the nodes that the change affects, ordered as in Job::nodes.
 [[nodiscard]] std::vector<std::string> NodesOf(const Change& change);
 
-// What a partition's group consists of, beside what it should consist of.
+// The actual and the desired members of a partition's Raft group.
 struct Group {
   enum class Role : uint8_t {
     kVoter,
-    kLearner,  // Is sent the data, and counts for nothing yet.
-    kMissing,  // Should be there, and is not.
-    kUnknown,  // A role of a newer version.
+    kLearner,  // Receives the data, but does not vote yet.
+    kMissing,  // The node should have a replica, but has none.
+    kUnknown,  // A role added by a newer release.
   };
   struct Copy {
     std::string node;
     Role role = Role::kUnknown;
     bool wished = false;  // The node should have a replica.
-    bool active = false;  // The owner hears it.
-    uint64_t behind = 0;  // Log entries that it has yet to receive.
+    bool active = false;  // The owner has recently heard from this replica.
+    uint64_t behind = 0;  // Log entries that the replica has yet to receive.
   };
 
   PartitionId partition;
-  std::string owner;         // Empty: nobody has reported.
-  std::vector<Copy> copies;  // Those that should be there in ring order, then others.
+  std::string owner;         // Empty: no owner has reported.
+  std::vector<Copy> copies;  // The desired replicas in ring order, then any others.
   uint64_t bytes = 0;
   uint64_t keys = 0;
-  std::string reason;  // Why it stays as it is for now; empty: it is as it should be, or changes.
+  std::string reason;  // Why the group cannot reach its desired state; empty: not blocked.
 };
 
-// What a change would do, if it began now.
 struct Plan {
   struct Transfer {
-    std::string from;  // Empty: an additional replica, nobody gives one up.
+    std::string from;  // Empty: an additional replica is created, and no node gives one up.
     std::string to;
     uint64_t copies = 0;
     uint64_t bytes = 0;
   };
 
-  // What a node holds.
+  // How many replicas a node holds, and how many partitions it owns.
   struct Share {
     std::string node;
     std::string zone;
@@ -105,71 +103,70 @@ struct Plan {
     uint32_t owned = 0;
   };
 
-  // A single failure that would cost data or a majority.
+  // A node or zone whose failure alone would lose data or a majority.
   struct Exposure {
     enum class Of : uint8_t {
       kNode,
       kZone,
-      kUnknown,  // A failure only a newer version knows; it has no name here.
+      kUnknown,  // A kind of failure added by a newer release. `name` is then empty.
     };
 
     Of of = Of::kUnknown;
     std::string name;
-    uint32_t lost = 0;     // Partitions whose every replica is there.
-    uint32_t stopped = 0;  // Partitions that would have no majority, the lost ones included.
+    uint32_t lost = 0;     // Partitions that would lose all their replicas.
+    uint32_t stopped = 0;  // Partitions that would lose their majority, including `lost`.
   };
 
-  // The cluster without the change, and with it.
+  // The state of the cluster before or after the change.
   struct Side {
     std::vector<Share> shares;  // In order of name.
-    uint32_t fullest = 0;       // The fullest node over the mean, in thousandths.
+    uint32_t fullest = 0;       // The fullest node relative to the mean; 1000 is even.
     std::vector<Exposure> exposures;
-    uint32_t replication = 0;  // Replicas of each key.
+    uint32_t replication = 0;  // The replication factor.
   };
 
   std::vector<Transfer> transfers;  // In order of `from` and `to`.
-  uint64_t copies = 0;              // To make,
-  uint64_t minimum_copies = 0;      // of these as many as no fair ring could do without.
-  uint64_t bytes = 0;               // To move.
-  Duration time{};                  // At the allowed rate.
+  uint64_t copies = 0;              // Replicas to create.
+  uint64_t minimum_copies = 0;      // The part of `copies` that any balanced placement needs.
+  uint64_t bytes = 0;               // Bytes to copy.
+  Duration time{};                  // The estimated duration at the configured rate limit.
   Side before;
   Side after;
 };
 
 enum class JobState : uint8_t {
   kRunning,
-  kWaiting,  // Does not advance now; see Job::reason.
+  kWaiting,  // Blocked for now; see Job::reason.
   kAborting,
   kDone,
   kAborted,
-  kUnknown,  // A state of a newer version.
+  kUnknown,  // A state added by a newer release.
 };
 
 // "running", "waiting", ... as in kvctl's output.
 [[nodiscard]] std::string_view JobStateName(JobState state);
 
 struct Job {
-  uint64_t id = 0;  // From 1. 0: it is to begin when its node has called in.
+  uint64_t id = 0;  // Counts from 1. 0: the job starts once its node has contacted the cluster.
   JobKind kind = JobKind::kUnknown;
   JobState state = JobState::kUnknown;
-  std::vector<std::string> nodes{};  // Who joins or goes; of a replacement first who goes.
+  std::vector<std::string> nodes{};  // The joining or departing node. kReplace: old, then new.
   std::string asked_by{};
 
-  // Replicas to make when it began, and still; after an abort those to undo. As reported: more may
-  // be left than there were.
+  // Replicas to create when the job started, and those that remain. After an abort, replicas to
+  // undo. `copies_left` can exceed `copies`.
   uint64_t copies = 0;
   uint64_t copies_left = 0;
 
-  // Bytes moved and to move since the node that answers watches it.
+  // Bytes copied and still to copy, counted since the responding node began to track the job.
   uint64_t bytes_done = 0;
   uint64_t bytes_left = 0;
   uint64_t bytes_per_second = 0;
-  Duration age{};                  // How long it has been seen to run.
-  std::optional<Duration> left{};  // How long it will; nullopt: not known.
+  Duration age{};                  // How long the job has been observed to run.
+  std::optional<Duration> left{};  // The estimated remaining time; nullopt: unknown.
 
-  std::string reason{};  // Why it does not advance; empty if it does.
+  std::string reason{};  // Why the job is blocked; empty if it is making progress.
 
-  // Nothing more will become of it.
   [[nodiscard]] bool has_ended() const {
     return state == JobState::kDone || state == JobState::kAborted;
   }

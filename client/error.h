@@ -1,5 +1,5 @@
-// Why an operation of the client library has no answer. The kind says what is known about the
-// operation, which is what a caller must switch over; the rest is for people and logs.
+// Why an operation of the client library failed. Programs should switch over `kind`, which states
+// what is known about the operation's effect. The other fields are for people and logs.
 //
 // Threading: values.
 #pragma once
@@ -16,38 +16,38 @@
 namespace kvd::client {
 
 enum class ErrorKind : uint8_t {
-  kBadRequest,      // The caller's options or arguments; nothing was sent.
-  kUnreachable,     // No endpoint could be connected to; nothing was sent.
-  kRefused,         // A node said no, `reason` why. Nothing was applied.
-  kTimedOut,        // A read was not answered in time.
-  kOutcomeUnknown,  // Writes only: it may or may not have been applied, now or a little later.
-  kFault,  // A node answered what it should not have. If it was a write, nothing was applied.
+  kBadRequest,      // The options or arguments are invalid. Nothing was sent.
+  kUnreachable,     // No endpoint could be reached. Nothing was sent.
+  kRefused,         // A node refused; see Error::reason. Nothing was applied.
+  kTimedOut,        // A read got no response in time.
+  kOutcomeUnknown,  // A write may or may not have been applied, or may still be applied.
+  kFault,           // A node sent an invalid response. Nothing was applied.
 };
 
-// "refused", for logs.
+// Returns a name for logs, such as "refused".
 [[nodiscard]] std::string_view KindName(ErrorKind kind);
 std::ostream& operator<<(std::ostream& out, ErrorKind kind);
 
 struct Error {
   ErrorKind kind = ErrorKind::kFault;
 
-  // What the node said: set if kind is kRefused, and perhaps if it is kOutcomeUnknown.
+  // The node's reason. Always set with kRefused, and sometimes with kOutcomeUnknown.
   std::optional<Reason> reason{};
 
-  // One sentence: what, why, what to do. May name keys, escaped.
+  // One sentence: what failed, why, and what to do. May contain escaped keys.
   std::string message{};
 
-  // As documented by reason in deploy/errors.md: "limit", "partition", "owner"... Of a write with
-  // kOutcomeUnknown also "request_id": see RequestId::Parse().
+  // Details such as "limit", "partition" and "owner", listed per reason in deploy/errors.md. With
+  // kOutcomeUnknown also "request_id", for RequestId::Parse().
   std::map<std::string, std::string> metadata{};
 
-  // When the node thinks that asking again makes sense.
+  // How long the node suggests waiting before a retry.
   std::optional<Duration> retry_after{};
 
-  // Who answered, or broke the connection; empty if nobody was reached.
+  // The endpoint that responded or broke the connection; empty if none was reached.
   std::string endpoint{};
 
-  // Nobody refused and nothing broke: there was no answer in time.
+  // True if the cause was a timeout, rather than a refusal or a broken connection.
   bool timed_out = false;
 };
 

@@ -1,5 +1,5 @@
-// When a key expires: what a write asks for, and what a read reports. The cluster's time decides,
-// not the client's. An expired key is absent for every operation.
+// Expiry of keys: what a write requests, and what a read reports. The cluster's clock decides, not
+// the client's. An expired key is absent for every operation.
 //
 //   client->Put("session", token, {.expiry = Expiry::Ttl(30min)});
 //   client->Increment("requests", 1, {.expiry = Expiry::TtlIfNew(60s)});
@@ -14,23 +14,23 @@
 
 namespace kvd::client {
 
-// 100 years. A TTL above this, or below 1 ms, is refused before anything is sent.
+// 100 years. The client rejects a TTL above this or below 1 ms without sending the write.
 inline constexpr std::chrono::milliseconds kMaxTtl = std::chrono::hours(24) * 36'525;
 
 struct Expiry {
-  // kUnset: a put and Touch() remove the end of the key, and an increment keeps it.
+  // With kUnset, Put() and Touch() remove the key's expiry time, and Increment() keeps it.
   enum class Kind : uint8_t { kUnset, kTtl, kAt, kKeep, kTtlIfNew };
 
-  // The key ends so long after the write.
+  // The key expires `ttl` after the write.
   static constexpr Expiry Ttl(std::chrono::milliseconds ttl) { return {Kind::kTtl, ttl.count()}; }
 
-  // The key ends at this time, at most 100 years ahead. An end in the past deletes the key.
+  // The key expires at this time, at most 100 years ahead. A time in the past deletes the key.
   static constexpr Expiry At(UnixMillis end) { return {Kind::kAt, static_cast<int64_t>(end)}; }
 
-  // The key keeps the end that it has.
+  // The key keeps its current expiry time.
   static constexpr Expiry Keep() { return {Kind::kKeep, 0}; }
 
-  // As Ttl() if the write creates the key, otherwise as Keep().
+  // Like Ttl() if the write creates the key, otherwise like Keep().
   static constexpr Expiry TtlIfNew(std::chrono::milliseconds ttl) {
     return {Kind::kTtlIfNew, ttl.count()};
   }
@@ -39,18 +39,19 @@ struct Expiry {
   int64_t milliseconds = 0;
 };
 
-// A condition of Touch() on the end that the key has. No end counts as later than every end.
+// A condition of Touch() on the key's current expiry time. kNone: the key has none. kSet: it has
+// one. For kBefore and kAfter, a key without one counts as expiring infinitely late.
 enum class IfEnd : uint8_t {
   kAny,
   kNone,
   kSet,
-  kBefore,  // It is before the new end: only prolong.
-  kAfter,   // It is after the new end: only shorten.
+  kBefore,  // The current expiry time is before the new one: only extend.
+  kAfter,   // The current expiry time is after the new one: only shorten.
 };
 
-// The end of a key that was read.
+// The expiry time of a key that was read.
 struct Expires {
-  std::chrono::milliseconds in{};  // What the key had left.
+  std::chrono::milliseconds in{};  // The remaining TTL at the time of the read.
   UnixMillis at = 0;
 };
 

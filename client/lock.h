@@ -5,17 +5,17 @@
 //   if (!*lock) return Busy();
 //   while ((*lock)->held() && HasWork()) Work((*lock)->token());
 //
-// The lock is a key with a TTL, which is put if it is absent. A thread renews it after each third
-// of the TTL. The holder counts the lock as lost when 90 % of the TTL have passed since it first
-// sent the last successful renewal. The remaining tenth must cover the drift of the nodes' clocks
-// and the delay of their heartbeats, by which a key can end early.
+// The lock is a key with a TTL, created by a put-if-absent. A thread renews it after each third of
+// the TTL. The holder treats the lock as lost when 90 % of the TTL has passed since it first sent
+// the last successful renewal. The remaining 10 % must cover the drift of the nodes' clocks and the
+// delay of their heartbeats, which can make a key expire early.
 //
-// A process can be paused between held() and what it does next. The protected resource should
-// therefore refuse a token() that is lower than one it has seen.
+// A process can be paused between held() and its next action. The protected resource should
+// therefore reject a token() that is lower than one it has seen.
 //
-// A lock needs the right to write its key, and to wait for it also the right to read. It shares the
-// connections of a Client, which may be destroyed before it. A partition that refuses puts for a
-// full disk refuses renewals, too.
+// A lock needs write permission for its key, and waiting for it also needs read permission. It
+// shares the connections of a Client, and may outlive that Client. A partition that refuses puts
+// because of a full disk also refuses renewals.
 #pragma once
 
 #include <chrono>
@@ -33,35 +33,34 @@
 namespace kvd::client {
 
 struct LockOptions {
-  // How long the lock outlives a holder that dies. It should be several times as long as a
-  // failover.
+  // How long the lock outlives a dead holder. Should be several times the duration of a failover.
   std::chrono::milliseconds ttl = std::chrono::seconds(10);
 
-  // How long to wait while somebody else holds the lock, or the cluster does not serve it.
-  // Duration::max(): without limit. Waiters are not served in order.
+  // How long Acquire() waits while another process holds the lock or the cluster is unavailable.
+  // Duration::max(): no limit. Waiters are not served in order.
   Duration wait{};
 
-  // For people who get the key: its value is this text, a space and a random number. At most 1 KiB.
+  // Describes the holder, in at most 1 KiB. The key's value is this, a space and a random number.
   std::string holder{};
 
-  // Asked several times a second while Acquire() waits. False ends the wait.
+  // Called several times a second while Acquire() waits. Return false to stop waiting.
   std::function<bool()> keep_waiting{};
 
-  // Called at most once, on the lock's thread, as soon as the lock is lost, with one line that says
-  // why. It must neither release nor destroy the lock.
+  // Called at most once, on the renewal thread, as soon as the lock is lost. `why` is one line. The
+  // callback must neither release nor destroy the lock.
   std::function<void(const std::string& why)> on_lost{};
 
-  // Called several times a second while Acquire() waits, with the error if the cluster did not
-  // serve the latest call. nullopt: somebody else holds the lock.
+  // Called several times a second while Acquire() waits. `outage` is the error of the latest
+  // attempt, or nullopt if another process holds the lock.
   std::function<void(const std::optional<Error>& outage)> on_wait{};
 };
 
 class LockKeeper;
 
-// Threading: the const methods are thread-safe, also beside one call of Release().
+// Threading: the const methods are thread-safe, and may run concurrently with one Release().
 class Lock {
  public:
-  // nullopt: somebody else holds the lock. After kOutcomeUnknown the key may stay for its TTL.
+  // Returns nullopt if the lock is taken. After kOutcomeUnknown its key may remain for one TTL.
   static Result<std::optional<Lock>> Acquire(const Client& client, std::string_view key,
                                              LockOptions options = {});
 
@@ -71,20 +70,20 @@ class Lock {
   // Calls Release().
   ~Lock();
 
-  // The fencing token: the version of the put. Every later holder has a higher one.
+  // The fencing token: the version of the put that took the lock. Later holders have higher ones.
   [[nodiscard]] Version token() const;
 
-  // Once false, it stays false. Never waits for a node.
+  // Once false, stays false. Never waits for a node.
   [[nodiscard]] bool held() const;
 
-  // For how long held() stays true without a further renewal; zero if it is false.
+  // How long held() stays true without another renewal. Zero if the lock is not held.
   [[nodiscard]] Duration time_left() const;
 
-  // Waits until held() is false, for at most `timeout`. False: the lock is still held.
+  // Waits up to `timeout` for held() to become false. Returns false if the lock is still held.
   [[nodiscard]] bool AwaitLoss(Duration timeout) const;
 
-  // Deletes the key if it is still this holder's. False: the lock was lost or released before.
-  // After an error the key stays until its TTL is over.
+  // Deletes the key if this holder still owns it. Returns false if the lock was already lost or
+  // released. After an error the key remains until its TTL expires.
   Result<bool> Release();
 
  private:

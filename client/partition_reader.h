@@ -1,15 +1,15 @@
-// Reads one partition as it stood at one moment, page by page and in key order. The first page
-// opens a snapshot on the owner, which has every write that was answered before.
+// Reads a consistent snapshot of one partition, page by page and in key order. The first page opens
+// the snapshot on the partition's owner. It contains every write acknowledged before then.
 //
-// The snapshot is lost if the owner changes, or if no page is asked for within a minute. The caller
-// then discards the pages that it has, and begins again with a new reader. After any other error
-// the next call asks for the same page again. A node holds 64 snapshots at most, and refuses
-// further ones with OVERLOADED.
+// The snapshot is lost if the owner changes, or if no page is requested for a minute. The caller
+// must then discard its pages and start over with a new reader. After any other error the next call
+// requests the same page again. A node holds at most 64 snapshots, and refuses further ones with
+// OVERLOADED.
 //
-// It needs the right to read the whole prefix. It shares the connections of a Client, which may be
-// destroyed before it.
+// A reader needs read permission for the entire prefix. It shares the connections of a Client, and
+// may outlive that Client.
 //
-// Threading: confined to one thread at a time. It has no thread, and fetches nothing ahead.
+// Threading: confined to one thread at a time. A reader has no thread and does not prefetch.
 #pragma once
 
 #include <cstdint>
@@ -29,30 +29,30 @@ namespace kvd::client {
 struct PartitionEntry {
   std::string key;
   Version version = 0;
-  UnixMillis expires_at = 0;           // 0: never. It may have just passed.
-  std::optional<std::string> value{};  // nullopt: the version is not above `known`.
+  UnixMillis expires_at = 0;           // 0: never. The time may have just passed.
+  std::optional<std::string> value{};  // nullopt if `version` <= PartitionReadOptions::known.
   uint64_t value_bytes = 0;
-  uint64_t value_hash = 0;  // Hash64() of the value, also if that is left out.
+  uint64_t value_hash = 0;  // Hash64() of the value, even if `value` is omitted.
 };
 
 struct PartitionPage {
   std::vector<PartitionEntry> entries{};  // May be empty.
-  Index index = 0;  // Of the snapshot, the same in all its pages. No version is higher.
+  Index index = 0;  // The snapshot's log index, the same in all pages. No version is higher.
 };
 
 struct PartitionReadOptions {
   std::string prefix{};
 
-  // The index of an earlier read, whose values the caller has. Compare their hashes before you use
-  // them: a cluster that was recovered, or restored from its directories, may give a version again.
+  // PartitionPage::index of an earlier read; values up to this version are omitted. Compare hashes
+  // before reusing old values, because a recovered or restored cluster may repeat versions.
   Index known = 0;
 
   uint32_t max_bytes = 0;             // As in ScanOptions.
-  std::optional<Duration> timeout{};  // Of one page.
-  std::stop_token stop{};             // Makes the call in progress fail.
+  std::optional<Duration> timeout{};  // For one page.
+  std::stop_token stop{};             // Cancels the call in progress.
 };
 
-// Whether an error of NextPage() says that the partition has to be read again from its start.
+// Whether an error of NextPage() means that the partition must be read again from the start.
 [[nodiscard]] bool IsSnapshotLost(const Error& error);
 
 class PartitionReader {
@@ -60,7 +60,7 @@ class PartitionReader {
   // Sends nothing yet.
   PartitionReader(const Client& client, PartitionId partition, PartitionReadOptions options = {});
 
-  // The next page; nullopt: that was all. Even an empty partition has one page.
+  // Returns the next page, or nullopt after the last one. Even an empty partition has one page.
   Result<std::optional<PartitionPage>> NextPage();
 
  private:
@@ -69,7 +69,7 @@ class PartitionReader {
   std::shared_ptr<Core> core_;
   PartitionId partition_;
   PartitionReadOptions options_;
-  std::optional<Index> index_;  // nullopt: before the first page.
+  std::optional<Index> index_;  // The snapshot's index; nullopt before the first page.
   std::string after_;
   std::string last_key_;
 };

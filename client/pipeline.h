@@ -1,6 +1,5 @@
-// Many operations at the same time, from any number of threads, without a thread for each. This is
-// for programs that read and write as fast as the cluster can, an order of magnitude faster than
-// call by call.
+// Runs many operations concurrently, from any number of threads, without a thread per operation.
+// Use it for maximum throughput: it is an order of magnitude faster than blocking calls.
 //
 //   auto pipeline = kvd::client::Pipeline::Open({.endpoints = {"10.0.0.1:7400"}});
 //   for (const auto& [key, value] : pairs) {
@@ -8,12 +7,12 @@
 //   }
 //   pipeline->AwaitAll();
 //
-// A pipeline knows which node owns a key, and sends each operation directly to it, on one stream
-// per node. Operations that a failover interrupts are tried again as by a Client, and writes are
-// applied at most once. What client.h says of errors, timeouts and limits holds here too.
+// A pipeline sends each operation directly to the node that owns its key, on one stream per node.
+// Like a Client, it retries operations that a failover interrupts, and writes are applied at most
+// once. Errors, timeouts and limits are as described in client.h.
 //
-// Operations are as independent of each other as calls of different threads. To have one executed
-// after another, wait for the answer to the first.
+// Operations may execute in any order, like calls from different threads. To order two operations,
+// wait for the result of the first before you submit the second.
 #pragma once
 
 #include <cstddef>
@@ -35,28 +34,28 @@ namespace kvd::client {
 class PipelineCore;
 
 struct PipelineOptions {
-  // Whoever submits more waits. More than about a thousand per node gain nothing.
+  // Limits the operations in flight; further calls block. Over about 1000 per node gains nothing.
   size_t max_underway = 1000;
 };
 
 // Threading: thread-safe.
 class Pipeline {
  public:
-  // Called once, on the pipeline's own thread: must not block, and may submit more, which then does
-  // not wait for room. Of what no node would take on the caller's, at once.
+  // Called once, on the pipeline's thread, or at once on the caller's if the arguments are invalid.
+  // Must not block. May submit further operations, which are exempt from `max_underway`.
   template <typename T>
   using Done = absl::AnyInvocable<void(Result<T>)>;
 
-  // As Client::Open().
+  // Fails like Client::Open().
   static Result<Pipeline> Open(const Options& options, const PipelineOptions& pipeline = {});
 
   Pipeline(Pipeline&&) noexcept;
   Pipeline& operator=(Pipeline&&) noexcept;
 
-  // Waits until everything is answered, or its time is over. Not in a Done.
+  // Waits until all operations have completed or timed out. Do not call it from a Done.
   ~Pipeline();
 
-  // As Client's. They return when the operation is queued.
+  // Asynchronous versions of Client's methods. They return once the operation is queued.
   void Get(std::string_view key, Done<GetAnswer> done, const ReadOptions& options = {});
   void Exists(std::string_view key, Done<ExistsAnswer> done, const ReadOptions& options = {});
   void Put(std::string_view key, std::string_view value, Done<PutAnswer> done,
@@ -74,7 +73,7 @@ class Pipeline {
   void Touch(std::string_view key, Done<TouchAnswer> done, const WriteOptions& options);
   void Scan(const KeyRange& range, Done<ScanPage> done, const ScanOptions& options = {});
 
-  // The same, to be waited for.
+  // Versions that return a future instead of calling a Done.
   std::future<Result<GetAnswer>> Get(std::string_view key, const ReadOptions& options = {});
   std::future<Result<PutAnswer>> Put(std::string_view key, std::string_view value,
                                      const WriteOptions& options = {});
@@ -91,17 +90,17 @@ class Pipeline {
   std::future<Result<TouchAnswer>> Touch(std::string_view key, const WriteOptions& options);
   std::future<Result<ScanPage>> Scan(const KeyRange& range, const ScanOptions& options = {});
 
-  // As Client's. They block until each key has its result. Not in a Done.
+  // Like Client's methods, these block until all results are in. Do not call them from a Done.
   [[nodiscard]] std::vector<Result<GetAnswer>> GetMany(const std::vector<std::string>& keys,
                                                        const ReadOptions& options = {});
   [[nodiscard]] std::vector<Result<DeleteAnswer>> DeleteMany(const std::vector<std::string>& keys,
                                                              const CallOptions& options = {});
 
-  // Blocks until everything submitted so far is answered and told. Not in a Done.
+  // Blocks until all operations and their callbacks have finished. Do not call it from a Done.
   void AwaitAll();
 
  private:
-  friend class Core;  // Opens one for a Client.
+  friend class Core;  // Opens the internal pipeline of a Client.
 
   explicit Pipeline(std::unique_ptr<PipelineCore> core);
 

@@ -1,4 +1,4 @@
-// A value, or why there is none. Everything the client library does over the network returns one.
+// A value or an Error. Every network operation of the client library returns a Result.
 //
 // Threading: values.
 #pragma once
@@ -14,7 +14,7 @@ namespace kvd::client {
 template <typename T>
 class [[nodiscard]] Result {
  public:
-  // Both implicit, so that a function returns either.
+  // Implicit, so that a function can return a T or an Error.
   Result(T value) : held_(std::in_place_index<0>, std::move(value)) {}
   Result(Error error) : held_(std::in_place_index<1>, std::move(error)) {}
 

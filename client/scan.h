@@ -1,5 +1,5 @@
-// Reads all keys of a range, page by page: in key order with a ScanIterator, or faster and in no
-// order with a PartitionWalk.
+// Reads all keys of a range, page by page: in key order with a ScanIterator, or faster and
+// unordered with a PartitionWalk.
 //
 //   kvd::client::ScanIterator users(*client, {.prefix = "user:"});
 //   while (true) {
@@ -9,13 +9,13 @@
 //     std::cout << (*entry)->key << "\n";
 //   }
 //
-// A key that exists throughout comes exactly once, whichever nodes fail meanwhile. A key that is
-// created or deleted meanwhile comes at most once. The timeout is that of each page. After an error
-// the next call asks for the same page again, so nothing is skipped.
+// A key that exists throughout the scan is returned exactly once, even if nodes fail. A key created
+// or deleted during the scan is returned at most once. The timeout applies to each page. After an
+// error the next call requests the same page again, so nothing is skipped.
 //
-// Both classes share the connections of a Client, which may be destroyed before them.
+// Both classes share the connections of a Client, and may outlive that Client.
 //
-// Threading: confined to one thread at a time. Threads of their own fetch the next pages meanwhile.
+// Threading: confined to one thread at a time. Background threads prefetch pages.
 #pragma once
 
 #include <cstddef>
@@ -33,7 +33,7 @@ namespace kvd::client {
 class PageFetcher;
 class WalkPosition;
 
-// Fetches one page ahead. Every page asks all partitions, unless the prefix holds a key tag.
+// Prefetches one page. Every page queries all partitions, unless the prefix contains a key tag.
 class ScanIterator {
  public:
   // Sends nothing yet. ScanOptions::limit is the size of a page, not of the scan.
@@ -43,36 +43,35 @@ class ScanIterator {
   ScanIterator& operator=(ScanIterator&&) noexcept;
   ~ScanIterator();
 
-  // The next entry in key order; nullopt: that was all.
+  // Returns the next entry in key order, or nullopt at the end of the range.
   Result<std::optional<ScanEntry>> Next();
 
-  // The next page, which may be empty, or what Next() has left of one; nullopt: that was all.
+  // Returns the next page (possibly empty), or the rest of one begun by Next(); nullopt at the end.
   Result<std::optional<ScanPage>> NextPage();
 
  private:
   std::unique_ptr<PageFetcher> fetcher_;
   ScanPage page_;
-  size_t taken_ = 0;  // Entries of `page_`.
+  size_t taken_ = 0;  // Entries of `page_` already returned.
 };
 
-// Reads one partition after another, four at a time, and only one if the prefix holds a key tag.
+// Reads partition by partition, four at a time. A prefix with a key tag needs only one partition.
 class PartitionWalk {
  public:
-  // Asks for the ring. ScanOptions::after is empty, or a position() of a walk over the same range.
-  // Anything else fails with kBadRequest.
+  // Fetches the ring. Fails with kBadRequest unless ScanOptions::after is empty or the position()
+  // of a walk over the same range.
   static Result<PartitionWalk> Open(const Client& client, KeyRange range, ScanOptions options = {});
 
   PartitionWalk(PartitionWalk&&) noexcept;
   PartitionWalk& operator=(PartitionWalk&&) noexcept;
   ~PartitionWalk();
 
-  // The next page of some partition, which may be empty; nullopt: that was all.
+  // Returns the next page of any partition, which may be empty, or nullopt at the end.
   Result<std::optional<ScanPage>> NextPage();
 
-  // One word of ASCII. A walk that is opened with it goes on after the pages returned so far.
+  // An ASCII token. A walk opened with it resumes after the pages returned so far.
   [[nodiscard]] std::string position() const;
 
-  // For showing progress.
   [[nodiscard]] uint32_t partitions() const;
   [[nodiscard]] uint32_t partitions_done() const;
 

@@ -1,5 +1,5 @@
-// A tour of the client library: write a value, write it again only if nobody else has, read it
-// back, count, ask where it lives, delete it.
+// A tour of the client library: put a value, overwrite it conditionally, increment a counter, get
+// the value, find its owner, delete it.
 //
 //   kvd_example ENDPOINT        for example: kvd_example 127.0.0.1:7400
 
@@ -12,12 +12,12 @@ namespace {
 
 using kvd::client::Client;
 
-// What a program should do with a failed operation depends on its kind; this one only explains.
+// Prints the error. A real program would decide by `error.kind` what to do.
 int Complain(const char* doing, const kvd::client::Error& error) {
   std::fprintf(stderr, "kvd_example: %s: %s\n", doing, error.message.c_str());
   if (error.kind == kvd::client::ErrorKind::kOutcomeUnknown) {
-    // The library has repeated it for as long as it was given. Whoever wants to go on repeats it
-    // under the same id, with WriteOptions::request_id: it is applied at most once.
+    // The library has retried the write until the timeout. To retry further, pass this id as
+    // WriteOptions::request_id: the write is still applied at most once.
     const auto id = error.metadata.find("request_id");
     if (id != error.metadata.end()) {
       std::fprintf(stderr, "kvd_example: its request id is %s\n", id->second.c_str());
@@ -38,7 +38,7 @@ int Tour(const Client& client) {
   if (again->written()) {
     std::printf("put     version %llu\n", static_cast<unsigned long long>(again->version));
   } else {
-    std::printf("put     somebody else was faster\n");  // An answer, not an error.
+    std::printf("put     somebody else was faster\n");  // A failed condition is not an error.
   }
 
   const auto sum = client.Increment("kvd_example/tours");
@@ -48,7 +48,7 @@ int Tour(const Client& client) {
   const auto get = client.Get(key);
   if (!get.ok()) return Complain("get", get.error());
   if (!get->entry) {
-    std::printf("get     absent\n");  // An answer, not an error.
+    std::printf("get     absent\n");  // An absent key is not an error.
   } else {
     std::printf("get     %s\n", get->entry->value.c_str());
   }
