@@ -1,7 +1,7 @@
-// How long answers have taken lately, the quickest of them. This shows how far away the asked node
-// and the nodes behind it are. If a near node is silent for that long, the operation may be lost;
-// with a far node it need not be. A queue at the node hardly matters, because a quicker answer
-// corrects the value at once.
+// Estimates the shortest recent response time, which reflects the network distance to the contacted
+// node and its peers. Timeouts are extended by it, so that a distant node is not taken for a dead
+// one. Queueing at the node hardly matters, because one faster response lowers the estimate at
+// once.
 //
 // Threading: thread-safe.
 #pragma once
@@ -19,14 +19,13 @@ class AnswerTime {
     time_ = took < known ? took : known + (took - known) / 16;
   }
 
-  // `limit` is for who is near; zero: there is none.
+  // Adds twice the estimate to `limit`, a timeout for nearby nodes. Zero (no limit) stays zero.
   [[nodiscard]] Duration Extend(Duration limit) const {
     return limit == Duration::zero() ? limit : limit + 2 * time_.load();
   }
 
  private:
-  // Before the first answer it may be another continent. Who is frozen is found by connecting,
-  // before anything is asked.
+  // The initial estimate allows for another continent. The handshake already detects a frozen node.
   static constexpr Duration kUnknown = std::chrono::milliseconds(500);
 
   std::atomic<Duration> time_{kUnknown};

@@ -15,32 +15,32 @@
 namespace kvd::client {
 namespace {
 
-// Above the largest value with its key; the default, 4 MiB, is not.
+// Fits the largest value with its key. gRPC's default of 4 MiB does not.
 constexpr int kMaxMessageBytes = 5 * 1024 * 1024;
 
 grpc::ChannelArguments Arguments(const ConnectionOptions& options) {
   grpc::ChannelArguments arguments;
   arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);
   arguments.SetMaxSendMessageSize(kMaxMessageBytes);
-  // A connection of our own: no back-off inherited from an earlier channel to the same address.
+  // A private subchannel inherits no back-off from an earlier channel to the same address.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 1000);
-  // Whoever vanished without a word is noticed; a node allows a ping every 5 s.
+  // Keepalives detect a node that vanished silently. Nodes allow one ping every 5 s.
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 10000);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 5000);
   arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, options.authority);
   return arguments;
 }
 
-// 10.0.0.1 of 10.0.0.1:7400
+// Returns "10.0.0.1" for "10.0.0.1:7400".
 std::string HostOf(const std::string& authority) {
   const auto at = config::HostPort::Parse(authority);
   return at.ok() ? at->host : authority;
 }
 
-// nullopt: the handshakes are still under way at `until`.
+// Returns nullopt if the handshakes are still in progress at `until`.
 std::optional<OpenedChannel> AwaitHandshakes(const std::shared_ptr<grpc::Channel>& channel,
                                              const ConnectionOptions& options, Deadline until,
                                              Deadline deadline) {
@@ -64,12 +64,12 @@ Deadline FromNow(Duration time) {
   return std::chrono::steady_clock::now() + time;
 }
 
-// As AwaitHandshakes(). The failure of the fresh one says little: a node limits the connections of
-// one address.
+// Like AwaitHandshakes(), but also tries a fresh channel. A failure of the fresh channel is
+// ignored, because nodes limit the connections per address.
 std::optional<OpenedChannel> RaceAFreshChannel(const std::shared_ptr<grpc::Channel>& first,
                                                const ConnectionOptions& options, Deadline until,
                                                Deadline deadline) {
-  constexpr Duration kTurn = std::chrono::milliseconds(20);  // Only an awaited channel advances.
+  constexpr Duration kTurn = std::chrono::milliseconds(20);  // Channels advance only while awaited.
   const auto fresh = MakeChannel(options);
   while (std::chrono::steady_clock::now() < std::min(until, deadline)) {
     if (auto opened = AwaitHandshakes(first, options, FromNow(kTurn), deadline)) return opened;

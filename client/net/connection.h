@@ -1,4 +1,4 @@
-// One HTTP/2 connection to one endpoint, known to have been open: a call on it is sent.
+// One HTTP/2 connection to one endpoint. It has been open, so a call on it counts as sent.
 //
 // Threading: thread-safe.
 #pragma once
@@ -17,35 +17,35 @@
 namespace kvd::client {
 
 struct Connection {
-  size_t endpoint = 0;  // Its position in the options.
-  std::string name;     // As it was given in the options.
+  size_t endpoint = 0;  // The index in Options::endpoints.
+  std::string name;     // The endpoint as written in the options.
   std::shared_ptr<grpc::Channel> channel;
   std::unique_ptr<v1::KV::Stub> kv;
   std::unique_ptr<v1::Cluster::Stub> cluster;
   std::unique_ptr<v1::Admin::Stub> admin;
 
-  // False once the connection is known to be broken. Connecting again is left to whoever asks.
+  // False once the connection is known to be broken. Does not reconnect.
   [[nodiscard]] bool IsReady() const;
 };
 
 struct ConnectionOptions {
-  std::string target;     // The address that answered.
-  std::string authority;  // Whom we mean to talk to: host:port, checked against the certificate.
+  std::string target;     // The resolved address that accepted a TCP connection.
+  std::string authority;  // The node's host:port, checked against its certificate.
   std::shared_ptr<Credentials> credentials;
 };
 
-// Connects when it is used, and again when it broke.
+// Returns a channel that connects on first use, and reconnects after a failure.
 [[nodiscard]] std::shared_ptr<grpc::Channel> MakeChannel(const ConnectionOptions& options);
 
 struct OpenedChannel {
-  std::shared_ptr<grpc::Channel> channel{};  // Null if the handshakes failed,
-  std::string why{};                         // and why.
-  bool timed_out = false;                    // It failed only by the deadline.
-  bool not_authenticated = false;            // The node does not know us.
+  std::shared_ptr<grpc::Channel> channel{};  // nullptr if the handshakes failed.
+  std::string why{};                         // Why the handshakes failed.
+  bool timed_out = false;                    // The only failure was the deadline.
+  bool not_authenticated = false;            // The node could not authenticate this client.
 };
 
-// Does the TLS and HTTP/2 handshakes; blocks for as long as they take, at most until the deadline.
-// After each silence of `redial_after` it tries a fresh connection beside the first one.
+// Does the TLS and HTTP/2 handshakes, blocking at most until the deadline. After each
+// `redial_after` without a response, it tries a fresh connection in parallel to the first one.
 [[nodiscard]] OpenedChannel OpenChannel(const ConnectionOptions& options, Duration redial_after,
                                         Deadline deadline);
 

@@ -1,5 +1,5 @@
-// The credentials of connections, from the names of PEM files. The files are read for each new
-// connection, so a client outlives its certificate.
+// gRPC credentials from PEM files. The files are read for each new connection, so a running client
+// picks up renewed certificates.
 //
 // Threading: thread-safe.
 #pragma once
@@ -23,13 +23,13 @@ class Credentials {
  public:
   using Grpc = std::shared_ptr<grpc::ChannelCredentials>;
 
-  // Plaintext without `tls`. Fails with kBadRequest, naming the file, if one cannot be read, is not
-  // PEM, or if one of certificate and key is missing.
+  // Plaintext if `tls` is nullopt. Fails with kBadRequest if a file is unreadable or not PEM, or if
+  // only one of certificate and key is given.
   static Result<std::shared_ptr<Credentials>> Open(const std::optional<Tls>& tls);
 
   Credentials(std::optional<Tls> tls, Grpc first) : tls_(std::move(tls)), last_(std::move(first)) {}
 
-  // From the files as they are now; as they last were if one is gone or is a pipe.
+  // Reads the files again. Returns the previous credentials if a file is unreadable or is a pipe.
   [[nodiscard]] Grpc Current() ABSL_LOCKS_EXCLUDED(mu_);
 
   // nullopt: plaintext.

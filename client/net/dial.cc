@@ -26,7 +26,7 @@ std::string ErrnoText(int error) {
   return text;
 }
 
-// One dialling of several endpoints. Confined to its caller.
+// The state of one DialFirst() call. Confined to the calling thread.
 class Dialling {
  public:
   Dialling(const std::vector<DialCandidate>& candidates, Deadline deadline)
@@ -45,7 +45,7 @@ class Dialling {
         StartNext();
         continue;
       }
-      if (attempts_.empty()) break;  // Nothing under way and nothing left.
+      if (attempts_.empty()) break;  // All candidates have failed.
       if (SteadyClock::now() >= deadline_) break;
       Wait();
       RedialTheSilent();
@@ -60,7 +60,7 @@ class Dialling {
     machine::SocketAddress address;
     int fd = -1;
     SteadyClock::time_point began{};
-    bool is_repeated = false;  // The first attempt at the address is still under way.
+    bool is_repeated = false;  // A redial, parallel to the first attempt at the address.
   };
   struct Start {
     size_t endpoint = 0;
@@ -83,7 +83,7 @@ class Dialling {
     Connect(start, /*is_repeated=*/false);
   }
 
-  // The first attempts stay, for the sake of a slow network.
+  // Replaces earlier redials. First attempts stay open, because the network may just be slow.
   void RedialTheSilent() {
     if (outcome_.connected || SteadyClock::now() < next_redial_) return;
     next_redial_ = SteadyClock::now() + kRedialAfter;
@@ -124,7 +124,7 @@ class Dialling {
     }
   }
 
-  // Until an attempt is decided, another may start, or the deadline.
+  // Waits until an attempt succeeds or fails, the next attempt is due, or the deadline passes.
   void Wait() {
     std::vector<pollfd> fds;
     for (const Attempt& attempt : attempts_) fds.push_back({attempt.fd, POLLOUT, 0});
@@ -167,7 +167,7 @@ class Dialling {
       outcome_.failures.try_emplace(start.endpoint, "no answer");
     if (outcome_.connected) {
       outcome_.failures.erase(outcome_.connected->endpoint);
-      return;  // The others were not asked.
+      return;  // The remaining candidates were not tried.
     }
     for (const DialCandidate& candidate : waiting_) {
       outcome_.failures.try_emplace(candidate.endpoint, "not tried, out of time");
@@ -175,8 +175,8 @@ class Dialling {
   }
 
   std::deque<DialCandidate> waiting_;  // Not resolved yet.
-  std::deque<Start> addresses_;        // Of the endpoint whose turn it is.
-  std::vector<Attempt> attempts_;      // Connecting.
+  std::deque<Start> addresses_;        // Untried addresses of the current endpoint.
+  std::vector<Attempt> attempts_;      // Connection attempts in progress.
   Deadline next_start_{};
   Deadline next_redial_{};
   const Deadline deadline_;

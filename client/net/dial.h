@@ -1,12 +1,12 @@
-// Finds out which endpoint answers at all, with plain TCP connections: gRPC's own connecting backs
-// off, and waits out endpoints that never answer.
+// Finds a reachable endpoint with plain TCP connections. gRPC's own connecting is too slow for
+// this: it backs off, and waits for endpoints that never respond.
 //
-// Endpoints are tried in order. The next one starts when the one before has failed, or has been
-// silent for a head start; the first that connects wins (after RFC 8305, "happy eyeballs", with
-// endpoints for address families). A connection made here is closed again: it was only a question.
+// Endpoints are tried in order. The next attempt starts when the previous one has failed or has
+// been silent for kHeadStart, and the first to connect wins (as in RFC 8305, "happy eyeballs"). The
+// connections are only probes, and are closed again.
 //
-// A silent address is dialled again and again, beside the first attempt. It may be a balancer with
-// a lost target, and only a new connection gets another target.
+// A silent address is redialled periodically, in parallel to the first attempt. It may be a load
+// balancer with a dead backend, and only a new connection gets another backend.
 //
 // Threading: thread-safe.
 #pragma once
@@ -23,27 +23,27 @@
 
 namespace kvd::client {
 
-// What a silent endpoint costs when another one answers.
+// How long a silent endpoint delays the attempt at the next one.
 inline constexpr Duration kHeadStart = std::chrono::milliseconds(150);
 
 // How long a connection may stay silent before a fresh one is tried.
 inline constexpr Duration kRedialAfter = std::chrono::milliseconds(300);
 
 struct DialCandidate {
-  size_t endpoint = 0;  // Its position in the caller's list.
+  size_t endpoint = 0;  // The index in the caller's list of endpoints.
   config::HostPort at;
 };
 
 struct DialOutcome {
   struct Connected {
     size_t endpoint = 0;
-    std::string target;  // The address that answered, as gRPC takes it.
-    Duration took{};     // A round trip.
+    std::string target;  // The address that connected, as a gRPC target.
+    Duration took{};     // The time to connect: one round trip.
   };
 
   std::optional<Connected> connected;
 
-  // Why, per endpoint that failed: "connection refused", "no answer".
+  // The reason for each endpoint that failed: "connection refused", "no answer".
   std::map<size_t, std::string> failures;
 };
 

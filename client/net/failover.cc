@@ -14,7 +14,7 @@ namespace {
 
 using SteadyClock = std::chrono::steady_clock;
 
-constexpr int kRoundTripsOfHandshake = 4;  // TCP, TLS, HTTP, and one that was lost.
+constexpr int kRoundTripsOfHandshake = 4;  // TCP, TLS, HTTP/2, and one for a lost packet.
 
 absl::Duration Left(Deadline deadline) {
   if (deadline == Deadline::max()) return absl::InfiniteDuration();
@@ -41,7 +41,7 @@ Result<std::shared_ptr<Connection>> Failover::Connect(const std::set<size_t>& pa
     const auto quiet = absl::Condition(this, &Failover::IsQuietLocked);
     if (!mu_.AwaitWithTimeout(quiet, Left(deadline)))
       return NobodyAnswered({}, /*not_authenticated=*/false);
-    if (!was_quiet) continue;  // Somebody has been connecting: look at what was found.
+    if (!was_quiet) continue;  // Another thread was connecting, and may have succeeded.
     candidates = CandidatesLocked(passed_over);
     if (candidates.empty()) return NobodyAnswered({}, /*not_authenticated=*/false);
     is_spare = !open_.empty();
@@ -101,7 +101,7 @@ std::vector<DialCandidate> Failover::CandidatesLocked(const std::set<size_t>& pa
 
 void Failover::Forget(const std::shared_ptr<Connection>& broken) {
   const absl::MutexLock lock(&mu_);
-  std::erase(open_, broken);  // The caller's is not the last reference.
+  std::erase(open_, broken);  // Not destroyed under the lock: the caller holds a reference.
 }
 
 bool Failover::has_connected() const {
@@ -115,7 +115,7 @@ Failover::Found Failover::Search(std::vector<DialCandidate> candidates, bool is_
       is_spare ? std::min(deadline, SteadyClock::now() + kSpareSearchLimit) : deadline;
   Failures failures;
   bool not_authenticated = false;
-  std::vector<DialCandidate> slow;  // Cut short in favour of the others: asked again last.
+  std::vector<DialCandidate> slow;  // Endpoints whose handshake timed out early; retried last.
   while (!candidates.empty()) {
     const DialOutcome dialled = DialFirst(candidates, dial_until);
     for (const auto& [endpoint, why] : dialled.failures) failures[endpoint] = why;
@@ -145,8 +145,8 @@ Failover::Found Failover::Search(std::vector<DialCandidate> candidates, bool is_
   return {nullptr, std::move(failures), not_authenticated};
 }
 
-// A node that died in between closes connections as one does that wants TLS; but it can no longer
-// be dialled.
+// A node that has just died closes the connection like a node that requires TLS. Dialling again
+// distinguishes the two.
 std::string Failover::WhyClosed(size_t endpoint, std::string why, Deadline deadline) const {
   DialOutcome again = DialFirst({{endpoint, endpoints_[endpoint].at}}, deadline);
   return again.connected ? std::move(why) : std::move(again.failures[endpoint]);

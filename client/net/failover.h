@@ -1,9 +1,8 @@
-// Chooses one of several endpoints: the first that answers, for as long as it does. Connections
-// stay open, one per endpoint, so that a caller that one endpoint refuses can try another one at
-// once.
+// Chooses one of several endpoints: the first that responds, until it fails. Connections stay open,
+// one per endpoint, so that a refused call can go to another endpoint at once.
 //
-// Threading: thread-safe. One caller at a time connects; others that need a new connection wait for
-// the result. No lock is held meanwhile.
+// Threading: thread-safe. One caller at a time connects, without holding a lock. Other callers that
+// need a new connection wait for its result.
 #pragma once
 
 #include <map>
@@ -23,35 +22,34 @@
 namespace kvd::client {
 
 struct Endpoint {
-  std::string name;  // As it was given.
+  std::string name;  // As written in the options.
   config::HostPort at;
 };
 
 class Failover {
  public:
-  // What is left to a connection that is open but says nothing, while other endpoints may; beside
-  // the round trips that it takes.
+  // The handshake timeout while other endpoints remain to be tried. Round-trip time is added.
   static constexpr Duration kHandshakeLimit = std::chrono::milliseconds(500);
 
-  // While another endpoint is connected: how long to look for one more, what is left to its
-  // handshake, and how long to leave one alone after it could not be reached.
+  // These apply while another endpoint is connected: the timeout for dialling a further endpoint,
+  // the timeout for its handshake, and how long an unreachable endpoint is skipped.
   static constexpr Duration kSpareSearchLimit = std::chrono::milliseconds(400);
   static constexpr Duration kSpareHandshakeLimit = std::chrono::milliseconds(200);
   static constexpr Duration kLeftAlone = std::chrono::milliseconds(500);
 
   Failover(std::vector<Endpoint> endpoints, std::shared_ptr<Credentials> credentials);
 
-  // An open connection to an endpoint that is not among `passed_over`: the one in use, if it is
-  // still open, else any, else a new one. It is in use from then on. Fails with kUnreachable,
-  // naming each endpoint asked and why, when there is none, all have failed, or at the deadline;
-  // with UNAUTHENTICATED if one of them answered and does not know who we are.
+  // Returns an open connection to an endpoint outside `passed_over`, and makes it the current one.
+  // Prefers the current connection, then any open one, then a new one. Fails with kUnreachable,
+  // listing the reason per endpoint, if no endpoint connects by the deadline. Fails with
+  // UNAUTHENTICATED instead if some node could not authenticate this client.
   Result<std::shared_ptr<Connection>> Connect(const std::set<size_t>& passed_over,
                                               Deadline deadline) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Stops using `broken`.
   void Forget(const std::shared_ptr<Connection>& broken) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Some endpoint has been connected to, at some time.
+  // Whether any endpoint has ever been connected.
   [[nodiscard]] bool has_connected() const ABSL_LOCKS_EXCLUDED(mu_);
 
   [[nodiscard]] size_t size() const { return endpoints_.size(); }
@@ -59,9 +57,9 @@ class Failover {
  private:
   using Failures = std::map<size_t, std::string>;
   struct Found {
-    std::shared_ptr<Connection> connection;  // Null: every candidate is among the failures.
+    std::shared_ptr<Connection> connection;  // nullptr: every candidate failed.
     Failures failures;
-    bool not_authenticated = false;  // Some node does not know us.
+    bool not_authenticated = false;  // Some node could not authenticate this client.
   };
 
   std::shared_ptr<Connection> FindOpen(const std::set<size_t>& passed_over)
@@ -82,9 +80,9 @@ class Failover {
   const std::shared_ptr<Credentials> credentials_;
 
   mutable absl::Mutex mu_;
-  bool connecting_ ABSL_GUARDED_BY(mu_) = false;  // Somebody is in Search().
+  bool connecting_ ABSL_GUARDED_BY(mu_) = false;  // A thread is in Search().
   bool has_connected_ ABSL_GUARDED_BY(mu_) = false;
-  std::vector<std::shared_ptr<Connection>> open_ ABSL_GUARDED_BY(mu_);  // The one in use first.
+  std::vector<std::shared_ptr<Connection>> open_ ABSL_GUARDED_BY(mu_);  // Current one first.
   std::map<size_t, Deadline> left_alone_until_ ABSL_GUARDED_BY(mu_);    // By endpoint.
 };
 

@@ -1,4 +1,4 @@
-// Deadlines as gRPC takes them, on the monotonic clock: a step of the wall clock moves none.
+// Converts deadlines for gRPC. They use the monotonic clock, so wall clock jumps do not move them.
 //
 // Pure. Threading: values.
 #pragma once

@@ -26,7 +26,7 @@ constexpr char kClosed[] = "connected, but it closes the connection: not kvd, or
 constexpr char kHttp[] =
     "speaks HTTP, like http_listen; clients use the address of a node, by default port 7400";
 
-// A connection whose bytes we carry ourselves: OpenSSL's own would raise SIGPIPE.
+// A trial TLS connection. It does its own socket I/O, because OpenSSL's would raise SIGPIPE.
 class Trial {
  public:
   Trial(const std::string& host, const std::optional<Tls>& tls)
@@ -64,27 +64,27 @@ class Trial {
     if (connect(fd_, reinterpret_cast<const sockaddr*>(&address.storage), address.length) != 0) {
       return false;
     }
-    // For each step, of which there are few.
+    // This timeout applies to each of the few steps of the handshake.
     SetTimeout(std::chrono::milliseconds(200) + 2 * (std::chrono::steady_clock::now() - began));
     return true;
   }
 
-  // True if both sides agreed, and the node then spoke: with TLS 1.3 it judges our certificate
-  // last.
+  // Returns true if the handshake succeeded and the node then sent data. With TLS 1.3 the node
+  // checks the client certificate last, so the handshake alone proves nothing.
   bool Shake() {
     char byte = 0;
     shaken_ = Carry([&] { return SSL_connect(ssl_.get()); });
     return shaken_ && Carry([&] { return SSL_read(ssl_.get(), &byte, 1); });
   }
 
-  // The node answered in TLS, whatever it said.
+  // Whether the node responded in TLS, even if with an alert.
   [[nodiscard]] bool SpeaksTls() const {
     const int reason = ERR_GET_REASON(ERR_peek_error());
     return shaken_ || asked_for_certificate_ || reason == SSL_R_CERTIFICATE_VERIFY_FAILED ||
            reason > SSL_AD_REASON_OFFSET;
   }
 
-  // A web server that waits for the end of what it takes for a request hears that end now.
+  // A web server may still be waiting for the end of the request, so this sends one.
   [[nodiscard]] bool SpeaksHttp() {
     constexpr std::string_view kEndOfRequest = "\r\n\r\n";
     if (heard_.empty()) {
@@ -139,7 +139,7 @@ class Trial {
 
   static int OnAskedForCertificate(SSL* ssl, X509** /*certificate*/, EVP_PKEY** /*key*/) {
     static_cast<Trial*>(SSL_get_app_data(ssl))->asked_for_certificate_ = true;
-    return 0;  // There is none.
+    return 0;  // No client certificate.
   }
 
   void Use(const Tls& tls) {
@@ -185,7 +185,7 @@ class Trial {
   const std::unique_ptr<SSL_CTX, Free> context_;
   std::unique_ptr<SSL, Free> ssl_;
   int fd_ = -1;
-  std::string heard_;  // The first bytes that came.
+  std::string heard_;  // The first bytes received.
   bool pair_fits_ = true;
   bool shaken_ = false;
   bool asked_for_certificate_ = false;

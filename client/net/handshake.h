@@ -1,5 +1,5 @@
-// Finds out why a node and a client cannot talk. gRPC reports only that a connection was closed. So
-// the handshake is done once more, by hand, to see what each side required, and explained in words.
+// Diagnoses a failed handshake. gRPC reports only that the connection was closed, so this repeats
+// the handshake with OpenSSL to find out what each side required.
 //
 // Threading: thread-safe; blocks until the deadline at most.
 #pragma once
@@ -14,17 +14,17 @@
 namespace kvd::client {
 
 struct Trouble {
-  std::string why;  // "127.0.0.1:7400 ...": without the address, in front of which it is put.
-  bool not_authenticated = false;  // The node wants to know who we are, and does not.
+  std::string why;  // The explanation. The caller prefixes it with the node's address.
+  bool not_authenticated = false;  // The node requires a valid client certificate and got none.
 };
 
-// `target`: the address that answered, as gRPC takes it; `host`: as it was dialled, to be found in
-// the node's certificate. `tls`: the files given, which can be read; nullopt: we speak plaintext.
+// `target` is the gRPC target that accepted the connection. `host` is the name that the node's
+// certificate must contain. `tls` names readable files; nullopt: the client uses plaintext.
 [[nodiscard]] Trouble WhyNoHandshake(const std::string& target, const std::string& host,
                                      const std::optional<Tls>& tls, Deadline deadline);
 
-// Of a call that could be sent to nobody. `whys`: "127.0.0.1:7400 connection refused, ..."; empty:
-// time was over. `not_authenticated`: for some of them, as in Trouble.
+// Returns the error for a call that reached no endpoint. `whys` is like "127.0.0.1:7400 connection
+// refused, ...", or empty after a timeout. `not_authenticated`: Trouble has it for some endpoint.
 [[nodiscard]] Error NobodyAnswered(std::string whys, bool not_authenticated);
 
 }  // namespace kvd::client

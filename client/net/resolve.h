@@ -1,4 +1,4 @@
-// Where an endpoint is, by a deadline.
+// Resolves an endpoint to socket addresses, with a deadline.
 //
 // Threading: thread-safe.
 #pragma once
@@ -8,7 +8,7 @@
 
 namespace kvd::client {
 
-// When an operation must be over; max() is never.
+// Deadline::max() means no deadline.
 using machine::Deadline;
 
 [[nodiscard]] inline machine::Addresses Resolve(const config::HostPort& at, Deadline deadline) {
