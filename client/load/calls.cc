@@ -83,7 +83,7 @@ class Calls final : public Run {
     }
   }
 
-  // Whoever conflicts made somebody else succeed: this comes to an end.
+  // Retries on conflict. A conflict means that another writer succeeded, so there is no livelock.
   [[nodiscard]] OperationResult ReadModifyWrite(const std::string& key, std::string_view value) {
     OperationResult ended;
     while (true) {
@@ -117,7 +117,7 @@ class Calls final : public Run {
 
 std::unique_ptr<Run> StartCalls(const client::Client& client, Target target,
                                 const RunOptions& options) {
-  // The connection is made when it is first used: not in the measured time.
+  // Connect now, so that connecting is not measured.
   (void)client.Exists(target.format.Key(0), {.timeout = kConnectLimit});
   return std::make_unique<Calls>(client, target, options);
 }

@@ -21,7 +21,7 @@ class Course {
 
   [[nodiscard]] Pace& pace() { return pace_; }
 
-  // An operation that was due at `due` has ended now; how long it took is not for `ended` to say.
+  // Records an operation that was due at `due` and has just finished. Sets its latency itself.
   void End(Kind kind, Duration due, OperationResult ended) ABSL_LOCKS_EXCLUDED(mu_) {
     const Timing timing{.due = due, .answered = pace_.Now()};
     ended.latency = timing.latency();

@@ -49,7 +49,7 @@ void LatencyHistogram::Add(const LatencyHistogram& other) {
 Duration LatencyHistogram::Quantile(double quantile) const {
   if (count_ == 0) return {};
   const double wanted = std::ceil(quantile * static_cast<double>(count_));
-  // Rounding may not lead beyond the last one.
+  // Clamp, because rounding could give a rank above the count.
   uint64_t left = std::clamp<uint64_t>(static_cast<uint64_t>(wanted), 1, count_);
   for (size_t i = 0; i < kBuckets; ++i) {
     if (buckets_[i] >= left) return std::min(Duration(UpperEdge(i)), max_);

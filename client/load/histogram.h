@@ -1,6 +1,6 @@
-// Latencies, counted in buckets as wide as their size permits: 128 to each power of two of
-// nanoseconds (the idea of HdrHistogram, hdrhistogram.org). Every latency is told to within 1/128,
-// 0.8%, in a memory of 34 KiB at most, however many there are; an empty one takes none.
+// A latency histogram with 128 buckets per power of two of nanoseconds, as in HdrHistogram
+// (hdrhistogram.org). Latencies are accurate to 1/128 (0.8%). A histogram takes at most 34 KiB, and
+// an empty one allocates nothing.
 //
 // Pure. Threading: values.
 #pragma once
@@ -14,23 +14,23 @@ namespace kvd::load {
 
 class LatencyHistogram {
  public:
-  // Longer latencies, of more than 18 minutes, count as that long, in quantiles but not in max().
+  // About 18 minutes. Quantiles clamp longer latencies to this; max() does not.
   static constexpr Duration kLongest{(int64_t{1} << 40) - 1};
 
-  // Below zero counts as zero.
+  // A negative latency counts as zero.
   void Record(Duration latency);
 
   void Add(const LatencyHistogram& other);
 
-  // So that a share of `quantile` was at most so long. Never less than that, at most 1/128 more,
-  // and never more than the longest. Zero if nothing was recorded. REQUIRES: 0 <= quantile <= 1.
+  // Overestimates the quantile by at most 1/128, and never exceeds max(). Returns zero if nothing
+  // was recorded. REQUIRES: 0 <= quantile <= 1.
   [[nodiscard]] Duration Quantile(double quantile) const;
 
   [[nodiscard]] uint64_t count() const { return count_; }
   [[nodiscard]] Duration max() const { return max_; }
 
  private:
-  std::vector<uint64_t> buckets_;  // Empty, or all.
+  std::vector<uint64_t> buckets_;  // Empty until the first latency is recorded.
   uint64_t count_ = 0;
   Duration max_{};
 };

@@ -23,7 +23,7 @@ uint64_t KeyChoice::Pick(uint64_t count, Random& random) {
     case KeyDistribution::kZipf:
       return Scatter(zipf_.Draw(random)) % records_;
     case KeyDistribution::kLatest:
-      // A curve for one in a hundred fewer is the same to the eye, and not made anew per insert.
+      // Rebuild the distribution only after 1% growth, not for every insert.
       if (count > zipf_.items() + zipf_.items() / 100) zipf_ = Zipf(count);
       return count - 1 - zipf_.Draw(random);
   }

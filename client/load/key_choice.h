@@ -1,9 +1,9 @@
-// Decides which record an operation is about.
+// Chooses the record for each operation.
 //
-// kZipf is YCSB's "scrambled Zipfian": ranks are drawn of 10^10 items and scattered over the
-// records by FNV-1a, so that the popular records are anywhere and their shares (the first: 3.8%) do
-// not depend on how many records there are. kLatest is its "skewed latest": a Zipf rank counted
-// back from the newest record.
+// kZipf is YCSB's "scrambled Zipfian": ranks are drawn from 10^10 items and scattered over the
+// records by FNV-1a. Popular records are thus anywhere, and their shares (3.8% for the first) do
+// not depend on the number of records. kLatest is YCSB's "skewed latest": a Zipf rank counted back
+// from the newest record.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -18,11 +18,11 @@ namespace kvd::load {
 
 class KeyChoice {
  public:
-  // `records`: how many there are at first. REQUIRES: at least 1.
+  // `records` is the initial number of records. REQUIRES: records >= 1.
   KeyChoice(KeyDistribution distribution, uint64_t records);
 
-  // One of the `count` records there are now. kZipf chooses among those there were at first:
-  // popular ones stay so. REQUIRES: `count` is not below any earlier one, nor below `records`.
+  // Picks one of the current `count` records. kZipf picks only initial records, so that the popular
+  // ones stay popular. REQUIRES: `count` never decreases, and is at least `records`.
   [[nodiscard]] uint64_t Pick(uint64_t count, Random& random);
 
  private:

@@ -1,4 +1,4 @@
-// How often each kind of operation comes, in percent.
+// The share of each kind of operation, in percent.
 //
 // Pure. Threading: immutable.
 #pragma once
@@ -20,13 +20,13 @@ class Mix {
   using Shares = std::array<uint32_t, kKinds.size()>;
   explicit Mix(Shares shares);
 
-  // "read=80,update=20": kinds by name, each once, whole percents that sum to 100. Errors say what
-  // is wrong and what was probably meant.
+  // Parses a text such as "read=80,update=20": each kind at most once, with integer percentages
+  // that sum to 100. The error for a misspelt kind suggests a correction.
   [[nodiscard]] static StatusOr<Mix> Parse(std::string_view text);
 
   [[nodiscard]] Kind Pick(Random& random) const;
 
-  // 0 to 100.
+  // In percent.
   [[nodiscard]] uint32_t share(Kind kind) const { return shares_[static_cast<size_t>(kind)]; }
   [[nodiscard]] bool Has(Kind kind) const { return share(kind) > 0; }
 

@@ -1,4 +1,4 @@
-// What a load consists of: operations of five kinds on numbered records.
+// The operations of a load: five kinds, on numbered records.
 //
 // Pure. Threading: values.
 #pragma once
@@ -10,11 +10,11 @@
 namespace kvd::load {
 
 enum class Kind : uint8_t {
-  kRead,             // The value of a record.
-  kUpdate,           // A new value for a record, whatever it was.
-  kInsert,           // A record that was not there.
-  kReadModifyWrite,  // A new value, written only over the version that was read.
-  kScan,             // Some records in key order.
+  kRead,
+  kUpdate,           // Overwrites a record unconditionally.
+  kInsert,           // Creates a new record.
+  kReadModifyWrite,  // Reads a record, then writes it if its version is unchanged.
+  kScan,             // Reads several records in key order.
 };
 
 inline constexpr std::array kKinds = {Kind::kRead, Kind::kUpdate, Kind::kInsert,
@@ -27,13 +27,13 @@ inline constexpr std::array kKinds = {Kind::kRead, Kind::kUpdate, Kind::kInsert,
   return kNames[static_cast<size_t>(kind)];
 }
 
-// A scan reads 1 record to so many, each number as often as any other, as in YCSB.
+// Scan lengths are uniformly distributed from 1 to this number, as in YCSB.
 inline constexpr uint32_t kMaxScanLength = 100;
 
 struct LoadOperation {
   Kind kind = Kind::kRead;
   uint64_t record = 0;
-  uint32_t length = 0;  // Of a scan, which begins at `record`.
+  uint32_t length = 0;  // For a scan: the number of records, starting at `record`.
 
   friend bool operator==(const LoadOperation&, const LoadOperation&) = default;
 };

@@ -6,7 +6,7 @@
 namespace kvd::load {
 namespace {
 
-// So long may Stop() go unheard.
+// The longest sleep, which bounds how late a caller notices Stop().
 constexpr Duration kNap = std::chrono::milliseconds(100);
 
 }  // namespace

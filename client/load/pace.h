@@ -1,4 +1,4 @@
-// Tells the callers of one load when to begin the next operation, from now until it is over.
+// Decides when the callers of a load start their next operation, and when the load is over.
 //
 // Threading: thread-safe, by atomics.
 #pragma once
@@ -18,21 +18,21 @@ class Pace {
   // The load begins now and lasts `length`, or until Stop().
   Pace(Schedule schedule, Duration length);
 
-  // Waits until the next operation is due, which its caller begins at once; says when that was or
-  // is, for its latency. nullopt: the load is over.
+  // Waits until the next operation is due, and returns its due time, from which latency is
+  // measured. The caller must start the operation at once. Returns nullopt if the load is over.
   [[nodiscard]] std::optional<Duration> AwaitNext();
 
-  // The load is over now, if it is not already.
+  // Ends the load now, unless it has already ended.
   void Stop();
 
-  // Times count from the beginning.
+  // The time since the load began.
   [[nodiscard]] Duration Now() const;
 
-  // When it is over; before Stop(), when it would be.
+  // When the load ended, or is scheduled to end.
   [[nodiscard]] Duration end() const { return Duration(end_.load()); }
   [[nodiscard]] bool IsOver() const { return Now() >= end(); }
 
-  // Of an open loop: what was due by now and nobody was free to begin.
+  // In an open loop, the number of operations that are due but found no free caller.
   [[nodiscard]] uint64_t NotBegun() const;
 
  private:

@@ -13,11 +13,11 @@
 namespace kvd::load {
 namespace {
 
-// Keys that are owned by so many nodes as there are, in all likelihood.
+// This many keys very likely include one owned by each node.
 constexpr size_t kEnoughForEveryNode = 64;
 
-// One thread begins the operations; the pipeline's own ends them, and goes on with those that take
-// several steps.
+// One thread starts the operations. The pipeline's thread completes them, and runs the further
+// steps of scans and read-modify-writes.
 class Pipelined final : public Run {
  public:
   Pipelined(client::Pipeline pipeline, Target target, const RunOptions& options)
@@ -54,7 +54,7 @@ class Pipelined final : public Run {
     uint64_t conflicts = 0;
   };
 
-  // Streams are made when they are first used: not in the measured time.
+  // Opens the streams to all nodes now, so that connecting is not measured.
   static client::Pipeline Connected(client::Pipeline pipeline, Target target) {
     for (uint64_t record = 0; record < kEnoughForEveryNode; ++record) {
       pipeline.Exists(target.format.Key(record), [](const auto&) {}, {.timeout = kConnectLimit});
@@ -66,7 +66,7 @@ class Pipelined final : public Run {
   void Work() {
     Source source({.workload = options_.workload, .seed = options_.seed}, target_.records);
     while (true) {
-      // All may be waiting for a node that is gone.
+      // Wait with a timeout, because all slots may be held by operations on a dead node.
       if (!slots_.Take(std::chrono::milliseconds(20))) {
         if (course_.pace().IsOver()) break;
         continue;
@@ -124,7 +124,7 @@ class Pipelined final : public Run {
         scan.options());
   }
 
-  // Whoever conflicts made somebody else succeed: this comes to an end.
+  // Retries on conflict. A conflict means that another writer succeeded, so there is no livelock.
   void WriteOver(Version version, const Flight& flight) {
     pipeline_.Put(
         flight.key, flight.value,
@@ -147,7 +147,7 @@ class Pipelined final : public Run {
   const RunOptions options_;
   Slots slots_;
   client::Pipeline pipeline_;
-  Course course_;  // Its time begins when there are connections.
+  Course course_;  // Declared after `pipeline_`, so that timing starts once it is connected.
   absl::Mutex mu_;
   bool has_ended_ ABSL_GUARDED_BY(mu_) = false;
   std::thread thread_;
@@ -157,7 +157,7 @@ class Pipelined final : public Run {
 
 client::Result<std::unique_ptr<Run>> StartPipelined(const client::Options& client, Target target,
                                                     const RunOptions& options) {
-  // The slots are the limit.
+  // The slots limit concurrency, so the pipeline's own limit must not be lower.
   const size_t most = std::max(options.callers, kEnoughForEveryNode);
   auto pipeline = client::Pipeline::Open(client, {.max_underway = most});
   if (!pipeline.ok()) return pipeline.error();

@@ -1,5 +1,5 @@
-// One scan of a load: a number of records in key order, from one record on. Pages may be short, so
-// it can take several.
+// One scan of a load: reads a number of records in key order. Pages may be short, so the scan can
+// need several requests.
 //
 // Pure. Threading: values.
 #pragma once
@@ -18,11 +18,11 @@ class RecordScan {
       : range_{.prefix = format.options().prefix, .start = format.Key(operation.record)},
         options_{.limit = operation.length} {}
 
-  // Of the next page.
+  // The arguments for requesting the next page.
   [[nodiscard]] const client::KeyRange& range() const { return range_; }
   [[nodiscard]] const client::ScanOptions& options() const { return options_; }
 
-  // True: the scan needs another page.
+  // Returns true if the scan needs another page.
   [[nodiscard]] bool OnPage(const client::ScanPage& page) {
     if (!page.entries.empty() && page.entries.front().key == range_.start) absent_ = false;
     if (page.next.empty() || page.entries.size() >= options_.limit) return false;
@@ -31,7 +31,7 @@ class RecordScan {
     return true;
   }
 
-  // The record to begin with was not found.
+  // Whether the scan's first record was not found.
   [[nodiscard]] bool absent() const { return absent_; }
 
  private:

@@ -1,7 +1,7 @@
 // One running load on a cluster. Its callers execute one operation after another until the time is
 // over, while another thread reads the figures.
 //
-// Threading: confined to its owner; its callers are threads of its own.
+// Threading: confined to its owner. The callers run on the load's own threads.
 #pragma once
 
 #include <cstdint>
@@ -19,19 +19,19 @@ namespace kvd::load {
 
 struct RunOptions {
   Workload workload;
-  size_t callers = 1;  // As many operations are underway at once; 1 to kMaxCallers.
-  std::optional<uint64_t> per_second{};  // Open loop; nullopt: closed. See Schedule.
+  size_t callers = 1;                    // The number of concurrent operations, 1 to kMaxCallers.
+  std::optional<uint64_t> per_second{};  // The rate of an open loop; nullopt: closed loop.
   Duration length = std::chrono::seconds(10);
   uint64_t seed = 1;
-  client::Expiry expiry{};  // Of every write.
+  client::Expiry expiry{};  // Applies to every write.
 };
 
 inline constexpr size_t kMaxCallers = 4096;
 
-// Connections are made before the time of a load begins, if they can be in so much.
+// How long a load waits for its connections before it starts measuring.
 inline constexpr Duration kConnectLimit = std::chrono::seconds(1);
 
-// What a load works on. Both outlive it.
+// The records of a load. Both objects must outlive the load.
 struct Target {
   const RecordFormat& format;
   RecordCount& records;
@@ -39,30 +39,29 @@ struct Target {
 
 struct Figures {
   Tally tally{};
-  Duration elapsed{};      // Of the run; what was answered after its end does not count as in time.
-  uint64_t not_begun = 0;  // Due, but all callers were busy until the end. Open loops only.
+  Duration elapsed{};      // The run time so far, not counting the wait for late responses.
+  uint64_t not_begun = 0;  // Open loop only: operations that were due but found no free caller.
 };
 
 class Run {
  public:
   virtual ~Run() = default;
 
-  // So far.
   [[nodiscard]] virtual Figures Look() const = 0;
 
-  // Nothing more is begun.
+  // Stops starting new operations.
   virtual void Stop() = 0;
 
-  // Waits until everything that was begun has ended; false if it had not after `timeout`.
+  // Waits until all started operations have finished. Returns false on timeout.
   [[nodiscard]] virtual bool Await(Duration timeout) = 0;
 };
 
-// A thread per caller, each with one blocking call at a time. `client` outlives the run. Ending it
-// early waits for the calls.
+// Runs one thread per caller, each with one blocking call at a time. `client` must outlive the run.
+// Destroying the run waits for the calls in flight.
 [[nodiscard]] std::unique_ptr<Run> StartCalls(const client::Client& client, Target target,
                                               const RunOptions& options);
 
-// All callers on one pipeline. Fails as client::Pipeline::Open() does.
+// Runs all callers on one pipeline. Fails like client::Pipeline::Open().
 [[nodiscard]] client::Result<std::unique_ptr<Run>> StartPipelined(const client::Options& client,
                                                                   Target target,
                                                                   const RunOptions& options);

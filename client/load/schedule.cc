@@ -14,7 +14,7 @@ Schedule::Schedule(std::optional<uint64_t> per_second) : per_second_(per_second)
             "a rate that can be kept");
 }
 
-// Whole seconds apart, so that nothing overflows and no error grows.
+// Seconds and remainder are computed separately, to avoid overflow and accumulated rounding errors.
 Duration Schedule::DueAt(uint64_t number, Duration now) const {
   if (!per_second_) return now;
   return Duration(number / *per_second_ * kSecond + number % *per_second_ * kSecond / *per_second_);
@@ -22,7 +22,7 @@ Duration Schedule::DueAt(uint64_t number, Duration now) const {
 
 uint64_t Schedule::DueBefore(Duration end) const {
   if (!per_second_ || end <= Duration::zero()) return 0;
-  // Number n is due at floor(n / rate): before `end` are those below end * rate, rounded up.
+  // Operation n is due at n / rate, so ceil(end * rate) operations are due before `end`.
   const auto ns = static_cast<uint64_t>(end.count());
   return ns / kSecond * *per_second_ + (ns % kSecond * *per_second_ + kSecond - 1) / kSecond;
 }

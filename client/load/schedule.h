@@ -1,5 +1,5 @@
-// Says when operations are due. In an open loop an operation is due at fixed intervals, whether or
-// not earlier ones are answered, because real callers do not wait for each other either. In a
+// Decides when operations are due. In an open loop an operation is due at fixed intervals, whether
+// or not earlier ones are answered, because real callers do not wait for each other either. In a
 // closed loop the next operation is due when its caller is free.
 //
 // The latency of an operation counts from when it was due. In an open loop that is before it began
@@ -18,7 +18,7 @@ namespace kvd::load {
 
 class Schedule {
  public:
-  // The highest rate; one operation per nanosecond is due.
+  // The highest rate: one operation per nanosecond.
   static constexpr uint64_t kMaxPerSecond = 1'000'000'000;
 
   // nullopt: a closed loop. REQUIRES: 1 to kMaxPerSecond.
@@ -26,17 +26,16 @@ class Schedule {
 
   [[nodiscard]] bool is_open() const { return per_second_.has_value(); }
 
-  // When the operation `number`, from 0, is due, asked by a caller that is free `now`.
+  // Returns when operation `number` (from 0) is due. In a closed loop that is `now`.
   [[nodiscard]] Duration DueAt(uint64_t number, Duration now) const;
 
-  // How many have become due before `end`; 0 in a closed loop.
+  // Returns the number of operations due before `end`; 0 in a closed loop.
   [[nodiscard]] uint64_t DueBefore(Duration end) const;
 
  private:
   std::optional<uint64_t> per_second_;
 };
 
-// One operation on its way.
 struct Timing {
   Duration due{};
   Duration answered{};

@@ -16,7 +16,7 @@ class Slots {
  public:
   explicit Slots(size_t count) : free_(count) {}
 
-  // False: none became free within `timeout`.
+  // Returns false if no slot became free within `timeout`.
   [[nodiscard]] bool Take(Duration timeout) ABSL_LOCKS_EXCLUDED(mu_);
 
   void Free() ABSL_LOCKS_EXCLUDED(mu_);

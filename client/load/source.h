@@ -1,7 +1,7 @@
-// Decides what one caller does next: the kinds as the mix has them, on the records the workload
-// chooses. The same seed gives the same sequence on every machine.
+// Generates the operations of one caller, according to the workload's mix and key distribution. The
+// same seed gives the same sequence on every machine.
 //
-// Threading: confined to its owner; several share the records.
+// Threading: confined to its owner. Several sources may share one RecordCount.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ namespace kvd::load {
 
 class Source {
  public:
-  // Callers of one load have one seed and numbers of their own. `records` outlives it.
+  // The callers of a load share `seed` and differ in `caller`. `records` must outlive the source.
   struct Options {
     const Workload& workload;
     uint64_t seed = 0;
@@ -24,10 +24,10 @@ class Source {
   };
   Source(const Options& options, RecordCount& records);
 
-  // An insert is begun in the records; whoever does it ends it there.
+  // For an insert this calls RecordCount::BeginInsert(). The caller must then call EndInsert().
   [[nodiscard]] LoadOperation Next();
 
-  // For what an operation needs besides: its value.
+  // For drawing the value of an operation.
   [[nodiscard]] Random& random() { return random_; }
 
  private:

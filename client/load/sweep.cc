@@ -10,7 +10,7 @@ namespace {
 
 constexpr Duration kBetweenLooks = std::chrono::milliseconds(100);
 
-// More gain nothing; and what is underway is held in memory, here and at the nodes.
+// The limit of operations in flight. More would only use memory, here and on the nodes.
 size_t Underway(const RecordFormat& format) {
   constexpr size_t kMost = 2000;
   constexpr size_t kMostBytes = size_t{16} << 20U;
@@ -22,8 +22,8 @@ class Sweep {
   Sweep(client::Pipeline& pipeline, const RecordFormat& format, Watch watch)
       : pipeline_(pipeline), format_(format), watch_(std::move(watch)), slots_(Underway(format)) {}
 
-  // Begins `one` for each record from `begin` to `end`; false: it is over early. Each ends with
-  // EndOne().
+  // Calls `one` for each record in [begin, end). Each operation must finish with EndOne(). Returns
+  // false if stopped early.
   template <typename One>
   bool Over(uint64_t begin, uint64_t end, One one) {
     for (uint64_t record = begin; record < end; ++record) {
@@ -49,7 +49,7 @@ class Sweep {
     slots_.Free();
   }
 
-  // Waits for what is underway.
+  // Waits for the operations in flight.
   Swept Finish() {
     pipeline_.AwaitAll();
     return SoFar();

@@ -1,4 +1,4 @@
-// What became of a load's operations, kind by kind.
+// The outcomes of a load's operations, counted by kind.
 //
 // Pure. Threading: values.
 #pragma once
@@ -13,22 +13,20 @@
 
 namespace kvd::load {
 
-// Of one kind.
 struct Outcomes {
-  LatencyHistogram latencies{};  // Of what was answered.
-  uint64_t in_time = 0;          // Answered before the end of the run; the others came after it.
-  uint64_t unknown = 0;          // May or may not have been applied.
-  uint64_t errors = 0;           // Whatever else was no answer.
-  uint64_t absent = 0;           // Answered: there is no such record.
-  uint64_t conflicts = 0;        // Begun again, because somebody else wrote in between.
+  LatencyHistogram latencies{};  // Covers successful operations only.
+  uint64_t in_time = 0;          // Operations that succeeded before the end of the run.
+  uint64_t unknown = 0;          // Writes that may or may not have been applied.
+  uint64_t errors = 0;           // All other failures.
+  uint64_t absent = 0;           // Successful operations that found no record.
+  uint64_t conflicts = 0;        // Retries because another caller wrote in between.
 
   [[nodiscard]] uint64_t answered() const { return latencies.count(); }
   [[nodiscard]] uint64_t failed() const { return unknown + errors; }
 };
 
-// How one operation ended.
 struct OperationResult {
-  std::optional<client::Error> error{};  // nullopt: it was answered.
+  std::optional<client::Error> error{};  // nullopt: the operation succeeded.
   Duration latency{};
   bool in_time = true;
   bool absent = false;
@@ -43,11 +41,9 @@ class Tally {
 
   [[nodiscard]] const Outcomes& Of(Kind kind) const { return kinds_[static_cast<size_t>(kind)]; }
 
-  // All kinds together.
   [[nodiscard]] Outcomes Total() const;
 
-  // Of those that failed, the first that is worth telling: an outcome that is unknown before any
-  // other. nullopt: none failed.
+  // The first unknown outcome, or else the first other error. nullopt if no operation failed.
   [[nodiscard]] const std::optional<client::Error>& first_error() const {
     return first_unknown_ ? first_unknown_ : first_error_;
   }

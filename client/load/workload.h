@@ -1,9 +1,9 @@
 // The workloads of YCSB (Cooper et al., "Benchmarking cloud serving systems with YCSB", SoCC 2010,
-// table 2): what is done, and to which records.
+// table 2): a mix of operations and a key distribution.
 //
-// Deviations. Inserted keys come last in key order, where YCSB scatters them by default. In F the
-// write of a read-modify-write has the version that was read as its condition and is tried again if
-// somebody else was faster; YCSB's overwrites what the other wrote.
+// Deviations: inserted keys come last in key order, whereas YCSB scatters them by default. In
+// workload F a read-modify-write is conditional on the version that was read and is retried on
+// conflict, whereas YCSB overwrites unconditionally.
 //
 // Pure. Threading: values.
 #pragma once
@@ -16,17 +16,17 @@
 
 namespace kvd::load {
 
-// Which record an operation is about; inserts are about new ones.
+// How operations other than inserts choose their record.
 enum class KeyDistribution : uint8_t {
-  kUniform,  // Each as often as any other.
-  kZipf,     // A few very often, wherever they are.
-  kLatest,   // The newer the more often.
+  kUniform,
+  kZipf,    // A few popular records, scattered over the key space.
+  kLatest,  // Newer records are more popular.
 };
 
 // "uniform", "zipf", "latest".
 [[nodiscard]] std::string_view DistributionName(KeyDistribution distribution);
 
-// Errors say what was probably meant.
+// The error for a misspelt name suggests a correction.
 [[nodiscard]] StatusOr<KeyDistribution> ParseDistribution(std::string_view name);
 
 struct Workload {
@@ -35,7 +35,7 @@ struct Workload {
   KeyDistribution distribution = KeyDistribution::kZipf;
 };
 
-// By its letter, small or capital.
+// Takes a letter from "a" to "f", in either case.
 [[nodiscard]] StatusOr<Workload> ParseWorkload(std::string_view name);
 
 }  // namespace kvd::load

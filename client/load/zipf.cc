@@ -8,14 +8,14 @@
 namespace kvd::load {
 namespace {
 
-// Uniform in [0, 1), the 53 bits that a double has.
+// Returns a uniform number in [0, 1), with the 53 bits of a double.
 double Unit(Random& random) {
   return static_cast<double>(random.Next() >> 11U) * 0x1p-53;
 }
 
 double EtaOf(double items, double theta, double sum) {
   const double first_two = 1 + std::pow(0.5, theta);
-  // Of two items or fewer every draw is one of the first two.
+  // With two items or fewer, Draw() never uses eta.
   if (items <= 2) return 0;
   return (1 - std::pow(2 / items, 1 - theta)) / (1 - first_two / sum);
 }
@@ -24,8 +24,7 @@ double EtaOf(double items, double theta, double sum) {
 
 double HarmonicSum(uint64_t n, double theta) {
   KVD_CHECK_OP(>, n, uint64_t{0});
-  // Term by term first; the curve is flat enough after that for its integral, the ends' halves and
-  // their slopes.
+  // Sum the first terms exactly, and approximate the rest by the Euler-Maclaurin formula.
   constexpr uint64_t kTermByTerm = 100;
   double sum = 0;
   for (uint64_t i = 1; i <= std::min(n, kTermByTerm); ++i) {

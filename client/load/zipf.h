@@ -1,9 +1,9 @@
 // Zipf's law: of n items the one of rank r is drawn with a share of about r^-theta / H(n), where
 // H(n) is the sum of i^-theta for i = 1..n. After Gray et al., "Quickly generating billion-record
-// synthetic databases", SIGMOD 1994, figure 2, as YCSB has it: exact for the first two ranks, close
+// synthetic databases", SIGMOD 1994, figure 2, as in YCSB: exact for the first two ranks, close
 // for the others.
 //
-// Deviation: H(n) is not summed up but approximated (Euler and Maclaurin), to ten digits, so that n
+// Deviation: H(n) is not summed but approximated (Euler-Maclaurin) to ten digits, so that n
 // may be large and may change.
 //
 // Pure. Threading: confined to its owner.
@@ -26,7 +26,7 @@ class Zipf {
   // REQUIRES: items > 0; 0 < theta < 1.
   explicit Zipf(uint64_t items, double theta = kTheta);
 
-  // A rank below `items`; 0 is the most popular.
+  // Returns a rank below `items`; 0 is the most popular.
   [[nodiscard]] uint64_t Draw(Random& random) const;
 
   [[nodiscard]] uint64_t items() const { return items_; }
@@ -35,7 +35,7 @@ class Zipf {
   uint64_t items_;
   double theta_;
   double sum_;  // H(items).
-  double eta_;  // As in the paper.
+  double eta_;  // The constant eta in Gray et al.
 };
 
 }  // namespace kvd::load
