@@ -20,10 +20,10 @@ class Source {
  public:
   virtual ~Source() = default;
 
-  // The next pages are of a new snapshot. Values up to the version `known` are left out.
+  // Starts a new snapshot of the partition. Its pages omit values up to the version `known`.
   virtual void Begin(uint32_t partition, Index known) = 0;
 
-  // nullopt: that was all. kAborted: the snapshot is lost, and Begin() may be called again.
+  // Returns nullopt after the last page. kAborted: the snapshot is lost; call Begin() again.
   [[nodiscard]] virtual StatusOr<std::optional<client::PartitionPage>> NextPage() = 0;
 
   [[nodiscard]] virtual UnixMillis Now() const = 0;
@@ -42,11 +42,11 @@ struct Base {
   std::function<StatusOr<KeyList>(const Digest&)> read_key_list{};
 };
 
-// Gets the pieces of values before the key list that names them.
+// Receives each piece of values before the key list that refers to it.
 using PieceSink = std::function<Status(const Piece&)>;
 
-// One attempt. Fails with kAborted as the source does, and with kDataLoss if the base lacks a value
-// that the source left out.
+// Makes one attempt. Fails with kAborted if the snapshot is lost, and with kDataLoss if the base
+// lacks a value that the source omitted.
 [[nodiscard]] StatusOr<PartitionRecord> CopyPartition(Source& source, uint32_t partition,
                                                       const Base& base, const PieceSizes& sizes,
                                                       const PieceSink& sink);

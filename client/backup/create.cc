@@ -11,7 +11,7 @@ namespace {
 
 constexpr UnixMillis kCheckpointEveryMillis = 1000;
 
-// So many partitions are a sample of what the others will add to the folder.
+// This many partitions are copied before the space for the others is estimated.
 constexpr uint32_t kSampledPartitions = 4;
 
 // Every backup adds small pieces. A partition with more than this many per key list is stored
@@ -46,7 +46,7 @@ class Creation {
 
  private:
   Status FindBases() {
-    // What was written last is the best base, also if the cluster has repeated indexes since.
+    // The backup written last is the best base, even if the cluster has reused log indexes since.
     std::vector<ManifestId> backups = folder_.backups();
     std::ranges::stable_sort(backups, {}, &ManifestId::number);
     for (const ManifestId& id : backups) KVD_RETURN_IF_ERROR(Consider(id, latest_));
@@ -115,7 +115,7 @@ class Creation {
     return record;
   }
 
-  // Of values. Fails unless all are intact.
+  // Counts the pieces of values. Fails unless all are intact.
   [[nodiscard]] StatusOr<size_t> CountIntactPieces(const PartitionRecord& record) const {
     std::set<Digest> seen;
     for (const Digest& digest : record.key_lists) {
@@ -127,7 +127,7 @@ class Creation {
     return seen.size();
   }
 
-  // Where locks do not work, a prune may have taken pieces that no manifest named yet.
+  // If file locks do not work, a prune may have removed pieces that no manifest referred to yet.
   Status ConfirmOrWithdraw(const ManifestId& id) {
     Status whole = CheckFilesExist(id);
     if (whole.ok()) return whole;
@@ -150,7 +150,7 @@ class Creation {
     return OkStatus();
   }
 
-  // An earlier run may have come further than this one.
+  // The checkpoint also keeps the partitions that only an earlier, interrupted run has finished.
   Status Checkpoint() {
     Manifest checkpoint = manifest_;
     for (size_t i = checkpoint.partitions.size(); i < interrupted_.size(); ++i) {

@@ -16,9 +16,9 @@ namespace kvd::backup {
 
 struct Created {
   Backup backup{};
-  uint32_t resumed_partitions = 0;  // Their values were there from an interrupted run.
-  uint32_t reread_partitions = 0;   // Their earlier copy could not be used.
-  Status damage{};                  // The first file that could not be used; OK: none.
+  uint32_t resumed_partitions = 0;  // Partitions whose values an interrupted run had stored.
+  uint32_t reread_partitions = 0;   // Partitions whose earlier copy could not be used.
+  Status damage{};                  // The error of the first unusable file; OK: none.
 };
 
 // `head` is the manifest without partitions. Succeeds only if every file of the backup is durable,

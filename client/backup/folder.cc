@@ -30,7 +30,7 @@ constexpr std::string_view kPinSuffix = ".pinned";
 constexpr uint64_t kMinFreeBytes = uint64_t{1} << 20U;
 constexpr uint64_t kMaxReserveBytes = uint64_t{1} << 30U;
 
-// 7 of "000007-20300131T020000Z"; 0 if that is not the form of the name.
+// Returns 7 for "000007-20300131T020000Z", and 0 for a name of another form.
 uint64_t NumberOf(std::string_view name) {
   if (name.find_first_not_of("0123456789-TZ") != std::string_view::npos) return 0;
   if (!name.ends_with('Z')) return 0;
@@ -112,7 +112,7 @@ Status CheckIsFolder(const std::string& path) {
   if (type == fs::file_type::not_found) {
     return NoBackup(path + " does not exist; name a folder that kvctl backup create wrote");
   }
-  if (error || type == fs::file_type::directory) return OkStatus();  // Opening it tells the error.
+  if (error || type == fs::file_type::directory) return OkStatus();  // Open() reports the error.
   if (path.ends_with(kBackupSuffix)) {
     return MakeStatus(StatusCode::kInvalidArgument,
                       fmt::format("{} is a manifest; name its folder, and --backup {}", path,
@@ -148,7 +148,7 @@ Status Folder::Open(Access access) {
   KVD_RETURN_IF_ERROR(RemoveFile(PathOfFile(kTemporaryFile)));
   if (access == Access::kCreate) KVD_RETURN_IF_ERROR(RequireSpace(kMinFreeBytes));
   KVD_RETURN_IF_ERROR(MakeFolders(PathOfFile(kPiecesFolder)));
-  machine::LeaveAllToOwner(PathOfFile(kPiecesFolder));  // What an earlier release left.
+  machine::LeaveAllToOwner(PathOfFile(kPiecesFolder));  // Earlier releases left root-owned files.
   machine::LeaveToOwner(PathOfFile(kPiecesFolder));
   for (const auto* ids : {&backups_, &checkpoints_}) {
     for (const ManifestId& id : *ids) machine::LeaveToOwner(PathOf(id));
@@ -205,7 +205,7 @@ Status Folder::FindManifests(Access access) {
                   Quoted(names.front())));
 }
 
-// `all` names of the folder are sorted.
+// `all`: the names in the folder, sorted.
 bool Folder::AddIfWellNamed(const std::string& name, const std::vector<std::string>& all) {
   const std::string stem = name.substr(0, name.rfind('.'));
   if (name.ends_with(kCheckpointSuffix) && DigestFromHex(stem)) {
@@ -218,12 +218,12 @@ bool Folder::AddIfWellNamed(const std::string& name, const std::vector<std::stri
   return true;
 }
 
-// Only a prune has to be sure, and fails for a file that it cannot read.
+// An unreadable file is an error only for a prune, which must know every manifest.
 StatusOr<bool> Folder::IsRenamedManifest(const std::string& name, Access access) const {
   std::error_code ignored;
   const std::string path = PathOfFile(name);
   if (name == kTemporaryFile || !fs::is_regular_file(path, ignored)) return false;
-  // A link such as "latest" is a second name of a backup, and does not keep it.
+  // A link such as "latest" is a second name of a backup, and does not pin the backup.
   const fs::path target = fs::read_symlink(path, ignored);
   const fs::path folder_of_target = (fs::path(path_) / target).parent_path();
   if (!target.empty() && fs::equivalent(folder_of_target, path_, ignored)) return false;
@@ -233,10 +233,10 @@ StatusOr<bool> Folder::IsRenamedManifest(const std::string& name, Access access)
   KVD_RETURN_IF_ERROR(Annotate(opened, "nothing was removed, because this may be a manifest"));
   KVD_ASSIGN_OR_RETURN(const std::string head, file.ReadSome());
   if (!name.starts_with('.')) {
-    // Beside backups, a file with their suffix is a damaged one.
+    // In a folder with backups, any file with the manifest suffix counts, even if it is damaged.
     return head.starts_with(kMagic) || (name.ends_with(kBackupSuffix) && !backups_.empty());
   }
-  // Tools that copy leave half files under hidden names.
+  // Copying tools leave partial files under hidden names.
   return head.starts_with(kMagic) && ReadManifest({.name = name, .has_suffix = false}).ok();
 }
 

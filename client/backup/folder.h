@@ -4,7 +4,7 @@
 // followed. Damaged content therefore never leads outside. A manifest counts under any name, and
 // other files are left alone. What root creates belongs to the owner of the folder.
 //
-// Errors name the file. Their codes, here and in the rest of the room:
+// Errors name the file. Their codes, here and in the rest of the module:
 //   kDataLoss            a file is damaged or missing
 //   kUnimplemented       a newer format
 //   kFailedPrecondition  there is no such backup
@@ -32,10 +32,10 @@ namespace kvd::backup {
 struct ManifestId {
   std::string name{};
   bool is_checkpoint = false;
-  bool is_pinned = false;  // Prune keeps it: it has a pin, or was renamed.
-  bool has_suffix = true;  // False: `name` is that of the file.
+  bool is_pinned = false;  // Prune keeps the backup: it has a pin, or was renamed.
+  bool has_suffix = true;  // False: `name` is the complete file name.
 
-  // 7 of "000007-20300131T020000Z"; 0 if it was renamed.
+  // Returns 7 for "000007-20300131T020000Z", and 0 for a renamed manifest.
   [[nodiscard]] uint64_t number() const;
   [[nodiscard]] bool is_renamed() const { return !is_checkpoint && number() == 0; }
 
@@ -83,7 +83,7 @@ class Folder {
   [[nodiscard]] Status CheckNoNewBackup() const;
 
   [[nodiscard]] StatusOr<std::vector<Digest>> ListPieces() const;
-  [[nodiscard]] StatusOr<Piece> ReadPiece(const Digest& digest) const;  // Does not check it.
+  [[nodiscard]] StatusOr<Piece> ReadPiece(const Digest& digest) const;  // Does not verify.
   [[nodiscard]] Status CheckPiece(const Digest& digest) const;
   [[nodiscard]] Status CheckPieceExists(const Digest& digest) const;
   [[nodiscard]] StatusOr<KeyList> ReadKeyList(const Digest& digest) const;
@@ -92,11 +92,11 @@ class Folder {
   [[nodiscard]] Status WritePiece(const Piece& piece);
   [[nodiscard]] Status RemovePiece(const Digest& digest);
 
-  // Of pieces, through this object.
+  // Bytes of the pieces that this object has written and removed.
   [[nodiscard]] uint64_t written_bytes() const { return written_bytes_; }
   [[nodiscard]] uint64_t removed_bytes() const { return removed_bytes_; }
 
-  // Fails if the disk is known to have less room, beside a reserve for pruning and other programs.
+  // Fails if the disk is known to lack `bytes` plus a reserve for pruning and other programs.
   [[nodiscard]] Status RequireSpace(uint64_t bytes) const;
 
  private:
@@ -108,8 +108,8 @@ class Folder {
   [[nodiscard]] Status Replace(const std::string& file, std::string_view bytes);
 
   const std::string path_;
-  files::File writer_lock_;  // The folder itself.
-  files::File reader_lock_;  // Its folder of pieces.
+  files::File writer_lock_;  // Locks the folder itself.
+  files::File reader_lock_;  // Locks the subfolder of pieces.
   std::vector<ManifestId> backups_;
   std::vector<ManifestId> checkpoints_;
   uint64_t written_bytes_ = 0;

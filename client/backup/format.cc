@@ -31,7 +31,7 @@ StatusOr<ByteReader> Unseal(std::string_view bytes) {
                   format, kFormat));
 }
 
-// Memory grows with the bytes that are there, whatever the count claims.
+// Memory use is bounded by the input, whatever the encoded count claims.
 template <typename T>
 std::vector<T> TakeList(ByteReader& in, T (*take)(ByteReader&)) {
   std::vector<T> items;

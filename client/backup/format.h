@@ -19,7 +19,7 @@
 
 namespace kvd::backup {
 
-inline constexpr std::string_view kMagic = "KVDBACK\n";  // Every manifest begins with it.
+inline constexpr std::string_view kMagic = "KVDBACK\n";  // The first bytes of every manifest.
 inline constexpr uint32_t kFormat = 1;
 inline constexpr size_t kMaxManifestBytes = size_t{256} << 20U;
 
@@ -32,9 +32,9 @@ struct Series {
 };
 
 struct PartitionRecord {
-  Index index = 0;  // The partition is exact at this index of its log.
+  Index index = 0;  // The log index of the partition's snapshot.
   uint64_t keys = 0;
-  uint64_t bytes = 0;               // Of keys and values.
+  uint64_t bytes = 0;               // The size of keys and values.
   std::vector<Digest> key_lists{};  // In key order.
 
   friend bool operator==(const PartitionRecord&, const PartitionRecord&) = default;
@@ -42,10 +42,10 @@ struct PartitionRecord {
 
 struct Manifest {
   Series series{};
-  std::string cluster{};  // Its name.
+  std::string cluster{};  // The cluster's name.
   UnixMillis started_at = 0;
   UnixMillis finished_at = 0;
-  uint64_t written_bytes = 0;  // Of the pieces that this backup added.
+  uint64_t written_bytes = 0;  // The size of the pieces that this backup added.
   uint32_t partition_count = 0;
   std::vector<PartitionRecord> partitions{};  // From partition 0 on.
 
@@ -60,7 +60,7 @@ struct Manifest {
 
 struct ValuePiece {
   Digest digest{};
-  uint32_t value_bytes = 0;  // Of all its values, whether or not a key still has them.
+  uint32_t value_bytes = 0;  // The size of all values in the piece, including unreferenced ones.
 };
 
 struct ListedKey {
@@ -73,7 +73,7 @@ struct ListedKey {
   uint32_t slot = 0;   // A position among the values of that piece.
 };
 
-// The bytes of a listed key beside the key itself.
+// The encoded size of a ListedKey, excluding the key itself.
 inline constexpr size_t kListedKeyBytes = 40;
 
 // Consecutive keys of one partition, one at least.
@@ -85,7 +85,7 @@ struct KeyList {
 [[nodiscard]] std::string EncodeManifest(const Manifest& manifest);
 [[nodiscard]] StatusOr<Manifest> DecodeManifest(std::string_view bytes);
 
-// With a checksum of its own, for streams.
+// Adds a checksum, because streams carry partition records outside the manifest.
 [[nodiscard]] std::string EncodePartition(const PartitionRecord& partition);
 [[nodiscard]] StatusOr<PartitionRecord> DecodePartition(std::string_view bytes);
 

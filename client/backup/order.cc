@@ -18,14 +18,14 @@ Status NameOne(const Folder& folder, std::string_view why) {
                                 folder.path(), why));
 }
 
-// Of a manifest that cannot be read, only the time in its name is known.
+// Compares by the time in the names, which is all that is known of an unreadable manifest.
 bool MayBeLaterByName(const ManifestId& other, const ManifestId& latest) {
   const auto time_in = [](const ManifestId& id) { return id.name.substr(id.name.find('-') + 1); };
   return other.is_renamed() || latest.is_renamed() || time_in(other) > time_in(latest);
 }
 
 Status CheckIsLatest(const Folder& folder, const Backup& latest) {
-  // Whoever takes the suffix from a manifest may want to keep it, or to put it aside.
+  // A user who removed a manifest's suffix may have meant to keep the backup, or to exclude it.
   if (!latest.id.has_suffix) {
     return NameOne(folder, "has its latest backup under the name " + Quoted(latest.id.name));
   }
@@ -58,7 +58,7 @@ void SortBackups(const Folder& folder, std::vector<ManifestId>& ids) {
   std::map<Series, Members> all;
   for (size_t place = 0; place < ids.size(); ++place) {
     const auto manifest = folder.ReadManifest(ids[place]);
-    if (!manifest.ok()) continue;  // It keeps its place, and whoever reads it reports the error.
+    if (!manifest.ok()) continue;  // Keeps its position. A later read reports the error.
     Members& series = all[manifest->series];
     series.places.push_back(place);
     series.members.push_back({manifest->progress(), ids[place]});

@@ -1,9 +1,8 @@
-// Which backup is the later one. Numbers cannot tell, because a mirror may hold those of two
-// folders, and neither can the clock of the machine that made them. The log indexes in the
-// manifests can.
+// Orders backups by the log indexes in their manifests. Backup numbers are unreliable, because a
+// mirror may hold backups of two folders, and so is the clock of the machine that made them.
 //
-// One exception: a cluster that was started from old copies of its data directories repeats
-// indexes. Its backups then look older than they are, though number and time both say otherwise.
+// One exception: a cluster that was started from old copies of its data directories reuses indexes.
+// Its backups then look older than they are, although their numbers and times are later.
 //
 // Threading: confined to one thread.
 #pragma once
@@ -17,14 +16,14 @@
 
 namespace kvd::backup {
 
-// By number, and then within each series by Manifest::progress().
+// Sorts by number, and then within each series by Manifest::progress().
 void SortBackups(const Folder& folder, std::vector<ManifestId>& ids);
 
-// Whether `other` may be later than `latest` of the same series, by the exception above.
+// Whether `other` may be later than `latest` despite lower indexes: its number and time are later.
 [[nodiscard]] bool MayBeLater(const Backup& other, const Backup& latest);
 
-// The backup of that name, or else the latest. Without a name it fails if the folder has several
-// series, or leaves a doubt.
+// Returns the named backup, or else the latest. Without a name it fails if the folder has several
+// series, or if it is unclear which backup is the latest.
 [[nodiscard]] StatusOr<Backup> ChooseBackup(const Folder& folder,
                                             const std::optional<std::string>& name);
 

@@ -44,8 +44,7 @@ std::string Compress(std::string_view content) {
   return bytes;
 }
 
-// Each step takes up to a millisecond for a megabyte. A node on the same machine need not wait for
-// all of them.
+// Each step takes up to 1 ms per megabyte. Yielding in between lets a node on the same machine run.
 Piece Pack(std::string_view content) {
   std::this_thread::yield();
   Piece piece{.bytes = Compress(content)};
@@ -64,7 +63,7 @@ Status CheckDigest(const Piece& piece) {
 StatusOr<std::string> Unpack(const Piece& piece) {
   KVD_RETURN_IF_ERROR(CheckDigest(piece));
   const auto size = ZSTD_getFrameContentSize(piece.bytes.data(), piece.bytes.size());
-  if (size > kMaxPieceBytes) return Damaged("bad zstd header");  // Error codes are larger, too.
+  if (size > kMaxPieceBytes) return Damaged("bad zstd header");  // Also catches zstd's error codes.
   std::string content(size, '\0');
   if (ZSTD_decompress(content.data(), size, piece.bytes.data(), piece.bytes.size()) != size) {
     return Damaged("bad zstd frame");

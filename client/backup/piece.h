@@ -15,13 +15,13 @@ namespace kvd::backup {
 // No piece is larger, compressed or not.
 inline constexpr size_t kMaxPieceBytes = size_t{16} << 20U;
 
-// The bytes of a SHA-256.
+// The raw bytes of a SHA-256 hash.
 using Digest = std::string;
 inline constexpr size_t kDigestBytes = 32;
 
 [[nodiscard]] Digest DigestOf(std::string_view bytes);
 
-// In lower case.
+// Hex digits are in lower case.
 [[nodiscard]] std::string DigestToHex(const Digest& digest);
 [[nodiscard]] std::optional<Digest> DigestFromHex(const std::string& hex);
 
@@ -37,7 +37,7 @@ struct Piece {
 [[nodiscard]] Status CheckDigest(const Piece& piece);
 [[nodiscard]] StatusOr<std::string> Unpack(const Piece& piece);
 
-// kDataLoss. The caller puts the name of the file in front.
+// Returns a kDataLoss status. The caller prefixes the file name.
 [[nodiscard]] Status Damaged(std::string_view how);
 [[nodiscard]] bool IsDamage(const Status& status);
 

@@ -17,16 +17,16 @@
 namespace kvd::backup {
 namespace {
 
-// A checkpoint that is so much older than the latest backup is given up.
+// A checkpoint that is this much older than the latest backup is removed.
 constexpr UnixMillis kCheckpointLifeMillis = UnixMillis{7} * 24 * 3600 * 1000;
 
-constexpr uint64_t kMinDeadBytes = 4096;  // Less frees no block of the disk.
+constexpr uint64_t kMinDeadBytes = 4096;  // A smaller gain frees no disk block.
 
-// Where locks do not work, a backup may end meanwhile. It looks for its pieces after it has written
-// its manifest, and a prune looks for new manifests before it removes so many pieces.
+// If file locks do not work, a backup may finish during a prune. So a backup checks its pieces
+// after writing its manifest, and a prune checks for new manifests every this many removals.
 constexpr uint64_t kRemovalsPerLook = 16;
 
-// Which values of a piece some key still has.
+// Which values of a piece are still referenced by a key.
 struct Liveness {
   uint32_t all_bytes = 0;
   uint64_t live_bytes = 0;
@@ -56,13 +56,13 @@ Status RefuseToPrune(const Status& damage, const std::string& manifests) {
                                 Message(damage), manifests));
 }
 
-// Is asked about the backups of one series, the latest first.
+// Decides which backups of one series to keep. Keeps() must see the latest backup first.
 class SeriesRetention {
  public:
   SeriesRetention(const Retention& keep, Backup latest) : keep_(keep), latest_(std::move(latest)) {}
 
   bool Keeps(const Backup& backup) {
-    if (backup.id.is_renamed()) return true;  // A copy does not take the place of its original.
+    if (backup.id.is_renamed()) return true;  // Renamed copies do not count toward `count`.
     uint64_t& counted = MayBeLater(backup, latest_) ? maybe_later_ : earlier_;
     return ++counted <= keep_.count || backup.id.is_pinned || IsYoung(backup.manifest);
   }
@@ -89,7 +89,7 @@ class Pruner {
     KVD_RETURN_IF_ERROR(VerifyKept());
     KVD_RETURN_IF_ERROR(ChooseCheckpoints());
     for (const ManifestId& id : obsolete_) KVD_RETURN_IF_ERROR(folder_.RemoveManifest(id));
-    KVD_RETURN_IF_ERROR(RemoveUnusedPieces());  // First, because rewriting needs room.
+    KVD_RETURN_IF_ERROR(RemoveUnusedPieces());  // First, because rewriting needs space.
     KVD_RETURN_IF_ERROR(Compact());
     if (result_.rewritten_pieces > 0) KVD_RETURN_IF_ERROR(RemoveUnusedPieces());
     result_.freed_bytes =

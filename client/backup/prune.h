@@ -1,6 +1,6 @@
 // Removes old backups and the values that only they need. It changes nothing unless the backups
-// that stay are intact. A piece is removed only after no durable manifest leads to it, so a crash
-// at any point leaves whole backups.
+// that stay are intact. A piece is removed only after no durable manifest refers to it, so a crash
+// at any point leaves complete backups.
 //
 // Threading: confined to one thread.
 #pragma once
@@ -14,19 +14,19 @@
 
 namespace kvd::backup {
 
-// What stays of each series, beside the backups that are pinned.
+// Which backups of each series to keep, in addition to the pinned ones.
 struct Retention {
-  uint64_t count = 1;  // The latest ones.
+  uint64_t count = 1;  // Keep this many latest backups.
 
-  // Those that began at most so long before the latest one, or before `now` if that is earlier. So
-  // backups that have stopped do not age, and one wrong clock removes none.
+  // Also keep backups that began within this time before the latest one, or before `now` if that is
+  // earlier. Backups thus do not age out when no new ones are made, or when one clock is wrong.
   std::chrono::milliseconds within{};
   UnixMillis now = 0;
 };
 
 struct Pruned {
   uint64_t kept = 0;
-  uint64_t pinned = 0;  // Among those kept.
+  uint64_t pinned = 0;  // Included in `kept`.
   uint64_t removed = 0;
   uint64_t rewritten_pieces = 0;
   uint64_t freed_bytes = 0;

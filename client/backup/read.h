@@ -25,15 +25,15 @@ struct Record {
 struct Position {
   uint32_t partition = 0;
   uint32_t partition_count = 0;
-  Index index = 0;  // Of the partition.
+  Index index = 0;  // The log index of the partition's snapshot.
   const Series& series;
-  std::string_view cluster{};  // Its name.
+  std::string_view cluster{};  // The cluster's name.
 };
 
 // The records are valid during the call. An error ends the reading.
 using Visitor = std::function<Status(const Position&, const std::vector<Record>&)>;
 
-// Is told how far a long task is. An error ends the task.
+// Receives the progress of a long task. Returning an error ends the task.
 using Progress = std::function<Status(uint64_t keys, uint64_t done, uint64_t total)>;
 
 // Checks that the key lists of a partition are in order, and add up to its record.
@@ -53,13 +53,13 @@ class PartitionCheck {
   uint64_t bytes_ = 0;
 };
 
-// The keys of `list` whose values are in list.pieces[number], which is `piece`. They point into
-// `list` and `values`.
+// Returns the records of `list` whose values are in `piece`, which is list.pieces[number]. The
+// records point into `list` and `values`.
 [[nodiscard]] StatusOr<std::vector<Record>> RecordsOf(const KeyList& list, uint32_t number,
                                                       const Piece& piece,
                                                       std::vector<std::string>& values);
 
-// The same, from the folder.
+// Like RecordsOf(), but reads the piece from the folder.
 [[nodiscard]] StatusOr<std::vector<Record>> ReadRecords(const Folder& folder, const KeyList& list,
                                                         uint32_t number,
                                                         std::vector<std::string>& values);

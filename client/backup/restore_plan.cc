@@ -12,7 +12,7 @@ namespace {
 
 constexpr Index kIndexGap = Index{1} << 40U;
 
-// An index that follows the clock, faster than any log grows.
+// These constants derive a log index from the clock. That index grows faster than any real log.
 constexpr UnixMillis kIndexEpoch = 1'767'225'600'000;  // 2026-01-01.
 constexpr Index kIndexesPerMilli = 1024;
 constexpr Index kMaxClockIndex = Index{1} << 51U;
@@ -20,19 +20,19 @@ constexpr Index kMaxClockIndex = Index{1} << 51U;
 constexpr uint64_t kLeastKeptFree = uint64_t{128} << 20U;
 constexpr size_t kBlockBytes = 4096;
 
-// The first blocks and large blocks are all measured. Of the others, one stands for several.
+// The first blocks and all large blocks are compressed. The other blocks are sampled.
 constexpr uint64_t kFirstBlocks = 256;
 constexpr size_t kLargeBlockBytes = 64 * kBlockBytes;
 constexpr uint64_t kBlocksPerSample = 17;
 
-// Nodes do not tell how much they keep free. This is about the least, whatever their settings.
+// Nodes do not report how much space they keep free, so assume about the minimum of any settings.
 uint64_t RoomOf(const client::NodeLoad& load) {
   const uint64_t kept =
       std::clamp(load.disk_capacity_bytes / 16, kLeastKeptFree, 8 * kLeastKeptFree);
   return load.disk_full ? 0 : std::max(load.disk_free_bytes, kept) - kept;
 }
 
-// The keys that a node has may be those of an interrupted restore, which need no more room.
+// A node's existing keys may come from an interrupted restore, so they count as already restored.
 std::optional<Misfit> FindSmallNode(uint64_t keys, uint64_t bytes,
                                     const client::ClusterStatus& target) {
   if (keys == 0 || target.partitions == 0) return std::nullopt;

@@ -15,8 +15,8 @@
 
 namespace kvd::backup {
 
-// Estimates the least room that records take on a node. Nodes compress small blocks, which can
-// gain far less than compressing a whole piece. So this compresses a sample of such blocks.
+// Estimates the minimum disk space that records take on a node. Nodes compress small blocks, which
+// can gain far less than compressing an entire piece. So this compresses a sample of such blocks.
 class SizeSampler {
  public:
   // Returns by how much the estimate grows.
@@ -29,10 +29,10 @@ class SizeSampler {
 
 struct RestorePlan {
   uint64_t keys = 0;
-  uint64_t expiring = 0;      // Among the keys.
-  uint64_t expired = 0;       // Left out.
-  uint64_t bytes = 0;         // Of keys and values.
-  uint64_t stored_bytes = 0;  // The least that they take on a node's disk.
+  uint64_t expiring = 0;      // Keys with an expiry time; included in `keys`.
+  uint64_t expired = 0;       // Expired keys, which are not restored.
+  uint64_t bytes = 0;         // The size of keys and values.
+  uint64_t stored_bytes = 0;  // The minimum space that the records take on disk.
   uint64_t largest_key = 0;
   uint64_t largest_value = 0;
   SizeSampler sampler{};
@@ -42,8 +42,8 @@ struct RestorePlan {
                           UnixMillis now);
 };
 
-// For cluster.first_index. It is also above the versions that were given after the backup. It grows
-// with the time, so that a second cluster from the same backup begins above the first.
+// Returns a cluster.first_index that is above all old versions, even those assigned after the
+// backup. It grows with time, so a second cluster restored from one backup starts above the first.
 [[nodiscard]] Index FirstIndexFor(const Manifest& manifest, UnixMillis now);
 
 struct Misfit {
@@ -52,12 +52,12 @@ struct Misfit {
   std::string message{};
 };
 
-// Why the restore cannot succeed. What the cluster does not tell is no obstacle.
+// Returns why the restore cannot succeed, if so. Ignores limits that the cluster does not report.
 [[nodiscard]] std::optional<Misfit> FindMisfit(const RestorePlan& plan,
                                                const client::ClusterStatus& target,
                                                uint32_t feature_level);
 
-// The data fits only if the nodes compress it, or have a part of it already.
+// Whether the data fits only if the nodes compress it or already have a part of it.
 [[nodiscard]] bool IsTight(const RestorePlan& plan, const client::ClusterStatus& target);
 
 }  // namespace kvd::backup

@@ -1,5 +1,5 @@
-// Holds bytes back until it is known that they are wanted. The first ones stay in memory, and the
-// rest goes to a temporary file without a name.
+// Buffers bytes until the caller knows that it needs them. The first bytes stay in memory, and the
+// rest goes to an unnamed temporary file.
 //
 // Threading: confined to one thread.
 #pragma once

@@ -16,7 +16,6 @@ std::string Framed(std::string_view bytes) {
   return ByteWriter().String(bytes).Take();
 }
 
-// One attempt at the next partition.
 Status WritePartition(Source& source, Manifest& manifest, const ByteSink& sink,
                       const PieceSizes& sizes) {
   Spool spool;
@@ -38,7 +37,7 @@ Status WritePartition(Source& source, Manifest& manifest, const ByteSink& sink,
 StatusOr<Manifest> WriteStream(Source& source, Manifest manifest, const ByteSink& sink,
                                PieceSizes sizes) {
   sizes.values_of_key_list = sizes.values;  // Every key list has exactly one piece of values.
-  // The head waits for the first partition, so that a refused backup writes nothing.
+  // The header is held back until the first partition is ready, so a refused backup writes nothing.
   std::string head = std::string(kStreamMagic) + Framed(EncodeManifest(manifest));
   const ByteSink write = [&](std::string_view bytes) {
     if (!head.empty()) KVD_RETURN_IF_ERROR(sink(std::exchange(head, {})));

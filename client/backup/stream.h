@@ -21,7 +21,7 @@ namespace kvd::backup {
 [[nodiscard]] StatusOr<Manifest> WriteStream(Source& source, Manifest manifest,
                                              const ByteSink& sink, PieceSizes sizes = {});
 
-// The next bytes; empty at the end.
+// Returns the next bytes; empty at the end of the input.
 using ByteSource = std::function<StatusOr<std::string>()>;
 
 // Errors name the offset of the damaged frame.

@@ -72,7 +72,7 @@ class Verifier {
     }
   }
 
-  // The current backup needs the file. A fault that was found earlier stays.
+  // Records that the current backup needs the file. An earlier fault of the file is kept.
   void Note(const std::string& path, const Status& status) {
     if (seen_.insert(path).second) {
       ++result_.files;

@@ -17,23 +17,23 @@ namespace kvd::backup {
 
 struct Fault {
   Status status{};
-  std::vector<std::string> backups{};  // The names of those that need the file.
+  std::vector<std::string> backups{};  // The names of the backups that need the file.
 };
 
 struct Verified {
   uint64_t backups = 0;
-  uint64_t keys = 0;  // Of all backups together.
+  uint64_t keys = 0;  // Summed over all backups.
   uint64_t files = 0;
-  uint64_t bytes = 0;                     // Of the files.
+  uint64_t bytes = 0;                     // The total size of the files.
   std::map<std::string, Fault> faults{};  // By path.
 };
 
-// The files that these backups need. The latest comes first.
+// Checks the files that these backups need. `ids` has the latest backup first.
 [[nodiscard]] StatusOr<Verified> VerifyBackups(const Folder& folder,
                                                const std::vector<ManifestId>& ids,
                                                const Progress& progress);
 
-// All backups, and also checkpoints and unused pieces.
+// Checks all backups, checkpoints and unused pieces.
 [[nodiscard]] StatusOr<Verified> VerifyFolder(const Folder& folder, const Progress& progress);
 
 }  // namespace kvd::backup
