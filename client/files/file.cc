@@ -28,14 +28,14 @@ StatusCode CodeOfErrno(int error) {
   return error == ENOENT ? StatusCode::kNotFound : StatusCode::kUnknown;
 }
 
-// Another program may have left a pipe or a terminal in O_NONBLOCK. True: repeat the call.
+// Another program may have set O_NONBLOCK on a pipe or terminal. Returns true to retry the call.
 bool AwaitIfBusy(int fd, int16_t event) {
   if (errno != EAGAIN) return errno == EINTR;
   pollfd ready{.fd = fd, .events = event, .revents = 0};
   return poll(&ready, 1, /*timeout=*/-1) >= 0 || errno == EINTR;
 }
 
-// A file that is a mount can be written, but not replaced.
+// A file that is a mount point can be written, but not replaced.
 Status MoveIntoMount(const std::string& from, const std::string& to) {
   File source;
   File target;
@@ -73,7 +73,7 @@ Status FinishWriting(int fd, const std::string& name) {
   KVD_RETURN_IF_ERROR(StatusOfCall(fstat(fd, &info), "write", name));
   if (!S_ISREG(info.st_mode)) return OkStatus();
   KVD_RETURN_IF_ERROR(StatusOfCall(fdatasync(fd) == 0 || errno == EINVAL ? 0 : -1, "write", name));
-  // Every close reports the errors. Closing a copy keeps the file's lock.
+  // Any close() reports deferred errors. Closing a duplicate keeps the file's lock.
   const int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
   return StatusOfCall(copy < 0 ? copy : close(copy), "write", name);
 }

@@ -11,7 +11,7 @@
 
 namespace kvd::files {
 
-// "no space left on device". A reader that went away is kCancelled, a full disk is
+// Converts errno to a status such as "no space left on device". EPIPE is kCancelled, a full disk is
 // kResourceExhausted, and a missing file is kNotFound.
 [[nodiscard]] Status ErrnoStatus(int error);
 
@@ -21,7 +21,7 @@ namespace kvd::files {
 // the file is closed, as mounts of object stores do. Does nothing to a pipe or a device.
 [[nodiscard]] Status FinishWriting(int fd, const std::string& name);
 
-// The next bytes, 64 KiB at most; empty at the end. `name` is for the error.
+// Reads up to 64 KiB; empty at the end of the file. `name` is used in errors.
 [[nodiscard]] StatusOr<std::string> ReadChunk(int fd, const std::string& name);
 
 // Errors name the file.
@@ -32,7 +32,7 @@ class File {
   File(const File&) = delete;
   File& operator=(const File&) = delete;
 
-  // With the flags of open(2). Only its owner may read a new file. REQUIRES: !is_open().
+  // Takes the flags of open(2). A new file has mode 0600. REQUIRES: !is_open().
   [[nodiscard]] Status Open(const std::string& name, int flags);
   [[nodiscard]] bool is_open() const { return fd_ >= 0; }
 
@@ -51,11 +51,11 @@ class File {
   [[nodiscard]] Status Sync();
   [[nodiscard]] Status MakeWorldReadable();
 
-  // As FinishWriting(). Nothing may be written afterwards.
+  // Calls FinishWriting(). Nothing may be written afterwards.
   [[nodiscard]] Status Finish() { return FinishWriting(fd_, name_); }
 
-  // Finishes the file, and then replaces the file `name` in one step. If that is a mount, it is
-  // overwritten instead.
+  // Finishes this file and atomically renames it to `name`. If `name` is a mount point, it is
+  // overwritten in place instead.
   [[nodiscard]] Status CommitAs(const std::string& name);
 
  private:
