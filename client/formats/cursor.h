@@ -1,6 +1,6 @@
-// Reads text from a stream of bytes in bounded memory, and knows its line and column. Every parser
-// of this room stands on it. It asks its source only for bytes that are looked at, so a line of a
-// pipe is handled before the next one is written.
+// Reads text from a byte stream in bounded memory, and tracks the line and column. Every parser of
+// this module uses it. It reads from its source only on demand, so a line from a pipe is handled
+// before the next line is written.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -16,21 +16,21 @@
 
 namespace kvd::formats {
 
-// The next bytes; empty at the end. Damaged content is kDataLoss.
+// Returns the next bytes; empty at the end. Fails with kDataLoss for damaged content.
 using Source = std::function<StatusOr<std::string>()>;
 
 [[nodiscard]] Source SourceOf(std::string bytes);
 
-// Room for the largest value, if each of its bytes takes six characters.
+// Enough for the largest value, even if each of its bytes is escaped as six characters.
 inline constexpr size_t kMaxLineBytes = size_t{25} << 20U;
 
-// Both count from 1. A column is a character.
+// Both count from 1. Columns count characters, not bytes.
 struct Place {
   uint64_t line = 1;
   uint64_t column = 1;
 };
 
-// What is wrong with a text, and where.
+// A parse error and its position.
 struct Flaw {
   Place place{};
   std::string why{};
@@ -46,17 +46,17 @@ class Cursor {
 
   explicit Cursor(Source source) : source_(std::move(source)) {}
 
-  // The byte `ahead` bytes from here, or kEnd. An error of the source is an end, too: see status().
+  // Returns the byte `ahead` bytes from here, or kEnd. A read error also gives kEnd: see status().
   [[nodiscard]] int Peek(size_t ahead = 0) {
     if (at_ + ahead >= buffer_.size() && !Fill(ahead)) return kEnd;
     return static_cast<unsigned char>(buffer_[at_ + ahead]);
   }
   [[nodiscard]] bool StartsWith(std::string_view text);
 
-  // The bytes that are at hand, until the next call; empty only at the end.
+  // Returns the buffered bytes, valid until the next call. Empty only at the end of the input.
   [[nodiscard]] std::string_view Buffered();
 
-  // REQUIRES: the bytes have been looked at.
+  // REQUIRES: the bytes are buffered, for example by Peek().
   void Skip(size_t bytes = 1);
 
   int Take();
@@ -65,17 +65,16 @@ class Cursor {
   // Takes LF, CRLF or CR.
   bool TakeLineEnd();
 
-  // Skips spaces and tabs.
   void SkipBlanks();
 
-  // Skips to the end of the line. False: none comes within kMaxLineBytes.
+  // Skips to the end of the line. Returns false if the line does not end within kMaxLineBytes.
   [[nodiscard]] bool SkipRestOfLine();
 
   // Skips byte order marks, which take no column.
   void SkipMarks();
 
-  // A cursor over the next `limit` bytes, which leaves them in this one. REQUIRES: this one does
-  // not move while it is used.
+  // Returns a cursor over the next `limit` bytes that does not consume them from this cursor.
+  // REQUIRES: this cursor does not move while the result is in use.
   [[nodiscard]] Cursor Lookahead(size_t limit);
 
   [[nodiscard]] Place place() const { return place_; }
@@ -87,7 +86,7 @@ class Cursor {
 
   Source source_;
   std::string buffer_;
-  size_t at_ = 0;  // In the buffer.
+  size_t at_ = 0;  // The position in `buffer_`.
   uint64_t offset_ = 0;
   Place place_;
   bool has_ended_ = false;

@@ -41,7 +41,7 @@ class EnvRecords final : public RecordReader {
             Plural(variables_, "value")};
   }
 
-  // False: a line has no end.
+  // Returns false if a comment exceeds kMaxLineBytes.
   bool SkipComments() {
     do {
       in_.SkipMarks();
@@ -51,7 +51,7 @@ class EnvRecords final : public RecordReader {
     return true;
   }
 
-  // Takes the = too. nullopt: there is none.
+  // Consumes the name and the "=" after it. Returns nullopt if the line is not an assignment.
   std::optional<Cell> ReadName() {
     if (in_.TakeIf("export ") || in_.TakeIf("export\t")) in_.SkipBlanks();
     Cell name{.place = in_.place()};
@@ -61,7 +61,7 @@ class EnvRecords final : public RecordReader {
       name.text += static_cast<char>(in_.Take());
     }
     in_.SkipBlanks();
-    // These are comments and operators of other formats.
+    // Reject the comment markers and operators of other formats.
     const std::string& text = name.text;
     if (text.starts_with(';') || text.starts_with('!') || text.starts_with("//") ||
         text.ends_with('+')) {
@@ -86,7 +86,7 @@ class EnvRecords final : public RecordReader {
     return flaw;
   }
 
-  // A comment begins after a blank.
+  // In an unquoted value, # begins a comment only after a space or tab.
   void ReadPlain(std::string& text) {
     while (!EndsEnvLine(in_.Peek()) && !in_.StartsWith(" #") && !in_.StartsWith("\t#") &&
            text.size() <= kMaxCellBytes) {

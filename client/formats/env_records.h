@@ -11,7 +11,7 @@
 
 namespace kvd::formats {
 
-// Whether the first line that is no comment assigns a variable. Takes nothing from `in`.
+// Whether the first non-comment line assigns a variable. Does not advance `in`.
 [[nodiscard]] bool LooksLikeEnv(Cursor& in);
 
 [[nodiscard]] std::unique_ptr<RecordReader> ReadEnvRecords(Cursor& in);

@@ -13,7 +13,7 @@
 namespace kvd::formats {
 namespace {
 
-constexpr int kGzipWindow = MAX_WBITS + 16;  // zlib's way to say gzip.
+constexpr int kGzipWindow = MAX_WBITS + 16;  // Adding 16 selects the gzip format in zlib.
 
 void SetBuffers(z_stream& stream, std::string_view in, std::string& out) {
   stream.next_in = reinterpret_cast<const Bytef*>(in.data());
@@ -38,7 +38,7 @@ class GzipSource {
         taken_ = 0;
       }
       if (packed_.empty() && !is_in_member_) return std::string();
-      if (!is_in_member_ && packed_[taken_] == '\0') {  // Tapes and dd pad a file.
+      if (!is_in_member_ && packed_[taken_] == '\0') {  // Tapes and dd pad files with NULs.
         ++taken_;
         continue;
       }
@@ -55,7 +55,7 @@ class GzipSource {
       packed_ += more;
     }
     is_gzip_ = packed_.starts_with("\x1f\x8b");
-    if (packed_.empty()) source_ = SourceOf("");  // A terminal would be read again.
+    if (packed_.empty()) source_ = SourceOf("");  // Do not read a terminal again after EOF.
     if (*is_gzip_) KVD_CHECK_OP(==, inflateInit2(&stream_, kGzipWindow), Z_OK);
     return OkStatus();
   }

@@ -10,13 +10,13 @@
 
 namespace kvd::formats {
 
-// One member. Members that follow each other are one file.
+// Returns one gzip member. Concatenated members form a valid gzip file.
 [[nodiscard]] std::string Gzip(std::string_view bytes);
 
-// The unpacked bytes if they are gzip; otherwise the same bytes.
+// Decompresses `source` if it is gzip, and otherwise passes it through.
 [[nodiscard]] Source FromGzipIfSo(Source source);
 
-// A file as people save it: unpacked, and as UTF-8.
+// Decompresses `source` if it is gzip, and converts it to UTF-8 if it is UTF-16.
 [[nodiscard]] Source SavedText(Source source);
 
 }  // namespace kvd::formats

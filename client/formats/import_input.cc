@@ -27,11 +27,11 @@ constexpr auto kFileFormats = std::to_array<std::pair<std::string_view, FileForm
     {"consul", FileFormat::kConsul},
 });
 
-// They would pass for .env files or tables, with other rules for comments and escapes.
+// These formats resemble .env files or tables, but have other rules for comments and escapes.
 constexpr auto kUnreadFormats =
     std::to_array<std::string_view>({"ini", "properties", "toml", "xml", "yaml", "yml"});
 
-// Files that people try, by their first bytes.
+// Magic bytes of files that users import by mistake, with the advice for each.
 constexpr auto kOtherFiles = std::to_array<std::pair<std::string_view, std::string_view>>({
     {"KVDBACK\n", "this is a backup of kvd; kvctl restore reads it"},
     {"KVDPIPE\n", "this is a backup of kvd; kvctl restore reads it"},
@@ -102,7 +102,7 @@ StatusOr<Item> ImportInput::Next() {
     const auto* flaw = std::get_if<Flaw>(&item);
     const auto* record = std::get_if<Record>(&item);
     has_ended_ = !in_.status().ok() || (flaw != nullptr ? flaw->is_final : record == nullptr);
-    // The item may be the half that came before the error.
+    // Check the source first: after a read error the item may be truncated.
     if (in_.status().code() == StatusCode::kDataLoss) {
       return Flaw{{.line = in_.place().line}, Message(in_.status()), /*is_final=*/true};
     }
@@ -167,14 +167,14 @@ std::optional<Flaw> ImportInput::OpenAs(FileFormat format) {
   return std::nullopt;
 }
 
-// JSON goes before the name: earlier releases exported it under any name.
+// JSON content overrides the file extension, because earlier releases exported JSON under any name.
 std::variant<FileFormat, std::string> ImportInput::GuessFormat() {
   if (options_.table.delimiter || options_.table.has_header) return FileFormat::kCsv;
   const std::string extension = ReadNameOfFile(options_.name).extension;
   const auto named = FileFormatNamed(extension);
   const JsonLook look = LookForJson(in_);
   if (look == JsonLook::kSure) return named == FileFormat::kJsonLines ? *named : FileFormat::kJson;
-  if (named) return named == FileFormat::kTsv ? FileFormat::kCsv : *named;  // Of any delimiter.
+  if (named) return named == FileFormat::kTsv ? FileFormat::kCsv : *named;  // Detect the delimiter.
   if (look != JsonLook::kBlank && std::ranges::count(kUnreadFormats, extension) > 0) {
     return "import reads no ." + extension +
            " files; convert it to JSON, or name one of its formats with --format";
@@ -188,7 +188,7 @@ std::variant<FileFormat, std::string> ImportInput::GuessFormat() {
     return FileFormat::kEnv;
   }
   if (is_table) return FileFormat::kCsv;
-  if (options_.first_line > 1) return FileFormat::kJsonLines;  // The lines before may be anything.
+  if (options_.first_line > 1) return FileFormat::kJsonLines;  // Skipped lines may be garbage.
   return "this is neither JSON, nor a table of keys and values (CSV, TSV), nor a .env file; if it "
          "is, "
          "say which with --format";

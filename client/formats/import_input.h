@@ -1,5 +1,5 @@
-// The records of a file, in any format that an import reads. The format is told from the first
-// bytes and from the name. Where that fails, the first item is a flaw that says why.
+// Reads the records of a file in any import format. The format is detected from the first bytes and
+// the file name. If detection fails, the first item is a Flaw with the reason.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -22,10 +22,9 @@ namespace kvd::formats {
 
 enum class FileFormat : uint8_t { kJsonLines, kJson, kObject, kCsv, kTsv, kEnv, kEtcd, kConsul };
 
-// As --format names it.
+// Parses the value of --format.
 [[nodiscard]] std::optional<FileFormat> FileFormatNamed(std::string_view name);
 
-// What a file's name says.
 struct NameOfFile {
   std::string extension;  // Before any .gz, in lower case: "csv". Empty: none.
   bool is_gzip = false;
@@ -38,7 +37,7 @@ class ImportInput {
     std::string name{};
     std::optional<FileFormat> format{};
     TableOptions table{};
-    uint64_t first_line = 1;  // Records and flaws before it are skipped.
+    uint64_t first_line = 1;  // Records and flaws before this line are skipped.
     UnixMillis now = 0;
   };
 
@@ -46,14 +45,14 @@ class ImportInput {
   ImportInput(const ImportInput&) = delete;
   ImportInput& operator=(const ImportInput&) = delete;
 
-  // After a final flaw comes the end. The Status is that of the source.
+  // Returns End after a final flaw. Fails only if the source fails.
   [[nodiscard]] StatusOr<Item> Next();
 
-  // As of RecordReader; empty until the format is known.
+  // See RecordReader. Both are empty until the format is known.
   [[nodiscard]] std::string description() const;
   [[nodiscard]] std::vector<std::string> caveats() const;
 
-  // Those that were read.
+  // The number of lines read so far.
   [[nodiscard]] uint64_t lines() const;
 
  private:
@@ -61,7 +60,7 @@ class ImportInput {
   [[nodiscard]] std::optional<Flaw> Open();
   [[nodiscard]] std::optional<Flaw> OpenAs(FileFormat format);
 
-  // Or why it cannot be told.
+  // Returns the format, or the reason why it cannot be detected.
   [[nodiscard]] std::variant<FileFormat, std::string> GuessFormat();
 
   const Options options_;

@@ -52,7 +52,7 @@ int JsonReader::Peek() {
     const int byte = in_.Peek();
     if (byte == '\n' || byte == '\r') {
       in_.TakeLineEnd();
-      in_.SkipMarks();  // Of files that were joined.
+      in_.SkipMarks();  // Concatenated files may each have a byte order mark.
     } else if (byte == ' ' || byte == '\t') {
       in_.Skip();
     } else {

@@ -1,5 +1,5 @@
 // Reads JSON (RFC 8259) token by token. Unlike nlohmann's parser it bounds its memory for any
-// input, keeps numbers as they are written, and knows the place of every value.
+// input, keeps numbers as they are written, and knows the position of every value.
 //
 // After a flaw every call fails, until Reset().
 //
@@ -19,28 +19,28 @@ class JsonReader {
  public:
   explicit JsonReader(Cursor& in) : in_(in) {}
 
-  // The first byte of the next token, or Cursor::kEnd.
+  // Returns the first byte of the next token, or Cursor::kEnd.
   [[nodiscard]] int Peek();
 
   // Enters the object or array that begins with `bracket`.
   bool Enter(char bracket);
 
-  // Goes to the next member or element of what was entered last. False: it was left, or a flaw.
+  // Advances to the next item of the innermost container. False at its end, or after a flaw.
   bool HasNext();
 
-  // The name of a member, and its colon.
+  // Reads the name of a member and the colon after it.
   [[nodiscard]] std::optional<Cell> ReadName();
 
-  // A string, a number, true or false. nullopt: null, or a flaw.
+  // Reads a string, a number, true or false. Returns nullopt for null, or after a flaw.
   [[nodiscard]] std::optional<Cell> ReadScalar();
 
   void SkipValue();
 
-  // Only the first flaw is kept. Returns false.
+  // Records a flaw, unless there already is one. Returns false.
   bool Fail(Place place, std::string why);
   [[nodiscard]] const std::optional<Flaw>& flaw() const { return flaw_; }
 
-  // Forgets the flaw, and what was entered.
+  // Clears the flaw and the stack of open containers.
   void Reset();
 
   [[nodiscard]] size_t depth() const { return entered_.size(); }

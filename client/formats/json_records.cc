@@ -36,7 +36,7 @@ bool IsTextInBase64(std::string_view text) {
   return bytes.ok() && IsUtf8(*bytes) && std::ranges::none_of(*bytes, is_control);
 }
 
-// Whether the object at the cursor is a response of etcd, and not one of its records.
+// Whether the object at the cursor is an entire etcd response rather than a single record.
 bool IsEtcdResponse(Cursor& in) {
   Cursor ahead = in.Lookahead(kJsonLookahead);
   JsonReader json(ahead);
@@ -108,7 +108,7 @@ class JsonRecords final : public RecordReader {
   }
 
  private:
-  // Goes to the next record. False: the end, or a flaw.
+  // Advances to the next record. Returns false at the end of the input, or after a flaw.
   bool FindRecord() {
     while (!json_.flaw()) {
       const bool is_in_response = is_in_response_ && json_.depth() == 1;
@@ -124,7 +124,7 @@ class JsonRecords final : public RecordReader {
     return false;
   }
 
-  // False: what follows is no container of records.
+  // Enters an array or an etcd response. Returns false if neither follows.
   bool EnterTopLevel() {
     const int first = json_.Peek();
     is_in_response_ = first == '{' && shape_ == JsonShape::kEtcd && IsEtcdResponse(in_);
@@ -156,7 +156,7 @@ class JsonRecords final : public RecordReader {
     if (flaw) return *std::move(flaw);
     Count(fields);
     if (shape_ != JsonShape::kRecords) {
-      if (!fields.value) fields.value.emplace();  // etcd leaves an empty one out.
+      if (!fields.value) fields.value.emplace();  // etcd omits an empty value.
       fields.encoding = Cell{"base64"};
       fields.has_plain_key = shape_ == JsonShape::kConsul;
     }
@@ -225,7 +225,7 @@ class JsonRecords final : public RecordReader {
     return next == '\n' || next == '\r' || next == Cursor::kEnd;
   }
 
-  // Only after a bad line of JSON lines is it known where the next record begins.
+  // A syntax error is final except in JSON lines, where the next record begins on the next line.
   Flaw FlawOfSyntax() {
     Flaw flaw = *json_.flaw();
     const bool has_left_line = flaw.place.line > begun_.line;
@@ -245,17 +245,17 @@ class JsonRecords final : public RecordReader {
   const JsonShape shape_;
   const UnixMillis now_;
 
-  Place begun_;                // Of the latest record.
-  bool is_alone_ = false;      // It is in no container.
-  bool is_at_record_ = false;  // It had a flaw, and the cursor is at the next one.
+  Place begun_;                // Where the latest record began.
+  bool is_alone_ = false;      // The latest record is not inside a container.
+  bool is_at_record_ = false;  // After a flaw, the cursor is already at the next record.
   bool is_in_response_ = false;
   bool has_array_ = false;
 
   bool has_more_ = false;
   uint64_t records_ = 0;
-  uint64_t values_ = 0;           // That are not empty.
-  uint64_t encoded_texts_ = 0;    // Values that are text in base64, as long as that may matter.
-  bool has_long_base64_ = false;  // One of them is too long to be so by chance.
+  uint64_t values_ = 0;           // Non-empty values.
+  uint64_t encoded_texts_ = 0;    // Values that are base64 text; counted only while relevant.
+  bool has_long_base64_ = false;  // Some value is too long to be base64 by coincidence.
   uint64_t leases_ = 0;
   uint64_t flags_ = 0;
 };
@@ -281,7 +281,7 @@ JsonShape GuessJsonShape(Cursor& in) {
     json.SkipValue();
   }
   if (is_record) return has_key ? shape : JsonShape::kRecords;
-  // Objects that follow each other are records, with other names than those that are known.
+  // A sequence of objects is taken for records with unknown field names.
   return json.Peek() == Cursor::kEnd ? JsonShape::kObject : JsonShape::kRecords;
 }
 
@@ -297,7 +297,7 @@ bool MayBeCutFromEtcd(Cursor& in) {
   }
   if (!fields.key || !fields.value || fields.encoding || !IsTextInBase64(fields.key->text))
     return false;
-  // A short word can be base64 by chance.
+  // A short word can be valid base64 by coincidence.
   const std::string& value = fields.value->text;
   if (fields.key->text.size() < 8) return !value.empty() && IsTextInBase64(value);
   return value.size() % 4 == 0 && FromBase64(value).ok();

@@ -19,11 +19,11 @@ enum class JsonShape : uint8_t {
   kConsul,   // Records whose values are base64.
 };
 
-// By the names in the first object. Takes nothing from `in`.
+// Guesses from the field names of the first object. Does not advance `in`.
 [[nodiscard]] JsonShape GuessJsonShape(Cursor& in);
 
-// Whether the first record looks like one of etcd that has lost the fields which tell so: its key
-// and its value are text in base64, and it names no encoding. Takes nothing from `in`.
+// Whether the first record looks like an etcd record without its etcd-specific fields: its key and
+// value are base64-encoded text, and it has no "encoding". Does not advance `in`.
 [[nodiscard]] bool MayBeCutFromEtcd(Cursor& in);
 
 [[nodiscard]] std::unique_ptr<RecordReader> ReadJsonRecords(Cursor& in, JsonShape shape,

@@ -15,7 +15,7 @@
 namespace kvd::formats {
 namespace {
 
-// As milliseconds this is in 1973, and as seconds in the year 5138.
+// Catches seconds given as milliseconds: this is 1973 in milliseconds, but 5138 in seconds.
 constexpr int64_t kEarliestEnd = 100'000'000'000;
 
 constexpr auto kFields = std::to_array<std::pair<std::string_view, Field>>({
@@ -58,8 +58,8 @@ std::optional<Flaw> DecodeKeyAndValue(Fields& fields) {
   return Decode(*fields.value, "value", is_base64, client::kMaxValueBytes);
 }
 
-// Programs write whole numbers as 1000.0 or 1e3 in JSON. A spreadsheet's 1.89609E+12 has lost
-// digits.
+// Accepts 1000.0 and JSON's 1e3, which programs write for integers. Rejects exponents in text,
+// because a spreadsheet's 1.89609E+12 has lost digits.
 std::optional<int64_t> WholeNumberOf(const Cell& cell, int64_t most) {
   if (!cell.is_number && cell.text.find_first_of("eE") != std::string::npos) return std::nullopt;
   double number = 0;

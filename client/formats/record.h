@@ -1,5 +1,5 @@
-// A key of an import with its value and its end, whatever format it came in. An unknown field of
-// JSON is a flaw, because a misspelt expiry would make a key that never expires.
+// An imported key with its value and expiry, independent of the file format. An unknown JSON field
+// is an error, because a misspelt expiry field would create a key that never expires.
 //
 // Pure. Threading: values.
 #pragma once
@@ -23,64 +23,63 @@ struct Record {
   std::string value{};
   client::Expiry expiry{};
 
-  uint64_t line = 0;       // Where it begins; 0: the input has no lines.
-  uint64_t next_line = 0;  // No later record begins before this one.
+  uint64_t line = 0;       // The record's first line; 0: the input has no lines.
+  uint64_t next_line = 0;  // No later record begins before this line.
 };
 
-// No cluster takes a longer key.
+// No cluster accepts a longer key.
 inline constexpr size_t kMaxKeyBytes = 4096;
 
-// More than the largest value takes as base64.
+// Enough for the largest value in base64.
 inline constexpr size_t kMaxCellBytes = size_t{6} << 20U;
 
 // The content of one field.
 struct Cell {
   std::string text{};
   Place place{};
-  bool is_number = false;  // Of JSON.
+  bool is_number = false;  // The cell is a JSON number.
 };
 
 struct Fields {
   Place place{};
   std::optional<Cell> key{}, value{}, encoding{}, expires_at_ms{}, ttl_ms{}, expires_in_ms{};
-  std::optional<Cell> ignored{};  // What reads print beside those.
-  bool has_plain_key = false;     // The encoding is that of the value alone.
+  std::optional<Cell> ignored{};  // Other fields that kvctl prints, such as "version".
+  bool has_plain_key = false;     // `encoding` applies only to the value.
 };
 using Field = std::optional<Cell> Fields::*;
 
-// Null if there is none of that name.
+// Returns nullptr for an unknown name.
 [[nodiscard]] Field FieldNamed(std::string_view name);
 
 // "... is not one of key, value, ..."
 [[nodiscard]] std::string NoSuchField(std::string_view name);
 
-// Why a cell or a line is given up.
+// Returns the error message for a cell or line that exceeds the size limit.
 [[nodiscard]] std::string TooLarge(std::string_view what);
 
-// A flaw unless the cell is UTF-8 without NUL.
+// Returns a flaw unless the cell is UTF-8 without NUL.
 [[nodiscard]] std::optional<Flaw> CheckIsText(const Cell& cell);
 
 struct End {};
 using Item = std::variant<End, Record, Flaw>;
 
-// The record has a line of its own.
+// Validates and decodes the fields. Assumes that no other record begins on the same line.
 [[nodiscard]] Item MakeRecord(Fields fields, UnixMillis now);
 
-// One format.
 class RecordReader {
  public:
   virtual ~RecordReader() = default;
 
-  // REQUIRES: neither the end nor a final flaw has come.
+  // REQUIRES: no earlier call returned End or a final flaw.
   [[nodiscard]] virtual Item Next() = 0;
 
   // "CSV with semicolons and a header"
   [[nodiscard]] virtual std::string description() const = 0;
 
-  // What the records so far had that is not kept, or may be meant otherwise; a sentence each.
+  // Warnings about the records so far, a sentence each: data that was dropped or is ambiguous.
   [[nodiscard]] virtual std::vector<std::string> caveats() const { return {}; }
 
-  // At the end: why the file is probably not the one that was meant.
+  // After the last record: a reason to suspect that the user chose the wrong file, if any.
   [[nodiscard]] virtual std::optional<std::string> doubt() const { return std::nullopt; }
 };
 

@@ -13,7 +13,7 @@
 namespace kvd::formats {
 namespace {
 
-constexpr size_t kMaxCells = 16'384;  // The columns of a spreadsheet.
+constexpr size_t kMaxCells = 16'384;  // The column limit of a spreadsheet.
 
 class RowReader {
  public:
@@ -55,7 +55,7 @@ class RowReader {
     return byte == dialect_.delimiter || byte == '\n' || byte == '\r' || byte == Cursor::kEnd;
   }
 
-  // Of one more byte. False: the row is too large.
+  // Counts one more byte. Returns false if the row is too large.
   bool Count() {
     if (++bytes_ > kMaxCellBytes) GiveUp(row_.cells.back().place, TooLarge("a row"));
     return !row_.flaw;
@@ -71,7 +71,7 @@ class RowReader {
   size_t bytes_ = 0;
 };
 
-// Apostrophes at the beginning do not count, so that adding one can be undone.
+// Ignores leading apostrophes, so that adding one is always reversible.
 bool NeedsFormulaGuard(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of("' \n"), text.size()));
   if (text.empty() || std::string_view("=+-@\t\r").find(text[0]) == std::string_view::npos) {
@@ -98,7 +98,7 @@ size_t Row::width() const {
 }
 
 std::optional<Row> ReadRow(Cursor& in, Dialect dialect) {
-  // A mark can stand where files were joined.
+  // Concatenated files may have a byte order mark before any row.
   for (in.SkipMarks(); in.Peek() != Cursor::kEnd; in.SkipMarks()) {
     Row row = RowReader(in, dialect).Read();
     const std::string& first = row.cells.front().text;

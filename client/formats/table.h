@@ -1,5 +1,5 @@
-// Rows of CSV (RFC 4180) and TSV, as spreadsheets read and save them. Debian's libcsv knows neither
-// lines nor columns, and no limit for a cell.
+// Rows of CSV (RFC 4180) and TSV, as spreadsheets read and save them. Debian's libcsv is not used
+// because it reports no positions and cannot limit the size of a cell.
 //
 // Pure. Threading: values.
 #pragma once
@@ -17,22 +17,22 @@ namespace kvd::formats {
 
 struct Dialect {
   char delimiter = ',';
-  bool skips_spaces = false;  // After a delimiter.
+  bool skips_spaces = false;  // Skip spaces after a delimiter.
 };
 
 struct Row {
-  std::vector<Cell> cells{};   // One at least.
-  std::optional<Flaw> flaw{};  // It is final.
+  std::vector<Cell> cells{};   // Never empty.
+  std::optional<Flaw> flaw{};  // If set, the rest of the input cannot be read.
 
-  // Without the empty cells at the end.
+  // The number of cells, excluding trailing empty ones.
   [[nodiscard]] size_t width() const;
 };
 
-// The next row with a cell that is not empty; nullopt at the end.
+// Returns the next row that has a non-empty cell, or nullopt at the end.
 [[nodiscard]] std::optional<Row> ReadRow(Cursor& in, Dialect dialect);
 
-// The rows of an export. Bytes that are no text are written as base64. A cell that a spreadsheet
-// would run as a formula gets an apostrophe before it. `expires_at` 0: never.
+// Format the rows of an export. Binary data is written as base64. A cell that a spreadsheet would
+// run as a formula is prefixed with an apostrophe. `expires_at` 0: never.
 [[nodiscard]] std::string ExportHeader(char delimiter);
 [[nodiscard]] std::string ExportRow(std::string_view key, std::string_view value,
                                     UnixMillis expires_at, char delimiter);

@@ -41,7 +41,7 @@ struct Sample {
   char delimiter = 0;
   std::vector<Row> rows{};
 
-  // The rows above a header are a title if none has more than one cell.
+  // Returns the index of the header row. Rows above it are a title, and must have only one cell.
   [[nodiscard]] std::optional<size_t> FindHeader() const {
     for (size_t i = 0; i < rows.size(); ++i) {
       if (IsHeader(rows[i])) return i;
@@ -72,7 +72,7 @@ Sample TakeSample(Cursor& in, char delimiter) {
   return sample;
 }
 
-// The one that has a header, or else the most pairs.
+// Prefers a delimiter that yields a header, and otherwise the one that yields the most pairs.
 std::variant<Sample, Flaw> ChooseDelimiter(Cursor& in) {
   std::vector<Sample> samples;
   for (const char delimiter : {'\t', ',', ';'}) {
@@ -100,7 +100,7 @@ bool IsTextAboveNumbers(const std::vector<Row>& rows, size_t column) {
          std::all_of(rows.begin() + 1, rows.end(), has_number);
 }
 
-// A first row such as "name,value", "product,price" above numbers, or a title.
+// Whether the first row is like "name,value", like "product,price" above numbers, or a title.
 bool MayBeHeader(const std::vector<Row>& rows) {
   constexpr auto kKeyTitles = std::to_array<std::string_view>(
       {"key", "keys", "name", "id", "setting", "parameter", "property", "variable", "value"});
@@ -113,7 +113,7 @@ bool MayBeHeader(const std::vector<Row>& rows) {
   return IsTextAboveNumbers(rows, 0) || IsTextAboveNumbers(rows, 1);
 }
 
-// Left out, such a column would make a key that never expires, or a value that stays encoded.
+// Ignoring a misspelt expiry or encoding column would silently drop TTLs or leave values encoded.
 bool MayBeMisspelt(const std::string& column) {
   constexpr auto kParts =
       std::to_array<std::string_view>({"ttl", "expir", "encod", "_ms", "base64"});
@@ -125,7 +125,7 @@ class TableRecords final : public RecordReader {
   TableRecords(Cursor& in, char delimiter, UnixMillis now)
       : in_(in), dialect_{delimiter}, now_(now) {}
 
-  // Reads the rows up to the header. REQUIRES: they are there.
+  // Consumes the title rows and the header. REQUIRES: these rows exist.
   std::optional<Flaw> ReadHeader(size_t title_rows) {
     title_rows_ = title_rows;
     for (size_t i = 0; i < title_rows; ++i) (void)ReadRow(in_, dialect_);
@@ -149,7 +149,7 @@ class TableRecords final : public RecordReader {
     if (row->flaw) return *std::move(row->flaw);
     if (auto flaw = Check(*row)) return *std::move(flaw);
     Fields fields{.place = row->cells[0].place};
-    // Only an export has this column, and only there is an apostrophe known to be a guard.
+    // Only exports have an encoding column, and only exports prefix formulas with an apostrophe.
     const bool is_export = Has(&Fields::encoding);
     for (size_t i = 0; i < std::min(columns_.size(), row->cells.size()); ++i) {
       Cell& cell = row->cells[i];

@@ -1,5 +1,5 @@
-// The records of CSV and TSV. The first rows tell the delimiter, and whether there is a header.
-// Where they allow two readings, the table is refused.
+// Reads records from CSV and TSV. The delimiter and the presence of a header are detected from the
+// first rows. An ambiguous table is rejected.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -14,13 +14,13 @@
 
 namespace kvd::formats {
 
-// What the user has said; nullopt: nothing.
+// The user's explicit choices; nullopt: detect.
 struct TableOptions {
   std::optional<char> delimiter{};
   std::optional<bool> has_header{};
 };
 
-// Whether the text is surely a table of keys and values. Takes nothing from `in`.
+// Whether the text is certainly a table of keys and values. Does not advance `in`.
 [[nodiscard]] bool LooksLikeTable(Cursor& in);
 
 [[nodiscard]] std::variant<std::unique_ptr<RecordReader>, Flaw> ReadTableRecords(

@@ -30,7 +30,7 @@ class Utf16Source {
  private:
   enum class Order : uint8_t { kUnknown, kNone, kLittle, kBig };
 
-  // By the mark, or by two characters of ASCII.
+  // Detects the byte order from a byte order mark, or from two ASCII characters.
   Order FindOrder() {
     if (in_.StartsWith("\xFF\xFE")) return Order::kLittle;
     if (in_.StartsWith("\xFE\xFF")) return Order::kBig;

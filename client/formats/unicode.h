@@ -1,4 +1,4 @@
-// UTF-16, which Windows saves, and UTF-8, which everything else here reads.
+// Converts UTF-16, which Windows programs save, to UTF-8, which the parsers read.
 //
 // Pure. Threading: values.
 #pragma once
@@ -12,10 +12,9 @@ namespace kvd::formats {
 
 inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
 
-// Turns units of UTF-16 into UTF-8.
 class Utf16Decoder {
  public:
-  // False: the unit is half of a surrogate pair, or follows one.
+  // Appends one code unit to `out` as UTF-8. Returns false for an unpaired surrogate.
   [[nodiscard]] bool Append(char16_t unit, std::string& out);
 
   [[nodiscard]] bool awaits_second_half() const { return first_half_ != 0; }
@@ -24,7 +23,7 @@ class Utf16Decoder {
   char16_t first_half_ = 0;
 };
 
-// The text as UTF-8 if it is UTF-16; otherwise the same bytes.
+// Converts `source` to UTF-8 if it is UTF-16, and otherwise passes it through.
 [[nodiscard]] Source FromUtf16IfSo(Source source);
 
 }  // namespace kvd::formats

@@ -11,7 +11,7 @@
 namespace kvd::formats {
 namespace {
 
-// Twice the largest value, so that a value that is too large is reported as that.
+// Twice the largest value, so that an oversized value gets its own, more specific error.
 constexpr size_t kMaxCommandBytes = 2 * client::kMaxValueBytes;
 
 bool IsOneOf(int byte, std::string_view bytes) {
@@ -40,7 +40,7 @@ class Splitter {
   }
 
  private:
-  // kEnd after a final flaw.
+  // Returns kEnd after a final flaw.
   int Peek() {
     if (in_.Peek() == 0) GiveUp("has a NUL character; save the file as UTF-8");
     if (in_.offset() > limit_ || bytes_ > kMaxCommandBytes) {
@@ -59,7 +59,7 @@ class Splitter {
     command_.is_no_line = is_no_line;
   }
 
-  // False: the text has ended.
+  // Returns false at the end of the input.
   bool SkipSpace() {
     while (Peek() != Cursor::kEnd && (in_.TakeIf(" ") || in_.TakeIf("\t") || TakeContinuation())) {
     }
@@ -117,7 +117,7 @@ class Splitter {
     command_.words.push_back(std::move(word_));
   }
 
-  // Returns the first byte of the part.
+  // Reads one character, escape or quoted string, and returns its first byte.
   int ReadPart() {
     const int byte = Peek();
     if (byte == '\'' || byte == '"') {
@@ -132,7 +132,7 @@ class Splitter {
     return byte;
   }
 
-  // Even inside a word, << begins lines that are no commands, and 2> is no text.
+  // << (a here-document), 1> and 2> are operators even inside a word.
   bool IsAtOperator() {
     if (operators_ == Operators::kRefused) return IsOneOf(Peek(), ";&|<>()");
     return operators_ == Operators::kInsideWords &&
@@ -152,7 +152,7 @@ class Splitter {
     in_.Skip();
     while (Peek() != quote) {
       if (Peek() == Cursor::kEnd) {
-        if (!has_given_up_) command_.flaw.reset();  // Other flaws follow from this one.
+        if (!has_given_up_) command_.flaw.reset();  // The open quote caused any earlier flaw.
         return Refuse(opened, "a quote is open; close it, or write \\ before it");
       }
       if (quote == '"' && Peek() == '\\' && IsOneOf(in_.Peek(1), "$`\"\\\n")) {
@@ -193,12 +193,12 @@ class Splitter {
 
   Cursor& in_;
   const WordRules& rules_;
-  const uint64_t limit_;  // An offset.
+  const uint64_t limit_;  // The input offset at which the command is too long.
   Command command_;
-  size_t bytes_ = 0;  // Of all words.
+  size_t bytes_ = 0;  // The total size of all words.
   bool has_given_up_ = false;
   std::string word_;
-  Operators operators_ = Operators::kRefused;  // In that word.
+  Operators operators_ = Operators::kRefused;  // The rule for `word_`.
 };
 
 }  // namespace

@@ -18,39 +18,39 @@ namespace kvd::formats {
 
 using Words = std::vector<std::string>;
 
-// What a word such as #f00 is. A # before a blank always begins a comment.
+// How to treat a word such as #f00. A # before whitespace always begins a comment.
 enum class Hash : uint8_t { kComment, kWord, kAmbiguous };
 
-// How far the operators of a shell are part of words.
+// Where shell operators such as ; and | count as ordinary characters.
 enum class Operators : uint8_t {
   kRefused,
-  kInsideWords,  // As in a URL. So are parentheses, and $ before a digit.
-  kPlain,        // Everywhere, and so is every $.
+  kInsideWords,  // Inside a word, as in a URL. Also allows parentheses, and $ before a digit.
+  kPlain,        // Everywhere. Also allows every $.
 };
 
 struct WordRules {
   size_t max_words = 0;
   std::string home{};  // Replaces ~. Empty: ~ stays.
 
-  // Both are given the words before the one in question. `judge_hash` gets one at least.
+  // Both callbacks receive the preceding words of the command. `judge_hash` receives at least one.
   std::function<Operators(const Words&)> operators = [](const Words&) { return Operators::kPlain; };
   std::function<Hash(const Words&)> judge_hash = [](const Words&) { return Hash::kWord; };
 };
 
 struct Command {
-  Words words{};  // None in a blank line.
+  Words words{};  // Empty for a blank line.
   uint64_t line = 0;
 
-  // The first one. Unless it is final, the command was still read to its end.
+  // The first parse error. Unless it is final, the entire command was still consumed.
   std::optional<Flaw> flaw{};
-  bool is_no_line = false;  // The flaw is one of the file: NUL, CR, or no end.
+  bool is_no_line = false;  // The flaw concerns the file: a NUL, a stray CR, or an overlong line.
 };
 
-// The next line, with those that continue it; nullopt at the end. Check in.status() before the
-// command is used: an error looks like the end of the line.
+// Reads the next line with its continuation lines; nullopt at the end. Check in.status() before
+// using the command, because a read error looks like the end of the line.
 [[nodiscard]] std::optional<Command> ReadCommand(Cursor& in, const WordRules& rules);
 
-// `text` with a backslash before every character that ReadCommand() would not take as it is.
+// Puts a backslash before every character that is special to ReadCommand().
 [[nodiscard]] std::string EscapeWord(std::string_view text);
 
 }  // namespace kvd::formats
