@@ -29,10 +29,9 @@
 namespace kvd::daemon {
 namespace {
 
-// What is to run in the background.
 struct Service {
   std::string title{};    // "node n1", "3 nodes"
-  std::string address{};  // For clients.
+  std::string address{};  // The address for clients.
   bool has_tls = false;
   std::string data{};
   std::string warnings{};
@@ -43,7 +42,7 @@ struct Service {
 bool IsOwnFolder(const std::filesystem::path& folder) {
   std::error_code ignored;
   struct stat info {};
-  // Not in the home of another user, which sudo and setpriv may leave in HOME.
+  // Create nothing in another user's home directory, which sudo and setpriv may leave in HOME.
   std::filesystem::path there = folder;
   while (!std::filesystem::exists(there, ignored) && there.has_relative_path()) {
     there = there.parent_path();
@@ -53,7 +52,7 @@ bool IsOwnFolder(const std::filesystem::path& folder) {
   return access(folder.c_str(), W_OK) == 0;
 }
 
-// Not the data directory, which may not exist yet, and which --dev deletes.
+// Finds a folder for the pid and log files. The data directory may not exist yet, or be temporary.
 OrFailure<std::filesystem::path> FindStateFolder() {
   for (const auto& [variable, below] :
        {std::pair("XDG_STATE_HOME", "kvd"), std::pair("HOME", ".local/state/kvd")}) {
@@ -125,7 +124,7 @@ std::string Welcome(const Service& service, pid_t pid, const std::string& awaite
       service.pid_file, pid);
 }
 
-// A caller that reads a pipe to its end, as $(...) does, must not wait for the node.
+// Closes inherited files, so that a caller that reads a pipe to EOF, like $(...), does not hang.
 void LeaveCallersFiles(int log, int serving) {
   const int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
   dup2(nothing, STDIN_FILENO);
@@ -146,7 +145,7 @@ void LeaveCallersFiles(int log, int serving) {
     observability::Tell(STDERR_FILENO, "kvd: " + failure->message + "\n");
     _exit(failure->code);
   }
-  std::signal(SIGPIPE, SIG_IGN);  // The caller may be gone.
+  std::signal(SIGPIPE, SIG_IGN);  // The parent may have exited.
   const int code = run(line, [serving](const std::string& awaited) {
     (void)!write(serving, awaited.c_str(), std::min<size_t>(awaited.size() + 1, PIPE_BUF));
   });
@@ -154,7 +153,7 @@ void LeaveCallersFiles(int log, int serving) {
   _exit(code);
 }
 
-// The line in which the process said why it ends; failing that, its last one.
+// Returns the error that the process logged before it exited, or else its last log line.
 ExitError WhyItEnded(const Service& service, off_t log_offset, int status) {
   std::ifstream log(service.log_file);
   log.seekg(log_offset);
@@ -189,7 +188,7 @@ OrFailure<Ended> StartInBackground(NodeCommandLine line, RunNode run) {
   machine::LeaveToOwner(service.log_file);
   const off_t log_offset = lseek(log, 0, SEEK_END);
 
-  std::signal(SIGCHLD, SIG_DFL);  // The caller may ignore it.
+  std::signal(SIGCHLD, SIG_DFL);  // An inherited SIG_IGN would break waitpid().
   std::array<int, 2> serving{};
   const pid_t pid = pipe2(serving.data(), O_CLOEXEC) == 0 ? fork() : -1;
   if (pid < 0)
@@ -221,7 +220,7 @@ OrFailure<Ended> StopInBackground(const NodeCommandLine& line) {
     return Ended{
         .out = fmt::format("nothing is stopped: no process has the pid file {}\n", pid_file),
         .error = {}};
-  // 0 is a process of another namespace.
+  // A pid of 0 means that the process is in another pid namespace.
   if (*pid <= 0 || kill(*pid, SIGTERM) != 0) {
     return ExitError{kNoPermission, fmt::format("the kvd of {} runs as another user, or in another "
                                                 "container; stop it there",

@@ -1,6 +1,6 @@
-// `kvd --background` and `kvd --stop`: a node as a service, where there is no service manager.
+// `kvd --background` and `kvd --stop`: run a node as a service without a service manager.
 //
-// Threading: before any thread is started.
+// Threading: call before any thread is started.
 #pragma once
 
 #include "server/daemon/process/options.h"
@@ -8,13 +8,13 @@
 
 namespace kvd::daemon {
 
-// Calls `run` in a process and a session of its own, with a pid file and a log file. Returns once
-// it serves, with what to tell the user, or once it has ended, with its error and its exit code.
-// A node that needs others to serve is waited for only briefly.
+// Calls `run` in a new process and session, with a pid file and a log file. Returns a message for
+// the user once the node serves, or its error and exit code if it ends first. Waits only briefly
+// for a node that needs other nodes to serve.
 [[nodiscard]] OrFailure<Ended> StartInBackground(NodeCommandLine line, RunNode run);
 
-// Stops the process that StartInBackground() began for the same line, and waits for its end. It is
-// no error if there is none.
+// Stops the process that StartInBackground() started for the same command line, and waits until it
+// exits. Succeeds if there is no such process.
 [[nodiscard]] OrFailure<Ended> StopInBackground(const NodeCommandLine& line);
 
 }  // namespace kvd::daemon

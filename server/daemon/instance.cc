@@ -21,22 +21,22 @@
 namespace kvd::daemon {
 namespace {
 
-// Of how TLS is spoken and what clients may do, what may change while it is spoken.
+// Whether `key` is a TLS or authorization setting that can be reloaded.
 bool IsOfAccess(std::string_view key) {
   return key == "tls.ca_file" || key == "tls.cert_file" || key == "tls.key_file" ||
          key.starts_with("auth.rules");
 }
 
-// Of the partitions owned here, when the node stops: an election takes milliseconds.
+// How long a stopping node waits to hand over its partitions. An election takes milliseconds.
 constexpr Duration kHandOverTime = std::chrono::seconds(2);
 
-// For clients to read what is answered last, be the time for everything else over.
+// The minimum time for clients to read the last responses, even after the grace period.
 constexpr Duration kLastAnswers = std::chrono::seconds(1);
 
-// For what is in memory only, when everything else has stopped: far more than it takes.
+// A generous bound for the final flush of in-memory data.
 constexpr Duration kFlushTime = std::chrono::minutes(1);
 
-// Whether somebody made the node leave. A node that was removed as lost may join again.
+// Whether an operator made the node leave. False for a node removed as lost, which may rejoin.
 bool IsSentAway(const topology::Topology& topology, const Uuid& node) {
   const auto* removed = topology.FindRemoved(node);
   if (removed == nullptr) return false;
@@ -51,7 +51,7 @@ std::string WhatIsAwaited(const node::ClusterView& view) {
   return "waiting for a majority of the nodes";
 }
 
-// A renewed node never founds a cluster, whatever its file lists.
+// A node that discarded its damaged data rejoins its old cluster and never founds a new one.
 void JoinAgain(const topology::Topology& before, topology::Founding::Options& founding) {
   if (!founding.cluster_id) founding.cluster_id = before.cluster_id;
   for (const topology::Member& member : before.members) {
@@ -64,7 +64,7 @@ void JoinAgain(const topology::Topology& before, topology::Founding::Options& fo
 
 LogLevel ChangeLogLevel(observability::LineLogger& logger, LogLevel level,
                         const std::string& asked_by) {
-  // Whoever reads the log later is to know how much it holds: this line is there at any level.
+  // Log the change at any level, so that a later reader knows how detailed the log is.
   const LogLevel before = logger.SetLevel(LogLevel::kInfo);
   logger.Write({LogLevel::kInfo,
                 "daemon",
@@ -77,7 +77,7 @@ LogLevel ChangeLogLevel(observability::LineLogger& logger, LogLevel level,
 }
 
 // Replicas apply the same entries, and would all be slowed down by a flush at the same moment. Each
-// process therefore flushes somewhat early, at a pace of its own. That also keeps RocksDB's
+// process therefore flushes somewhat early, at a random pace. That also keeps RocksDB's
 // memtable from overflowing into a second, small file.
 runtime::ApplierThread::FlushEvery DrawFlushEvery(const storage::Sizing& sizing) {
   const auto per_mille = static_cast<uint32_t>(700 + SystemRandom().Below(200));
@@ -151,7 +151,7 @@ void Instance::ExamineFiles() const {
 
 std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
                                          const MaybeCertificates& certificates) {
-  // Empty: as far as is known other machines get here.
+  // Empty unless other machines are known to be unable to reach this node.
   const std::string unreached = WhyNobodyGetsHere(setup_).value_or("");
   if (!unreached.empty()) logger_.Write({LogLevel::kWarn, "daemon", unreached, {}});
   ExamineFiles();
@@ -186,8 +186,8 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
       *credentials_, *runtime_, logger_);
   if (auto failure = BeObserved()) return failure;
   if (const Status started = server_->Start(); !started.ok()) {
-    observation_.reset();  // It would be found to have the port.
-    // Somebody came in between, whom gRPC does not name.
+    observation_.reset();  // Otherwise WhatIsTaken() would report our own HTTP port.
+    // Another process took a port after the first check, and gRPC does not report which.
     return WhatIsTaken(setup_.node).value_or(ExitError{kPortInUse, Message(started)});
   }
   if (certificate_watch_ != nullptr) certificate_watch_->Start();
@@ -252,7 +252,7 @@ void Instance::SayServes() const {
   logger_.Write(line);
 }
 
-// Also while it waits to be founded or taken in: that may take as long as it likes.
+// Reports readiness even while the node waits to found or join a cluster, which has no time limit.
 void Instance::SayReady() {
   if (!manager_.listens()) return;
   if (const Status said = manager_.Say({{"READY", "1"}, {"STATUS", "started"}}); !said.ok()) {
@@ -280,13 +280,13 @@ Status Instance::Stop(Duration grace) {
   const Instant deadline = clock_.Now() + grace;
   const auto left = [&] { return std::max(Duration::zero(), deadline - clock_.Now()); };
   const auto idle = [](const node::Node& node) { return node.IsIdle(); };
-  // Ownership first: while it is handed over, operations are still served, here or there.
+  // Hand over ownership first. Operations are still served meanwhile, by the old or the new owner.
   (void)runtime_->WaitUntil([](const node::Node& node) { return node.HasHandedOver(); },
                             std::min(left(), kHandOverTime));
   server_->SendClientsAway(left());
   runtime_->PostToAll([](node::Node& node, Instant) { node.StopAccepting(); });
-  // Forwards of peers are underway too, and no call of ours waits for them. Asked twice: the second
-  // answer comes after the effects of the first were handed on.
+  // Operations forwarded by peers may be in flight too, and no client call waits for them. The
+  // second wait ensures that the effects of the round that became idle have been dispatched.
   if (runtime_->WaitUntil(idle, left())) {
     (void)runtime_->WaitUntil(idle, left());
   } else {
@@ -294,7 +294,7 @@ Status Instance::Stop(Duration grace) {
   }
   server_->Stop(std::max(left(), kLastAnswers));
   observation_.reset();
-  // What is in memory only is written now.
+  // Closing flushes the in-memory data, which can take long.
   const TimeoutExtender extender(manager_, "closing the data", WorkOfProcess);
   runtime_->Stop();
   return data_.Close();
@@ -315,7 +315,7 @@ std::string Instance::AwaitService(Duration limit) {
         [told = std::move(told)](auto seen) mutable { told.set_value(std::move(seen)); });
     const auto seen = answer.get();
     std::string awaited = seen ? WhatIsAwaited(seen->cluster) : "it is busy";
-    // Right after a founding it serves, but the first ring would show uneven shares.
+    // A newly founded cluster already serves, but wait until ownership is evenly spread.
     const bool is_settled = awaited.empty() && seen && !seen->cluster.settling;
     if (is_settled || clock_.Now() >= until) return awaited;
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
@@ -366,7 +366,7 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
   main_.Check();
   const auto changes = config::Compare(setup_.file, setup.file);
   std::vector<std::string> need_restart;
-  // A file without TLS has no rules, which is not to say that there are none any more.
+  // A file with another TLS mode may have no rules, and applying it would drop the current ones.
   const bool access_applies = setup.file.tls.mode == setup_.file.tls.mode;
   for (const config::SettingChange& change : changes) {
     const auto starts_with = [&](std::string_view prefix) {
@@ -388,7 +388,7 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
                    {{"key", change.key}, {"before", change.before}, {"after", change.after}}});
   }
   (void)logger_.SetLevel(setup.node.log_level);
-  // Only what applies: the rest is compared, and reported, again.
+  // Store only the applied settings, so that the next reload reports the other changes again.
   config::TimeoutSettings timeouts = setup.file.timeouts;
   timeouts.peer_connect = setup_.file.timeouts.peer_connect;
   const uint32_t before = std::exchange(setup_.file.limits, setup.file.limits).max_connections;

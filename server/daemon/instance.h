@@ -27,35 +27,34 @@ namespace kvd::daemon {
 
 class Instance {
  public:
-  // Starts the node `setup` describes, its ports tried first, and tells the service manager from
-  // now on how it is. `logger` and `manager` must outlive it.
+  // Checks the ports, then starts the node that `setup` describes. The instance reports its state
+  // to the service manager. `logger` and `manager` must outlive the instance.
   [[nodiscard]] static OrFailure<std::unique_ptr<Instance>> Start(const Setup& setup,
                                                                   observability::LineLogger& logger,
                                                                   const ServiceManager& manager);
 
-  // Tells peers, load balancers and the service manager that this node is about to stop; it still
-  // serves.
+  // Announces the stop to peers, load balancers and the service manager. The node keeps serving.
   void StartDraining();
 
-  // Refuses new work, finishes what is underway for up to `grace`, flushes, and marks the data
+  // Refuses new work, waits up to `grace` for operations in flight, flushes, and marks the data
   // directory as cleanly stopped.
   [[nodiscard]] Status Stop(Duration grace);
 
-  // Whether the node is no member any more because somebody decided so: it left, was replaced, or
-  // its join was aborted. REQUIRES: it was stopped.
+  // Whether an operator ended the node's membership: the node left, was replaced, or its join was
+  // aborted. REQUIRES: Stop() was called.
   [[nodiscard]] bool WasSentAway() const;
 
-  // The timeouts in force, which Reload() may change.
+  // The timeouts in effect, which Reload() may change.
   [[nodiscard]] const config::TimeoutSettings& timeouts() const { return setup_.file.timeouts; }
 
-  // Waits until the node is a member and its partitions have owners, for `limit` at most. Returns
-  // what it still waits for; empty: nothing.
+  // Waits up to `limit` until the node is a member and its partitions have owners. Returns what the
+  // node is still waiting for, or an empty string.
   [[nodiscard]] std::string AwaitService(Duration limit);
 
-  // Writes what this node sees of the cluster to the log.
+  // Logs this node's view of the cluster.
   void LogState();
 
-  // Applies what of `setup` may change while running. Returns the keys that need a restart.
+  // Applies the settings that can change at run time. Returns the changed keys that need a restart.
   [[nodiscard]] std::vector<std::string> Reload(const Setup& setup);
 
   ~Instance();
@@ -81,7 +80,7 @@ class Instance {
   const ServiceManager& manager_;
   runtime::SteadyClock clock_;
 
-  // In order of dependence: what is below refers to what is above, and goes first.
+  // Members refer only to earlier members, so they are destroyed in a safe order.
   NodeData data_;
   std::unique_ptr<runtime::Runtime> runtime_;
   std::unique_ptr<rpc::Credentials> credentials_;

@@ -39,7 +39,7 @@
 namespace kvd::daemon {
 namespace {
 
-// Breaks lines between words. Diagnostics of several lines keep their columns.
+// Wraps an error to the terminal's width. Multi-line diagnostics keep their layout.
 std::string FitForTerminal(const std::string& error) {
   winsize size{};
   if (!error.starts_with("kvd") || ioctl(STDERR_FILENO, TIOCGWINSZ, &size) != 0) return error;
@@ -52,7 +52,7 @@ int Report(const Ended& ended) {
   return printed ? ended.code : kIoError;
 }
 
-// Signals are blocked by now: whoever does not read this must not keep kvd from ending.
+// Signals are blocked by now, so a stderr that is not being read must not block the exit.
 int Report(const ExitError& failure) {
   const bool several_lines = failure.message.ends_with('\n');
   observability::Tell(STDERR_FILENO, several_lines
@@ -65,7 +65,7 @@ int Report(const OrFailure<Ended>& outcome) {
   return std::visit([](const auto& one) { return Report(one); }, outcome);
 }
 
-// Terminals that a session of systemd started have the variable too: it names what is the journal.
+// Terminals in a systemd session inherit JOURNAL_STREAM too, so compare it with the actual stderr.
 bool IsJournal() {
   const char* stream = std::getenv("JOURNAL_STREAM");
   struct stat file {};
@@ -126,7 +126,7 @@ void Reload(const NodeCommandLine& line, Instance& instance, Logger& logger,
   (void)manager.Say({{"READY", "1"}});
 }
 
-// Until a signal asks to stop.
+// Handles signals until SIGTERM or SIGINT arrives.
 void AwaitStop(const NodeCommandLine& line, Instance& instance, observability::LineLogger& logger,
                const ServiceManager& manager) {
   const sigset_t signals = HandledSignals();
@@ -139,7 +139,7 @@ void AwaitStop(const NodeCommandLine& line, Instance& instance, observability::L
   }
 }
 
-// That is safe: whatever was acknowledged is in the log.
+// Exiting without a flush is safe, because every acknowledged write is in the log.
 [[noreturn]] void StopAtOnce(Logger& logger, LogLevel level, const std::string& why) {
   logger.Write({level, "daemon", why + ", stopping at once", {}});
   observability::AwaitLines();
@@ -158,8 +158,8 @@ void StopAtOnceOnNextSignal(Logger& logger) {
   }).detach();
 }
 
-// While it lives, a signal to stop is obeyed at once: reading the log may take minutes, for which
-// nobody has to wait. Other signals are for whoever asks for them next.
+// While this object exists, SIGTERM and SIGINT end the process at once, because log replay may take
+// minutes. SIGHUP and SIGUSR1 stay pending.
 class StopsWhileStarting {
  public:
   explicit StopsWhileStarting(Logger& logger)
@@ -185,14 +185,14 @@ class StopsWhileStarting {
   }
 
  private:
-  static constexpr int kWakes = SIGUSR2;  // Blocked everywhere; there is no state to show yet.
+  static constexpr int kWakes = SIGUSR2;  // Blocked in all threads, and unused during the start.
 
   std::atomic<bool> started_ = false;
   std::thread thread_;
 };
 
-// Kubernetes would start the node again at once, and so have it join again. The process answers the
-// probes until the next signal to stop.
+// Keeps a node that left its cluster running and answering probes until a signal stops it. If it
+// exited, Kubernetes would restart it at once, and it would rejoin.
 [[noreturn]] void Stay(const config::NodeSettings& node, Logger& logger) {
   const auto answer = [](const observability::HttpRequest& request) {
     const bool probes = request.path == "/livez" || request.path == "/readyz";
@@ -209,7 +209,7 @@ class StopsWhileStarting {
   while (true) pause();
 }
 
-// Whoever starts the nodes of a cluster one after the other must get to the next one.
+// The wait is short if other nodes are missing, so that a script can start nodes one by one.
 Duration PatienceFor(const NodeCommandLine& line, const Setup& setup) {
   const bool is_alone = setup.file.nodes.size() == 1 && setup.join.empty();
   return std::chrono::seconds(line.starts_with_all || is_alone ? 30 : 2);
@@ -255,25 +255,24 @@ int Serve(const NodeCommandLine& line, const Setup& setup, const OnStarted& star
   _exit(kOk);
 }
 
-// Whoever wakes another thread goes on until it has nothing left to do, instead of giving its core
-// away at once: what it still hands over becomes one batch. Every thread started later inherits it.
+// With SCHED_BATCH a thread that wakes another one keeps its core until it is idle, so the work
+// that it hands over forms larger batches. Threads started later inherit the policy.
 void PreferBatchesToSwitches() {
   const sched_param none{};
-  (void)sched_setscheduler(0, SCHED_BATCH, &none);  // Where it is not allowed kvd is slower.
+  (void)sched_setscheduler(0, SCHED_BATCH, &none);  // A failure only costs performance.
 }
 
-// As many files as the system allows, not as many as a shell thinks fit: a node has one for every
-// client and every file of its data.
+// Raises the soft limit of open files to the hard limit: each client and data file needs one.
 void RaiseFileLimit() {
   rlimit files{};
   if (getrlimit(RLIMIT_NOFILE, &files) != 0) return;
   files.rlim_cur = files.rlim_max;
-  (void)setrlimit(RLIMIT_NOFILE, &files);  // It works with what there is.
+  (void)setrlimit(RLIMIT_NOFILE, &files);  // On failure the old limit stays.
 }
 
 int Run(const NodeCommandLine& line, const OnStarted& started) {
   PreferBatchesToSwitches();
-  // Every thread inherits this; signals are taken by sigwait alone.
+  // Every thread inherits this mask, so signals arrive only through sigwait().
   const sigset_t signals = HandledSignals();
   sigprocmask(SIG_BLOCK, &signals, nullptr);
   std::signal(SIGPIPE, SIG_IGN);
@@ -289,8 +288,8 @@ int RunAsTold(const NodeCommandLine& line, const OnStarted& started) {
                                                       : Run(line, started);
 }
 
-// A descriptor that was closed would be given to the next file opened, and what is meant for the
-// terminal would be written into the data.
+// Opens /dev/null for closed standard streams. Otherwise a data file could get their descriptor,
+// and terminal output would corrupt it.
 void OpenStandardStreams() {
   for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
     if (fcntl(fd, F_GETFD) == -1) (void)open("/dev/null", O_RDWR);
@@ -300,14 +299,14 @@ void OpenStandardStreams() {
 int Main(int argc, const char* const* argv) {
   OpenStandardStreams();
   RaiseFileLimit();
-  umask(S_IRWXG | S_IRWXO);             // What is stored is nobody else's.
-  setenv("GRPC_VERBOSITY", "NONE", 0);  // kvd says itself what went wrong, in one line.
+  umask(S_IRWXG | S_IRWXO);             // Other users must not read the data.
+  setenv("GRPC_VERBOSITY", "NONE", 0);  // kvd reports errors itself, in one line.
   if (argc > 1 && std::string_view(argv[1]) == "recover") {
     const auto parsed = ParseRecoverLine(argc - 1, argv + 1);
     if (const auto* ended = std::get_if<Ended>(&parsed)) return Report(*ended);
     return Report(Recover(std::get<RecoverLine>(parsed)));
   }
-  if (argc == 4 && std::string_view(argv[1]) == "__manual") {  // For the build.
+  if (argc == 4 && std::string_view(argv[1]) == "__manual") {  // The build generates the man pages.
     return Report(Ended{.out = Manual(argv[2], argv[3]), .error = {}});
   }
   auto parsed = ParseCommandLine(argc, argv);
@@ -336,7 +335,7 @@ int Main(int argc, const char* const* argv) {
 int main(int argc, char** argv) {
   kvd::daemon::PreferHugePages();
   kvd::daemon::ShowStackOfFailure(argv[0]);
-  // Debian builds abseil with the search for deadlocks, which gRPC's locks pay for with every use.
+  // Debian builds abseil with deadlock detection, which slows down every lock in gRPC.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   return kvd::daemon::Main(argc, argv);
 }

@@ -14,7 +14,7 @@
 namespace kvd::daemon {
 namespace {
 
-// Whether `found` is of this node, and of the cluster that the file describes.
+// Checks that `found` belongs to this node, and to the cluster in the cluster file.
 Status CheckIsOurs(const storage::NodeIdentity& found, const Setup& setup) {
   KVD_RETURN_IF_ERROR(storage::CheckBelongsTo(found, setup.node.name, setup.file.cluster.name));
   const auto& expected = setup.file.cluster.id;
@@ -28,18 +28,18 @@ Status CheckIsOurs(const storage::NodeIdentity& found, const Setup& setup) {
                   expected->ToString(), setup.node.name));
 }
 
-// Whether this node was removed from its cluster. What it held is then complete on others: its
-// removal was the last step. Not so after `kvd recover`, which gives the cluster another id.
+// Whether this node was removed, so that other nodes hold all its data: removal is a job's last
+// step. False after `kvd recover`, which gives no such guarantee and changes the cluster id.
 StatusOr<bool> WasRemoved(const storage::DataDir& dir, const Setup& setup) {
   KVD_ASSIGN_OR_RETURN(const auto kept, dir.Read(storage::KeptRecord::kTopology));
   if (!kept || !dir.identity()) return false;
   KVD_ASSIGN_OR_RETURN(const auto topology, topology::DecodeTopology(*kept));
   const storage::NodeIdentity& self = *dir.identity();
-  if (!CheckIsOurs(self, setup).ok()) return false;  // It is kept, and refused next.
+  if (!CheckIsOurs(self, setup).ok()) return false;  // Keep the data; Claim() will refuse it.
   return self.cluster_id == topology.cluster_id && topology.FindRemoved(self.node_uuid) != nullptr;
 }
 
-// Deletes the folder that `data_dir` was before. What kvd ignores in it goes back to `data_dir`.
+// Deletes `folder`, the renamed `data_dir`. Entries that kvd ignores move back to `data_dir`.
 void DeleteData(const std::filesystem::path& folder, const std::filesystem::path& data_dir) {
   std::error_code error;
   for (std::filesystem::directory_iterator at(folder, error), end; !error && at != end;
@@ -53,8 +53,8 @@ void DeleteData(const std::filesystem::path& folder, const std::filesystem::path
   std::filesystem::remove_all(folder, error);
 }
 
-// In one step: half of a directory would be taken for a damaged one. `doomed`: its name until it is
-// deleted.
+// Empties `path` atomically by renaming it to `doomed`. A half-deleted directory would look
+// corrupt.
 Status Empty(const std::filesystem::path& path, const std::filesystem::path& doomed) {
   std::error_code error;
   std::filesystem::rename(path, doomed, error);
@@ -63,7 +63,7 @@ Status Empty(const std::filesystem::path& path, const std::filesystem::path& doo
                       fmt::format("cannot rename {}, which is of a removed node: {}; empty it",
                                   path.string(), error.message()));
   }
-  std::filesystem::create_directory(path, error);  // There may be a link to it.
+  std::filesystem::create_directory(path, error);  // A symbolic link may point to the path.
   DeleteData(doomed, path);
   return OkStatus();
 }
@@ -78,7 +78,7 @@ StatusOr<std::unique_ptr<storage::DataDir>> OpenDataDir(const Setup& setup, Logg
   std::error_code error;
   const std::filesystem::path path = std::filesystem::canonical(dir->path(), error);
   const std::string doomed = path.string() + ".being-deleted";
-  DeleteData(doomed, path);  // A start that died half-way left it.
+  DeleteData(doomed, path);  // Left over if an earlier start crashed.
   KVD_ASSIGN_OR_RETURN(const bool was_removed, WasRemoved(*dir, setup));
   if (!was_removed) return dir;
   logger.Write(
@@ -111,7 +111,7 @@ StatusOr<storage::NodeIdentity> Claim(storage::DataDir& dir, const Setup& setup)
   return identity;
 }
 
-// A folder that was there before has whatever rights its maker gave it.
+// A directory that kvd did not create can have any mode.
 void CloseToOthers(const storage::DataDir& dir, Logger& logger) {
   struct stat info {};
   const std::string& path = dir.path();

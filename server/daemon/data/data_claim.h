@@ -1,5 +1,5 @@
-// Whose a data directory is. A node opens only a directory that is empty, or that it wrote itself
-// as a member of the cluster in its cluster file.
+// Ownership of a data directory. A node opens only a directory that is empty, or that it wrote
+// itself as a member of the cluster in its cluster file.
 //
 // Threading: values.
 #pragma once
@@ -14,21 +14,21 @@
 
 namespace kvd::daemon {
 
-// Opens and locks the directory of `setup`. If the node left its cluster and joins it anew
-// (--stay), what it held is deleted first.
+// Opens and locks the data directory. With --stay, first deletes the data of a node that was
+// removed from its cluster, so that it joins as a new node.
 [[nodiscard]] StatusOr<std::unique_ptr<storage::DataDir>> OpenDataDir(const Setup& setup,
                                                                       Logger& logger);
 
-// Writes to `dir` that this node has started once more, and returns who it is by that. A new
-// directory gets a new identity. FAILED_PRECONDITION, with nothing written, if it belongs to
-// another node or cluster.
+// Increments the incarnation stored in `dir` and returns the identity. A new directory gets a new
+// identity. Fails with FAILED_PRECONDITION, without writing, if `dir` belongs to another node or
+// cluster.
 [[nodiscard]] StatusOr<storage::NodeIdentity> Claim(storage::DataDir& dir, const Setup& setup);
 
-// Denies other users the directory, or says in the log that this is not possible.
+// Sets the directory's mode to 0700 if other users have access, and logs a warning.
 void CloseToOthers(const storage::DataDir& dir, Logger& logger);
 
-// Whether the identity and the topology, which were both read from `dir`, are of one piece, and of
-// a member of the cluster.
+// Checks that the identity and the topology read from `dir` belong to the same cluster, and that
+// the node is a member.
 [[nodiscard]] Status CheckMembership(const storage::NodeIdentity& identity,
                                      const topology::Topology& topology,
                                      const storage::DataDir& dir);

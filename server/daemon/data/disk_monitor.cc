@@ -10,7 +10,7 @@
 namespace kvd::daemon {
 namespace {
 
-// Puts end before what the node needs is touched: others' puts, and those underway, still come.
+// Adds a margin to the working space, because replicated puts and puts in flight still arrive.
 uint64_t KeptBytes(uint64_t needed, uint64_t min_free) {
   return std::max(needed + needed / 4, min_free);
 }
@@ -49,7 +49,7 @@ void DiskMonitor::Measure(uint64_t passing_bytes) {
   if (!volume.ok()) return;
   volume_ = *volume;
   free_bytes_ = volume->free_bytes + passing_bytes;
-  // Room again is a little more than full was, so that it does not change with every file.
+  // Hysteresis keeps the state from flapping with every file that is created or deleted.
   const uint64_t needed = sizing_.needed_bytes();
   is_full_ = free_bytes_ < kept_bytes_ + (is_full_ ? needed / 8 : 0);
   is_cramped_ = free_bytes_ < needed + (is_cramped_ ? needed / 8 : 0);
@@ -66,7 +66,7 @@ node::Room DiskMonitor::RoomFor(uint64_t partition_bytes) const {
   return room;
 }
 
-// Votes and deletes must be written even where somebody else filled the disk.
+// The reserve lets the node write votes and deletions even if another program has filled the disk.
 void DiskMonitor::KeepReserve() {
   if (reserve_.held_bytes() > 0 && volume_.free_bytes < reserve_.bytes() / 2) {
     const Status released = reserve_.Release();

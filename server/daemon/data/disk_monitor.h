@@ -1,6 +1,6 @@
-// Keeps as much of the node's disk free as the node needs to continue, to start again, and to be
-// emptied. It says when this node must refuse puts, and when other nodes must send it less. It also
-// holds a reserve in case another program fills the disk.
+// Keeps enough disk space free for the node to keep running, to restart, and to be emptied. Decides
+// when this node must refuse puts, and when other nodes must send it less. Also holds a reserve in
+// case another program fills the disk.
 //
 // Threading: confined to one thread at a time.
 #pragma once
@@ -21,28 +21,28 @@ namespace kvd::daemon {
 
 class DiskMonitor {
  public:
-  // Measures the disk, and gives the reserve up if it is full: to be called before anything else is
-  // written. `folder`: the data directory; `logger` must outlive this.
+  // Measures the disk of the data directory `folder`, and releases the reserve if the disk is full.
+  // Call it before anything else is written. `logger` must outlive the monitor.
   [[nodiscard]] static StatusOr<DiskMonitor> Begin(std::string folder,
                                                    const config::ClusterFile& file, Logger& logger);
 
-  // How large the data's files are here.
+  // The sizes of the store's files, chosen for this disk.
   [[nodiscard]] const storage::Sizing& sizing() const { return sizing_; }
 
-  // As measured last.
+  // The latest measurement.
   [[nodiscard]] const storage::Volume& volume() const { return volume_; }
 
-  // Whether so much more can be written before the disk counts as full.
+  // Whether `bytes` more can be written before the disk counts as full.
   [[nodiscard]] bool HasRoomFor(uint64_t bytes) const;
 
-  // What there is room for, if partitions hold so many bytes on average.
+  // Returns which writes the node can still accept, given the average size of a partition.
   [[nodiscard]] node::Room RoomFor(uint64_t partition_bytes) const;
 
-  // Measures again; nothing changes if that fails. `passing_bytes`: of what is in use, what is free
-  // in a moment.
+  // Measures the disk again; a failure changes nothing. `passing_bytes` is used space that is about
+  // to be freed.
   void Measure(uint64_t passing_bytes);
 
-  // If `status` is that there is no room: with what to do about it.
+  // Adds advice to a disk-full error. Returns any other status unchanged.
   [[nodiscard]] Status Explain(const Status& status) const;
 
  private:
@@ -54,10 +54,10 @@ class DiskMonitor {
   std::string folder_;
   storage::Volume volume_;
   storage::Sizing sizing_;
-  uint64_t kept_bytes_;      // Free, always: by storage.min_free, or because the node needs more.
-  bool is_full_ = false;     // Less is free than that.
-  bool is_cramped_ = false;  // Less is free than the node needs.
-  uint64_t free_bytes_ = 0;  // With what is free in a moment.
+  uint64_t kept_bytes_;      // Space kept free: storage.min_free, or more if the node needs it.
+  bool is_full_ = false;     // Less than `kept_bytes_` is free.
+  bool is_cramped_ = false;  // Less than the node's working space is free.
+  uint64_t free_bytes_ = 0;  // Includes space that is about to be freed.
   storage::Reserve reserve_;
   Logger* logger_;
 };

@@ -42,9 +42,9 @@ std::optional<LogLine> JudgeClock(Duration look, std::chrono::system_clock::time
 
 std::optional<LogLine> ExamineFolder(const std::string& folder) {
   struct statfs disk {};
-  if (statfs(folder.c_str(), &disk) != 0) return std::nullopt;  // Whoever writes there will tell.
+  if (statfs(folder.c_str(), &disk) != 0) return std::nullopt;  // A later write reports the error.
   if (disk.f_type != TMPFS_MAGIC && disk.f_type != RAMFS_MAGIC) return std::nullopt;
-  // Who keeps data among temporary files, as --dev does, knows that.
+  // Data in the temporary directory, as with --dev, is not expected to last.
   std::error_code error;
   const auto temporary = std::filesystem::temp_directory_path(error).string();
   if (!error && folder.starts_with(temporary)) return std::nullopt;
@@ -56,7 +56,7 @@ std::optional<LogLine> ExamineFolder(const std::string& folder) {
 }
 
 std::optional<LogLine> JudgeDisk(const Durations& syncs) {
-  constexpr Duration kSlow = 25ms;  // A bound; a single hard disk takes about 10 ms.
+  constexpr Duration kSlow = 25ms;  // A bucket bound. A hard disk takes about 10 ms.
   const uint64_t all = syncs.count();
   const auto first_slow = syncs.counts.begin() + Durations::BucketOf(kSlow) + 1;
   const uint64_t slow = std::accumulate(first_slow, syncs.counts.end(), uint64_t{0});

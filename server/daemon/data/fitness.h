@@ -1,5 +1,5 @@
-// Whether the machine suits kvd. Soon after the start the log warns of what would later look like
-// unexplained slowness or lost data.
+// Checks whether the machine suits kvd. Soon after the start, the log warns of conditions that
+// would later look like unexplained slowness or lost data. Each check returns a warning or nullopt.
 //
 // Threading: values.
 #pragma once
@@ -14,22 +14,21 @@
 
 namespace kvd::daemon {
 
-// nullopt, here and below: nothing is wrong. Takes some ten microseconds where that is so.
+// Measures the clock and calls JudgeClock(). Takes about 10 microseconds with a fast clock.
 [[nodiscard]] std::optional<LogLine> ExamineClock(const Clock& clock);
 
-// `look`: what it costs to read the clock, which every round does; `today`: what lines of the log
-// are stamped with, and certificates are judged by.
+// `look` is the cost of reading the clock, which every round does. `today` is the wall clock time,
+// which log lines and certificate checks use.
 [[nodiscard]] std::optional<LogLine> JudgeClock(Duration look,
                                                 std::chrono::system_clock::time_point today);
 
-// Whether what is written to `folder` outlives the machine's next start, unless it is among the
-// temporary files.
+// Warns if `folder` is on a file system in memory, unless it is in the temporary directory.
 [[nodiscard]] std::optional<LogLine> ExamineFolder(const std::string& folder);
 
-// How many batches of the log it takes to judge the disk.
+// The number of log syncs to observe before calling JudgeDisk().
 inline constexpr uint64_t kEnoughSyncs = 20;
 
-// `syncs`: how long the first ones took. REQUIRES: there is one.
+// Warns if most of the first log syncs were slow. REQUIRES: `syncs` is not empty.
 [[nodiscard]] std::optional<LogLine> JudgeDisk(const Durations& syncs);
 
 }  // namespace kvd::daemon

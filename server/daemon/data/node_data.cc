@@ -29,7 +29,7 @@ OrFailure<NodeData::Recovered> NodeData::Open() {
   return recovered;
 }
 
-// Who started it once as another user left files that say no more than "permission denied".
+// Explains files left by a start as another user, which would only give "permission denied".
 ExitError NodeData::FailureOf(const Status& status) const {
   if (auto why = WhatIsAnothers(setup_.node.data_dir)) return {kCannotCreate, *std::move(why)};
   ExitError failure = StorageFailure(status);
@@ -37,7 +37,7 @@ ExitError NodeData::FailureOf(const Status& status) const {
   return failure;
 }
 
-// With what helps. An old copy does not, beside nodes that have heard this one since.
+// Adds a remedy to the error. Restoring an old copy is none: peers that saw a later run reject it.
 Status NodeData::Explain(const Status& status) const {
   if (status.code() != StatusCode::kDataLoss) return disk_ ? disk_->Explain(status) : status;
   const std::string anew = fmt::format(
@@ -47,7 +47,7 @@ Status NodeData::Explain(const Status& status) const {
   const std::string recover =
       "the other nodes are no majority without this one: kvd recover --help says how to go on from "
       "what is left, and from copies of data directories";
-  // What is damaged may be the topology, and a file may list fewer nodes than there are.
+  // The topology itself may be damaged, and the cluster file may not list all nodes.
   const auto topology = ReadTopology();
   const std::string remedy =
       !topology
@@ -73,7 +73,7 @@ StatusOr<node::Recovery> NodeData::OpenAll() {
   const bool was_clean = dir_->was_clean();
   KVD_ASSIGN_OR_RETURN(auto disk, DiskMonitor::Begin(dir_->path(), setup_.file, logger_));
   disk_.emplace(std::move(disk));
-  // One after the other: what is refused is not touched by the next step.
+  // The order matters: a directory that one step refuses must not be modified by the next.
   KVD_ASSIGN_OR_RETURN(renewal_, Renewal::Open(*dir_, logger_));
   KVD_ASSIGN_OR_RETURN(identity_, Claim(*dir_, setup_));
   CloseToOthers(*dir_, logger_);
@@ -95,7 +95,7 @@ Status NodeData::OpenDatabases(bool was_clean) {
                                                                   .clock = &clock_}));
   if (opened.cut) logger_.Write({LogLevel::kWarn, "storage", *opened.cut, {}});
   log_ = std::move(opened.log);
-  const uint64_t block_bytes = setup_.file.storage.block_cache / 4;  // The rest is for values.
+  const uint64_t block_bytes = setup_.file.storage.block_cache / 4;  // The rest caches values.
   KVD_ASSIGN_OR_RETURN(
       on_disk_,
       storage::OpenRocksStore(dir_->data_path(), {.must_exist = bound,
@@ -129,7 +129,7 @@ StatusOr<node::Recovery> NodeData::Recover() {
   return recovery;
 }
 
-// Whether the node can go on with it, and what the operator should know.
+// Checks that the node can run with the stored topology, and logs hints for the operator.
 Status NodeData::CheckTopology(const topology::Topology& topology) const {
   KVD_RETURN_IF_ERROR(Annotate(topology::CheckTerms(TermsOf(setup_.file), topology), setup_.path));
   KVD_RETURN_IF_ERROR(CheckMembership(identity_, topology, *dir_));
@@ -149,7 +149,7 @@ Status NodeData::CheckTopology(const topology::Topology& topology) const {
   return OkStatus();
 }
 
-// The one record that a node can do without: its errors say so themselves.
+// A node can do without this record. The decoder's errors already include that advice.
 StatusOr<std::optional<topology::IncarnationTable>> NodeData::ReadIncarnations(
     const topology::Topology& topology) const {
   KVD_ASSIGN_OR_RETURN(const auto incarnations, dir_->Read(storage::KeptRecord::kIncarnations));
@@ -184,7 +184,7 @@ runtime::DiskUsage NodeData::Measure() {
           .damage = on_disk_->damage()};
 }
 
-// By its first writes, so that no start waits for a trial.
+// Rates the disk by the first real log syncs, so that the start needs no benchmark.
 void NodeData::JudgeDiskOnce() {
   if (disk_judged_) return;
   const Durations syncs = metrics_.syncs();
@@ -193,15 +193,15 @@ void NodeData::JudgeDiskOnce() {
   if (const auto line = JudgeDisk(syncs)) logger_.Write(*line);
 }
 
-// Nothing is torn down: that would be something said.
+// Exits without destructors, because an orderly shutdown would send messages.
 void NodeData::Fail(const Status& status) const {
   logger_.Write({LogLevel::kError, "daemon", "stopping at once: " + Message(Explain(status)), {}});
   observability::AwaitLines();
   _exit(StorageFailure(status).code);
 }
 
-// The directory itself has to refuse the next start. Each start begins a new incarnation, and other
-// nodes might take that for one of a restarted node.
+// The directory itself must refuse the next start. That start would have a new incarnation, which
+// other nodes might take for an ordinary restart.
 void NodeData::Condemn(const std::string& why) const {
   if (const Status written = dir_->Condemn(why); !written.ok()) {
     logger_.Write({LogLevel::kError,

@@ -1,8 +1,7 @@
-// What a running node keeps in its data directory: the log, the store, and the records beside them.
-// It is opened and recovered when the node starts, measured while it runs, and closed when it
-// stops.
+// The contents of a running node's data directory: the log, the store and the metadata records.
+// They are opened and recovered at the start, measured while the node runs, and closed at the stop.
 //
-// Once the disk has failed, nothing may be said or promised any more. The process then ends at
+// After a disk failure the node must not send or acknowledge anything, so the process exits at
 // once.
 //
 // Threading: Open() and Close() while no other thread uses this object, Measure() on the applier's
@@ -38,17 +37,16 @@ namespace kvd::daemon {
 
 class NodeData {
  public:
-  // Everything referred to must outlive this object.
+  // All arguments must outlive this object.
   NodeData(const Setup& setup, const Clock& clock, Logger& logger, const ServiceManager& manager)
       : setup_(setup), clock_(clock), logger_(logger), manager_(manager) {}
 
-  // What the node starts from.
   struct Recovered {
     node::Recovery node;
-    std::optional<topology::IncarnationTable> incarnations;  // Of the other members.
+    std::optional<topology::IncarnationTable> incarnations;  // Those seen of other members.
   };
 
-  // Opens the directory, which must be this node's, and everything in it. To be called once, first.
+  // Opens the directory, which must belong to this node, and recovers it. Call it once, and first.
   [[nodiscard]] OrFailure<Recovered> Open();
 
   [[nodiscard]] const storage::NodeIdentity& identity() const { return identity_; }
@@ -60,24 +58,23 @@ class NodeData {
   [[nodiscard]] partition::StateMachines& machines() const { return *machines_; }
   [[nodiscard]] StorageMetrics& metrics() { return metrics_; }
 
-  // The topology as it is kept on disk; nullopt if there is none that can be read.
+  // Returns the topology stored on disk, or nullopt if it is missing or unreadable.
   [[nodiscard]] std::optional<topology::Topology> ReadTopology() const;
 
-  // Looks how full the disk is, every second or more often.
+  // Measures disk usage. Call it at least once a second.
   [[nodiscard]] runtime::DiskUsage Measure();
 
-  // See Renewal.
   [[nodiscard]] const Renewal& renewal() const { return *renewal_; }
   void TryRenewal() const { renewal_->Try(has_room_for_copy_); }
 
-  // Ends the process, with the reason in the log and the exit code that belongs to it.
+  // Logs `status` and ends the process with the matching exit code.
   [[noreturn]] void Fail(const Status& status) const;
 
-  // Likewise, and kvd will refuse to start on this directory again.
+  // Like Fail(), but first marks the directory so that kvd refuses to start on it again.
   [[noreturn]] void Condemn(const std::string& why) const;
 
-  // Flushes what is in memory only, and marks the directory as cleanly stopped. REQUIRES: nothing
-  // uses the log, the store or the machines any more.
+  // Flushes in-memory data, and marks the directory as cleanly stopped. REQUIRES: the log, the
+  // store and the state machines are no longer in use.
   [[nodiscard]] Status Close();
 
  private:
@@ -97,14 +94,14 @@ class NodeData {
   const ServiceManager& manager_;
   StorageMetrics metrics_;
 
-  // In order of dependence: what is below refers to what is above, and goes first.
+  // Members refer only to earlier members, so they are destroyed in a safe order.
   std::unique_ptr<storage::DataDir> dir_;
   storage::NodeIdentity identity_;
   std::unique_ptr<Renewal> renewal_;
   std::optional<DiskMonitor> disk_;
   std::unique_ptr<storage::Log> log_;
   std::unique_ptr<storage::StoreOnDisk> on_disk_;
-  std::unique_ptr<storage::WriteBackStore> store_;  // In front of it.
+  std::unique_ptr<storage::WriteBackStore> store_;  // Caches `on_disk_`.
   std::unique_ptr<partition::StateMachines> machines_;
 
   std::atomic<bool> has_room_for_copy_ = false;

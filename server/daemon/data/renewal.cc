@@ -18,7 +18,7 @@
 namespace kvd::daemon {
 namespace {
 
-// By its name, which a package may have given to a newer program since the start.
+// Returns the path of the executable, even if a package upgrade has replaced the file.
 std::string OwnProgram() {
   constexpr std::string_view kReplaced = " (deleted)";
   std::error_code error;
@@ -33,7 +33,7 @@ StatusOr<std::vector<std::string>> OwnCommandLine() {
   return std::vector<std::string>(absl::StrSplit(line, '\0'));
 }
 
-// The process keeps its id, so a service manager sees no exit. Returns only an error.
+// Uses exec, which keeps the pid, so the service manager sees no exit. Returns only on failure.
 Status StartAnew(std::vector<std::string> words) {
   std::vector<char*> arguments(words.size() + 1, nullptr);
   std::ranges::transform(words, arguments.begin(), [](std::string& word) { return word.data(); });
@@ -102,7 +102,7 @@ Status Renewal::SetAsideAndRestart(bool has_room) const {
   _exit(kIoError);
 }
 
-// A job of the node ends when its former self has left every group.
+// The node's job ends when its former identity has left every Raft group.
 void Renewal::Tend(const topology::Topology& now, const Uuid& self) {
   if (now.cluster_id != before_->cluster_id) {
     is_underway_ = false;

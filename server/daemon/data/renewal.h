@@ -1,6 +1,6 @@
-// Gives a node with damaged data an empty data directory. The process sets its data aside and
-// starts itself anew. It then joins its cluster as a node whose disk was replaced. What was set
-// aside is deleted when the cluster has made all replicas anew, and not before.
+// Gives a node with damaged data an empty data directory. The process sets its data aside,
+// re-executes itself, and rejoins its cluster like a node whose disk was replaced. The old data is
+// deleted only after the cluster has rebuilt all the node's replicas.
 //
 // Threading: Open() first, Tend() on one thread, Try() in rounds of the first shard.
 
@@ -21,21 +21,21 @@ namespace kvd::daemon {
 
 class Renewal {
  public:
-  // Both must outlive the result.
+  // Both arguments must outlive the result.
   [[nodiscard]] static StatusOr<std::unique_ptr<Renewal>> Open(const storage::DataDir& dir,
                                                                Logger& logger);
 
-  // The cluster as it was when the data was set aside; nullopt: nothing was.
+  // The topology at the time when the data was set aside; nullopt if no data was set aside.
   [[nodiscard]] const std::optional<topology::Topology>& before() const { return before_; }
 
-  // Whether something is set aside, and its deletion has not begun.
+  // Whether data is set aside and its deletion has not begun.
   [[nodiscard]] bool is_underway() const { return is_underway_; }
 
-  // Returns only if the node cannot be renewed, and logs the reason once. `has_room`: for a second
-  // copy of the data.
+  // Sets the data aside and restarts the process. Returns only on failure, and logs the reason
+  // once. `has_room`: the disk has space for a second copy of the data.
   void Try(bool has_room);
 
-  // Deletes what was set aside, in the background, if `self` has arrived in `now`.
+  // Deletes the old data in the background if `self` is an active member without a job in `now`.
   // REQUIRES: is_underway().
   void Tend(const topology::Topology& now, const Uuid& self);
 

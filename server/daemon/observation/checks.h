@@ -1,5 +1,4 @@
-// Whether this node answers, and whether it is whole (node/readiness.h): the answers of /livez,
-// /servez and /readyz.
+// The health checks behind /livez, /servez and /readyz. See also node/readiness.h.
 //
 // Pure. Threading: values.
 #pragma once
@@ -18,22 +17,22 @@ namespace kvd::daemon {
 
 using node::Check;
 
-// "node": the shard answers. Says nothing of any other node. `facts`: what the probe said, which
-// waited for `timeout`.
+// The check "node": whether the shards responded. It does not depend on other nodes. `facts` is
+// nullopt if the probe got no response within `timeout`.
 [[nodiscard]] std::vector<Check> CheckLife(const std::optional<NodeFacts>& facts, Duration timeout);
 
-// Whether the next node of a rolling restart may be stopped. Only "node", if that fails; else also
-// those of node::CheckReadiness().
+// Whether a rolling restart may stop the next node: CheckLife() and, if that passes,
+// node::CheckReadiness().
 [[nodiscard]] std::vector<Check> CheckReadiness(const std::optional<NodeFacts>& facts,
                                                 Duration timeout);
 
-// Whether clients should be sent here: "node", "member", "serving" and "disk", and "owners" if none
-// is within reach. A node that lags or lacks replicas forwards.
+// Whether clients should be sent here: "node", "member", "serving" and "disk", and "owners" if no
+// owner is reachable. A node that lags or lacks replicas passes, because it forwards requests.
 [[nodiscard]] std::vector<Check> CheckService(const std::optional<NodeFacts>& facts,
                                               Duration timeout);
 
-// 200 if no check fails, else 503. The text names what fails, or all checks if `verbose`; its last
-// line is `word` or "not `word`".
+// Returns 200 if all checks pass, else 503. The body lists the failed checks, or all if `verbose`.
+// Its last line is `word` or "not `word`".
 [[nodiscard]] observability::HttpResponse Report(std::string_view word,
                                                  const std::vector<Check>& checks, bool verbose);
 

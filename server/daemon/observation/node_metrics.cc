@@ -46,7 +46,7 @@ std::string_view NameOf(topology::JobKind kind) {
   return "unknown";
 }
 
-// Of those before founding there is nothing to say.
+// There are no peer metrics before the cluster is founded.
 void AddPeers(MetricsPage& page, const node::ClusterView& view) {
   if (!view.waiting_for.empty()) return;
   for (const node::NodeView& each : view.nodes) {
@@ -61,7 +61,7 @@ void AddPeers(MetricsPage& page, const node::ClusterView& view) {
 }
 
 void AddGroups(MetricsPage& page, const node::Counts& counts) {
-  // As ElectionCause.
+  // In the order of ElectionCause.
   constexpr std::array<std::string_view, 3> kCauses = {"suspicion", "silence", "transfer"};
   static_assert(kCauses.size() == decltype(counts.groups.elections)().size());
   for (size_t i = 0; i < kCauses.size(); ++i) {
@@ -100,7 +100,7 @@ void AddCounts(MetricsPage& page, const node::Counts& counts) {
                 Seconds(counts.late));
 }
 
-// Those that ended are gone from the topology after a while: to count them would count down.
+// Exports only active jobs. The topology drops finished jobs, so a counter of them would decrease.
 void AddJobs(MetricsPage& page, const NodeFacts& facts) {
   using enum topology::JobKind;
   using enum topology::JobState;
@@ -187,7 +187,7 @@ void StorageMetrics::AddTo(MetricsPage& page, const storage::RocksFigures& rocks
   AddGauge(page, "kvd_partition_dedup_bytes",
            "Memory of decided requests, by which a retry is not applied again.",
            session_bytes_.value());
-  // What is written for a byte that is put: the three behind it, divided by it.
+  // Write amplification is the sum of the three counters after this one, divided by this one.
   AddCounter(page, "kvd_storage_put_bytes_total", "Keys and values put into the replicas here.",
              put_bytes);
   AddCounter(page, "kvd_storage_log_written_bytes_total", "Bytes written to the log.",

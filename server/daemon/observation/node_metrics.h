@@ -1,5 +1,5 @@
-// Writes the metrics of the node, and of rooms that do not know observability, under the names by
-// which operators know them.
+// Exports the metrics of the node, and of modules that do not depend on observability, under their
+// Prometheus names.
 #pragma once
 
 #include <atomic>
@@ -19,30 +19,27 @@ namespace kvd::daemon {
 // Threading: thread-safe, without a lock.
 class StorageMetrics {
  public:
-  // A batch of the log is durable.
   void NoteSynced(uint64_t bytes, Duration took);
 
-  // How long it took each time.
+  // The histogram of log sync times.
   [[nodiscard]] Durations syncs() const { return fsync_.value(); }
 
-  // A batch of committed entries is applied.
   void NoteApplied(Duration took) { apply_.Observe(took); }
 
-  // What the sessions of all partitions take.
+  // Records the memory used by the client sessions of all partitions.
   void NoteSessions(uint64_t bytes) { session_bytes_.Set(bytes); }
 
-  // How the disk was found.
   struct Disk {
     uint64_t log_bytes = 0;
     uint64_t data_bytes = 0;
-    uint64_t free_bytes = 0;  // For kvd, reserves of others taken off.
+    uint64_t free_bytes = 0;  // Available to kvd, excluding space reserved for others.
     uint64_t capacity_bytes = 0;
     bool full = false;     // See node::Room.
     bool renewed = false;  // See Renewal.
   };
   void NoteDisk(const Disk& disk);
 
-  // `put_bytes`: as WriteBackStore has it. The disk is left out until it was looked at.
+  // `put_bytes` comes from WriteBackStore. Disk metrics are omitted until the first NoteDisk().
   void AddTo(observability::MetricsPage& page, const storage::RocksFigures& rocks,
              const storage::CacheFigures& cache, uint64_t put_bytes) const;
 
@@ -60,7 +57,7 @@ class StorageMetrics {
   std::atomic<bool> disk_known_ = false;
 };
 
-// `shards`: what each said. If one does not answer, that is all that is said of the node.
+// `shards` has each shard's response. If one is missing, only the shards' liveness is exported.
 void AddNodeMetrics(observability::MetricsPage& page,
                     const std::vector<std::optional<NodeFacts>>& shards);
 

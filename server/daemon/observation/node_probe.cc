@@ -37,7 +37,7 @@ NodeFacts FactsOf(const node::Node& shard, Instant now) {
   return facts;
 }
 
-// The jobs are of the topology, which each shard knows.
+// Jobs are not merged, because every shard has the same topology.
 std::optional<NodeFacts> Together(const std::vector<std::optional<NodeFacts>>& shards) {
   std::optional<NodeFacts> all = shards.front();
   for (size_t i = 1; all && i < shards.size(); ++i) {
@@ -49,7 +49,7 @@ std::optional<NodeFacts> Together(const std::vector<std::optional<NodeFacts>>& s
   return all;
 }
 
-// With std::mutex for the reason that runtime's Queue gives.
+// Uses std::mutex, because abseil's timed waits use the wall clock (see runtime/queue.h).
 struct NodeProbe::Question {
   explicit Question(std::chrono::steady_clock::time_point until) : due(until) {}
 
@@ -59,7 +59,7 @@ struct NodeProbe::Question {
   std::optional<NodeFacts> facts = {};
 };
 
-// All are asked before any is waited for.
+// Queries all shards before waiting for any, so that the timeouts overlap.
 std::vector<std::optional<NodeFacts>> NodeProbe::Facts() {
   const auto shards = static_cast<uint32_t>(owed_.size());
   for (uint32_t i = 0; i < shards; ++i) AskIfNothingIsOwed(i);
@@ -70,7 +70,7 @@ std::vector<std::optional<NodeFacts>> NodeProbe::Facts() {
 
 void NodeProbe::AskIfNothingIsOwed(uint32_t shard) {
   std::shared_ptr<Question>& owed = owed_[shard];
-  // An answer that nobody waited for is of a moment that has passed.
+  // A response that arrived after its timeout is stale, so query again.
   if (owed != nullptr) {
     const std::lock_guard lock(owed->mu);
     if (!owed->facts) return;

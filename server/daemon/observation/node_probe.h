@@ -1,5 +1,5 @@
-// Asks the shards of the node for their state, and does not wait for long. A node that hangs must
-// not block the threads that want to find that out.
+// Queries the state of the node's shards, with a timeout. A hanging node must not block the threads
+// that try to detect the hang.
 #pragma once
 
 #include <chrono>
@@ -19,38 +19,37 @@
 
 namespace kvd::daemon {
 
-// What a node, or one of its shards, says of itself at one moment.
+// The state of a node, or of one of its shards, at one moment.
 struct NodeFacts {
   node::ClusterView view;
 
-  // Partitions that the ring gives a replica on a node that is not up, as far as seen from here.
+  // Partitions with a desired replica on a node that this node considers down.
   uint32_t under_replicated = 0;
   node::Counts counts = {};
-  std::map<std::pair<topology::JobKind, topology::JobState>, uint32_t> jobs = {};  // Not ended.
+  std::map<std::pair<topology::JobKind, topology::JobState>, uint32_t> jobs = {};  // Active jobs.
 };
 
-// What a shard knows of itself and of the partitions it holds. On the shard.
+// Returns the state of a shard and its partitions. Must run on that shard.
 [[nodiscard]] NodeFacts FactsOf(const node::Node& shard, Instant now);
 
-// Of the whole node, of what each of its shards said, the first one first; nullopt if one of them
-// said nothing.
+// Merges the facts of all shards, given in shard order. Returns nullopt if any are missing.
 [[nodiscard]] std::optional<NodeFacts> Together(
     const std::vector<std::optional<NodeFacts>>& shards);
 
-// Threading: confined to whoever asks; answers may come on any thread.
+// Threading: confined to the querying thread. Answers may arrive on any thread.
 class NodeProbe {
  public:
   using Answer = std::function<void(NodeFacts)>;
 
-  // Hands the question to a shard. It is answered once, later or at once, or never.
+  // Sends the query to a shard, which calls the Answer at most once: immediately, later, or never.
   using Ask = std::function<void(uint32_t shard, Answer)>;
 
   NodeProbe(uint32_t shards, Ask ask, Duration timeout = std::chrono::seconds(1))
       : ask_(std::move(ask)), timeout_(timeout), owed_(shards) {}
 
-  // Of each shard; nullopt: there was no answer within the timeout. A shard that owes an answer is
-  // not asked again, and waited for no longer than that from when it was asked: of many questions
-  // to a node that is stuck only the first one waits.
+  // Returns the facts of each shard; nullopt for a shard that did not respond within the timeout. A
+  // shard with an outstanding query is not queried again, and the original deadline applies. Only
+  // the first call therefore waits for a stuck node.
   [[nodiscard]] std::vector<std::optional<NodeFacts>> Facts();
 
   [[nodiscard]] Duration timeout() const { return timeout_; }
@@ -63,7 +62,7 @@ class NodeProbe {
 
   const Ask ask_;
   const Duration timeout_;
-  std::vector<std::shared_ptr<Question>> owed_;  // By each shard.
+  std::vector<std::shared_ptr<Question>> owed_;  // The outstanding query of each shard.
 };
 
 }  // namespace kvd::daemon

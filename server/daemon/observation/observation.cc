@@ -27,7 +27,7 @@ StatusOr<std::unique_ptr<Observation>> Observation::Serve(const config::HostPort
   return observation;
 }
 
-// Queued, because the thread that answers probes must not run the node.
+// The probe uses Enqueue(), because the HTTP thread must not run the node itself.
 Observation::Observation(const Sources& sources)
     : sources_(sources),
       probe_(sources.runtime.shards(),
@@ -56,7 +56,7 @@ HttpResponse Observation::Metrics() {
   MetricsPage page;
   page.AddGauge("kvd_build_info", "1; the version is the label.", 1,
                 {{"version", ReleaseVersion()}});
-  // Before the probe, which waits until it is empty.
+  // Read the mailbox depths before the probe, which waits until the mailboxes have drained.
   for (uint32_t i = 0; i < sources_.runtime.shards(); ++i) {
     page.AddGauge("kvd_runtime_mailbox_depth", "Events that the shard has yet to take.",
                   static_cast<double>(sources_.runtime.mailbox_depth(i)),

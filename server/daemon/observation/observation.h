@@ -1,8 +1,7 @@
-// Serves /metrics, /livez and /readyz over HTTP, at `http_listen`. It asks no other node, so it
-// answers without a majority. If the node hangs, it says so.
+// Serves /metrics, /livez, /servez and /readyz over HTTP, at `http_listen`. It contacts no other
+// node, so it works without a majority. It also responds if the node hangs.
 //
-// Owns: the HTTP server, whose thread answers. Threading: Serve() and the destructor are the main
-// thread's.
+// Owns: the HTTP server and its thread. Threading: Serve() and the destructor on the main thread.
 #pragma once
 
 #include <memory>
@@ -22,8 +21,8 @@ namespace kvd::daemon {
 
 class Observation {
  public:
-  // What is looked at. All of it must outlive the observation; the runtime need not have started,
-  // but must not be stopped before.
+  // All sources must outlive the observation. The runtime need not have started yet, but must not
+  // be stopped while the observation exists.
   struct Sources {
     runtime::Runtime& runtime;
     rpc::Server& server;
@@ -33,11 +32,11 @@ class Observation {
     const observability::LineLogger& logger;
   };
 
-  // Listens and answers. UNAVAILABLE if it cannot listen there.
+  // Starts the HTTP server. Fails with UNAVAILABLE if it cannot listen at `at`.
   [[nodiscard]] static StatusOr<std::unique_ptr<Observation>> Serve(const config::HostPort& at,
                                                                     const Sources& sources);
 
-  // Where it listens: with the port it got, where 0 was asked for.
+  // The listening address, with the actual port if port 0 was requested.
   [[nodiscard]] const config::HostPort& address() const { return address_; }
 
  private:
@@ -47,7 +46,7 @@ class Observation {
   [[nodiscard]] observability::HttpResponse Metrics();
 
   const Sources sources_;
-  NodeProbe probe_;  // The HTTP server's thread's.
+  NodeProbe probe_;  // Used only on the HTTP server's thread.
   config::HostPort address_;
   std::unique_ptr<observability::HttpServer> http_;
 };

@@ -1,4 +1,4 @@
-// Why kvd does not start or go on: a sentence for a person, and the exit code for a script.
+// Why kvd cannot start or continue: a message for a person, and an exit code for a script.
 #pragma once
 
 #include <string>
@@ -15,11 +15,10 @@ struct ExitError {
   std::string message;  // May have several lines, when a file has several mistakes.
 };
 
-// A value, or why there is none.
 template <typename T>
 using OrFailure = std::variant<T, ExitError>;
 
-// The failure of something that answers with a Status about the data directory and what is in it.
+// Maps an error from the data directory, the log or the store to an exit code.
 [[nodiscard]] inline ExitError StorageFailure(const Status& status) {
   const auto code = [&] {
     switch (status.code()) {

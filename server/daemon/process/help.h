@@ -18,7 +18,6 @@ struct OptionText {
 };
 [[nodiscard]] std::vector<OptionText> OptionsOf(const CLI::App& app);
 
-// The description, the options and the footer.
 [[nodiscard]] std::string HelpOf(const CLI::App& app);
 
 }  // namespace kvd::daemon

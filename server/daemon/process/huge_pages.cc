@@ -17,7 +17,7 @@ class HugePageAllocator final : public SysAllocator {
  public:
   explicit HugePageAllocator(SysAllocator& system) : system_(system) {}
 
-  // A caller without `actual_size` cannot use more than it asks for.
+  // Huge-page alignment rounds the size up, which only a caller with `actual_size` can use.
   void* Alloc(size_t size, size_t* actual_size, size_t alignment) override {
     if (actual_size == nullptr) return system_.Alloc(size, actual_size, alignment);
     void* memory = system_.Alloc(size, actual_size, std::max(alignment, kHugePageBytes));

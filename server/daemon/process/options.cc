@@ -48,7 +48,7 @@ create the data directory, 74 I/O error, 75 data directory locked, 77 rights,
 
 Documentation: man kvd, README.md)";
 
-// A value as typed, and where, so that a mistake is reported where it was made.
+// The text of a setting and its source, so that an error can name the flag or variable.
 struct Typed {
   std::string text;
   std::string source;  // "--listen" or "KVD_LISTEN"; empty: not given.
@@ -57,7 +57,7 @@ struct Typed {
   [[nodiscard]] bool given() const { return !source.empty(); }
 };
 
-// Each is parsed by the type it stands for.
+// The unparsed values of all options.
 struct Texts {
   Typed config, node, data_dir, listen, peer_listen, http_listen, log_level, log_format;
   std::string print_config, join, check_access, key;
@@ -70,7 +70,7 @@ struct Texts {
   std::string pid_file, log_file;
 };
 
-// What has both a flag and a variable.
+// A setting that has both a flag and an environment variable.
 struct Setting {
   const char* flags;
   const char* flag;
@@ -182,7 +182,7 @@ std::optional<std::string> ChooseInto(std::optional<T>& out, const Typed& typed,
   return fmt::format("{}: '{}' is none of {}", typed.source, typed.text, fmt::join(names, ", "));
 }
 
-// The first mistake in the texts, if any.
+// Returns the first error, if any.
 std::optional<std::string> ReadOverrides(const Texts& texts, config::Overrides& out) {
   for (const Typed* path : {&texts.config, &texts.data_dir}) {
     if (path->given() && path->text.empty()) return fmt::format("{}: names no path", path->source);
@@ -197,7 +197,7 @@ std::optional<std::string> ReadOverrides(const Texts& texts, config::Overrides& 
   return ChooseInto(out.log_format, texts.log_format, config::kLogFormats);
 }
 
-// The addresses of --join. The first mistake in them, if any.
+// Parses the addresses of --join. Returns the first error, if any.
 std::optional<std::string> ReadJoin(const std::string& text, std::vector<config::HostPort>& out) {
   for (size_t begin = 0; begin <= text.size();) {
     const size_t end = std::min(text.find(',', begin), text.size());
@@ -216,8 +216,7 @@ std::optional<std::string> ReadJoin(const std::string& text, std::vector<config:
   return std::nullopt;
 }
 
-// What --dev decides by itself and a flag would decide otherwise, if anything. Variables are not
-// looked at: --dev is a flag, and wins.
+// Returns an error if a flag conflicts with --dev. Environment variables do not, because flags win.
 std::optional<std::string> ContradictsDev(const Texts& texts, const NodeCommandLine& line) {
   for (const Typed* typed :
        {&texts.config, &texts.node, &texts.data_dir, &texts.peer_listen, &texts.http_listen}) {
@@ -241,7 +240,7 @@ std::optional<std::string> ContradictsDev(const Texts& texts, const NodeCommandL
       kDevPortStep, texts.listen.source, listen->ToString());
 }
 
-// The first mistake in the options of the background, if any.
+// Reads --background, --stop, --pid-file and --log-file. Returns the first error, if any.
 std::optional<std::string> ReadBackground(const CLI::App& app, const Texts& texts,
                                           NodeCommandLine& line) {
   line.in_background = texts.background;

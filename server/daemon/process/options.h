@@ -13,34 +13,33 @@
 
 namespace kvd::daemon {
 
-// With --dev: the first port of clients, unless --listen says otherwise.
+// With --dev: the first node's client port, unless --listen overrides it.
 inline constexpr int kFirstDevPort = 7400;
 
-// With --dev: how far apart the clients' ports of two nodes are.
+// With --dev: the distance between the client ports of consecutive nodes.
 inline constexpr int kDevPortStep = 10;
 
 struct NodeCommandLine {
   enum class Action { kRun, kCheckConfig, kCheckAccess, kPrintEffective, kPrintSample, kDev };
 
   Action action = Action::kRun;
-  std::optional<std::string> config_path;  // Not given: the default places.
+  std::optional<std::string> config_path;  // nullopt: search the default paths.
   std::optional<std::string> node_flag;
-  std::optional<std::string> node_environment;  // Not set if the flag is.
+  std::optional<std::string> node_environment;  // KVD_NODE; nullopt if --node is given.
   config::Overrides overrides;
-  std::vector<config::HostPort> join;  // Peer addresses of the cluster to ask; empty: not given.
-  bool stays = false;  // Once removed, it waits to be stopped, or joins anew, where it would end.
+  std::vector<config::HostPort> join;  // The peer addresses of --join; empty: not given.
+  bool stays = false;  // --stay: a removed node idles instead of exiting, and rejoins on restart.
   int dev_nodes = 1;
-  bool starts_with_all = false;  // The other nodes are being started, too.
+  bool starts_with_all = false;  // All nodes are being started together, as with --dev.
   bool in_background = false;
-  bool stops = false;  // Stops the process that runs in the background, instead.
+  bool stops = false;  // --stop: stop the background process instead of starting one.
   std::optional<std::string> pid_file;
-  std::optional<std::string> log_file;    // Instead of log.file.
-  std::string access_of;                  // With kCheckAccess: whose.
-  std::optional<std::string> access_key;  // Likewise; not given: to all keys.
+  std::optional<std::string> log_file;    // Overrides log.file.
+  std::string access_of;                  // With kCheckAccess: the identity to check.
+  std::optional<std::string> access_key;  // With kCheckAccess; nullopt: check all keys.
 };
 
-// What a process is started with, a flag before its variable; or the text and code with which it
-// ends at once (--help, --version, a mistake, named with the flag or the variable it is in).
+// The output and exit code of a command that runs no node, such as --help or a usage error.
 struct Ended {
   int code = kOk;
   std::string out;    // For stdout.
@@ -49,7 +48,7 @@ struct Ended {
 [[nodiscard]] std::variant<NodeCommandLine, Ended> ParseCommandLine(int argc,
                                                                     const char* const* argv);
 
-// The options as --help has them: what is typed, and what it means.
+// Returns the options with their descriptions, as --help lists them.
 [[nodiscard]] std::vector<OptionText> OptionHelp();
 
 }  // namespace kvd::daemon

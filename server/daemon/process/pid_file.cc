@@ -15,11 +15,11 @@ namespace {
 
 struct ClaimedPidFile {
   std::string path;
-  pid_t by = 0;  // A child of a fork has claimed nothing.
+  pid_t by = 0;  // The claiming process. A forked child must not remove the file.
 };
 
 ClaimedPidFile& Claimed() {
-  static auto* const claimed = new ClaimedPidFile;  // Threads may end the process.
+  static auto* const claimed = new ClaimedPidFile;  // Never destroyed: any thread may exit.
   return *claimed;
 }
 
@@ -64,7 +64,7 @@ std::optional<ExitError> ClaimPidFile(const std::string& path) {
   if (fstat(fd, &file) != 0 || !S_ISREG(file.st_mode) || !HasPidOrNothing(fd)) {
     return PidFileError(path, "it holds something else");
   }
-  if (file.st_nlink == 0) {  // Its last holder has removed it meanwhile.
+  if (file.st_nlink == 0) {  // The previous holder unlinked the file after we opened it.
     close(fd);
     return ClaimPidFile(path);
   }

@@ -1,5 +1,5 @@
-// The file that names the process of a kvd in the background. The process holds a lock on it, so a
-// file that has outlived a crash or a reboot names nobody.
+// The pid file of a kvd in the background. The process holds a lock on it, so a stale file left by
+// a crash or a reboot is recognized.
 //
 // Threading: thread-safe, once ClaimPidFile() has returned.
 #pragma once
@@ -13,13 +13,13 @@
 
 namespace kvd::daemon {
 
-// For the life of this process. Fails if another one has the file, or if it is no pid file.
+// Locks the file until this process exits. Fails if it is locked already, or is not a pid file.
 [[nodiscard]] std::optional<ExitError> ClaimPidFile(const std::string& path);
 
 // Removes the file, if this process has claimed one.
 void RemovePidFile();
 
-// nullopt: no process has the file.
+// Returns nullopt if no process has locked the file.
 [[nodiscard]] OrFailure<std::optional<pid_t>> FindHolderOfPidFile(const std::string& path);
 
 }  // namespace kvd::daemon

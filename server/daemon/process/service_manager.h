@@ -21,19 +21,19 @@ class ServiceManager {
   // {"READY", "1"}, {"STATUS", "serving"}; sd_notify(3) lists them.
   using Message = std::vector<std::pair<std::string_view, std::string>>;
 
-  // As NOTIFY_SOCKET, WATCHDOG_USEC and WATCHDOG_PID say.
+  // Reads NOTIFY_SOCKET, WATCHDOG_USEC and WATCHDOG_PID.
   [[nodiscard]] static ServiceManager FromEnvironment();
 
-  // `socket`: a path, or @ and an abstract name; empty: there is nobody. `watchdog`: how long it
-  // waits for a notification before it ends the process; nullopt: for ever.
+  // `socket` is a path, or @ and an abstract name; empty: there is no manager. `watchdog` is how
+  // long the manager waits for a notification before it kills the process; nullopt: no limit.
   explicit ServiceManager(std::string socket, std::optional<Duration> watchdog = std::nullopt)
       : socket_(std::move(socket)), watchdog_(watchdog) {}
 
   [[nodiscard]] bool listens() const { return !socket_.empty(); }
   [[nodiscard]] std::optional<Duration> watchdog() const { return watchdog_; }
 
-  // Waits for 5 s at most until the manager has room for it. Where nobody listens nothing is said,
-  // and that is no failure. Line ends within a value become blanks: they would begin another field.
+  // Sends a message, blocking for at most 5 s. Without a manager it does nothing and succeeds.
+  // Newlines in a value become spaces, because they would begin another field.
   Status Say(const Message& message) const;
 
  private:
@@ -41,7 +41,7 @@ class ServiceManager {
   std::optional<Duration> watchdog_;
 };
 
-// A time as the fields whose names end in _USEC want it.
+// Formats a duration for the fields whose names end in _USEC.
 [[nodiscard]] std::string Microseconds(Duration time);
 
 }  // namespace kvd::daemon

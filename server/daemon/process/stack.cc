@@ -13,8 +13,8 @@
 namespace kvd::daemon {
 namespace {
 
-// As absl::SetStackUnwinder() wants it. abseil's own goes by frame pointers, and libc, which every
-// abort() is in, has none.
+// An unwinder for absl::SetStackUnwinder(). abseil's default needs frame pointers, and libc, which
+// contains abort(), has none.
 int Unwind(void** frames, int* sizes, int most, int skipped, const void* /*context*/,
            int* dropped) {
   std::array<void*, 128> all{};
@@ -32,10 +32,10 @@ int Unwind(void** frames, int* sizes, int most, int skipped, const void* /*conte
 void ShowStackOfFailure(const char* program) {
   absl::InitializeSymbolizer(program);
   void* here = nullptr;
-  (void)backtrace(&here, 1);  // The first call loads a library, which no handler may do.
+  (void)backtrace(&here, 1);  // The first call loads a library, which is unsafe in a handler.
   absl::SetStackUnwinder(Unwind);
-  // Called with the text once more, and with nullptr behind it: the log's last lines say what led
-  // to this. Whatever does not end within three seconds, as for want of a reader, is cut short.
+  // The final call, with nullptr, flushes the log, whose last lines explain the crash. abseil
+  // aborts the handler after three seconds, for example if the log is not being read.
   absl::InstallFailureSignalHandler({.writerfn = [](const char* text) {
     if (text == nullptr) observability::AwaitLines();
   }});

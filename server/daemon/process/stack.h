@@ -6,7 +6,7 @@
 
 namespace kvd::daemon {
 
-// From now on. `program`: as argv[0] has it, to find the names of functions.
+// Installs the signal handlers. `program` is argv[0], which is needed to symbolize the stack.
 void ShowStackOfFailure(const char* program);
 
 }  // namespace kvd::daemon

@@ -13,7 +13,7 @@ namespace kvd::daemon {
 TimeoutExtender::TimeoutExtender(const ServiceManager& manager, std::string status, Work work,
                                  Duration every) {
   if (!manager.listens()) return;
-  // Several may be lost, or late on a busy machine.
+  // Ask for four intervals, because messages may be lost, or late on a busy machine.
   const std::string time = Microseconds(4 * every);
   (void)manager.Say({{"STATUS", std::move(status)}, {"EXTEND_TIMEOUT_USEC", time}});
   thread_ =
@@ -31,7 +31,7 @@ TimeoutExtender::TimeoutExtender(const ServiceManager& manager, std::string stat
 }
 
 uint64_t WorkOfProcess() {
-  // Looking takes time too, which is no work: far less than this in any of its intervals.
+  // CPU time counts in units of 10 ms, so that the polling itself does not look like progress.
   constexpr uint64_t kUnit = 10'000;
   rusage used{};
   if (getrusage(RUSAGE_SELF, &used) != 0) return 0;

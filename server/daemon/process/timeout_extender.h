@@ -1,6 +1,6 @@
-// Asks the service manager for more time during a long start or stop. The more a log holds, the
-// longer it is read, and service managers end processes that take too long. It asks only as long as
-// the work advances, so a process that hangs is still ended.
+// Asks the service manager for more time during a long start or stop. Replaying a large log takes
+// long, and service managers kill slow processes. It asks only while the work makes progress, so a
+// hanging process is still killed.
 //
 // Owns: a thread. Threading: confined to its owner.
 #pragma once
@@ -18,11 +18,11 @@ namespace kvd::daemon {
 
 class TimeoutExtender {
  public:
-  // How much has been done so far, in any unit: what is being done gets on while it grows.
+  // Returns a progress counter in any unit. The work counts as advancing while the counter grows.
   using Work = std::function<uint64_t()>;
 
-  // Says at once what is being done, "reading the log", and asks for more time: again every so
-  // often, as long as this object lives. `manager` must outlive it; `work` is called on the thread.
+  // Reports `status`, such as "reading the log", and asks for more time, now and then periodically
+  // until destruction. `manager` must outlive this object. `work` is called on the object's thread.
   TimeoutExtender(const ServiceManager& manager, std::string status, Work work,
                   Duration every = std::chrono::seconds(15));
 
@@ -30,7 +30,7 @@ class TimeoutExtender {
   std::jthread thread_;
 };
 
-// What this process has read from the disk, written to it and computed.
+// A progress counter that sums this process's disk reads, disk writes and CPU time.
 [[nodiscard]] uint64_t WorkOfProcess();
 
 }  // namespace kvd::daemon

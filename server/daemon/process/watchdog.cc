@@ -14,8 +14,8 @@
 
 namespace kvd::daemon {
 
-// Outlives those who ask: an answer may come when nobody wants it any more. With std::mutex for the
-// reason that runtime's Queue gives.
+// Shared with the callbacks, because a response may arrive after the watchdog is destroyed. Uses
+// std::mutex, because abseil's timed waits use the wall clock (see runtime/queue.h).
 struct Watchdog::Question {
   std::mutex mu = {};
   std::set<std::string> silent = {};
@@ -67,7 +67,7 @@ void Watchdog::Start(const ServiceManager& manager) {
       const Duration pause = settled_ ? often : std::min<Duration>(often, seconds(1));
       stopped.wait_for(lock, stop, pause, [] { return false; });
       if (stop.stop_requested()) return;
-      // What is lost is said again, but for a status, which is only for people.
+      // Errors are ignored: notifications are repeated, and the status is only informational.
       (void)manager.Say(Next());
     }
   });

@@ -1,5 +1,5 @@
-// The watchdog: tells the service manager that the node works, as long as all its parts move, and
-// what it waits for.
+// Sends watchdog notifications to the service manager as long as all parts of the node respond.
+// Also reports what the node is waiting for.
 //
 // Owns: a thread, once started. Threading: confined to its owner; answers may come on any thread.
 #pragma once
@@ -17,21 +17,21 @@ namespace kvd::daemon {
 
 class Watchdog {
  public:
-  // With what the node waits for, if the part knows it: "waiting for n2 to found ...".
+  // A part's response, with what the node waits for, if known: "waiting for n2 to found ...".
   using Answer = std::function<void(std::string waiting_for)>;
 
-  // A part without which the node does not work. It gets the answer as a function, and calls it
-  // when it runs: later, at once, or never.
+  // A component without which the node does not work. `ask` makes the component call the Answer
+  // when it next runs: immediately, later, or never.
   struct Part {
     std::string name;
     std::function<void(Answer)> ask;
   };
 
-  // Asks all of them.
+  // Sends the first query to all parts.
   explicit Watchdog(std::vector<Part> parts);
 
-  // A watchdog notification if every part has answered, and then all are asked again. Otherwise the
-  // parts that have not. In both cases with the status, if it has changed.
+  // If all parts have responded, returns a watchdog notification and queries them again. The
+  // message also has the status if it has changed, which names any unresponsive parts.
   [[nodiscard]] ServiceManager::Message Next();
 
   // Sends notifications from now on, three times as often as the manager requires, and every second
@@ -46,11 +46,11 @@ class Watchdog {
   const std::vector<Part> parts_;
   std::shared_ptr<Question> question_;
   std::string status_;
-  bool settled_ = false;  // Every part answers, and the node waits for nothing.
-  std::jthread thread_;   // Uses all of the above, and nobody else does once it runs.
+  bool settled_ = false;  // All parts respond, and the node waits for nothing.
+  std::jthread thread_;   // Once started, the only user of the members above.
 };
 
-// The shards of a node, and the writer of its log.
+// Returns the node's shards and its log writer.
 [[nodiscard]] std::vector<Watchdog::Part> PartsOf(runtime::Runtime& runtime);
 
 }  // namespace kvd::daemon

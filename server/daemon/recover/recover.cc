@@ -68,20 +68,20 @@ std::string ClusterOf(const Survivor& survivor) {
                      survivor.topology().cluster_id.ToString());
 }
 
-// What is there, put together.
+// The combined state of all given directories.
 struct Gathered {
   const topology::Topology* newest = nullptr;
   std::map<NodeId, Survivor*> nodes;
 
-  // Whose directories are older than what the nodes have said since: copies that were put back.
+  // Nodes whose directory is an old copy: the node has run again since the copy was made.
   std::set<NodeId> outdated = {};
-  std::set<NodeId> forgetful = {};  // Whose BOOTS is damaged.
+  std::set<NodeId> forgetful = {};  // Nodes whose BOOTS file (peers' incarnations) is damaged.
 
-  // An earlier run had come to its last step: `newest` is what it was to put in force.
+  // An interrupted run had reached its last step, and `newest` is the topology that it was writing.
   bool is_decided = false;
 };
 
-// Directories that a run which died had yet to finish belong to those that it did finish.
+// A directory that an interrupted run had only bound to the new cluster also belongs to it.
 bool BelongTogether(const Survivor& survivor, const topology::Topology& newest) {
   return survivor.topology().cluster_id == newest.cluster_id ||
          survivor.successor() == newest.cluster_id;
@@ -144,8 +144,8 @@ topology::Salvage Plan(const Gathered& gathered) {
       replicas.push_back(std::move(replica));
     }
   }
-  // By chance: what is recovered from one copy twice is two clusters, and a run that died may be
-  // taken up with fewer directories than it had.
+  // The new id is random, so that two recoveries of one copy give different clusters. An
+  // interrupted run may also be repeated with fewer directories.
   Random random = SystemRandom();
   return topology::PlanSalvage(*gathered.newest, nodes, replicas, Uuid::Draw(random));
 }
@@ -173,7 +173,7 @@ std::map<NodeId, std::string> PathsOf(const Gathered& gathered) {
   return paths;
 }
 
-// The cluster file as it is to be; empty: none is given.
+// Returns the text of the cluster file with the new id; empty if `path` is empty.
 OrFailure<std::string> FileWithId(const std::string& path, const Uuid& id) {
   if (path.empty()) return std::string();
   const auto text = config::Load(path);
@@ -268,7 +268,7 @@ Ended Recover(const RecoverLine& line) {
             .out = std::move(report),
             .error = "kvd recover: nothing was changed; to do this, add --accept-data-loss\n"};
   }
-  // The next run of whoever dies behind this draws another id, and writes that.
+  // If the process dies after this, the next run draws another id and writes it again.
   if (auto failure = Overwrite(line.config, std::get<std::string>(file))) return Refused(*failure);
   const Status carried =
       gathered.is_decided ? Finish(gathered, salvage.topology) : CarryOut(gathered, salvage);

@@ -1,15 +1,15 @@
-// `kvd recover` makes a working cluster of what is left after a majority was lost for good. It
-// works offline, on the data directories of the surviving nodes, and only if the operator accepts
-// the loss of data. topology/salvage.h decides what becomes of the cluster. This room reads the
-// disks, informs the operator, and writes:
+// `kvd recover` makes a working cluster from the survivors of a permanently lost majority. It works
+// offline, on their data directories, and only if the operator accepts the loss of data.
+// topology/salvage.h decides what becomes of the cluster. This module reads the disks, informs the
+// operator, and writes in three steps:
 //
-//   1. IDENTITY of every directory: bound to the new cluster. kvd now refuses to start on it
-//   2. data and log of every directory: its replicas end, or continue alone
-//   3. TOPOLOGY of every directory: the new one. kvd now starts on it
+//   1. IDENTITY of every directory is bound to the new cluster. kvd now refuses to start on it.
+//   2. In every data store and log, each replica is deleted or becomes its group's only voter.
+//   3. TOPOLOGY of every directory is replaced by the new topology. kvd now starts on it.
 //
 // Each step is durable everywhere before the next one begins. If the process dies in between, kvd
-// refuses the directories and names this command. Run again with the same directories, it does what
-// is missing. Repeating a step does no harm, because the best replica remains the best.
+// refuses the directories and names this command. A second run with the same directories completes
+// the work. Repeating a step does no harm, because the best replica remains the best.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -24,15 +24,15 @@ namespace kvd::daemon {
 
 struct RecoverLine {
   std::vector<std::string> data_dirs;
-  std::string config;  // The cluster file that gets the new cluster.id; empty: none does.
+  std::string config;  // The cluster file to write the new cluster.id into; empty: none.
   bool accepts_data_loss = false;
 };
 
 // `argv` begins with the word "recover".
 [[nodiscard]] std::variant<RecoverLine, Ended> ParseRecoverLine(int argc, const char* const* argv);
 
-// Reports, and does it if the loss of data was accepted. kNotConfirmed: it was not, and nothing was
-// changed. Every other refusal changed nothing either, and says what is in the way.
+// Reports what would be lost, and recovers if the loss of data was accepted. Otherwise exits with
+// kNotConfirmed. No refusal changes anything.
 [[nodiscard]] Ended Recover(const RecoverLine& line);
 
 }  // namespace kvd::daemon

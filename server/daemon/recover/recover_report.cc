@@ -37,7 +37,7 @@ std::string Nodes(const topology::Topology& newest, const Given& given) {
   return out;
 }
 
-// "the topology, 0-7, 12"; in order.
+// Formats sorted groups as "the topology, 0-7, 12".
 std::string Listed(const std::vector<GroupId>& groups) {
   std::string out;
   for (size_t first = 0; first < groups.size();) {
@@ -57,7 +57,7 @@ std::string Listed(const std::vector<GroupId>& groups) {
   return out;
 }
 
-// Groups that fare alike have one line.
+// Lists the groups that may lose writes, one line per combination of best copy and voter counts.
 std::string AtRisk(const topology::Salvage& salvage, const topology::Topology& newest) {
   std::map<std::tuple<NodeId, size_t, size_t>, std::vector<GroupId>> alike;
   for (const GroupSalvage& group : salvage.groups) {
@@ -77,7 +77,7 @@ std::string AtRisk(const topology::Salvage& salvage, const topology::Topology& n
   return out;
 }
 
-// The topology itself is on every disk.
+// Lists the partitions without any copy. The system group is omitted: every disk has the topology.
 std::string Lost(const topology::Salvage& salvage) {
   std::vector<GroupId> lost;
   for (const GroupSalvage& group : salvage.groups) {
@@ -87,7 +87,6 @@ std::string Lost(const topology::Salvage& salvage) {
   return lost.empty() ? "" : fmt::format("\n  no copy is given of partitions {}\n", Listed(lost));
 }
 
-// "n1, n4"
 std::string NamesOf(const topology::Topology& topology, const std::set<NodeId>& nodes) {
   std::string out;
   for (const NodeId node : nodes) out += (out.empty() ? "" : ", ") + NameOf(topology, node);

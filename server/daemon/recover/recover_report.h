@@ -1,4 +1,4 @@
-// What `kvd recover` tells the operator: before anything is done, and when it is.
+// The reports of `kvd recover` to the operator, before and after the recovery.
 //
 // Pure. Threading: values.
 #pragma once
@@ -12,22 +12,22 @@
 
 namespace kvd::daemon {
 
-// The directories that there are.
+// The data directories that the operator has given.
 struct Given {
   std::map<NodeId, std::string> paths;
-  std::set<NodeId> outdated = {};   // Nodes that have run on since their directory was copied.
-  std::set<NodeId> forgetful = {};  // Whose BOOTS is damaged.
+  std::set<NodeId> outdated = {};   // Nodes that have run again since their directory was copied.
+  std::set<NodeId> forgetful = {};  // Nodes whose BOOTS file (peers' incarnations) is damaged.
 };
 
 // `newest` is the topology that `salvage` was planned from.
 [[nodiscard]] std::string DescribeSalvage(const topology::Salvage& salvage,
                                           const topology::Topology& newest, const Given& given);
 
-// There is nothing to recover: which nodes to start, and how.
+// The report if nothing needs recovering: which nodes to start, and how.
 [[nodiscard]] std::string DescribeNoLoss(const topology::Topology& newest, const Given& given);
 
-// What is to be done before and when nodes of the recovered cluster are started. `file`: the
-// cluster file that has the new id already; empty: none has.
+// The operator's next steps to start the recovered cluster. `file` is the cluster file that already
+// has the new id; empty: none.
 [[nodiscard]] std::string DescribeWhatNext(const topology::Topology& recovered,
                                            const std::map<NodeId, std::string>& paths,
                                            const std::string& file);

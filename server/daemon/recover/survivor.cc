@@ -22,14 +22,14 @@ namespace {
 
 using topology::GroupSalvage;
 
-// What can be told without touching anything.
+// The checks that need no write to the directory.
 std::optional<ExitError> WhatIsInTheWay(const std::string& path) {
   struct stat info {};
   const std::string identity = (std::filesystem::path(path) / "IDENTITY").string();
   if (access(path.c_str(), F_OK) != 0 || stat(path.c_str(), &info) != 0) {
     return ExitError{kConfiguration, fmt::format("{}: there is no such directory", path)};
   }
-  // Root leaves what it writes to the owner; of another user kvd could not open it.
+  // Root hands its new files to the directory's owner. kvd could not open another user's files.
   if (info.st_uid != geteuid() && geteuid() != 0) {
     return ExitError{
         kNoPermission,
@@ -56,7 +56,7 @@ Status NoMember(const std::string& why) {
   return MakeStatus(StatusCode::kFailedPrecondition, why);
 }
 
-// Founding replicas of which nobody wrote the name yet have the one of the founding's ring.
+// The initial configuration, for founding replicas that have not stored their id and members yet.
 raft::Configuration FoundingConfiguration(const topology::Topology& topology, GroupId group) {
   raft::Configuration founding;
   if (topology.epoch != topology::kFoundingEpoch) return founding;
@@ -74,7 +74,7 @@ ReplicaId IdOn(const raft::Configuration& configuration, NodeId node) {
   return own == configuration.voters.end() ? ReplicaId{} : own->id;
 }
 
-// The last one in the log; nullopt: as restored.
+// Returns the last configuration in `entries`, or nullopt if they contain none.
 std::optional<raft::Configuration> LastIn(const std::vector<storage::LogEntry>& entries) {
   for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry) {
     if (entry->kind != storage::EntryKind::kConfiguration) continue;
@@ -103,7 +103,7 @@ raft::Configuration Alone(const raft::ReplicaDescriptor& replica) {
   return {.voters = {replica}, .outgoing = {}, .learners = {}};
 }
 
-// No-op for a replica that is here already.
+// Returns the log write that creates the replica. It is a no-op if the replica exists.
 storage::GroupWrite BeginningOf(const GroupSalvage& group) {
   storage::GroupWrite write{.group = group.group};
   write.create = {.id = group.replica.id,
@@ -111,7 +111,7 @@ storage::GroupWrite BeginningOf(const GroupSalvage& group) {
   return write;
 }
 
-// The log of a replica that a snapshot of its own data took the place of.
+// Returns the log write that resets the replica's log, as after installing a snapshot.
 storage::GroupWrite LogOf(const GroupSalvage& group) {
   storage::GroupWrite write{.group = group.group};
   write.reset = {.index = group.index, .term = group.term};
@@ -156,7 +156,7 @@ Status Survivor::Read() {
   const bool was_clean = dir_->was_clean();
   KVD_RETURN_IF_ERROR(dir_->MarkRunning());
   clean_ = was_clean;
-  // Whoever asks for something is told of an error too.
+  // No fatal-error handler is needed, because every call also returns its error.
   const auto ignore = [](const Status&) {};
   KVD_ASSIGN_OR_RETURN(
       auto opened, storage::OpenSegmentLog(
@@ -219,7 +219,7 @@ const node::RecoveredReplica* Survivor::Find(GroupId group) const {
   return found == recovery_.replicas.end() ? nullptr : &*found;
 }
 
-// All that the log holds is committed now; of the system group also `record`, behind it.
+// Applies the replica's entire log as if committed. The system group then also applies `record`.
 Status Survivor::Apply(const GroupSalvage& group, const std::string& record) {
   const PartitionId partition = PartitionOf(group.group);
   partition::ApplyJob job{
@@ -244,9 +244,9 @@ Status Survivor::Apply(const GroupSalvage& group, const std::string& record) {
   return store_->Write(std::move(batch));
 }
 
-// Replicas that are new here come first, because data without a log is refused. Then the data,
-// flushed: where the process dies before the log follows, it is ahead of its log as after a
-// snapshot, and is found so.
+// New replicas are created in the log first, because data without a log is refused. Then the data
+// is flushed, and then the logs are reset. A crash in between leaves the data ahead of its log,
+// which recovery handles as after a snapshot.
 Status Survivor::Rewrite(const topology::Salvage& salvage, NodeId self) {
   const std::string record = topology::EncodeTopology(salvage.topology);
   std::vector<const GroupSalvage*> here;
@@ -271,8 +271,7 @@ Status Survivor::Rewrite(const topology::Salvage& salvage, NodeId self) {
 Status Survivor::Finish(const topology::Topology& topology) {
   Close();
   KVD_RETURN_IF_ERROR(dir_->Absolve());
-  // What was heard in the old cluster counts for nothing in this one. If damaged, kvd would refuse
-  // it.
+  // The old cluster's incarnation records are obsolete, and kvd would refuse a damaged file.
   KVD_RETURN_IF_ERROR(storage::RemoveFile(path() + "/BOOTS"));
   KVD_RETURN_IF_ERROR(
       dir_->Keep(storage::KeptRecord::kTopology, topology::EncodeTopology(topology)));

@@ -1,7 +1,7 @@
 // The data directory of a node that survived the loss of a majority. `kvd recover` reads it and
 // makes it part of the cluster that continues.
 //
-// Opening it does the same repairs as a start of kvd: a torn write is cut off, and the data of a
+// Opening it does the same repairs as a start of kvd: a torn write is truncated, and the data of a
 // removed replica is deleted. Nothing else changes before Rewrite().
 //
 // Threading: confined to its opener.
@@ -26,11 +26,11 @@ namespace kvd::daemon {
 
 class Survivor {
  public:
-  // Takes the directory for itself alone and reads it. Fails as a kvd on it would, and if it is of
-  // no member of a cluster, or of another user's. A directory that is not there is not created.
+  // Locks and reads the directory, and never creates it. Fails as a start of kvd would, and also if
+  // the directory belongs to another user or to a node that is not a cluster member.
   [[nodiscard]] static OrFailure<std::unique_ptr<Survivor>> Open(const std::string& path);
 
-  // Leaves the directory as cleanly stopped if it was, or if it was rewritten.
+  // Marks the directory as cleanly stopped if it was before, or if Finish() succeeded.
   ~Survivor();
   Survivor(const Survivor&) = delete;
   Survivor& operator=(const Survivor&) = delete;
@@ -39,32 +39,31 @@ class Survivor {
   [[nodiscard]] const storage::NodeIdentity& identity() const { return *dir_->identity(); }
   [[nodiscard]] const topology::Topology& topology() const { return *recovery_.topology; }
 
-  // Whether kvd would refuse `other` beside this one: the node of `other` was heard by this one's
-  // in a later run than the one that `other` is of.
+  // Whether this node has seen a later incarnation of the node of `other` than the one stored in
+  // `other`. The directory of `other` is then an old copy, which kvd would refuse.
   [[nodiscard]] bool HeardLater(const Survivor& other) const;
 
   // Whether the record of other nodes' incarnations is damaged. HeardLater() is then always false.
   [[nodiscard]] bool has_damaged_incarnations() const { return has_damaged_incarnations_; }
 
-  // Whether kvd was refused on it already, as older than what its node has said.
+  // Whether an earlier start of kvd has already marked this directory as an old copy.
   [[nodiscard]] bool is_condemned() const { return dir_->is_condemned(); }
 
-  // What a recovery that was not finished had begun to make of this node; nullopt: there is none.
+  // The new cluster id that an interrupted recovery has bound this node to; nullopt if none.
   [[nodiscard]] std::optional<Uuid> successor() const;
 
-  // The replicas here. `self`: this node.
+  // Returns the replicas in this directory. `self` is this node's id.
   [[nodiscard]] std::vector<topology::FoundReplica> Replicas(NodeId self) const;
 
-  // Binds the node to the cluster it is to be of. From here on kvd refuses to start on the
-  // directory until Finish(). Durable on return, like the other two; each may be repeated by
-  // another process.
+  // Binds the node to the new cluster. kvd then refuses to start on the directory until Finish().
+  // BindTo(), Rewrite() and Finish() are durable on return, and a later run may repeat them.
   [[nodiscard]] Status BindTo(const Uuid& cluster_id);
 
-  // Makes the replicas here what `salvage` says of them, and ends all others. REQUIRES: `salvage`
-  // was planned with Replicas().
+  // Rewrites the replicas that `salvage` keeps on this node, and deletes all others. REQUIRES:
+  // `salvage` was planned with Replicas().
   [[nodiscard]] Status Rewrite(const topology::Salvage& salvage, NodeId self);
 
-  // Puts the topology in force, and lets go of log and data.
+  // Closes the log and the store, and writes the new topology.
   [[nodiscard]] Status Finish(const topology::Topology& topology);
 
  private:
@@ -81,7 +80,7 @@ class Survivor {
   node::Recovery recovery_;
   std::optional<topology::IncarnationTable> heard_;
   bool has_damaged_incarnations_ = false;
-  bool clean_ = false;  // Once it is closed nothing is torn.
+  bool clean_ = false;  // Whether the destructor marks the directory as cleanly stopped.
 };
 
 }  // namespace kvd::daemon

@@ -1,5 +1,5 @@
-// What the rules of a cluster file allow a client, for the people who write them: --check-access.
-// It asks the same code as a node that serves.
+// Implements --check-access: shows what the rules of a cluster file allow a client. It uses the
+// same code as a serving node.
 //
 // Pure. Threading: values.
 #pragma once
@@ -11,8 +11,8 @@
 
 namespace kvd::daemon {
 
-// One line for the cluster and one for each sort of keys that the rules tell apart, with the rule
-// that decides; or for `key` alone. `identity`: the URI of a certificate, or "client/NAME".
+// Returns one line for the cluster and one per key prefix in the rules, or only one for `key`. Each
+// line names the deciding rule. `identity` is the URI of a certificate, or "client/NAME".
 [[nodiscard]] std::string DescribeAccess(const config::ClusterFile& file,
                                          const std::string& identity,
                                          const std::optional<std::string>& key);

@@ -122,7 +122,7 @@ void CertificateWatch::Look(sys_seconds now) {
 void CertificateWatch::Renew(const security::CertificateFiles& files, sys_seconds now) {
   auto read = security::ReadCertificates(files, uri_, now);
   if (!read.ok()) {
-    // It is not valid yet: the files stay as they are, and time passes.
+    // A certificate that is not valid yet may become valid without a change, so check it again.
     if (read.status().code() == StatusCode::kUnavailable) judged_.reset();
     if (std::exchange(broken_, Message(read.status())) == broken_) return;
     return logger_.Write({LogLevel::kError,
@@ -146,7 +146,7 @@ void CertificateWatch::Renew(const security::CertificateFiles& files, sys_second
                  {{"expires", security::FormatTime(in_force_.expires)}}});
 }
 
-// Early enough to have a new one issued, and not all the time where they live for a day.
+// Warns 14 days ahead, or in the last quarter of a short-lived certificate's lifetime.
 void CertificateWatch::NoteExpiry(sys_seconds now) {
   const auto life = in_force_.expires - in_force_.issued;
   const auto soon = std::min<std::chrono::seconds>(life / 4, std::chrono::days(14));

@@ -18,48 +18,47 @@
 
 namespace kvd::daemon {
 
-// nullopt: the node speaks plaintext.
+// nullopt: the node uses plaintext.
 using MaybeCertificates = std::optional<security::Certificates>;
 
-// Where they are, and who the node is to be by them.
+// The paths of the node's TLS files, and the URI that its certificate must contain.
 [[nodiscard]] security::CertificateFiles FilesOf(const config::NodeSettings& node);
 [[nodiscard]] std::string UriOf(const config::NodeSettings& node);
 
-// What is in them; fails with kNoPermission, kNotYet or kConfiguration.
+// Reads and validates the files. Fails with kNoPermission, kNotYet or kConfiguration.
 [[nodiscard]] OrFailure<MaybeCertificates> CertificatesOf(const Setup& setup);
 
-// A sentence for whoever may wonder later why clients do not connect: the host they dial is not in
-// the certificate. nullopt: it is.
+// Returns a warning if the host that clients dial is not in the certificate, else nullopt.
 [[nodiscard]] std::optional<std::string> WhatClientsRefuse(
     const Setup& setup, const security::Certificates& certificates);
 
-// Looks at the files every second. What has changed and is good is used at once; what is not is
-// said in the log, once, and changes nothing. Says in time when a certificate expires.
+// Polls the certificate files every second. Valid new files are used at once. Invalid ones are
+// logged once and ignored. Also warns before a certificate expires.
 //
-// Owns: a thread, from Start() on, which looks. Threading: SetFiles() on any thread; Look() only
+// Owns: the polling thread, from Start() on. Threading: SetFiles() on any thread; Look() only
 // before Start().
 class CertificateWatch {
  public:
   struct Options {
     security::CertificateFiles files;
-    std::string uri;  // Who this node is to be by them.
+    std::string uri;  // The URI that the node's certificate must contain.
     security::Certificates in_force;
-    std::function<void(const security::Certificates&)> use;  // On the watch's thread.
+    std::function<void(const security::Certificates&)> use;  // Called on the polling thread.
   };
 
   CertificateWatch(Options options, Logger& logger);
 
   void Start();
 
-  // From now on the certificates are in these files.
+  // Watches these files from now on.
   void SetFiles(security::CertificateFiles files) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Looks once. Files that have changed since the last look are left alone until the next one: they
-  // may still be being written, and there are two of them.
+  // Polls once. Changed files are read only after they have stayed the same for one more poll,
+  // because the certificate or the key may still be being written.
   void Look(std::chrono::sys_seconds now) ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
-  // What tells one file from the next: device, inode, size, times.
+  // Identifies a version of a file: device, inode, size, times.
   using Stamp = std::array<int64_t, 6>;
   using Stamps = std::array<Stamp, 3>;
 
@@ -75,14 +74,14 @@ class CertificateWatch {
   mutable absl::Mutex mu_;
   security::CertificateFiles files_ ABSL_GUARDED_BY(mu_);
 
-  // Of whoever looks.
+  // Used only by Look().
   security::Certificates in_force_;
   Stamps seen_ = {};
   std::optional<Stamps> judged_;
-  std::string broken_;       // What was said of it last.
-  std::string expiry_said_;  // Likewise.
+  std::string broken_;       // The last error that was logged.
+  std::string expiry_said_;  // Identifies the last expiry warning that was logged.
 
-  std::jthread thread_;  // Ends, and is waited for, before anything else here goes.
+  std::jthread thread_;  // Declared last, so that it is joined before other members are destroyed.
 };
 
 }  // namespace kvd::daemon

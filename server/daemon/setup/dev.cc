@@ -28,7 +28,7 @@
 namespace kvd::daemon {
 namespace {
 
-// A node, and the end of a pipe in which a byte comes once it serves. If it ends, the pipe does.
+// A child process, and a pipe that delivers one byte once the node serves, or EOF if it exits.
 struct Node {
   pid_t pid = -1;
   int serving = -1;
@@ -41,7 +41,7 @@ sigset_t WatchedSignals() {
   return signals;
 }
 
-// SIGCHLD then means that a node has ended, not that somebody tries a fault with SIGSTOP.
+// Suppresses SIGCHLD for paused children, so that a user can simulate a fault with SIGSTOP.
 void IgnorePausedChildren() {
   struct sigaction action = {};
   action.sa_handler = SIG_DFL;
@@ -78,7 +78,7 @@ std::optional<Node> Spawn(const NodeCommandLine& line, RunNode run) {
   const pid_t pid = fork();
   if (pid == 0) {
     prctl(PR_SET_PDEATHSIG, SIGTERM);  // No orphans, however the parent ends.
-    setpgid(0, 0);                     // Ctrl-C reaches the parent, which tells the nodes.
+    setpgid(0, 0);                     // Ctrl-C reaches only the parent, which stops the nodes.
     close(ends[0]);
     _exit(run(line, [fd = ends[1]](const std::string&) { (void)!write(fd, "", 1); }));
   }
@@ -88,7 +88,7 @@ std::optional<Node> Spawn(const NodeCommandLine& line, RunNode run) {
   return std::nullopt;
 }
 
-// As many as could be started.
+// Returns the nodes that could be started.
 std::vector<Node> SpawnAll(const NodeCommandLine& line, const std::string& dir, RunNode run) {
   std::vector<Node> nodes;
   for (int i = 0; i < line.dev_nodes; ++i) {
@@ -103,7 +103,7 @@ std::vector<Node> SpawnAll(const NodeCommandLine& line, const std::string& dir, 
     if (!started) {
       observability::Tell(STDERR_FILENO,
                           fmt::format("kvd: cannot start node n{}: too many processes?\n", i + 1));
-      raise(SIGTERM);  // Blocked, so it waits for Watch(), which stops the others.
+      raise(SIGTERM);  // Stays pending until Watch(), which stops the other nodes.
       break;
     }
     nodes.push_back(*started);
@@ -111,7 +111,7 @@ std::vector<Node> SpawnAll(const NodeCommandLine& line, const std::string& dir, 
   return nodes;
 }
 
-// True once every node serves; false if one ends before, or a signal comes, which stays pending.
+// Returns true once all nodes serve. False if one exits first, or on a signal, which stays pending.
 bool AwaitServing(const std::vector<Node>& nodes) {
   const sigset_t signals = WatchedSignals();
   const int signalled = signalfd(-1, &signals, SFD_CLOEXEC);
@@ -125,11 +125,11 @@ bool AwaitServing(const std::vector<Node>& nodes) {
   return all;
 }
 
-// Waits until a child ends by itself or a signal asks to stop. Returns the code to end with.
+// Waits until a child exits or a signal arrives, then stops all nodes. Returns the exit code.
 int Watch(const std::vector<Node>& nodes, bool in_background) {
   const sigset_t signals = WatchedSignals();
   int signal = 0;
-  // Without a terminal SIGHUP is no hangup, and there is no file to read again.
+  // Ignore SIGHUP in the background: there is no terminal to hang up, and no file to reload.
   while (sigwait(&signals, &signal) == 0 && signal == SIGHUP && in_background) continue;
   for (const Node& node : nodes) kill(node.pid, SIGTERM);
   int code = kOk;

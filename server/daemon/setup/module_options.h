@@ -1,5 +1,4 @@
-// Converts the settings of the cluster file to the options of the rooms from which a node is
-// assembled.
+// Converts the settings of the cluster file to the options of the modules that make up a node.
 //
 // Threading: values.
 #pragma once
@@ -26,7 +25,7 @@ namespace kvd::daemon {
 [[nodiscard]] node::SystemGroup::Options SystemOf(const config::ClusterFile& file);
 [[nodiscard]] node::RequestLimits LimitsOf(const config::ClusterFile& file);
 
-// `requested`: 0 leaves it to the number of CPUs that this process may use.
+// If `requested` is 0, derives the number from the CPUs that this process may use.
 [[nodiscard]] uint32_t CountShards(uint32_t requested);
 
 [[nodiscard]] bool ServesReflection(const Setup& setup);

@@ -22,7 +22,7 @@
 namespace kvd::daemon {
 namespace {
 
-// An address as /proc/net/tcp writes it: the words of the address in the host's order, in hex.
+// Formats an address like /proc/net/tcp: 32-bit words in host byte order, in hex.
 std::string AsInProc(const sockaddr& address) {
   std::array<uint32_t, 4> words{};
   const size_t count = address.sa_family == AF_INET6 ? 4 : 1;
@@ -36,14 +36,14 @@ std::string AsInProc(const sockaddr& address) {
   return text;
 }
 
-// Before an IPv4 address that an IPv6 socket is bound to, which is how gRPC listens.
+// The prefix of an IPv4-mapped IPv6 address in /proc/net/tcp6. gRPC listens on such addresses.
 constexpr std::string_view kMapped = "0000000000000000FFFF0000";
 
 bool IsWildcard(const std::string& address) {
   return address.find_first_not_of('0') == std::string::npos;
 }
 
-// The sockets that listen on `port` where `address` would.
+// Returns the inodes of the listening sockets that conflict with `address` and `port`.
 std::set<std::string> ListeningInodes(const std::string& address, uint16_t port) {
   std::set<std::string> inodes;
   const std::string wanted_port = fmt::format("{:04X}", port);
@@ -76,7 +76,7 @@ bool HasOneOf(const std::set<std::string>& sockets, const std::filesystem::path&
   return false;
 }
 
-// "pid 812 (redis-server)", or "another process" if it is not ours to see.
+// Returns "pid 812 (redis-server)", or "another process" if /proc does not show the holder.
 std::string HolderOf(const std::string& address, uint16_t port) {
   std::set<std::string> sockets;
   for (const std::string& inode : ListeningInodes(address, port)) {
@@ -95,12 +95,12 @@ std::string HolderOf(const std::string& address, uint16_t port) {
   return "another process";
 }
 
-// 0, or why it cannot be bound.
+// Returns 0 or an errno.
 int TryToBind(const addrinfo& at) {
   const int fd = socket(at.ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (fd < 0) return errno;
   const int on = 1;
-  setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));  // As gRPC does: old ends are no harm.
+  setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));  // Ignore TIME_WAIT, as gRPC does.
   const int error = bind(fd, at.ai_addr, at.ai_addrlen) == 0 ? 0 : errno;
   close(fd);
   return error;
@@ -125,8 +125,7 @@ ExitError CannotListen(const config::Listener& listener, const addrinfo& at, int
   }
 }
 
-// A name may stand for several addresses: that one of them is taken is a failure, that one of them
-// is not of this host is none while another is.
+// A name may resolve to several addresses. Fails if any of them is in use, or if none can be bound.
 std::optional<ExitError> TryListener(const config::Listener& listener) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;

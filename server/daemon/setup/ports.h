@@ -1,4 +1,4 @@
-// Checks that this node can use its ports, before anything is written. gRPC says only that it
+// Checks that this node can use its ports, before anything is written. gRPC reports only that it
 // failed, and a process that was started twice must not touch the data.
 //
 // Another process may take a port between this check and gRPC's own attempt. Then gRPC fails.
@@ -11,8 +11,8 @@
 
 namespace kvd::daemon {
 
-// Binds each port kvd listens on, and lets go of it. The failure names the address, its key, and
-// who has the port as far as /proc tells: a process of another user is "another process".
+// Binds and releases each port that kvd listens on. The error names the address, its setting, and
+// the process that holds the port, if /proc shows it.
 [[nodiscard]] std::optional<ExitError> WhatIsTaken(const config::NodeSettings& node);
 
 }  // namespace kvd::daemon

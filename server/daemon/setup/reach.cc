@@ -17,7 +17,7 @@ machine::Addresses Find(const config::HostPort& at) {
   return machine::Host(at.host, at.port).Find(std::chrono::steady_clock::now() + kTimeout);
 }
 
-// A name that is not known here is of somewhere else.
+// A name that does not resolve counts as remote.
 bool AreOnLoopback(const machine::Addresses& found) {
   return found.ok() && std::ranges::all_of(*found, &machine::SocketAddress::is_loopback);
 }
@@ -35,7 +35,7 @@ std::vector<config::HostPort> OthersOf(const Setup& setup) {
   return others;
 }
 
-// What makes others get there, for the cluster file or this machine.
+// Returns advice on how to make the node reachable, in the cluster file or in /etc/hosts.
 std::string Remedy(const config::NodeSettings& node) {
   if (node.peer_address.is_loopback()) {
     return "write an address that they reach as its address in the cluster file";

@@ -10,9 +10,9 @@
 
 namespace kvd::daemon {
 
-// A sentence with what to write, if the node listens on loopback only and was meant to be reached
-// from elsewhere: by nodes that are not on loopback, or under a name of this machine. It may be
-// meant so still, where a proxy stands in front. Looks names up, for a few seconds at most.
+// Returns a warning with a remedy if the node listens only on loopback, although its peers are
+// remote or it uses this machine's host name. That can be intended behind a proxy. Resolves names,
+// which can take a few seconds.
 [[nodiscard]] std::optional<std::string> WhyNobodyGetsHere(const Setup& setup);
 
 }  // namespace kvd::daemon

@@ -13,12 +13,12 @@
 namespace kvd::daemon {
 namespace {
 
-// Judged by the user in force, which may have changed since the process began.
+// Checks with the effective user id, which may have changed since the process started.
 bool MayUse(const std::filesystem::path& path, int mode) {
   return faccessat(AT_FDCWD, path.c_str(), mode, AT_EACCESS) == 0;
 }
 
-// The directory itself, or the nearest one above that is there, in which it would be created.
+// Returns `path` if it exists, or else its nearest existing ancestor.
 std::filesystem::path NearestThere(std::filesystem::path path) {
   std::error_code ignored;
   while (!path.empty() && !std::filesystem::exists(path, ignored) && path != path.root_path()) {
@@ -31,7 +31,7 @@ std::string Whoever() {
   return "user " + machine::UserName(geteuid());
 }
 
-// Why nothing could be created at `path`, or in it if it is there.
+// Returns why the directory `path` cannot be created or written to, if so.
 std::optional<std::string> WhyNoFolder(const std::string& path) {
   const std::filesystem::path there = NearestThere(path);
   std::error_code ignored;

@@ -1,5 +1,5 @@
-// Whether this process may use the files that its node needs, without touching them. --check-config
-// can tell this in advance, and a start would fail with it.
+// Checks the permissions of the files that a node needs, without modifying them, so that
+// --check-config can predict a failing start.
 #pragma once
 
 #include <optional>
@@ -9,13 +9,12 @@
 
 namespace kvd::daemon {
 
-// A sentence about the data directory or the log file, for the user this process runs as: a
-// directory that is missing and cannot be created counts. nullopt: as far as can be told, all is
-// well.
+// Returns an error message if this process's user cannot use or create the data directory or the
+// log file. nullopt if no problem was found.
 [[nodiscard]] std::optional<std::string> WhatIsOutOfReach(const Setup& setup);
 
-// The first file in the data directory, or the directory, that this process may not read and write
-// though it is there: whose it is, and what to do. nullopt: there is none.
+// Returns an error message with a remedy if the data directory, or a file in it, belongs to another
+// user and is not readable and writable. Otherwise nullopt.
 [[nodiscard]] std::optional<std::string> WhatIsAnothers(const std::string& data_dir);
 
 }  // namespace kvd::daemon

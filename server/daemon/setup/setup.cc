@@ -27,7 +27,7 @@
 namespace kvd::daemon {
 namespace {
 
-// Whether something is meant for one node.
+// Whether the command line has an option that applies to a single node.
 bool IsForOneNode(const NodeCommandLine& line) {
   const config::Overrides& overrides = line.overrides;
   return line.node_flag || line.node_environment || overrides.data_dir || overrides.listen ||
@@ -58,7 +58,7 @@ std::string FullHostName() {
 
 std::vector<std::string> LocalAddresses() {
   ifaddrs* list = nullptr;
-  if (getifaddrs(&list) != 0) return {};  // A hardened unit cannot list them, and passes --node.
+  if (getifaddrs(&list) != 0) return {};  // A hardened systemd unit must pass --node.
   const std::unique_ptr<ifaddrs, decltype(&freeifaddrs)> owned(list, freeifaddrs);
   std::vector<std::string> addresses;
   for (const ifaddrs* at = list; at != nullptr; at = at->ifa_next) {
@@ -75,7 +75,7 @@ std::vector<std::string> LocalAddresses() {
   return addresses;
 }
 
-// Only asked when the file does not answer by itself: a resolver may be slow.
+// Looks up host names only if the node is not otherwise determined, because a resolver may be slow.
 config::Whereabouts Here(const NodeCommandLine& line, const config::ClusterFile& file) {
   config::Whereabouts here{.node_flag = line.node_flag, .node_environment = line.node_environment};
   if (line.node_flag || line.node_environment || file.nodes.size() == 1) return here;

@@ -16,24 +16,24 @@ namespace kvd::daemon {
 struct Setup {
   config::ClusterFile file;
   config::NodeSettings node;
-  std::string path;                         // Of the cluster file.
-  std::vector<config::HostPort> join = {};  // As in CommandLine.
-  bool stays = false;                       // Likewise.
-  std::string warnings;                     // Rendered; empty: none.
+  std::string path;                         // The path of the cluster file.
+  std::vector<config::HostPort> join = {};  // From --join.
+  bool stays = false;                       // From --stay.
+  std::string warnings;                     // The file's warnings, formatted; empty: none.
 };
 
-// Fails with kConfiguration and every mistake of the file at once, or what else is wrong.
+// Fails with kConfiguration. The message lists all errors in the cluster file at once.
 [[nodiscard]] OrFailure<Setup> MakeSetup(const NodeCommandLine& line);
 
-// Parses, validates, and reports like a compiler: for --check-config. With a node named, also what
-// that node needs is checked. `code` is kOk or kConfiguration.
+// Implements --check-config: validates the cluster file and reports errors like a compiler. If a
+// node is named, also checks what that node needs. `code` is kOk or kConfiguration.
 [[nodiscard]] Ended CheckConfig(const NodeCommandLine& line);
 
-// What the file's rules allow somebody (access.h): for --check-access.
+// Implements --check-access; see access.h.
 [[nodiscard]] Ended CheckAccess(const NodeCommandLine& line);
 
-// What this node runs with; what all nodes do, if none is named and the machine does not tell which
-// this is.
+// Implements --print-config. Prints only the cluster-wide settings if no node is named and none
+// matches this machine.
 [[nodiscard]] Ended PrintConfig(const NodeCommandLine& line);
 
 }  // namespace kvd::daemon
