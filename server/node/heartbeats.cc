@@ -7,7 +7,7 @@
 namespace kvd::node {
 namespace {
 
-// What peers act on, and so must hear of without a pause.
+// The fields that peers act on. A change in them is sent even during a heartbeat pause.
 auto NewsIn(const Heartbeat& heartbeat) {
   return std::tuple(heartbeat.draining, heartbeat.unfit, heartbeat.weakened,
                     heartbeat.takes_up_to.has_value(), heartbeat.load.disk_stalled,
@@ -61,7 +61,7 @@ void Heartbeats::Refresh(Instant now) {
              .hears = peers_->Heard(now)};
   clocks_.AddTo(common_);
   if (!peers_->pacer().is_enabled()) return;
-  // A member that only pauses tells its clock itself.
+  // A member that merely pauses its heartbeats reports its own clock.
   std::erase_if(common_.silent_clocks,
                 [this](const auto& clock) { return peers_->IsReachable(clock.first); });
   if (NewsIn(common_) != told) peers_->pacer().TellAll();
@@ -90,8 +90,8 @@ Load Heartbeats::LoadAt(Instant now) const {
           .wall_clock_ahead = clocks_.WallClockLead()};
 }
 
-// The groups that this shard leads are counted as the peers were told: so all nodes say the same.
-// The first shard hears of the groups of all peers.
+// This shard's groups are counted as last reported to the peers, so that all nodes show the same
+// total. Only shard 0 adds the groups of the peers.
 Weakened Heartbeats::FindWeakened() const {
   Weakened weakened = peers_->ids().empty() ? replicas_->led().FindWeakened() : common_.weakened;
   if (!context_.shard.is_first()) return weakened;

@@ -1,6 +1,6 @@
-// What a node tells its peers of itself with every heartbeat: its load, its clock, whether it may
-// be given leadership, what its disk has room for, whom it hears, and which of its groups lack
-// replicas. The same frame carries the beats of the groups that are led here.
+// Builds this node's heartbeats: its load, clock, fitness to lead and disk space, the peers that it
+// reaches, and its under-replicated groups. The same frame carries the Raft beats of the groups
+// that this node leads.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -36,26 +36,25 @@ class Heartbeats {
         leadership_(leadership),
         clocks_(clocks) {}
 
-  // Once per interval, to every peer for which this node does not pause. REQUIRES: founded.
+  // Sends the periodic heartbeats, except to peers that granted a pause. REQUIRES: founded.
   void Send(Instant now);
 
-  // Those that cannot wait for the next interval, if any. REQUIRES: founded.
+  // Sends the heartbeats that cannot wait for the next interval. REQUIRES: founded.
   void SendUrgent(Instant now);
 
-  // To a peer whose link is up: it need not wait for the next beat to know that the link works.
+  // Sends a heartbeat over a new link, so that `peer` knows at once that the link works.
   void SendTo(NodeId peer, Instant now);
 
-  // Of this shard; disk and entries that are behind are told by the first one.
+  // The load of this shard. Only shard 0 reports the lag.
   [[nodiscard]] Load LoadAt(Instant now) const;
 
-  // Groups of the whole cluster that lack replicas, as far as their leaders have told their peers.
+  // The under-replicated groups of the whole cluster, as far as their leaders have reported them.
   // REQUIRES: founded.
   [[nodiscard]] Weakened FindWeakened() const;
 
  private:
   void SendDue(bool is_beat, Instant now);
 
-  // Brings `common_` up to date.
   void Refresh(Instant now);
   [[nodiscard]] Heartbeat Make(NodeId peer, Instant now) const;
 
@@ -63,12 +62,12 @@ class Heartbeats {
   const Context& context_;
   PeerOutbox& outbox_;
   std::optional<Peers>& peers_;        // None before founding.
-  std::optional<Replicas>& replicas_;  // Likewise.
+  std::optional<Replicas>& replicas_;  // None before founding.
   const DiskSpace& disk_;
   const Damage& damage_;
   const Leadership& leadership_;
   const Clocks& clocks_;
-  Heartbeat common_;  // What is the same for all peers, as they were told last.
+  Heartbeat common_;  // The fields that are the same for all peers, as last sent.
 };
 
 }  // namespace kvd::node

@@ -1,6 +1,6 @@
-// Whether a node is whole, as far as it can tell without asking another one: if every node is, the
-// next one of a rolling restart may be stopped, and where there are three replicas of everything
-// the next disk may be replaced.
+// Checks whether a node is healthy, from its own view of the cluster. When all nodes are healthy, a
+// rolling restart may stop the next node. With three replicas per key, the next disk may then be
+// replaced too.
 //
 // Pure. Threading: values.
 #pragma once
@@ -15,21 +15,21 @@ namespace kvd::node {
 
 struct Check {
   std::string_view name;
-  std::string wrong = {};  // Why it fails; empty: it does not.
+  std::string wrong = {};  // Why the check fails; empty: it passes.
 };
 
-// What `view` says of the node whose it is:
-//   member     founded, or has joined and arrived, as the leader of the system group has it
-//   serving    not draining
-//   replicas   every replica that it should have is here, and votes: by the ring, and in the system
-//              group
-//   owners     every replica here has an owner within reach
-//   caught_up  as far as those owners say, the replicas here lack nothing but what is underway,
-//              and need no snapshot
-//   links      no two nodes that are up are cut apart: without a third, they would be no majority
-//   disk       takes writes in time: a majority that counts on this node would wait
-//   data       no damage was found in it
-// That another node is down is for that one to say, which does not answer.
+// Runs these checks for the node that produced `view`:
+//   member     the node is founded, or the system group has recorded that its join is complete
+//   serving    the node is not draining
+//   replicas   all replicas that the topology assigns to the node, including the system group's,
+//              exist and vote
+//   owners     every local replica has a reachable owner
+//   caught_up  according to the owners, the local replicas lack only entries in flight, and need
+//              no snapshot
+//   links      no two live nodes are partitioned; they would need a third to form a majority
+//   disk       log writes finish in time; otherwise a majority that needs this node would wait
+//   data       no damage was found
+// Another node being down fails no check, because that node's own probe fails.
 [[nodiscard]] std::vector<Check> CheckReadiness(const ClusterView& view);
 
 }  // namespace kvd::node

@@ -18,7 +18,7 @@ bool IsRequest(const raft::Message& message) {
          std::holds_alternative<raft::TimeoutNow>(message.body);
 }
 
-// Makes the log of a blank replica begin behind Topology::first_index: on the disk, and for Raft.
+// Starts the log of an empty replica after Topology::first_index, on disk and in Raft's state.
 void BeginBehind(Index first_index, storage::GroupWrite& creation) {
   if (first_index != 0) creation.reset = {.index = first_index, .term = 0};
 }
@@ -33,8 +33,7 @@ void BeginBehind(Index first_index, raft::Restored& blank) {
 
 }  // namespace
 
-// Founding gives names to the replicas of epoch 1. All later ones are made by their groups'
-// leaders.
+// The replicas of epoch 1 are created at founding. Their groups' leaders create all later ones.
 void ReplicaLifecycle::Start(std::vector<RecoveredReplica> recovered,
                              const std::map<PartitionId, ReplicaId>& tombstones, Instant now) {
   for (const auto& [partition, removed] : tombstones) registry_.FoundTombstone(partition, removed);
@@ -86,8 +85,8 @@ void ReplicaLifecycle::StartReplica(RecoveredReplica found, Instant now) {
   replicas_->Add(found, context_.DesiredNodes(found.partition), now);
 }
 
-// The sender learns that the replica is missing: a leader may make it, and others need not wait for
-// it. Answers to messages that the replica sent in its lifetime need no answer.
+// Reports the missing replica, so that a leader can create it and others need not wait for it.
+// Replies to messages that a former replica sent are ignored.
 void ReplicaLifecycle::OnAbsent(NodeId peer, const GroupMessage& message) {
   if (!context_.HasGroup(message.group) || !IsRequest(message.message)) return;
   const auto answer = registry_.AnswerFor(message.group, message.message.to);
@@ -117,8 +116,8 @@ void ReplicaLifecycle::OnMembership(NodeId peer, const Membership& membership, I
   for (const Removal& removal : membership.removals) OnRemoval(removal, now);
 }
 
-// A system group leader that knows only an older topology may have been deposed without knowing it:
-// its step could bring back a node that was removed.
+// A system group leader with an older topology may have been deposed without knowing it. Its steps
+// are refused, because they could bring back a removed node.
 void ReplicaLifecycle::OnSteps(NodeId peer, Epoch epoch, const Membership& membership,
                                Instant now) {
   const bool is_old = epoch < context_.topology->epoch;
@@ -145,7 +144,7 @@ void ReplicaLifecycle::SendStep(NodeId leader, const Step& step, Instant now) {
                                    .result = OnStep(step, now)});
 }
 
-// Every peer is asked: the group may have moved to nodes that had no replica of it before.
+// Every peer is asked, because the group may have moved to entirely different nodes.
 void ReplicaLifecycle::Inquire(Instant now) {
   if (now < inquire_at_) return;
   inquire_at_ = now + options_.inquire_every;
@@ -156,12 +155,12 @@ void ReplicaLifecycle::Inquire(Instant now) {
   }
 }
 
-// If the topology still wants the replica, its addition may have been lost with the log of a
-// deposed leader. It will be asked for again under the same id, which could never come back once it
-// was removed. If the topology here is an old one, the newer one is on its way, and the replica
-// asks again.
+// A replica that the topology still assigns here is kept. Its addition may have been lost with the
+// log of a deposed leader, and will then be retried under the same id, which a tombstone would
+// block forever. If the local topology is merely stale, the replica inquires again after the newer
+// one arrives.
 bool ReplicaLifecycle::IsDesired(const Removal& removal) const {
-  if (!options_.reconciles) return false;  // Nobody adds what the topology wants.
+  if (!options_.reconciles) return false;  // The addition would not be retried.
   const auto& desired = context_.DesiredReplicas(PartitionOf(removal.group));
   return std::ranges::find(desired, raft::ReplicaDescriptor{removal.replica, context_.self}) !=
          desired.end();
@@ -177,7 +176,7 @@ void ReplicaLifecycle::OnRemoval(const Removal& removal, Instant now) {
   const auto last_known = routes_.OwnerOf(partition);
   replicas_->Remove(partition);
   snapshots_.OnReplicaRemoved(partition, now);
-  // Messages that it had yet to send are dropped, and its log is about to be deleted whole.
+  // Drop the replica's unsent messages, and its truncations: the entire log is about to be deleted.
   outbox_.DropGroup(removal.group);
   std::erase_if(effects_.truncations,
                 [&](const auto& each) { return each.group == removal.group; });

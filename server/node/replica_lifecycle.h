@@ -1,4 +1,4 @@
-// How replicas come to this node and leave it, and how their groups change members. See
+// Creates and removes the replicas of this node, and changes the members of their groups. See
 // membership.h for the messages, and ReplicaRegistry for what is durable at which point.
 //
 // Pure. Threading: confined to the node.
@@ -28,10 +28,10 @@ namespace kvd::node {
 class ReplicaLifecycle {
  public:
   struct Options {
-    // How often replicas that are out of touch with their groups ask for them.
+    // How often replicas that lost contact with their groups send an Inquiry.
     Duration inquire_every{};
 
-    // Whether the system group leads groups to what the topology wants.
+    // Whether the system group moves replicas to their desired placement.
     bool reconciles = true;
   };
 
@@ -51,28 +51,28 @@ class ReplicaLifecycle {
         requests_(requests),
         inquire_at_(now) {}
 
-  // Starts the replicas that were found on the disk, and those with which the cluster was founded.
-  // `tombstones`: the highest replica id that was removed here, of each partition of which one was.
+  // Starts the replicas that were found on disk, and those assigned to this node at founding.
+  // `tombstones`: by partition, the highest replica id that was removed from this node.
   void Start(std::vector<RecoveredReplica> recovered,
              const std::map<PartitionId, ReplicaId>& tombstones, Instant now);
 
-  // `peer` sent a message to a replica that is not here.
+  // Handles a Raft message for a replica that does not exist on this node.
   void OnAbsent(NodeId peer, const GroupMessage& message);
 
-  // What `peer` says about single replicas: that one is missing, is to be made, or was removed.
+  // Handles the NotHere, Create, Inquiry and Removal messages from `peer`.
   void OnMembership(NodeId peer, const Membership& membership, Instant now);
 
-  // What `peer` asks the groups led here to change, and answered to steps. `epoch`: of the topology
-  // that it knows.
+  // Handles the steps that `peer` requests from local leaders, and its answers to steps. `epoch`:
+  // the epoch of the peer's topology.
   void OnSteps(NodeId peer, Epoch epoch, const Membership& membership, Instant now);
 
-  // Asks all peers for the groups of replicas that are out of touch, if it is time to.
+  // Periodically asks all peers about the replicas that have lost contact with their groups.
   void Inquire(Instant now);
 
   void OnDurable(GroupId group, uint64_t number, Instant now);
   void OnDropped(PartitionId partition) { registry_.OnDropped(partition); }
 
-  // See Node.
+  // Node documents these methods.
   [[nodiscard]] StepResult OnStep(const Step& step, Instant now);
   [[nodiscard]] std::vector<GroupReport> Reports() const;
   void SendStep(NodeId leader, const Step& step, Instant now);
@@ -88,7 +88,7 @@ class ReplicaLifecycle {
   Effects& effects_;
   PeerOutbox& outbox_;
   const std::optional<Peers>& peers_;  // None before founding.
-  std::optional<Replicas>& replicas_;  // Likewise.
+  std::optional<Replicas>& replicas_;  // None before founding.
   Snapshots& snapshots_;
   RoutingTable& routes_;
   Expiry& expiry_;

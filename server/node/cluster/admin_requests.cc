@@ -16,7 +16,7 @@ namespace {
 
 using topology::Topology;
 
-// Reports that were asked for are there after so long.
+// How long a request waits for fresh group reports.
 constexpr Duration kForReports = std::chrono::milliseconds(100);
 
 Refusal NotFound(std::string_view field, std::string value, std::string message) {
@@ -40,7 +40,7 @@ Refusal NoSuchPartition(PartitionId partition) {
                   fmt::format("there is no partition {}", partition.value));
 }
 
-// Of a node that has not called in: good for a plan, and never decided about.
+// A placeholder card for a node that has not contacted the cluster. Never written to a topology.
 topology::NodeCard Imagine(const std::string& name, const std::string& zone) {
   std::string bytes;
   for (const uint64_t part : {Hash64(name), Hash64(name + "'")}) {
@@ -53,8 +53,8 @@ topology::NodeCard Imagine(const std::string& name, const std::string& zone) {
           .zone = zone};
 }
 
-// The job that runs already and does what is asked: an arrival under way. Departures are told by
-// topology::Decide().
+// Returns the running join or replace job that already makes `change`, if any. topology::Decide()
+// detects repeated departures.
 const topology::Job* FindArrival(const Change& change, const Topology& topology) {
   const std::string* name = NewcomerOf(change);
   const topology::Member* member = name != nullptr ? topology.FindName(*name) : nullptr;
@@ -68,7 +68,7 @@ const topology::Job* FindArrival(const Change& change, const Topology& topology)
 
 using Wanted = std::variant<topology::Command, Refusal>;
 
-// The change as a command on `topology`.
+// Converts a Change to a command on `topology`.
 struct ToCommand {
   const Topology& topology;
   const std::set<NodeId>& silent;
@@ -130,7 +130,7 @@ Result FindGroups(const ListGroups& list, const AdminRequests::Known& known) {
 
 }  // namespace
 
-// Plans count bytes, and groups are shown as they are now: they report first.
+// Plans need current sizes and group listings need current members, so both wait for reports.
 bool AdminRequests::Add(Ticket ticket, Administer asked, Instant now) {
   const bool needs_reports = std::holds_alternative<PlanChange>(asked.request) ||
                              std::holds_alternative<ListGroups>(asked.request);
@@ -169,7 +169,7 @@ void AdminRequests::OnNotWritten() {
   if (deciding_) asks_.push_front(std::exchange(deciding_, std::nullopt)->ask);
 }
 
-// Nobody else may have decided the change that was being written.
+// The change that was being written is retried too, because it may not have been committed.
 void AdminRequests::OnDeposed() {
   if (deciding_) asks_.push_back(std::move(deciding_->ask));
   deciding_.reset();
@@ -237,7 +237,7 @@ Result AdminRequests::MakePlan(const Change& change, const Known& known,
     return topology::Explain(*no, topology);
   }
   const auto* next = std::get_if<Topology>(&decision);
-  const Topology& after = next != nullptr ? *next : topology;  // Nothing to do: nothing moves.
+  const Topology& after = next != nullptr ? *next : topology;  // kNothingToDo: an empty plan.
   const auto sizes = known.reports.Sizes(topology.partitions());
   return ViewOf(topology::MakePlan(topology, after, sizes), topology, after, bytes_per_second_);
 }

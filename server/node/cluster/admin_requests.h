@@ -1,6 +1,6 @@
-// What operators ask of the cluster, as the leader of the system group answers it: plans, jobs,
-// groups, and changes. Requests are answered in order. One that changes the topology is answered
-// when the change is written, and those behind it wait.
+// Serves the requests of operators on the leader of the system group: plans, jobs, groups and
+// changes. Requests are answered in order. A request that changes the topology is answered when the
+// change is written, and later requests wait for it.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -28,42 +28,42 @@ namespace kvd::node {
 
 class AdminRequests {
  public:
-  // What the leader knows.
+  // The state of the system group's leader.
   struct Known {
     const topology::Topology& topology;
     const topology::Reports& reports;
-    const topology::Reconciliation& pass;  // The last one.
+    const topology::Reconciliation& pass;  // The latest reconciliation.
   };
 
-  // nullopt: this node leads no more, ask again.
+  // A result of nullopt means that this node no longer leads, and the request must be retried.
   using Answers = std::vector<std::pair<Ticket, std::optional<Result>>>;
 
-  // `bytes_per_second`: to each node that takes replicas over, for plans.
+  // `bytes_per_second`: the transfer rate per receiving node, for the time estimates of plans.
   explicit AdminRequests(uint64_t bytes_per_second) : bytes_per_second_(bytes_per_second) {}
 
-  // Whether new reports of the groups should be asked for: the request waits a moment for them.
+  // Queues a request. Returns true if it waits briefly for group reports, which the caller polls.
   [[nodiscard]] bool Add(Ticket ticket, Administer asked, Instant now);
 
-  // Answers the requests that are due. `silent`: members not heard from here now. `undecidable`:
-  // why nothing can be changed yet; nullopt: it can. Returns the topology that a request makes:
-  // write it, then call OnWritten() or OnNotWritten().
+  // Answers the requests that are due. `silent`: the members that this node cannot reach.
+  // `undecidable`: why no change is possible yet, or nullopt. If a request produces a new topology,
+  // returns it: write it, then call OnWritten() or OnNotWritten().
   [[nodiscard]] std::optional<topology::Topology> Answer(
       const Known& known, const std::set<NodeId>& silent,
       const std::optional<std::string>& undecidable, Instant now);
 
-  // A topology was written, which `known` has; or it is not known whether it was: the request is
-  // decided again.
+  // OnWritten(): `known` holds the written topology. OnNotWritten(): the write failed or its
+  // outcome is unknown, so the request is decided again.
   void OnWritten(const Known& known, Instant now);
   void OnNotWritten();
 
-  // This node leads the system group no more: whoever leads next is asked again.
+  // Answers all pending requests with nullopt, so that they are retried at the next leader.
   void OnDeposed();
 
-  // Looks at the progress of the jobs, to tell how fast they are.
+  // Samples the progress of the jobs, to estimate their speed.
   void WatchJobs(const Known& known, Instant now);
 
-  // The change that an operator asked for and that begins now that a node which is no member has
-  // called in; nullopt: the node just joins.
+  // Returns the replacement that an operator requested with the new node `card`, which has just
+  // contacted the cluster; nullopt: the node simply joins.
   [[nodiscard]] std::optional<topology::StartReplace> ReplacementBy(
       const topology::NodeCard& card, const topology::Topology& topology, Instant now);
 
@@ -86,7 +86,7 @@ class AdminRequests {
     topology::JobId job;
   };
 
-  // What a request comes to: its answer, or the topology that it makes.
+  // The response to a request, or the new topology that the request produces.
   using Outcome = std::variant<Result, topology::Topology>;
 
   [[nodiscard]] Outcome Decide(const Administer& asked, const Known& known,

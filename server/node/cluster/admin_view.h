@@ -1,4 +1,4 @@
-// Plans and jobs as operators are shown them: with names.
+// Converts plans, jobs and groups to the views that operators see, with node names in place of ids.
 //
 // Pure. Threading: values.
 #pragma once
@@ -11,16 +11,16 @@
 
 namespace kvd::node {
 
-// The plan of what leads from `before` to `after`, at so many bytes per second to each node.
+// The plan for changing `before` to `after`. `bytes_per_second`: the rate per receiving node.
 [[nodiscard]] PlanView ViewOf(const topology::Plan& plan, const topology::Topology& before,
                               const topology::Topology& after, uint64_t bytes_per_second);
 
-// A job of `topology`. `progress`, if it runs and is known.
+// `progress` is nullopt unless the job is running and its progress is known.
 [[nodiscard]] JobView ViewOf(const topology::Job& job, const topology::Topology& topology,
                              const std::optional<topology::JobProgress>& progress,
                              const JobWatch::Pace& pace);
 
-// A group of `topology`. `report`: nullptr if nobody did; `obstacle`: as the reconciler sees it.
+// `report`: nullptr if no leader has reported. `obstacle`: what blocks the reconciler, if anything.
 [[nodiscard]] GroupView ViewOf(PartitionId partition, const topology::Topology& topology,
                                const topology::GroupReport* report,
                                const std::optional<topology::Obstacle>& obstacle);

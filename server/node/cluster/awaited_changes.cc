@@ -11,11 +11,11 @@
 namespace kvd::node {
 namespace {
 
-// How long a change is awaited if nobody asks for it again.
+// How long a change is kept after it was last requested.
 constexpr Duration kAwaited = std::chrono::minutes(10);
 
-// How long a withdrawn change is refused: whoever asks again and again learns that it was
-// withdrawn.
+// How long a withdrawn change is refused, so that a client that keeps repeating it learns of the
+// withdrawal.
 constexpr Duration kWithdrawn = std::chrono::seconds(5);
 
 }  // namespace

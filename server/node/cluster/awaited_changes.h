@@ -1,6 +1,6 @@
-// Changes that operators asked for and that cannot begin before a new node calls in: one that
-// joins, or one that takes the place of another. Operators ask again and again until they see the
-// change begin, so a change that nobody asks for any more is forgotten after a while.
+// Requested joins and replacements that cannot start before their new node contacts the cluster.
+// Clients repeat such a request until they see the change start, so a change that is no longer
+// requested is forgotten after a while.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -16,40 +16,39 @@
 
 namespace kvd::node {
 
-// The node that has to call in before the change can begin; nullptr: none.
+// The node that must contact the cluster before `change` can start; nullptr: none.
 [[nodiscard]] const std::string* NewcomerOf(const Change& change);
 
 class AwaitedChanges {
  public:
-  // Forgets changes whose node is a member, and those that nobody asked for lately. Call it before
-  // the methods below.
+  // Forgets the changes whose node has become a member, and those not requested recently. Call it
+  // before the methods below.
   void Forget(const topology::Topology& topology, Instant now);
 
-  // An operator asks for the change, for the first time or again: the job that waits, or a refusal
-  // if it was withdrawn a moment ago. REQUIRES: NewcomerOf().
+  // Registers or refreshes a change. Returns the waiting job, or a refusal if the change was just
+  // withdrawn. REQUIRES: NewcomerOf(start.change) != nullptr.
   [[nodiscard]] Result Await(const StartChange& start, Instant now);
 
-  // An operator withdraws the change that waits for `node`.
+  // Withdraws the change that waits for `node`.
   [[nodiscard]] Result Withdraw(const std::string& node, Instant now);
 
-  // The change that begins now that a node which is no member has called in; nullopt: none replaces
-  // another node by it.
+  // Returns the replacement that waits for the new node `card`; nullopt: there is none.
   [[nodiscard]] std::optional<topology::StartReplace> ReplacementBy(
       const topology::NodeCard& card, const topology::Topology& topology) const;
 
-  // Adds the jobs that wait.
+  // Appends the waiting changes to `jobs`.
   void List(Jobs& jobs) const;
 
  private:
   struct Awaited {
     StartChange start;
-    Instant since;  // When it was asked for last, or withdrawn.
+    Instant since;  // When the change was last requested, or withdrawn.
     bool withdrawn = false;
   };
 
   [[nodiscard]] static JobView View(const Awaited& awaited);
 
-  std::map<std::string, Awaited> awaited_;  // By the name of the node that has to call in.
+  std::map<std::string, Awaited> awaited_;  // By the name of the new node.
 };
 
 }  // namespace kvd::node

@@ -14,10 +14,10 @@ namespace {
 // How long a former member still gets frames, so that it learns that it was removed.
 constexpr Duration kFarewell = std::chrono::seconds(2);
 
-// Between two Hello calls to a member that is not heard.
+// The interval between Hello calls to an unreachable member.
 constexpr Duration kSeekEvery = std::chrono::seconds(2);
 
-// Between two questions for a newer topology.
+// The minimum interval between requests for a newer topology.
 constexpr Duration kFetchEvery = std::chrono::milliseconds(100);
 
 }  // namespace
@@ -68,7 +68,7 @@ bool ClusterMembership::AdoptNext(Instant now) {
   return true;
 }
 
-// Later topologies may still arrive while the node stops: it says so once.
+// More topologies may arrive while the node stops, but the removal is reported only once.
 void ClusterMembership::Leave() {
   if (std::exchange(has_left_, true)) return;
   if (!context_.shard.is_first()) return;
@@ -99,8 +99,8 @@ LinkSet ClusterMembership::MakeLinkSet() const {
                       .name = member.card.name,
                       .peer_address = member.card.peer_address,
                       .dial = context_.self < member.id};
-    // The cluster file, and the node itself still more so, may know sooner than the topology that
-    // the node has moved.
+    // If the member has moved, the cluster file or its own announcement may be newer than the
+    // topology. The announcement takes precedence.
     for (const topology::Peer& listed : listed_) {
       if (listed.name != member.card.name || listed.peer_address == target.peer_address) continue;
       target.other_address = listed.peer_address;
@@ -126,7 +126,6 @@ void ClusterMembership::Supersede(const topology::Topology& newer) {
   TakeFoundingEffects();
 }
 
-// A node that is behind asks for the newer topology, and is answered with its record.
 void ClusterMembership::OnMembership(NodeId peer, const topology::Envelope& envelope,
                                      const Membership& membership) {
   if (!context_.shard.is_first()) return;
@@ -163,8 +162,8 @@ void ClusterMembership::NoteAddress(const topology::NodeCard& card) {
   effects_.links = MakeLinkSet();
 }
 
-// Of two members only the one with the lower id dials. If it was away while this node moved, it
-// dials the old address, so this node has to call it.
+// Of two members, only the one with the lower id dials. If that member was offline while this node
+// moved, it dials the old address, so this node has to contact it.
 void ClusterMembership::SeekSilent(Instant now) {
   if (!context_.shard.is_first() || now < seek_at_) return;
   seek_at_ = now + kSeekEvery;

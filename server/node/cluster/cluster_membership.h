@@ -1,8 +1,8 @@
-// Follows who is in the cluster: from founding on, or from joining it, this node holds the
-// topology, asks for a newer one when a peer has it, and hands its own to peers that are behind. It
-// also says with which members to keep links, and where they are.
+// Keeps this node's topology current, from founding or joining on. Fetches a newer topology when a
+// peer has one, and sends its own to peers that are behind. Also decides with which members to keep
+// links, and at which addresses.
 //
-// The first shard does this for all. The others get every topology from it.
+// Shard 0 does this work, and passes every topology to the other shards.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -41,28 +41,28 @@ class ClusterMembership {
         system_(system),
         seek_at_(now) {}
 
-  // Carries out what Founding wants. Call it after every event that Founding was told.
+  // Carries out the effects of Founding. Call it after every event passed to Founding.
   void TakeFoundingEffects();
 
-  // The first topology is in force here: Context names it from now on.
+  // Puts the first topology into effect by setting it in Context.
   void Adopt();
 
-  // A newer topology is in force here. False: this node is no member any more, and has to stop.
+  // Call when a newer topology takes effect. Returns false if this node was removed and must stop.
   [[nodiscard]] bool AdoptNext(Instant now);
 
-  // Tells the other shards of the topology in force, and makes links follow it.
+  // Passes the current topology to the other shards, and updates the links.
   void Publish();
 
-  // A newer topology was decided: it is in force here once it is on the disk.
+  // Accepts a newer topology, which takes effect once it is on disk.
   void Supersede(const topology::Topology& newer);
 
-  // Compares the topology of `peer` with the one here, and exchanges it.
+  // Compares the peer's epoch with the local one, and requests or sends the newer topology.
   void OnMembership(NodeId peer, const topology::Envelope& envelope, const Membership& membership);
 
-  // Calls members that are not heard, if it is time to: they may not know where this node is.
+  // Periodically sends Hello to unreachable members, which may not know this node's address.
   void SeekSilent(Instant now);
 
-  // Ends the links to former members that had time to learn that they were removed.
+  // Closes the links to former members that have had time to learn of their removal.
   void ForgetDeparted(Instant now);
 
   [[nodiscard]] bool has_left() const { return has_left_; }
@@ -80,10 +80,10 @@ class ClusterMembership {
   const std::optional<Peers>& peers_;  // None before founding.
   topology::Founding& founding_;
   SystemGroupClient& system_;
-  std::vector<topology::Member> members_;  // Of the topology that was adopted last.
+  std::vector<topology::Member> members_;  // From the topology that was adopted last.
 
-  // Where members say that they are. The system group may need a link there before it can decide
-  // it.
+  // New addresses that members have announced. The system group may need a link to the new address
+  // before it can commit the change.
   std::map<NodeId, std::string> said_to_be_at_;
   Instant fetch_at_ = Instant::min();
   Instant seek_at_;

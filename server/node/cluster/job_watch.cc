@@ -10,11 +10,10 @@ using std::chrono::milliseconds;
 constexpr Duration kBetweenSamples = std::chrono::seconds(1);
 constexpr size_t kSamples = 11;
 
-// Below this, the time goes into the steps for each replica, and the rate of bytes predicts
-// nothing.
+// In smaller jobs the per-replica steps dominate the time, so the byte rate predicts nothing.
 constexpr uint64_t kTellingBytes = uint64_t{16} << 20U;
 
-// Whoever reports nonsense gets no overflow.
+// Caps the estimate, so that implausible reports cause no overflow.
 constexpr uint64_t kLongestMs = uint64_t{365} * 24 * 3600 * 1000;
 
 }  // namespace
@@ -23,7 +22,7 @@ void JobWatch::Look(topology::JobId job, uint64_t bytes_left, Instant now) {
   Watched& watched = watched_.try_emplace(job, Watched{.since = now, .samples = {}}).first->second;
   watched.most_left = std::max(watched.most_left, bytes_left);
   auto& samples = watched.samples;
-  // More than before: sizes became known, and what was seen until now says nothing.
+  // An increase means that more sizes became known, which invalidates the earlier samples.
   if (!samples.empty() && bytes_left > samples.back().bytes_left) samples.clear();
   if (!samples.empty() && now < samples.back().at + kBetweenSamples) return;
   samples.push_back({now, bytes_left});

@@ -1,4 +1,4 @@
-// How fast jobs advance, from looking at what is left of them again and again.
+// Estimates the speed of jobs from periodic samples of their remaining bytes.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -16,16 +16,16 @@ namespace kvd::node {
 class JobWatch {
  public:
   struct Pace {
-    uint64_t bytes_total = 0;       // The most there was to do.
+    uint64_t bytes_total = 0;       // The highest `bytes_left` seen.
     uint64_t bytes_per_second = 0;  // Over the last 10 s or so.
-    Duration age{};                 // Since the first look.
-    std::optional<Duration> left;   // nullopt: it does not advance.
+    Duration age{};                 // Time since the first sample.
+    std::optional<Duration> left;   // Estimated remaining time; nullopt: no estimate.
   };
 
-  // Looks at a job of which `bytes_left` are to be moved.
+  // Records a sample.
   void Look(topology::JobId job, uint64_t bytes_left, Instant now);
 
-  // Of a job that was looked at; all zero otherwise.
+  // Returns zeros for a job without samples.
   [[nodiscard]] Pace PaceOf(topology::JobId job, Instant now) const;
 
   // Forgets jobs that are not running any more in `topology`.
@@ -38,7 +38,7 @@ class JobWatch {
   };
   struct Watched {
     Instant since;
-    uint64_t most_left = 0;  // Sizes become known, and grow: the most there was to do.
+    uint64_t most_left = 0;  // The highest `bytes_left` seen.
     std::deque<Sample> samples;
   };
 

@@ -49,14 +49,14 @@ void SystemGroup::OnRead(uint64_t number, const Result& result, const Topology& 
     version_ = found->version;
     if (topology_->epoch > own.epoch) effects_.decided = topology_;
   } else {
-    effects_.read = ++number_;  // It could not be confirmed in time: once more.
+    effects_.read = ++number_;  // The read failed or timed out: retry.
     return;
   }
   pass_at_ = now;
 }
 
-// What was asked for outlives a lead: it waits for the next leader, who may be this node again, in
-// the same term even, and ask for something else.
+// A request can outlive a leadership and complete under the next leader. That may be this node
+// again, even in the same term, so `number` is checked.
 void SystemGroup::OnWritten(uint64_t number, const Result& result, Instant now) {
   if (number != number_ || !writing_) return;
   Topology next = *std::exchange(writing_, std::nullopt);
@@ -67,7 +67,7 @@ void SystemGroup::OnWritten(uint64_t number, const Result& result, Instant now) 
     pass_at_ = now;
     return admin_.OnWritten(Known(), now);
   }
-  // Whether it is there is not known, or somebody else wrote: what is there now decides.
+  // The outcome is unknown, or another leader has written. Read the stored topology again.
   admin_.OnNotWritten();
   topology_.reset();
   effects_.read = ++number_;
@@ -103,13 +103,13 @@ void SystemGroup::OnAnnounced(const topology::NodeCard& card, Instant now) {
   }
 }
 
-// It is kept all the same.
+// Returns why an announcement cannot be decided yet. The announcement stays queued.
 std::optional<Refusal> SystemGroup::WhyNotYet() const {
   if (version_ != 0 || halted_.empty()) return std::nullopt;
   return Refusal{.reason = Reason::kUnsafeChange, .message = halted_};
 }
 
-// Nodes announce themselves until they are known: what waits is kept once.
+// Nodes repeat their announcements, so duplicate commands are dropped.
 void SystemGroup::Follow(topology::Command command) {
   if (std::ranges::find(commands_, command) != commands_.end()) return;
   commands_.push_back(std::move(command));
@@ -178,7 +178,7 @@ Duration SystemGroup::LostAfter() const {
   return remove_after > Duration::zero() ? remove_after : topology::RemovalRules{}.remove_after;
 }
 
-// Empty as long as nobody is silent: liveness reports are on their way.
+// Returns an empty string if no awaited node is silent, because the reports will arrive soon.
 std::string SystemGroup::WhyNothingIsDecided(const std::set<NodeId>& silent) const {
   std::string names;
   for (const NodeId node : silent) {
@@ -206,8 +206,8 @@ void SystemGroup::Propose(Topology next) {
   writing_ = std::move(next);
 }
 
-// Whether it changes something. The entry's index is not known yet; it has one, and only it, if the
-// write succeeds: the epoch is as good a number.
+// Proposes the resulting topology; returns false if `command` changes nothing. The log index is not
+// known yet, so the next epoch stands in for it: it is equally unique if the write succeeds.
 bool SystemGroup::Decide(const topology::Command& command) {
   auto decision = topology::Decide(*topology_, topology_->epoch.value + 1, command);
   auto* next = std::get_if<Topology>(&decision);
@@ -221,7 +221,7 @@ bool SystemGroup::DecideJoin(Instant now) {
   topology::AddMembers add{.cards = {}, .asked_by = "the nodes themselves"};
   for (Joiner& joiner : std::exchange(joiners_, {})) add.cards.push_back(std::move(joiner.card));
   if (Decide(add)) return true;
-  // One that cannot join keeps none of the others out.
+  // Try the joiners one by one, so that a rejected node does not block the others.
   bool decided = false;
   for (topology::NodeCard& card : add.cards) {
     const topology::AddMembers alone{.cards = {card}, .asked_by = add.asked_by};
@@ -239,7 +239,7 @@ bool SystemGroup::DecideJoin(Instant now) {
   return decided;
 }
 
-// What follows by itself, one command at a time.
+// Decides the changes that need no operator, one at a time. Returns whether one was proposed.
 bool SystemGroup::DecideWhatIsDue(Instant now) {
   const topology::Silences silences = AgreedSilences(now);
   if (auto voters = topology::VotersDue(*topology_, topology::DownNodes(silences))) {
@@ -263,8 +263,8 @@ bool SystemGroup::DecideWhatIsDue(Instant now) {
   return remove != nullptr && Decide(*remove);
 }
 
-// What the present voters agree on, not the desired ones: too many of those may have died before
-// they became voters, and there would never be a majority.
+// Uses the current voters, not the desired ones. Too many of the desired voters may have died
+// before their promotion, and would never form a majority.
 topology::Silences SystemGroup::AgreedSilences(Instant now) const {
   std::vector<NodeId> voters;
   if (const GroupReport* report = reports_->Of(topology::kSystemPartition)) {
@@ -304,7 +304,7 @@ void SystemGroup::Pass(const std::set<NodeId>& silent, Instant now) {
   if (pass_.IsDone() && !has_jobs) pass_at_ = now + options_.idle_every;
 }
 
-// Reports are older than steps: the same one is not asked for with every pass.
+// Reports lag behind steps, so the same step is repeated only after `repeat_after`.
 void SystemGroup::AskFor(const Step& step, Instant now) {
   Asked& asked = asked_[step.partition];
   const bool is_same = asked.term == step.term && asked.if_index == step.if_index;
@@ -313,7 +313,7 @@ void SystemGroup::AskFor(const Step& step, Instant now) {
   effects_.steps.emplace_back(reports_->Of(step.partition)->leader.node, step);
 }
 
-// Nodes that do not hold everything yet that the topology wants there.
+// Counts the nodes that still lack a voting replica that the ring assigns to them.
 uint32_t SystemGroup::CountReceivers() const {
   std::set<NodeId> receivers;
   for (uint32_t p = 0; p < topology_->partitions(); ++p) {

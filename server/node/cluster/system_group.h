@@ -1,13 +1,13 @@
-// What the leader of the system group does: it reads what the group holds, decides commands, one
-// after the other, and leads the cluster to the desired state (topology/reconciler.h).
+// The work of the system group's leader: it reads the stored topology, decides commands one at a
+// time, and drives the cluster to the desired state (topology/reconciler.h).
 //
-// The group holds one value, the record of the newest topology, each written on condition of the
-// version before. So every change is decided once, by the leader that proposes it, and releases
-// that would decide differently can share a group. Whoever leads begins with a linearizable read:
-// from then on its copy is the newest there is, until it writes itself.
+// The group stores one value, the newest topology, and each write is conditional on the previous
+// version. So every change is decided once, by the leader that proposes it, and releases that would
+// decide differently can share a group. A new leader starts with a linearizable read. From then on,
+// only its own writes change the topology.
 //
-// Everything else here is of one term: reports, silences, joiners that called in. A new leader asks
-// for them anew.
+// All other state (reports, silences, joining nodes) is valid for one term. A new leader collects
+// it again.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -39,79 +39,77 @@
 
 namespace kvd::node {
 
-// Under which the group holds the record of the newest topology.
+// The key under which the system group stores the newest topology.
 inline constexpr std::string_view kTopologyKey = "topology";
 
 class SystemGroup {
  public:
   struct Options {
-    // Between two looks at the groups while something is to be done, and otherwise.
+    // The interval between reconciliation passes while there is work, and while there is none.
     Duration busy_every = std::chrono::milliseconds(100);
     Duration idle_every = std::chrono::seconds(5);
 
     // Nodes that ask to join within this time of one another join in one step.
     Duration join_window = std::chrono::milliseconds(500);
 
-    // A step that nothing was heard of is asked for again.
+    // A step that has had no visible effect for this long is requested again.
     Duration repeat_after = std::chrono::milliseconds(500);
 
-    // To each node that takes replicas over: how fast, and how many replicas at once.
+    // Limits per receiving node: the transfer rate, and the number of concurrent transfers.
     uint64_t bytes_per_second = 16U << 20U;
     uint32_t transfers = 2;
 
     topology::RemovalRules removal;
 
-    // Off: changes are decided, and nobody carries them out.
+    // False: changes are decided, but no replicas are moved.
     bool reconciles = true;
   };
 
   struct Write {
     std::string record;
-    Version if_version = 0;  // 0: if there is none yet.
-    uint64_t number = 0;     // Of this request: reads and writes are counted together.
+    Version if_version = 0;  // 0: the key must not exist yet.
+    uint64_t number = 0;     // Identifies the request. Reads and writes share one sequence.
   };
 
-  // What it wants done.
   struct Effects {
-    std::optional<uint64_t> read;                // What the group holds; then call OnRead().
-    std::optional<Write> write;                  // Then call OnWritten().
-    std::optional<topology::Topology> decided;   // Is in force from now on.
+    std::optional<uint64_t> read;  // Read the topology under this number, then call OnRead().
+    std::optional<Write> write;    // Then call OnWritten().
+    std::optional<topology::Topology> decided;   // The topology that is in effect from now on.
     std::optional<Term> poll;                    // Ask every member for a liveness report.
     std::vector<std::pair<NodeId, Step>> steps;  // For the leaders of groups.
     std::vector<std::pair<Uuid, std::optional<Refusal>>> join_answers;  // To joining nodes.
-    AdminRequests::Answers told;                                        // To operators.
+    AdminRequests::Answers told;                                        // Responses to operators.
     std::vector<LogLine> log;
   };
 
   explicit SystemGroup(Options options)
       : options_(options), admin_(options.bytes_per_second), budget_(options.bytes_per_second) {}
 
-  // This node leads the group in `term`, and serves; or leads it no more.
+  // Call when this node starts to serve as the group's leader, and when it stops leading.
   void OnLeading(Term term);
   void OnDeposed();
 
-  // What was read: Found, Absent (the cluster is as it was founded, `own`), or why not. `number`:
-  // of the request; an answer to an older one is ignored.
+  // Completes the read `number`; results of older requests are ignored. `result` is Found, an
+  // error, or Absent, in which case the founding topology `own` is still current.
   void OnRead(uint64_t number, const Result& result, const topology::Topology& own, Instant now);
 
-  // What the write came to. Likewise.
+  // Completes the write `number`; results of older requests are ignored.
   void OnWritten(uint64_t number, const Result& result, Instant now);
 
-  // Why what is due is not done, for people; empty: nothing is in the way, or this node does not
-  // lead.
+  // Why a pending change is held back, for operators. Empty if none is, or this node does not lead.
   [[nodiscard]] const std::string& halted() const { return halted_; }
 
-  // A member answers a poll, this node included.
+  // Handles the response to a poll from a member, including this node.
   void OnLivenessReport(NodeId from, LivenessReport liveness_report,
                         std::vector<GroupReport> reports, Instant now);
 
-  // A node introduced itself to a member: it asks to join, or is one at another address.
+  // Handles a node that introduced itself to a member, to join or to announce a new address.
   void OnAnnounced(const topology::NodeCard& card, Instant now);
 
-  // An operator asks (admin_requests.h): answered in Effects::told, once. REQUIRES: term().
+  // Queues an operator's request, which is answered once in Effects::told. REQUIRES: term().
   void OnAsked(Ticket ticket, Administer asked, Instant now);
 
-  // Time passed. `silent`: members not heard from here now.
+  // `silent`: the members that this node cannot reach.
   void Advance(const std::set<NodeId>& silent, Instant now);
   [[nodiscard]] Instant NextWakeAt() const;
 
@@ -119,11 +117,11 @@ class SystemGroup {
 
   [[nodiscard]] bool HasEffects() const;
 
-  // In which this node leads.
+  // The term in which this node leads; nullopt: it does not lead.
   [[nodiscard]] std::optional<Term> term() const { return term_; }
 
  private:
-  // Who asked to join, in order of arrival.
+  // A node that asked to join. Joiners are queued in order of arrival.
   struct Joiner {
     topology::NodeCard card;
     Instant since;
@@ -151,13 +149,13 @@ class SystemGroup {
   const Options options_;
   std::optional<Term> term_;
   std::optional<topology::Topology> topology_;
-  Version version_ = 0;                        // Of its record; 0: not all founders hold it yet.
-  uint64_t number_ = 0;                        // Of the newest request.
-  std::optional<topology::Topology> writing_;  // The next one, on its way to the log.
+  Version version_ = 0;  // The stored topology's version; 0: some founder may still lack it.
+  uint64_t number_ = 0;  // The number of the newest read or write.
+  std::optional<topology::Topology> writing_;  // The next topology, while it is being written.
 
   std::optional<topology::Reports> reports_;
   LivenessReports liveness_reports_;
-  topology::Reconciliation pass_;  // The last one.
+  topology::Reconciliation pass_;  // The latest reconciliation.
   struct Asked {
     Term term = 0;
     Index if_index = 0;
@@ -165,9 +163,9 @@ class SystemGroup {
   };
   std::map<PartitionId, Asked> asked_;
   std::deque<Joiner> joiners_;
-  std::deque<topology::Command> commands_;  // That followed from announcements.
+  std::deque<topology::Command> commands_;  // Caused by announcements; not decided yet.
   AdminRequests admin_;
-  std::string halted_;  // See halted().
+  std::string halted_;
   TransferBudget budget_;
   Instant pass_at_ = Instant::max();
   Effects effects_;

@@ -1,6 +1,6 @@
-// What a node and the leader of the system group tell each other: who asks to join or has moved,
-// who is silent, how the groups are doing, and what was decided about newcomers. The leader may be
-// at this very node; SystemGroup then is what it knows and decides.
+// A node's communication with the leader of the system group: joins and address changes, silent
+// members, group reports, and responses to joining nodes. If this node is the leader, the messages
+// go to its own SystemGroup.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -37,21 +37,21 @@ class SystemGroupClient {
         founding_(founding),
         system_(system) {}
 
-  // The replica of the system group here may have started to lead it, or ceased to.
+  // Call when the local replica of the system group may have gained or lost leadership.
   void OnLeaderChanged();
 
-  // What `peer` says, as the leader or to it.
+  // Handles the messages from `peer`, whether it is the leader or reports to this node as leader.
   void OnMembership(NodeId peer, const topology::Envelope& envelope, const Membership& membership);
 
-  // Tells the leader of a node that introduced itself: it asks to join, or has moved. If that is
-  // lost, the node will introduce itself again.
+  // Tells the leader about a node that asks to join or has moved. The message may be lost, because
+  // the node repeats its introduction.
   void Announce(const topology::NodeCard& card);
 
-  // Why the leader does not do what is due, as it said last; empty: it does.
+  // The latest SystemGroup::halted() that the leader has sent.
   [[nodiscard]] const std::string& halted() const { return halted_; }
 
-  // For the leader, which is at this node: asks every member for its liveness report, and tells a
-  // newcomer, by way of the member that announced it, what was decided.
+  // For the leader only. Poll() asks every member for its liveness report. SendJoinAnswer()
+  // responds to a joining node through the member that announced it.
   void Poll(Term term);
   void SendJoinAnswer(JoinAnswer answer);
 
@@ -62,13 +62,13 @@ class SystemGroupClient {
   const Context& context_;
   PeerOutbox& outbox_;
   const std::optional<Peers>& peers_;        // None before founding.
-  const std::optional<Replicas>& replicas_;  // Likewise.
+  const std::optional<Replicas>& replicas_;  // None before founding.
   const DiskSpace& disk_;
   topology::Founding& founding_;
   SystemGroup& system_;
   std::string halted_;
-  OwnerHint leader_;                   // As it said itself; a replica of the group knows better.
-  std::map<Uuid, NodeId> announcers_;  // Which member announced a node to this one, the leader.
+  OwnerHint leader_;  // From the latest poll. Used if no local replica is in touch with the group.
+  std::map<Uuid, NodeId> announcers_;  // On the leader: the member that announced each node.
 };
 
 }  // namespace kvd::node

@@ -8,7 +8,7 @@ namespace {
 
 constexpr Duration kSavedUp = std::chrono::seconds(1);
 
-// Faster is the same as unlimited.
+// Higher rates are effectively unlimited, and are capped to avoid overflow.
 constexpr uint64_t kMostBytesPerSecond = 1ULL << 40U;
 
 }  // namespace

@@ -1,5 +1,5 @@
-// How many bytes of replicas may begin to move between nodes: so many per second to each node that
-// takes replicas over. Up to a second's worth is saved up, and what was overspent is waited for.
+// A token bucket that limits the start of replica transfers to a byte rate per receiving node. It
+// saves up at most one second of budget, and overspending delays later transfers.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -14,10 +14,9 @@ class TransferBudget {
  public:
   explicit TransferBudget(uint64_t bytes_per_second) : bytes_per_second_(bytes_per_second) {}
 
-  // What may begin to move now, to so many nodes. REQUIRES: receivers > 0.
+  // The bytes that may start to move now, to all receiving nodes. REQUIRES: receivers > 0.
   [[nodiscard]] uint64_t At(Instant now, uint32_t receivers);
 
-  // Replicas of this size begin to move.
   void Spend(uint64_t bytes) { left_ -= static_cast<int64_t>(bytes); }
 
  private:

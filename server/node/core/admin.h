@@ -1,7 +1,7 @@
-// What operators ask of the cluster, and what they are told: changes, their plans, jobs. An
-// operation like any other on its way (routing), served by the leader of the system group.
+// Requests of operators and their responses: changes of the cluster, plans and jobs. They are
+// routed like any other operation, and served by the leader of the system group.
 //
-// Nodes are called by name here: people do, and a node that is to come has nothing else yet.
+// Nodes are identified by name, because operators use names and a future member has no id yet.
 //
 // Pure values.
 #pragma once
@@ -17,7 +17,7 @@
 
 namespace kvd::node {
 
-// A node that is no member becomes one, once it has called in; `zone` is for the plan alone.
+// Adds a node once it has contacted the cluster. `zone` is used only for planning.
 struct JoinNode {
   std::string node;
   std::string zone = {};
@@ -25,7 +25,7 @@ struct JoinNode {
   friend bool operator==(const JoinNode&, const JoinNode&) = default;
 };
 
-// A member that lives hands everything over. `accept_fewer_copies`: even if too few nodes remain.
+// A live member hands over all replicas. `accept_fewer_copies`: even if too few nodes remain.
 struct LeaveNode {
   std::string node;
   bool accept_fewer_copies = false;
@@ -33,7 +33,7 @@ struct LeaveNode {
   friend bool operator==(const LeaveNode&, const LeaveNode&) = default;
 };
 
-// A member is lost: refused while it is heard.
+// Removes a lost member. Refused while the member is reachable.
 struct RemoveNode {
   std::string node;
   bool accept_fewer_copies = false;
@@ -41,7 +41,7 @@ struct RemoveNode {
   friend bool operator==(const RemoveNode&, const RemoveNode&) = default;
 };
 
-// `by`, once it has called in, takes the place of `node`.
+// Replaces `node` with `by`, once `by` has contacted the cluster.
 struct ReplaceNode {
   std::string node;
   std::string by;
@@ -62,7 +62,7 @@ struct PlanChange {
   friend bool operator==(const PlanChange&, const PlanChange&) = default;
 };
 
-// Answered with its job, also if that runs already.
+// The response is the job that makes the change, even if that job was already running.
 struct StartChange {
   Change change;
   std::string asked_by = {};
@@ -78,26 +78,26 @@ struct AbortJob {
 };
 
 struct ListJobs {
-  std::optional<topology::JobId> job = {};  // nullopt: all.
+  std::optional<topology::JobId> job = {};  // nullopt: all jobs.
 
   friend bool operator==(const ListJobs&, const ListJobs&) = default;
 };
 
-// What groups consist of: of one partition, or those of all that are not as desired.
+// Lists the members of one partition's group, or of all groups that differ from the ring.
 struct ListGroups {
   std::optional<PartitionId> partition = {};
 
   friend bool operator==(const ListGroups&, const ListGroups&) = default;
 };
 
-// Repeated without harm: what is done already, or under way, is not done again.
+// Idempotent: a change that is finished or in progress is not started again.
 struct Administer {
   std::variant<ListJobs, PlanChange, StartChange, AbortJob, ListGroups> request;
 
   friend bool operator==(const Administer&, const Administer&) = default;
 };
 
-// A plan (topology/plan.h) with names.
+// A plan (topology/plan.h) with node names in place of ids.
 struct PlanView {
   struct Transfer {
     std::string from;  // Empty: an additional replica.
@@ -117,15 +117,15 @@ struct PlanView {
   };
   struct Failure {
     std::string name;
-    bool is_zone = false;  // Else a node.
+    bool is_zone = false;  // False: `name` is a node.
     uint32_t lost = 0;
     uint32_t stopped = 0;
 
     friend bool operator==(const Failure&, const Failure&) = default;
   };
   struct Side {
-    std::vector<Share> shares = {};  // Of every member that takes replicas.
-    uint32_t fullest = 0;            // The fullest over the mean, in thousandths, rounded up.
+    std::vector<Share> shares = {};  // One per member that accepts replicas.
+    uint32_t fullest = 0;  // Highest replica count over the mean, in thousandths, rounded up.
     std::vector<Failure> failures = {};
     uint32_t replication = 0;  // Replicas of each key.
 
@@ -136,18 +136,18 @@ struct PlanView {
   uint64_t copies = 0;
   uint64_t minimum_copies = 0;
   uint64_t bytes = 0;
-  Duration time{};  // At the allowed rate.
+  Duration time{};  // Estimated from the allowed transfer rate.
   Side before = {};
   Side after = {};
 
   friend bool operator==(const PlanView&, const PlanView&) = default;
 };
 
-// As topology::JobState, but for jobs that run and do not advance.
+// topology::JobState, plus kWaiting for a running job that makes no progress.
 enum class JobStage : uint8_t { kRunning = 1, kWaiting, kAborting, kDone, kAborted };
 
 struct JobView {
-  topology::JobId id = {};  // 0: begins when its node has called in.
+  topology::JobId id = {};  // 0: the job starts when its new node contacts the cluster.
   topology::JobKind kind = topology::JobKind::kJoin;
   JobStage stage = JobStage::kRunning;
   std::vector<std::string> nodes = {};
@@ -155,39 +155,39 @@ struct JobView {
   uint64_t copies = 0;
   uint64_t copies_left = 0;
 
-  // Since whoever answers leads.
+  // Progress, measured since the responding node became leader of the system group.
   uint64_t bytes_done = 0;
   uint64_t bytes_left = 0;
   uint64_t bytes_per_second = 0;
   Duration age{};
   std::optional<Duration> left = {};
 
-  std::string reason = {};  // Why it does not advance.
+  std::string reason = {};  // Why the job makes no progress.
 
   friend bool operator==(const JobView&, const JobView&) = default;
 };
 
-// kMissing: desired, and not there.
+// kMissing: the ring assigns the replica, but the group does not have it.
 enum class ReplicaRole : uint8_t { kVoter = 1, kLearner, kMissing };
 
-// A group as its leader reported it, beside what it should be.
+// A group's members as its leader reported them, compared with the desired placement.
 struct GroupView {
   struct Copy {
     std::string node;
     ReplicaRole role = ReplicaRole::kVoter;
     bool desired = false;
-    bool active = false;  // The owner hears it.
-    uint64_t behind = 0;  // Entries.
+    bool active = false;  // The owner is in contact with this replica.
+    uint64_t behind = 0;  // Lag in log entries.
 
     friend bool operator==(const Copy&, const Copy&) = default;
   };
 
   PartitionId partition;
-  std::string owner = {};         // Empty: nobody reports.
-  std::vector<Copy> copies = {};  // The desired ones in ring order, then others.
+  std::string owner = {};         // Empty: no leader has reported.
+  std::vector<Copy> copies = {};  // Desired replicas in ring order, then the others.
   uint64_t bytes = 0;
   uint64_t keys = 0;
-  std::string reason = {};  // Why it stays as it is for now; empty if it does not.
+  std::string reason = {};  // What keeps the group from its desired placement; empty: nothing.
 
   friend bool operator==(const GroupView&, const GroupView&) = default;
 };

@@ -1,5 +1,5 @@
-// What every part of a node goes by: which node and shard it is, the time of the event that is
-// being handled, and who is in the cluster. Node sets the time; only membership changes the rest.
+// State that all parts of a node share: the identity of the node and shard, the time of the current
+// event, and the topology. Node sets the time; only ClusterMembership changes the rest.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -16,30 +16,30 @@
 namespace kvd::node {
 
 struct Context {
-  // A member until a moment ago. It still gets frames, so that it learns that it was removed.
+  // A recently removed member. It still gets frames, so that it learns of its removal.
   struct Departed {
     topology::Member member;
     Instant until;
   };
 
   const Shard shard = {};
-  const topology::NodeCard card = {};  // Of this node.
+  const topology::NodeCard card = {};  // Describes this node.
   const Incarnation incarnation = {};
-  Instant now = {};                              // Of the last event.
+  Instant now = {};                              // The time of the latest event.
   NodeId self = {};                              // 0 before founding.
-  const topology::Topology* topology = nullptr;  // The one in force; nullptr before founding.
+  const topology::Topology* topology = nullptr;  // Currently in effect; nullptr before founding.
   std::map<NodeId, Departed> departed = {};
 
-  // Where the topology wants the replicas of a partition, or of the system group, in the order in
-  // which they should lead. REQUIRES: founded.
+  // The replicas that the topology assigns to a partition or to the system group, in order of
+  // preference for leadership. REQUIRES: founded.
   [[nodiscard]] const std::vector<raft::ReplicaDescriptor>& DesiredReplicas(
       PartitionId partition) const;
   [[nodiscard]] std::vector<NodeId> DesiredNodes(PartitionId partition) const;
 
-  // The partition that an operation is for. REQUIRES: founded.
+  // REQUIRES: founded.
   [[nodiscard]] PartitionId PartitionFor(const Operation& operation) const;
 
-  // Whether the cluster has this group: peers may name any. REQUIRES: founded.
+  // Whether `group` exists; peers may send any group id. REQUIRES: founded.
   [[nodiscard]] bool HasGroup(GroupId group) const;
 
   // A node's name, for messages.

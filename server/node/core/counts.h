@@ -1,4 +1,4 @@
-// What a node counts and times for those who watch it. Nothing is decided by it.
+// Counters and timings that a node keeps for metrics. No decision depends on them.
 //
 // Pure values.
 #pragma once
@@ -16,31 +16,31 @@
 
 namespace kvd::node {
 
-// Since the node started, of all groups with a replica here.
+// Totals since the node started, over all groups with a local replica.
 struct GroupCounts {
-  // Begun here, as ElectionCause.
+  // Elections started by this node, indexed by ElectionCause.
   std::array<uint64_t, static_cast<size_t>(raft::ElectionCause::kTransfer) + 1> elections{};
 
-  // From an operation's proposal here until it was committed, and durable here.
+  // Time from proposing an operation until it is committed and locally durable.
   Durations commits;
 };
 
-// Since the node started, but for what is so now.
+// Counters since the node started, and gauges.
 struct Counts {
-  uint64_t forwards = 0;    // Tries to have an operation served by its owner elsewhere.
-  uint64_t duplicates = 0;  // Entries applied here whose request had been decided before.
+  uint64_t forwards = 0;    // Attempts to forward an operation to its owner.
+  uint64_t duplicates = 0;  // Applied entries that repeated an already decided request.
   GroupCounts groups;
-  uint32_t led = 0;  // Groups led here now, the system group included.
+  uint32_t led = 0;  // Groups that this node leads now, including the system group.
   Duration late{};   // See Peers::Late().
 
-  uint64_t expired = 0;            // Keys that the replicas here cleared up.
-  uint64_t expiry_backlog_ms = 0;  // How far sweeps are behind, in the worst partition owned here.
+  uint64_t expired = 0;            // Expired keys that local replicas deleted.
+  uint64_t expiry_backlog_ms = 0;  // The largest sweep delay among the partitions owned here.
 
-  uint64_t scan_records = 0;   // Looked at for scans.
-  uint64_t scans_waiting = 0;  // For their turn, now.
+  uint64_t scan_records = 0;   // Records that scans examined.
+  uint64_t scans_waiting = 0;  // Scans that are queued now.
 };
 
-// Adds what another shard of the same node counted.
+// Adds the counts of another shard of the same node to `first`.
 inline void Merge(Counts& first, const Counts& other) {
   first.forwards += other.forwards;
   first.duplicates += other.duplicates;
@@ -56,27 +56,27 @@ inline void Merge(Counts& first, const Counts& other) {
   first.expiry_backlog_ms = std::max(first.expiry_backlog_ms, other.expiry_backlog_ms);
 }
 
-// How far what a group's leader proposed has come, and when, until it is applied.
+// Tracks when each entry of a leader was proposed, durable and committed, until it is applied.
 class Proposals {
  public:
   struct One {
     Index index = 0;
     Instant proposed;
-    Instant durable = Instant::max();  // Here; max(), as below, as long as it is not.
+    Instant durable = Instant::max();  // On the local disk. max(): not yet.
     Instant committed = Instant::max();
   };
 
   // REQUIRES: indexes ascend until Forget().
   void Add(Index index, Instant at) { underway_.push_back({index, at}); }
 
-  // All of them up to `through` are durable here.
+  // Marks the entries up to `through` as locally durable.
   void Sync(Index through, Instant now) {
     for (; durable_ < underway_.size() && underway_[durable_].index <= through; ++durable_) {
       underway_[durable_].durable = now;
     }
   }
 
-  // Likewise: committed, and durable here.
+  // Marks the entries up to `through` as committed and locally durable.
   void Commit(Index through, Instant now, Durations& took) {
     for (; committed_ < underway_.size() && underway_[committed_].index <= through; ++committed_) {
       One& one = underway_[committed_];
@@ -85,7 +85,7 @@ class Proposals {
     }
   }
 
-  // Likewise: applied. Nobody asks for them any more.
+  // Forgets the committed entries up to `through`, which have been applied.
   void Apply(Index through) {
     size_t applied = 0;
     while (applied < committed_ && underway_[applied].index <= through) ++applied;
@@ -94,14 +94,14 @@ class Proposals {
     durable_ -= std::min(durable_, applied);
   }
 
-  // nullopt: not proposed here, or forgotten.
+  // nullopt: the entry was not proposed here, or is no longer tracked.
   [[nodiscard]] std::optional<One> Find(Index index) const {
     const auto it = std::ranges::lower_bound(underway_, index, {}, &One::index);
     if (it == underway_.end() || it->index != index) return std::nullopt;
     return *it;
   }
 
-  // Who leads no more does not learn what becomes of them.
+  // Forgets all entries, because a deposed leader does not learn their outcome.
   void Forget() {
     underway_.clear();
     durable_ = committed_ = 0;
@@ -109,7 +109,7 @@ class Proposals {
 
  private:
   std::vector<One> underway_;
-  size_t durable_ = 0;  // So many of them are.
+  size_t durable_ = 0;  // The number of leading entries that are durable.
   size_t committed_ = 0;
 };
 

@@ -8,7 +8,7 @@
 namespace kvd::node {
 namespace {
 
-// Leaders ask at least three times as often.
+// How long a report stays valid. Leaders poll at least three times in this period.
 constexpr Duration kGoodFor = std::chrono::seconds(20);
 
 }  // namespace
@@ -30,7 +30,7 @@ topology::Silences LivenessReports::Agreed(const topology::Topology& topology,
       silences[i] = silent->second + (now - told->second.at);
     }
     std::ranges::sort(silences, std::greater{});
-    // The shortest silence within the majority that has not heard it for longest.
+    // The longest silence that a majority of the voters confirms.
     const Duration shared = silences[voters.size() / 2];
     if (shared > Duration::zero()) agreed.emplace(member.id, shared);
   }

@@ -1,6 +1,6 @@
-// Liveness reports are what members tell the leader of the system group when it asks, beside the
-// reports of the groups they lead. Together they say for how long a majority of the system group's
-// voters has not heard a node.
+// Members send a liveness report, with the reports of the groups they lead, when the leader of the
+// system group polls them. Together the reports show how long a node has been silent to a majority
+// of the system group's voters.
 //
 // Pure. Threading: LivenessReports is confined to its owner.
 #pragma once
@@ -16,10 +16,10 @@
 namespace kvd::node {
 
 struct LivenessReport {
-  Term asked_in = 0;                       // The term of the leader that asked.
-  std::map<NodeId, Duration> silent;       // Whom the sender does not hear, and since when.
-  topology::Disk disk;                     // Its own.
-  uint32_t feature_level = kFeatureLevel;  // That it knows: its frame's envelope says it.
+  Term asked_in = 0;                       // The term of the leader that polled.
+  std::map<NodeId, Duration> silent;       // The nodes that the sender suspects, and for how long.
+  topology::Disk disk;                     // The sender's disk.
+  uint32_t feature_level = kFeatureLevel;  // The sender's level, from the envelope of its frame.
 
   friend bool operator==(const LivenessReport&, const LivenessReport&) = default;
 };
@@ -28,15 +28,15 @@ class LivenessReports {
  public:
   void Take(NodeId from, LivenessReport report, Instant now);
 
-  // Whether `node` has reported at all, however long ago.
+  // Whether `node` has ever reported.
   [[nodiscard]] bool HasTold(NodeId node) const { return told_.contains(node); }
 
-  // What a majority of `voters` agrees on about the members of `topology`. A voter that was not
-  // heard lately agrees to nothing.
+  // How long each member of `topology` has been silent to a majority of `voters`. A voter without a
+  // recent report counts as hearing every member.
   [[nodiscard]] topology::Silences Agreed(const topology::Topology& topology,
                                           const std::vector<NodeId>& voters, Instant now) const;
 
-  // As they told last.
+  // From each member's latest report.
   [[nodiscard]] std::map<NodeId, topology::Disk> disks() const;
   [[nodiscard]] std::map<NodeId, uint32_t> feature_levels() const;
 

@@ -1,12 +1,12 @@
-// How replicas come and go, as messages between nodes, and what changes a group's members.
+// Messages between nodes that create and remove replicas and change the members of groups.
 //
-// A group's leader sends Create to a learner that answered NotHere: the receiver makes a blank
-// replica durable and answers from then on. Nothing else makes a replica. One that is out of touch
-// with its group, because it was removed while away perhaps, asks every peer; the group's leader
-// answers, and nothing but that answer removes it.
+// A group's leader sends Create to a learner that answered NotHere. The receiver makes an empty
+// replica durable, which then responds. No other message creates a replica. A replica that has lost
+// contact with its group, perhaps because it was removed while offline, sends an Inquiry to every
+// peer. Only a Removal from the group's leader removes a replica.
 //
-// Who reconciles is told of groups by their leaders, and asks them for steps. All of it may be
-// lost: reports come again, and a step that is not in the next report is asked for again.
+// Group leaders send reports to the reconciler, which sends steps back. Any of these may be lost:
+// reports are repeated, and a step that the next report does not show is requested again.
 //
 // Pure values.
 #pragma once
@@ -26,8 +26,8 @@
 
 namespace kvd::node {
 
-// The addressee of a message of the group is not here; gone: it was removed, or is older than the
-// one that is here, and will never be here again.
+// The replica to which a Raft message was addressed does not exist on this node. `gone`: it was
+// removed, or is older than the local replica, and will never exist here again.
 struct NotHere {
   GroupId group;
   ReplicaId replica;
@@ -39,12 +39,12 @@ struct NotHere {
 struct Create {
   GroupId group;
   ReplicaId replica;
-  raft::Configuration initial;  // The group began with it.
+  raft::Configuration initial;  // The group's first configuration.
 
   friend bool operator==(const Create&, const Create&) = default;
 };
 
-// Does the group still have this replica?
+// Asks whether `replica` is still a member of `group`.
 struct Inquiry {
   GroupId group;
   ReplicaId replica;
@@ -52,9 +52,9 @@ struct Inquiry {
   friend bool operator==(const Inquiry&, const Inquiry&) = default;
 };
 
-// From a leader: the replica is named by no configuration behind the committed entry `index`, of
-// `term`. That settles it for a replica whose log goes no further: a log that was behind could not
-// know of a later addition.
+// Sent by a leader: no configuration from the committed entry (`term`, `index`) on contains the
+// replica. This is proof only for a replica whose log goes no further, because a stale leader could
+// be unaware of a later addition.
 struct Removal {
   GroupId group;
   ReplicaId replica;
@@ -64,30 +64,29 @@ struct Removal {
   friend bool operator==(const Removal&, const Removal&) = default;
 };
 
-// What a group's leader knows of its group, and what it is asked to do.
 using topology::GroupReport;
 using topology::MemberProgress;
 using topology::Step;
 
 enum class StepRefused : uint8_t {
-  kNotLeader,           // Or there is no replica here, or it leads in another term.
-  kOtherConfiguration,  // if_index is not the index in force.
+  kNotLeader,           // The node does not lead the group in the step's term.
+  kOtherConfiguration,  // if_index is not the index of the current configuration.
   kChangeUnderWay,
   kTransferring,
-  kHandingOver,  // The leader is to go: it hands its place over first. Try again with the next one.
-  kNotReady,     // Nothing of this term is committed yet.
-  kNotCaughtUp,  // A voter to be is behind, or those alive are no majority.
-  kMalformed,    // It names no voter, somebody twice, a node twice, or a voter as a learner.
-  kOldEpoch,     // Whoever asks knows less of the topology than the leader does.
+  kHandingOver,  // The step removes the leader, which transfers leadership first. Retry there.
+  kNotReady,     // The leader has committed no entry of its term yet.
+  kNotCaughtUp,  // A future voter lags, or the live voters are not a majority.
+  kMalformed,    // No voters, a replica or node listed twice, or a voter listed as a learner.
+  kOldEpoch,     // The requester has an older topology than the leader.
 };
 struct StepTaken {
-  Index index = 0;  // Of the entry, which is yet to be committed.
+  Index index = 0;  // The configuration entry, which is not committed yet.
 
   friend bool operator==(const StepTaken&, const StepTaken&) = default;
 };
 using StepResult = std::variant<StepTaken, StepRefused>;
 
-// What became of the step on (term, if_index).
+// The result of the step identified by (term, if_index).
 struct StepAnswer {
   PartitionId partition;
   Term term = 0;
@@ -97,8 +96,8 @@ struct StepAnswer {
   friend bool operator==(const StepAnswer&, const StepAnswer&) = default;
 };
 
-// What the leader of the system group said of a node that introduced itself to a member; no
-// refusal: it will be taken in, or is a member.
+// The system group leader's response to a node that introduced itself to a member. Without a
+// refusal, the node is a member or will be admitted.
 struct JoinAnswer {
   Uuid node;
   std::optional<Refusal> refusal = {};
@@ -106,16 +105,16 @@ struct JoinAnswer {
   friend bool operator==(const JoinAnswer&, const JoinAnswer&) = default;
 };
 
-// What the addressee's log held under `incarnation` is less than what it was heard to hold before.
+// Tells the receiver that its log under `incarnation` is shorter than it reported earlier.
 struct ForgottenLog {
   Incarnation incarnation;
-  uint64_t held = 0;  // Batches, as in storage::LogReach.
+  uint64_t held = 0;  // In batches, as in storage::LogReach.
   uint64_t heard = 0;
 
   friend bool operator==(const ForgottenLog&, const ForgottenLog&) = default;
 };
 
-// Those pending for one peer.
+// The membership messages that are pending for one peer.
 struct Membership {
   std::vector<NotHere> not_here = {};
   std::vector<Create> creates = {};
@@ -125,21 +124,21 @@ struct Membership {
   std::vector<Step> steps = {};
   std::vector<StepAnswer> step_answers = {};
 
-  // From the leader of the system group, in this term: send a liveness report. It comes beside
-  // `reports`.
+  // The leader of the system group, in this term, requests a liveness report and the reports of the
+  // groups that the receiver leads.
   std::optional<Term> poll = {};
-  std::string halted = {};  // Beside `poll`: why it does not do what is due, for people.
+  std::string halted = {};  // With `poll`: why the leader holds back a change, for operators.
   std::optional<LivenessReport> liveness_report = {};
 
-  // Who sees a newer epoch asks for its topology; a record of it is the answer.
+  // A node that sees a newer epoch sets `topology_wanted`, and gets the encoded `topology`.
   bool topology_wanted = false;
   std::string topology = {};
 
-  // Nodes that introduced themselves, on their way to the leader of the system group; and back.
+  // Introductions of nodes, relayed to the leader of the system group, and its responses.
   std::vector<topology::NodeCard> announced = {};
   std::vector<JoinAnswer> join_answers = {};
 
-  // The addressee was heard under this incarnation, which the one it has now cannot follow.
+  // The receiver was seen with this incarnation, which supersedes its current one.
   std::optional<Incarnation> superseded_by = {};
   std::optional<ForgottenLog> forgotten = {};
 

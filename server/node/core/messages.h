@@ -1,4 +1,4 @@
-// What members say to one another on their link. rpc turns these into protocol buffers and back.
+// Messages that members exchange over a link. server/rpc converts them to and from protobuf.
 //
 // Pure values.
 #pragma once
@@ -20,24 +20,24 @@
 
 namespace kvd::node {
 
-// An operation on its way to the owner; the receiver never forwards it again, unless it
-// is to relay it.
+// An operation forwarded to the owner of its partition. The receiver does not forward it again,
+// unless `relay` is set.
 struct Forward {
-  uint64_t id = 0;  // The sender's.
+  uint64_t id = 0;  // Chosen by the sender.
   Duration remaining{};
   PartitionId partition;
   ReplicaId replica;
   Operation operation;
 
-  // The sender does not hear the owner: the receiver is to find it, and to forward this as though a
-  // client had asked it.
+  // The sender cannot reach the owner. The receiver finds the owner and forwards the operation as
+  // if it came from a client.
   bool relay = false;
 
-  // Some members read it only in the form of earlier releases, see Feature::kForwardedRequests.
+  // Use the encoding of earlier releases, which some members need. See Feature::kForwardedRequests.
   bool as_released = false;
 };
 
-// Who owns a partition, as far as whoever says so knows; terms tell old hints from new ones.
+// The owner of a partition as far as the sender knows. A hint with a higher term is newer.
 struct OwnerHint {
   Term term = 0;
   NodeId node;
@@ -49,16 +49,16 @@ struct OwnerHint {
 struct ForwardReply {
   uint64_t id = 0;
   Result result;
-  std::optional<OwnerHint> owner = {};    // Beside NOT_OWNER.
-  std::optional<Duration> stale_by = {};  // As in Answer.
+  std::optional<OwnerHint> owner = {};    // Accompanies NOT_OWNER.
+  std::optional<Duration> stale_by = {};  // See Answer::stale_by.
 };
 
-// What the disk of a node has room for.
+// Which writes the free space on a node's disk allows.
 struct Room {
-  bool full = false;  // Less is free than the node keeps free: nothing is put here any more.
+  bool full = false;  // Free space is below the reserve, so the node refuses puts.
 
-  // Less is free than it needs to work: of what others put it takes only partitions that hold no
-  // more bytes than this. nullopt: it takes everything.
+  // Set if free space is below what the node needs to work. The node then accepts replicated puts
+  // only for partitions of at most this many bytes. nullopt: no limit.
   std::optional<uint64_t> takes_up_to = {};
 };
 
@@ -70,51 +70,51 @@ struct PartitionKeys {
   friend auto operator<=>(const PartitionKeys&, const PartitionKeys&) = default;
 };
 
-// What a node tells of itself.
+// The state that a node reports about itself.
 struct Load {
   uint64_t keys = 0;
   uint64_t disk_bytes = 0;
-  raft::Lag lag = {};         // Of its replicas, as their owners see it.
-  bool disk_stalled = false;  // Writes to the log take too long, one after the other.
+  raft::Lag lag = {};         // The lag of the node's replicas, as their owners see it.
+  bool disk_stalled = false;  // Log writes are persistently slow.
   Duration uptime{};
   std::string version;
 
-  // Of the whole disk, by whomever: 0 before it was measured.
+  // For the whole disk, including other programs' files. 0: not measured yet.
   uint64_t disk_free_bytes = 0;
   uint64_t disk_capacity_bytes = 0;
   bool disk_full = false;  // See Room.
 
-  PartitionKeys largest = {};  // Of the partitions that it has a replica of.
+  PartitionKeys largest = {};  // The node's partition with the most keys.
 
   bool damaged = false;                             // See Damage.
   std::chrono::milliseconds wall_clock_ahead = {};  // See Clocks::WallClockLead().
 };
 
-// A node may be divided into shards, see shard.h: this is one of `count`. REQUIRES: index < count.
+// One of the `count` shards of a node, see shard.h. REQUIRES: index < count.
 struct Shard {
-  uint32_t index = 0;  // 0: the first.
+  uint32_t index = 0;
   uint32_t count = 1;
 
   [[nodiscard]] bool is_first() const { return index == 0; }
   [[nodiscard]] bool Holds(PartitionId partition) const;
 
-  // The lowest number above `number` that comes back to this shard; counting on by `count` gives
-  // the next ones.
+  // The lowest id above `number` that ShardOfNumber() maps to this shard. Add `count` to get each
+  // further id.
   [[nodiscard]] uint64_t NumberAbove(uint64_t number) const;
 
   friend bool operator==(const Shard&, const Shard&) = default;
 };
 
-// Entries that a replica may lack and still count as caught up: what is underway to it all the time
-// where there is load.
+// The number of entries that a replica may lack and still count as caught up. Under load, some
+// entries are always in flight.
 inline constexpr uint64_t kUnderway = 1000;
 
 [[nodiscard]] inline bool IsCaughtUp(const raft::Lag& lag) {
   return lag.entries <= kUnderway && lag.snapshots == 0;
 }
 
-// Groups that have fewer voters than they should, or one that has yet to catch up: one more failure
-// may stop them.
+// Groups that have too few voters, or a voter that is still catching up. One more failure may make
+// them unavailable.
 struct Weakened {
   uint32_t partitions = 0;
   bool system_group = false;
@@ -123,40 +123,40 @@ struct Weakened {
 };
 
 struct Heartbeat {
-  Shard shard = {};                   // Of the sender. Only its groups are spoken of beside it.
-  std::optional<Duration> heard_ago;  // When the sender last heard the addressee; nullopt: never.
-  Load load;                          // Keys: of the shard.
+  Shard shard = {};  // The sending shard. The beats in the same frame are for its groups only.
+  std::optional<Duration> heard_ago;  // Time since the sender heard the receiver; nullopt: never.
+  Load load;                          // Its key counts cover the sending shard only.
 
-  // Of the addressee, in the groups that the sender leads.
+  // The receiver's lag in the groups that the sender leads.
   raft::Lag lag = {};
 
-  // Stamps, by clocks that only their owners can read; 0: none. The sender's; the addressee's
-  // newest that arrived; and its newest that arrived while the sender surely led whatever it leads
-  // now: what the beats beside it say is at least as young.
+  // Monotonic timestamps; 0: none. `sent` is the sender's time. `seen` echoes the receiver's newest
+  // `sent`. `settled` echoes the newest one that arrived while the sender was certainly the leader
+  // of all groups it leads now, so the beats in this frame are at least that fresh.
   uint64_t sent = 0;
   uint64_t seen = 0;
   uint64_t settled = 0;
 
-  // For how long the sender had held `seen`; nullopt: not told.
+  // How long ago `seen` arrived at the sender; nullopt: not reported.
   std::optional<Duration> seen_ago = {};
 
-  // Do not give it leadership: it is about to stop, or its disk is full, stalled or damaged.
+  // The sender must not get leadership: it is stopping, or its disk is full, stalled or damaged.
   bool draining = false;
   bool unfit = false;
 
   std::optional<uint64_t> takes_up_to = {};  // See Room.
 
-  // Of the groups that the sender leads.
+  // Counts only the groups that the sender leads.
   Weakened weakened = {};
 
   // Members to which the sender can forward.
   std::vector<NodeId> hears = {};
 
-  // See Clocks: the sender's, 0 if not told, and those of members that it has not heard lately.
+  // The sender's clock (0: not reported) and its estimates for silent members. See Clocks.
   UnixMillis clock = 0;
   std::vector<std::pair<NodeId, UnixMillis>> silent_clocks = {};
 
-  // See heartbeat::Pacer: the pause that the addressee may take, and members that are overdue.
+  // How long the receiver may pause its heartbeats, and overdue members. See heartbeat::Pacer.
   Duration grant{};
   std::vector<NodeId> missed = {};
 };
@@ -169,7 +169,6 @@ struct LogTime {
   friend bool operator==(const LogTime&, const LogTime&) = default;
 };
 
-// A message of consensus, and the group it belongs to.
 struct GroupMessage {
   GroupId group;
   raft::Message message;
@@ -178,7 +177,7 @@ struct GroupMessage {
   friend bool operator==(const GroupMessage&, const GroupMessage&) = default;
 };
 
-// A piece of a snapshot, from a replica that has it to one that needs it. `bytes` are for
+// A chunk of a snapshot that one replica sends to another. `bytes` are the input of
 // partition::SnapshotWriter.
 struct SnapshotChunk {
   GroupId group;
@@ -191,7 +190,7 @@ struct SnapshotChunk {
   friend bool operator==(const SnapshotChunk&, const SnapshotChunk&) = default;
 };
 
-// It was written, or could not be: the stream ends.
+// Acknowledges a chunk. If `ok` is false, the chunk was not written and the stream ends.
 struct SnapshotAck {
   uint64_t stream = 0;
   uint32_t sequence = 0;
@@ -204,13 +203,13 @@ struct SnapshotAck {
 struct Frame {
   topology::Envelope envelope;
 
-  // Of the sender, read when the frame leaves, by whoever carries it: so each says at least what
-  // the one before said, and all that is acknowledged in it is durable. nullopt: a release that
-  // does not tell.
+  // How far the sender's log is durable. The transport sets it when it sends the frame, so it never
+  // decreases and covers all writes that the frame acknowledges. nullopt: the sender's release does
+  // not report it.
   std::optional<storage::LogReach> log = {};
   std::optional<Heartbeat> heartbeat;
   std::vector<GroupMessage> raft;
-  bool reply_now = false;  // Reads wait for the answers to the beats among these.
+  bool reply_now = false;  // Reads are waiting for the replies to the beats in `raft`.
   std::vector<Forward> forwards;
   std::vector<ForwardReply> replies;
   std::vector<SnapshotAck> chunk_acks;
@@ -219,7 +218,7 @@ struct Frame {
 
   [[nodiscard]] bool empty() const { return raft.empty() && HasOnlyRaft(); }
 
-  // Nothing but messages of consensus, if anything.
+  // True if the frame is empty or holds only Raft messages.
   [[nodiscard]] bool HasOnlyRaft() const {
     return !heartbeat && forwards.empty() && replies.empty() && chunk_acks.empty() &&
            chunks.empty() && membership.empty();

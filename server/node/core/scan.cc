@@ -16,10 +16,10 @@ namespace {
 constexpr uint32_t kDefaultScanLimit = 1000;
 constexpr uint32_t kDefaultScanBytes = 1U << 20U;
 
-// The longest key of any cluster, and one byte more to begin behind it.
+// The longest key of any cluster, plus one byte for a bound just after that key.
 constexpr size_t kMaxBoundBytes = 4096 + 1;
 
-// A token is: format u8 | checksum u64 | key. That of a snapshot has its index u64 before the key.
+// Token layout: format u8 | checksum u64 | key. A snapshot token has an index u64 before the key.
 constexpr uint8_t kTokenFormat = 1;
 constexpr uint8_t kSnapshotTokenFormat = 2;
 constexpr size_t kTokenHeaderBytes = 9;
@@ -58,7 +58,7 @@ uint64_t FingerprintOf(const Scan& scan) {
   return Hash64(fields.bytes());
 }
 
-// Moves the scan to where the token says. False: it is no token of this scan.
+// Moves the start of `scan` to the token's position. Returns false if the token is invalid.
 bool ResumeAt(Scan& scan, std::string_view token) {
   const size_t header = kTokenHeaderBytes + (scan.query.snapshot ? sizeof(Index) : 0);
   if (token.size() <= header) return false;
@@ -107,7 +107,7 @@ std::string ScanToken(const Scan& scan, std::string_view key) {
 }
 
 std::optional<Refusal> RefuseScan(const Scan& scan, const topology::Topology& cluster) {
-  // An owner that knows only scans would ignore the snapshot, and read each page at another moment.
+  // An owner without kReadPartition would ignore the snapshot and read each page at another time.
   if (!cluster.Permits(scan.query.snapshot ? Feature::kReadPartition : Feature::kScan)) {
     return Refusal{
         .reason = Reason::kNodeTooOld,
@@ -120,7 +120,7 @@ std::optional<Refusal> RefuseScan(const Scan& scan, const topology::Topology& cl
                                              scan.partition->value, cluster.partitions() - 1));
 }
 
-// The feature level is not looked at: the sender may have a newer topology than this node.
+// Does not check the feature level, because the sender may have a newer topology than this node.
 std::optional<Refusal> RefuseScan(const ScanPart& part, const topology::Topology& cluster) {
   const ScanQuery& query = part.query;
   const bool has_partitions = !part.partitions.empty() && Ascend(part.partitions) &&

@@ -1,5 +1,5 @@
-// The operations of a scan: what a client asks for, and the parts that nodes ask each other for.
-// README.md says how they are served.
+// The operations of a scan: the client's request, and the parts that nodes request from each other.
+// server/node/README.md explains how they are served.
 //
 // Pure values.
 #pragma once
@@ -27,10 +27,10 @@ using partition::ScanWant;
 inline constexpr uint32_t kMaxScanLimit = 10'000;
 inline constexpr uint32_t kMaxScanBytes = 3U << 20U;
 
-// In the metadata of OVERLOADED: how many snapshots the owner holds, which is all that it may.
+// Metadata key of OVERLOADED: the number of snapshots that the owner holds, which is its limit.
 inline constexpr const char* kHeldSnapshots = "snapshots";
 
-// As kvd.v1.ScanRequest or ReadPartitionRequest, not checked yet.
+// The fields of kvd.v1.ScanRequest or ReadPartitionRequest, not validated yet.
 struct ScanRequest {
   std::string prefix = {};
   std::string start = {};
@@ -41,44 +41,44 @@ struct ScanRequest {
   ScanWant want = ScanWant::kValues;
   bool stale = false;
   std::optional<PartitionId> partition = {};
-  std::optional<ScanSnapshot> snapshot = {};  // Only with `partition`. Its index is in `after`.
+  std::optional<ScanSnapshot> snapshot = {};  // Needs `partition`. The index is in `after`.
 };
 
-// One page for a client. In the answer `next` is a token, see ScanToken().
+// A client's request for one page. In the response, `next` is a token, see ScanToken().
 struct Scan {
-  ScanQuery query;  // Its range is what earlier pages have left.
+  ScanQuery query;  // Its range excludes the earlier pages.
   bool stale = false;
   std::optional<PartitionId> partition = {};
-  uint64_t fingerprint = 0;  // Of the whole range and `partition`.
+  uint64_t fingerprint = 0;  // A hash of the original range and `partition`.
 
   friend bool operator==(const Scan&, const Scan&) = default;
 };
 
-// A page of some partitions. It is routed like a get of the first one. The node that serves it also
-// reads those of the others that it can, and the answer names what was read.
+// Requests a page from some partitions, and is routed like a get for the first of them. The serving
+// node also reads the others that it can, and the response lists the partitions read.
 struct ScanPart {
   ScanQuery query;
   bool stale = false;
-  std::vector<PartitionId> partitions = {};  // Ascending, one at least.
+  std::vector<PartitionId> partitions = {};  // Ascending, not empty.
 
   friend bool operator==(const ScanPart&, const ScanPart&) = default;
 };
 
-// BAD_REQUEST if no cluster could serve the request.
+// Returns BAD_REQUEST if the request is invalid for any cluster.
 [[nodiscard]] std::variant<Scan, Refusal> MakeScan(const ScanRequest& request);
 
-// The `after` with which the scan goes on at `key`. Its checksum tells it from the tokens of other
-// scans. It is no secret and grants nothing: rights are checked for every page.
-// REQUIRES: a scan of a snapshot has its index.
+// Returns the `after` token that resumes the scan at `key`. A checksum distinguishes it from the
+// tokens of other scans. The token is not secret: permissions are checked for every page. REQUIRES:
+// the snapshot of `scan`, if any, has an index.
 [[nodiscard]] std::string ScanToken(const Scan& scan, std::string_view key);
 
-// Why this cluster does not serve it; nullopt: it does.
+// Returns why `cluster` cannot serve the scan, or nullopt if it can.
 [[nodiscard]] std::optional<Refusal> RefuseScan(const Scan& scan,
                                                 const topology::Topology& cluster);
 [[nodiscard]] std::optional<Refusal> RefuseScan(const ScanPart& part,
                                                 const topology::Topology& cluster);
 
-// Whether `page` can be the answer to `part`.
+// Whether `page` is a valid response to `part`.
 [[nodiscard]] bool IsPageOf(const ScanPart& part, const ScanPage& page);
 
 }  // namespace kvd::node

@@ -8,7 +8,7 @@ namespace {
 
 using Parts = std::map<uint32_t, Frame>;
 
-// Puts each of `from` into the list of the shard it is for.
+// Moves each message of `from` to `list` in the frame of the message's shard.
 template <typename T, typename ShardFor>
 void Deal(std::vector<T>& from, const ShardFor& shard_for, std::vector<T> Frame::*list,
           Parts& parts) {
@@ -27,7 +27,7 @@ void SplitHeartbeat(const Heartbeat& heartbeat, uint32_t count, Parts& parts) {
   const bool is_divided_as_here = heartbeat.shard.count == count;
   Heartbeat unstamped = heartbeat;
   unstamped.settled = 0;
-  if (is_divided_as_here) unstamped.sent = unstamped.seen = 0;  // Its own shard's measure it.
+  if (is_divided_as_here) unstamped.sent = unstamped.seen = 0;  // Only for the matching shard.
   for (uint32_t shard = 0; shard < count; ++shard) {
     if (is_divided_as_here && shard == heartbeat.shard.index) {
       parts[shard].heartbeat = heartbeat;
@@ -46,7 +46,7 @@ void SplitMembership(Membership& from, uint32_t count, Parts& parts) {
   Deal(from.removals, of_group, &Membership::removals, parts);
   Deal(from.steps, of_step, &Membership::steps, parts);
   if (from.empty()) return;
-  // Whoever leads groups is to report; all else is the first shard's.
+  // Every shard leads groups, so every shard gets the poll. The rest goes to shard 0.
   for (uint32_t shard = 1; from.poll && shard < count; ++shard) {
     parts[shard].membership.poll = from.poll;
   }

@@ -1,11 +1,10 @@
-// A node may be divided into shards: each is a Node of its own that holds every count-th partition,
-// on a thread of its own, and shares nothing with the others. What a node has only
-// once, its founding, its membership and the system group, is the first shard's, which tells the
-// others what they have to know. What comes from outside is for one shard by what it names; here is
-// decided which.
+// A node may be divided into shards. Each shard is a separate Node with its own thread, holds every
+// count-th partition, and shares no state. Shard 0 owns what exists once per node (founding,
+// membership and the system group) and informs the other shards. This file routes incoming messages
+// to shards.
 //
-// Numbers that come back to whoever gave them, of forwards and of streams of snapshots, say by
-// their rest which shard that was.
+// The id of a forward or snapshot stream, modulo the shard count, is the shard that issued the id.
+// Responses are routed by it.
 //
 // Pure. Threading: values.
 #pragma once
@@ -32,9 +31,9 @@ inline constexpr uint32_t kMaxShards = 64;
   return static_cast<uint32_t>(number % count);
 }
 
-// A frame, by the shards of the addressee, of which there are `count`. Heartbeats go to the first,
-// which tells people of peers, and to those whose groups they are about: of a node that is divided
-// as this one, the same shard; of any other, all of them, with stamps that only measure the way.
+// Splits a received frame among this node's `count` shards. A heartbeat goes to shard 0, which
+// reports on peers, and to the shard with the sender's index. If the sender has another shard
+// count, the heartbeat goes to all shards, and its timestamps only measure the round trip.
 [[nodiscard]] std::map<uint32_t, Frame> Split(Frame frame, uint32_t count);
 
 }  // namespace kvd::node

@@ -22,7 +22,7 @@ void Merge(ClusterView& first, const ClusterView& other) {
     NodeView& to = first.nodes[i];
     const NodeView& from = other.nodes[i];
     to.owned += from.owned;
-    // Of other nodes the first shard was told by all of theirs.
+    // The load of other nodes already covers all their shards.
     const bool is_self = to.card.uuid == first.self.uuid;
     if (!is_self || !to.load || !from.load) continue;
     to.load->keys += from.load->keys;

@@ -1,6 +1,6 @@
-// What a node shows of the cluster to those who ask: a snapshot, as this node sees it now. Of a
-// node that is divided into shards, each shows the cluster as the first one does, but of partitions
-// and keys only its own; and the first shows all of it when theirs are merged into its view.
+// The cluster status as this node currently sees it. Every shard of a node sees the same members,
+// but only its own partitions and keys. Merging the views of all shards into that of shard 0 gives
+// the complete view.
 //
 // Pure values.
 #pragma once
@@ -21,19 +21,19 @@ namespace kvd::node {
 enum class NodeState : uint8_t { kUp, kSuspect, kDown, kJoining, kDraining };
 inline constexpr size_t kNodeStates = static_cast<size_t>(NodeState::kDraining) + 1;
 
-// "up", as in metrics and in the log.
+// The name used in metrics and in the log, such as "up".
 [[nodiscard]] std::string_view NameOf(NodeState state);
 
 struct NodeView {
   topology::NodeCard card;
   NodeState state = NodeState::kJoining;
-  Duration silent{};               // Since when it is not up.
+  Duration silent{};               // How long the node has been silent, if it is not up.
   std::string silent_reason = {};  // "connection refused", "silent"; empty when up.
   uint32_t owned = 0;
   uint32_t replicas = 0;
   std::optional<Load> load = {};
-  Duration average_gap{};   // Between what was heard of it; of this node itself 0.
-  uint64_t suspicions = 0;  // How often it was suspected here since this node started.
+  Duration average_gap{};   // The average time between the node's frames; 0 for this node.
+  uint64_t suspicions = 0;  // How often this node has suspected it since starting.
 
   std::optional<std::chrono::milliseconds> clock_ahead = {};  // See Clocks::LeadOf().
 };
@@ -45,31 +45,31 @@ struct ClusterView {
   std::string cluster;
   Uuid cluster_id;
   Epoch epoch{};
-  uint32_t feature_level = kFeatureLevel;  // The cluster's; before founding this node's.
+  uint32_t feature_level = kFeatureLevel;  // Of the cluster; before founding, of this node.
   uint32_t partitions = 0;
-  uint32_t replication = 0;          // Replicas of each key that the ring has, and
-  uint32_t desired_replication = 0;  // that the cluster file asks for.
+  uint32_t replication = 0;          // Replicas per key in the current ring.
+  uint32_t desired_replication = 0;  // Replicas per key that the cluster file asks for.
   topology::NodeCard self;
-  std::vector<NodeView> nodes;  // In order of id once founded, of name before.
-  uint32_t leaderless = 0;  // Partitions with a replica here and no owner, except in a handover.
+  std::vector<NodeView> nodes;  // Sorted by id, or by name before founding.
+  uint32_t leaderless = 0;  // Partitions with a local replica and no owner, except in a handover.
   std::string waiting_for;  // Empty when founded.
-  std::string halted = {};  // Why the system group does not do what is due; empty: it does.
+  std::string halted = {};  // Why the system group holds back a change; empty: it does not.
   bool settling = false;    // Just founded: partitions still move to their preferred owners.
 
-  bool joining = false;   // A member whose replicas have not all been made yet.
-  uint32_t replicas = 0;  // Of partitions that are here.
+  bool joining = false;   // This node is a member, but not all of its replicas exist yet.
+  uint32_t replicas = 0;  // Local replicas, not counting the system group.
 
-  // Replicas that this node should have, by the ring and as a voter of the system group, and that
-  // do not vote yet.
+  // Replicas that the topology assigns to this node, including the system group's, and that are not
+  // voters yet.
   uint32_t missing = 0;
 
-  // Of the whole cluster, as far as this node was told.
+  // For the whole cluster, as far as peers have reported.
   Weakened weakened = {};
-  std::vector<CutLink> cut_links = {};  // In order.
+  std::vector<CutLink> cut_links = {};  // Sorted.
 
   uint64_t base = 0;  // For request ids, see request_base.h; 0: there is none.
 
-  // What a restore has to know of its target. 0 before founding.
+  // A restore needs these facts about its target cluster. 0 before founding.
   Index first_index = 0;
   UnixMillis clock = 0;
   uint64_t max_key_bytes = 0;
@@ -78,21 +78,20 @@ struct ClusterView {
 
 struct PartitionView {
   std::vector<uint32_t> replicas;  // Positions in ClusterView::nodes.
-  uint32_t owner = 0;              // As far as known here, else the preferred one.
+  uint32_t owner = 0;              // The known owner, or else the preferred one.
   Term term = 0;                   // 0: not known here.
   Index base = 0;
-  bool leaderless = false;  // It has a replica here, and no owner.
+  bool leaderless = false;  // The partition has a local replica and no owner.
 };
 
 struct RingView {
   ClusterView cluster;
-  std::vector<PartitionView> partitions;  // All of them; of those of other shards the replicas.
+  std::vector<PartitionView> partitions;  // For other shards' partitions only `replicas` is valid.
   bool key_tags = false;
 };
 
-// Adds what another shard of the same node has to show to the view of the first one. One of them
-// may hold another epoch than the other for a moment: then only what it says of its own replicas is
-// added.
+// Merges the view of another shard of the same node into the view of shard 0. The two may briefly
+// be at different epochs. Then only the counts of the other shard's own replicas are added.
 void Merge(ClusterView& first, const ClusterView& other);
 void Merge(RingView& first, const RingView& other, const Shard& of);
 

@@ -17,21 +17,20 @@ using partition::kLatestTime;
 using partition::kNothingDue;
 using partition::Lifetime;
 
-// Keys that end within this time share a log entry.
+// Keys that expire within this interval share a log entry.
 constexpr Duration kSweepEvery = std::chrono::milliseconds(500);
 constexpr Duration kSweepAfterError = std::chrono::minutes(1);
 
-// A partition with a backlog gets so many sweeps in a row, because its blocks are then cached.
+// A partition with a backlog gets this many sweeps in a row, because its blocks are then cached.
 constexpr int kSweepsPerTurn = 64;
 
-// Followers sweep so much later, when the owner has left little for them to look at.
+// Followers sweep this much later, when the owner has already deleted most expired keys.
 constexpr uint64_t kFollowerLagMs = 2000;
 
 // Entries that wait longer than this for their sweep are a backlog.
 constexpr uint64_t kBacklogMs = 1000;
 
-// Clocks that are closer than this agree well enough for a TTL. The least allows for the time that
-// a heartbeat takes.
+// The clock skew that is tolerated for a TTL. The lower bound allows for the delay of a heartbeat.
 uint64_t ToleranceFor(uint64_t ttl_ms) {
   return std::clamp<uint64_t>(ttl_ms / 20, 250, 1000);
 }
@@ -69,7 +68,7 @@ Refusal TimeUnknown(PartitionId partition, std::optional<uint64_t> apart) {
 void Expiry::AddPartition(PartitionId partition, UnixMillis time) {
   if (partition == topology::kSystemPartition) return;
   State& state = partitions_[partition] = {.time = time};
-  if (time != 0) SetDue(state, 0);  // The first sweep finds out.
+  if (time != 0) SetDue(state, 0);  // The first sweep finds the real due time.
 }
 
 UnixMillis Expiry::TimeOf(PartitionId partition) const {
@@ -93,10 +92,10 @@ UnixMillis Expiry::Now(PartitionId partition) const {
   const auto found = partitions_.find(partition);
   if (found == partitions_.end()) return 0;
   const State& state = found->second;
-  // A time in the log proves that the feature level has risen, even if this node is yet to hear it.
+  // A time in the log proves that expiry is enabled, even if this node's topology is stale.
   if (state.time == 0 && !context_.topology->Permits(Feature::kExpiry)) return 0;
-  // The log's time runs on within one term only. The owner before may have counted less of it, and
-  // its TTLs would end early.
+  // Extrapolate the log's time within one term only. The previous owner may have extrapolated less,
+  // and the TTLs that it set would expire early.
   const bool runs_on = state.term == replicas_->Find(partition)->term();
   const UnixMillis by_log = runs_on ? RunOn(state) : state.time;
   return std::min(std::max(MajorityTime(partition, 0), by_log), kLatestTime);
@@ -108,8 +107,8 @@ UnixMillis Expiry::NowForReads(PartitionId partition) const {
   return std::max(now, MajorityTime(partition, clocks_.Of(context_.self).value_or(0)));
 }
 
-// A TTL counts from the partition's time. If a voter whose clock is not known could make that time
-// leap, the key would end early.
+// A TTL counts from the partition's time. If a voter with an unknown clock could make that time
+// jump forward, the key would expire early.
 std::optional<Refusal> Expiry::Refuse(PartitionId partition,
                                       const partition::Mutation& mutation) const {
   for (const KeyWrite& write : mutation.writes) {
@@ -135,7 +134,7 @@ bool Expiry::IsUnderway(PartitionId partition, const Proposal& proposal) const {
   return proposal.term != 0 && proposal.term == replicas_->Find(partition)->term();
 }
 
-// It passes a full disk, as deletions do.
+// The entry is accepted on a full disk, like any deletion.
 Expiry::Proposal Expiry::Propose(PartitionId partition, std::vector<std::string> expired) {
   const UnixMillis now = Now(partition);
   if (now == 0) return {};
@@ -162,7 +161,7 @@ bool Expiry::OnApplied(const partition::Applied& applied) {
   if (found == partitions_.end() || applied.outcomes.empty()) return false;
   State& state = found->second;
   state.time = applied.time;
-  // Anchored anew by every entry, the time would lose what each of them took to commit.
+  // Re-anchoring at every entry would lose each entry's commit latency.
   if (state.time > RunOn(state) || state.term != applied.outcomes.back().term) {
     state.term = applied.outcomes.back().term;
     state.anchor = state.time;
@@ -190,7 +189,7 @@ void Expiry::SetDue(State& state, UnixMillis due) {
   if (due != kNothingDue) find_at_ = std::min(find_at_, context_.now + kSweepEvery);
 }
 
-// After a sweep, and after the entry that it has led to.
+// Schedules the partition's next sweep, after a sweep or after its deletions were applied.
 void Expiry::GoOn(PartitionId partition, const State& state) {
   if (state.sweeps_left > 0) due_.push_back(partition);
   find_at_ = std::min(find_at_, state.sweep_from);

@@ -1,5 +1,5 @@
-// The node's part in expiry: which time an owner proposes, and when expired keys are cleared up. It
-// decides nothing. Whether a key has expired is decided by the time in the partition's log, see
+// The node's part in expiry: which time an owner proposes, and when expired keys are deleted.
+// Whether a key has expired is decided only by the time in the partition's log, see
 // server/partition/README.md.
 //
 // Pure. Threading: confined to the node.
@@ -26,7 +26,7 @@
 
 namespace kvd::node {
 
-// In the metadata of a refusal that is about clocks, and that waiting for an owner does not cure.
+// Metadata key of a refusal caused by clock skew, which waiting for an owner does not resolve.
 inline constexpr char kClocksApart[] = "clocks_apart_ms";
 
 class Expiry {
@@ -35,39 +35,38 @@ class Expiry {
          const Clocks& clocks)
       : context_(context), effects_(effects), replicas_(replicas), clocks_(clocks) {}
 
-  // A replica of the partition is here from now on, with this time applied, or no more.
+  // Start and stop tracking a local replica. `time`: the partition time that it has applied.
   void AddPartition(PartitionId partition, UnixMillis time);
   void RemovePartition(PartitionId partition) { partitions_.erase(partition); }
 
-  // The time that is applied here. 0, here and below: there is none, or no replica here.
+  // The applied partition time. This method and Now() return 0 without a time or a local replica.
   [[nodiscard]] UnixMillis TimeOf(PartitionId partition) const;
 
-  // The time that the next entry carries: the latest that a majority of the voters' clocks has
-  // reached. If the log is ahead of that, it runs on from there at 99 %, so that TTLs still end.
+  // The time for the next entry: the latest that a majority of the voters' clocks has reached. If
+  // the log is ahead of that, its time advances at 99 % of real time, so that TTLs still expire.
   [[nodiscard]] UnixMillis Now(PartitionId partition) const;
 
-  // The time by which a read judges whether a key may be over. A follower that has not heard the
-  // other clocks goes by its own, because the others may have seen the key expire.
+  // The time against which a read checks whether a key may have expired. A follower substitutes its
+  // own clock for unknown ones, because other replicas may have seen the key expire.
   [[nodiscard]] UnixMillis NowForReads(PartitionId partition) const;
 
-  // Why the owner cannot give keys the ends that `mutation` asks for; nullopt: it can.
+  // Returns why the owner cannot set the expiry times that `mutation` asks for, or nullopt.
   [[nodiscard]] std::optional<Refusal> Refuse(PartitionId partition,
                                               const partition::Mutation& mutation) const;
 
-  // Proposes an empty entry with Now(), unless the partition has reached `time`. Does nothing
-  // while such an entry is underway, or if this node cannot propose: callers ask again while they
-  // wait.
+  // Proposes an empty entry with Now(), unless the partition has reached `time`. Does nothing while
+  // such an entry is in flight, or if this node cannot propose, so callers retry while they wait.
   void CatchUp(PartitionId partition, UnixMillis time);
 
-  // True: reads that wait for CatchUp() should try again.
+  // Returns true if reads that wait for CatchUp() should retry.
   [[nodiscard]] bool OnApplied(const partition::Applied& applied);
   void OnInstalled(PartitionId partition);
   void OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took);
 
-  // An operation is executed here. Sweeps then leave more time to the next ones.
+  // Notes client activity, which slows sweeps down.
   void OnRequest() { pace_.OnRequest(context_.now); }
 
-  // Begins the next sweep, if it is time to.
+  // Starts the next sweep, if one is due.
   void Advance();
   [[nodiscard]] Instant NextWakeAt() const;
 
@@ -82,12 +81,12 @@ class Expiry {
 
   struct State {
     UnixMillis time = 0;
-    Term term = 0;          // Of the last entry applied since the start.
-    UnixMillis anchor = 0;  // A time of the log,
-    Instant anchored = {};  // and when it was applied.
+    Term term = 0;          // Of the last entry applied since startup.
+    UnixMillis anchor = 0;  // The partition time from which RunOn() extrapolates.
+    Instant anchored = {};  // When `anchor` was applied.
     UnixMillis next_due = partition::kNothingDue;
     Instant sweep_from = Instant::min();
-    int sweeps_left = 0;  // Of its turn.
+    int sweeps_left = 0;  // Remaining sweeps in the partition's turn.
     Proposal catching_up = {};
     Proposal clearing = {};
   };
@@ -106,9 +105,9 @@ class Expiry {
   std::optional<Replicas>& replicas_;  // None before founding.
   const Clocks& clocks_;
   LookupMap<PartitionId, State> partitions_;  // Without the system group.
-  std::vector<PartitionId> due_;              // To be swept, the oldest last.
-  Instant find_at_ = Instant::max();          // More of them, once these are done.
-  std::optional<Instant> sweeping_since_;     // One at a time.
+  std::vector<PartitionId> due_;              // Partitions to sweep, the most overdue last.
+  Instant find_at_ = Instant::max();          // When to refill `due_` once it is empty.
+  std::optional<Instant> sweeping_since_;     // Set while a sweep runs; only one runs at a time.
   SweepPace pace_;
   Instant rest_until_ = {};
   uint64_t expired_ = 0;

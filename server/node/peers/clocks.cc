@@ -11,7 +11,7 @@ namespace {
 // Long enough that 1 % of it is not rounded away.
 constexpr Duration kAdjustEvery = std::chrono::milliseconds(100);
 
-// After so much silence a member's clock is passed on.
+// Heartbeats carry the estimated clock of a member that has been silent this long.
 constexpr Duration kPassOnAfter = std::chrono::milliseconds(500);
 
 std::chrono::microseconds Micros(Duration duration) {
@@ -48,14 +48,14 @@ void Clocks::OnHeartbeat(NodeId peer, const Incarnation& incarnation, const Hear
   reading.incarnation = incarnation;
   Reading& known = peers_[peer];
   if (known.incarnation == incarnation) {
-    // A running clock loses 1 % and its drift. If it seems to lose more, the heartbeat was late.
+    // A running clock loses at most 1 % plus drift. A larger loss means a delayed heartbeat.
     const auto most = Micros(context_.now - known.taken) / 50;
     reading.offset = std::max(reading.offset, known.offset - most);
   }
   known = reading;
   for (const auto& [member, time] : heartbeat.silent_clocks) {
     if (member == context_.self || context_.topology->Find(member) == nullptr) continue;
-    // What this node remembers falls behind while its machine is suspended.
+    // The local estimate falls behind while this machine is suspended.
     const Reading passed = ReadingOf(time);
     Reading& remembered = peers_.try_emplace(member, passed).first->second;
     const bool is_silent = context_.now - remembered.taken >= kPassOnAfter;

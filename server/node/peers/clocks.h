@@ -1,10 +1,10 @@
-// What time it is by the clock of each member, as far as this node knows. Only expiry asks.
+// Estimates the clock of every member. Only expiry uses these clocks.
 //
-// A node's clock is the wall clock at its start, and follows the monotonic clock from then on. It
-// is drawn towards the wall clock by 1 % at most, so a wall clock that jumps moves nothing.
-// Heartbeats carry it to the peers. The clock of a silent member is taken to run on, and is passed
-// to nodes that have started since. Otherwise one failure would leave two clocks, and no way to
-// tell which of them is wrong.
+// A node's clock starts at the wall clock and then follows the monotonic clock. It is slewed
+// towards the wall clock by at most 1 %, so it does not jump with the wall clock. Heartbeats carry
+// the clock to the peers. The clock of a silent member is extrapolated, and passed to nodes that
+// have started since. Otherwise one failure would leave two clocks, and no way to decide which of
+// them is wrong.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -27,29 +27,29 @@ class Clocks {
 
   void OnWallClock(UnixMillis wall);
 
-  // REQUIRES: founded, for these two.
+  // REQUIRES, for both methods: founded.
   void OnHeartbeat(NodeId peer, const Incarnation& incarnation, const Heartbeat& heartbeat);
   void AddTo(Heartbeat& heartbeat) const;
 
-  // nullopt, here and below: not known.
+  // Returns nullopt if the clock is unknown, as do the next two methods.
   [[nodiscard]] std::optional<UnixMillis> Of(NodeId member) const;
 
   // How far the member's clock is ahead of this node's.
   [[nodiscard]] std::optional<std::chrono::milliseconds> LeadOf(NodeId member) const;
 
-  // The middle one of the members' clocks that are known, or the slower of two in the middle.
+  // The median of the known clocks of members; for an even count, the earlier of the middle two.
   // REQUIRES: founded.
   [[nodiscard]] std::optional<UnixMillis> Median() const;
 
-  // How far the wall clock is ahead of this node's clock: by the time that the machine was
-  // suspended, or that the wall clock was set.
+  // How far the wall clock is ahead of this node's clock, because the machine was suspended or the
+  // wall clock was set.
   [[nodiscard]] std::chrono::milliseconds WallClockLead() const { return wall_clock_lead_; }
 
  private:
   struct Reading {
-    std::chrono::microseconds offset{};  // Of the clock against this node's instants.
+    std::chrono::microseconds offset{};  // The clock minus this node's monotonic time.
     Instant taken;
-    std::optional<Incarnation> incarnation = {};  // Of a peer that told it itself.
+    std::optional<Incarnation> incarnation = {};  // Set if the peer itself reported the time.
   };
 
   [[nodiscard]] Reading ReadingOf(UnixMillis time) const;

@@ -1,9 +1,9 @@
-// Finds pairs of members that are up and cannot reach each other. Their keys are still served by
-// way of a third node, but the cluster does not survive the loss of that one.
+// Detects network partitions between two members that are both up. Their keys are still served
+// through a third node, but the cluster does not survive the loss of that node.
 //
-// Heartbeats name the members that their sender hears. If a peer and this node disagree about a
-// third member, the link of one of them to it is cut. They also disagree for a moment whenever a
-// member starts or stops, so only a disagreement that lasts counts.
+// A heartbeat lists the members that its sender can reach. If a peer and this node disagree about a
+// third member, one of the two has lost its link to that member. They also disagree briefly
+// whenever a member starts or stops, so only a lasting disagreement counts.
 //
 // Pure. Threading: confined to the node.
 
@@ -30,20 +30,20 @@ class CutLinks {
   CutLinks(const Context& context, const std::optional<Peers>& peers)
       : context_(context), peers_(peers) {}
 
-  // REQUIRES: founded, for both.
+  // REQUIRES, for both methods: founded.
   void OnHeartbeat(NodeId peer, const Heartbeat& heartbeat);
   [[nodiscard]] std::vector<CutLink> Find() const;
 
  private:
   struct Disagreement {
-    bool peer_hears = false;  // This node does the opposite.
+    bool peer_hears = false;  // True: only the peer reaches the member. False: only this node.
     Instant since;
-    Instant until;  // The peer's latest heartbeat.
+    Instant until;  // The time of the peer's latest heartbeat.
   };
 
   const Context& context_;
   const std::optional<Peers>& peers_;                               // None before founding.
-  std::map<NodeId, std::map<NodeId, Disagreement>> disagreements_;  // With whom, and about whom.
+  std::map<NodeId, std::map<NodeId, Disagreement>> disagreements_;  // By peer and third member.
 };
 
 }  // namespace kvd::node

@@ -1,11 +1,10 @@
-// Remembers how much of its log every other member was heard to have on disk, since this process
-// started. A member that returns with less has forgotten what it acknowledged, and how it voted.
-// Its disk was put back to an earlier moment, or is a copy, or lost what it had reported as
-// written.
+// Remembers how much of its log each other member has reported as durable since this process
+// started. A member that returns with a shorter log has lost its acknowledged entries and votes.
+// Its disk was rolled back, is a copy, or lost synced writes.
 //
-// After a restart, what counts is how much the log held when the new incarnation began. What was
-// written since then proves nothing. Within an incarnation a log never gets shorter, unless the
-// whole machine is put back, its memory included.
+// After a member restarts, the length of its log at startup is compared, because later writes could
+// hide the loss. Within an incarnation a log never gets shorter, unless the whole machine is rolled
+// back, including its memory.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -24,15 +23,15 @@ namespace kvd::node {
 
 class HeardLogs {
  public:
-  // `node` says under `incarnation` how far its log reaches. Something is returned, and nothing
-  // changes, if that is less than it said before. REQUIRES: calls in the order in which it said so.
+  // Records the log length that `node` reports. If the log is shorter than reported earlier,
+  // returns the evidence and records nothing. REQUIRES: calls follow the order of the reports.
   [[nodiscard]] std::optional<ForgottenLog> Hear(const Uuid& node, const Incarnation& incarnation,
                                                  const storage::LogReach& log);
 
-  // The last batch that `node` was heard to hold; 0: it was not heard.
+  // The last batch that `node` reported as durable; 0: no report.
   [[nodiscard]] uint64_t Find(const Uuid& node) const;
 
-  // Who is no member is forgotten.
+  // Forgets the nodes that are not members of `topology`.
   void KeepOnly(const topology::Topology& topology);
 
  private:

@@ -18,7 +18,7 @@ bool PeerIncarnations::Accept(NodeId peer, Frame& frame) {
   if (said.forgotten) OnForgotten(peer, *said.forgotten);
   if (said.superseded_by || said.forgotten) return false;
   if (IsOfOlderDisk(peer, frame)) return false;
-  // The log is judged once: when a frame that was held back comes again, later ones have been.
+  // Check the log length only once. When a held-back frame returns, newer lengths are recorded.
   frame.log.reset();
   const topology::Envelope& envelope = frame.envelope;
   const auto heard = incarnations_->Hear(envelope.from, envelope.from_incarnation);
@@ -28,13 +28,13 @@ bool PeerIncarnations::Accept(NodeId peer, Frame& frame) {
   return false;
 }
 
-// It may be an old release that was started on the directory of a member. It is told why it is not
-// heard when it calls Hello.
+// An old release may have been started on a member's directory. It learns why it is ignored when it
+// calls Hello.
 bool PeerIncarnations::IsTooOld(NodeId peer, const topology::Envelope& envelope) {
   const uint32_t needed = context_.topology->feature_level;
   if (envelope.feature_level >= needed) return false;
-  // What a process said before it was upgraded may arrive late. One that was started since then was
-  // not heard yet.
+  // Frames sent before an upgrade may arrive late, and are not logged. A process started since the
+  // upgrade has an unknown incarnation.
   const bool is_late = incarnations_->Find(envelope.from) == envelope.from_incarnation;
   if (!is_late && too_old_.insert(peer).second) {
     outbox_.LogOnce(
@@ -47,7 +47,7 @@ bool PeerIncarnations::IsTooOld(NodeId peer, const topology::Envelope& envelope)
   return true;
 }
 
-// The peer is told before its incarnation is recorded: the process whose disk was copied may live.
+// Runs before the incarnation is recorded, because the original of a copied disk may be in use.
 bool PeerIncarnations::IsOfOlderDisk(NodeId peer, const Frame& frame) {
   const Incarnation& incarnation = frame.envelope.from_incarnation;
   const auto latest = incarnations_->Find(frame.envelope.from);
@@ -105,8 +105,8 @@ void PeerIncarnations::OnSuperseded(NodeId peer, const Incarnation& latest) {
                       own.counter == latest.counter ? " of another process" : ""));
 }
 
-// What is said of another incarnation is meant for a copy of this disk, or for the disk of which
-// this one is a copy.
+// A report about another incarnation is meant for a copy of this disk, or for its original, and is
+// ignored.
 void PeerIncarnations::OnForgotten(NodeId peer, const ForgottenLog& forgotten) {
   if (forgotten.incarnation != context_.incarnation || forgotten.held >= forgotten.heard) return;
   StopFor(fmt::format("{} heard that its log held {} batches, under this incarnation it held {}",

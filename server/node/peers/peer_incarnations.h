@@ -1,9 +1,9 @@
-// Decides to which peers a node listens. Not heard are:
-//   - a release that is too old for the cluster: it could not read what is written here;
-//   - a process whose disk is older than what the peer has said before, because it was rolled back
-//     or copied: it has forgotten what it promised, and is told so;
-//   - a restarted process, until its new incarnation is recorded on disk: its frames are held back
-//     until then.
+// Decides whose frames a node accepts. It does not accept frames from:
+//   - a release that is too old to read the cluster's formats;
+//   - a process whose disk was rolled back or copied, and so has lost what the peer promised
+//     earlier. The process is notified;
+//   - a restarted process, until its new incarnation is recorded on disk. Its frames are held
+//     back until then.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -33,29 +33,29 @@ class PeerIncarnations {
   PeerIncarnations(const Context& context, Effects& effects, PeerOutbox& outbox)
       : context_(context), effects_(effects), outbox_(outbox) {}
 
-  // The node is founded. `recorded`: what an earlier run of it left on disk; nullopt: nothing.
+  // Call once the node is founded. `recorded`: the table from an earlier run; nullopt: none.
   void Start(std::optional<topology::IncarnationTable> recorded);
 
-  // Whether the frame is to be handled now. If not, it is dropped, or moved from and held back.
+  // Whether to handle the frame now. If not, the frame is dropped, or moved from and held back.
   [[nodiscard]] bool Accept(NodeId peer, Frame& frame);
 
-  // The record of Effects::incarnations is on disk. For the first shard, which tells the others.
+  // Called on shard 0 when Effects::incarnations is durable. Informs the other shards.
   void OnStored();
 
-  // The first shard recorded these.
+  // Adopts the table that shard 0 has stored.
   void TakeOver(topology::IncarnationTable incarnations) {
     incarnations_ = std::move(incarnations);
   }
 
-  // The frames that were held back, in the order in which they came: Accept() decides anew.
+  // Returns the held-back frames in order of arrival, to be passed to Accept() again.
   [[nodiscard]] std::vector<std::pair<NodeId, Frame>> TakeHeldBack();
 
   void OnLinkDown(NodeId peer);
 
-  // Forgets who is no member.
+  // Forgets the nodes that are not members of `topology`.
   void KeepOnly(const topology::Topology& topology);
 
-  // How many batches of its log a member was heard to hold, since this node runs.
+  // The number of log batches that `member` last reported as durable; 0: no report in this run.
   [[nodiscard]] uint64_t HeardLogOf(const Uuid& member) const { return heard_logs_.Find(member); }
 
  private:
@@ -64,7 +64,7 @@ class PeerIncarnations {
   void LogOlderDisk(NodeId peer, LogField is, LogField was);
   void Store();
 
-  // A peer said that the disk of this node is older than what this node has said.
+  // Handle a peer's report that this node's disk was rolled back or copied.
   void OnSuperseded(NodeId peer, const Incarnation& latest);
   void OnForgotten(NodeId peer, const ForgottenLog& forgotten);
   void StopFor(const std::string& evidence);
@@ -73,7 +73,7 @@ class PeerIncarnations {
   Effects& effects_;
   PeerOutbox& outbox_;
   std::optional<topology::IncarnationTable> incarnations_;  // nullopt before founding.
-  HeardLogs heard_logs_;  // Of this shard: everything that was acknowledged to it is in them.
+  HeardLogs heard_logs_;  // Per shard; covers every write acknowledged to this shard.
   std::vector<std::pair<NodeId, Frame>> held_back_;
   std::set<NodeId> too_old_;  // Logged once per link.
 };

@@ -33,7 +33,7 @@ void PeerOutbox::DropGroup(GroupId group) {
 void PeerOutbox::Send() {
   for (auto at = frames_.begin(); at != frames_.end();) {
     auto& [peer, frame] = *at;
-    // A configuration may name nodes of an epoch that is not here yet.
+    // A Raft configuration may name nodes of a topology that this node does not have yet.
     if (context_.topology->Find(peer) == nullptr && !context_.departed.contains(peer)) {
       at = frames_.erase(at);
       continue;

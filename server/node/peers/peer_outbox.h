@@ -1,8 +1,8 @@
-// What this shard of a node has to say to others: one frame for each peer, which gathers everything
-// until it leaves, and messages to the other shards of the node.
+// The outgoing messages of a shard: one frame per peer, which collects messages until it is sent,
+// and messages to the other shards of the node.
 //
-// A frame that holds nothing but answers to heartbeats waits for the node's own next heartbeat,
-// unless the peer asked for them at once: that halves the number of frames.
+// A frame that holds only beat replies waits for the node's next heartbeat, unless the peer asked
+// for an immediate reply. This halves the number of frames.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -25,28 +25,28 @@ class PeerOutbox {
   // The frame that is being filled for `peer`.
   [[nodiscard]] Frame& FrameTo(NodeId peer) { return frames_[peer]; }
 
-  // What is said of replicas and members: to another node, or to the first shard of this one.
+  // The pending membership messages for `node`. Those for this node go to its shard 0.
   [[nodiscard]] Membership& MembershipTo(NodeId node);
 
   // Calls `fill` with the message to each other shard of this node.
   void TellShards(const std::function<void(ShardMessage&)>& fill);
 
-  // Logs what all shards of the node see, once.
+  // Logs an event that all shards observe. Only shard 0 writes the line.
   void LogOnce(LogLine line);
 
-  // `peer` waits for the answers to its heartbeats.
+  // Sends beat replies to `peer` without waiting for the next heartbeat.
   void AnswerSoon(NodeId peer) { answer_now_.insert(peer); }
 
-  // The link to `peer` is down: what was to be sent there is lost.
+  // Discards the pending frame when the link to `peer` goes down.
   void Drop(NodeId peer) { frames_.erase(peer); }
 
-  // The replica of the group that was here is removed: nothing more is said for it.
+  // Discards the pending Raft messages of a group whose local replica was removed.
   void DropGroup(GroupId group);
 
-  // Moves the frames that are to leave to Effects::frames.
+  // Moves the frames that are due to Effects::frames.
   void Send();
 
-  // What a frame to `peer` begins with. REQUIRES: it is a member, or was one a moment ago.
+  // REQUIRES: `peer` is a member, or was removed recently (Context::departed).
   [[nodiscard]] topology::Envelope EnvelopeTo(NodeId peer) const;
 
  private:

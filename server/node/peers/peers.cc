@@ -16,7 +16,7 @@ std::string ReasonForPeople(Suspicion why) {
   return why == Suspicion::kRefused ? "connection refused" : std::string(SuspicionName(why));
 }
 
-// A pause that the peer was granted is no silence.
+// A pause that was granted to the peer does not count as silence.
 Duration SilenceOfPeer(const heartbeat::PeerState& state, Instant now) {
   return std::max(now - state.heard_at.value_or(state.since) - state.excused, Duration::zero());
 }
@@ -44,7 +44,7 @@ void Peers::SetMembers(const topology::Topology& topology, NodeId self, Instant 
     detector_.Remove(each.first);
     return true;
   });
-  if (peers_.empty()) beat_at_ = now;  // Nobody waited for a beat, so none is late.
+  if (peers_.empty()) beat_at_ = now;  // Without peers, no heartbeat was due.
   for (const topology::Member& member : topology.members) {
     if (member.id == self) continue;
     peers_[member.id].name = member.card.name;
@@ -80,7 +80,7 @@ bool Peers::OnFrame(NodeId peer, const Incarnation& incarnation,
   if (it == peers_.end()) return false;
   const auto before = std::exchange(it->second.incarnation, incarnation);
   const bool is_restarted = before && *before != incarnation;
-  // It may have other shards now, and this shard may not hear all of them.
+  // A restarted peer may have another shard count, so old heartbeats might never be replaced.
   if (is_restarted) it->second.told.clear();
   detector_.Heard(peer, now);
   if (heartbeat) {
@@ -99,7 +99,7 @@ bool Peers::OnFrame(NodeId peer, const Incarnation& incarnation,
   return is_restarted;
 }
 
-// Grants hold between shards of the same number, so a peer that is divided otherwise gets none.
+// Pauses are granted between shards of equal index, so a peer with another shard count gets none.
 void Peers::NotePace(NodeId peer, const Heartbeat& heartbeat, Instant now) {
   if (heartbeat.shard == shard_) pacer_.OnGrant(peer, heartbeat.grant, now);
   if (heartbeat.shard.count != shard_.count) pacer_.Watch(peer, now);
@@ -112,10 +112,10 @@ void Peers::OnTraffic(NodeId peer, const Frame& frame, Instant now) {
   if (!frame.raft.empty()) pacer_.OnSharedGroup(peer, now);
 }
 
-// From when its newest stamp of ours was written until now, without the time that the peer had it.
-// Less is the truth at once, more is only after a while: it may be a machine that is late.
+// A sample is the age of the echoed timestamp minus the time that the peer held it. A lower sample
+// is adopted at once. A higher one is smoothed, because a busy machine may have caused it.
 void Peers::NoteRoundTrip(NodeId id, Peer& peer, const Heartbeat& heartbeat, Instant now) {
-  constexpr Duration kFarthest = std::chrono::seconds(1);  // Whatever a peer says.
+  constexpr Duration kFarthest = std::chrono::seconds(1);  // Caps implausible samples.
   const auto stamp = static_cast<uint64_t>(now.time_since_epoch().count());
   if (heartbeat.seen == 0 || heartbeat.seen > stamp || !heartbeat.seen_ago) return;
   const Duration since(stamp - heartbeat.seen);
@@ -140,7 +140,7 @@ std::map<NodeId, Duration> Peers::RoundTrips() const {
   return far;
 }
 
-// Nobody tells of itself. Releases that do not tell whom they hear name no one.
+// Notes the peers that `reporter` cannot reach. It never lists itself; old releases list no one.
 void Peers::Confirm(NodeId reporter, const std::vector<NodeId>& hears, Instant now) {
   if (hears.empty()) return;
   for (const auto& [id, peer] : peers_) {
@@ -176,7 +176,7 @@ bool Peers::IsTimeToBeat(Instant now, bool awake) {
   if (now + early < beat_at_) return false;
   if (!peers_.empty()) lateness_.Note(now - beat_at_, now);
   beat_at_ = std::min(beat_at_, now) + options_.heartbeat_interval;
-  // Late beats are not made up for: two in a row would teach the peer a rhythm that is not ours.
+  // Skip missed heartbeats. Two in a row would distort the peer's estimate of the interval.
   if (beat_at_ <= now) beat_at_ = now + options_.heartbeat_interval;
   return true;
 }
@@ -200,7 +200,7 @@ bool Peers::IsFit(NodeId peer) const {
       it->second.told, [](const auto& each) { return each.second.draining || each.second.unfit; });
 }
 
-// All shards say the same of their disk.
+// All shards of a peer report the same disk, so any heartbeat will do.
 std::optional<uint64_t> Peers::TakesUpTo(NodeId peer) const {
   const auto it = peers_.find(peer);
   if (it == peers_.end() || it->second.told.empty()) return std::nullopt;
@@ -255,7 +255,7 @@ std::vector<NodeId> Peers::Heard(Instant now) const {
   return heard;
 }
 
-// What was said before may be of a peer that is lost to everybody.
+// A report from before the loss is ignored, because the peer may have failed since.
 bool Peers::IsReachableBy(NodeId by, NodeId peer) const {
   const auto lost = peers_.find(peer);
   if (lost == peers_.end() || !IsReachable(by)) return false;
@@ -311,7 +311,7 @@ void Peers::Stamp(NodeId peer, Instant led_since, Instant now, Heartbeat& heartb
   if (it == peers_.end()) return;
   const Peer& to = it->second;
   const bool divided_as_here = IsDividedAsHere(to);
-  // The first release, which never says whom it hears, would apply `seen` to all its shards.
+  // The first release, which sends no `hears`, would apply `seen` to all its shards.
   if (!divided_as_here && to.hears.empty()) return;
   for (const auto& [stamp, arrived] : to.stamps) {
     heartbeat.seen = stamp;
@@ -320,7 +320,7 @@ void Peers::Stamp(NodeId peer, Instant led_since, Instant now, Heartbeat& heartb
   }
 }
 
-// Otherwise a timestamp of one of its shards says nothing about the groups of another one.
+// Only with equal shard counts do a timestamp and the beats beside it cover the same groups.
 bool Peers::IsDividedAsHere(const Peer& peer) const {
   return !peer.told.empty() && peer.told.begin()->second.shard.count == shard_.count;
 }

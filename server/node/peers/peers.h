@@ -1,5 +1,5 @@
-// The other members as seen from here: whether their link is up, when they were last heard, what
-// they told of themselves, and so whether to send them work.
+// This node's view of the other members: whether their link is up, when they were last heard, what
+// they reported about themselves, and thus whether to send them work.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -33,105 +33,101 @@ class Peers {
     Duration down_after = std::chrono::milliseconds(1000);
     heartbeat::FailureDetector::Options detector;
 
-    // Heartbeats pause only in clusters with more members.
+    // Heartbeat pauses (heartbeat::Pacer) are used only in clusters with more members than this.
     size_t few_members = heartbeat::kFewMembers;
   };
 
-  // As `shard` of this node sees them.
   Peers(Options options, Shard shard, const topology::Topology& topology, NodeId self, Instant now);
 
-  // The members are these now: who is new is watched, who is none any more is forgotten.
+  // Starts watching new members and forgets removed ones.
   void SetMembers(const topology::Topology& topology, NodeId self, Instant now);
 
-  // The link to `peer` carries frames, or no longer does.
   void OnLinkUp(NodeId peer);
   void OnLinkDown(NodeId peer, Instant now);
 
-  // `peer` refused a connection, twice in a row.
+  // Records that `peer` refused a connection twice in a row.
   void OnRefused(NodeId peer, Instant now);
 
-  // A frame of `peer`, under the incarnation it names, arrived. True if it was heard under another
-  // one before: it was restarted.
+  // Records a frame from `peer`. Returns true if the peer has restarted, that is, if its previous
+  // frame had another incarnation.
   [[nodiscard]] bool OnFrame(NodeId peer, const Incarnation& incarnation,
                              const std::optional<Heartbeat>& heartbeat, Instant now);
 
-  // A frame goes to `peer`, or came from it. What it carries decides how closely `peer` is watched.
+  // Records a frame to or from `peer`. Its contents decide how closely the peer is watched.
   void OnTraffic(NodeId peer, const Frame& frame, Instant now);
 
   [[nodiscard]] heartbeat::Pacer& pacer() { return pacer_; }
 
-  // Re-grades peers. Returns what changed, and what to tell the operator.
+  // Advance() updates the health of all peers, and returns the changes and their log lines.
   struct Changes {
     std::vector<heartbeat::HealthChange> health;
     std::vector<LogLine> log;
   };
   [[nodiscard]] Changes Advance(Instant now);
 
-  // True once per heartbeat interval: send the heartbeats that are due. `awake`: a peer's heartbeat
-  // just came, so that half the interval is enough: nodes that wake each other anyway do their
-  // work at once, and wake less often.
+  // Returns true once per heartbeat interval, when heartbeats are due. `awake`: a peer's heartbeat
+  // has just woken this node, so half an interval is enough. This aligns the heartbeats of nodes
+  // and saves wakeups.
   [[nodiscard]] bool IsTimeToBeat(Instant now, bool awake = false);
 
-  // When the sender last heard `peer`, without its pause, for its heartbeat; nullopt: never.
+  // Time since `peer` was last heard, not counting a granted pause; nullopt: never heard.
   [[nodiscard]] std::optional<Duration> HeardAgo(NodeId peer, Instant now) const;
 
-  // Work may be sent to `peer`: its link is up and it is not suspected.
+  // Whether the link to `peer` is up and the peer is not suspected.
   [[nodiscard]] bool IsReachable(NodeId peer) const;
 
-  // The members for which this does not hold.
   [[nodiscard]] std::set<NodeId> Unreachable() const;
 
-  // Reachable peers of which nothing hints that they are lost, for the heartbeats of this node.
+  // The reachable peers that show no sign of failure. Heartbeats carry this list.
   [[nodiscard]] std::vector<NodeId> Heard(Instant now) const;
 
-  // `peer` is not reachable from here, but from `by`: it said so since this node lost `peer`.
+  // Whether `by` has reported that it reaches `peer`, since this node lost contact with `peer`.
   [[nodiscard]] bool IsReachableBy(NodeId by, NodeId peer) const;
 
-  // `peer` said that it is about to stop, or should not own anything for another reason.
+  // False if `peer` has sent no heartbeat yet, or reports that it is draining or unfit to lead.
   [[nodiscard]] bool IsFit(NodeId peer) const;
 
-  // Into how many shards `peer` said that it is divided; 1 if it has not.
+  // The shard count that `peer` reported; 1 if unknown.
   [[nodiscard]] uint32_t ShardsOf(NodeId peer) const;
 
-  // Leadership can be given to `peer`.
   [[nodiscard]] bool MayLead(NodeId peer) const { return IsReachable(peer) && IsFit(peer); }
 
-  // What `peer` said that its disk has room for, see Room.
+  // The Room::takes_up_to that `peer` reported.
   [[nodiscard]] std::optional<uint64_t> TakesUpTo(NodeId peer) const;
 
-  // It has been suspected for so long, or for such a reason, that it may be taken for gone.
+  // Whether `peer` refuses connections, or has been suspected for `down_after`.
   [[nodiscard]] bool IsDown(NodeId peer, Instant now) const;
 
-  // What this node has yet to receive, as its peers said last.
+  // The lag of this node's replicas, according to the peers' latest heartbeats.
   [[nodiscard]] raft::Lag OwnLag() const;
 
-  // Of the groups that reachable peers lead, as they said last.
+  // Sums the latest Heartbeat::weakened of all reachable peers.
   [[nodiscard]] Weakened SumOfWeakened() const;
 
-  // Why it is not reachable, for messages: "connection refused", "silent", "not connected".
+  // The reason for error messages, such as "connection refused", "silent" or "not connected".
   [[nodiscard]] std::string WhyUnreachable(NodeId peer) const;
 
-  // Who is suspected, and for how long nothing was heard of it.
+  // The suspected peers, and how long each has been silent.
   [[nodiscard]] std::map<NodeId, Duration> Silences(Instant now) const;
 
-  // Fills in what is known of `peer` beside its card.
+  // Fills in the state and load of `peer`, but not its card.
   void Describe(NodeId peer, Instant now, NodeView& view) const;
 
-  // How long it takes to each peer and back, at best: in whole tens of milliseconds, which is
-  // enough for timeouts to follow; who is nearer is not named.
+  // The round-trip time to each peer, rounded down to 10 ms, which is precise enough for timeouts.
+  // Peers closer than 10 ms are omitted.
   [[nodiscard]] std::map<NodeId, Duration> RoundTrips() const;
 
   // The exact round trip; Duration::max() if it is unknown or the peer is not reachable.
   [[nodiscard]] Duration DistanceTo(NodeId peer) const;
 
-  // The stamps of a heartbeat for `peer`. `led_since`: this node surely led then whatever it leads
-  // now.
+  // Sets the timestamps of a heartbeat for `peer`. `led_since`: a time at which this node was
+  // certainly the leader of all groups that it leads now.
   void Stamp(NodeId peer, Instant led_since, Instant now, Heartbeat& heartbeat) const;
 
-  // When what `peer` has surely seen was sent; Instant::min(): nothing of this link.
+  // The send time of the newest heartbeat that `peer` echoed; Instant::min(): none on this link.
   [[nodiscard]] Instant SeenBy(NodeId peer) const;
 
-  // How late the heartbeats of this node were, at the worst, in the last minute or two.
+  // The worst delay of this node's own heartbeats in the last one to two minutes.
   [[nodiscard]] Duration Late(Instant now) const { return lateness_.Worst(now); }
 
   [[nodiscard]] std::vector<NodeId> ids() const;
@@ -143,13 +139,13 @@ class Peers {
   struct Peer {
     std::string name;
     bool linked = false;
-    Instant lost_at = Instant::min();  // It was not reachable from then on, or later is again.
-    std::optional<Incarnation> incarnation = {};  // Under which it was heard last.
-    std::map<uint32_t, Heartbeat> told = {};      // The latest of `incarnation`, by its shards.
-    std::vector<NodeId> hears = {};               // Sorted. As it said last,
-    Instant told_at = Instant::min();             // then.
+    Instant lost_at = Instant::min();             // When the peer last became unreachable.
+    std::optional<Incarnation> incarnation = {};  // From the latest frame.
+    std::map<uint32_t, Heartbeat> told = {};      // Latest heartbeat by shard, of this incarnation.
+    std::vector<NodeId> hears = {};               // From the latest heartbeat; sorted.
+    Instant told_at = Instant::min();             // When the latest heartbeat arrived.
     uint64_t suspicions = 0;
-    std::deque<std::pair<uint64_t, Instant>> stamps = {};  // Its latest ones, and when they came.
+    std::deque<std::pair<uint64_t, Instant>> stamps = {};  // Recent `sent` and arrival times.
     std::optional<Duration> round_trip = {};
   };
 

@@ -1,10 +1,10 @@
-// What a node does when it finds damage in its data. It tells its peers, and is not fit to lead any
-// more (leadership.h), so that good replicas serve its partitions. When the cluster can do without
-// it, it asks to be renewed: to begin again with an empty data directory, and get all its replicas
-// from the others.
+// Handles corruption in a node's data. The node informs its peers and becomes unfit to lead
+// (leadership.h), so that healthy replicas serve its partitions. When the cluster can spare the
+// node, the node asks to be renewed: it restarts with an empty data directory and copies all its
+// replicas from other nodes.
 //
-// All of them are copied, not only the damaged one, because partitions share the files of RocksDB,
-// which can neither merge nor drop a part of a damaged file.
+// All replicas are copied, not only the damaged one, because partitions share the files of RocksDB,
+// which can neither compact nor drop a part of a damaged file.
 //
 // Pure. Threading: confined to the node.
 
@@ -24,29 +24,29 @@
 
 namespace kvd::node {
 
-// With fewer replicas of each key, the others are no majority without this node.
+// With fewer replicas per key, the others have no majority while this node is renewed.
 inline constexpr uint32_t kReplicasToRenew = 3;
 
 class Damage {
  public:
-  // For peers to hear of it, so that two damaged nodes do not go at once.
+  // Time for peers to learn of the damage, so that two damaged nodes are not renewed at once.
   static constexpr Duration kAnnouncedFor = std::chrono::seconds(3);
 
   Damage(const Context& context, Effects& effects, PeerOutbox& outbox)
       : context_(context), effects_(effects), outbox_(outbox) {}
 
-  // What came of a read of the store. Anything but DATA_LOSS changes nothing.
+  // Records damage if `status`, the result of reading the store, is DATA_LOSS.
   void Note(const Status& status);
 
-  // Another shard has found it.
+  // Records damage that another shard has found.
   void OnTold();
 
-  // It stays so until the process ends.
+  // Once true, stays true until the process ends.
   [[nodiscard]] bool is_found() const { return found_at_.has_value(); }
 
-  // Asks for the renewal if the node may go now: all others are up and caught up, no job runs,
-  // every partition keeps a good replica, and no damaged node comes before this one. Logs once
-  // that it has to wait. REQUIRES: is_found(), founded, and nothing is led here.
+  // Requests the renewal if it is safe: all other nodes are up and caught up, no job runs, every
+  // partition keeps a healthy replica, and this is the first of the damaged nodes. Otherwise logs
+  // the reason once. REQUIRES: is_found(), founded, and this node leads no group.
   void Tend(const ClusterView& view);
 
  private:

@@ -12,20 +12,20 @@
 namespace kvd::node {
 namespace {
 
-// Deletes are let in where there is no room: they make it.
+// Deletes do not count, because they free space.
 bool TakesRoom(const Operation& operation) {
   return std::ranges::any_of(WritesOf(operation),
                              [](const KeyWrite& write) { return write.traits().may_grow; });
 }
 
-// `node`: whose disk it is.
+// `node`: the node whose disk is full.
 Refusal DiskFull(PartitionId partition, const std::string& node, std::string message) {
   return {.reason = Reason::kDiskFull,
           .message = std::move(message),
           .metadata = {{"partition", fmt::to_string(partition.value)}, {"node", node}}};
 }
 
-// Whether the member lacks only what is in the log, or not even anything that is committed.
+// Whether `member` can catch up from the log and, if `has_committed`, has all committed entries.
 bool IsNear(const raft::Replica& leader, ReplicaId member, bool has_committed) {
   const auto progress = leader.ProgressOf(member);
   if (!progress) return false;
@@ -82,7 +82,7 @@ std::optional<Refusal> DiskSpace::Refuse(const Request& request, Instant now) co
   const auto has_room = [&](NodeId id) { return TakesOf(partition, id) == Takes::kAll; };
   const auto counts = [&](NodeId id) { return is_up(id) && has_room(id); };
   if (replica.HasMajority(counts)) return std::nullopt;
-  if (!replica.HasMajority(is_up)) return std::nullopt;  // Disks are not the reason.
+  if (!replica.HasMajority(is_up)) return std::nullopt;  // Too many nodes are down anyway.
   const auto members = replica.raft().configuration().All();
   const auto full = std::ranges::find_if(members, [&](const raft::ReplicaDescriptor& each) {
     return each.node != context_.self && is_up(each.node) && !has_room(each.node);
@@ -95,8 +95,8 @@ std::optional<Refusal> DiskSpace::Refuse(const Request& request, Instant now) co
                   name, partition.value));
 }
 
-// By what the peer says of its disk. The system group is written to even if all disks are full: the
-// cluster could not be changed otherwise.
+// Based on the peer's report about its disk. The system group is written even to full disks,
+// because otherwise the cluster could not be changed.
 DiskSpace::Takes DiskSpace::TakesOf(PartitionId partition, NodeId peer) const {
   const auto most = peers_->TakesUpTo(peer);
   if (!most || partition == topology::kSystemPartition) return Takes::kAll;
@@ -105,8 +105,8 @@ DiskSpace::Takes DiskSpace::TakesOf(PartitionId partition, NodeId peer) const {
   return *most > 0 ? Takes::kNeeded : Takes::kNewest;
 }
 
-// A disk without room must not be filled with what others put until its node ends. The node gets
-// what it missed when it has room, and before that whatever takes less than it has: so deletes
+// Replication must not fill a peer's disk until the peer stops. The peer catches up when it has
+// space again. Before that it still gets partitions that have become small enough, so that deletes
 // reach it.
 void DiskSpace::SpareFullDisks(Instant now) {
   const std::vector<NodeId> peers = peers_->ids();
@@ -119,7 +119,7 @@ void DiskSpace::SpareFullDisks(Instant now) {
   }
 }
 
-// A member without which the group has no majority gets what it can take.
+// If the group has no majority without a full member, that member gets what it has space for.
 void DiskSpace::HoldBack(const LocalReplica& leader, Instant now) {
   const PartitionId partition = leader.partition();
   const bool has_majority = leader.HasMajority([&](NodeId node) {

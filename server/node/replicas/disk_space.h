@@ -1,6 +1,6 @@
-// What a node does about full disks. While its own disk is full, it refuses puts and says so to its
-// peers. To a peer whose disk is full, it does not send what is put into the groups that it leads,
-// as long as a group has a majority without that peer.
+// Handles full disks. While the local disk is full, the node refuses puts and reports this to its
+// peers. A local leader stops replicating to a peer whose disk is full, as long as the group has a
+// majority without that peer.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -31,28 +31,28 @@ class DiskSpace {
         replicas_(replicas),
         snapshots_(snapshots) {}
 
-  // `used_bytes`: by kvd's own files; `disk`: the whole that they are on. True if there was room
-  // for puts before, and is none from now on.
+  // Records a measurement. `used_bytes` counts kvd's files, `disk` the entire disk. Returns true if
+  // the disk has just become full.
   [[nodiscard]] bool OnMeasured(uint64_t used_bytes, const topology::Disk& disk, const Room& room);
 
-  // As measured last.
+  // From the latest measurement.
   [[nodiscard]] uint64_t used_bytes() const { return used_bytes_; }
   [[nodiscard]] const topology::Disk& disk() const { return disk_; }
   [[nodiscard]] const Room& room() const { return room_; }
 
-  // Whether the request is a write that this node's own disk does not take.
+  // Whether the request is a write that needs space, and the local disk is full.
   [[nodiscard]] bool LacksRoomFor(const Request& request) const;
 
-  // Refuses a write of a partition that is led here if it needs a disk that is full.
+  // Refuses a write to a partition led here if the write cannot commit without a full disk.
   [[nodiscard]] std::optional<Refusal> Refuse(const Request& request, Instant now) const;
 
-  // Holds back what peers with full disks need not get, and sends the rest again. Call it when
-  // heartbeats tell of disks, and when leaders change.
+  // Pauses replication to peers whose disks are full, and resumes it to the others. Call it when
+  // heartbeats report disk space, and when leaders change.
   void SpareFullDisks(Instant now);
 
  private:
-  // How much a node takes of what is put into a partition: everything, what its group cannot do
-  // without, or of that only what is not committed yet.
+  // Which entries of a partition a peer has space for. kNeeded: only entries that the group cannot
+  // commit without the peer. kNewest: the same, but only if the peer has all committed entries.
   enum class Takes : uint8_t { kAll, kNeeded, kNewest };
 
   [[nodiscard]] Takes TakesOf(PartitionId partition, NodeId peer) const;
@@ -61,12 +61,12 @@ class DiskSpace {
   const Context& context_;
   PeerOutbox& outbox_;
   const std::optional<Peers>& peers_;  // None before founding.
-  std::optional<Replicas>& replicas_;  // Likewise.
+  std::optional<Replicas>& replicas_;  // None before founding.
   Snapshots& snapshots_;
   uint64_t used_bytes_ = 0;
   topology::Disk disk_;
   Room room_;
-  bool spares_ = false;  // Some peer's disk was full when SpareFullDisks() was called last.
+  bool spares_ = false;  // Some peer's disk was full at the last SpareFullDisks().
 };
 
 }  // namespace kvd::node

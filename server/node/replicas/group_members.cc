@@ -51,8 +51,8 @@ StepRefused ReasonOf(raft::Replica::ChangeRefused why) {
   return StepRefused::kMalformed;
 }
 
-// The leader of a group that is to go ends what it serves in order; whoever leads next is asked
-// again. If none of those who stay can vote yet, it has to lead them through the change.
+// A leader that the step removes transfers leadership first, and the step is requested again from
+// its successor. If no remaining member can vote yet, the leader makes the change itself.
 bool HandOver(Replicas& replicas, const LocalReplica& leader, const Step& step, Instant now) {
   if (IsIn(step.voters, leader.raft().self().id) || leader.raft().IsTransferring()) return false;
   const auto next = leader.NextLeader(
@@ -126,10 +126,10 @@ std::optional<Create> AnswerTo(const Replicas& replicas, NodeId peer, const NotH
   if (not_here.gone) return std::nullopt;
   const LocalReplica* leader = replicas.Get(PartitionOf(not_here.group));
   if (leader == nullptr || leader->raft().role() != raft::Role::kLeader) return std::nullopt;
-  // Made now, it would be told that it was removed if the configuration was lost with its leader,
-  // and would never come again.
+  // Wait for the commit. If the configuration were lost with this leader, the new replica would be
+  // removed, and its id could never be used again.
   if (leader->raft().commit() < leader->raft().configuration_index()) return std::nullopt;
-  // A voter was durable before it became one: if it is not there, its disk was lost.
+  // Only learners are created. A voter was durable before its promotion, so its disk was lost.
   const auto& learners = leader->raft().configuration().learners;
   const raft::ReplicaDescriptor asked{.id = not_here.replica, .node = peer};
   if (std::ranges::find(learners, asked) == learners.end()) return std::nullopt;
@@ -146,8 +146,8 @@ std::optional<Removal> AnswerTo(const Replicas& replicas, const Inquiry& inquiry
                  .term = leader->TermAt(leader->commit()).value_or(0)};
 }
 
-// As logs are compared in elections. What the replica holds above the committed entry cannot become
-// committed any more, and what it holds below was committed without it, or before it was removed.
+// Compares logs as an election does. The replica's entries above the removal's index can no longer
+// commit. Those below were committed without the replica, or before its removal.
 bool IsProof(const Replicas& replicas, const Removal& removal) {
   if (!replicas.Holds(removal.group, removal.replica)) return false;
   const raft::Replica& replica = *replicas.Find(PartitionOf(removal.group));

@@ -1,5 +1,5 @@
-// How groups that are led here change their members, and what their leaders tell other nodes about
-// that. See membership.h for the messages.
+// Membership changes of the groups that this node leads, and the messages that their leaders send
+// about them. See membership.h for the messages.
 //
 // Pure functions.
 #pragma once
@@ -15,29 +15,28 @@
 
 namespace kvd::node {
 
-// Makes the change, if this node leads the group in the step's term. A leader that the step takes
-// out transfers its leadership first, if another replica can take it. A step may hold anything.
+// Proposes the change, if this node leads the group in the step's term. A leader that the step
+// removes first transfers its leadership, if possible. `step` may be malformed.
 [[nodiscard]] StepResult TakeStep(Replicas& replicas, const Step& step, Instant now);
 
-// What a leader knows of its group.
 [[nodiscard]] GroupReport ReportOf(const LocalReplica& leader);
 
-// Whether the configuration in force is committed, and not joint.
+// Whether the current configuration is committed and not joint.
 [[nodiscard]] bool IsSettled(const raft::Replica& replica);
 
-// `peer` does not have a replica. What makes it, if it is a learner of a group that is led here;
-// else nullopt.
+// Returns a Create if the replica that `peer` lacks is a learner of a group that this node leads,
+// and otherwise nullopt.
 [[nodiscard]] std::optional<Create> AnswerTo(const Replicas& replicas, NodeId peer,
                                              const NotHere& not_here);
 
-// Tells a replica that it was removed, if its group is led here and is sure of that; else nullopt.
+// Returns a Removal if this node leads the group and the replica is certainly not a member.
 [[nodiscard]] std::optional<Removal> AnswerTo(const Replicas& replicas, const Inquiry& inquiry);
 
-// Whether a removal is of a replica here, and proof enough.
+// Whether `removal` names a local replica and proves that it was removed.
 [[nodiscard]] bool IsProof(const Replicas& replicas, const Removal& removal);
 
-// The fewest and nearest members that make a majority with `replica`, itself included. All members
-// while the voters change. REQUIRES: it leads.
+// The smallest majority of the nearest voters, including `replica`. All members during a joint
+// configuration. REQUIRES: `replica` is the leader.
 [[nodiscard]] std::vector<raft::ReplicaDescriptor> NearestMajority(
     const raft::Replica& replica, const Replicas::DistanceTo& distance_to);
 

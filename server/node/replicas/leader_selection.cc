@@ -25,8 +25,8 @@ void LeaderSelection::CampaignWhereLeaderless(const IsAlive& may_lead, Instant n
   }
 }
 
-// Whoever goes first has asked everybody before the next one does. Who should not lead goes behind
-// all who may, one by one.
+// The delay lets each preferred replica request all votes before the next one starts. Unfit
+// replicas campaign after all fit ones, one at a time.
 void LeaderSelection::Campaign(const LocalReplica& replica, const IsAlive& may_lead, Instant now) {
   const NodeId self_node = replica.raft().self().node;
   const std::vector<raft::ReplicaDescriptor> ranked = replica.Ranked();

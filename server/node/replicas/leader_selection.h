@@ -1,7 +1,7 @@
-// Which replica leads a group next. If a leader may be lost, the replicas here campaign, each after
-// those that should lead rather than it. If this node should lead less, it transfers leadership.
-// The configuration of a group says which replicas can lead; the ring says which should: its nodes
-// come first, in its order, and members elsewhere last.
+// Chooses the next leader of a group. If a leader is suspected, the local replicas campaign, each
+// after the replicas that are preferred to it. If this node should lead less, it transfers
+// leadership. A group's configuration determines which replicas can lead. The ring determines the
+// preference: its nodes come first, in ring order, then all other members.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -16,26 +16,26 @@
 
 namespace kvd::node {
 
-// The nodes for which `may_lead` holds are fit to lead. REQUIRES, of all methods: founded.
+// `may_lead` returns whether a node is fit to lead. REQUIRES, for all methods: founded.
 class LeaderSelection {
  public:
-  // `rank_delay`: between the campaigns of the first and the second in ring order, and so on;
-  // beside the round trip to the first.
+  // `rank_delay`: the time between the campaigns of two consecutive replicas in ring order, in
+  // addition to the round trip to the earlier one.
   LeaderSelection(Duration rank_delay, std::optional<Replicas>& replicas)
       : rank_delay_(rank_delay), replicas_(replicas) {}
 
-  // How far other nodes are; nodes that are not named are near.
+  // Nodes that are missing from `round_trips` count as near.
   void SetRoundTrips(std::map<NodeId, Duration> round_trips);
 
-  // `peer` is suspected: replicas that have their leader there vote for others, and may campaign:
-  // first those on nodes that are fit, in ring order, then the rest.
+  // Lets the replicas whose leader is on `peer` vote for others and campaign. Replicas on fit nodes
+  // campaign first, in ring order.
   void OnSuspected(NodeId peer, const IsAlive& may_lead, Instant now);
 
-  // Likewise for every group without a leader.
+  // Starts a campaign, delayed by rank, in every group without a leader.
   void CampaignWhereLeaderless(const IsAlive& may_lead, Instant now);
 
-  // Transfers the leadership of all groups to fit nodes, for each to the most advanced one.
-  // Replicas that cannot do so now are left to the next call.
+  // Transfers the leadership of each group to its most up-to-date voter on a fit node. Groups that
+  // cannot transfer now are retried by the next call.
   void GiveAway(const IsAlive& may_lead, Instant now);
 
   // Transfers the leadership of each group to the fit node that comes first in ring order, if it

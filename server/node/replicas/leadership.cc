@@ -6,11 +6,11 @@
 namespace kvd::node {
 namespace {
 
-// A stall that others are told of.
+// A stall of this length is reported to peers.
 constexpr Duration kLastingStall = std::chrono::seconds(1);
 
-// For this long a cluster counts as just founded. Until then owners hand over partitions of other
-// preferred owners at this interval.
+// For kSettling after founding, partitions are handed back to their preferred owners every
+// kSettlingStep.
 constexpr Duration kSettling = std::chrono::seconds(15);
 constexpr Duration kSettlingStep = std::chrono::milliseconds(100);
 

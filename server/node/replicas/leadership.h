@@ -1,7 +1,7 @@
-// Which partitions this node leads, of those that it has a replica of. A node that is draining, or
-// whose disk is full, stalled or damaged, is not fit to lead: it hands everything over to nodes
-// that are, and campaigns last. A fit node hands over only what the ring prefers elsewhere, to
-// nodes that have been up for a while.
+// Decides which of its partitions this node leads. A node that is draining, or whose disk is full,
+// stalled or damaged, is unfit to lead: it hands all partitions over to fit nodes, and campaigns
+// last. A fit node hands a partition over only to a node that the ring prefers and that has been up
+// for a while.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -35,7 +35,7 @@ class Leadership {
     // See LeaderSelection.
     Duration rank_delay{};
 
-    // A write to the log that takes longer shows that the disk is stalled, for this pause at least.
+    // A log write slower than `stalled_after` marks the disk as stalled for at least `stall_pause`.
     Duration stalled_after{};
     Duration stall_pause{};
   };
@@ -54,12 +54,11 @@ class Leadership {
         handback_(options.handback),
         hand_back_at_(now) {}
 
-  // The cluster was founded just now. For a few seconds its nodes arrive one by one: owners are
-  // handed back more often, and to nodes that were not there yet.
+  // Starts the settling period after founding. While the nodes arrive one by one, partitions are
+  // handed back more often, and a late node does not count as flapping.
   void OnFounded(Instant now);
 
-  // Whether some partition is not led yet by the node that the ring prefers, since the cluster
-  // was just founded.
+  // Whether the cluster was just founded and some partition is not yet led by its preferred owner.
   [[nodiscard]] bool IsSettling(Instant now) const;
 
   void StartDraining() { draining_ = true; }
@@ -67,32 +66,32 @@ class Leadership {
 
   [[nodiscard]] bool IsFit(Instant now) const;
 
-  // Writes to the log take too long, one after the other: a single slow one is not told to others.
+  // Whether log writes are persistently slow. A single slow write is not reported to peers.
   [[nodiscard]] bool IsDiskStalled(Instant now) const {
     return stall_lasts_ && now < stalled_until_;
   }
 
-  // How far other nodes are. REQUIRES: founded.
+  // REQUIRES: founded.
   void SetRoundTrips(std::map<NodeId, Duration> round_trips) {
     selection_.SetRoundTrips(std::move(round_trips));
   }
 
-  // Hands over what other nodes should lead: everything if this node is not fit. Replicas that
-  // cannot hand over now do so with the next call. REQUIRES: founded.
+  // Hands over the partitions that other nodes should lead, or all if this node is unfit. Transfers
+  // that cannot start now are retried by the next call. REQUIRES: founded.
   void HandOver(Instant now);
 
-  // True when no partition that another node could lead is led here.
+  // True if this node leads no group, or no peer is able to take over.
   [[nodiscard]] bool HasHandedOver() const;
 
-  // Campaigns for partitions whose leader was at a peer that is suspected, or that was restarted
-  // too fast to be suspected; and for all that have no leader, when a peer is heard again.
+  // Start campaigns in the groups whose leader is on a peer that is suspected, or that restarted
+  // too fast to be suspected. When a peer is reachable again, do so in all leaderless groups.
   void OnHealth(const heartbeat::HealthChange& change, Instant now);
   void OnRestart(NodeId peer, Instant now);
   void OnLinkUp(Instant now);
 
  private:
-  // The nodes that campaign in turn. Nodes that are not reachable do not, and this one comes last
-  // if it is not fit.
+  // Selects the nodes that take turns to campaign: reachable peers, and this node if it is fit. An
+  // unfit node campaigns after them.
   [[nodiscard]] IsAlive Campaigners(Instant now) const;
   void NoteStall(Instant now);
 
@@ -100,7 +99,7 @@ class Leadership {
   const Context& context_;
   Effects& effects_;
   const std::optional<Peers>& peers_;  // None before founding.
-  std::optional<Replicas>& replicas_;  // Likewise.
+  std::optional<Replicas>& replicas_;  // None before founding.
   const DiskSpace& disk_;
   const Damage& damage_;
   LeaderSelection selection_;

@@ -1,5 +1,5 @@
-// The groups that are led here: what their leaders tell the other members with every heartbeat, and
-// what follows from all of them together.
+// The groups that this node leads: their Raft beats, which travel with the node's heartbeats, and
+// totals over all of them.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -18,27 +18,27 @@ namespace kvd::node {
 
 class LedGroups {
  public:
-  // The replica has another leader than before, or ceased to be one.
+  // Call when the replica's leader changes, which includes its own election or deposition.
   void OnLeaderChanged(LocalReplica& replica);
   void Remove(const LocalReplica& replica);
 
-  // Puts the lines of the groups into a frame for `peer`: of all in which something happens, and of
-  // some of the others, or `of_all`. False: there was none to put.
+  // Adds to the frame for `peer` the beats of all active groups, and of the idle groups whose turn
+  // it is (all, if `of_all`). Returns false if no beat was added.
   bool Beat(NodeId peer, Frame& frame, bool of_all = false);
 
-  // This node surely led then whatever it leads now. `seen_by`: when what a node has surely seen
-  // was sent.
+  // The latest time at which this node was certainly the leader of all groups that it leads now.
+  // `seen_by` returns the send time of the newest heartbeat that a node has echoed.
   [[nodiscard]] Instant LedSince(const std::function<Instant(NodeId)>& seen_by, Instant now) const;
 
-  // The groups that lack replicas. Whether a voter's node is down is for others to say.
+  // Counts the under-replicated groups. Ignores whether a voter's node is down.
   [[nodiscard]] Weakened FindWeakened() const;
 
-  // What `peer` has yet to receive.
+  // The total lag of the replicas on `peer`.
   [[nodiscard]] raft::Lag LagOf(NodeId peer) const;
 
  private:
-  std::vector<LocalReplica*> leaders_;  // In order of partitions: about a third of all replicas.
-  std::map<NodeId, uint32_t> beats_;    // How many frames Beat() was asked to fill.
+  std::vector<LocalReplica*> leaders_;  // Sorted by partition; about a third of all replicas.
+  std::map<NodeId, uint32_t> beats_;    // The number of Beat() calls per peer.
 };
 
 }  // namespace kvd::node

@@ -1,6 +1,6 @@
-// One replica on this node: the raft::Replica, and what the node keeps beside it: which writes and
-// proposals are under way, how fresh and how large the data is, and whom the replica follows. The
-// questions that the rest of the node has about a single group are answered here.
+// One replica on this node: the raft::Replica, and the node's state about it, such as the writes
+// and proposals in flight, the freshness and size of the data, and the current leader. The rest of
+// the node queries a single group through this class.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -29,10 +29,10 @@ using IsAlive = std::function<bool(NodeId)>;
 
 class LocalReplica {
  public:
-  // What the store holds of the partition.
+  // The size of the partition in the store.
   struct Size {
     uint64_t keys = 0;
-    uint64_t bytes = 0;  // Of keys and values.
+    uint64_t bytes = 0;  // Keys plus values.
   };
 
   // `order`: the nodes that should have a replica of the partition, in ring order.
@@ -46,98 +46,93 @@ class LocalReplica {
 
   void SetOrder(std::vector<NodeId> order) { order_ = std::move(order); }
 
-  // As the store said last. A replica begins with what was found on the disk.
+  // The size that the store last reported. Initially the key count found at startup.
   void SetSize(Size size) { size_ = size; }
   [[nodiscard]] const Size& size() const { return size_; }
 
-  // The last entry that was applied here.
   [[nodiscard]] Index applied() const { return applied_; }
 
-  // Empty from a snapshot until the next entry or landmark.
+  // After a snapshot is installed, empty until the next entry or landmark.
   [[nodiscard]] const Timeline& timeline() const { return timeline_; }
   [[nodiscard]] Timeline& timeline() { return timeline_; }
 
-  // The configuration that the group began with.
+  // The group's first configuration.
   [[nodiscard]] const raft::Configuration& initial() const { return initial_; }
 
-  // A message of `peer` to this replica. `settled`: what it says is at least as young as this;
-  // Instant::min(): unknown. False: nothing follows from it.
+  // Handles a Raft message from `peer`. The message is at least as fresh as `settled`
+  // (Instant::min(): unknown). Returns false if there are no effects to collect.
   bool Step(const raft::Message& message, NodeId peer, Instant settled, Instant now);
 
   [[nodiscard]] std::variant<raft::Replica::Proposed, raft::Replica::Refused> Propose(
       std::string payload, Instant now);
 
-  // How an entry that was proposed here, and is not reported as applied yet, came along; nullopt:
-  // not known.
+  // The timings of an entry that was proposed here and is not applied yet; nullopt: unknown.
   [[nodiscard]] std::optional<Proposals::One> Trace(Index index) const {
     return proposals_.Find(index);
   }
 
-  // Reports, as raft::Replica has them. A snapshot point without a configuration is one from before
-  // the group's first change: the one it began with is in force there.
+  // See the same methods of raft::Replica. A snapshot point without a configuration precedes the
+  // group's first membership change, so the initial configuration applies.
   void OnDurable(uint64_t number, Instant now);
   void OnApplied(LogTime applied);
   void OnSnapshotSent(ReplicaId follower, std::optional<raft::SnapshotPoint> sent);
   void OnInstalled(const raft::SnapshotPoint& snapshot);
 
-  // The store has flushed this much. Returns up to where the log is given up now: it is kept for
-  // `kept` more flushes, so that followers that are a little behind are still served from it, and
-  // for up to `kept_at_most` while a follower catches up.
+  // Records a flush of the store, and returns the index up to which to truncate the log (0: none).
+  // The log is kept for `kept` more flushes, so that slightly lagging followers need no snapshot,
+  // and for up to `kept_at_most` flushes while a follower catches up.
   [[nodiscard]] Index OnFlushed(Index through, size_t kept, size_t kept_at_most);
 
-  // What the raft::Replica wants done.
   [[nodiscard]] raft::ReplicaEffects TakeEffects(Instant now, GroupCounts& counts);
 
-  // Whether another replica leads than at the last call, or none does, or this one now serves or
-  // ceased to.
+  // Returns whether the leader, or this replica's readiness to serve as leader, has changed since
+  // the last call.
   [[nodiscard]] bool NoteLeader(Instant now);
 
-  // The configuration that was committed last, if another one is committed since the last call.
+  // Returns the previous configuration if a new one has been committed since the last call.
   [[nodiscard]] std::optional<raft::Configuration> TakeReplaced();
 
-  // Something happens in the group: its heartbeats are not left out before it has shown to be
-  // quiet.
+  // Marks the group as active: it sends a beat with every heartbeat until it is idle again.
   void SetBusy() { busy_ = true; }
 
-  // Puts a leader's line into a frame for `peer`; if nothing happens in the group, only if it
-  // `is_turn`.
+  // Adds this leader's beat to the frame for `peer`. An idle group adds one only if `is_turn`.
   void Beat(NodeId peer, bool is_turn, Frame& frame);
 
-  // What `peer` has yet to receive from this leader.
+  // How far the replica on `peer` is behind this leader.
   [[nodiscard]] raft::Lag LagOn(NodeId peer) const {
     return busy_ ? raft_.LagOn(peer) : raft::Lag{};
   }
 
-  // Whether it led when NoteLeader() was called last.
+  // Whether this replica was the leader at the last NoteLeader().
   [[nodiscard]] bool Leads() const { return leader_ == raft_.self(); }
 
-  // What is applied here while another node leads is at least as young as this; nullopt: unknown.
+  // On a follower, the applied state is at least as fresh as this time; nullopt: unknown.
   [[nodiscard]] std::optional<Instant> applied_as_of() const { return as_of_; }
 
-  // Whether it answers stale reads as a follower. A voter that cannot tell their age does so only
-  // if the others are gone.
+  // Whether this replica serves stale reads as a follower. A voter that does not know the age of
+  // its data serves them only if no majority is alive.
   [[nodiscard]] bool ServesStaleReads(const IsAlive& is_alive) const {
     return as_of_ || (Votes() && !HasMajority(is_alive));
   }
 
-  // When the oldest write that is not durable yet was handed out; nullopt: there is none.
+  // When the oldest log write in flight was issued; nullopt: there is none.
   [[nodiscard]] std::optional<Instant> OldestWrite() const;
 
-  // Whether it leads, or is a member that has heard its leader within `timeout`.
+  // Whether this replica leads, or is a member that has heard from its leader within `timeout`.
   [[nodiscard]] bool IsInTouch(Instant now, Duration timeout) const;
 
-  // Whether it is a voter, and that is committed.
+  // Whether this replica is a voter in the last committed configuration.
   [[nodiscard]] bool Votes() const;
 
   // Whether the group has no leader, or one that is not alive.
   [[nodiscard]] bool IsLeaderless(const IsAlive& is_alive) const;
 
-  // Whether the group has no leader only since a moment ago, and the last one is alive. A handover
-  // looks like this, and requests wait for its end.
+  // Whether the group lost its leader a moment ago and that leader is alive. This indicates a
+  // handover, for which requests wait.
   [[nodiscard]] bool IsChangingHands(const IsAlive& is_alive, Instant now) const;
 
-  // Whether the nodes for which `is_alive` holds, with this one, could elect a leader, as far as
-  // this replica knows.
+  // Whether this node and the nodes for which `is_alive` holds are a majority in this replica's
+  // configuration.
   [[nodiscard]] bool HasMajority(const IsAlive& is_alive) const;
 
   // For a leader: whether the group has as many voters as it should, and none lags far behind.
@@ -146,8 +141,8 @@ class LocalReplica {
   // The voters in the order in which they should lead: those that the ring names come first.
   [[nodiscard]] std::vector<raft::ReplicaDescriptor> Ranked() const;
 
-  // For a leader: the most advanced of the other live voters for which `may_lead` holds, the first
-  // of them by rank; nullopt: there is none.
+  // For a leader: the most up-to-date of the other live voters for which `may_lead` holds. Ties are
+  // broken by rank. nullopt: there is none.
   [[nodiscard]] std::optional<ReplicaId> NextLeader(
       const std::function<bool(const raft::ReplicaDescriptor&)>& may_lead) const;
 
@@ -155,7 +150,7 @@ class LocalReplica {
   struct Writing {
     uint64_t number = 0;
     Instant since;
-    Index through = 0;  // The last entry in it; 0: there is none.
+    Index through = 0;  // The write's last entry; 0: it has no entries.
   };
 
   const PartitionId partition_;
@@ -163,22 +158,22 @@ class LocalReplica {
   raft::Replica raft_;
   std::vector<NodeId> order_;
   const raft::Configuration initial_;
-  raft::Configuration settled_;             // The last one that was committed, and not joint.
-  std::optional<Index> settled_index_;      // Of its entry, once it was compared.
-  std::deque<Index> flushed_;               // By the latest flushes, oldest first.
+  raft::Configuration settled_;             // The last committed configuration that is not joint.
+  std::optional<Index> settled_index_;      // The log index of `settled_`, once known.
+  std::deque<Index> flushed_;               // The indexes of the latest flushes, oldest first.
   absl::InlinedVector<Writing, 3> writes_;  // Not durable yet.
   Proposals proposals_;
   Index applied_;
   Timeline timeline_;
   Size size_;
-  std::optional<Instant> as_of_;                       // Of what is applied.
-  std::optional<std::pair<Index, Instant>> as_of_at_;  // Once this much is applied.
+  std::optional<Instant> as_of_;                       // See applied_as_of().
+  std::optional<std::pair<Index, Instant>> as_of_at_;  // Becomes `as_of_` once applied.
   std::optional<raft::ReplicaDescriptor> leader_;
-  NodeId last_leader_;  // Before `leader_`.
+  NodeId last_leader_;  // The node that led before `leader_`.
   Instant last_leader_until_ = Instant::min();
   bool serving_ = false;
-  bool busy_ = true;  // It leads, and not everybody may have heard everything.
-  Instant heard_at_;  // Its leader.
+  bool busy_ = true;  // Some follower may not have acknowledged the leader's latest state.
+  Instant heard_at_;  // When the leader was last heard.
 };
 
 }  // namespace kvd::node

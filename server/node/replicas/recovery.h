@@ -1,7 +1,7 @@
-// What a node starts from: its topology, and the replicas that its log and its data hold, put
-// together. What contradicts itself is refused, never guessed.
+// Loads the state from which a node starts: its topology, and its replicas from the log and the
+// store. Inconsistent state is an error, and is never repaired by guessing.
 //
-// Pure but for the log and the store that it is given.
+// Pure, except for the log and the store that are passed in.
 #pragma once
 
 #include <cstdint>
@@ -19,34 +19,34 @@
 
 namespace kvd::node {
 
-// A replica as start-up found it on the disk.
+// A replica as found on disk at startup.
 struct RecoveredReplica {
   PartitionId partition;
-  ReplicaId id;                 // 0: one of the founding, whose name was not written yet.
-  raft::Configuration initial;  // The group began with it. No voters: the ring of epoch 1 says it.
+  ReplicaId id;                 // 0: a founding replica whose id is not recorded yet.
+  raft::Configuration initial;  // The first configuration. No voters: use the ring of epoch 1.
   raft::Restored restored;
   uint64_t keys = 0;
   UnixMillis time = 0;
-  Index first_index = 0;  // Of its group, see Topology. Set when it is started.
+  Index first_index = 0;  // See Topology::FirstIndexOf(). Set when the replica starts.
 };
 
 struct Recovery {
   std::optional<topology::Topology> topology;  // nullopt: none yet.
   std::vector<RecoveredReplica> replicas;
 
-  // The highest replica id that was removed here, of each partition of which one was.
+  // By partition, the highest replica id that was removed from this node.
   std::map<PartitionId, ReplicaId> tombstones;
 
-  // Read from the log: what recovery time is made of.
+  // The amount of log that was read, which determines the recovery time.
   uint64_t entries = 0;
   uint64_t bytes = 0;
 };
 
-// Opens the partitions in `machines` and loads their logs; to be called once, first. `topology`:
-// the record that is kept of it, nullopt if there is none. Resets, on disk, logs that a snapshot
-// had taken the place of when the process died, and drops the data of replicas that were removed.
-// DATA_LOSS, naming the partition, if log and data are not of one piece, or if there are replicas
-// and no topology: it is durable before the first replica begins.
+// Opens the partitions in `machines` and loads their logs. Call it once, first. `topology`: the
+// stored record, if any. Resets logs on disk that a snapshot had replaced when the process died,
+// and drops the data of removed replicas. Returns DATA_LOSS, naming the partition, if its log and
+// data do not match. Also returns DATA_LOSS if there are replicas but no topology, because the
+// topology is durable before the first replica is created.
 [[nodiscard]] StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines,
                                          const std::optional<std::string>& topology);
 

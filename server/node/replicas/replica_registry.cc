@@ -7,7 +7,7 @@
 
 namespace kvd::node {
 
-// Ids grow: one below the replica that is here was removed before it came, or never came.
+// Replica ids increase, so an id below the local replica's was removed or never created here.
 std::optional<NotHere> ReplicaRegistry::AnswerFor(GroupId group, ReplicaId replica) const {
   NotHere answer{.group = group, .replica = replica};
   const auto found = places_.find(PartitionOf(group));

@@ -1,8 +1,8 @@
-// Which replicas are on this node, which are about to come or to go, and which were here and may
-// never be again. A replica comes in one step, its record in the log, and starts when that is
-// durable. It goes in two: first its tombstone in the log, then its data; until both are gone no
-// other replica of the group is made. So a crash at any point leaves a replica or a tombstone, and
-// never a blank replica under an id that has voted.
+// Tracks which replicas exist on this node, which are being created or removed, and which must
+// never return. A replica is created by one record in the log, and starts when that is durable.
+// Removal first writes a tombstone to the log and then drops the data. Until both are done, no
+// other replica of the group is created. So a crash at any point leaves a replica or a tombstone,
+// and never an empty replica under an id that has voted.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -20,26 +20,25 @@ namespace kvd::node {
 
 class ReplicaRegistry {
  public:
-  // What start-up found: this replica is here; no replica up to this id may be.
+  // Register what was found at startup: a replica, or a tombstone for all ids up to `removed`.
   void Found(PartitionId partition, ReplicaId replica) { places_[partition].here = replica; }
   void FoundTombstone(PartitionId partition, ReplicaId removed) {
     places_[partition].removed = removed;
   }
 
-  // The answer to a message for a replica that does not run here; nullopt: it is about to come, and
-  // will answer by itself, or about to go.
+  // The response to a message for a replica that does not run here. Returns nullopt while a replica
+  // of the group is being created or removed.
   [[nodiscard]] std::optional<NotHere> AnswerFor(GroupId group, ReplicaId replica) const;
 
-  // A replica is to be made. What to make durable first; nullopt: it is under way, or it may never
-  // be, or another one is in its place and has to be removed before.
+  // Starts creating a replica, and returns the write to make durable. Returns nullopt if the id has
+  // a tombstone, or if a replica of the group exists or is being created or removed.
   [[nodiscard]] std::optional<raft::Write> Begin(const Create& create);
 
-  // The replica that is here ends. What to make durable.
-  // REQUIRES: it is here.
+  // Starts removing the local replica, and returns the tombstone write. REQUIRES: it exists.
   [[nodiscard]] raft::Write End(PartitionId partition);
 
-  // Write `number` of the group is durable. `created`: this replica may start. `removed`: its data
-  // is to be dropped, then OnDropped() called. Neither: the write was a replica's own.
+  // The outcome of OnDurable(). `created`: the new replica may start. `removed`: drop the replica's
+  // data, then call OnDropped(). Neither: the write came from a running replica.
   struct Durable {
     std::optional<Create> created = {};
     bool removed = false;
@@ -48,7 +47,7 @@ class ReplicaRegistry {
   void OnDropped(PartitionId partition);
 
  private:
-  // Of the last write of a replica: above every number that the replica itself gives.
+  // The write number of a tombstone, higher than any number that a replica uses.
   static constexpr uint64_t kLastWrite = std::numeric_limits<uint64_t>::max();
 
   struct Place {

@@ -245,7 +245,7 @@ void Replicas::CollectOne(Slot& slot, Effects& effects,
     led_.OnLeaderChanged(replica);
     happened.leader_changed.push_back(partition);
   }
-  // Those who are no longer named hear of it at once, if this replica led them out; else they ask.
+  // A leader notifies removed members at once. Otherwise they find out by sending an Inquiry.
   if (const auto before = replica.TakeReplaced()) {
     for (const raft::ReplicaDescriptor& member : before->All()) {
       const auto removal = AnswerTo(*this, {.group = GroupOf(partition), .replica = member.id});

@@ -37,7 +37,7 @@ void Snapshots::OnChunkRead(StreamId stream, StatusOr<partition::Transfers::Chun
                             Instant now) {
   const auto at = outgoing_.find(stream);
   if (at == outgoing_.end()) {
-    closes_.push_back(stream);  // It was given up meanwhile, and opened again by this very read.
+    closes_.push_back(stream);  // The stream was cancelled, and this read has reopened it.
     return;
   }
   Outgoing& outgoing = at->second;

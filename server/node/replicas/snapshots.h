@@ -1,6 +1,6 @@
-// The snapshots on their way from this node's replicas to those of other nodes, and the other way
-// round: chunk by chunk over the links, one chunk underway per stream and one stream per peer, so
-// that no operation and no heartbeat waits for more than one chunk.
+// Transfers snapshots between this node's replicas and those of other nodes, in chunks over the
+// links. There is one chunk in flight per stream and one active stream per peer, so that no
+// operation or heartbeat waits for more than one chunk.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -22,52 +22,51 @@ namespace kvd::node {
 
 class Snapshots {
  public:
-  // A chunk that is not answered for this long ends its stream: the follower will ask again.
+  // A chunk that is not acknowledged within `timeout` ends its stream. Raft then retries.
   struct Options {
     Duration timeout = std::chrono::seconds(10);
   };
 
-  // Streams have numbers of `shard`, up from above `last_stream`, which must not repeat across
+  // Stream ids belong to `shard` and start above `last_stream`. They must not repeat across
   // restarts.
   Snapshots(Options options, Shard shard, uint64_t last_stream)
       : options_(options), shards_(shard.count), next_stream_(shard.NumberAbove(last_stream)) {}
 
-  // A stream ended: what was sent, or nullopt.
+  // A finished stream. `sent` is nullopt if the transfer failed.
   struct Ended {
     PartitionId partition;
     ReplicaId follower;
     std::optional<raft::SnapshotPoint> sent;
   };
 
-  // `from` is to send a snapshot to `to`. No-op while it does.
+  // Queues a snapshot from replica `from` to `to`. No-op if one is already queued or in progress.
   void Want(PartitionId partition, ReplicaId from, const raft::ReplicaDescriptor& to, Instant now);
 
-  // The chunk of the stream that was asked for.
+  // Completes a ChunkRead effect.
   void OnChunkRead(partition::StreamId stream, StatusOr<partition::Transfers::Chunk> chunk,
                    Instant now);
 
-  // The follower took the chunk in, or could not.
   void OnAck(NodeId peer, const SnapshotAck& ack, Instant now);
 
-  // A chunk for a replica of this node arrived from `peer`; and it was written.
+  // Handle a chunk from `peer` for a local replica, and the completion of its write.
   void OnChunk(NodeId peer, SnapshotChunk chunk);
   void OnChunkWritten(partition::StreamId stream, NodeId peer, bool ok);
 
-  // Its replica is not here. The sender is told, because its other streams wait for this one.
+  // Rejects a chunk for a missing replica, so that the sender can start its next stream.
   void Refuse(NodeId peer, const SnapshotChunk& chunk) {
     acks_.emplace_back(peer, SnapshotAck{.stream = chunk.stream, .sequence = chunk.sequence});
   }
 
   void OnLinkDown(NodeId peer);
 
-  // What this replica was sending ends: to all, or to one node.
+  // Cancel the partition's outgoing streams: all of them, or the one to `peer`.
   void OnReplicaRemoved(PartitionId partition, Instant now);
   void GiveUp(PartitionId partition, NodeId peer, Instant now);
   void Advance(Instant now);
   [[nodiscard]] Instant NextWakeAt() const;
 
-  // Moves what is to be done to `effects` and to the frames that `frame_to` gives. Returns what
-  // ended.
+  // Moves pending work to `effects` and to the frames that `frame_to` returns. Returns the streams
+  // that have ended.
   [[nodiscard]] std::vector<Ended> Collect(Effects& effects,
                                            const std::function<Frame&(NodeId)>& frame_to);
 
@@ -76,9 +75,9 @@ class Snapshots {
     PartitionId partition;
     ReplicaId from;
     raft::ReplicaDescriptor to;
-    uint32_t sequence = 0;                             // Of the chunk underway.
-    std::optional<raft::SnapshotPoint> complete = {};  // The chunk underway is the last one.
-    bool active = false;                               // Others to the same node go first.
+    uint32_t sequence = 0;                             // Identifies the chunk in flight.
+    std::optional<raft::SnapshotPoint> complete = {};  // Set if the last chunk is in flight.
+    bool active = false;  // False while queued behind another stream to the same node.
     Instant give_up_at = Instant::max();
   };
   void StartNext(NodeId peer, Instant now);
@@ -90,7 +89,7 @@ class Snapshots {
   const uint32_t shards_;
   uint64_t next_stream_;
   std::map<partition::StreamId, Outgoing> outgoing_;
-  std::map<std::pair<NodeId, partition::StreamId>, uint32_t> incoming_;  // Being written: sequence.
+  std::map<std::pair<NodeId, partition::StreamId>, uint32_t> incoming_;  // Sequence being written.
   std::vector<ChunkRead> reads_;
   std::vector<ChunkWrite> writes_;
   std::vector<partition::StreamId> closes_;

@@ -1,8 +1,8 @@
-// Which index the log of a partition had at which time, so that an owner can turn a base that is a
-// time into an index (request_base.h). Recent times are known more exactly.
+// Maps a partition's time to log indexes, so that an owner can convert a request base from a time
+// to an index (request_base.h). Recent times have a finer resolution.
 //
-// A timeline lives in memory, and begins anew after a restart or a snapshot. A client's base may be
-// older than that. Replicas therefore send one of their older points with every vote.
+// A timeline is kept in memory and starts empty after a restart or a snapshot. A client's base may
+// be older than that, so replicas send one of their older points with every vote.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -19,10 +19,10 @@ class Timeline {
   // Points that are closer than this are merged.
   static constexpr UnixMillis kResolutionMs = 128;
 
-  // This replica has applied the entry.
+  // Adds an entry that this replica has applied.
   void Add(LogTime applied);
 
-  // Another replica has applied the entry.
+  // Adds an entry that another replica has applied.
   void Insert(LogTime landmark);
 
   // An entry after which the partition's time was still before `time`; 0: none is known.
@@ -36,7 +36,7 @@ class Timeline {
  private:
   void ThinOut();
 
-  std::vector<LogTime> points_;  // In order of index, and so of time.
+  std::vector<LogTime> points_;  // Sorted by index, and thus by time.
 };
 
 }  // namespace kvd::node
