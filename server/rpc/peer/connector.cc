@@ -26,8 +26,8 @@ Connector::~Connector() {
   thread_.join();
 }
 
-// A process that dies closes its links and its port one after the other: who asks in between finds
-// somebody there, and asks again soon.
+// A dying process closes its links before its port. A probe in between still connects, so the first
+// retries come quickly.
 void Connector::Run() {
   runtime::NameThread("kvd-link");
   uint64_t opened = 0;
@@ -36,7 +36,7 @@ void Connector::Run() {
     const auto found = FindAnyone();
     if (found && peer_->target().dial) Dial(*found);
     const uint64_t before = std::exchange(opened, peer_->opened());
-    // A peer that listens and has no link is busy, and has to accept every connection later.
+    // A peer that listens but has no link is busy, and must later accept every probe.
     const Duration longest = found ? options_.redial_every : options_.retry_every;
     pause = opened != before ? options_.retry_soon : std::min(2 * pause, longest);
     if (opened != before) timeout_ = options_.first_look;
@@ -45,10 +45,10 @@ void Connector::Run() {
   over_ = true;
 }
 
-// Or until `dialled` has come to nothing.
+// Waits until a link opens, the peer is retired, `dialled` has ended, or `timeout` has passed.
 void Connector::AwaitSettledOr(Duration timeout, Link* dialled) const {
-  // Asked again and again: a timed wait of abseil's would go by the wall clock. The steps grow,
-  // because a node may wait for all its peers at once.
+  // Polls, because Abseil's timed waits use the wall clock. The interval grows, because a node may
+  // wait for all its peers at once.
   constexpr Duration kShortestStep = std::chrono::milliseconds(5);
   constexpr Duration kLongestStep = std::chrono::milliseconds(50);
   const uint64_t opened = peer_->opened();
@@ -64,8 +64,8 @@ void Connector::AwaitSettledOr(Duration timeout, Link* dialled) const {
   }
 }
 
-// Where somebody listens, of the places where the peer may be, each the first in its turn: it may
-// be somebody else.
+// Returns the gRPC target of a peer address that accepts connections. The addresses take turns at
+// being probed first, because another process may listen at one of them.
 std::optional<std::string> Connector::FindAnyone() {
   const auto is_over = [this] { return peer_->IsSettled(); };
   const Duration limit = std::min(timeout_, options_.connect_timeout);
@@ -90,7 +90,7 @@ std::optional<std::string> Connector::FindAnyone() {
   return std::nullopt;
 }
 
-// Returns when the link it dialled, if any, has ended and gRPC is through with it.
+// Returns when the dialled link has ended and gRPC has released it.
 void Connector::Dial(const std::string& grpc_target) {
   const node::LinkTarget& target = peer_->target();
   const auto channel = NewPeerChannel(grpc_target, options_.credentials.ToNode(target.name),
@@ -101,7 +101,7 @@ void Connector::Dial(const std::string& grpc_target) {
                                       .from = options_.self.ToString(),
                                       .to = target.uuid.ToString()},
                                      loop_);
-  // A process that dies may still accept a connection: what becomes of it says more than silence.
+  // A dying process may still accept a connection. Watch the call, which fails before the timeout.
   AwaitSettledOr(options_.connect_timeout, link.get());
   peer_->AwaitEndOf(*link);
   link->Cancel();
@@ -109,8 +109,8 @@ void Connector::Dial(const std::string& grpc_target) {
   NoteRefusal(link->status());
 }
 
-// While members change one node may know it before the other, so this may pass. A status without
-// details is gRPC's own: the connection broke.
+// A refusal may be transient, because nodes learn of membership changes at different times. A
+// status without details comes from gRPC itself and means that the connection broke.
 void Connector::NoteRefusal(const grpc::Status& status) {
   if (status.error_details().empty()) return;
   const uint64_t opened = std::exchange(refused_after_, peer_->opened());

@@ -1,6 +1,6 @@
-// Connects this node with one peer whenever there is no link. Only one node of a pair opens the
-// link, but both try plain TCP connections to the peer's addresses first: two refusals in a row are
-// evidence that the peer's process is gone, and the node is told.
+// Connects this node to one peer whenever there is no link. Only one node of a pair opens the link,
+// but both first probe the peer's addresses with plain TCP connections. Two refusals in a row
+// indicate that the peer's process is gone, and are reported to the node.
 //
 // Owns: a thread, which sleeps while the link is up. gRPC's channels are created and destroyed on
 // it.
@@ -32,25 +32,25 @@ class Connector {
     Uuid self;
     Duration connect_timeout;
 
-    // How long the first TCP connection to an address may take. Each further one may take twice as
-    // long, up to `connect_timeout`: a peer that moved may be at its other address.
+    // The timeout of the first probe. It doubles with each further probe, up to `connect_timeout`.
+    // It starts short because a peer that moved may be at its other address.
     Duration first_look = std::chrono::milliseconds(500);
 
-    // The pause after the first attempt. Each further pause is twice as long, up to the second
-    // value, or the third if somebody listens but there is no link.
+    // The pause between attempts starts at `retry_soon` and doubles up to `retry_every`, or up to
+    // `redial_every` if the address accepts connections but no link results.
     Duration retry_soon = std::chrono::milliseconds(2);
     Duration retry_every = std::chrono::milliseconds(50);
     Duration redial_every = std::chrono::milliseconds(500);
   };
 
-  // Begins at once. `loop` and `logger` must outlive the connector.
+  // Starts connecting at once. `loop` and `logger` must outlive the connector.
   Connector(const Options& options, const Uuid& cluster_id, std::shared_ptr<PeerLink> peer,
             EventLoop& loop, Logger& logger);
 
   // Waits for the thread. REQUIRES: the peer is retired.
   ~Connector();
 
-  // The peer is retired and its last link has ended: the destructor does not wait any more.
+  // True once the peer is retired and its last link has ended, so the destructor will not block.
   [[nodiscard]] bool IsOver() const { return over_; }
 
  private:
@@ -67,11 +67,11 @@ class Connector {
   Logger& logger_;
   Directory directory_;
   size_t looks_ = 0;
-  Duration timeout_;            // For the next look.
-  std::string refusal_;         // What the peer said when it was dialled; logged once
-  uint64_t refused_after_ = 0;  // for so many links.
+  Duration timeout_;            // The timeout of the next probe.
+  std::string refusal_;         // The peer's latest refusal, which is not logged twice in a row.
+  uint64_t refused_after_ = 0;  // PeerLink::opened() at the time of `refusal_`.
   std::atomic<bool> over_ = false;
-  std::thread thread_;  // The last one: it uses all the others.
+  std::thread thread_;  // Declared last, because it uses all other members.
 };
 
 }  // namespace kvd::rpc

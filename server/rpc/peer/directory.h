@@ -1,4 +1,4 @@
-// Looks up the addresses of nodes that a cluster file or a topology names, as the machine does it
+// Resolves the node addresses of a cluster file or a topology with the system's resolver
 // (common/machine/host.h).
 //
 // Threading: confined to its owner.
@@ -13,8 +13,8 @@ namespace kvd::rpc {
 
 class Directory {
  public:
-  // `address`: "host:port" or "[v6]:port". Never waits: of a name that nobody has answered for yet
-  // it is DEADLINE_EXCEEDED, to be asked again soon; of one that nobody knows, NOT_FOUND.
+  // `address`: "host:port" or "[v6]:port". Never blocks. Returns DEADLINE_EXCEEDED while the lookup
+  // is pending, so retry soon, and NOT_FOUND for an unknown name.
   [[nodiscard]] machine::Addresses Find(const std::string& address);
 
  private:

@@ -10,7 +10,7 @@
 namespace kvd::rpc {
 namespace {
 
-constexpr uint64_t kOverhead = 64;  // Of one message in a frame, about.
+constexpr uint64_t kOverhead = 64;  // The approximate size of a message without payload.
 
 uint64_t SizeOf(const node::Forward& forward) {
   return kOverhead + node::SizeOf(forward.operation);
@@ -36,7 +36,7 @@ uint64_t SizeOf(const node::SnapshotChunk& chunk) {
   return kOverhead + chunk.bytes.size();
 }
 
-// Few, and small: they need no room of their own.
+// Membership messages are few and small, so they do not count against the queue's limit.
 template <typename T>
 void Append(std::vector<T>& to, std::vector<T>& from) {
   to.insert(to.end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
@@ -70,7 +70,7 @@ bool FrameQueue::MakeRoom(uint64_t bytes) {
   return true;
 }
 
-// Of these the last word is all that counts.
+// For these fields, a newer message replaces an older one.
 void FrameQueue::TakeNewer(node::Membership& from) {
   if (from.poll) {
     membership_.poll = from.poll;
@@ -83,7 +83,7 @@ void FrameQueue::TakeNewer(node::Membership& from) {
   if (from.forgotten) membership_.forgotten = from.forgotten;
 }
 
-// It would make beats of its shard that still wait here younger than they are.
+// Clears `settled` if the shard has queued Raft messages, which would otherwise seem too fresh.
 void FrameQueue::TakeNewer(node::Heartbeat heartbeat) {
   const node::Shard shard = heartbeat.shard;
   if (std::ranges::any_of(raft_, [&](const node::GroupMessage& message) {
@@ -103,7 +103,7 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
   }
   for (node::ForwardReply& reply : frame.replies) {
     if (!MakeRoom(SizeOf(reply))) {
-      // Only a read may be taken back: the word that a write is done must not become a refusal.
+      // Only a read's reply may be replaced. A successful write must not be reported as refused.
       if (node::DataBytesOf(reply.result) > 0) reply.result = NoRoom();
       queued_bytes_ += SizeOf(reply);
     }
@@ -119,7 +119,7 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
   Append(membership_.announced, frame.membership.announced);
   Append(membership_.join_answers, frame.membership.join_answers);
   TakeNewer(frame.membership);
-  // One chunk per peer and its answer: they bound themselves.
+  // Chunks and acks need no limit, because only one chunk per peer is in flight.
   for (const node::SnapshotAck& ack : frame.chunk_acks) {
     queued_bytes_ += SizeOf(ack);
     chunk_acks_.push_back(ack);
@@ -154,7 +154,7 @@ std::optional<node::Frame> FrameQueue::Take() {
   }
   uint64_t bytes = 0;
   Fill(raft_, frame.raft, options_.max_frame_bytes, bytes);
-  reply_now_ = reply_now_ && !raft_.empty();  // Not all of them went.
+  reply_now_ = reply_now_ && !raft_.empty();  // Also applies to the next frame if messages remain.
   Fill(replies_, frame.replies, options_.max_frame_bytes, bytes);
   Fill(forwards_, frame.forwards, options_.max_frame_bytes, bytes);
   Fill(chunk_acks_, frame.chunk_acks, options_.max_frame_bytes, bytes);

@@ -1,5 +1,5 @@
-// What is pending for one peer while a frame is being sent. It becomes the next frames, which are
-// small enough that a heartbeat waits for one of them at most. Its size is limited.
+// A bounded queue of the messages for one peer that accumulate while a frame is being sent. It cuts
+// them into small frames, so that a heartbeat waits for at most one small frame.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -18,16 +18,15 @@ class FrameQueue {
  public:
   struct Options {
     uint64_t max_frame_bytes = 256U << 10U;  // A frame is closed once it holds this much.
-    uint64_t max_queued_bytes = 4U << 20U;   // Of all but heartbeats. A single one always fits.
+    uint64_t max_queued_bytes = 4U << 20U;   // Excludes heartbeats. One message always fits.
   };
 
   explicit FrameQueue(Options options) : options_(options) {}
 
-  // Queues what `frame` holds. A newer heartbeat of a shard takes the place of one still queued; of
-  // several shards' each has a frame of its own. Returns the ids of forwards for which there is no
-  // room: they were not queued. Messages of consensus for which there is none are dropped, they are
-  // made to be lost. Replies always are queued; a value for which there is no room is replaced by a
-  // refusal. Word of replicas that come and go is small and always queued.
+  // Queues the contents of `frame`. A heartbeat replaces a queued one of the same shard, and each
+  // outgoing frame carries at most one. If the queue is full: forwards are not queued, and their
+  // ids are returned; Raft messages are dropped, which Raft tolerates; replies are queued, but
+  // their data is replaced by a refusal. Membership messages are small and always queued.
   [[nodiscard]] std::vector<uint64_t> Add(node::Frame frame);
 
   // The next frame; nullopt if nothing is queued.

@@ -43,8 +43,8 @@ struct HelloClient::Call final : Completion {
   const std::string target;
   HelloClient& owner;
   const Credentials& credentials;
-  bool is_underway = true;  // Guarded by the lock of `owner`.
-  bool is_welcome = false;  // It was answered, and not refused.
+  bool is_underway = true;  // Guarded by `owner.mu_`.
+  bool is_welcome = false;  // The peer responded without a refusal.
   std::shared_ptr<grpc::Channel> channel;
   std::unique_ptr<peer_pb::Peer::Stub> stub;
   grpc::ClientContext context;
@@ -62,7 +62,7 @@ void HelloClient::Call::Proceed(bool) {
           node.OnHelloAnswer(name, answer, now);
         });
   }
-  owner.End(*this);  // The last touch: the call may be destroyed at once.
+  owner.End(*this);  // Must come last, because it may destroy this call.
 }
 
 std::optional<topology::HelloResponse> HelloClient::Call::Answer() const {
@@ -77,7 +77,7 @@ std::optional<topology::HelloResponse> HelloClient::Call::Answer() const {
   return Refused(NotCertified("node " + says));
 }
 
-// Why a Hello failed, if that will not pass by itself.
+// Returns why the Hello failed, or nullopt if the failure is transient.
 std::optional<Refusal> HelloClient::Call::WhyNotHeard() const {
   const std::string& why = status.error_message();
   if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED) {
@@ -91,7 +91,7 @@ std::optional<Refusal> HelloClient::Call::WhyNotHeard() const {
     return Refusal{.reason = Reason::kPermissionDenied,
                    .message = fmt::format("{} refuses this node: {}", address, why)};
   }
-  // gRPC's words; of a node that is not there, or not yet, they are others.
+  // gRPC reveals TLS failures only in its error text. An absent node produces other texts.
   const auto mentions = [&](const char* words) { return why.find(words) != std::string::npos; };
   if (!credentials.has_tls()) return std::nullopt;
   if (mentions("wrong version number")) {
@@ -153,7 +153,7 @@ void HelloClient::SendHello(const topology::FoundingEffects::Hello& hello) {
     if (last != nullptr && last->is_underway) return;
     previous = std::exchange(last, call);
   }
-  // A channel that failed would back off, and a refusal may be about its certificates.
+  // Reuse only a successful channel. A failed one would back off, or may have stale certificates.
   const bool is_connected =
       previous != nullptr && previous->is_welcome && previous->target == *target;
   call->channel =

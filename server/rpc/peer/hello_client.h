@@ -1,10 +1,10 @@
-// Sends Hello calls to nodes with which there is no link yet, one at a time per node. While one is
-// on its way, further ones are dropped, because they repeat. A failure that will not pass by itself
-// is reported as a refusal: the address is no node's port for nodes, a certificate is not trusted,
-// or the name is unknown on this machine.
+// Sends Hello calls to nodes to which there is no link yet, one at a time per node. While a call is
+// in flight, further ones are dropped, because callers repeat them. A permanent failure is reported
+// as a refusal: the address is not a peer port, a certificate is not trusted, or the host name does
+// not resolve.
 //
-// A node without a topology calls its peers ten times a second, so it keeps the connections on
-// which it was answered. A member closes each connection after the call.
+// A node without a topology calls its peers ten times a second, so it keeps the connections of
+// successful calls. A member closes each connection after the call.
 //
 // Threading: thread-safe; answers come on the event loop.
 #pragma once
@@ -26,23 +26,23 @@ namespace kvd::rpc {
 
 class HelloClient {
  public:
-  // `timeout`: for connecting, and the answer.
+  // `timeout` covers both connecting and the response.
   HelloClient(Duration timeout, const Credentials& credentials, EventLoop& loop,
               runtime::Runtime& runtime);
   ~HelloClient();
 
   void SendHello(const topology::FoundingEffects::Hello& hello) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // The node has a topology: closes the connections that were kept, and keeps no further ones.
+  // Call once the node has a topology. Closes the kept connections, and keeps no further ones.
   void OnMember() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Waits for calls that are on their way. Nothing is sent afterwards.
+  // Cancels the calls in flight and waits for them. Nothing is sent afterwards.
   void Stop() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
   struct Call;
 
-  // As gRPC takes it; nullopt: it is not known, or not yet.
+  // The gRPC target of the address; nullopt: the name is unknown or not resolved yet.
   [[nodiscard]] std::optional<std::string> TargetOf(const topology::FoundingEffects::Hello& hello)
       ABSL_LOCKS_EXCLUDED(mu_);
 
@@ -54,7 +54,7 @@ class HelloClient {
   EventLoop& loop_;
   runtime::Runtime& runtime_;
   absl::Mutex mu_;
-  std::map<std::string, std::shared_ptr<Call>> calls_ ABSL_GUARDED_BY(mu_);  // The last per name.
+  std::map<std::string, std::shared_ptr<Call>> calls_ ABSL_GUARDED_BY(mu_);  // Latest by node name.
   Directory directory_ ABSL_GUARDED_BY(mu_);
   bool is_member_ ABSL_GUARDED_BY(mu_) = false;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;

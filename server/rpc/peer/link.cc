@@ -8,7 +8,7 @@
 namespace kvd::rpc {
 namespace {
 
-// Who accepts says so: to gRPC the status of a refusal is as good a beginning.
+// Initial metadata that marks acceptance. gRPC reports a refused call as started too.
 constexpr char kAccepted[] = "kvd-accepted";
 
 }  // namespace
@@ -42,7 +42,7 @@ void Link::Flush() {
   WriteNext();
 }
 
-// REQUIRES: `sending_` was set by the caller, who is thereby the only writer.
+// REQUIRES: the caller has set `sending_`, and is therefore the only writer.
 void Link::WriteNext() {
   std::optional<node::Frame> next;
   {
@@ -88,7 +88,7 @@ void Link::Written(bool ok) {
 }
 
 void Link::Opened(bool ok) {
-  if (!ok) return ReadNext();  // Fails as well, and ends the stream.
+  if (!ok) return ReadNext();  // The read fails too, and ends the stream.
   {
     runtime::EffectLock lock(&mu_);
     open_ = true;
@@ -104,15 +104,15 @@ void Link::Read(bool ok) {
   {
     runtime::EffectLock lock(&mu_);
     ended_ = true;
-    end_now = busy_ == 0;  // Else whoever is the last to use the stream ends it.
+    end_now = busy_ == 0;  // Otherwise the last Release() ends the stream.
     was_open = open_;
   }
   if (was_open) listener_->OnClosed(self_);
   if (end_now) StartEnd(&finished_);
 }
 
-// Who waits for the end of a link that it dialled destroys it: with it may go the last reference to
-// the channel.
+// The thread that waits for a dialled link should be the one to destroy it, because the link may
+// hold the last reference to the channel.
 void Link::Done() {
   const auto self = std::move(self_);
   runtime::EffectLock lock(&mu_);

@@ -1,6 +1,6 @@
-// One stream between two members, whichever side opened it. One write is outstanding at a time, and
-// what queues up behind it becomes the next frame. One read is outstanding, or its frame is still
-// with the node: a busy node thus slows its peers down instead of filling its memory.
+// One stream between two members, whichever side opened it. One write is in flight at a time, and
+// the messages queued behind it become the next frame. The next read starts only when the node has
+// handled the previous frame, so a busy node slows its peers down instead of filling its memory.
 //
 // The stream ends once, when a read fails. Nothing is written after that.
 //
@@ -29,7 +29,7 @@ namespace kvd::rpc {
 
 class Link;
 
-// Frees the link to read on, when the frame it came with has been dealt with or dropped.
+// Accompanies a received frame. Destroying the token lets the link read the next frame.
 class ReadToken {
  public:
   explicit ReadToken(std::shared_ptr<Link> link) : link_(std::move(link)) {}
@@ -41,28 +41,28 @@ class ReadToken {
   std::shared_ptr<Link> link_;
 };
 
-// Who is told of what happens to a link; called on the loop's thread.
+// Receives the events of a link, on the event loop's thread.
 class LinkListener {
  public:
   virtual ~LinkListener() = default;
   virtual void OnOpen(const std::shared_ptr<Link>& link) = 0;
 
-  // May take the bytes of the frame, which is good until it returns.
+  // May move data out of `frame`, which is valid until the method returns.
   virtual void OnFrame(const std::shared_ptr<Link>& link, ::kvd::peer::v1::Frame& frame,
                        ReadToken token) = 0;
   virtual void OnClosed(const std::shared_ptr<Link>& link) = 0;
 
-  // Asked by whoever writes a frame, on any thread: how far this node's log reaches now.
+  // How far this node's log is durable now. Called on any thread that writes a frame.
   [[nodiscard]] virtual storage::LogReach LogNow() const = 0;
 };
 
-// The metadata by which the one who dials introduces itself before the first frame.
+// The metadata with which the dialing node identifies itself before the first frame.
 struct Introduction {
   std::string cluster_id;
   std::string from;
   std::string to;
 
-  Proof proof = {};  // Not sent: by the certificate of who dials.
+  Proof proof = {};  // Not sent; derived from the dialing node's certificate.
 };
 
 // The ids of the forwards in a frame.
@@ -75,34 +75,33 @@ class Link {
   // Returns the ids of the forwards that will not be sent.
   [[nodiscard]] std::vector<uint64_t> Queue(node::Frame frame) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Begins to send what is queued, if that is not underway.
+  // Starts sending the queued messages, unless a write is already in flight.
   void Flush() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // A write is outstanding.
   [[nodiscard]] bool IsSending() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Breaks the stream; the end is reported as ever. No-op once it has ended.
+  // Cancels the stream. Its end is reported as usual. No-op once the stream has ended.
   void Cancel() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // gRPC is through with this link.
+  // Whether gRPC has released this link.
   [[nodiscard]] bool IsDone() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Waits until gRPC is through with this link. Not on the loop's thread.
+  // Waits until IsDone(). REQUIRES: not on the event loop's thread.
   void AwaitDone() ABSL_LOCKS_EXCLUDED(mu_);
 
  protected:
   explicit Link(std::shared_ptr<LinkListener> listener);
 
-  // The first step is done: the stream carries frames if `ok`, else it ends.
+  // Completes the opening of the stream, which carries frames if `ok` and otherwise ends.
   void Opened(bool ok);
 
-  // One step each, which is reported to the tag.
+  // Each starts one gRPC operation, whose completion is reported to `tag`.
   virtual void StartRead(::kvd::peer::v1::Frame& frame, Completion* tag) = 0;
   virtual void StartWrite(const ::kvd::peer::v1::Frame& frame, Completion* tag) = 0;
-  virtual void StartEnd(Completion* tag) = 0;  // Nothing more will be started on the stream.
+  virtual void StartEnd(Completion* tag) = 0;  // The last operation on the stream.
   virtual void TryCancel() = 0;
 
-  std::shared_ptr<Link> self_;  // Until gRPC is through with this link: it holds plain pointers.
+  std::shared_ptr<Link> self_;  // Keeps the link alive while gRPC holds raw pointers to it.
 
  private:
   friend class ReadToken;
@@ -118,22 +117,21 @@ class Link {
   Tag read_{[this](bool ok) { Read(ok); }};
   Tag written_{[this](bool ok) { Written(ok); }};
   Tag finished_{[this](bool) { Done(); }};
-  WireFrame reading_;  // Owned by the read that is outstanding.
-  WireFrame writing_;  // Likewise.
+  WireFrame reading_;  // Owned by the read in flight.
+  WireFrame writing_;  // Owned by the write in flight.
   absl::Mutex mu_;
   FrameQueue queue_ ABSL_GUARDED_BY(mu_);
   bool sending_ ABSL_GUARDED_BY(mu_) = false;
-  int busy_ ABSL_GUARDED_BY(mu_) =
-      0;  // Threads or writes that still use the stream: it ends later.
+  int busy_ ABSL_GUARDED_BY(mu_) = 0;  // Threads and writes that delay the end of the stream.
   bool open_ ABSL_GUARDED_BY(mu_) = false;
   bool ended_ ABSL_GUARDED_BY(mu_) = false;
   bool done_ ABSL_GUARDED_BY(mu_) = false;
 };
 
-// The side that accepted.
+// A link that the peer dialled.
 class AcceptedLink final : public Link {
  public:
-  // A call of Peer.Link that came in.
+  // An incoming call of Peer.Link.
   struct Call {
     grpc::ServerContext context;
     grpc::ServerAsyncReaderWriter<::kvd::peer::v1::Frame, ::kvd::peer::v1::Frame> stream{&context};
@@ -154,7 +152,7 @@ class AcceptedLink final : public Link {
   Tag metadata_sent_{[this](bool ok) { Opened(ok); }};
 };
 
-// The side that dialled.
+// A link that this node dialled.
 class DialledLink final : public Link {
  public:
   static std::shared_ptr<DialledLink> New(std::shared_ptr<LinkListener> listener,

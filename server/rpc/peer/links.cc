@@ -39,8 +39,8 @@ Links::~Links() {
   Stop();
 }
 
-// Never under the lock: what is posted may run here and now. Who is gone is reported before its
-// successor of the same id is there.
+// Retire() is called without the lock, because the events that it posts may run inline. A retired
+// peer is reported as down before its successor with the same id is added.
 void Links::SetTargets(node::LinkSet links) {
   std::vector<std::shared_ptr<PeerLink>> gone;
   std::vector<Peer> ended;
@@ -75,7 +75,7 @@ std::vector<std::shared_ptr<PeerLink>> Links::RetireLocked(
   return gone;
 }
 
-// To be destroyed without the lock.
+// The caller must destroy the result without holding the lock.
 std::vector<Links::Peer> Links::TakeEndedLocked() {
   const auto ended = std::partition(retired_.begin(), retired_.end(),
                                     [](const Peer& peer) { return !peer.connector->IsOver(); });
@@ -132,7 +132,7 @@ std::variant<std::shared_ptr<PeerLink>, Refusal> Links::Recognise(
     return each.uuid.ToString() == introduction.from;
   });
   if (const std::string ours = cluster_id_.ToString(); introduction.cluster_id != ours) {
-    // A cluster that was recovered without a node has another id than that node knows.
+    // Disaster recovery changes the cluster id, so a node removed by it still has the old id.
     if (removed != removed_.end()) return WasRemoved(*removed);
     return Mismatch(Reason::kWrongCluster, "belongs to cluster", ours, introduction.cluster_id);
   }
@@ -184,7 +184,7 @@ std::vector<std::shared_ptr<Link>> Links::OpenLinks() const {
   return links;
 }
 
-// Of each frame its peer's, or nullptr.
+// Returns the open link for each frame, or nullptr where there is none.
 std::vector<std::shared_ptr<Link>> Links::LinksOf(
     const std::vector<std::pair<NodeId, node::Frame>>& frames) const {
   std::vector<std::shared_ptr<PeerLink>> peers;

@@ -1,6 +1,6 @@
 // The links of this node with the other members: one PeerLink and one Connector for each. Members
-// come, go and move while links are kept. A node that is no member any more is disconnected and
-// never heard again. A node that connects without being a member is told why it is refused.
+// may join, leave and move at any time. A removed node is disconnected and never accepted again. A
+// non-member that connects is told why it is refused.
 //
 // Threading: thread-safe. Shards call SetTargets() and Send(), the event loop calls Recognise().
 #pragma once
@@ -34,26 +34,25 @@ class Links {
   Links(const Options& options, EventLoop& loop, runtime::Runtime& runtime, Logger& logger);
   ~Links();
 
-  // Members and the cluster they form, whenever they change. Whose target is what it was keeps its
-  // link. Whoever is none any more, or has another UUID or address, is cut off: the node is told
-  // that the link is down, and nothing else of it afterwards. Does not wait for any of this. No-op
-  // once Stop() was called.
+  // Updates the members without blocking. A peer with an unchanged target keeps its link. A peer
+  // that was removed, or has another UUID or address, is disconnected: the node is told that the
+  // link is down, and gets no further events from that link. No-op after Stop().
   void SetTargets(node::LinkSet links) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Those for one peer leave together. Forwards that cannot be queued are reported to the node.
+  // Frames for the same peer are batched. Forwards that cannot be queued are reported to the node.
   void Send(std::vector<std::pair<NodeId, node::Frame>> frames) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Who introduces itself with this metadata, to be told of the link; or why there is no link with
-  // it: WRONG_CLUSTER, WRONG_NODE naming both values, NODE_REMOVED, or for now NODE_JOINING,
-  // NODE_DRAINING.
+  // Returns the PeerLink of the member that `introduction` identifies, or a refusal: WRONG_CLUSTER
+  // or WRONG_NODE with the expected and actual value, NODE_REMOVED, PERMISSION_DENIED, or the
+  // transient NODE_JOINING and NODE_DRAINING.
   [[nodiscard]] std::variant<std::shared_ptr<PeerLink>, Refusal> Recognise(
       const Introduction& introduction) const ABSL_LOCKS_EXCLUDED(mu_);
 
   // Waits until what is queued for peers was sent, or `timeout` passed.
   void Drain(Duration timeout) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Ends all links and connecting. Nothing is accepted afterwards. REQUIRES: not on the loop's
-  // thread, which has to end the links.
+  // Closes all links, and stops connecting and accepting. REQUIRES: not on the event loop's thread,
+  // which has to finish the links.
   void Stop() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:

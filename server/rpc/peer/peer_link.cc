@@ -62,7 +62,7 @@ void PeerLink::OnOpen(const std::shared_ptr<Link>& link) {
   {
     runtime::EffectLock lock(&mu_);
     if (!retired_) {
-      // A peer that comes anew has lost the old link, whether or not we noticed.
+      // A peer that reconnects has lost the old link, even if this node has not noticed.
       useless = std::exchange(link_, link);
       ++opened_;
     }
@@ -74,7 +74,7 @@ void PeerLink::OnOpen(const std::shared_ptr<Link>& link) {
 void PeerLink::OnClosed(const std::shared_ptr<Link>& link) {
   {
     runtime::EffectLock lock(&mu_);
-    if (link_ != link) return;  // Another one has replaced it.
+    if (link_ != link) return;  // A newer link has replaced this one.
     link_ = nullptr;
   }
   ReportLink();
@@ -110,7 +110,7 @@ void PeerLink::OnFrame(const std::shared_ptr<Link>& link, peer_pb::Frame& frame,
     if (retired_ || link_ != link) return;
   }
   if (auto read = Take(frame)) return PostFrame(*std::move(read), std::move(token));
-  // The frame is dropped whole, and with the link everything in it fails at once, on both sides.
+  // Drop the frame and cancel the link, so that the frame's requests fail at once on both sides.
   logger_.Write({LogLevel::kWarn,
                  "rpc",
                  "malformed peer frame, link broken off: is the peer of the same release?",
@@ -118,7 +118,7 @@ void PeerLink::OnFrame(const std::shared_ptr<Link>& link, peer_pb::Frame& frame,
   link->Cancel();
 }
 
-// The link reads on when every shard is through with its part.
+// The link reads the next frame once every shard has handled its part of this one.
 void PeerLink::PostFrame(node::Frame frame, ReadToken token) {
   const NodeId peer = target_.id;
   if (runtime_.shards() == 1) {

@@ -1,10 +1,9 @@
-// The link of this node with one other member: which stream it is at present, and what the node is
-// told of it. That is: when the link is up or down, the frames that come, and that nobody listens
-// where the member should be.
+// The link between this node and one other member. Tracks the current stream and reports its events
+// to the node: link up, link down, received frames, and refused connections.
 //
-// Links open and end on different threads, and a peer may open a new one before the old one has
-// ended here. The latest link counts. Each shard compares the present link with the one it was told
-// of when it handles the event, so the order of events does not matter.
+// Links open and end on different threads, and a peer may open a new link before the old one has
+// ended here. The latest link counts. When a shard handles an event, it compares the current link
+// with the last one reported to it, so the order of events does not matter.
 //
 // Threading: thread-safe. Never calls anything with its lock held. Methods that post to the node
 // may run it on the calling thread.
@@ -32,21 +31,21 @@ class PeerLink final : public LinkListener, public std::enable_shared_from_this<
   // The open link, or nullptr.
   [[nodiscard]] std::shared_ptr<Link> link() const ABSL_LOCKS_EXCLUDED(mu_);
 
-  // How many links there have been.
+  // The number of links opened so far.
   [[nodiscard]] uint64_t opened() const ABSL_LOCKS_EXCLUDED(mu_);
 
-  // The peer is no member any more, or is another one than `target()`. Its link is cancelled, and
-  // it gets no other. The node is told that the link is down, and nothing of this peer afterwards.
-  // Returns the link, if there is one that has not ended yet. Repeating is harmless.
+  // Call when the peer was removed or no longer matches target(). Cancels its link and accepts no
+  // other. The node is told that the link is down, and gets no further events. Returns the link if
+  // it has not ended yet. Idempotent.
   std::shared_ptr<Link> Retire() ABSL_LOCKS_EXCLUDED(mu_);
 
   // Tells the node that the peer's host refuses connections. No-op once retired.
   void ReportRefused() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // True if there is a link, or none is wanted any more.
+  // True if a link is open or the peer is retired.
   [[nodiscard]] bool IsSettled() const ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Waits until there is no link. False: the peer is retired.
+  // Waits until there is no link. Returns false if the peer is retired.
   [[nodiscard]] bool AwaitDown() const ABSL_LOCKS_EXCLUDED(mu_);
 
   // Waits until `link` is not the peer's link, or the peer is retired.
@@ -71,7 +70,7 @@ class PeerLink final : public LinkListener, public std::enable_shared_from_this<
   bool retired_ ABSL_GUARDED_BY(mu_) = false;
   std::shared_ptr<Link> link_ ABSL_GUARDED_BY(mu_);
   uint64_t opened_ ABSL_GUARDED_BY(mu_) = 0;
-  std::vector<uint64_t> told_ ABSL_GUARDED_BY(mu_);  // By shard: the number of the link it knows.
+  std::vector<uint64_t> told_ ABSL_GUARDED_BY(mu_);  // By shard: last link reported; 0: down.
 };
 
 }  // namespace kvd::rpc

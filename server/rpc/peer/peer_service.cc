@@ -51,7 +51,7 @@ class PeerService::HelloCall final
   PeerService& owner_;
 };
 
-// Becomes a link, or refuses to be one.
+// An incoming Peer.Link call, until it becomes an AcceptedLink or is refused.
 class PeerService::LinkCall final : public Completion {
  public:
   static void New(PeerService& owner) {
@@ -73,7 +73,7 @@ class PeerService::LinkCall final : public Completion {
   explicit LinkCall(PeerService& owner)
       : owner_(owner), call_(std::make_unique<AcceptedLink::Call>()) {}
 
-  // False: the refusal is on its way.
+  // Returns false if the call is being refused.
   bool Accept() {
     const grpc::ServerContext& context = call_->context;
     const Introduction introduction{.cluster_id = MetadataOf(context, "kvd-cluster"),
@@ -96,7 +96,7 @@ class PeerService::LinkCall final : public Completion {
   bool refusing_ = false;
 };
 
-// gRPC itself would refuse what the port does not know, on a queue that nobody polls.
+// Refuses unknown methods. gRPC itself would refuse them on a queue that no thread polls.
 class PeerService::UnknownCall final : public Completion {
  public:
   static void New(PeerService& owner) {

@@ -1,4 +1,4 @@
-// kvd.peer.v1.Peer, the side that is called: Hello calls, and links that other nodes open.
+// The server side of kvd.peer.v1.Peer: Hello calls, and links that other nodes open.
 //
 // Threading: Answer() is called by the shard; Start() and Stop() by one thread.
 #pragma once
@@ -30,14 +30,14 @@ class PeerService {
         credentials_(credentials),
         refusals_(refusals) {}
 
-  // Before the server is built, and after it started.
+  // Call Register() before the server is built, and Start() after it has started.
   void Register(grpc::ServerBuilder& builder);
   void Start();
 
   void Answer(topology::HelloId id, const topology::HelloResponse& response)
       ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Refuses Hello calls that the node will not answer any more.
+  // Refuses all pending and future Hello calls.
   void Stop() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
@@ -45,10 +45,10 @@ class PeerService {
   class LinkCall;
   class UnknownCall;
 
-  // What is answered; whoever cannot prove to be the node that he says is told of.
+  // Converts a refusal to a gRPC status, and logs callers that failed authentication.
   [[nodiscard]] grpc::Status ToStatus(const Refusal& refusal, const grpc::ServerContext& call);
 
-  // Has the node answer a Hello, if it is from the node that it says it is from.
+  // Passes a Hello to the node, if the caller's certificate matches the name that it claims.
   void Ask(HelloCall& call) ABSL_LOCKS_EXCLUDED(mu_);
 
   EventLoop& loop_;

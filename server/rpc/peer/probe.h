@@ -1,5 +1,5 @@
-// A plain connect(): tells at once whether a process listens at an address. gRPC's own reconnecting
-// has a minimum pause, this has none.
+// Checks with a plain connect() whether a process listens at an address. Unlike gRPC's reconnects,
+// probes have no minimum backoff.
 //
 // Threading: thread-safe; blocks for up to `timeout` per address.
 #pragma once
@@ -14,12 +14,12 @@ namespace kvd::rpc {
 
 enum class ProbeResult : uint8_t {
   kConnected,
-  kRefused,      // The host is there, and nobody listens.
-  kUnreachable,  // No answer in time, no route.
+  kRefused,      // The host is up, but no process listens on the port.
+  kUnreachable,  // Timeout, or no route.
 };
 
-// Of one host: it is connected if it is at one of them, else refused if it is by one. `is_over`,
-// asked now and then: nobody needs the answer any more.
+// Probes the addresses of one host. Returns kConnected if any address connects, else kRefused if
+// any refuses. `is_over` is polled, and cancels the probe by returning true.
 [[nodiscard]] ProbeResult ProbeAddresses(const std::vector<machine::SocketAddress>& addresses,
                                          Duration timeout, const std::function<bool()>& is_over);
 

@@ -1,8 +1,7 @@
-// A service that receives its requests as bytes and parses them itself. gRPC would answer requests
-// that are too large or malformed in its own words, without a reason.
+// A service that receives its requests as bytes and parses them itself. gRPC would reject oversized
+// or malformed requests with its own message, and without one of kvd's error reasons.
 //
-// gRPC has the whole message in memory before it looks at its size, so taking it as bytes costs no
-// more.
+// gRPC buffers the entire message before it checks the size, so this costs no extra memory.
 //
 // Threading: as the generated service.
 #pragma once
@@ -25,11 +24,11 @@
 
 namespace kvd::rpc {
 
-// `Api`: of generated code, like kvd::v1::KV.
+// `Api`: a generated service class, such as kvd::v1::KV.
 template <typename Api>
 class BytesService : public Api::AsyncService {
  public:
-  // What RequestUnary() and RequestStream() know the method by.
+  // Returns the index of `method` for RequestUnary() and RequestStream().
   [[nodiscard]] static int IndexOf(const std::string& method) {
     const auto* api = google::protobuf::DescriptorPool::generated_pool()->FindServiceByName(
         Api::service_full_name());
@@ -38,7 +37,7 @@ class BytesService : public Api::AsyncService {
     return found->index();
   }
 
-  // As the generated functions, which differ by method, and in the type of the request.
+  // Like the generated RequestXxx() functions, but for any method and with bytes as the request.
   void RequestUnary(int method, grpc::ServerContext* context, grpc::ByteBuffer* request,
                     grpc::internal::ServerAsyncStreamingInterface* answer,
                     grpc::ServerCompletionQueue* queue, void* tag) {
@@ -51,7 +50,7 @@ class BytesService : public Api::AsyncService {
   }
 };
 
-// Takes the bytes. Why they are no request; nullopt: `request` is what they say.
+// Parses `bytes` into `request`, consuming them. Returns a refusal if too large or malformed.
 template <typename Request>
 [[nodiscard]] std::optional<Refusal> Read(grpc::ByteBuffer& bytes, Request& request) {
   constexpr uint64_t kMost = kMaxMessageBytes;

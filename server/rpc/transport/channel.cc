@@ -9,8 +9,8 @@ std::shared_ptr<grpc::Channel> NewPeerChannel(
     const std::string& address, const std::shared_ptr<grpc::ChannelCredentials>& credentials,
     Duration connect_timeout) {
   grpc::ChannelArguments arguments;
-  // Else a new channel to the same address would share the old one's dead connection and its
-  // back-off.
+  // Otherwise a new channel to the same address would share the old channel's dead connection and
+  // its backoff.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // On by default, from the environment.
   // Keepalive only reaps dead TCP connections; liveness comes from heartbeats.
@@ -20,7 +20,7 @@ std::shared_ptr<grpc::Channel> NewPeerChannel(
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 2000);
-  // No pause, whatever its name says: the time for TCP, TLS and HTTP/2 together.
+  // Despite its name, this is the connect timeout for TCP, TLS and HTTP/2 together.
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS,
                    static_cast<int>(Milliseconds(connect_timeout)));
   arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);

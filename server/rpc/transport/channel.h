@@ -11,11 +11,11 @@
 
 namespace kvd::rpc {
 
-// The largest message either side takes: a batch of 4 MiB and its frame.
+// The largest message that either side accepts: a batch of 4 MiB plus its frame.
 inline constexpr int kMaxMessageBytes = 5 << 20;
 
-// A connection of its own, shared with no other channel. `connect_timeout`: until it can carry
-// calls.
+// Returns a channel that shares its connection with no other channel. `connect_timeout` limits the
+// time until the channel can carry calls.
 [[nodiscard]] std::shared_ptr<grpc::Channel> NewPeerChannel(
     const std::string& address, const std::shared_ptr<grpc::ChannelCredentials>& credentials,
     Duration connect_timeout);

@@ -28,7 +28,7 @@
 namespace kvd::rpc {
 namespace {
 
-// After the process ran out of descriptors.
+// The pause after accept() fails for lack of file descriptors or memory.
 constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 
 constexpr Duration kRecheckEvery = std::chrono::milliseconds(10);
@@ -40,14 +40,14 @@ ino_t InodeOf(int fd) {
   return fstat(fd, &info) == 0 ? info.st_ino : 0;
 }
 
-// -1: it cannot.
+// Returns the listening socket, or -1 on failure.
 int ListenAt(const sockaddr* address, socklen_t size) {
   const int fd = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) return -1;
   const int on = 1;
   const int off = 0;
   setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-  // Who is accepted inherits these.
+  // Accepted sockets inherit these options.
   setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &kUnacknowledgedMs, sizeof kUnacknowledgedMs);
   if (address->sa_family == AF_INET6) {
@@ -58,7 +58,7 @@ int ListenAt(const sockaddr* address, socklen_t size) {
   return -1;
 }
 
-// Every interface, of both families where there are two.
+// Listens on all interfaces, with IPv6 and IPv4 if IPv6 is available.
 int ListenEverywhere(uint16_t port) {
   sockaddr_in6 six{};
   six.sin6_family = AF_INET6;
@@ -71,7 +71,7 @@ int ListenEverywhere(uint16_t port) {
 }
 
 int PortOf(int fd) {
-  sockaddr_in6 at{};  // The port is at the same place in both families.
+  sockaddr_in6 at{};  // The port has the same offset in IPv4 and IPv6 addresses.
   socklen_t size = sizeof at;
   return getsockname(fd, reinterpret_cast<sockaddr*>(&at), &size) == 0 ? ntohs(at.sin6_port) : 0;
 }
@@ -96,7 +96,7 @@ std::vector<int> ListenOn(const config::HostPort& at) {
   return listeners;
 }
 
-// For how long nothing came from the other side, acknowledgements included.
+// The time since the socket last received data or an acknowledgement.
 Duration SilenceOf(int fd) {
   tcp_info info{};
   socklen_t size = sizeof info;
@@ -104,7 +104,7 @@ Duration SilenceOf(int fd) {
   return std::chrono::milliseconds(std::min(info.tcpi_last_data_recv, info.tcpi_last_ack_recv));
 }
 
-// As text; empty: somebody without one.
+// Returns the numeric host address, or an empty string if there is none.
 std::string HostOf(const sockaddr_storage& address, socklen_t size) {
   std::array<char, NI_MAXHOST> host{};
   (void)getnameinfo(reinterpret_cast<const sockaddr*>(&address), size, host.data(), host.size(),
@@ -160,7 +160,7 @@ bool ConnectionLimiter::HasLiveConnection(Duration silence) {
 
 void ConnectionLimiter::CloseConnections() {
   for (const Connection& connection : connections_) {
-    // A number of our own: gRPC may close its one at any time, and somebody else be given it.
+    // Duplicate the descriptor first, because gRPC may close it and its number may be reused.
     const int fd = fcntl(connection.fd, F_DUPFD_CLOEXEC, 0);
     if (fd < 0) continue;
     if (InodeOf(fd) == connection.inode) shutdown(fd, SHUT_RDWR);
@@ -255,13 +255,12 @@ uint32_t ConnectionLimiter::Most() const {
 bool ConnectionLimiter::HasRoomNow(const std::string& from) const {
   const uint32_t most = Most();
   const uint32_t most_of_one = most - most / 8;
-  if (connections_.size() < most_of_one) return true;  // Whatever their address is.
+  if (connections_.size() < most_of_one) return true;  // No address can be at its limit.
   return connections_.size() < most &&
          std::ranges::count(connections_, from, &Connection::from) < int64_t{most_of_one};
 }
 
-// Closed connections are looked for only when the limit is reached, and not for every connection of
-// a crowd.
+// Looks for closed connections only at the limit, and at most once per kRecheckEvery.
 bool ConnectionLimiter::HasRoom(const std::string& from) {
   if (HasRoomNow(from)) return true;
   const Instant now = runtime::SteadyClock().Now();

@@ -1,10 +1,10 @@
-// Accepts connections on a port and limits their number. gRPC would accept every connection until
-// the process cannot open another file, its log included. So kvd listens itself and hands over as
-// many connections as there is room for. A connection beyond the limit is closed at once, and the
-// client then asks another node.
+// Accepts connections on a port and limits their number. gRPC would accept connections until the
+// process cannot open another file, not even its log. So kvd listens itself and passes connections
+// to gRPC up to the limit. A connection beyond the limit is closed at once, and the client then
+// tries another node.
 //
-// The limit is lower if the process may not open enough files (file_room.h). An eighth of the
-// connections is reserved: one address alone cannot use it.
+// The limit is lower if the process may not open enough files (file_budget.h). One address may use
+// at most 7/8 of the connections.
 //
 // A connection whose other side acknowledges nothing for 10 s is closed, as gRPC does with the
 // connections that it accepts itself. Without that a machine that vanished would occupy its
@@ -12,8 +12,8 @@
 //
 // A connection that fails in its TLS handshake is logged and counted.
 //
-// Owns: its listening sockets and a thread. Threading: Open(), Start(), Close() and what may follow
-// are called by one thread, in this order; the rest by any thread.
+// Owns: its listening sockets and a thread. Threading: one thread calls Open(), Start(), Close()
+// and the methods that require Close(), in this order. Any thread may call the others.
 #pragma once
 
 #include <grpcpp/server_builder.h>
@@ -37,7 +37,7 @@ class ConnectionLimiter {
  public:
   struct Options {
     uint32_t max_connections;
-    Refusals::Port port;  // Whose connections.
+    Refusals::Port port;
     std::shared_ptr<Refusals> refusals;
   };
 
@@ -46,37 +46,37 @@ class ConnectionLimiter {
   ConnectionLimiter(const ConnectionLimiter&) = delete;
   ConnectionLimiter& operator=(const ConnectionLimiter&) = delete;
 
-  // Listens on host:port, port 0 for a free one, for the server that `builder` makes. UNAVAILABLE
-  // if that is not possible on any address of the host.
+  // Listens on host:port (port 0 picks a free one) for the server that `builder` builds. Returns
+  // UNAVAILABLE if no address of the host can be bound.
   [[nodiscard]] Status Open(const std::string& listen, grpc::ServerBuilder& builder,
                             const PortCredentials& credentials);
 
-  // Begins to accept connections. After the server started.
+  // Starts accepting connections. REQUIRES: the server has started.
   void Start();
 
   // Accepts no more connections. Repeating is a no-op.
   void Close();
 
-  // Whether a connection is still open whose other side sent something within `silence`.
-  // REQUIRES: Close() was called.
+  // Whether any open connection has received something within `silence`. REQUIRES: Close() was
+  // called.
   [[nodiscard]] bool HasLiveConnection(Duration silence = Duration::max());
 
-  // Closes all connections that are left. gRPC gives up one that it is writing to only when the
-  // write ends, which takes as long as the other side likes. REQUIRES: Close() was called.
+  // Closes all remaining connections. gRPC would wait for a write in progress, which the remote
+  // side can delay indefinitely. REQUIRES: Close() was called.
   void CloseConnections();
 
   [[nodiscard]] int port() const { return port_; }
 
-  // Open connections stay.
+  // Does not close connections that are already open.
   void SetMaxConnections(uint32_t most) { max_connections_.store(most); }
 
  private:
-  // A socket that gRPC was given, and may have closed since: its number then is no socket's, or
-  // another one's.
+  // A socket that was passed to gRPC. gRPC may have closed it and `fd` may have been reused, which
+  // `inode` detects.
   struct Connection {
     int fd = -1;
     ino_t inode = 0;
-    std::string from;  // An address, without the port.
+    std::string from;  // The remote address, without the port.
   };
 
   void Run();
@@ -93,15 +93,15 @@ class ConnectionLimiter {
   const std::shared_ptr<Refusals> refusals_;  // Connections may outlive the limiter.
   std::atomic<uint32_t> max_connections_;
   std::vector<int> listeners_;
-  int stop_ = -1;  // An event: readable when the thread is to end.
+  int stop_ = -1;  // An eventfd that becomes readable to stop the thread.
   int port_ = 0;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;
   Handover* handover_ = nullptr;  // Null without TLS.
   std::thread thread_;
 
-  // The thread's; the owner's when it has ended.
+  // Used only by `thread_`, and by the owner after Close().
   std::vector<Connection> connections_;
-  Instant recheck_at_{};  // For closed connections.
+  Instant recheck_at_{};  // The earliest time to look for closed connections again.
 };
 
 }  // namespace kvd::rpc

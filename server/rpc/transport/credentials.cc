@@ -21,7 +21,7 @@ namespace {
 
 using security::Certificates;
 
-// Asked when the handshake is done and the certificate is found to be of our authority.
+// Checks the node name in a certificate, after the handshake has verified its authority.
 class IsThatNode final : public grpc::experimental::ExternalCertificateVerifier {
  public:
   IsThatNode(std::string name, std::string uri_prefix)
@@ -53,7 +53,7 @@ bool Proof::IsOf(const std::string& node) const {
   return !nodes || std::ranges::find(*nodes, node) != nodes->end();
 }
 
-// What gRPC asks at one port, right before it makes the TLS connection of a handshake.
+// Supplies the certificates of one port. gRPC calls Ask() right before each TLS handshake.
 class Credentials::Port {
  public:
   explicit Port(const Credentials& owner) : owner_(owner) {}

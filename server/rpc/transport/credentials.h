@@ -1,6 +1,5 @@
-// How this node's connections are secured: not at all, or by TLS with the certificate that is in
-// force when a connection begins. A new one changes no connection that is open, and needs no
-// restart.
+// Secures this node's connections: plaintext, or TLS with the certificate that is current when a
+// connection starts. A renewed certificate needs no restart and does not affect open connections.
 //
 // Nodes always authenticate each other, by certificates that name them (server/security/identity);
 // clients have certificates too if the cluster asks for them.
@@ -29,15 +28,14 @@ class MetricsPage;
 
 namespace kvd::rpc {
 
-// Which nodes whoever is at the other end of a connection can prove to be.
+// The node names that the certificate of a connection's remote side proves.
 struct Proof {
-  std::optional<std::vector<std::string>> nodes = std::nullopt;  // nullopt: without TLS, anybody.
+  std::optional<std::vector<std::string>> nodes = std::nullopt;  // nullopt: no TLS, all pass.
 
   [[nodiscard]] bool IsOf(const std::string& node) const;
   [[nodiscard]] bool IsOfSome() const { return !nodes || !nodes->empty(); }
 };
 
-// How one port is secured.
 struct PortCredentials {
   std::shared_ptr<grpc::ServerCredentials> grpc;
   Handover* handover = nullptr;  // Null without TLS.
@@ -48,7 +46,7 @@ class Credentials {
   struct Tls {
     security::Certificates certificates;
     std::string uri_prefix;
-    bool asks_clients = true;  // For a certificate: mutual TLS.
+    bool asks_clients = true;  // Require client certificates (mutual TLS).
   };
 
   // Plaintext without `tls`.
@@ -57,27 +55,26 @@ class Credentials {
   Credentials(const Credentials&) = delete;
   Credentials& operator=(const Credentials&) = delete;
 
-  // For connections that begin from now on. REQUIRES: there is TLS.
+  // Replaces the certificates for new connections. REQUIRES: has_tls().
   void Renew(security::Certificates certificates) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Of the two ports. REQUIRES: this object outlives their servers.
+  // Credentials for the client port and the peer port. REQUIRES: this object outlives the servers.
   [[nodiscard]] PortCredentials ForClients();
   [[nodiscard]] PortCredentials ForNodes();
 
-  // To connect to the node `name`, or to any node of the cluster if it is empty: whoever is there
-  // and has no certificate that says so is not spoken to. The host it is dialled at does not
-  // matter.
+  // Credentials for connecting to the node `name`, or to any node of the cluster if `name` is
+  // empty. The server's certificate must name that node. The host name is not checked.
   [[nodiscard]] std::shared_ptr<grpc::ChannelCredentials> ToNode(const std::string& name) const
       ABSL_LOCKS_EXCLUDED(mu_);
 
   [[nodiscard]] Proof ProofOf(const grpc::AuthContext& other_end) const;
 
-  // When what is in force expires.
+  // Adds the validity period of the current certificate.
   void AddTo(observability::MetricsPage& page) const ABSL_LOCKS_EXCLUDED(mu_);
 
   [[nodiscard]] bool has_tls() const { return tls_; }
 
-  // Clients have to prove who they are.
+  // Whether clients must present a certificate.
   [[nodiscard]] bool asks_clients() const { return tls_ && asks_clients_; }
   [[nodiscard]] const std::string& uri_prefix() const { return uri_prefix_; }
 
@@ -96,10 +93,10 @@ class Credentials {
   std::shared_ptr<const security::Certificates> certificates_ ABSL_GUARDED_BY(mu_);
 };
 
-// What is said to whoever cannot prove to be what it says: "node n2", "a node".
+// The refusal for a caller that lacks the right certificate. `as`: "node n2" or "a node".
 [[nodiscard]] Refusal NotCertified(const std::string& as);
 
-// The URIs in the certificate of whoever is at the other end.
+// The URIs in the certificate of the connection's remote side.
 [[nodiscard]] std::vector<std::string> UrisOf(const grpc::AuthContext& other_end);
 
 }  // namespace kvd::rpc

@@ -13,13 +13,13 @@
 namespace kvd::rpc {
 namespace {
 
-// Events of one round: so that a node under load still answers.
+// The most events per round, so that a node under load still responds promptly.
 constexpr int kMostAtHand = 64;
 
-// The queue that a server which is being built is to share; on the thread that builds it.
+// The queue for the server that this thread is building.
 thread_local grpc::ServerCompletionQueue* queue_to_share = nullptr;
 
-// The loop whose thread this is.
+// The loop that runs on this thread, if any.
 thread_local const EventLoop* current = nullptr;
 
 // gRPC's builder gives every server a queue of its own. This hook, called before a server starts,
@@ -36,7 +36,7 @@ class ShareQueue final : public grpc::Server::GlobalCallbacks {
 
 void InstallHook() {
   static absl::once_flag once;
-  // gRPC deletes it in the end, whatever its header says.
+  // gRPC takes ownership of the callbacks, although its header says otherwise.
   // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks)
   absl::call_once(once, [] { grpc::Server::SetGlobalCallbacks(new ShareQueue); });
 }
@@ -53,8 +53,8 @@ struct Posted final : Completion {
   grpc::Alarm alarm;
 };
 
-// gRPC's monotonic clock need not begin where ours does: that of current versions is 5 s ahead. It
-// sleeps whole milliseconds, rather one too long.
+// gRPC's monotonic clock may have another origin than kvd's (5 s ahead in current versions). gRPC
+// rounds its sleeps up to whole milliseconds.
 gpr_timespec ToGrpc(Instant instant) {
   if (instant == Instant::max()) return gpr_inf_future(GPR_CLOCK_MONOTONIC);
   const Instant now = runtime::SteadyClock().Now();
@@ -63,7 +63,7 @@ gpr_timespec ToGrpc(Instant instant) {
                       gpr_time_from_nanos((instant - now).count(), GPR_TIMESPAN));
 }
 
-// gRPC wants to be told that nothing is left in a queue, of which nobody needs to know.
+// gRPC requires that a queue is drained before it is destroyed. The events are discarded.
 void Drain(grpc::CompletionQueue& queue) {
   void* tag = nullptr;
   bool ok = false;
@@ -120,7 +120,7 @@ EventLoop::Next EventLoop::Await(gpr_timespec deadline) {
   return {status, static_cast<Completion*>(tag), ok};
 }
 
-// Looking once more costs less than a round, and frames to every peer, for each event.
+// Batches the ready events: polling again is cheaper than a round, and its frames, per event.
 void EventLoop::HandleAllAtHand(Next next) {
   const bool gathers = rounds_.Gather();
   next.completion->Proceed(next.ok);

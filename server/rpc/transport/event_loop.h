@@ -1,12 +1,12 @@
-// The one completion queue of the process, and the one thread that polls it. Every call, every
-// answer and every frame passes here.
+// The process's only gRPC completion queue, and the one thread that polls it. Every call, response
+// and frame passes through this queue.
 //
 // gRPC keeps all sockets in one poll set. If a second thread waited in gRPC, for whatever reason,
 // each event would wake it too, which costs more than the event itself. That is why kvd has no
 // callback services and no second queue.
 //
-// Owns: the queue and the thread. Threading: thread-safe; steps are reported on the loop's thread,
-// which must not be blocked.
+// Owns: the queue and the thread. Threading: thread-safe. Completions run on the loop's thread, and
+// must not block.
 #pragma once
 
 #include <grpcpp/completion_queue.h>
@@ -25,16 +25,16 @@
 
 namespace kvd::rpc {
 
-// Whom the queue tells that a step of a call is done; its address is the step's tag.
+// Receives the completion of an asynchronous gRPC operation. Its address is the operation's tag.
 class Completion {
  public:
   virtual ~Completion() = default;
 
-  // `ok`: the step succeeded. May destroy the completion.
+  // `ok`: the operation succeeded. May destroy this object.
   virtual void Proceed(bool ok) = 0;
 };
 
-// A completion that calls a function: for calls with several steps underway at a time.
+// A completion that calls a function, for calls with several operations in flight.
 class Tag final : public Completion {
  public:
   explicit Tag(std::function<void(bool)> proceed) : proceed_(std::move(proceed)) {}
@@ -46,31 +46,30 @@ class Tag final : public Completion {
 
 class EventLoop {
  public:
-  // The loop's thread is also the one of `watch`.
+  // The loop's thread also drives `rounds`.
   explicit EventLoop(runtime::RoundRunner& rounds);
   ~EventLoop();
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
 
-  // As builder.BuildAndStart(), of a server whose calls come to this loop. The first one brings the
-  // queue, and comes with a service; nullptr if it cannot listen.
+  // Like builder.BuildAndStart(), but this loop handles the server's calls. The first server
+  // creates the queue, and must have a service. Returns nullptr if the server cannot listen.
   [[nodiscard]] std::unique_ptr<grpc::Server> Serve(grpc::ServerBuilder& builder);
 
-  // After the first Serve().
+  // REQUIRES: Serve() was called.
   void Start();
 
   // Runs `function` on the loop's thread, soon; drops it once Stop() was called.
   void Post(std::function<void()> function) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Whether this is the loop's thread, on which nothing may wait.
+  // Whether the caller runs on the loop's thread, which must not block.
   [[nodiscard]] bool IsCurrent() const;
 
-  // Returns when everything that the queue had by then was reported. REQUIRES: not on the loop's
-  // thread.
+  // Waits until all completions that are queued now have run. REQUIRES: not on the loop's thread.
   void AwaitReported();
 
-  // Ends the thread, if it was started. Nothing may be started on the queue any more. No-op if
-  // done. REQUIRES: the servers were shut down, but not destroyed; all other calls are done.
+  // Stops the thread, if it was started. No operation may start on the queue afterwards.
+  // Idempotent. REQUIRES: the servers were shut down, but not destroyed; all other calls are done.
   void Stop() ABSL_LOCKS_EXCLUDED(mu_);
 
   [[nodiscard]] grpc::ServerCompletionQueue& queue() { return *queue_; }
@@ -89,7 +88,7 @@ class EventLoop {
 
   runtime::RoundRunner& rounds_;
   std::unique_ptr<grpc::ServerCompletionQueue> queue_;
-  std::vector<std::unique_ptr<grpc::ServerCompletionQueue>> unused_;  // Of the other servers.
+  std::vector<std::unique_ptr<grpc::ServerCompletionQueue>> unused_;  // Queues of later servers.
   std::thread thread_;
   absl::Mutex mu_;
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;

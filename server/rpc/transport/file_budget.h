@@ -12,16 +12,16 @@
 
 namespace kvd::rpc {
 
-// How many files this process may have open at present (RLIMIT_NOFILE).
+// The current limit on open files of this process (RLIMIT_NOFILE).
 [[nodiscard]] uint64_t FilesAllowed();
 
-// The most connections at a port: half of the files for clients, a quarter for nodes.
+// The connection limit of a port: half of `files` for clients, a quarter for nodes.
 [[nodiscard]] uint32_t ConnectionsWithin(uint64_t files, Refusals::Port port);
 
-// What an operator does to let a process open so many files.
+// Instructions for an operator on raising the limit on open files to `files`.
 [[nodiscard]] std::string HowToAllow(uint64_t files);
 
-// If `files` are too few for so many connections of clients: how many fit, and what to do.
+// Returns a warning with advice if `files` is too low for `requested` client connections.
 [[nodiscard]] std::optional<std::string> WhatDoesNotFit(uint32_t requested, uint64_t files);
 
 }  // namespace kvd::rpc

@@ -4,8 +4,8 @@
 
 #include "absl/synchronization/notification.h"
 
-// What a grpc_server is. The library has this method, no header that is installed does. Where a
-// release of gRPC has it no longer, kvd does not link.
+// The class behind grpc_server. The library exports this method, but no installed header declares
+// it. kvd fails to link with a gRPC release that lacks the method.
 namespace grpc_core {
 class Server {
  public:
@@ -15,7 +15,7 @@ class Server {
 
 namespace kvd::rpc {
 
-// On a thread of gRPC: its core does nothing outside of one of its own calls.
+// Runs in an alarm callback, because gRPC's core works only inside gRPC's own calls.
 void SendGoaways(grpc::Server& server) {
   auto* core = reinterpret_cast<grpc_core::Server*>(server.c_server());
   absl::Notification sent;

@@ -1,8 +1,8 @@
-// Tells the TLS handshake of a connection whose it is, so that its failure can name the address.
+// Matches a TLS handshake to its connection, so that a failure can be logged with the address.
 //
-// gRPC gives OpenSSL no socket, and its current versions begin a handshake on another thread than
-// the one that handed the socket over. So a port hands over one connection at a time, and the next
-// handshake that begins at the port is that connection's.
+// gRPC gives OpenSSL no socket, and current versions start the handshake on another thread than the
+// one that passed the socket. So a port passes one connection at a time, and the next handshake at
+// that port belongs to that connection.
 //
 // Threading: Pass() is called by the thread that accepts, Take() by any thread.
 #pragma once
@@ -16,12 +16,12 @@ namespace kvd::rpc {
 
 class Handover {
  public:
-  // Calls `give`, which hands a socket to gRPC. Returns when the handshake has begun, when
-  // `is_closed` says that it never will, or after 10 s.
+  // Calls `give`, which passes a socket to gRPC. Returns when the handshake has started, when
+  // `is_closed` returns true, or after 10 s.
   void Pass(security::OnHandshakeFailed on_failed, absl::FunctionRef<void()> give,
             absl::FunctionRef<bool()> is_closed) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // For a handshake that begins: who hears of its failure. Empty: nobody.
+  // Returns the failure callback for the handshake that is starting; empty if there is none.
   [[nodiscard]] security::OnHandshakeFailed Take() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:

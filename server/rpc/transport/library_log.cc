@@ -15,10 +15,10 @@ namespace {
 
 using std::chrono::steady_clock;
 
-// Both libraries take a plain function, so where it writes is a fact of the process.
+// Global, because both libraries take a plain function as their log handler.
 std::atomic<Logger*> destination = nullptr;
 
-// When protobuf may speak again, and what it said in between.
+// Rate limit of protobuf's lines: when the next is allowed, and how many were suppressed.
 std::atomic<steady_clock::rep> silent_until = steady_clock::duration::min().count();
 std::atomic<uint64_t> left_out = 0;
 

@@ -1,6 +1,6 @@
 // Turns what gRPC and protobuf would print to stderr into lines of kvd's log.
 //
-// Threading: constructed and destroyed by one thread, and there is one at a time in a process.
+// Threading: constructed and destroyed by one thread. A process has at most one instance at a time.
 // Lines come from any thread.
 #pragma once
 
@@ -8,8 +8,8 @@
 
 namespace kvd::rpc {
 
-// While it lives, what the libraries say goes to `logger`, which must outlive it. What protobuf
-// says any client can provoke (text that is not UTF-8), so that is one line a second at most.
+// While this object exists, the libraries log to `logger`, which must outlive it. Any client can
+// provoke protobuf errors (invalid UTF-8), so those are limited to one line per second.
 class LibraryLog {
  public:
   explicit LibraryLog(Logger& logger);

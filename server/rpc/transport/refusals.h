@@ -1,10 +1,9 @@
-// Logs everyone who is refused at the ports before the node hears of them, and counts failed TLS
+// Logs the callers that are refused at the ports before they reach the node, and counts failed TLS
 // handshakes. Refused operations of clients are counted with all other operations (see
 // RequestMetrics).
 //
-// The same refusal is logged every 10 s at most, with the number of times since the last line, and
-// there are 100 different lines in that time at most. A client that keeps asking thus fills no
-// disk.
+// The same refusal is logged at most every 10 s, with the number of suppressed repeats. At most 100
+// different lines are logged in that time, so a persistent client cannot fill the disk.
 //
 // Threading: thread-safe.
 #pragma once
@@ -33,14 +32,13 @@ class Refusals {
 
   enum class Port : uint8_t { kClients, kPeers };
 
-  // REQUIRES: both outlive this object, and every connection that was accepted.
+  // REQUIRES: `logger` and `clock` outlive this object and every accepted connection.
   Refusals(Logger& logger, const Clock& clock) : logger_(logger), clock_(clock) {}
 
-  // `same`: what tells this refusal from others. It is left out if `most` others were told
-  // recently.
+  // Logs `line`, rate-limited by the key `same`. Drops it if `most` other keys were logged lately.
   void Tell(const std::string& same, LogLine line, size_t most = kMost) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Somebody could not prove to be one of those whom the port is for. `from`: his address.
+  // Logs and counts a caller at the address `from` that failed authentication.
   void TellStranger(Port port, const std::string& from, const std::string& why);
 
   void AddTo(observability::MetricsPage& page) const;

@@ -19,7 +19,7 @@ void ReplaceIn(std::string& text, std::string_view from, std::string_view to) {
 }  // namespace
 
 std::string AddressOf(const std::string& peer) {
-  std::string address = peer.substr(peer.find(':') + 1);  // Without the family.
+  std::string address = peer.substr(peer.find(':') + 1);  // Strips "ipv4:" or "ipv6:".
   ReplaceIn(address, "%5B", "[");
   ReplaceIn(address, "%5D", "]");
   return address;
@@ -58,7 +58,7 @@ void ResponseTimeout::Proceed(bool) {
   Arm();
 }
 
-// They are still there: calls are destroyed on this thread.
+// The calls stay valid outside the lock, because they are destroyed only on this thread.
 void ResponseTimeout::BreakOffWhoeverIsLate() {
   std::vector<grpc::ServerContext*> late;
   {

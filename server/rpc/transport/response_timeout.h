@@ -1,8 +1,8 @@
-// Limits how long an answer waits for its client to read it: 10 s, and one more second for each 128
-// KiB. After that the call is cancelled, and a line in the log names the client. Unread answers
-// take room from the answers of other clients (see ResponseBudget). The line also appears if the
-// connection breaks after 10 s: if even the client's operating system accepts nothing, the
-// connection is closed first (see ConnectionLimiter).
+// Limits how long a response waits for its client to read it: 10 s, plus one second per 128 KiB.
+// After that the call is cancelled and the client is logged, because unread responses use up the
+// memory for other clients' responses (see ResponseBudget). The client is also logged if its
+// connection breaks after 10 s. That happens first if even its operating system accepts no data
+// (see ConnectionLimiter).
 //
 // Owns: an alarm of the event loop, every second. Threading: Start() and Stop() are called by one
 // thread, the rest by any thread.
@@ -32,24 +32,24 @@ class MetricsPage;
 
 namespace kvd::rpc {
 
-// "127.0.0.1:4711" or "[::1]:4711" of what gRPC calls a peer.
+// Converts a gRPC peer string to an address such as "127.0.0.1:4711" or "[::1]:4711".
 [[nodiscard]] std::string AddressOf(const std::string& peer);
 
 class ResponseTimeout final : private Completion {
  public:
-  // `minimum`: the timeout of a small answer. Large ones have more.
+  // `minimum`: the timeout of a small response. Larger responses get more time.
   ResponseTimeout(EventLoop& loop, Logger& logger, Duration minimum = std::chrono::seconds(10))
       : loop_(loop), logger_(logger), minimum_(minimum) {}
 
-  // After the loop started, and before it stops.
+  // Call Start() after the loop has started, and Stop() before the loop stops.
   void Start() { Arm(); }
   void Stop();
 
-  // So many bytes are about to be written to the client of `call`. One write at a time.
+  // Starts the timeout for writing `bytes` to the client of `call`. One write per call at a time.
   void Begin(grpc::ServerContext& call, uint64_t bytes) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // That write has ended, `ok`: well; no-op if there was none. On the loop's thread, before the
-  // call is destroyed.
+  // Ends the timeout of the call's write, if any. `ok`: the write succeeded. Call it on the loop's
+  // thread, before the call is destroyed.
   void End(grpc::ServerContext& call, bool ok) ABSL_LOCKS_EXCLUDED(mu_);
 
   void AddTo(observability::MetricsPage& page) const;
@@ -58,7 +58,7 @@ class ResponseTimeout final : private Completion {
   struct Write {
     Instant since;
     Instant until;
-    std::string client;  // Known once it takes long: of a broken connection gRPC knows none.
+    std::string client;  // Set once the write is slow; gRPC forgets it if the connection breaks.
   };
 
   void Proceed(bool ok) override;
@@ -73,10 +73,10 @@ class ResponseTimeout final : private Completion {
   const runtime::SteadyClock clock_;
   observability::Counter broken_off_;
   grpc::Alarm alarm_;
-  bool stopping_ = false;  // The loop's.
+  bool stopping_ = false;  // Used only on the loop's thread.
   absl::Mutex mu_;
   absl::flat_hash_map<grpc::ServerContext*, Write> underway_ ABSL_GUARDED_BY(mu_);
-  std::map<std::string, uint64_t> unread_ ABSL_GUARDED_BY(mu_);  // By client; not in the log yet.
+  std::map<std::string, uint64_t> unread_ ABSL_GUARDED_BY(mu_);  // By client; not logged yet.
 };
 
 }  // namespace kvd::rpc

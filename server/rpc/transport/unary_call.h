@@ -1,7 +1,7 @@
-// One call of a unary method, from the moment at which gRPC is told to expect it until its answer
-// is sent, on the event loop. When it begins, it tells gRPC to expect the next one.
+// One call of a unary method on the event loop, from requesting it from gRPC until its response is
+// sent. When the call arrives, it requests the next one.
 //
-// Threading: the loop's; Finish() on any thread.
+// Threading: confined to the event loop, except that any thread may call Finish().
 #pragma once
 
 #include <grpcpp/server_context.h>
@@ -12,17 +12,17 @@
 
 namespace kvd::rpc {
 
-// Calls per method announced at any time; others wait in gRPC.
+// How many calls per method are requested from gRPC at any time. Further calls wait in gRPC.
 inline constexpr int kAnnounced = 8;
 
-// Owns itself: deleted when its answer is out, or when its server shuts down.
+// Owns itself, and is deleted when its response is sent or its server shuts down.
 template <typename Api, typename Request, typename Response>
 class UnaryCall : public Completion {
  public:
   // What all calls of a method share.
   struct Method {
     BytesService<Api>& service;
-    int index;  // Of the method, see BytesService.
+    int index;  // See BytesService::IndexOf().
     EventLoop& loop;
   };
 
@@ -32,7 +32,7 @@ class UnaryCall : public Completion {
       delete this;
       return;
     }
-    finishing_ = true;  // The next thing the queue says of this call is that its answer is out.
+    finishing_ = true;  // The next completion of this call is for its response.
     AnnounceNext();
     if (const auto refusal = Read(bytes_, request_)) return RefuseNonsense(*refusal);
     Handle();
@@ -46,13 +46,13 @@ class UnaryCall : public Completion {
                                  static_cast<Completion*>(this));
   }
 
-  // Makes the method's next call and announces it.
+  // Creates the method's next call and requests it from gRPC.
   virtual void AnnounceNext() = 0;
 
-  // The request is there: call Finish() once, now or later.
+  // Handles the parsed request. Must call Finish() once, now or later.
   virtual void Handle() = 0;
 
-  // What came is no request: likewise.
+  // Called instead of Handle() if the request is malformed or too large. Must call Finish() once.
   virtual void RefuseNonsense(const Refusal& refusal) { Finish(ToGrpc(refusal)); }
 
   // Sends response() if `status` is OK. Nothing may touch the call afterwards.
@@ -61,7 +61,7 @@ class UnaryCall : public Completion {
     status.ok() ? writer_.Finish(response_, status, tag) : writer_.FinishWithError(status, tag);
   }
 
-  // Whether the answer is out. REQUIRES: the call is being destroyed.
+  // Whether the response was sent. REQUIRES: the call is being destroyed.
   [[nodiscard]] bool is_sent() const { return is_sent_; }
 
   [[nodiscard]] const Method& method() const { return method_; }
