@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -54,10 +55,16 @@ TEST_F(WatchdogTest, ANodeThatWaitsForOthersLivesAndSaysForWhom) {
   EXPECT_EQ(watchdog_.Next(), (Message{{"WATCHDOG", "1"}, {"STATUS", "serving"}}));
 }
 
-TEST_F(WatchdogTest, AnAnswerMayComeWhenNobodyAsksAnyMore) {
+// The second watchdog has the address of the first, so a dangling pointer would reach it.
+TEST_F(WatchdogTest, AnAnswerToADestroyedWatchdogHasNoEffect) {
   std::vector<Watchdog::Answer> asked;
-  { const Watchdog gone({PartOf("the shard", asked)}); }
-  asked.at(0)("");
+  const std::vector<Watchdog::Part> parts = {PartOf("the shard", asked)};
+  std::optional<Watchdog> watchdog(std::in_place, parts);
+  watchdog.emplace(parts);
+  asked.at(0)("waiting for n2");
+  EXPECT_EQ(watchdog->Next(), (Message{{"STATUS", "no answer from the shard"}}));
+  asked.at(1)("");
+  EXPECT_EQ(watchdog->Next(), (Message{{"WATCHDOG", "1"}, {"STATUS", "serving"}}));
 }
 
 TEST(WatchdogAloneTest, StartedItNotifiesByItself) {

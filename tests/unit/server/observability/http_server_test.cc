@@ -60,6 +60,12 @@ HttpAnswer Get(const HttpServer& server, const std::string& target,
                "GET " + target + " HTTP/1.1\r\nHost: a\r\n\r\n");
 }
 
+// Sends until the server closes the connection. Single bytes never fill the socket's buffer, so
+// Send() does not block if the server has stopped reading.
+bool IsHungUpOn(const HttpConnection& connection) {
+  return Eventually([&] { return !connection.Send("x"); });
+}
+
 TEST(HttpServerTest, AGetIsAnsweredAndTheConnectionEnds) {
   const auto server = EchoServer();
   EXPECT_NE(server->port(), 0);
@@ -201,11 +207,10 @@ TEST(HttpServerTest, WhoSpeaksALittleAtATimeIsHungUpOn) {
   const auto server = EchoServer(64, 1s);
   const HttpConnection slow(server->port());
   slow.Send("GET / HTTP/1.1\r\nX: ");
-  EXPECT_TRUE(Eventually(10s, [&] { return !slow.Send("x"); }));
+  ASSERT_TRUE(IsHungUpOn(slow));
   EXPECT_THAT(slow.ReadToEnd(), IsEmpty());
 }
 
-// What it sends, and nobody reads, is taken until then.
 TEST(HttpServerTest, WhoDoesNotTakeTheAnswerIsHungUpOn) {
   const std::string large(64U << 20U, 'x');
   const auto server =
@@ -214,15 +219,16 @@ TEST(HttpServerTest, WhoDoesNotTakeTheAnswerIsHungUpOn) {
                .timeout = 50ms});
   const HttpConnection connection(server->port());
   connection.Send("GET / HTTP/1.1\r\n\r\n");
-  while (connection.Send(std::string(1U << 16U, 'x'))) continue;
+  ASSERT_TRUE(IsHungUpOn(connection));
   EXPECT_LT(connection.ReadToEnd().size(), large.size());
 }
 
 TEST(HttpServerTest, WhoGoesOnSpeakingAfterTheAnswerIsHungUpOn) {
-  const auto server = EchoServer(64, 10ms);
+  const auto server = EchoServer();
   const HttpConnection connection(server->port());
-  connection.Send("GET / HTTP/1.1\r\n\r\n");
-  while (connection.Send(std::string(1U << 16U, 'x'))) continue;
+  connection.Send("GET /livez HTTP/1.1\r\n\r\n");
+  ASSERT_TRUE(IsHungUpOn(connection));
+  EXPECT_EQ(ParseAnswer(connection.ReadToEnd()).body, "/livez");
 }
 
 TEST(HttpServerTest, WhoHangsUpIsForgotten) {

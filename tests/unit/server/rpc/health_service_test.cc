@@ -105,9 +105,15 @@ TEST_F(HealthServiceTest, AWatchIsToldEveryChangeAndTheEnd) {
   EXPECT_EQ(watch->Finish().error_code(), grpc::StatusCode::UNAVAILABLE);
 }
 
-TEST_F(HealthServiceTest, WhatChangesAfterTheEndIsNobodysConcern) {
+// No client can ask a stopped server, so a second function shows what the loop does with the one
+// that SetServing() posts.
+TEST_F(HealthServiceTest, AChangeAfterTheLoopHasStoppedIsDropped) {
   End();
   first_.SetServing(true);
+  const auto ran = std::make_shared<bool>(false);
+  loop_.Post([ran] { *ran = true; });
+  EXPECT_FALSE(*ran);
+  EXPECT_EQ(ran.use_count(), 1) << "the loop still holds the function";
 }
 
 TEST_F(HealthServiceTest, AWatchOfAnUnknownServiceIsToldSo) {
