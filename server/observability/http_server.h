@@ -2,9 +2,10 @@
 // however slow they are. Requests for which no other part of the node waits must not cost memory or
 // threads.
 //
-// It is written by hand, because cpp-httplib 0.11 gives a thread to each connection until it sends
-// something, and accepts any number of headers. Behind four of its threads and 40 idle connections
-// a probe waited for 10 s.
+// It is written by hand because libmicrohttpd 0.9.75 and CivetWeb 1.15 do not drop an idle
+// connection for a new one: with 64 slots and 64 idle clients, a probe waits 5 s instead of 1 ms.
+// libmicrohttpd avoids that under a poll loop of our own, but then saves only about 60 of 290
+// lines, sends no 400 for a malformed request line, and adds 10 shared libraries and 2.7 MB of RSS.
 //
 // Owns: its thread and its sockets. Threading: thread-safe.
 #pragma once
