@@ -29,7 +29,7 @@ std::string_view Meaning(int code) {
   }
 }
 
-// Up to the separator; takes both off `text`.
+// Returns the text before `separator`, or all if there is none, and removes both from `text`.
 std::string_view TakeUpTo(std::string_view separator, std::string_view& text) {
   const size_t end = std::min(text.find(separator), text.size());
   const std::string_view taken = text.substr(0, end);

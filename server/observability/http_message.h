@@ -1,5 +1,5 @@
-// The part of HTTP/1.1 that probes and scrapers use: one GET or HEAD without a body, one answer,
-// and the end of the connection.
+// The part of HTTP/1.1 that probes and scrapers use: each connection carries one GET or HEAD
+// request without a body and one response, and is then closed.
 //
 // Pure. Threading: values.
 #pragma once
@@ -12,10 +12,10 @@
 namespace kvd::observability {
 
 struct HttpRequest {
-  std::string path;   // As sent, from its '/' on: nothing is decoded.
-  std::string query;  // What is behind the '?'; may be empty.
+  std::string path;   // Starts with '/'. Not percent-decoded.
+  std::string query;  // The text after the '?'. May be empty.
 
-  // HEAD is answered as GET is, without the body: only the one who formats the answer needs this.
+  // Handlers can ignore this field: the server omits the body of the response to a HEAD request.
   bool is_head = false;
 
   // Whether the query names this parameter: "verbose" in "?verbose" and "?a=1&verbose=true".
@@ -28,18 +28,18 @@ struct HttpResponse {
   std::string content_type = "text/plain; charset=utf-8";
 };
 
-// The request line and the headers may take this much together.
+// The size limit for the request line and the headers together.
 inline constexpr size_t kMaxRequestBytes = size_t{8} << 10U;
 
 struct Incomplete {};
 
-// Of what has arrived so far: a request; or that there is more to come; or how it is refused at
-// once: 400 for what is no HTTP/1, 405 for other methods than GET and HEAD, 431 for what is too
-// large. Headers are not looked at, and what comes behind them is ignored.
+// Parses the bytes received so far. Returns the request, Incomplete if more bytes are needed, or an
+// error response: 400 if the request is not HTTP/1.x, 405 for a method other than GET and HEAD, 431
+// if it exceeds kMaxRequestBytes. Ignores the headers and any bytes after them.
 [[nodiscard]] std::variant<Incomplete, HttpRequest, HttpResponse> ParseRequest(
     std::string_view bytes);
 
-// As sent; says that the connection ends. The headers are the same with the body and without.
+// Serializes a response, with "Connection: close". WithBody::kNo does not change the headers.
 enum class WithBody : uint8_t { kYes, kNo };
 [[nodiscard]] std::string FormatResponse(const HttpResponse& response,
                                          WithBody with_body = WithBody::kYes);

@@ -22,10 +22,10 @@ namespace {
 
 constexpr int kBacklog = 64;
 
-// After the process ran out of descriptors.
+// How long to stop accepting after the process has run out of descriptors or memory.
 constexpr Duration kAcceptPause = std::chrono::milliseconds(100);
 
-// Until whoever was answered has closed, so that no answer is lost because we did so first.
+// How long to wait for the client to close after the response. Closing first could lose it.
 constexpr Duration kLastWords = std::chrono::seconds(1);
 
 Instant Now() {
@@ -33,7 +33,7 @@ Instant Now() {
       std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now().time_since_epoch()));
 }
 
-// As poll() wants it; rounded up, so that what is due is due when it returns.
+// Returns a timeout for poll(), rounded up so that poll() does not return just before `when`.
 int MillisecondsUntil(Instant when, Instant now) {
   if (when == Instant::max()) return -1;
   const auto left = std::chrono::ceil<std::chrono::milliseconds>(when - now).count();
@@ -64,7 +64,7 @@ struct HttpServer::Connection {
   Socket socket;
   Instant deadline;
   Stage stage = Stage::kReading;
-  bool ready = false;  // To go on, says the last poll.
+  bool ready = false;  // The last poll() reported an event on the socket.
   std::string in = {};
   std::string out = {};
   size_t sent = 0;
@@ -90,7 +90,7 @@ HttpServer::~HttpServer() {
 
 namespace {
 
-// Without SO_REUSEPORT: a port that another process serves is an error. With IPv4 on [::], too.
+// Returns 0 or errno. Omits SO_REUSEPORT, so a port in use is an error. [::] accepts IPv4 too.
 int BindAndListen(int fd, const addrinfo& at) {
   const int on = 1;
   const int off = 0;
@@ -107,14 +107,14 @@ uint16_t PortOf(int fd) {
   return ntohs(address.sin6_port);
 }
 
-// Where a name stands for several addresses, all get the port that the first one got.
+// Lets all addresses of a host name share the port that the kernel chose for the first address.
 void SetPort(addrinfo& at, uint16_t port) {
   reinterpret_cast<sockaddr_in6*>(at.ai_addr)->sin6_port = htons(port);
 }
 
 }  // namespace
 
-// 0.0.0.0 is every address of both families, as it is at the other ports of a node.
+// 0.0.0.0 means all IPv4 and IPv6 addresses, as it does for the other ports of a node.
 Status HttpServer::Listen() {
   if (options_.host == "0.0.0.0" && ListenAt("::").ok()) return OkStatus();
   return ListenAt(options_.host);
@@ -157,7 +157,7 @@ void HttpServer::Run() {
       if (connection.ready) Go(connection);
     }
     const Instant now = Now();
-    // Who asked while the handler was busy with somebody else is heard first.
+    // A connection with new input survives its deadline: a slow handler may have delayed the read.
     std::erase_if(connections_, [now](const Connection& each) {
       const bool asks = each.ready && each.stage == Connection::Stage::kReading;
       return each.stage == Connection::Stage::kOver || (!asks && each.deadline <= now);
@@ -181,7 +181,7 @@ void HttpServer::Await() {
   } else {
     for (const Socket& listener : listeners_) fds.push_back({listener.get(), POLLIN, 0});
   }
-  // An error is no news of anybody: nobody is ready then.
+  // If poll() fails, every `revents` stays 0 and no connection is ready.
   (void)poll(fds.data(), fds.size(), MillisecondsUntil(wake_at, now));
   stopping_ = fds.front().revents != 0;
   size_t i = 1;
@@ -189,7 +189,7 @@ void HttpServer::Await() {
 }
 
 void HttpServer::Accept(const Socket& listener) {
-  // No more at once than there is room for: who was dropped for others was at least listened to.
+  // Accepts at most `max_connections` at a time, so that a burst is polled before it is evicted.
   for (size_t i = 0; i < options_.max_connections; ++i) {
     Socket socket(accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
     if (!socket.ok()) {
@@ -222,7 +222,7 @@ void HttpServer::Go(Connection& connection) const {
     connection.stage = Stage::kDraining;
     connection.deadline = std::min(connection.deadline, Now() + kLastWords);
   }
-  // What else was sent is of no interest, but closing on it would take the answer back.
+  // Discards further input. Closing with unread input sends a reset, which can lose the response.
   if (connection.stage == Stage::kDraining) {
     std::array<char, 4096> unread{};
     const ssize_t got = recv(connection.socket.get(), unread.data(), unread.size(), 0);

@@ -1,6 +1,5 @@
-// Answers GET and HEAD requests of probes and scrapers on one thread, however many there are and
-// however slow they are. Requests for which no other part of the node waits must not cost memory or
-// threads.
+// Serves the GET and HEAD requests of probes and scrapers on one thread. Slow or idle clients do
+// not delay other clients, and the number of connections is bounded.
 //
 // It is written by hand because libmicrohttpd 0.9.75 and CivetWeb 1.15 do not drop an idle
 // connection for a new one: with 64 slots and 64 idle clients, a probe waits 5 s instead of 1 ms.
@@ -27,25 +26,26 @@ namespace kvd::observability {
 
 class HttpServer {
  public:
-  // Called on the server's thread, for one request at a time; the others wait meanwhile.
+  // Called on the server's thread, for one request at a time. Other requests wait meanwhile.
   using Handler = std::function<HttpResponse(const HttpRequest&)>;
 
   struct Options {
-    std::string host;   // An address or a name; of a name every address is listened on.
-    uint16_t port = 0;  // 0: a free one.
+    std::string host;   // An address, or a name, which stands for all its addresses.
+    uint16_t port = 0;  // 0: any free port.
     Handler handler;
 
-    // Beyond them, who waits longest for somebody to speak is dropped for who comes.
+    // At this limit, a new connection replaces the oldest one that has not sent a full request,
+    // or else the oldest of all.
     size_t max_connections = 64;
 
-    // The time a request may take to arrive, and an answer to be taken.
+    // The time that a client has to send its request, and again to read the response.
     Duration timeout = std::chrono::seconds(5);
   };
 
-  // Listens and serves. UNAVAILABLE if the port is in use or the address not of this host.
+  // Listens and serves. Returns UNAVAILABLE if the port is in use or the address is not local.
   [[nodiscard]] static StatusOr<std::unique_ptr<HttpServer>> Start(Options options);
 
-  // Stops listening at once, waits for the handler, and drops what is underway.
+  // Waits for a running handler, then closes all sockets. Requests in progress are dropped.
   ~HttpServer();
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;
@@ -71,10 +71,10 @@ class HttpServer {
   const Options options_;
   uint16_t port_ = 0;
   std::vector<Socket> listeners_;
-  std::unique_ptr<Socket> stop_;       // Readable: stop.
-  bool stopping_ = false;              // The thread's, as is what follows.
-  std::list<Connection> connections_;  // Oldest first.
-  Instant accept_at_{};                // Not before.
+  std::unique_ptr<Socket> stop_;       // An eventfd that the destructor signals to end `thread_`.
+  bool stopping_ = false;              // Used only by `thread_`.
+  std::list<Connection> connections_;  // Oldest first. Used only by `thread_`.
+  Instant accept_at_{};                // No accept() before this time. Used only by `thread_`.
   std::thread thread_;
 };
 

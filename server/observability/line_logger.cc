@@ -20,7 +20,7 @@ std::string_view LevelName(LogLevel level) {
   return kNames[static_cast<size_t>(level)];
 }
 
-// syslog's priorities, by which the journal sorts.
+// Returns the syslog priority, by which the journal filters.
 int PriorityOf(LogLevel level) {
   constexpr std::array kPriorities = {7, 7, 6, 4, 3};
   return kPriorities[static_cast<size_t>(level)];
@@ -31,7 +31,7 @@ std::string ValueOf(const LogField& field, StoredKeys keys) {
   return is_hidden ? fmt::format("0x{:016x}", Hash64(field.value)) : field.value;
 }
 
-// Values that would break "name=value" apart are quoted.
+// Returns "name=value". Quotes a value that would make the pair ambiguous.
 std::string Pair(const LogField& field, StoredKeys keys) {
   const auto needs_quotes = [](char c) { return c <= ' ' || c == '"' || c == '=' || c > '~'; };
   const std::string value = ValueOf(field, keys);
@@ -39,7 +39,7 @@ std::string Pair(const LogField& field, StoredKeys keys) {
   return field.name + "=" + (plain ? value : Quoted(value, 1024));
 }
 
-// Messages quote peers and the system: what they say must stay on one line, and off the terminal.
+// Escapes control characters: text from a peer must not split the line or control the terminal.
 std::string OneLine(std::string_view message) {
   std::string text;
   for (const char c : message) {

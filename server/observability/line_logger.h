@@ -4,7 +4,8 @@
 //   2026-11-22T08:31:02.114Z warn  n1 heartbeat  peer suspected, silent  peer=n3 silent_ms=312
 //   {"ts":"2026-11-22T08:31:02.114Z","level":"warn","node":"n1","room":"heartbeat","msg":"...",...}
 //
-// Keys that clients stored are hashed, as `kvctl ring KEY` shows it, unless they may be read.
+// Clients' keys are logged as hashes by default. `kvctl ring KEY` shows the same hash, unless the
+// key has a tag.
 //
 // Threading: thread-safe.
 #pragma once
@@ -22,7 +23,7 @@ namespace kvd::observability {
 enum class LineFormat : uint8_t { kText, kJson, kJournal };
 enum class StoredKeys : uint8_t { kHashed, kPlain };
 
-// One line without its end, as of `when` ("2026-11-22T08:31:02.114Z").
+// Returns the line without a newline. `when` is its timestamp: "2026-11-22T08:31:02.114Z".
 [[nodiscard]] std::string FormatLine(const LogLine& line, LineFormat format,
                                      const std::string& node, const std::string& when,
                                      StoredKeys keys = StoredKeys::kHashed);
@@ -37,21 +38,19 @@ class LineLogger final : public Logger {
     StoredKeys keys = StoredKeys::kHashed;
   };
 
-  // Fails if the file cannot be opened for appending. A pipe that nobody reads yet, or a disk that
-  // hangs, is opened when that is possible.
+  // Fails if the file cannot be opened for appending. If opening blocks for 5 s, as on a pipe
+  // without a reader or a hung disk, succeeds and goes on opening in the background.
   [[nodiscard]] static StatusOr<std::unique_ptr<LineLogger>> Open(const Options& options);
 
-  // Never waits: see line_writer.h.
+  // Never blocks on I/O: see line_writer.h.
   void Write(const LogLine& line) override;
 
-  // Returns the level before.
+  // Returns the previous level.
   LogLevel SetLevel(LogLevel level) { return level_.exchange(level); }
 
-  // Opens the file anew, after it was moved away. On failure the old one stays in use, and says
-  // why.
+  // Reopens the file after log rotation. On failure, keeps the old file and logs the error there.
   void Reopen() { writer_.Reopen(); }
 
-  // Lines that were dropped.
   [[nodiscard]] uint64_t dropped() const { return writer_.dropped(); }
 
  private:

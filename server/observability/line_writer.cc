@@ -25,7 +25,7 @@
 namespace kvd::observability {
 namespace {
 
-// Of all writers, so that a signal's handler finds it.
+// The pending lines of all writers. Global, so that a signal handler can read it.
 std::atomic<uint64_t> lines_underway = 0;
 
 void MakeFolder(const std::filesystem::path& folder) {
@@ -47,14 +47,14 @@ StatusOr<int> OpenForAppending(const std::string& file) {
   return fd;
 }
 
-// As much as can be written; waits for whoever reads.
+// Blocks until all of `text` is written or a write fails. Returns the number of bytes written.
 size_t WriteAll(int fd, std::string_view text) {
   size_t done = 0;
   while (done < text.size()) {
     const ssize_t put = write(fd, text.data() + done, text.size() - done);
     if (put >= 0) {
       done += static_cast<size_t>(put);
-    } else if (errno == EAGAIN) {  // Another process has made the descriptor so.
+    } else if (errno == EAGAIN) {  // Another process has set O_NONBLOCK on the descriptor.
       pollfd room{.fd = fd, .events = POLLOUT, .revents = 0};
       (void)poll(&room, 1, -1);
     } else if (errno != EINTR) {
@@ -67,11 +67,11 @@ size_t WriteAll(int fd, std::string_view text) {
 }  // namespace
 
 struct LineWriter::State {
-  // A line; nullopt: the file is to be opened anew.
+  // A line to write, or nullopt to reopen the file.
   using Order = std::optional<std::string>;
   struct Orders {
     std::vector<Order> orders;
-    uint64_t dropped = 0;  // Behind them.
+    uint64_t dropped = 0;  // Lines dropped after the last of `orders`.
     bool ends = false;
   };
 
@@ -81,7 +81,7 @@ struct LineWriter::State {
   void End();
   [[nodiscard]] Orders Take();
 
-  // The thread's.
+  // Called only on the writer thread.
   void Run();
   void Open();
   void Say(std::string line);
@@ -89,23 +89,23 @@ struct LineWriter::State {
   [[nodiscard]] bool Put(std::string line);
 
   const Options options;
-  std::promise<Status> opened;  // The first time.
+  std::promise<Status> opened;  // The result of the first Open().
   std::atomic<uint64_t> all_dropped = 0;
 
   absl::Mutex mu;
   std::vector<Order> waiting ABSL_GUARDED_BY(mu);
   size_t bytes ABSL_GUARDED_BY(mu) = 0;
-  uint64_t dropped ABSL_GUARDED_BY(mu) = 0;  // Since there was room last.
+  uint64_t dropped ABSL_GUARDED_BY(mu) = 0;  // Lines dropped since the last Take().
   bool ends ABSL_GUARDED_BY(mu) = false;
 
-  // The thread's.
+  // Used only by the writer thread.
   int fd;
-  bool was_opened = false;      // Or could not be.
-  bool is_within_line = false;  // The disk was full half-way.
-  uint64_t untold = 0;
+  bool was_opened = false;      // Open() has run, successfully or not.
+  bool is_within_line = false;  // The last line was written only in part, as on a full disk.
+  uint64_t untold = 0;          // Dropped lines that no notice has reported yet.
 };
 
-// Once something was dropped all that follows is, until the thread comes: so there is one gap.
+// After one line is dropped, all lines are dropped until the next Take(), so the log has one gap.
 void LineWriter::State::Add(Order order) {
   const absl::MutexLock lock(&mu);
   const size_t size = order ? order->size() + 1 : 0;
@@ -214,7 +214,7 @@ void Tell(int descriptor, std::string text) {
   try {
     std::thread(say).detach();
   } catch (const std::system_error&) {
-    say();  // Too many threads may be what there is to tell.
+    say();  // The text may be the very report that no more threads can be started.
   }
   AwaitLines();
 }

@@ -1,9 +1,9 @@
 // Writes lines on a thread of its own, so that no other thread waits if a pipe is full, a terminal
-// is halted or a disk hangs. Lines for which there is no room meanwhile are dropped and counted,
-// and a line says so in the place where they are missing.
+// is halted or a disk hangs. Lines that do not fit in the queue are dropped and counted, and a
+// notice marks the gap in the output.
 //
-// It uses a thread and not O_NONBLOCK. Every process that shares the terminal or the pipe would see
-// that flag, and files do not support it.
+// O_NONBLOCK cannot replace the thread: every process that shares the terminal or the pipe would
+// see that flag, and files do not support it.
 //
 // Threading: thread-safe.
 #pragma once
@@ -23,47 +23,47 @@ namespace kvd::observability {
 class LineWriter {
  public:
   struct Options {
-    std::string file = {};           // Appended to, and made if need be; empty: the descriptor.
-    int descriptor = STDERR_FILENO;  // Also while the file cannot be opened.
+    std::string file = {};           // Created or appended to. Empty: write to `descriptor`.
+    int descriptor = STDERR_FILENO;  // Also used until `file` has been opened.
 
-    // Lines of the writer's own: that so many are missing, and why the file is not opened anew.
+    // Format the writer's own notices: how many lines were dropped, and why Reopen() failed.
     std::function<std::string(uint64_t lines)> say_dropped;
     std::function<std::string(const std::string& why)> say_not_opened;
 
-    size_t most_bytes = size_t{1} << 20U;  // What may wait.
+    size_t most_bytes = size_t{1} << 20U;  // The capacity of the queue.
   };
 
   explicit LineWriter(Options options);
 
-  // Waits for a second, at most, until everything is written; the rest is lost.
+  // Waits up to one second for queued lines to be written. The remaining lines may be lost.
   ~LineWriter();
   LineWriter(const LineWriter&) = delete;
   LineWriter& operator=(const LineWriter&) = delete;
 
-  // Whether the file could be opened; OK also if that takes longer than `timeout`: lines wait until
-  // it is. To be asked once. REQUIRES: there is one.
+  // Returns the result of opening the file, or OK if opening takes longer than `timeout`. Lines are
+  // queued meanwhile. REQUIRES: Options::file is set, and this is the first call.
   [[nodiscard]] Status AwaitOpen(Duration timeout);
 
-  // Without its end.
+  // Queues `line`. The writer appends the newline.
   void Write(std::string line);
 
-  // Opens the file anew behind what was written so far; if that fails, the old one stays in use.
+  // Reopens the file after the lines queued so far. On failure, the old file stays in use.
   void Reopen();
 
-  // Lines that found no room, or could not be written.
+  // The number of lines that did not fit in the queue or could not be written.
   [[nodiscard]] uint64_t dropped() const;
 
  private:
   struct State;
 
-  const std::shared_ptr<State> state_;  // The thread's, too: it may outlive this.
+  const std::shared_ptr<State> state_;  // Shared with the thread, which may outlive this object.
 };
 
-// Waits until no line of any writer is underway, or for `at_most`: whoever ends the process calls
-// it last. May be called in a signal's handler.
+// Waits up to `at_most` until all writers have written their queued lines. Call it just before the
+// process exits. Safe in a signal handler.
 void AwaitLines(Duration at_most = std::chrono::seconds(1));
 
-// Writes what is not for the log, and goes on after a second even if nobody reads it.
+// Writes `text` to `descriptor`, bypassing the log. Returns after one second if the write blocks.
 void Tell(int descriptor, std::string text);
 
 }  // namespace kvd::observability

@@ -2,7 +2,7 @@
 //
 // They are plain members of the classes that count, and there is no registry. Adding to one is a
 // relaxed atomic addition, so that it can be part of every request. A reader may see one of two
-// related numbers before the other. At a scrape their owners write them on a page (metrics_page.h).
+// related updates without the other. At a scrape, each owner adds its values to a MetricsPage.
 //
 // Threading: thread-safe, without a lock.
 #pragma once
@@ -25,13 +25,12 @@ class Counter {
   std::atomic<uint64_t> value_ = 0;
 };
 
-// As it is now.
 class Gauge {
  public:
   void Set(uint64_t value) { value_.store(value, std::memory_order_relaxed); }
   void Add(uint64_t by) { value_.fetch_add(by, std::memory_order_relaxed); }
 
-  // REQUIRES: that much was added before.
+  // REQUIRES: `by` is at most value().
   void Subtract(uint64_t by) { value_.fetch_sub(by, std::memory_order_relaxed); }
   [[nodiscard]] uint64_t value() const { return value_.load(std::memory_order_relaxed); }
 
@@ -39,10 +38,10 @@ class Gauge {
   std::atomic<uint64_t> value_ = 0;
 };
 
-// How long things took, since the start of the process.
+// The distribution of durations since the start of the process.
 class Histogram {
  public:
-  // A negative duration counts as none.
+  // A negative duration counts as zero.
   void Observe(Duration took);
 
   [[nodiscard]] Durations value() const;

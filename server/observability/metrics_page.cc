@@ -24,7 +24,7 @@ void MetricsPage::AddGauge(std::string_view name, std::string_view help, double 
   Add(name, help, prometheus::MetricType::Gauge, labels).gauge.value = value;
 }
 
-// The total is taken from the buckets that are shown, so that they always agree.
+// The sample count is computed from the buckets, so that count and buckets always agree.
 void MetricsPage::AddHistogram(std::string_view name, std::string_view help,
                                const Durations& durations, const Labels& labels) {
   auto& out = Add(name, help, prometheus::MetricType::Histogram, labels).histogram;

@@ -1,6 +1,6 @@
-// The page on which Prometheus finds all metrics.
+// Builds the response to one scrape by Prometheus.
 //
-// Threading: confined to the scrape it was made for.
+// Threading: confined to the thread that serves the scrape.
 #pragma once
 
 #include <prometheus/metric_family.h>
@@ -14,14 +14,14 @@
 
 namespace kvd::observability {
 
-// What is shown at one moment, in the order in which it is added. Numbers that are added under one
-// name make one family, which has the first one's help.
+// Metrics appear in the order in which they are added. Samples with the same name form one family,
+// which has the help text of the first sample.
 class MetricsPage {
  public:
   using Labels = std::vector<std::pair<std::string, std::string>>;
 
-  // REQUIRES: a name of Prometheus' alphabet, always added by the same one of these three methods,
-  // each time with other labels.
+  // REQUIRES: `name` is a valid Prometheus metric name. All samples of one name are added by the
+  // same method and have different labels.
   void AddCounter(std::string_view name, std::string_view help, double value,
                   const Labels& labels = {});
   void AddGauge(std::string_view name, std::string_view help, double value,
@@ -29,7 +29,7 @@ class MetricsPage {
   void AddHistogram(std::string_view name, std::string_view help, const Durations& durations,
                     const Labels& labels = {});
 
-  // In Prometheus' text format.
+  // Text() returns the page in Prometheus' text format, which has this content type.
   static constexpr std::string_view kContentType = "text/plain; version=0.0.4; charset=utf-8";
   [[nodiscard]] std::string Text() const;
 
@@ -40,7 +40,6 @@ class MetricsPage {
   std::vector<prometheus::MetricFamily> families_;
 };
 
-// As Prometheus has time.
 [[nodiscard]] double Seconds(Duration duration);
 
 }  // namespace kvd::observability

@@ -15,8 +15,8 @@
 namespace kvd::observability {
 namespace {
 
-// The fields of /proc/self/stat behind the command's name, which may hold anything; see proc(5),
-// which numbers the first of them 3.
+// The fields of /proc/self/stat after the command name, which may contain any character. at() takes
+// the field numbers of proc(5), in which the first of these fields is number 3.
 struct Stat {
   std::vector<std::string> fields;
 
@@ -51,7 +51,7 @@ void AddDescriptors(MetricsPage& page) {
   std::error_code error;
   const std::filesystem::directory_iterator open("/proc/self/fd", error);
   if (!error) {
-    const auto count = std::distance(begin(open), end(open)) - 1;  // The listing's own.
+    const auto count = std::distance(begin(open), end(open)) - 1;  // Less the iterator's own fd.
     page.AddGauge("process_open_fds", "Number of open file descriptors.",
                   static_cast<double>(count));
   }

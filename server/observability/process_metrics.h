@@ -1,5 +1,4 @@
-// What the operating system counts of this process, under the names that Prometheus' client
-// libraries give it.
+// The operating system's statistics of this process, under Prometheus' standard metric names.
 //
 // Threading: thread-safe; reads /proc.
 #pragma once
@@ -9,8 +8,8 @@
 namespace kvd::observability {
 
 // Adds process_cpu_seconds_total, process_resident_memory_bytes, process_virtual_memory_bytes,
-// process_start_time_seconds, process_open_fds, process_max_fds and process_threads; what /proc
-// does not tell is left out.
+// process_start_time_seconds, process_open_fds, process_max_fds and process_threads. Omits a metric
+// whose value cannot be read.
 void AddProcessMetrics(MetricsPage& page);
 
 }  // namespace kvd::observability
