@@ -21,7 +21,7 @@ groups:
             all: a majority of their replicas is down or unreachable.
           next: >-
             kvctl status says which nodes are missing. Start them, or mend the network between them. If a
-            majority is lost for good: kvd recover, as deploy/operations.md says.
+            majority is lost for good: kvd recover, as deploy/recovery.md says.
       - alert: KvdNodeStuck
         expr: kvd_runtime_shard_answering == 0
         for: 1m
@@ -130,7 +130,7 @@ groups:
             everything, and the node copies its data anew. With fewer, some keys may be unreadable.
           next: >-
             kvctl status says whether it is mended. Look at its disk (dmesg, smartctl) in any case, and at
-            "Replace a disk, or damaged data" in deploy/operations.md.
+            "Replace a disk, or damaged data" in deploy/recovery.md.
       - alert: KvdClockAdrift
         expr: abs(kvd_node_wall_clock_ahead_seconds) > 5
         for: 10m
@@ -211,7 +211,7 @@ groups:
             No backup has ever succeeded, or Prometheus is not told of it. Without a backup, deleted keys
             cannot be brought back.
           next: >-
-            Set up the nightly backup of deploy/operations.md, or look why it fails: journalctl -u kvd-backup.
+            Set up the nightly backup of deploy/backup.md, or look why it fails: journalctl -u kvd-backup.
             If it succeeds, give node_exporter or kube-state-metrics the same label "cluster" as the nodes.
 
       # Slower than it should be.

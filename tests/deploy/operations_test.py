@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""The procedures of deploy/operations.md, in its own words, on five nodes of this machine:
+"""The procedures of operations.md, backup.md and recovery.md, word for word, on five nodes:
 
   PYTHONPATH=tests/support tests/deploy/operations_test.py KVD KVCTL
 
-Folders of the page are below a temporary one. What it says of n1 is done to other nodes likewise.
+Folders of the pages are below a temporary one. What they say of n1 is done to other nodes likewise.
 tests/package/newcomer.py does what needs the package and systemd.
 """
 
@@ -21,7 +21,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import yaml
-from manual import procedures
+from manual import OPERATOR_PAGES, procedures
 
 DEPLOY = Path(__file__).resolve().parents[2] / "deploy"
 KVCTL, KVD = Path(sys.argv.pop()).resolve(), Path(sys.argv.pop()).resolve()
@@ -128,7 +128,7 @@ class OperationsTest(unittest.TestCase):
         self.type(await_cluster.replace("--nodes 3", f"--nodes {len(founders)}"))
 
     def test_the_nightly_backup_is_restored_as_the_page_says(self) -> None:
-        page = procedures("deploy/operations.md")
+        page = procedures(*OPERATOR_PAGES)
         without_nodes = self.file.read_text()
         self.found(page, ["n1"])
         self.type("kvctl put user:7 alice; kvctl put greeting hello")
@@ -158,7 +158,7 @@ class OperationsTest(unittest.TestCase):
                                file.stat().st_mtime, delta=3600)
 
     def test_the_service_reports_no_success_while_a_backup_is_damaged(self) -> None:
-        self.found(procedures("deploy/operations.md"), ["n1"])
+        self.found(procedures(*OPERATOR_PAGES), ["n1"])
         self.type("kvctl put greeting hello; systemctl start kvd-backup")
         metrics = self.root / "var/lib/kvd-backup/kvd-backup.prom"
         reported = metrics.read_text()
@@ -167,13 +167,13 @@ class OperationsTest(unittest.TestCase):
         self.assertEqual(metrics.read_text(), reported)
 
     def test_the_cron_job_keeps_the_backups_of_a_week(self) -> None:
-        self.found(procedures("deploy/operations.md"), ["n1"])
+        self.found(procedures(*OPERATOR_PAGES), ["n1"])
         for _ in range(8):
             self.type(backup_cron_job())
         self.assertEqual(self.type("kvctl backup list /backup/kvd -o json").count("\n"), 7)
 
     def test_each_other_procedure_does_what_the_page_says(self) -> None:
-        page = procedures("deploy/operations.md")
+        page = procedures(*OPERATOR_PAGES)
         founders = ["n1", "n2", "n3"]
         self.found(page, founders)
         self.type("kvctl put greeting old")

@@ -3,7 +3,7 @@
 
   PYTHONPATH=tests/support tests/package/newcomer.py PACKAGE.deb LIBRARY.deb [--tls]
 
-By the commands of deploy/operations.md: installs it, tries one node, founds a cluster of three,
+By the commands of the operator's pages: installs it, tries one node, founds a cluster of three,
 lets a fourth node join and leave, restarts one, and sets up the nightly backup. Then removes and
 purges the package. Then, on another fresh Debian, installs the library, and builds and runs the
 program of client/README.md.
@@ -23,7 +23,7 @@ import time
 from pathlib import Path
 
 from debian_root import make_debian
-from manual import procedures
+from manual import OPERATOR_PAGES, procedures
 
 CHECKOUT = Path(__file__).resolve().parents[2]
 FOLDER = CHECKOUT / "build/newcomer"
@@ -252,7 +252,7 @@ def main() -> None:
     fresh_debian()
     print(f"a fresh Debian after {time.monotonic() - began:.0f} s")
     began = time.monotonic()
-    page = procedures("deploy/operations.md")
+    page = procedures(*OPERATOR_PAGES)
     install(arguments.package, page["Install"][0])
     machine = Machine()
     try:

@@ -5,9 +5,18 @@ from pathlib import Path
 
 _ROOT = Path(__file__).resolve().parents[2]
 
+OPERATOR_PAGES = ("deploy/operations.md", "deploy/backup.md", "deploy/recovery.md")
 
-def procedures(page: str) -> dict[str, list[str]]:
-    """The blocks marked as `sh` below each heading of `page`, a path in this repository."""
-    sections = re.split(r"^## (.*)\n", (_ROOT / page).read_text(), flags=re.MULTILINE)[1:]
-    return {heading: re.findall(r"^```sh\n(.*?)^```", text, re.DOTALL | re.MULTILINE)
-            for heading, text in zip(sections[0::2], sections[1::2])}
+
+def procedures(*pages: str) -> dict[str, list[str]]:
+    """The blocks marked as `sh` below each heading of `pages`, which are paths in this repository.
+
+    Headings of the same name share a list.
+    """
+    blocks: dict[str, list[str]] = {}
+    for page in pages:
+        sections = re.split(r"^## (.*)\n", (_ROOT / page).read_text(), flags=re.MULTILINE)[1:]
+        for heading, text in zip(sections[0::2], sections[1::2]):
+            blocks.setdefault(heading, []).extend(
+                re.findall(r"^```sh\n(.*?)^```", text, re.DOTALL | re.MULTILINE))
+    return blocks
