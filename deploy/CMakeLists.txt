@@ -34,7 +34,7 @@ install(SCRIPT debian/compress.cmake ${service})
 # What client/library installs is a package of its own, with the same papers.
 set(library COMPONENT library_page EXCLUDE_FROM_ALL)
 install(FILES debian/copyright ${CMAKE_CURRENT_BINARY_DIR}/changelog ${PROJECT_SOURCE_DIR}/client/README.md
-  DESTINATION /usr/share/doc/libkvd-dev ${library})
+  ${PROJECT_SOURCE_DIR}/client/guide.md DESTINATION /usr/share/doc/libkvd-dev ${library})
 install(SCRIPT debian/compress.cmake ${library})
 
 set(CPACK_GENERATOR DEB)

@@ -1,0 +1,13 @@
+# kvd_extract_cpp(<page> <output>): writes the page's blocks of C++ into one file, if they changed.
+function(kvd_extract_cpp page output)
+  file(READ ${page} rest)
+  set(code "")
+  while(rest MATCHES "\n```cpp\n(.*)")
+    set(rest "${CMAKE_MATCH_1}")
+    string(FIND "${rest}" "\n```\n" length)
+    string(SUBSTRING "${rest}" 0 ${length} block)
+    string(APPEND code "${block}\n\n")
+  endwhile()
+  file(WRITE ${output}.new "${code}")
+  file(COPY_FILE ${output}.new ${output} ONLY_IF_DIFFERENT)
+endfunction()

@@ -1,0 +1,86 @@
+// Runs the C++ recipes of client/guide.md against the node at argv[1]. guide_test.py starts it.
+#include <cstdlib>
+#include <iostream>
+#include <string_view>
+#include <vector>
+
+#include "guide_recipes.inc"  // The page's blocks of C++, written by CMakeLists.txt.
+
+namespace {
+
+void Expect(bool holds, std::string_view rule) {
+  if (holds) return;
+  std::cerr << "client/guide.md: not true: " << rule << "\n";
+  std::_Exit(1);
+}
+
+// Zero if the key does not expire.
+std::chrono::milliseconds TimeLeft(const Client& client, const std::string& key) {
+  return client.Get(key)->expires.value_or(kvd::client::Expires{}).in;
+}
+
+void CheckCache(const Client& client) {
+  Expect(Cached(client, "page", [] { return "first"; }) == "first", "a miss computes the value");
+  Expect(Cached(client, "page", [] { return "second"; }) == "first", "a hit does not");
+  Expect(TimeLeft(client, "page") > 0ms, "a cached value expires");
+}
+
+void CheckSession(const Client& client) {
+  Expect(*LogIn(client, "s1", "alice"), "a session begins");
+  Expect(!*LogIn(client, "s1", "bob"), "an id has one session");
+  Expect(client.Touch("session:s1", {.expiry = Expiry::Ttl(10min)}).ok(), "a session ages");
+  Expect(*UserOf(client, "s1") == "alice", "a session has its user");
+  Expect(TimeLeft(client, "session:s1") > 10min, "its use prolongs a session");
+  Expect(client.Touch("session:s1", {.expiry = Expiry::At(1)}).ok(), "a session expires");
+  Expect(!UserOf(client, "s1")->has_value(), "an expired session is not revived");
+}
+
+void CheckCounter(const Client& client) {
+  Expect(*CountOne(client, "count") == 1, "an absent key counts as 0");
+  Expect(*CountOne(client, "count") == 2, "a counter counts");
+  Expect(client.Put("count", "many").ok(), "a counter is a value like any other");
+  Expect(!CountOne(client, "count").ok(), "text is not counted");
+}
+
+void CheckRateLimit(const Client& client) {
+  Expect(*IsAllowed(client, "bob", 2), "the first request passes");
+  Expect(TimeLeft(client, "hits:bob") > 0ms, "the first request opens a window");
+  Expect(client.Touch("hits:bob", {.expiry = Expiry::Ttl(1h)}).ok(), "a window can be moved");
+  Expect(*IsAllowed(client, "bob", 2), "the last request within the limit passes");
+  Expect(!*IsAllowed(client, "bob", 2), "a request above the limit does not");
+  Expect(TimeLeft(client, "hits:bob") > 1min, "later requests leave the window as it is");
+}
+
+void CheckLock(const Client& client) {
+  std::vector<kvd::Version> tokens;
+  const auto step = [&](kvd::Version token) {
+    tokens.push_back(token);
+    Expect(!*RunAlone(client, "lock", [](kvd::Version) { return true; }), "a lock has one holder");
+    return true;
+  };
+  Expect(*RunAlone(client, "lock", step), "a free lock is taken");
+  Expect(*RunAlone(client, "lock", step), "a lock is released");
+  Expect(tokens.at(0) < tokens.at(1), "a later holder has a higher token");
+}
+
+void CheckCompareAndSet(const Client& client) {
+  const auto append_and_interfere = [&](const std::string& old) {
+    if (old.size() < 2) Expect(client.Put("list", old + "a").ok(), "another writer comes first");
+    return old + "b";
+  };
+  Expect(*Update(client, "list", append_and_interfere) == "aab", "no write is overlooked");
+  Expect(client.Get("list")->entry.value_or(kvd::client::Entry{}).value == "aab", "it is stored");
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  Expect(argc == 2, "the argument is HOST:PORT");
+  const auto client = Client::Open({.endpoints = {argv[1]}, .timeout = 60s});
+  CheckCache(*client);
+  CheckSession(*client);
+  CheckCounter(*client);
+  CheckRateLimit(*client);
+  CheckLock(*client);
+  CheckCompareAndSet(*client);
+}
