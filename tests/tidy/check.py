@@ -10,6 +10,7 @@
             pages lead somewhere
   scripts   shell scripts pass shellcheck
   recipes   the lists of files in CONTRIBUTING.md are complete
+  config    config/README.md is what config_page.py makes of the sample
   errors    deploy/errors.md lists what the code says, and tests meet it
   metrics   alerts and the dashboard go by metrics that there are, and each alert is tested
   releases  deploy/releases.md has every release, and the version has risen since the last one
@@ -31,6 +32,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import arrows
+import config_page
 import errors
 import headers
 import lint
@@ -96,6 +98,10 @@ def check_recipes(_options: Options) -> list[tree.Finding]:
     return recipes.check(text.texts_of(ROOT))
 
 
+def check_config(_options: Options) -> list[tree.Finding]:
+    return config_page.check(text.texts_of(ROOT))
+
+
 def check_errors(_options: Options) -> list[tree.Finding]:
     return errors.check(text.texts_of(ROOT))
 
@@ -145,6 +151,7 @@ CHECKS = {
     "text": check_text,
     "scripts": check_scripts,
     "recipes": check_recipes,
+    "config": check_config,
     "errors": check_errors,
     "metrics": check_metrics,
     "releases": check_releases,

@@ -1,0 +1,119 @@
+#!/usr/bin/env python3
+"""Writes config/README.md from the sample in config/sample.cc: tests/tidy/config_page.py
+
+`check.py config` fails while the page is not what this script would write.
+"""
+
+import re
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from tree import Finding
+
+ROOT = Path(__file__).resolve().parents[2]
+SAMPLE = "config/sample.cc"
+PAGE = "config/README.md"
+COMMAND = "tests/tidy/config_page.py"
+
+INTRODUCTION = f"""\
+<!-- Generated from {SAMPLE} by {COMMAND}. Change the sample, and run the script. -->
+# The cluster file
+
+This page lists every key of the YAML file that describes a cluster. `kvd --print-config=sample`
+prints the same as a file to start from, and `kvd --check-config` checks a file.
+[examples](examples) has more files, and [cluster.schema.json](cluster.schema.json) is for editors.
+[deploy/operations.md](../deploy/operations.md#change-a-setting) says how to apply a change.
+
+A value in parentheses is commented out in the sample. It shows the form, and need not be a default.
+"""
+
+_KEY = re.compile(r" *(?P<item>- )?(?P<unset># )?(?P<name>\w+):(?P<value>.*?)(?: +# (?P<text>.*))?")
+_CONTINUATION = re.compile(r" {20,}# +(.*)")
+_ITEM = re.compile(r" +- \{.*\}")
+
+
+@dataclass
+class Key:
+    path: str
+    value: str  # Empty for a section.
+    text: str
+    is_set: bool
+
+
+@dataclass
+class Section:
+    """A paragraph of the sample. Its first key is the one at the top level."""
+    prose: list[str] = field(default_factory=list)
+    keys: list[Key] = field(default_factory=list)
+    items: list[str] = field(default_factory=list)  # Examples of a list, each on one line.
+
+
+def _parse(lines: list[str]) -> Section:
+    section = Section()
+    is_set = "#" not in lines
+    if not is_set:  # Prose, a lone #, and keys that are commented out.
+        gap = lines.index("#")
+        section.prose = [line[2:] for line in lines[:gap]]
+        lines = [line[2:] for line in lines[gap + 1:]]
+    parent = ""
+    for line in lines:
+        if more := _CONTINUATION.fullmatch(line):
+            section.keys[-1].text += f" {more[1]}"
+        elif _ITEM.fullmatch(line):
+            section.items.append(line.strip())
+        elif key := _KEY.fullmatch(line):
+            parent += "[]" if key["item"] else ""
+            path = f"{parent}.{key['name']}" if parent else key["name"]
+            section.keys.append(
+                Key(path, key["value"].strip(), key["text"] or "", is_set and not key["unset"]))
+            parent = parent or path
+        else:
+            raise ValueError(f"{SAMPLE}: neither a key nor its comment: {line!r}")
+    return section
+
+
+def _escaped(text: str) -> str:
+    return re.sub(r"[|*<]", r"\\\g<0>", text)
+
+
+def _row(key: Key) -> str:
+    value = f"`{key.value}`" if key.is_set else f"(`{key.value}`)"
+    return f"| `{key.path}` | {value} | {_escaped(key.text)} |"
+
+
+def _render(section: Section) -> list[str]:
+    """The paragraphs of the page."""
+    top = section.keys[0]
+    paragraphs = [f"## {top.path}"]
+    if top.text and not top.value:
+        paragraphs.append(_escaped(f"{top.text[0].upper()}{top.text[1:]}."))
+    if section.prose:
+        paragraphs.append(_escaped("\n".join(section.prose)))
+    if rows := [_row(key) for key in section.keys if key.value]:
+        paragraphs.append("\n".join(["| key | value | meaning |", "|---|---|---|", *rows]))
+    if section.items:
+        parent = [key.path for key in section.keys if not key.value][-1]
+        paragraphs.append(f"Examples for `{parent}`:")
+        paragraphs.append("\n".join(["```yaml", *section.items, "```"]))
+    return paragraphs
+
+
+def page_of(source: str) -> str:
+    sample = source.partition('R"yaml(')[2].partition(')yaml"')[0]
+    preamble, version, rest = sample.partition("\nversion:")
+    # The preamble's indented commands, and what precedes them, are about the sample as a file.
+    notation = re.split(r"^#   .*\n", preamble, flags=re.MULTILINE)[-1]
+    paragraphs = [INTRODUCTION.strip(), re.sub(r"^# ", "", notation, flags=re.MULTILINE)]
+    for paragraph in (version + rest).strip().split("\n\n"):
+        paragraphs += _render(_parse(paragraph.splitlines()))
+    return "\n\n".join(paragraphs) + "\n"
+
+
+def check(texts: dict[str, str]) -> list[Finding]:
+    if texts.get(PAGE) == page_of(texts[SAMPLE]):
+        return []
+    return [Finding(PAGE, 1, f"differs from {SAMPLE}; run {COMMAND}")]
+
+
+if __name__ == "__main__":
+    (ROOT / PAGE).write_text(page_of((ROOT / SAMPLE).read_text(encoding="utf-8")), encoding="utf-8")
