@@ -25,7 +25,7 @@ install(FILES systemd/kvd.default RENAME kvd DESTINATION /etc/default ${service}
 install(FILES systemd/kvd-backup.default RENAME kvd-backup DESTINATION /etc/default ${service})
 install(FILES systemd/cluster.yaml DESTINATION /etc/kvd ${service})
 install(FILES debian/copyright operations.md backup.md recovery.md metrics.md errors.md releases.md
-  moving.md from-redis ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/SECURITY.md
+  kvd.md moving.md from-redis ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/SECURITY.md
   DESTINATION /usr/share/doc/kvd ${service})
 configure_file(debian/changelog.in changelog @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/changelog DESTINATION /usr/share/doc/kvd ${service})
