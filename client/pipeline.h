@@ -31,8 +31,6 @@
 
 namespace kvd::client {
 
-class PipelineCore;
-
 struct PipelineOptions {
   // Limits the operations in flight; further calls block. Over about 1000 per node gains nothing.
   size_t max_underway = 1000;
@@ -100,16 +98,14 @@ class Pipeline {
   void AwaitAll();
 
  private:
-  friend class Core;  // Opens the internal pipeline of a Client.
-
-  explicit Pipeline(std::unique_ptr<PipelineCore> core);
+  explicit Pipeline(std::shared_ptr<Core> core);
 
   void IncrementWith(std::string_view key, int64_t by, Done<IncrementAnswer> done,
                      const WriteOptions& options);
   std::future<Result<IncrementAnswer>> IncrementWith(std::string_view key, int64_t by,
                                                      const WriteOptions& options);
 
-  std::unique_ptr<PipelineCore> core_;
+  std::shared_ptr<Core> core_;
 };
 
 }  // namespace kvd::client

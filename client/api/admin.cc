@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/codec/from_proto.h"
+#include "client/codec/own_errors.h"
 #include "client/engine/core.h"
 #include "common/bytes.h"
 #include "config/units.h"
@@ -76,11 +77,8 @@ Result<Job> JobOf(const Result<Reply<v1::JobResponse>>& reply) {
 }
 
 Result<Job> Abort(Core& core, const v1::AbortJobRequest& request, const CallOptions& options) {
-  return JobOf(
-      core.Read<v1::JobResponse>(request, options.timeout, /*persistent=*/true,
-                                 [](auto& at, auto* context, const auto& sent, auto* response) {
-                                   return at.admin->AbortJob(context, sent, response);
-                                 }));
+  return JobOf(core.Call(&v1::Admin::Stub::AbortJob, request,
+                         {.persistent = true, .timeout = options.timeout}));
 }
 
 }  // namespace
@@ -96,11 +94,8 @@ Result<Admin> Admin::Open(const Options& options) {
 Result<Plan> Admin::PlanChange(const Change& change, CallOptions options) const {
   const auto request = ToProto(change, /*asked_by=*/"");
   if (!request.ok()) return request.error();
-  const auto reply =
-      core_->Read<v1::PlanResponse>(*request, options.timeout, /*persistent=*/true,
-                                    [](auto& at, auto* context, const auto& sent, auto* response) {
-                                      return at.admin->PlanChange(context, sent, response);
-                                    });
+  const auto reply = core_->Call(&v1::Admin::Stub::PlanChange, *request,
+                                 {.persistent = true, .timeout = options.timeout});
   if (!reply.ok()) return reply.error();
   auto plan = FromProto(reply->response);
   if (!plan) return Nonsense("a plan", reply->answered.endpoint);
@@ -110,11 +105,8 @@ Result<Plan> Admin::PlanChange(const Change& change, CallOptions options) const 
 Result<Job> Admin::StartChange(const Change& change, const ChangeOptions& options) const {
   const auto request = ToProto(change, options.asked_by);
   if (!request.ok()) return request.error();
-  return JobOf(
-      core_->Read<v1::JobResponse>(*request, options.timeout, /*persistent=*/true,
-                                   [](auto& at, auto* context, const auto& sent, auto* response) {
-                                     return at.admin->StartChange(context, sent, response);
-                                   }));
+  return JobOf(core_->Call(&v1::Admin::Stub::StartChange, *request,
+                           {.persistent = true, .timeout = options.timeout}));
 }
 
 Result<Job> Admin::AbortJob(uint64_t job, CallOptions options) const {
@@ -137,11 +129,8 @@ Result<std::vector<Job>> Admin::ListJobs(std::optional<uint64_t> job, CallOption
   }
   v1::ListJobsRequest request;
   request.set_job(job.value_or(0));
-  const auto reply = core_->Read<v1::ListJobsResponse>(
-      request, options.timeout, /*persistent=*/true,
-      [](auto& at, auto* context, const auto& sent, auto* response) {
-        return at.admin->ListJobs(context, sent, response);
-      });
+  const auto reply = core_->Call(&v1::Admin::Stub::ListJobs, request,
+                                 {.persistent = true, .timeout = options.timeout});
   if (!reply.ok()) return reply.error();
   auto jobs = FromProto(reply->response);
   const bool fits = jobs && (!job || (jobs->size() == 1 && jobs->front().id == *job));
@@ -153,11 +142,8 @@ Result<std::vector<Group>> Admin::ListGroups(std::optional<PartitionId> partitio
                                              CallOptions options) const {
   v1::ListGroupsRequest request;
   if (partition) request.set_partition(partition->value);
-  const auto reply = core_->Read<v1::ListGroupsResponse>(
-      request, options.timeout, /*persistent=*/true,
-      [](auto& at, auto* context, const auto& sent, auto* response) {
-        return at.admin->ListGroups(context, sent, response);
-      });
+  const auto reply = core_->Call(&v1::Admin::Stub::ListGroups, request,
+                                 {.persistent = true, .timeout = options.timeout});
   if (!reply.ok()) return reply.error();
   auto groups = FromProto(reply->response);
   const bool fits = !partition || (groups.size() == 1 && groups.front().partition == *partition);
@@ -173,11 +159,8 @@ Result<LogLevel> Admin::SetLogLevel(const std::string& node, LogLevel level,
   request.set_node(node);
   request.set_level(static_cast<v1::LogLevel>(static_cast<int>(level) + v1::LOG_LEVEL_TRACE));
   request.set_asked_by(options.asked_by);
-  const auto reply = core_->Read<v1::SetLogLevelResponse>(
-      request, options.timeout, /*persistent=*/true,
-      [](auto& at, auto* context, const auto& sent, auto* response) {
-        return at.admin->SetLogLevel(context, sent, response);
-      });
+  const auto reply = core_->Call(&v1::Admin::Stub::SetLogLevel, request,
+                                 {.persistent = true, .timeout = options.timeout});
   if (!reply.ok()) return reply.error();
   const auto before = reply->response.before();
   if (before < v1::LOG_LEVEL_TRACE || before > v1::LOG_LEVEL_ERROR) {

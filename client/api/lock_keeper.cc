@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "client/codec/key_write.h"
 #include "client/engine/core.h"
 #include "common/bytes.h"
 
@@ -69,14 +68,16 @@ Result<bool> LockKeeper::Release() {
   const Duration ttl = lease_.ttl;
   const Duration timeout =
       core_->timeout() == Duration::zero() ? ttl : std::min(core_->timeout(), ttl);
+  v1::KeyWrite deletion;
+  deletion.mutable_delete_();
   WriteOptions options{.timeout = timeout, .if_value = lease_.value};
-  auto deleted = core_->WriteKey(MakeDeleteWrite(lease_.key, options), options);
+  auto deleted = core_->Execute<DeleteAnswer>(Op::Write(lease_.key, deletion, options));
   if (!deleted.ok() && deleted.error().reason == Reason::kPermissionDenied) {
     options = {.timeout = timeout, .if_version = lease_.version};  // It needs no right to read.
-    deleted = core_->WriteKey(MakeDeleteWrite(lease_.key, options), options);
+    deleted = core_->Execute<DeleteAnswer>(Op::Write(lease_.key, deletion, options));
   }
   if (!deleted.ok()) return deleted.error();
-  return deleted->response.written();
+  return deleted->version.has_value();
 }
 
 void LockKeeper::Run() {
@@ -102,14 +103,14 @@ std::optional<std::string> LockKeeper::Renew() {
     // A call that hangs thus ends when the lock is lost. Zero would mean no limit.
     options.timeout = std::max(lease_.valid_until() - now, Duration(1));
     const auto touched =
-        core_->WriteKey(MakeTouch(lease_.key, options), options, released_.get_token());
+        core_->Execute<TouchAnswer>(Op::Touch(lease_.key, options), released_.get_token());
     if (!touched.ok()) {
       last_error = fmt::format(" ({})", touched.error().message);
       if (!options.request_id) options.request_id = IdToRepeat(touched.error());
       continue;
     }
-    if (!touched->response.written()) return "its key has expired, or was changed by somebody else";
-    lease_.version = touched->response.version();
+    if (!touched->version) return "its key has expired, or was changed by somebody else";
+    lease_.version = *touched->version;
     lease_.sent_at = sent_at;
     if (Extend(lease_.valid_until())) return std::nullopt;
   }

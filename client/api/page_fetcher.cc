@@ -48,7 +48,7 @@ void PageFetcher::Work() {
   while (auto cursor = AwaitRequest()) {
     options.partition = cursor->partition;
     options.after = cursor->after;
-    auto page = core_->Scan(range_, options, stop_.get_token());
+    auto page = core_->Execute<ScanPage>(Op::Scan(range_, options), stop_.get_token());
     const absl::MutexLock lock(&mu_);
     fetched_.push_back({*std::move(cursor), std::move(page)});
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/codec/own_errors.h"
+#include "client/codec/translate.h"
 #include "client/engine/core.h"
 #include "common/hash.h"
 
@@ -41,8 +42,10 @@ Result<std::optional<PartitionPage>> PartitionReader::NextPage() {
   request.set_known(options_.known);
   request.set_after(after_);
   request.set_max_bytes(options_.max_bytes);
-  auto reply = core_->ReadPartition(request, options_.timeout, options_.stop);
-  if (!reply.ok()) return reply.error();
+  auto reply = core_->Call(
+      &v1::KV::Stub::ReadPartition, request,
+      {.persistent = true, .timeout = options_.timeout, .scans = true, .stop = options_.stop});
+  if (!reply.ok()) return ExplainUnimplemented(reply.error());
 
   v1::ReadPartitionResponse& response = reply->response;
   PartitionPage page{.index = response.index()};

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "client/api/page_fetcher.h"
+#include "client/codec/op.h"
 #include "client/codec/own_errors.h"
-#include "client/codec/requests.h"
 #include "client/codec/walk_position.h"
 #include "common/key_placement.h"
 
@@ -57,7 +57,7 @@ PartitionWalk::~PartitionWalk() = default;
 
 Result<PartitionWalk> PartitionWalk::Open(const Client& client, KeyRange range,
                                           ScanOptions options) {
-  if (const auto request = MakeScan(range, options); !request.ok()) return request.error();
+  if (const auto op = Op::Scan(range, options); !op.ok()) return op.error();
   const auto ring = client.GetRing({.timeout = options.timeout});
   if (!ring.ok()) return ring.error();
   const KeyPlacement placement = ring->key_placement();

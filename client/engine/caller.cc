@@ -19,10 +19,6 @@ namespace {
 
 using SteadyClock = std::chrono::steady_clock;
 
-Deadline After(Duration timeout) {
-  return timeout == Duration::zero() ? Deadline::max() : SteadyClock::now() + timeout;
-}
-
 }  // namespace
 
 // One operation from its first try to its end.
@@ -32,35 +28,26 @@ class Caller::Operation {
       : caller_(caller),
         plan_(plan),
         send_(send),
-        deadline_(After(plan.timeout)),
-        retry_({.writes = plan.writes,
-                .sent_before = plan.request_id.has_value(),
-                .persistent = plan.persistent,
-                .timeout = plan.timeout,
-                .try_timeout = caller.try_timeout_ * (plan.scans ? Retry::kPageTimeFactor : 1)},
-               /*seed=*/static_cast<uint64_t>(SteadyClock::now().time_since_epoch().count())) {
-    if (plan.request_id) id_ = *plan.request_id;
-    if (OwnsId()) id_ = caller_.write_ids_.Begin();
-  }
+        attempts_({.writes = plan.writes,
+                   .persistent = plan.persistent,
+                   .timeout = plan.timeout.value_or(caller.timeout_),
+                   .try_timeout = caller.try_timeout_ * (plan.scans ? Retry::kPageTimeFactor : 1)},
+                  plan.request_id, caller.names_, SteadyClock::now()) {}
 
   Result<Answered> Run() {
-    while (true) {
-      if (!HasTime(retry_.LeastTime())) return GiveUp();
+    while (HasTime(retry_.LeastTime())) {
       auto connected = caller_.failover_.Connect(passed_over_, deadline_);
       if (connected.ok()) {
         if (auto result = Try(*connected)) return *std::move(result);
-        continue;
+      } else if (!attempts_.OnUnreachable(connected.error(), caller_.failover_.has_connected()) ||
+                 !Sleep(retry_.Pause())) {
+        break;
       }
-      retry_.OnUnreachable(connected.error());
-      if (!retry_.MayAskAgain(caller_.failover_.has_connected())) return GiveUp();
-      if (!Sleep(retry_.Pause())) return GiveUp();
-      passed_over_ = never_here_;
     }
+    return attempts_.GiveUp();
   }
 
  private:
-  [[nodiscard]] bool OwnsId() const { return plan_.writes && !plan_.request_id; }
-
   [[nodiscard]] bool HasTime(Duration time) const {
     return deadline_ == Deadline::max() || time == Duration::zero() ||
            deadline_ - SteadyClock::now() > time;
@@ -81,9 +68,9 @@ class Caller::Operation {
     context.set_deadline(ToGrpc(TryDeadline()));
     const std::stop_callback cancel(plan_.stop, [&context] { context.TryCancel(); });
     const auto sent_at = SteadyClock::now();
-    const grpc::Status status = send_(*at, context, id_);
+    const grpc::Status status = send_(*at, context, attempts_.id());
     if (status.ok()) {
-      if (OwnsId()) caller_.write_ids_.Finish(id_);
+      attempts_.OnAnswered();
       const Duration took = SteadyClock::now() - sent_at;
       if (plan_.persistent && !plan_.scans) caller_.answer_time_.Note(took);
       Answered answered{.endpoint = at->name, .took = took};
@@ -99,27 +86,34 @@ class Caller::Operation {
   // The base may change for as long as no try can have been applied. Returns an error if the node
   // had to be asked for one, and did not answer.
   std::optional<Error> ChooseBase(const Connection& at) {
-    if (!OwnsId() || id_.base != 0 || retry_.is_unanswered()) return std::nullopt;
-    if (caller_.bases_.AgeAt(SteadyClock::now()) >= Bases::kGoodFor) {
+    if (!attempts_.owns_id() || attempts_.id().base != 0 || retry_.is_unanswered())
+      return std::nullopt;
+    if (caller_.names_.bases.AgeAt(SteadyClock::now()) >= Bases::kGoodFor) {
       const grpc::Status status = caller_.FetchIssuedBase(at, TryDeadline(), plan_.stop);
       if (!status.ok()) {
         Error error = Translate(status, {.writes = false, .endpoint = at.name});
         if (error.kind == ErrorKind::kUnreachable || error.timed_out) return error;
       }
     }
-    id_.base = caller_.bases_.Of(plan_.key);
+    attempts_.ChooseBase(plan_.key);
     return std::nullopt;
   }
 
   // A try has failed. nullopt: once more.
   std::optional<Result<Answered>> OnError(const std::shared_ptr<Connection>& at,
                                           const Error& error) {
-    const Retry::Step step = retry_.OnError(error);
-    if (step == Retry::Step::kStop || SteadyClock::now() >= deadline_) return GiveUp();
-    if (plan_.stop.stop_requested()) return GiveUp();
-    // What broke or is silent is not worth another try while there is something else.
+    const Index old_base = attempts_.id().base;
+    const Retry::Step step = attempts_.OnError(error, at->endpoint, SteadyClock::now());
+    if (step == Retry::Step::kStop || plan_.stop.stop_requested()) return attempts_.GiveUp();
+    // A connection that broke or is silent is not used again while there is another.
     if (!error.reason) caller_.failover_.Forget(at);
-    if (!Prepare(step, *at, error)) return GiveUp();
+    if (step == Retry::Step::kHere && !Sleep(retry_.Pause())) return attempts_.GiveUp();
+    if (step == Retry::Step::kNewBase && FindBase(*at) == old_base)
+      passed_over_.insert(at->endpoint);
+    // An idle connection breaks unnoticed when its node restarts, so the node gets one more
+    // attempt.
+    const bool broke = step == Retry::Step::kElsewhere && !error.reason && !error.timed_out;
+    if (broke && broke_once_.insert(at->endpoint).second) passed_over_.erase(at->endpoint);
     return std::nullopt;
   }
 
@@ -131,68 +125,30 @@ class Caller::Operation {
     return std::min(deadline_, SteadyClock::now() + limit);
   }
 
-  // False: there is no time for another try.
-  bool Prepare(Retry::Step step, const Connection& at, const Error& error) {
-    switch (step) {
-      case Retry::Step::kHere:
-        return Sleep(retry_.Pause());
-      case Retry::Step::kNewBase:
-        if (!ReplaceBase(at, error)) passed_over_.insert(at.endpoint);
-        return true;
-      case Retry::Step::kNeverHere:
-        never_here_.insert(at.endpoint);
-        passed_over_.insert(at.endpoint);
-        return true;
-      case Retry::Step::kElsewhere: {
-        // A connection may be found broken that was idle while its node restarted: one more chance.
-        const bool broke = !error.reason && !error.timed_out;
-        if (!broke || !broke_once_.insert(at.endpoint).second) passed_over_.insert(at.endpoint);
-        return true;
-      }
-      case Retry::Step::kStop:
-        return false;
+  // Without the ring every later write would be refused once, and could not outlive a failover.
+  Index FindBase(const Connection& at) {
+    const bool is_named = attempts_.id().base != 0;
+    const bool needs_ring = !is_named || caller_.names_.bases.Of(plan_.key) == 0;
+    if (needs_ring && caller_.FetchBases(at, TryDeadline()) && !is_named) {
+      attempts_.ChooseBase(plan_.key);
     }
-    return false;
-  }
-
-  // True if another base than before was found.
-  bool ReplaceBase(const Connection& at, const Error& refusal) {
-    caller_.bases_.ForgetIssued();
-    const Index before = std::exchange(id_.base, BaseNamedBy(refusal));
-    // Without the ring every later write would be refused once, and could not outlive a failover.
-    const bool needs_ring = id_.base == 0 || caller_.bases_.Of(plan_.key) == 0;
-    if (needs_ring && caller_.FetchBases(at, TryDeadline()) && id_.base == 0) {
-      id_.base = caller_.bases_.Of(plan_.key);
-    }
-    return id_.base != before;
-  }
-
-  Result<Answered> GiveUp() {
-    Error error = retry_.Conclude(plan_.writes ? id_.ToString() : "");
-    if (!OwnsId()) return error;
-    if (error.kind == ErrorKind::kOutcomeUnknown) {
-      caller_.write_ids_.Abandon(id_);
-    } else {
-      caller_.write_ids_.Finish(id_);
-    }
-    return error;
+    return attempts_.id().base;
   }
 
   Caller& caller_;
   const Plan& plan_;
   const Send& send_;
-  const Deadline deadline_;
-  Retry retry_;
-  RequestId id_;
-  std::set<size_t> passed_over_;  // In this round.
-  std::set<size_t> never_here_;
+  Attempts attempts_;
+  Retry& retry_ = attempts_.retry();
+  std::set<size_t>& passed_over_ = attempts_.passed_over();
+  const Deadline deadline_ = attempts_.deadline();
   std::set<size_t> broke_once_;
 };
 
 Caller::Caller(Options options)
-    : try_timeout_(options.try_timeout),
-      failover_(std::move(options.endpoints), std::move(options.credentials)),
-      write_ids_(DrawClientNumber) {}
+    : timeout_(options.timeout),
+      try_timeout_(options.try_timeout),
+      failover_(std::move(options.endpoints), std::move(options.credentials)) {}
 
 Result<Caller::Answered> Caller::Run(const Plan& plan, const Send& send) {
   return Operation(*this, plan, send).Run();
@@ -208,7 +164,7 @@ grpc::Status Caller::FetchIssuedBase(const Connection& at, Deadline deadline,
   // A node that waits for its cluster has none yet, and the next endpoint may have one.
   const bool waits =
       response.base() == 0 && Includes(response.feature_level(), Feature::kIssuedBase);
-  if (status.ok() && !waits) bases_.LearnIssued(response.base(), SteadyClock::now());
+  if (status.ok() && !waits) names_.bases.LearnIssued(response.base(), SteadyClock::now());
   return status;
 }
 
@@ -218,7 +174,7 @@ bool Caller::FetchBases(const Connection& at, Deadline deadline) {
   v1::GetRingResponse response;
   if (!at.cluster->GetRing(&context, {}, &response).ok()) return false;
   const auto ring = FromProto(response);
-  if (ring) bases_.Learn(*ring);
+  if (ring) names_.bases.Learn(*ring);
   return ring.has_value();
 }
 

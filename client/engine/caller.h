@@ -1,5 +1,6 @@
-// Gets one operation answered by some endpoint. It connects, sends, judges how the attempt ended,
-// and tries again until there is an answer, a reason not to, or no time left.
+// Sends one request as unary calls, on the caller's thread and to the configured endpoints only. It
+// connects, sends, and retries by the rules of Attempts. A short-lived client thus needs neither a
+// thread nor the ring.
 //
 // Threading: thread-safe. Run() blocks, and holds no lock while it waits for a node.
 #pragma once
@@ -12,9 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/engine/bases.h"
-#include "client/engine/retry.h"
-#include "client/engine/write_ids.h"
+#include "client/engine/attempts.h"
 #include "client/net/answer_time.h"
 #include "client/net/failover.h"
 #include "client/request_id.h"
@@ -32,6 +31,7 @@ class Caller {
   struct Options {
     std::vector<Endpoint> endpoints;
     std::shared_ptr<Credentials> credentials;
+    Duration timeout{};
     Duration try_timeout{};
   };
 
@@ -45,7 +45,7 @@ class Caller {
   struct Plan {
     bool writes = false;
     bool persistent = false;                // See Retry::Options.
-    Duration timeout{};                     // Zero: no limit.
+    std::optional<Duration> timeout{};      // nullopt: Options::timeout. Zero: no limit.
     std::string_view key{};                 // Of a write: where its base belongs.
     std::optional<RequestId> request_id{};  // Of a write: the caller's own.
     bool scans = false;                     // The answer takes longer than others.
@@ -64,8 +64,8 @@ class Caller {
   Result<Answered> Run(const Plan& plan, const Send& send);
 
   // An index of the partition that an answer has shown to exist.
-  void Learn(PartitionId partition, Index index) { bases_.Learn(partition, index); }
-  void Learn(const Ring& ring) { bases_.Learn(ring); }
+  void Learn(PartitionId partition, Index index) { names_.bases.Learn(partition, index); }
+  void Learn(const Ring& ring) { names_.bases.Learn(ring); }
 
  private:
   class Operation;
@@ -76,11 +76,11 @@ class Caller {
   // Asks `at` for the ring, for the sake of its bases. True if it answered.
   bool FetchBases(const Connection& at, Deadline deadline);
 
+  const Duration timeout_;
   const Duration try_timeout_;
   AnswerTime answer_time_;
   Failover failover_;
-  WriteIds write_ids_;
-  Bases bases_;
+  WriteNames names_;
 };
 
 }  // namespace kvd::client

@@ -2,9 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "client/codec/requests.h"
+#include "client/codec/own_errors.h"
 #include "client/codec/translate.h"
-#include "client/engine/pipeline_core.h"
 #include "config/host_port.h"
 
 namespace kvd::client {
@@ -29,80 +28,62 @@ Result<std::vector<Endpoint>> ParseEndpoints(const Options& options) {
   return endpoints;
 }
 
+grpc::Status CallUnary(v1::KV::Stub& kv, grpc::ClientContext* context, const Op::Request& in,
+                       v1::PipelineResponse::Answer& out) {
+  if (in.has_get()) return kv.Get(context, in.get(), out.mutable_get());
+  if (in.has_put()) return kv.Put(context, in.put(), out.mutable_put());
+  if (in.has_delete_()) return kv.Delete(context, in.delete_(), out.mutable_delete_());
+  if (in.has_increment()) return kv.Increment(context, in.increment(), out.mutable_increment());
+  if (in.has_batch()) return kv.Batch(context, in.batch(), out.mutable_batch());
+  if (in.has_write()) return kv.Write(context, in.write(), out.mutable_write());
+  return kv.Scan(context, in.scan(), out.mutable_scan());
+}
+
 }  // namespace
 
-Result<Access> Access::From(const Options& options) {
+Result<std::shared_ptr<Core>> Core::Open(const Options& options, const PipelineOptions& pipeline) {
+  if (pipeline.max_underway == 0) return BadRequest("max_underway is 0; it is 1 or more");
   auto endpoints = ParseEndpoints(options);
   if (!endpoints.ok()) return endpoints.error();
   auto credentials = Credentials::Open(options.tls);
   if (!credentials.ok()) return credentials.error();
-  return Access{.endpoints = *std::move(endpoints),
-                .credentials = *std::move(credentials),
-                .insecure = options.insecure};
+  return std::make_shared<Core>(
+      Access{*std::move(endpoints), *std::move(credentials), options.insecure}, options, pipeline);
 }
 
-Result<std::shared_ptr<Core>> Core::Open(const Options& options) {
-  auto access = Access::From(options);
-  if (!access.ok()) return access.error();
-  return std::make_shared<Core>(*std::move(access), options);
-}
+Core::Core(Access access, const Options& options, const PipelineOptions& pipeline)
+    : settings_{options.timeout, options.try_timeout, pipeline.max_underway},
+      access_(std::move(access)),
+      caller_({access_.endpoints, access_.credentials, options.timeout, options.try_timeout}) {}
 
-Result<Reply<v1::WriteResponse>> Core::WriteKey(Result<v1::WriteRequest> request,
-                                                const WriteOptions& options,
-                                                const std::stop_token& stop) {
-  if (!request.ok()) return request.error();
-  const auto call = [](auto& at, auto* context, const auto& sent, auto* response) {
-    return at.kv->Write(context, sent, response);
-  };
-  auto reply = Write<v1::WriteResponse>(request->key(), *request,
-                                        {options.timeout, options.request_id}, call, stop);
-  if (!reply.ok()) return ExplainUnimplemented(reply.error());
-  return reply;
-}
-
-Result<ScanPage> Core::Scan(const KeyRange& range, const ScanOptions& options,
-                            const std::stop_token& stop) {
-  const auto request = MakeScan(range, options);
-  if (!request.ok()) return request.error();
-  v1::ScanResponse response;
-  const auto answered =
-      caller_.Run({.persistent = true,
-                   .timeout = options.timeout.value_or(timeout_),
-                   .scans = true,
+Result<Caller::Answered> Core::Send(const Op& op, v1::PipelineResponse::Answer& message,
+                                    const std::stop_token& stop) {
+  auto answered =
+      caller_.Run({.writes = op.writes(),
+                   .persistent = true,
+                   .timeout = op.options.timeout,
+                   .key = op.key(),
+                   .request_id = op.options.request_id,
+                   .scans = op.scans(),
                    .stop = stop},
-                  [&](const Connection& at, grpc::ClientContext& context, const RequestId&) {
-                    return at.kv->Scan(&context, *request, &response);
+                  [&](const Connection& at, grpc::ClientContext& context, const RequestId& id) {
+                    if (op.writes()) op.SetId(id);
+                    return CallUnary(*at.kv, &context, *op.request, message);
                   });
-  if (!answered.ok()) return ExplainUnimplemented(answered.error());
-  // A token that does not move would make a scan endless.
-  if (!options.after.empty() && response.next() == options.after) {
-    return Nonsense("a page", answered->endpoint);
+  if (!answered.ok()) {
+    const bool first_release_lacks_it = op.request->has_write() || op.scans();
+    return first_release_lacks_it ? ExplainUnimplemented(answered.error()) : answered.error();
   }
-  return ToPage(std::move(response), answered->endpoint);
+  if (op.writes()) {
+    const Summary summary = SummaryOf(message);
+    caller_.Learn(PartitionId{summary.served->partition()}, summary.version);
+  }
+  return answered;
 }
 
-Result<Reply<v1::ReadPartitionResponse>> Core::ReadPartition(
-    const v1::ReadPartitionRequest& request, std::optional<Duration> timeout,
-    const std::stop_token& stop) {
-  Reply<v1::ReadPartitionResponse> reply;
-  auto answered = caller_.Run(
-      {.persistent = true, .timeout = timeout.value_or(timeout_), .scans = true, .stop = stop},
-      [&](const Connection& at, grpc::ClientContext& context, const RequestId&) {
-        return at.kv->ReadPartition(&context, request, &reply.response);
-      });
-  if (!answered.ok()) return ExplainUnimplemented(answered.error());
-  reply.answered = *std::move(answered);
-  return reply;
-}
-
-Pipeline& Core::pipeline() {
-  std::call_once(pipeline_opened_, [this] {
-    const PipelineCore::Settings settings{.timeout = timeout_,
-                                          .try_timeout = try_timeout_,
-                                          .max_underway = PipelineOptions().max_underway};
-    pipeline_ = Pipeline(std::make_unique<PipelineCore>(access_, settings));
-  });
-  return *pipeline_;
+PipelineCore& Core::streams() {
+  std::call_once(streams_started_, [this] { streams_.emplace(access_, settings_); });
+  return *streams_;
 }
 
 }  // namespace kvd::client

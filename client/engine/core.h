@@ -1,159 +1,120 @@
-// What the classes of the library have in common: the connections to the endpoints, the time that
-// an operation may take, and one way to get a request answered, whatever its service is.
+// The engine of the library. Every class of the API makes an Op and passes it to Execute(), which
+// blocks, or to Submit(), which does not. Both follow the same rules (attempts.h) and decode the
+// same way (decode.h); they differ only in how bytes travel (caller.h, pipeline_core.h).
 //
-// Threading: thread-safe, as caller.h.
+// Threading: thread-safe.
 #pragma once
 
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <stop_token>
-#include <string>
-#include <string_view>
+#include <type_traits>
 #include <utility>
-#include <vector>
 
 #include "client/client.h"
-#include "client/codec/from_proto.h"
-#include "client/codec/own_errors.h"
+#include "client/codec/decode.h"
+#include "client/codec/op.h"
 #include "client/engine/caller.h"
-#include "client/net/connection.h"
-#include "client/net/credentials.h"
+#include "client/engine/pipeline_core.h"
+#include "client/net/access.h"
 #include "client/pipeline.h"
-#include "client/result.h"
 
 namespace kvd::client {
 
-template <typename Response>
+template <typename Message>
 struct Reply {
-  Response response;
+  Message response;
   Caller::Answered answered;
-
-  [[nodiscard]] Served ServedBy() const {
-    Served served = FromProto(response.served());
-    served.endpoint = answered.endpoint;
-    served.took = answered.took;
-    return served;
-  }
-};
-
-// Whom to talk to, and how.
-struct Access {
-  std::vector<Endpoint> endpoints;
-  std::shared_ptr<Credentials> credentials;
-  bool insecure = false;  // Plaintext beyond loopback is wanted.
-
-  // Checks the options and reads the TLS files. Fails with kBadRequest.
-  static Result<Access> From(const Options& options);
 };
 
 class Core {
  public:
-  // As Access::From().
-  static Result<std::shared_ptr<Core>> Open(const Options& options);
+  // Checks the options and reads the TLS files. Fails with kBadRequest.
+  static Result<std::shared_ptr<Core>> Open(const Options& options,
+                                            const PipelineOptions& pipeline = {});
 
-  Core(Access access, const Options& options)
-      : timeout_(options.timeout),
-        try_timeout_(options.try_timeout),
-        access_(std::move(access)),
-        caller_({.endpoints = access_.endpoints,
-                 .credentials = access_.credentials,
-                 .try_timeout = options.try_timeout}) {}
+  Core(Access access, const Options& options, const PipelineOptions& pipeline);
 
-  // Has a request answered that may be repeated. `persistent`: until the time is over, not only
-  // once at each endpoint. `call` is (const Connection&, ClientContext*, const Request&, Response*)
-  // -> grpc::Status.
-  template <typename Response, typename Request, typename Call>
-  Result<Reply<Response>> Read(const Request& request, std::optional<Duration> timeout,
-                               bool persistent, Call call) {
-    Reply<Response> reply;
-    auto answered =
-        caller_.Run({.persistent = persistent, .timeout = timeout.value_or(timeout_)},
-                    [&](const Connection& at, grpc::ClientContext& context, const RequestId&) {
-                      return call(at, &context, request, &reply.response);
-                    });
+  // `stop` cancels the operation.
+  template <typename Answer>
+  Result<Answer> Execute(const Result<Op>& op, const std::stop_token& stop = {}) {
+    if (!op.ok()) return op.error();
+    v1::PipelineResponse::Answer message;
+    const auto answered = Send(*op, message, stop);
     if (!answered.ok()) return answered.error();
-    reply.answered = *std::move(answered);
-    return reply;
+    return Decode<Answer>(*op, Response{message, answered->endpoint, answered->took});
   }
 
-  // As Read(), for the calls that a node also answers while it waits for a cluster, such as one
-  // with a new disk. That answer counts only if no endpoint has another one.
-  template <typename Response, typename Call, typename IsFounded>
-  Result<Reply<Response>> Inquire(std::optional<Duration> timeout, Call call,
-                                  IsFounded is_founded) {
-    Response response;
-    std::optional<Reply<Response>> unfounded;
+  // Calls `done` on the thread of the streams; at once if `op` is an error.
+  template <typename Answer>
+  void Submit(Result<Op> op, Pipeline::Done<Answer> done) {
+    if (!op.ok()) return done(op.error());
+    streams().Submit(*std::move(op), [done = std::move(done)](
+                                         const Op& sent, const Result<Response>& response) mutable {
+      done(Decode<Answer>(sent, response));
+    });
+  }
+
+  void AwaitSubmitted() { streams().AwaitAll(); }
+
+  template <typename Stub, typename Request, typename Message>
+  using Method = grpc::Status (Stub::*)(grpc::ClientContext*, const Request&, Message*);
+
+  // A call that is no operation on keys, and may be repeated.
+  template <typename Stub, typename Request, typename Message>
+  Result<Reply<Message>> Call(Method<Stub, Request, Message> method,
+                              const std::type_identity_t<Request>& request,
+                              const Caller::Plan& plan) {
+    Message response;
+    auto answered = Run(method, request, response, plan);
+    if (!answered.ok()) return answered.error();
+    return Reply<Message>{std::move(response), *std::move(answered)};
+  }
+
+  // As Call(), for the calls that a node also answers while it waits for a cluster, such as a node
+  // with a new disk. That answer counts only if no endpoint has another.
+  template <typename Stub, typename Request, typename Message, typename IsFounded>
+  Result<Reply<Message>> Inquire(Method<Stub, Request, Message> method,
+                                 std::optional<Duration> timeout, IsFounded is_founded) {
+    Message response;
+    std::optional<Reply<Message>> unfounded;
     const auto is_unfounded = [&](const Caller::Answered& answered) {
       if (is_founded(response)) return false;
       if (!unfounded) unfounded = {response, answered};
       return true;
     };
     auto answered =
-        caller_.Run({.timeout = timeout.value_or(timeout_), .is_unfounded = is_unfounded},
-                    [&](const Connection& at, grpc::ClientContext& context, const RequestId&) {
-                      return call(at, &context, &response);
-                    });
-    if (answered.ok()) return Reply<Response>{std::move(response), *std::move(answered)};
+        Run(method, Request(), response, {.timeout = timeout, .is_unfounded = is_unfounded});
+    if (answered.ok()) return Reply<Message>{std::move(response), *std::move(answered)};
     if (unfounded) return *std::move(unfounded);
     return answered.error();
   }
 
-  // As Read(); `request` is sent under a request id. `key` decides the partition.
-  template <typename Response, typename Request, typename Call>
-  Result<Reply<Response>> Write(std::string_view key, Request& request,
-                                const RepeatOptions& options, Call call,
-                                const std::stop_token& stop = {}) {
-    Reply<Response> reply;
-    auto answered =
-        caller_.Run({.writes = true,
-                     .persistent = true,
-                     .timeout = options.timeout.value_or(timeout_),
-                     .key = key,
-                     .request_id = options.request_id,
-                     .stop = stop},
-                    [&](const Connection& at, grpc::ClientContext& context, const RequestId& id) {
-                      request.mutable_request_id()->set_client(id.client);
-                      request.mutable_request_id()->set_sequence(id.sequence);
-                      request.mutable_request_id()->set_done_below(id.done_below);
-                      request.mutable_request_id()->set_base(id.base);
-                      return call(at, &context, request, &reply.response);
-                    });
-    if (!answered.ok()) return answered.error();
-    reply.answered = *std::move(answered);
-    const Version version = reply.response.version();
-    caller_.Learn(PartitionId{reply.response.served().partition()}, version);
-    return reply;
-  }
-
-  // The call Write, or the error that `request` is. `stop` cancels it.
-  Result<Reply<v1::WriteResponse>> WriteKey(Result<v1::WriteRequest> request,
-                                            const WriteOptions& options,
-                                            const std::stop_token& stop = {});
-
-  // As Client::Scan(). `stop` cancels it.
-  Result<ScanPage> Scan(const KeyRange& range, const ScanOptions& options,
-                        const std::stop_token& stop = {});
-
-  // The call ReadPartition. `stop` cancels it.
-  Result<Reply<v1::ReadPartitionResponse>> ReadPartition(const v1::ReadPartitionRequest& request,
-                                                         std::optional<Duration> timeout,
-                                                         const std::stop_token& stop);
-
-  // To the same cluster. The first call opens it.
-  Pipeline& pipeline();
-
-  [[nodiscard]] Duration timeout() const { return timeout_; }
-
+  [[nodiscard]] Duration timeout() const { return settings_.timeout; }
   void Learn(const Ring& ring) { caller_.Learn(ring); }
 
  private:
-  const Duration timeout_;
-  const Duration try_timeout_;
+  template <typename Stub, typename Request, typename Message>
+  Result<Caller::Answered> Run(Method<Stub, Request, Message> method, const Request& request,
+                               Message& response, const Caller::Plan& plan) {
+    return caller_.Run(
+        plan, [&](const Connection& at, grpc::ClientContext& context, const RequestId& /*id*/) {
+          return (at.stub<Stub>().*method)(&context, request, &response);
+        });
+  }
+
+  Result<Caller::Answered> Send(const Op& op, v1::PipelineResponse::Answer& message,
+                                const std::stop_token& stop);
+
+  // The first call starts their thread.
+  PipelineCore& streams();
+
+  const PipelineCore::Settings settings_;
   const Access access_;
   Caller caller_;
-  std::once_flag pipeline_opened_;
-  std::optional<Pipeline> pipeline_;
+  std::once_flag streams_started_;
+  std::optional<PipelineCore> streams_;
 };
 
 }  // namespace kvd::client

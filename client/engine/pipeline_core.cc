@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include <limits>
 #include "client/codec/from_proto.h"
 #include "client/codec/translate.h"
 #include "client/engine/retry.h"
@@ -29,6 +30,12 @@ constexpr Duration kRingAtMostEvery = std::chrono::seconds(1);
 // How long a write waits for a base, at most: without one it is only less likely to succeed.
 constexpr Duration kAwaitBase = std::chrono::milliseconds(200);
 
+uint32_t TimeoutMilliseconds(Duration time) {
+  constexpr int64_t kMost = std::numeric_limits<int32_t>::max();
+  const auto rounded = std::chrono::ceil<std::chrono::milliseconds>(time).count();
+  return static_cast<uint32_t>(std::clamp<int64_t>(rounded, 1, kMost));
+}
+
 struct WakeUp {
   grpc::Alarm alarm;
   CompletionTag step{[this](bool) { delete this; }};
@@ -46,11 +53,21 @@ struct PipelineCore::RingCall {
   CompletionTag done;
 };
 
+std::shared_ptr<Op::Request> PipelineCore::Operation::Try(uint64_t tag, Deadline now) {
+  const Deadline deadline = attempts.deadline();
+  const Duration limit = attempts.TryTimeout();
+  sent_at = now;
+  next_at = limit == Duration::zero() ? deadline : std::min(deadline, now + limit);
+  // A stream may still hold the request of the last attempt.
+  if (op.request->tag() != 0) op.request = std::make_shared<Op::Request>(*op.request);
+  op.request->set_tag(tag);
+  if (deadline != Deadline::max()) op.request->set_timeout_ms(TimeoutMilliseconds(deadline - now));
+  if (op.writes()) op.SetId(attempts.id());
+  return op.request;
+}
+
 PipelineCore::PipelineCore(Access access, const Settings& settings)
-    : settings_(settings),
-      write_ids_(DrawClientNumber),
-      streams_(std::move(access), queue_, *this),
-      thread_([this] { Run(); }) {}
+    : settings_(settings), streams_(std::move(access), queue_, *this), thread_([this] { Run(); }) {}
 
 PipelineCore::~PipelineCore() {
   AwaitAll();
@@ -64,16 +81,19 @@ PipelineCore::~PipelineCore() {
   thread_.join();
 }
 
-void PipelineCore::Submit(Operation::Asking asking) {
+void PipelineCore::Submit(Op op, Finish finish) {
   const bool is_mine = IsMine();
-  const Duration timeout = asking.options.timeout.value_or(settings_.timeout);
+  const Retry::Options options{
+      .writes = op.writes(),
+      .persistent = true,
+      .timeout = op.options.timeout.value_or(settings_.timeout),
+      .try_timeout = settings_.try_timeout * (op.scans() ? Retry::kPageTimeFactor : 1)};
   PipelineStream* stream = nullptr;
   {
     absl::MutexLock lock(&mu_);
     if (!is_mine) mu_.Await(absl::Condition(this, &PipelineCore::HasRoom));
-    auto operation = std::make_unique<Operation>(std::move(asking), timeout, settings_.try_timeout,
+    auto operation = std::make_unique<Operation>(std::move(op), std::move(finish), options, names_,
                                                  SteadyClock::now());
-    if (operation->owns_id()) operation->id = write_ids_.Begin();
     const uint64_t tag = ++last_tag_;
     Operation& added = *operations_.emplace(tag, std::move(operation)).first->second;
     ++unfinished_;
@@ -124,7 +144,7 @@ void PipelineCore::TickIfDue() {
   tick_at_ = now + kTick;
   std::vector<uint64_t> due;
   for (const auto& [tag, operation] : operations_) {
-    if (std::min(operation->next_at, operation->deadline) <= now) due.push_back(tag);
+    if (std::min(operation->next_at, operation->attempts.deadline()) <= now) due.push_back(tag);
   }
   for (const uint64_t tag : due) OnTick(tag, *operations_.at(tag));
 }
@@ -132,22 +152,22 @@ void PipelineCore::TickIfDue() {
 void PipelineCore::OnTick(uint64_t tag, Operation& operation) {
   PipelineStream* at = operation.at;
   if (at == nullptr || !at->was_open()) {  // It was not sent.
-    if (at != nullptr) operation.passed_over.insert(at);
+    if (at != nullptr) operation.attempts.passed_over().insert(at->number());
     Send(tag, operation);
     return;
   }
   const Deadline now = SteadyClock::now();
   const Hearing& hearing = streams_.HearingOf(*at);
-  const Duration limit = streams_.TimeoutOf(*at, operation.TryTimeout());
+  const Duration limit = streams_.TimeoutOf(*at, operation.attempts.TryTimeout());
   const Deadline over_at = hearing.TooLongAt(operation.sent_at, limit, now);
-  if (now < std::min(over_at, operation.deadline)) {
+  if (now < std::min(over_at, operation.attempts.deadline())) {
     operation.next_at = over_at;
     return;
   }
   if (hearing.IsSilent(operation.sent_at, limit, now)) streams_.OnSilence(*at, now);
   OnError(tag, operation,
           Translate(grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED, "no answer"),
-                    {.writes = operation.writes(), .endpoint = at->address()}));
+                    {.writes = operation.op.writes(), .endpoint = at->address()}));
 }
 
 void PipelineCore::TellFinished() {
@@ -158,7 +178,7 @@ void PipelineCore::TellFinished() {
   }
   if (finished.empty()) return;
   for (Told& told : finished) {
-    told.operation->asking.finish(std::move(told.result));
+    told.operation->finish(told.operation->op, told.result);
     told.operation.reset();  // What the next callback submits reuses this memory.
   }
   absl::MutexLock lock(&mu_);
@@ -170,11 +190,12 @@ void PipelineCore::TellFinished() {
 PipelineStream* PipelineCore::Send(uint64_t tag, Operation& operation) {
   operation.at = nullptr;
   const Deadline now = SteadyClock::now();
-  if (now < operation.deadline) {
-    while (PipelineStream* stream = streams_.Choose(operation.key(), operation.passed_over, now)) {
+  if (now < operation.attempts.deadline()) {
+    while (PipelineStream* stream =
+               streams_.Choose(operation.op.key(), operation.attempts.passed_over(), now)) {
       if (!ChooseBase(operation, *stream, now)) return AwaitBase(tag, operation, *stream, now);
       if (stream->Send(operation.Try(tag, now))) return operation.at = stream;
-      operation.passed_over.insert(stream);
+      operation.attempts.passed_over().insert(stream->number());
     }
   }
   OnNobody(tag, operation, now);
@@ -183,12 +204,12 @@ PipelineStream* PipelineCore::Send(uint64_t tag, Operation& operation) {
 
 // The ring brings the base. It is fetched early, so that only a pipeline that was idle has to wait.
 bool PipelineCore::ChooseBase(Operation& operation, PipelineStream& stream, Deadline now) {
-  if (!operation.owns_id() || operation.has_base) return true;
-  const Duration age = bases_.AgeAt(now);
+  if (!operation.lacks_base) return true;
+  const Duration age = names_.bases.AgeAt(now);
   if (age >= Bases::kGoodFor / 2 && stream.was_open()) FetchRing(stream);
   if (age >= Bases::kGoodFor && now < operation.awaits_base_until) return false;
-  operation.id.base = bases_.Of(operation.key());
-  operation.has_base = true;
+  operation.attempts.ChooseBase(operation.op.key());
+  operation.lacks_base = false;
   return true;
 }
 
@@ -199,7 +220,8 @@ PipelineStream* PipelineCore::AwaitBase(uint64_t tag, Operation& operation, Pipe
     (void)operation.Try(tag, now);
     return operation.at = &stream;
   }
-  const Duration patience = std::min<Duration>(kAwaitBase, (operation.deadline - now) / 4);
+  const Duration patience =
+      std::min<Duration>(kAwaitBase, (operation.attempts.deadline() - now) / 4);
   operation.awaits_base_until = std::min(operation.awaits_base_until, now + patience);
   operation.next_at = now;
   return nullptr;
@@ -208,7 +230,7 @@ PipelineStream* PipelineCore::AwaitBase(uint64_t tag, Operation& operation, Pipe
 void PipelineCore::SendThoseWithoutBase() {
   std::vector<uint64_t> waiting;
   for (const auto& [tag, operation] : operations_) {
-    if (operation->owns_id() && !operation->has_base) waiting.push_back(tag);
+    if (operation->lacks_base) waiting.push_back(tag);
   }
   std::ranges::sort(waiting);
   for (const uint64_t tag : waiting) Send(tag, *operations_.at(tag));
@@ -216,13 +238,12 @@ void PipelineCore::SendThoseWithoutBase() {
 
 // Everybody has been asked in this round, or cannot be reached.
 void PipelineCore::OnNobody(uint64_t tag, Operation& operation, Deadline now) {
-  operation.retry().OnUnreachable(streams_.WhyNobody());
   const bool may_connect = streams_.has_connected() || streams_.IsAnyOpening();
-  if (now >= operation.deadline || !operation.retry().MayAskAgain(may_connect)) {
-    return GiveUp(tag, operation);
+  if (!operation.attempts.OnUnreachable(streams_.WhyNobody(), may_connect) ||
+      now >= operation.attempts.deadline()) {
+    return End(tag, operation.attempts.GiveUp());
   }
-  operation.passed_over = operation.never_there;
-  operation.next_at = now + operation.retry().Pause();
+  operation.next_at = now + operation.attempts.retry().Pause();
 }
 
 void PipelineCore::OnOpen(PipelineStream& stream) {
@@ -249,15 +270,15 @@ Deadline PipelineCore::OnAnswer(PipelineStream& stream, Answer& answer) {
   const Deadline sent_at = operation.at == &stream ? operation.sent_at : Deadline();
   if (answer.has_refusal()) {
     if (operation.at != &stream) return sent_at;  // It speaks of an earlier try alone.
-    const SentCall call{.writes = operation.writes(), .endpoint = stream.address()};
+    const SentCall call{.writes = operation.op.writes(), .endpoint = stream.address()};
     OnError(answer.tag(), operation, TranslateRefusal(answer.refusal(), call));
     return sent_at;
   }
-  Learn(stream, *operation.asking.kind, answer);
-  if (operation.owns_id()) write_ids_.Finish(operation.id);
+  Learn(stream, SummaryOf(answer));
+  operation.attempts.OnAnswered();
   const uint64_t tag = answer.tag();
   const Duration took = SteadyClock::now() - operation.sent_at;
-  End(tag, Operation::Answered{.answer = answer, .endpoint = stream.address(), .took = took});
+  End(tag, Response{.message = answer, .endpoint = stream.address(), .took = took});
   return sent_at;
 }
 
@@ -271,7 +292,7 @@ void PipelineCore::OnClosed(PipelineStream& stream, bool was_open, const grpc::S
   for (const uint64_t tag : there) {
     Operation& operation = *operations_.at(tag);
     if (!was_open) {
-      operation.passed_over.insert(&stream);
+      operation.attempts.passed_over().insert(stream.number());
       Send(tag, operation);
       continue;
     }
@@ -279,59 +300,37 @@ void PipelineCore::OnClosed(PipelineStream& stream, bool was_open, const grpc::S
         status.ok() ? grpc::Status(grpc::StatusCode::UNAVAILABLE, "the node ended the stream")
                     : grpc::Status(status.error_code(), status.error_message());
     OnError(tag, operation,
-            Translate(why, {.writes = operation.writes(), .endpoint = stream.address()}));
+            Translate(why, {.writes = operation.op.writes(), .endpoint = stream.address()}));
   }
 }
 
-// A try ended so.
 void PipelineCore::OnError(uint64_t tag, Operation& operation, const Error& error) {
   const Deadline now = SteadyClock::now();
-  Retry& retry = operation.retry();
-  const Retry::Step step = retry.OnError(error);
-  if (step == Retry::Step::kStop || now >= operation.deadline) return GiveUp(tag, operation);
-  switch (step) {
-    case Retry::Step::kNeverHere:
-      operation.never_there.insert(operation.at);
-      [[fallthrough]];
-    case Retry::Step::kElsewhere:
-      operation.passed_over.insert(operation.at);
-      break;
-    case Retry::Step::kNewBase:
-      bases_.ForgetIssued();
-      operation.id.base = BaseNamedBy(error);
-      if (operation.id.base == 0) {
-        FetchRing(*operation.at);
-        operation.has_base = false;
-      }
-      [[fallthrough]];
-    default:
-      operation.at = nullptr;
-      operation.next_at = now + retry.Pause();
-      return;
+  Attempts& attempts = operation.attempts;
+  const Retry::Step step = attempts.OnError(error, operation.at->number(), now);
+  if (step == Retry::Step::kStop) return End(tag, attempts.GiveUp());
+  if (step == Retry::Step::kElsewhere || step == Retry::Step::kNeverHere) {
+    Send(tag, operation);
+    return;
   }
-  Send(tag, operation);
+  if (step == Retry::Step::kNewBase && attempts.id().base == 0) {
+    FetchRing(*operation.at);
+    operation.lacks_base = true;
+  }
+  operation.at = nullptr;
+  operation.next_at = now + attempts.retry().Pause();
 }
 
-void PipelineCore::GiveUp(uint64_t tag, Operation& operation) {
-  const Error error = operation.Conclude();
-  if (operation.owns_id()) {
-    error.kind == ErrorKind::kOutcomeUnknown ? write_ids_.Abandon(operation.id)
-                                             : write_ids_.Finish(operation.id);
-  }
-  End(tag, error);
-}
-
-void PipelineCore::End(uint64_t tag, Result<Operation::Answered> result) {
+void PipelineCore::End(uint64_t tag, Result<Response> result) {
   const auto found = operations_.find(tag);
   finished_.push_back({std::move(found->second), std::move(result)});
   operations_.erase(found);
 }
 
-void PipelineCore::Learn(PipelineStream& stream, const Operation::Kind& kind,
-                         const Answer& answer) {
-  const v1::Served& served = kind.served(answer);
+void PipelineCore::Learn(PipelineStream& stream, const Summary& summary) {
+  const v1::Served& served = *summary.served;
   const PartitionId partition{served.partition()};
-  if (const Index index = kind.index(answer); index > 0) bases_.Learn(partition, index);
+  if (summary.version > 0) names_.bases.Learn(partition, summary.version);
   if (served.hops() == 0) return;
   if (!streams_.routes().Learn(partition, served.owner())) FetchRing(stream);
 }
@@ -351,12 +350,12 @@ void PipelineCore::OnRing() {
   const std::unique_ptr<RingCall> call = std::move(ring_call_);
   const auto ring = call->status.ok() ? FromProto(call->response) : std::nullopt;
   if (ring) {
-    bases_.Learn(*ring);
+    names_.bases.Learn(*ring);
     streams_.routes().Learn(*ring);
   }
   const grpc::StatusCode code = call->status.error_code();
   if (code == grpc::StatusCode::UNAVAILABLE || code == grpc::StatusCode::DEADLINE_EXCEEDED) return;
-  bases_.LearnIssued(call->response.base(), SteadyClock::now());
+  names_.bases.LearnIssued(call->response.base(), SteadyClock::now());
   SendThoseWithoutBase();
 }
 

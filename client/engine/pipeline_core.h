@@ -1,9 +1,8 @@
-// The implementation of a Pipeline: every operation that is under way, where it was sent, and one
-// thread that receives answers, watches the time and sends again.
+// Sends operations on streams: it keeps all that are in flight, and has one thread that receives
+// responses, watches the time and retries by the rules of Attempts.
 //
-// An operation goes to the owner of its key if that is known, else to any node that answers. It is
-// tried again by the rules of retry.h, and under the same request id if it writes. The first
-// definite answer counts, whichever attempt it belongs to.
+// An operation goes to the owner of its key if that is known, else to any node that answers. The
+// first definite answer counts, whichever attempt it belongs to.
 //
 // Threading: thread-safe.
 #pragma once
@@ -17,12 +16,12 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
+#include "absl/functional/any_invocable.h"
 #include "absl/synchronization/mutex.h"
-#include "client/engine/bases.h"
-#include "client/engine/pipeline_operation.h"
+#include "client/codec/decode.h"
+#include "client/engine/attempts.h"
 #include "client/engine/pipeline_stream.h"
 #include "client/engine/pipeline_streams.h"
-#include "client/engine/write_ids.h"
 #include "client/result.h"
 
 namespace kvd::client {
@@ -42,20 +41,40 @@ class PipelineCore final : public PipelineStreamListener {
   PipelineCore(const PipelineCore&) = delete;
   PipelineCore& operator=(const PipelineCore&) = delete;
 
-  using Operation = PipelineOperation;
+  // Called once, on the core's thread.
+  using Finish = absl::AnyInvocable<void(const Op&, const Result<Response>&)>;
 
-  // Finishes on the core's thread, once. Blocks while too much is underway; not on the core's
-  // thread.
-  void Submit(Operation::Asking asking) ABSL_LOCKS_EXCLUDED(mu_);
+  // Blocks while too many operations are in flight, unless it is called on the core's thread.
+  void Submit(Op op, Finish finish) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Blocks until everything that was submitted is finished. Not on the core's thread.
   void AwaitAll() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
   struct RingCall;
+  struct Operation {
+    Operation(Op asked, Finish on_finish, const Retry::Options& options, WriteNames& names,
+              Deadline now)
+        : op(std::move(asked)),
+          finish(std::move(on_finish)),
+          attempts(options, op.options.request_id, names, now),
+          next_at(now) {}
+
+    // Begins an attempt, and returns its request, which is not changed any more.
+    [[nodiscard]] std::shared_ptr<Op::Request> Try(uint64_t tag, Deadline now);
+
+    Op op;
+    Finish finish;
+    Attempts attempts;
+    bool lacks_base = attempts.owns_id();
+    Deadline awaits_base_until = Deadline::max();
+    PipelineStream* at = nullptr;  // The stream of the current attempt; nullptr: there is none.
+    Deadline sent_at;
+    Deadline next_at;  // When the current attempt may time out, or the next one begins.
+  };
   struct Told {
     std::unique_ptr<Operation> operation;
-    Result<Operation::Answered> result;
+    Result<Response> result;
   };
 
   void OnOpen(PipelineStream& stream) override ABSL_LOCKS_EXCLUDED(mu_);
@@ -82,15 +101,13 @@ class PipelineCore final : public PipelineStreamListener {
   void OnNobody(uint64_t tag, Operation& operation, Deadline now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // When what it answers was sent.
-  Deadline OnAnswer(PipelineStream& stream, Operation::Answer& answer)
+  Deadline OnAnswer(PipelineStream& stream, v1::PipelineResponse::Answer& answer)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnError(uint64_t tag, Operation& operation, const Error& error)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnTick(uint64_t tag, Operation& operation) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void GiveUp(uint64_t tag, Operation& operation) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void End(uint64_t tag, Result<Operation::Answered> result) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void Learn(PipelineStream& stream, const Operation::Kind& kind, const Operation::Answer& answer)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void End(uint64_t tag, Result<Response> result) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Learn(PipelineStream& stream, const Summary& summary) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void FetchRing(PipelineStream& stream) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnRing() ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] bool HasRoom() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
@@ -100,8 +117,7 @@ class PipelineCore final : public PipelineStreamListener {
 
   const Settings settings_;
   grpc::CompletionQueue queue_;
-  WriteIds write_ids_;
-  Bases bases_;
+  WriteNames names_;
 
   absl::Mutex mu_;
   PipelineStreams streams_ ABSL_GUARDED_BY(mu_);

@@ -13,9 +13,9 @@ constexpr size_t kMessageBytes = size_t{256} << 10U;
 
 }  // namespace
 
-PipelineStream::PipelineStream(std::string address, grpc::CompletionQueue& queue,
+PipelineStream::PipelineStream(std::string address, size_t number, grpc::CompletionQueue& queue,
                                PipelineStreamListener& listener)
-    : address_(std::move(address)), queue_(queue), listener_(listener) {}
+    : address_(std::move(address)), number_(number), queue_(queue), listener_(listener) {}
 
 PipelineStream::State PipelineStream::state() const {
   absl::MutexLock lock(&mu_);

@@ -53,10 +53,11 @@ class PipelineStream {
   using Operation = v1::PipelineRequest::Operation;
 
   // Queue and listener outlive the stream, which outlives what it has in the queue.
-  PipelineStream(std::string address, grpc::CompletionQueue& queue,
+  PipelineStream(std::string address, size_t number, grpc::CompletionQueue& queue,
                  PipelineStreamListener& listener);
 
   [[nodiscard]] const std::string& address() const { return address_; }
+  [[nodiscard]] size_t number() const { return number_; }
 
   // Of where it was opened last. REQUIRES: it was opened, and is not being opened.
   [[nodiscard]] v1::Cluster::Stub& cluster() { return *cluster_; }
@@ -102,6 +103,7 @@ class PipelineStream {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const std::string address_;
+  const size_t number_;
   grpc::CompletionQueue& queue_;
   PipelineStreamListener& listener_;
   std::unique_ptr<v1::KV::Stub> kv_;            // Set by who opens.

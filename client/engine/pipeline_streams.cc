@@ -41,8 +41,7 @@ bool IsKnown(const std::shared_future<Trouble>& trouble) {
 
 }  // namespace
 
-PipelineStream* PipelineStreams::Choose(std::string_view key,
-                                        const std::set<const PipelineStream*>& passed_over,
+PipelineStream* PipelineStreams::Choose(std::string_view key, const std::set<size_t>& passed_over,
                                         Deadline now) {
   if (const std::string* owner = routes_.AddressOf(key)) {
     if (PipelineStream* stream = Take(*owner, passed_over, /*silent_too=*/false, now)) {
@@ -51,7 +50,7 @@ PipelineStream* PipelineStreams::Choose(std::string_view key,
   }
   for (auto& [address, place] : places_) {
     const bool is_open = place.stream->state() == PipelineStream::State::kOpen;
-    if (is_open && !place.silent_since && !passed_over.contains(place.stream.get())) {
+    if (is_open && !place.silent_since && !passed_over.contains(place.stream->number())) {
       return place.stream.get();
     }
   }
@@ -67,10 +66,10 @@ PipelineStream* PipelineStreams::Choose(std::string_view key,
 }
 
 PipelineStream* PipelineStreams::Take(const std::string& address,
-                                      const std::set<const PipelineStream*>& passed_over,
-                                      bool silent_too, Deadline now) {
+                                      const std::set<size_t>& passed_over, bool silent_too,
+                                      Deadline now) {
   Place* place = PlaceAt(address);
-  if (place == nullptr || passed_over.contains(place->stream.get())) return nullptr;
+  if (place == nullptr || passed_over.contains(place->stream->number())) return nullptr;
   if (place->silent_since && !silent_too) return nullptr;
   switch (place->stream->state()) {
     case PipelineStream::State::kOpen:
@@ -119,7 +118,7 @@ PipelineStreams::Place* PipelineStreams::PlaceAt(const std::string& address) {
   const auto at = config::HostPort::Parse(address);
   if (!at.ok() || at->port == 0) return nullptr;
   if (!access_.credentials->tls() && !access_.insecure && !at->is_loopback()) return nullptr;
-  auto stream = std::make_unique<PipelineStream>(address, queue_, listener_);
+  auto stream = std::make_unique<PipelineStream>(address, places_.size(), queue_, listener_);
   return &places_.try_emplace(address, *at, std::move(stream)).first->second;
 }
 

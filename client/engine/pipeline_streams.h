@@ -13,9 +13,9 @@
 #include <string>
 #include <string_view>
 
-#include "client/engine/core.h"
 #include "client/engine/pipeline_stream.h"
 #include "client/engine/routes.h"
+#include "client/net/access.h"
 #include "client/net/answer_time.h"
 #include "client/net/handshake.h"
 #include "client/net/hearing.h"
@@ -37,8 +37,7 @@ class PipelineStreams {
       : access_(std::move(access)), queue_(queue), listener_(listener) {}
 
   // A stream that is open or opening, and not among `passed_over`. nullptr: there is none, now.
-  [[nodiscard]] PipelineStream* Choose(std::string_view key,
-                                       const std::set<const PipelineStream*>& passed_over,
+  [[nodiscard]] PipelineStream* Choose(std::string_view key, const std::set<size_t>& passed_over,
                                        Deadline now);
 
   void OnOpen(const PipelineStream& stream);
@@ -98,8 +97,8 @@ class PipelineStreams {
   };
 
   [[nodiscard]] PipelineStream* Take(const std::string& address,
-                                     const std::set<const PipelineStream*>& passed_over,
-                                     bool silent_too, Deadline now);
+                                     const std::set<size_t>& passed_over, bool silent_too,
+                                     Deadline now);
   [[nodiscard]] Place* PlaceAt(const std::string& address);
   [[nodiscard]] bool Open(Place& place, Deadline now);
   static void Redial(Place& place);

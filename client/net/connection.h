@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include <tuple>
 #include "client/net/credentials.h"
 #include "client/net/resolve.h"
 #include "kvd/v1/admin.grpc.pb.h"
@@ -23,6 +24,11 @@ struct Connection {
   std::unique_ptr<v1::KV::Stub> kv;
   std::unique_ptr<v1::Cluster::Stub> cluster;
   std::unique_ptr<v1::Admin::Stub> admin;
+
+  template <typename Stub>
+  [[nodiscard]] Stub& stub() const {
+    return *std::get<const std::unique_ptr<Stub>&>(std::tie(kv, cluster, admin));
+  }
 
   // False once the connection is known to be broken. Does not reconnect.
   [[nodiscard]] bool IsReady() const;

@@ -48,7 +48,7 @@ kvd_fuzz_part(fuzz_convert OF server/rpc
   DEPS kvd_proto kvd::common kvd::node kvd::topology fmt::fmt)
 kvd_fuzz_part(fuzz_client OF client
   SOURCES api/answers.cc api/change.cc api/request_id.cc
-          codec/from_proto.cc codec/key_write.cc codec/requests.cc codec/translate.cc
+          codec/decode.cc codec/from_proto.cc codec/op.cc codec/translate.cc
           codec/walk_position.cc
   DEPS kvd_proto kvd::common kvd::config absl::strings fmt::fmt)
 

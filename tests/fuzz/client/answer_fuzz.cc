@@ -15,9 +15,8 @@
 #include <string>
 #include <string_view>
 
+#include "client/codec/decode.h"
 #include "client/codec/from_proto.h"
-#include "client/codec/key_write.h"
-#include "client/codec/requests.h"
 #include "client/codec/translate.h"
 #include "client/kvctl/cli/failure.h"
 #include "client/kvctl/cli/render_entry.h"
@@ -191,9 +190,10 @@ void TryEntry(std::string_view bytes) {
 }
 
 void TryPage(std::string_view bytes) {
-  v1::ScanResponse response;
-  if (!Parse(bytes, response)) return;
-  const auto page = client::ToPage(v1::ScanResponse(response), "n:1");
+  v1::PipelineResponse::Answer message;
+  if (!Parse(bytes, *message.mutable_scan())) return;
+  const auto page =
+      client::Decode<client::ScanPage>(*client::Op::Scan({}, {}), client::Response{message, "n:1"});
   if (!page.ok()) return TryError(page.error());
   KVD_CHECK(std::ranges::is_sorted(page->entries, {}, &client::ScanEntry::key), Quoted(bytes));
   for (const client::ScanEntry& entry : page->entries) {
@@ -202,11 +202,11 @@ void TryPage(std::string_view bytes) {
 }
 
 void TryWrite(std::string_view bytes) {
-  v1::WriteResponse response;
-  if (!Parse(bytes, response)) return;
-  const auto answer =
-      client::ToWriteAnswer<client::TouchAnswer>(response, client::FromProto(response.served()));
-  KVD_CHECK(answer.version.has_value() == response.written(), Quoted(bytes));
+  v1::PipelineResponse::Answer message;
+  if (!Parse(bytes, *message.mutable_write())) return;
+  const auto answer = client::Decode<client::TouchAnswer>(*client::Op::Touch("k", {}),
+                                                          client::Response{message, "n:1"});
+  KVD_CHECK(answer->version.has_value() == message.write().written(), Quoted(bytes));
 }
 
 void Try(uint8_t choice, std::string_view bytes) {

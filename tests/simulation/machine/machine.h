@@ -28,7 +28,7 @@ class Machine {
     topology::Founding::Options founding;
     std::function<Others(const Machine&)> others;
     std::function<void(const Machine&)> on_start;  // What a process here remembered is gone.
-    SendHello send_hello;
+    HelloSender send_hello;
     Reconciler reconciler;
     LocalClock clock;
     bool is_off = false;  // At first.

@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-#include "client/codec/requests.h"
+#include "client/codec/decode.h"
 #include "client/pipeline.h"
 #include "tests/support/eventually.h"
 #include "tests/unit/client/fake_kvd.h"
@@ -86,7 +86,10 @@ TEST_F(ClientScanTest, MistakesAreRefusedBeforeAnythingIsSent) {
 TEST_F(ClientScanTest, KeysOutOfOrderAreAFault) {
   v1::ScanResponse response;
   for (const char* key : {"a", "b", "b"}) response.add_entries()->set_key(key);
-  EXPECT_EQ(ToPage(v1::ScanResponse(response), "n:1").error().kind, ErrorKind::kFault);
+  v1::PipelineResponse::Answer message;
+  *message.mutable_scan() = response;
+  EXPECT_EQ(Decode<ScanPage>(*Op::Scan({}, {}), Response{message, "n:1"}).error().kind,
+            ErrorKind::kFault);
 }
 
 TEST_F(ClientScanTest, IteratorGoesOnOverEmptyPages) {

@@ -1,0 +1,175 @@
+// The operations on keys, of Client and of Pipeline. Each makes an Op for the engine.
+
+#include <future>
+#include <utility>
+
+#include "client/client.h"
+#include "client/engine/core.h"
+#include "client/pipeline.h"
+
+namespace kvd::client {
+namespace {
+
+WriteOptions AsWriteOptions(const RepeatOptions& options) {
+  return {.timeout = options.timeout, .request_id = options.request_id};
+}
+
+template <typename Answer>
+std::future<Result<Answer>> SubmitForFuture(Core& core, Result<Op> op) {
+  std::promise<Result<Answer>> promise;
+  auto future = promise.get_future();
+  core.Submit<Answer>(std::move(op), [promise = std::move(promise)](Result<Answer> result) mutable {
+    promise.set_value(std::move(result));
+  });
+  return future;
+}
+
+// Submits the operations of all keys before it waits for the first.
+template <typename Answer, typename MakeOp>
+std::vector<Result<Answer>> SubmitForEach(Core& core, const std::vector<std::string>& keys,
+                                          MakeOp make_op) {
+  std::vector<std::future<Result<Answer>>> futures;
+  futures.reserve(keys.size());
+  for (const std::string& key : keys) futures.push_back(SubmitForFuture<Answer>(core, make_op(key)));
+  std::vector<Result<Answer>> results;
+  results.reserve(keys.size());
+  for (auto& future : futures) results.push_back(future.get());
+  return results;
+}
+
+std::vector<Result<GetAnswer>> GetEach(Core& core, const std::vector<std::string>& keys,
+                                       const ReadOptions& options) {
+  return SubmitForEach<GetAnswer>(
+      core, keys, [&](const auto& key) { return Op::Get(key, /*omit_value=*/false, options); });
+}
+
+std::vector<Result<DeleteAnswer>> DeleteEach(Core& core, const std::vector<std::string>& keys,
+                                             const CallOptions& options) {
+  const WriteOptions each{.timeout = options.timeout};
+  return SubmitForEach<DeleteAnswer>(core, keys,
+                                     [&](const auto& key) { return Op::Delete(key, each); });
+}
+
+}  // namespace
+
+Result<GetAnswer> Client::Get(std::string_view key, ReadOptions options) const {
+  return core_->Execute<GetAnswer>(Op::Get(key, /*omit_value=*/false, options));
+}
+
+Result<ExistsAnswer> Client::Exists(std::string_view key, ReadOptions options) const {
+  return core_->Execute<ExistsAnswer>(Op::Get(key, /*omit_value=*/true, options));
+}
+
+Result<PutAnswer> Client::Put(std::string_view key, std::string_view value, const WriteOptions& options) const {
+  return core_->Execute<PutAnswer>(Op::Put(key, value, options));
+}
+
+Result<DeleteAnswer> Client::Delete(std::string_view key, const WriteOptions& options) const {
+  return core_->Execute<DeleteAnswer>(Op::Delete(key, options));
+}
+
+Result<IncrementAnswer> Client::Increment(std::string_view key, int64_t by, const RepeatOptions& options) const {
+  return core_->Execute<IncrementAnswer>(Op::Increment(key, by, AsWriteOptions(options)));
+}
+
+Result<IncrementAnswer> Client::IncrementWith(std::string_view key, int64_t by, const WriteOptions& options) const {
+  return core_->Execute<IncrementAnswer>(Op::Increment(key, by, options));
+}
+
+Result<TouchAnswer> Client::Touch(std::string_view key, const WriteOptions& options) const {
+  return core_->Execute<TouchAnswer>(Op::Touch(key, options));
+}
+
+Result<BatchAnswer> Client::Batch(const std::vector<BatchItem>& items, const RepeatOptions& options) const {
+  return core_->Execute<BatchAnswer>(Op::Batch(items, options));
+}
+
+Result<ScanPage> Client::Scan(const KeyRange& range, const ScanOptions& options) const {
+  return core_->Execute<ScanPage>(Op::Scan(range, options));
+}
+
+std::vector<Result<GetAnswer>> Client::GetMany(const std::vector<std::string>& keys, ReadOptions options) const {
+  return GetEach(*core_, keys, options);
+}
+
+std::vector<Result<DeleteAnswer>> Client::DeleteMany(const std::vector<std::string>& keys, CallOptions options) const {
+  return DeleteEach(*core_, keys, options);
+}
+
+void Pipeline::Get(std::string_view key, Done<GetAnswer> done, const ReadOptions& options) {
+  core_->Submit<GetAnswer>(Op::Get(key, /*omit_value=*/false, options), std::move(done));
+}
+
+std::future<Result<GetAnswer>> Pipeline::Get(std::string_view key, const ReadOptions& options) {
+  return SubmitForFuture<GetAnswer>(*core_, Op::Get(key, /*omit_value=*/false, options));
+}
+
+void Pipeline::Exists(std::string_view key, Done<ExistsAnswer> done, const ReadOptions& options) {
+  core_->Submit<ExistsAnswer>(Op::Get(key, /*omit_value=*/true, options), std::move(done));
+}
+
+void Pipeline::Put(std::string_view key, std::string_view value, Done<PutAnswer> done, const WriteOptions& options) {
+  core_->Submit<PutAnswer>(Op::Put(key, value, options), std::move(done));
+}
+
+std::future<Result<PutAnswer>> Pipeline::Put(std::string_view key, std::string_view value, const WriteOptions& options) {
+  return SubmitForFuture<PutAnswer>(*core_, Op::Put(key, value, options));
+}
+
+void Pipeline::Delete(std::string_view key, Done<DeleteAnswer> done, const WriteOptions& options) {
+  core_->Submit<DeleteAnswer>(Op::Delete(key, options), std::move(done));
+}
+
+std::future<Result<DeleteAnswer>> Pipeline::Delete(std::string_view key, const WriteOptions& options) {
+  return SubmitForFuture<DeleteAnswer>(*core_, Op::Delete(key, options));
+}
+
+void Pipeline::Increment(std::string_view key, int64_t by, Done<IncrementAnswer> done, const RepeatOptions& options) {
+  core_->Submit<IncrementAnswer>(Op::Increment(key, by, AsWriteOptions(options)), std::move(done));
+}
+
+std::future<Result<IncrementAnswer>> Pipeline::Increment(std::string_view key, int64_t by, const RepeatOptions& options) {
+  return SubmitForFuture<IncrementAnswer>(*core_, Op::Increment(key, by, AsWriteOptions(options)));
+}
+
+void Pipeline::IncrementWith(std::string_view key, int64_t by, Done<IncrementAnswer> done, const WriteOptions& options) {
+  core_->Submit<IncrementAnswer>(Op::Increment(key, by, options), std::move(done));
+}
+
+std::future<Result<IncrementAnswer>> Pipeline::IncrementWith(std::string_view key, int64_t by, const WriteOptions& options) {
+  return SubmitForFuture<IncrementAnswer>(*core_, Op::Increment(key, by, options));
+}
+
+void Pipeline::Touch(std::string_view key, Done<TouchAnswer> done, const WriteOptions& options) {
+  core_->Submit<TouchAnswer>(Op::Touch(key, options), std::move(done));
+}
+
+std::future<Result<TouchAnswer>> Pipeline::Touch(std::string_view key, const WriteOptions& options) {
+  return SubmitForFuture<TouchAnswer>(*core_, Op::Touch(key, options));
+}
+
+void Pipeline::Batch(const std::vector<BatchItem>& items, Done<BatchAnswer> done, const RepeatOptions& options) {
+  core_->Submit<BatchAnswer>(Op::Batch(items, options), std::move(done));
+}
+
+std::future<Result<BatchAnswer>> Pipeline::Batch(const std::vector<BatchItem>& items, const RepeatOptions& options) {
+  return SubmitForFuture<BatchAnswer>(*core_, Op::Batch(items, options));
+}
+
+void Pipeline::Scan(const KeyRange& range, Done<ScanPage> done, const ScanOptions& options) {
+  core_->Submit<ScanPage>(Op::Scan(range, options), std::move(done));
+}
+
+std::future<Result<ScanPage>> Pipeline::Scan(const KeyRange& range, const ScanOptions& options) {
+  return SubmitForFuture<ScanPage>(*core_, Op::Scan(range, options));
+}
+
+std::vector<Result<GetAnswer>> Pipeline::GetMany(const std::vector<std::string>& keys, const ReadOptions& options) {
+  return GetEach(*core_, keys, options);
+}
+
+std::vector<Result<DeleteAnswer>> Pipeline::DeleteMany(const std::vector<std::string>& keys, const CallOptions& options) {
+  return DeleteEach(*core_, keys, options);
+}
+
+}  // namespace kvd::client

@@ -1,0 +1,109 @@
+#include "client/codec/decode.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "client/codec/from_proto.h"
+#include "client/codec/own_errors.h"
+
+namespace kvd::client {
+namespace {
+
+// Capped at a year, so that arithmetic on it cannot overflow.
+std::optional<Duration> StaleBy(const v1::GetResponse& response) {
+  if (!response.has_staleness_ms()) return std::nullopt;
+  constexpr uint64_t kYear = 365ULL * 24 * 3600 * 1000;
+  return std::chrono::milliseconds(static_cast<int64_t>(std::min(response.staleness_ms(), kYear)));
+}
+
+template <typename Message>
+std::optional<Expires> ExpiresOf(const Message& message) {
+  if (!message.has_expires_at_ms()) return std::nullopt;
+  constexpr auto kMost = static_cast<uint64_t>(2 * kMaxTtl.count());  // Fits a Duration.
+  return Expires{.in = std::chrono::milliseconds(std::min(message.expires_in_ms(), kMost)),
+                 .at = message.expires_at_ms()};
+}
+
+template <typename Message>
+Summary SummaryOfWrite(const Message& message) {
+  Summary summary{&message.served(), message.version(), message.written()};
+  if (message.has_actual_version()) summary.actual_version = message.actual_version();
+  return summary;
+}
+
+// A token that does not move would make a scan endless.
+bool IsSoundPage(const v1::ScanRequest& request, const v1::ScanResponse& page) {
+  if (!request.after().empty() && page.next() == request.after()) return false;
+  for (int i = 1; i < page.entries_size(); ++i) {
+    if (page.entries(i).key() <= page.entries(i - 1).key()) return false;
+  }
+  return true;
+}
+
+}  // namespace
+
+Summary SummaryOf(const v1::PipelineResponse::Answer& message) {
+  if (message.has_get()) return {&message.get().served(), message.get().version()};
+  if (message.has_put()) return SummaryOfWrite(message.put());
+  if (message.has_delete_()) return SummaryOfWrite(message.delete_());
+  if (message.has_batch()) return SummaryOfWrite(message.batch());
+  if (message.has_increment()) {
+    const v1::IncrementResponse& sum = message.increment();
+    return {&sum.served(), sum.version(), /*written=*/true, std::nullopt, sum.value()};
+  }
+  Summary summary = SummaryOfWrite(message.write());
+  summary.number = message.write().sum();
+  return summary;
+}
+
+// Each kind of request has the same field number as its response.
+std::optional<Error> Misfit(const Op& op, const Response& response) {
+  if (static_cast<int>(response.message.result_case()) != op.request->request_case()) {
+    return Error{.kind = ErrorKind::kFault,
+                 .message = response.endpoint + " answered another operation than it was asked",
+                 .endpoint = response.endpoint};
+  }
+  if (!op.scans() || IsSoundPage(op.request->scan(), response.message.scan())) return std::nullopt;
+  return Nonsense("a page", response.endpoint);
+}
+
+Served ServedOf(const Summary& summary, const Response& response) {
+  Served served = FromProto(*summary.served);
+  served.endpoint = response.endpoint;
+  served.took = response.took;
+  return served;
+}
+
+void DecodeInto(const Response& response, GetAnswer& answer) {
+  v1::GetResponse& get = *response.message.mutable_get();
+  answer.stale_by = StaleBy(get);
+  answer.served = ServedOf({&get.served()}, response);
+  if (!get.found()) return;
+  answer.expires = ExpiresOf(get);
+  answer.entry = Entry{.value = std::move(*get.mutable_value()), .version = get.version()};
+}
+
+void DecodeInto(const Response& response, ExistsAnswer& answer) {
+  const v1::GetResponse& get = response.message.get();
+  answer.stale_by = StaleBy(get);
+  answer.served = ServedOf({&get.served()}, response);
+  if (!get.found()) return;
+  answer.expires = ExpiresOf(get);
+  answer.version = get.version();
+}
+
+void DecodeInto(const Response& response, ScanPage& page) {
+  v1::ScanResponse& scan = *response.message.mutable_scan();
+  page.count = scan.count();
+  page.next = std::move(*scan.mutable_next());
+  page.entries.reserve(static_cast<size_t>(scan.entries_size()));
+  for (v1::ScanResponse::Entry& entry : *scan.mutable_entries()) {
+    page.entries.push_back({.key = std::move(*entry.mutable_key()),
+                            .value = std::move(*entry.mutable_value()),
+                            .version = entry.version(),
+                            .value_bytes = entry.value_bytes(),
+                            .expires = ExpiresOf(entry)});
+  }
+}
+
+}  // namespace kvd::client

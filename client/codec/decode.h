@@ -1,0 +1,67 @@
+// Turns the response to an Op into the library's answer types.
+//
+// Pure. Threading: values.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "client/answers.h"
+#include "client/codec/op.h"
+#include "client/result.h"
+#include "kvd/v1/kv.pb.h"
+
+namespace kvd::client {
+
+// A node's response. It refers to memory of the engine, and is valid only until it is decoded.
+struct Response {
+  v1::PipelineResponse::Answer& message;
+  const std::string& endpoint;
+  Duration took{};  // Of the last attempt.
+};
+
+// What the responses to gets and to all writes have in common. Empty for a page of a scan.
+struct Summary {
+  const v1::Served* served = &v1::Served::default_instance();
+  Version version = 0;
+  bool written = false;
+  std::optional<Version> actual_version = {};
+  int64_t number = 0;
+};
+[[nodiscard]] Summary SummaryOf(const v1::PipelineResponse::Answer& message);
+
+// kFault if the response is not one to `op`, or contradicts itself.
+[[nodiscard]] std::optional<Error> Misfit(const Op& op, const Response& response);
+
+[[nodiscard]] Served ServedOf(const Summary& summary, const Response& response);
+
+// These take the bytes of the response.
+void DecodeInto(const Response& response, GetAnswer& answer);
+void DecodeInto(const Response& response, ExistsAnswer& answer);
+void DecodeInto(const Response& response, ScanPage& page);
+
+// The answer to a write: it gets those fields of the summary that it has.
+template <typename WriteAnswer>
+void DecodeInto(const Response& response, WriteAnswer& answer) {
+  const Summary summary = SummaryOf(response.message);
+  constexpr bool kIsOptional = requires { answer.version.has_value(); };
+  if (summary.written || !kIsOptional) answer.version = summary.version;
+  answer.actual_version = summary.actual_version;
+  answer.served = ServedOf(summary, response);
+  if constexpr (requires { answer.value; }) answer.value = summary.number;
+  if constexpr (requires { answer.failed_key; }) {
+    answer.failed_key = response.message.batch().failed_key();
+  }
+}
+
+template <typename Answer>
+Result<Answer> Decode(const Op& op, const Result<Response>& response) {
+  if (!response.ok()) return response.error();
+  if (auto misfit = Misfit(op, *response)) return *std::move(misfit);
+  Result<Answer> answer = Answer{};
+  DecodeInto(*response, *answer);
+  return answer;
+}
+
+}  // namespace kvd::client

@@ -1,0 +1,329 @@
+#include "client/codec/op.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+#include <utility>
+
+#include "client/codec/own_errors.h"
+#include "common/bytes.h"
+
+namespace kvd::client {
+namespace {
+
+std::optional<Error> Oversized(std::string_view value) {
+  if (value.size() <= kMaxValueBytes) return std::nullopt;
+  return Error{.kind = ErrorKind::kRefused,
+               .reason = Reason::kValueTooLarge,
+               .message = fmt::format("value is {}, no cluster takes more than {}",
+                                      FormatBytesBeside(value.size(), kMaxValueBytes),
+                                      FormatBytes(kMaxValueBytes)),
+               .metadata = {{"field", "value"}, {"limit", std::to_string(kMaxValueBytes)}}};
+}
+
+std::optional<Error> BadKey(std::string_view key) {
+  if (!key.empty()) return std::nullopt;
+  return BadRequest("the key is empty; a key has at least 1 byte");
+}
+
+std::optional<Error> BadBatch(const std::vector<BatchItem>& items) {
+  if (items.empty()) return BadRequest("the batch is empty; it has 1 operation to 1000");
+  if (items.size() > kMaxBatchItems) {
+    return BadRequest(
+        fmt::format("the batch has {} operations, the limit is {}", items.size(), kMaxBatchItems));
+  }
+  uint64_t bytes = 0;
+  for (const BatchItem& item : items) {
+    if (auto bad = BadKey(item.key)) return bad;
+    bytes += item.key.size() + (item.value ? item.value->size() : 0);
+    if (item.if_value) bytes += item.if_value->size();
+  }
+  if (bytes <= kMaxBatchBytes) return std::nullopt;
+  return Error{
+      .kind = ErrorKind::kRefused,
+      .reason = Reason::kValueTooLarge,
+      .message = fmt::format("batch is {}, the limit is {}",
+                             FormatBytesBeside(bytes, kMaxBatchBytes), FormatBytes(kMaxBatchBytes)),
+      .metadata = {{"field", "items"}, {"limit", std::to_string(kMaxBatchBytes)}}};
+}
+
+std::optional<Error> BadScan(const KeyRange& range, const ScanOptions& options) {
+  if (!range.end.empty() && range.start > range.end) {
+    return BadRequest(
+        fmt::format("the range is upside down: its start {} comes after its end {}; swap them",
+                    Quoted(range.start), Quoted(range.end)));
+  }
+  if (options.limit > kMaxPageEntries) {
+    return BadRequest(fmt::format("a page of {} entries is asked for, the limit is {}",
+                                  options.limit, kMaxPageEntries));
+  }
+  if (options.max_bytes <= kMaxPageBytes) return std::nullopt;
+  return BadRequest(fmt::format("a page of {} is asked for, the limit is {}",
+                                FormatBytesBeside(options.max_bytes, kMaxPageBytes),
+                                FormatBytes(kMaxPageBytes)));
+}
+
+v1::ScanRequest::Want WantToProto(Want want) {
+  switch (want) {
+    case Want::kKeys:
+      return v1::ScanRequest::WANT_KEYS;
+    case Want::kHeads:
+      return v1::ScanRequest::WANT_HEADS;
+    case Want::kCount:
+      return v1::ScanRequest::WANT_COUNT;
+    case Want::kValues:
+      break;
+  }
+  return v1::ScanRequest::WANT_VALUES;
+}
+
+// `Terms` is WriteOptions or BatchItem, which name conditions and expiry alike.
+template <typename Terms>
+bool HasFurtherTerms(const Terms& terms) {
+  return terms.if_value.has_value() || terms.if_exists.has_value() ||
+         terms.expiry.kind != Expiry::Kind::kUnset || terms.if_end != IfEnd::kAny;
+}
+
+std::optional<Error> BadExpiry(const Expiry& expiry, const v1::KeyWrite& write) {
+  using Kind = Expiry::Kind;
+  if (expiry.kind == Kind::kUnset) return std::nullopt;
+  if (write.has_delete_() || write.has_check()) {
+    return BadRequest(fmt::format("a {} takes no expiry; leave it out",
+                                  write.has_check() ? "check" : "deletion"));
+  }
+  if (write.has_touch() && (expiry.kind == Kind::kKeep || expiry.kind == Kind::kTtlIfNew)) {
+    return BadRequest(
+        "a touch cannot keep the end of the key; give it a TTL, an end, or no expiry");
+  }
+  if (expiry.kind == Kind::kKeep) return std::nullopt;
+  if (expiry.kind == Kind::kAt) {
+    if (expiry.milliseconds > 0) return std::nullopt;
+    return BadRequest(
+        fmt::format("the end is {}; an end is a positive number of milliseconds since 1970",
+                    expiry.milliseconds));
+  }
+  if (expiry.milliseconds > 0 && expiry.milliseconds <= kMaxTtl.count()) return std::nullopt;
+  return BadRequest(
+      fmt::format("the TTL is {} ms; a TTL is 1 ms to 100 years", expiry.milliseconds));
+}
+
+void SetExpiry(const Expiry& expiry, v1::KeyWrite& write) {
+  switch (expiry.kind) {
+    case Expiry::Kind::kUnset:
+      return;
+    case Expiry::Kind::kTtl:
+      return write.set_ttl_ms(expiry.milliseconds);
+    case Expiry::Kind::kAt:
+      return write.set_expires_at_ms(expiry.milliseconds);
+    case Expiry::Kind::kKeep:
+      return write.set_keep_ttl(true);
+    case Expiry::Kind::kTtlIfNew:
+      return write.set_ttl_if_new_ms(expiry.milliseconds);
+  }
+}
+
+v1::KeyWrite::Touch::IfEnd IfEndToProto(IfEnd if_end) {
+  switch (if_end) {
+    case IfEnd::kAny:
+      break;
+    case IfEnd::kNone:
+      return v1::KeyWrite::Touch::IF_END_NONE;
+    case IfEnd::kSet:
+      return v1::KeyWrite::Touch::IF_END_SET;
+    case IfEnd::kBefore:
+      return v1::KeyWrite::Touch::IF_END_BEFORE;
+    case IfEnd::kAfter:
+      return v1::KeyWrite::Touch::IF_END_AFTER;
+  }
+  return v1::KeyWrite::Touch::IF_END_UNSPECIFIED;
+}
+
+// Adds the conditions and the expiry to a write that has its action.
+template <typename Terms>
+Result<v1::KeyWrite> WithTerms(v1::KeyWrite write, const Terms& terms) {
+  if (auto bad = BadExpiry(terms.expiry, write)) return *std::move(bad);
+  if (terms.if_end != IfEnd::kAny && !write.has_touch()) {
+    return BadRequest("only a touch takes the condition if_end; leave it out");
+  }
+  if (terms.if_value && terms.if_value->size() > kMaxIfValueBytes) {
+    return BadRequest(
+        fmt::format("the value to compare is {}, the limit is {}; compare the version instead",
+                    FormatBytesBeside(terms.if_value->size(), kMaxIfValueBytes),
+                    FormatBytes(kMaxIfValueBytes)));
+  }
+  if (terms.if_version) write.set_if_version(*terms.if_version);
+  if (terms.if_value) write.set_if_value(*terms.if_value);
+  if (terms.if_exists.has_value()) write.set_if_exists(*terms.if_exists);
+  if (write.has_touch()) write.mutable_touch()->set_if_end(IfEndToProto(terms.if_end));
+  SetExpiry(terms.expiry, write);
+  return write;
+}
+
+Result<v1::KeyWrite> MakeKeyWrite(const BatchItem& item) {
+  v1::KeyWrite action;
+  if (item.value) {
+    if (item.action != BatchItem::Action::kWrite) {
+      return BadRequest("a touch or a check takes no value; leave it out");
+    }
+    action.mutable_put()->set_value(*item.value);
+  } else if (item.action == BatchItem::Action::kTouch) {
+    action.mutable_touch();
+  } else if (item.action == BatchItem::Action::kCheck) {
+    if (!item.if_version && !item.if_value && !item.if_exists.has_value()) {
+      return BadRequest("the check has no condition; give it one at least");
+    }
+    action.mutable_check();
+  } else {
+    action.mutable_delete_();
+  }
+  return WithTerms(std::move(action), item);
+}
+
+std::optional<Error> AddItem(const BatchItem& item, v1::BatchItem& added) {
+  added.set_key(item.key);
+  if (item.action != BatchItem::Action::kWrite || HasFurtherTerms(item)) {
+    auto write = MakeKeyWrite(item);
+    if (!write.ok()) {
+      return BadRequest(
+          fmt::format("key {} of the batch: {}", Quoted(item.key), write.error().message));
+    }
+    *added.mutable_write() = *std::move(write);
+    return std::nullopt;
+  }
+  if (item.if_version) added.set_if_version(*item.if_version);
+  if (item.value) {
+    added.mutable_put()->set_value(*item.value);
+  } else {
+    added.mutable_delete_();
+  }
+  return std::nullopt;
+}
+
+Op WriteOpWith(const WriteOptions& options) {
+  return {.options = {options.timeout, options.request_id}};
+}
+
+v1::RequestId& IdIn(Op::Request& request) {
+  if (request.has_put()) return *request.mutable_put()->mutable_request_id();
+  if (request.has_delete_()) return *request.mutable_delete_()->mutable_request_id();
+  if (request.has_increment()) return *request.mutable_increment()->mutable_request_id();
+  if (request.has_batch()) return *request.mutable_batch()->mutable_request_id();
+  return *request.mutable_write()->mutable_request_id();
+}
+
+}  // namespace
+
+Result<Op> Op::Get(std::string_view key, bool omit_value, const ReadOptions& options) {
+  if (auto bad = BadKey(key)) return *std::move(bad);
+  Op op{.options = {options.timeout}};
+  v1::GetRequest& get = *op.request->mutable_get();
+  get.set_key(std::string(key));
+  get.set_omit_value(omit_value);
+  if (options.consistency == Consistency::kStale) get.set_consistency(v1::CONSISTENCY_STALE);
+  return op;
+}
+
+Result<Op> Op::Put(std::string_view key, std::string_view value, const WriteOptions& options) {
+  if (auto bad = BadKey(key)) return *std::move(bad);
+  if (auto oversized = Oversized(value)) return *std::move(oversized);
+  if (HasFurtherTerms(options)) {
+    v1::KeyWrite write;
+    write.mutable_put()->set_value(std::string(value));
+    return Write(key, std::move(write), options);
+  }
+  Op op = WriteOpWith(options);
+  v1::PutRequest& put = *op.request->mutable_put();
+  put.set_key(std::string(key));
+  put.set_value(std::string(value));
+  if (options.if_version) put.set_if_version(*options.if_version);
+  return op;
+}
+
+Result<Op> Op::Delete(std::string_view key, const WriteOptions& options) {
+  if (auto bad = BadKey(key)) return *std::move(bad);
+  if (HasFurtherTerms(options)) {
+    v1::KeyWrite write;
+    write.mutable_delete_();
+    return Write(key, std::move(write), options);
+  }
+  Op op = WriteOpWith(options);
+  v1::DeleteRequest& deletion = *op.request->mutable_delete_();
+  deletion.set_key(std::string(key));
+  if (options.if_version) deletion.set_if_version(*options.if_version);
+  return op;
+}
+
+Result<Op> Op::Increment(std::string_view key, int64_t by, const WriteOptions& options) {
+  if (auto bad = BadKey(key)) return *std::move(bad);
+  if (options.if_version || HasFurtherTerms(options)) {
+    v1::KeyWrite write;
+    write.mutable_increment()->set_by(by);
+    return Write(key, std::move(write), options);
+  }
+  Op op = WriteOpWith(options);
+  op.request->mutable_increment()->set_key(std::string(key));
+  op.request->mutable_increment()->set_by(by);
+  return op;
+}
+
+Result<Op> Op::Touch(std::string_view key, const WriteOptions& options) {
+  v1::KeyWrite write;
+  write.mutable_touch();
+  return Write(key, std::move(write), options);
+}
+
+Result<Op> Op::Write(std::string_view key, v1::KeyWrite write, const WriteOptions& options) {
+  if (auto bad = BadKey(key)) return *std::move(bad);
+  auto complete = WithTerms(std::move(write), options);
+  if (!complete.ok()) return complete.error();
+  Op op = WriteOpWith(options);
+  op.request->mutable_write()->set_key(std::string(key));
+  *op.request->mutable_write()->mutable_write() = *std::move(complete);
+  return op;
+}
+
+Result<Op> Op::Batch(const std::vector<BatchItem>& items, const RepeatOptions& options) {
+  if (auto bad = BadBatch(items)) return *std::move(bad);
+  Op op{.options = options};
+  for (const BatchItem& item : items) {
+    if (auto bad = AddItem(item, *op.request->mutable_batch()->add_items())) return *std::move(bad);
+  }
+  return op;
+}
+
+Result<Op> Op::Scan(const KeyRange& range, const ScanOptions& options) {
+  if (auto bad = BadScan(range, options)) return *std::move(bad);
+  Op op{.options = {options.timeout}};
+  v1::ScanRequest& scan = *op.request->mutable_scan();
+  scan.set_prefix(range.prefix);
+  scan.set_start(range.start);
+  scan.set_end(range.end);
+  scan.set_after(options.after);
+  scan.set_limit(options.limit);
+  scan.set_max_bytes(options.max_bytes);
+  scan.set_want(WantToProto(options.want));
+  if (options.consistency == Consistency::kStale) scan.set_consistency(v1::CONSISTENCY_STALE);
+  if (options.partition) scan.set_partition(options.partition->value);
+  return op;
+}
+
+const std::string& Op::key() const {
+  if (request->has_get()) return request->get().key();
+  if (request->has_put()) return request->put().key();
+  if (request->has_delete_()) return request->delete_().key();
+  if (request->has_increment()) return request->increment().key();
+  if (request->has_batch()) return request->batch().items(0).key();
+  if (request->has_write()) return request->write().key();
+  // Any node serves a scan. This key spreads scans over the nodes, and finds the owner of a tag.
+  return request->scan().start().empty() ? request->scan().prefix() : request->scan().start();
+}
+
+void Op::SetId(const RequestId& id) const {
+  v1::RequestId& field = IdIn(*request);
+  field.set_client(id.client);
+  field.set_sequence(id.sequence);
+  field.set_done_below(id.done_below);
+  field.set_base(id.base);
+}
+
+}  // namespace kvd::client

@@ -1,0 +1,49 @@
+// One operation on keys, checked and encoded, whichever way it is sent.
+//
+// Nodes of earlier releases ignore fields that they do not know. A write with expiry or further
+// conditions therefore travels as a KeyWrite, which they refuse. All other writes use the messages
+// that every release understands. Only this file knows the difference.
+//
+// Pure. Threading: values.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/client.h"
+#include "client/result.h"
+#include "kvd/v1/kv.pb.h"
+
+namespace kvd::client {
+
+struct Op {
+  using Request = v1::PipelineRequest::Operation;
+
+  // Each fails with kBadRequest, or with the refusal that every node would give.
+  static Result<Op> Get(std::string_view key, bool omit_value, const ReadOptions& options);
+  static Result<Op> Put(std::string_view key, std::string_view value, const WriteOptions& options);
+  static Result<Op> Delete(std::string_view key, const WriteOptions& options);
+  static Result<Op> Increment(std::string_view key, int64_t by, const WriteOptions& options);
+  static Result<Op> Touch(std::string_view key, const WriteOptions& options);
+  static Result<Op> Batch(const std::vector<BatchItem>& items, const RepeatOptions& options);
+  static Result<Op> Scan(const KeyRange& range, const ScanOptions& options);
+
+  // Any write of one key. `write` has only its action set.
+  static Result<Op> Write(std::string_view key, v1::KeyWrite write, const WriteOptions& options);
+
+  [[nodiscard]] bool scans() const { return request->has_scan(); }
+  [[nodiscard]] bool writes() const { return !request->has_get() && !scans(); }
+
+  // The key that decides where the operation is sent.
+  [[nodiscard]] const std::string& key() const;
+
+  // REQUIRES: writes(), and no earlier attempt still uses `request`.
+  void SetId(const RequestId& id) const;
+
+  RepeatOptions options;
+  std::shared_ptr<Request> request = std::make_shared<Request>();
+};
+
+}  // namespace kvd::client

@@ -1,0 +1,50 @@
+#include "client/engine/attempts.h"
+
+namespace kvd::client {
+
+Attempts::Attempts(const Retry::Options& options, const std::optional<RequestId>& given_id,
+                   WriteNames& names, Deadline now)
+    : options_(options),
+      names_(names),
+      began_(now),
+      deadline_(options.timeout == Duration::zero() ? Deadline::max() : now + options.timeout),
+      id_(given_id.value_or(RequestId())) {
+  options_.sent_before = given_id.has_value();
+  if (owns_id()) id_ = names_.ids.Begin();
+}
+
+Retry& Attempts::retry() {
+  if (!retry_) retry_.emplace(options_, static_cast<uint64_t>(began_.time_since_epoch().count()));
+  return *retry_;
+}
+
+Retry::Step Attempts::OnError(const Error& error, size_t node, Deadline now) {
+  const Retry::Step step = retry().OnError(error);
+  if (now >= deadline_) return Retry::Step::kStop;
+  if (step == Retry::Step::kNeverHere) never_there_.insert(node);
+  if (step == Retry::Step::kNeverHere || step == Retry::Step::kElsewhere) passed_over_.insert(node);
+  if (step == Retry::Step::kNewBase) {
+    names_.bases.ForgetIssued();
+    id_.base = BaseNamedBy(error);
+  }
+  return step;
+}
+
+bool Attempts::OnUnreachable(const Error& error, bool may_connect) {
+  retry().OnUnreachable(error);
+  passed_over_ = never_there_;
+  return retry().MayAskAgain(may_connect);
+}
+
+void Attempts::OnAnswered() {
+  if (owns_id()) names_.ids.Finish(id_);
+}
+
+Error Attempts::GiveUp() {
+  Error error = retry().Conclude(options_.writes ? id_.ToString() : "");
+  if (!owns_id()) return error;
+  error.kind == ErrorKind::kOutcomeUnknown ? names_.ids.Abandon(id_) : names_.ids.Finish(id_);
+  return error;
+}
+
+}  // namespace kvd::client

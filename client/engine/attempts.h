@@ -1,0 +1,72 @@
+// The attempts of one operation: its deadline, its request id, the nodes that it has tried, and what
+// is known of it in the end. Unary calls and streams follow these same rules. Retry classifies the
+// errors.
+//
+// Pure: the time comes from the caller. Threading: confined to its owner.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <set>
+#include <string_view>
+
+#include "client/engine/bases.h"
+#include "client/engine/retry.h"
+#include "client/engine/write_ids.h"
+#include "client/net/resolve.h"
+
+namespace kvd::client {
+
+// What the writes of one sender need for their request ids. Thread-safe.
+struct WriteNames {
+  WriteIds ids{DrawClientNumber};
+  Bases bases;
+};
+
+class Attempts {
+ public:
+  // `given_id`: the caller's id for a write. Without one, a write gets a new id from `names`.
+  Attempts(const Retry::Options& options, const std::optional<RequestId>& given_id,
+           WriteNames& names, Deadline now);
+
+  [[nodiscard]] Deadline deadline() const { return deadline_; }
+  [[nodiscard]] const RequestId& id() const { return id_; }
+  [[nodiscard]] bool owns_id() const { return options_.writes && !options_.sent_before; }
+
+  // The nodes, by the sender's numbers, that are not to be tried again in this round.
+  [[nodiscard]] std::set<size_t>& passed_over() { return passed_over_; }
+
+  // How long the next attempt may take; zero: no limit.
+  [[nodiscard]] Duration TryTimeout() const {
+    return retry_ ? retry_->TryTimeout() : options_.try_timeout;
+  }
+
+  // Created on first use, because most operations succeed at once.
+  [[nodiscard]] Retry& retry();
+
+  // REQUIRES: owns_id(), and no attempt can have been applied.
+  void ChooseBase(std::string_view key) { id_.base = names_.bases.Of(key); }
+
+  // An attempt at `node` failed. After kNewBase the id has the base that the refusal named, or 0.
+  [[nodiscard]] Retry::Step OnError(const Error& error, size_t node, Deadline now);
+
+  // No node is left to try. Returns whether another round begins, after Retry::Pause().
+  // `may_connect`: some node has been reached before, or may still be.
+  [[nodiscard]] bool OnUnreachable(const Error& error, bool may_connect);
+
+  // Exactly one of these ends the operation. GiveUp() REQUIRES: an attempt has failed.
+  void OnAnswered();
+  [[nodiscard]] Error GiveUp();
+
+ private:
+  Retry::Options options_;
+  WriteNames& names_;
+  const Deadline began_;
+  const Deadline deadline_;
+  RequestId id_;
+  std::optional<Retry> retry_;
+  std::set<size_t> passed_over_;
+  std::set<size_t> never_there_;
+};
+
+}  // namespace kvd::client

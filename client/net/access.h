@@ -1,0 +1,20 @@
+// The endpoints of a cluster, and how to connect to them.
+//
+// Threading: values.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "client/net/credentials.h"
+#include "client/net/failover.h"
+
+namespace kvd::client {
+
+struct Access {
+  std::vector<Endpoint> endpoints;
+  std::shared_ptr<Credentials> credentials;
+  bool insecure = false;  // Plaintext beyond loopback is allowed.
+};
+
+}  // namespace kvd::client
