@@ -87,6 +87,7 @@ void Node::Advance(Instant now) {
 void Node::OnWallClock(UnixMillis wall, Instant now) {
   context_.now = now;
   clocks_.OnWallClock(wall);
+  if (replicas_) replicas_->OnWallClock(wall);
 }
 
 Instant Node::NextWakeAt() const {

@@ -227,7 +227,7 @@ void Replicas::CollectOne(Slot& slot, Effects& effects,
   for (raft::Outgoing& out : wanted.messages) {
     const bool elects = std::holds_alternative<raft::VoteReply>(out.message.body) ||
                         std::holds_alternative<raft::TimeoutNow>(out.message.body);
-    const LogTime landmark = elects ? replica.timeline().Landmark() : LogTime();
+    const LogTime landmark = elects ? replica.timeline().Landmark(wall_clock_) : LogTime();
     frame_to(out.node).raft.push_back({GroupOf(partition), std::move(out.message), landmark});
   }
   if (!wanted.committed.empty()) {

@@ -103,6 +103,7 @@ class Replicas {
   [[nodiscard]] bool IsInTouch(PartitionId partition, Instant now) const;
   [[nodiscard]] std::vector<Inquiry> OutOfTouch(Instant now) const;
 
+  void OnWallClock(UnixMillis wall) { wall_clock_ = wall; }
   void Advance(Instant now);
   [[nodiscard]] Instant NextWakeAt() const;
 
@@ -179,6 +180,7 @@ class Replicas {
   std::set<std::pair<Instant, PartitionId>> wakes_;  // One per replica; may be early, never late.
   Duration longest_round_trip_{};
   Instant now_{};
+  UnixMillis wall_clock_ = 0;
   GroupCounts counts_;
 };
 

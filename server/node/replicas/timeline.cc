@@ -40,9 +40,9 @@ Index Timeline::IndexBefore(UnixMillis time) const {
   return later == points_.begin() ? 0 : std::prev(later)->index;
 }
 
-LogTime Timeline::Landmark() const {
+LogTime Timeline::Landmark(UnixMillis now) const {
   if (points_.empty()) return {};
-  const UnixMillis latest = std::max(points_.back().time, kLandmarkAgeMs);
+  const UnixMillis latest = std::max({now, points_.back().time, kLandmarkAgeMs});
   const auto later = std::ranges::lower_bound(points_, latest - kLandmarkAgeMs, {}, &LogTime::time);
   return later == points_.begin() ? *later : *std::prev(later);
 }

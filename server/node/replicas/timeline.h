@@ -29,7 +29,7 @@ class Timeline {
   [[nodiscard]] Index IndexBefore(UnixMillis time) const;
 
   // The latest point that is older than the bases in use, or else the oldest point.
-  [[nodiscard]] LogTime Landmark() const;
+  [[nodiscard]] LogTime Landmark(UnixMillis now) const;
 
   [[nodiscard]] bool empty() const { return points_.empty(); }
 
