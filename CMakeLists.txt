@@ -44,7 +44,7 @@ if(KVD_SANITIZE)
 endif()
 
 if(KVD_FUZZ)
-  add_compile_options(-fsanitize=fuzzer-no-link)  # The rooms must report coverage, not only the targets.
+  add_compile_options(-fsanitize=fuzzer-no-link)  # The modules must report coverage, not only the targets.
 endif()
 
 find_package(Threads REQUIRED)  # Before gRPC, whose targets name Threads::Threads.
@@ -97,24 +97,24 @@ if(KVD_SANITIZE MATCHES thread)
   link_libraries(kvd_witness $<TARGET_OBJECTS:kvd_witness_options>)
 endif()
 
-# kvd_room(<folder> SOURCES ... DEPS ... PRIVATE ...)
+# kvd_module(<folder> SOURCES ... DEPS ... PRIVATE ...)
 #
-# A room is a folder, a library and an alias of one name: server/ring is kvd_server_ring and
+# A module is a folder, a library and an alias of one name: server/ring is kvd_server_ring and
 # kvd::ring. DEPS may be included from its headers, PRIVATE only from its sources. Both lists go to
-# rooms.txt, which tests/tidy compares with the includes.
-file(WRITE ${PROJECT_BINARY_DIR}/rooms.txt "")
-function(kvd_room folder)
-  cmake_parse_arguments(ROOM "" "" "SOURCES;DEPS;PRIVATE" ${ARGN})
+# modules.txt, which tests/tidy compares with the includes.
+file(WRITE ${PROJECT_BINARY_DIR}/modules.txt "")
+function(kvd_module folder)
+  cmake_parse_arguments(MODULE "" "" "SOURCES;DEPS;PRIVATE" ${ARGN})
   string(REPLACE "/" "_" target kvd_${folder})
   string(REGEX REPLACE ".*/" "" name ${folder})
-  list(TRANSFORM ROOM_SOURCES PREPEND ${PROJECT_SOURCE_DIR}/${folder}/)
-  add_library(${target} STATIC ${ROOM_SOURCES})
+  list(TRANSFORM MODULE_SOURCES PREPEND ${PROJECT_SOURCE_DIR}/${folder}/)
+  add_library(${target} STATIC ${MODULE_SOURCES})
   add_library(kvd::${name} ALIAS ${target})
   target_include_directories(${target} PUBLIC ${PROJECT_SOURCE_DIR})
   target_compile_features(${target} PUBLIC cxx_std_20)
-  target_link_libraries(${target} PUBLIC ${ROOM_DEPS} PRIVATE ${ROOM_PRIVATE} kvd_options)
-  string(REPLACE ";" " " line "${folder}: ${ROOM_DEPS} | ${ROOM_PRIVATE}")
-  file(APPEND ${PROJECT_BINARY_DIR}/rooms.txt "${line}\n")
+  target_link_libraries(${target} PUBLIC ${MODULE_DEPS} PRIVATE ${MODULE_PRIVATE} kvd_options)
+  string(REPLACE ";" " " line "${folder}: ${MODULE_DEPS} | ${MODULE_PRIVATE}")
+  file(APPEND ${PROJECT_BINARY_DIR}/modules.txt "${line}\n")
 endfunction()
 
 # kvd_page(<program> <file> <word>...)

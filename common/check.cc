@@ -10,8 +10,8 @@ namespace kvd::internal {
 
 void CheckFailed(const char* file, int line, const std::string& what) {
   // stderr may be a full pipe that is never read. That must not block the abort.
-  pollfd room{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
-  if (poll(&room, 1, 1000) == 1) {
+  pollfd writable{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
+  if (poll(&writable, 1, 1000) == 1) {
     std::fprintf(stderr, "%s:%d: broken invariant: %s\n", file, line, what.c_str());
   }
   std::abort();

@@ -1,9 +1,9 @@
 if(NOT KVD_PROGRAMS)  # The client reads no cluster files, and needs no YAML.
-  kvd_room(config SOURCES host_port.cc units.cc DEPS kvd::common PRIVATE fmt::fmt)
+  kvd_module(config SOURCES host_port.cc units.cc DEPS kvd::common PRIVATE fmt::fmt)
   return()
 endif()
 
-kvd_room(config
+kvd_module(config
   SOURCES cluster_id.cc diagnostic.cc facts.cc host_port.cc identity_pattern.cc load.cc parse.cc print.cc resolve.cc rules.cc sample.cc
           section.cc suggest.cc units.cc which_node.cc yaml_tree.cc
   DEPS kvd::common

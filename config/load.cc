@@ -69,11 +69,11 @@ std::string InUtf8(std::string text) {
   char* from = text.data();
   char* to = out.data();
   size_t left = text.size();
-  size_t room = out.size();
-  const size_t converted = iconv(conversion, &from, &left, &to, &room);
+  size_t capacity_left = out.size();
+  const size_t converted = iconv(conversion, &from, &left, &to, &capacity_left);
   iconv_close(conversion);
   if (converted == size_t(-1)) return text;
-  out.resize(out.size() - room);
+  out.resize(out.size() - capacity_left);
   return out;
 }
 

@@ -1,4 +1,4 @@
-# In the order of the arrows: a room sees only what is above it.
+# In the order of the arrows: a module sees only what is above it.
 add_subdirectory(ring)
 add_subdirectory(storage)
 add_subdirectory(observability)

@@ -1,4 +1,4 @@
-kvd_room(client/backup
+kvd_module(client/backup
   SOURCES copy.cc create.cc folder.cc format.cc order.cc piece.cc prune.cc read.cc restore_plan.cc
           spool.cc stream.cc verify.cc
   DEPS kvd::client kvd::common kvd::files absl::int128

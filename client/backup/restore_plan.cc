@@ -26,7 +26,7 @@ constexpr size_t kLargeBlockBytes = 64 * kBlockBytes;
 constexpr uint64_t kBlocksPerSample = 17;
 
 // Nodes do not report how much space they keep free, so assume about the minimum of any settings.
-uint64_t RoomOf(const client::NodeLoad& load) {
+uint64_t FreeSpaceOf(const client::NodeLoad& load) {
   const uint64_t kept =
       std::clamp(load.disk_capacity_bytes / 16, kLeastKeptFree, 8 * kLeastKeptFree);
   return load.disk_full ? 0 : std::max(load.disk_free_bytes, kept) - kept;
@@ -40,7 +40,7 @@ std::optional<Misfit> FindSmallNode(uint64_t keys, uint64_t bytes,
     if (!node.load || node.load->disk_capacity_bytes == 0) continue;
     const uint64_t share = bytes * node.replicas / target.partitions;
     const uint64_t present = std::min(node.load->disk_bytes, node.load->keys * (bytes / keys));
-    const uint64_t room = RoomOf(*node.load);
+    const uint64_t room = FreeSpaceOf(*node.load);
     if (share <= present + room) continue;
     return Misfit{
         Misfit::Kind::kTooSmall,
@@ -119,7 +119,7 @@ std::optional<Misfit> FindMisfit(const RestorePlan& plan, const client::ClusterS
 bool IsTight(const RestorePlan& plan, const client::ClusterStatus& target) {
   return std::ranges::any_of(target.nodes, [&](const client::NodeStatus& node) {
     return node.load && node.load->disk_capacity_bytes > 0 &&
-           plan.bytes * node.replicas > RoomOf(*node.load) * target.partitions;
+           plan.bytes * node.replicas > FreeSpaceOf(*node.load) * target.partitions;
   });
 }
 

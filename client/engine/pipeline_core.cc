@@ -91,7 +91,7 @@ void PipelineCore::Submit(Op op, Finish finish) {
   PipelineStream* stream = nullptr;
   {
     absl::MutexLock lock(&mu_);
-    if (!is_mine) mu_.Await(absl::Condition(this, &PipelineCore::HasRoom));
+    if (!is_mine) mu_.Await(absl::Condition(this, &PipelineCore::HasCapacity));
     auto operation = std::make_unique<Operation>(std::move(op), std::move(finish), options, names_,
                                                  SteadyClock::now());
     const uint64_t tag = ++last_tag_;

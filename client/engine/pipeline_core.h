@@ -110,7 +110,7 @@ class PipelineCore final : public PipelineStreamListener {
   void Learn(PipelineStream& stream, const Summary& summary) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void FetchRing(PipelineStream& stream) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnRing() ABSL_LOCKS_EXCLUDED(mu_);
-  [[nodiscard]] bool HasRoom() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+  [[nodiscard]] bool HasCapacity() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
     return unfinished_ < settings_.max_underway;
   }
   [[nodiscard]] bool IsIdle() const ABSL_SHARED_LOCKS_REQUIRED(mu_) { return unfinished_ == 0; }

@@ -1,3 +1,3 @@
-kvd_room(client/files
+kvd_module(client/files
   SOURCES file.cc
   DEPS kvd::common)

@@ -16,7 +16,7 @@ namespace kvd::formats {
 namespace {
 
 // Catches seconds given as milliseconds: this is 1973 in milliseconds, but 5138 in seconds.
-constexpr int64_t kEarliestEnd = 100'000'000'000;
+constexpr int64_t kEarliestExpiry = 100'000'000'000;
 
 constexpr auto kFields = std::to_array<std::pair<std::string_view, Field>>({
     {"key", &Fields::key},
@@ -87,7 +87,7 @@ std::variant<client::Expiry, Flaw> ExpiryOf(const Fields& fields, UnixMillis now
                                         "with all digits, at most 100 years ahead",
                                         Quoted(end->text))};
   }
-  if (*ms >= kEarliestEnd) return client::Expiry::At(static_cast<UnixMillis>(*ms));
+  if (*ms >= kEarliestExpiry) return client::Expiry::At(static_cast<UnixMillis>(*ms));
   return Flaw{end->place, fmt::format("\"expires_at_ms\" is {}, which is before 1974; multiply "
                                       "seconds by 1000, and give a duration as \"ttl_ms\"",
                                       *ms)};

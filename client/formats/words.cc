@@ -84,7 +84,7 @@ class Splitter {
 
   bool BeginsComment() {
     if (command_.words.empty() || EndsWord(in_.Peek(1))) return true;
-    const Hash hash = rules_.judge_hash(command_.words);
+    const Hash hash = rules_.classify_hash(command_.words);
     if (hash == Hash::kAmbiguous) {
       Refuse(in_.place(),
              "# may begin a word or a comment here; quote the word, or write a space after #");

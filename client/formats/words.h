@@ -32,9 +32,10 @@ struct WordRules {
   size_t max_words = 0;
   std::string home{};  // Replaces ~. Empty: ~ stays.
 
-  // Both callbacks receive the preceding words of the command. `judge_hash` receives at least one.
+  // Both callbacks receive the preceding words of the command. `classify_hash` receives at least
+  // one.
   std::function<Operators(const Words&)> operators = [](const Words&) { return Operators::kPlain; };
-  std::function<Hash(const Words&)> judge_hash = [](const Words&) { return Hash::kWord; };
+  std::function<Hash(const Words&)> classify_hash = [](const Words&) { return Hash::kWord; };
 };
 
 struct Command {

@@ -1,4 +1,4 @@
-kvd_room(client/kvctl
+kvd_module(client/kvctl
   SOURCES run.cc
           bench/bench_plan.cc bench/commands_bench.cc bench/render_bench.cc
           cli/arguments.cc cli/command_line.cc cli/contexts.cc cli/exit_code.cc cli/failure.cc

@@ -1,4 +1,4 @@
-# kvd_link(<program> <room>): links the program with a room and all that the room needs.
+# kvd_link(<program> <module>): links the program with a module and all that the module needs.
 #
 # gRPC consists of 50 shared libraries, and to load them takes longer than a get. So gRPC, Protocol
 # Buffers, abseil and what only they need are linked statically. All other libraries are shared:
@@ -49,7 +49,7 @@ function(kvd_find_static_grpc)
   endif()
 endfunction()
 
-function(kvd_link program room)
+function(kvd_link program module)
   set(archives "")
   if(NOT KVD_SANITIZE)
     kvd_find_static_grpc()
@@ -57,13 +57,13 @@ function(kvd_link program room)
   set_target_properties(${program} PROPERTIES KVD_ARCHIVES "${archives}")
   if(NOT archives)
     message(STATUS "${program} is linked with the shared gRPC")
-    target_link_libraries(${program} PRIVATE ${room} kvd_options)
+    target_link_libraries(${program} PRIVATE ${module} kvd_options)
     return()
   endif()
 
-  # The rooms below this one, as files: as targets they would bring the shared libraries.
-  set(waiting ${room})
-  set(rooms "")
+  # The modules below this one, as files: as targets they would bring the shared libraries.
+  set(waiting ${module})
+  set(modules "")
   while(waiting)
     list(POP_FRONT waiting library)
     if(TARGET ${library})
@@ -74,10 +74,10 @@ function(kvd_link program room)
         set(library ${target})
       endif()
     endif()
-    if(library IN_LIST rooms)
+    if(library IN_LIST modules)
       continue()
     elseif(TARGET ${library} AND type STREQUAL STATIC_LIBRARY AND NOT imported)
-      list(APPEND rooms ${library})
+      list(APPEND modules ${library})
       get_target_property(needed ${library} LINK_LIBRARIES)
       list(APPEND waiting ${needed})
     elseif(NOT library MATCHES "^(absl|gRPC|protobuf)::")
@@ -85,8 +85,8 @@ function(kvd_link program room)
     endif()
   endwhile()
   list(REMOVE_DUPLICATES shared)
-  list(TRANSFORM rooms REPLACE "(.+)" "$<TARGET_FILE:\\1>" OUTPUT_VARIABLE files)
-  add_dependencies(${program} ${rooms})
+  list(TRANSFORM modules REPLACE "(.+)" "$<TARGET_FILE:\\1>" OUTPUT_VARIABLE files)
+  add_dependencies(${program} ${modules})
   target_link_options(${program} PRIVATE LINKER:--as-needed)
   target_link_libraries(${program}
     PRIVATE -Wl,--start-group ${files} ${archives} -Wl,--end-group ${shared})

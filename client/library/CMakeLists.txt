@@ -6,7 +6,7 @@ include(GNUInstallDirs)
 add_library(kvd_library STATIC
   $<TARGET_OBJECTS:kvd_client> $<TARGET_OBJECTS:kvd_common> $<TARGET_OBJECTS:kvd_common_machine>
   $<TARGET_OBJECTS:kvd_proto>
-  # Of the room config only this: the rest reads YAML.
+  # Of the module config only this: the rest reads YAML.
   ${PROJECT_SOURCE_DIR}/config/host_port.cc ${PROJECT_SOURCE_DIR}/config/units.cc)
 set_target_properties(kvd_library PROPERTIES OUTPUT_NAME kvd EXPORT_NAME client)
 target_compile_features(kvd_library PUBLIC cxx_std_20)

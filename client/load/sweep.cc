@@ -11,7 +11,7 @@ namespace {
 constexpr Duration kBetweenLooks = std::chrono::milliseconds(100);
 
 // The limit of operations in flight. More would only use memory, here and on the nodes.
-size_t Underway(const RecordFormat& format) {
+size_t MaxInFlight(const RecordFormat& format) {
   constexpr size_t kMost = 2000;
   constexpr size_t kMostBytes = size_t{16} << 20U;
   return std::clamp<size_t>(kMostBytes / (format.options().value_bytes + 1), 1, kMost);
@@ -20,7 +20,10 @@ size_t Underway(const RecordFormat& format) {
 class Sweep {
  public:
   Sweep(client::Pipeline& pipeline, const RecordFormat& format, Watch watch)
-      : pipeline_(pipeline), format_(format), watch_(std::move(watch)), slots_(Underway(format)) {}
+      : pipeline_(pipeline),
+        format_(format),
+        watch_(std::move(watch)),
+        slots_(MaxInFlight(format)) {}
 
   // Calls `one` for each record in [begin, end). Each operation must finish with EndOne(). Returns
   // false if stopped early.

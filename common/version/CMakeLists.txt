@@ -1,4 +1,4 @@
-kvd_room(common/version SOURCES commit.cc PRIVATE kvd::common)
+kvd_module(common/version SOURCES commit.cc PRIVATE kvd::common)
 
 set(header ${CMAKE_CURRENT_BINARY_DIR}/generated.h)
 add_custom_target(kvd_commit

@@ -1,4 +1,4 @@
-kvd_room(server/daemon
+kvd_module(server/daemon
   SOURCES background.cc instance.cc
           data/data_claim.cc data/disk_monitor.cc data/fitness.cc data/node_data.cc
           data/renewal.cc

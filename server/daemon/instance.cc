@@ -192,8 +192,8 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
   }
   if (certificate_watch_ != nullptr) certificate_watch_->Start();
   runtime_->Start(*server_);
-  SayServes();
-  SayReady();
+  LogServing();
+  NotifyReady();
   return std::nullopt;
 }
 
@@ -210,7 +210,7 @@ void Instance::Secure(const MaybeCertificates& certificates) {
       CertificateWatch::Options{
           .files = FilesOf(setup_.node),
           .uri = UriOf(setup_.node),
-          .in_force = *certificates,
+          .in_effect = *certificates,
           .use = [this](const security::Certificates& fresh) { credentials_->Renew(fresh); }},
       logger_);
   if (const auto refused = WhatClientsRefuse(setup_, *certificates)) {
@@ -235,7 +235,7 @@ std::optional<ExitError> Instance::BeObserved() {
   return std::nullopt;
 }
 
-void Instance::SayServes() const {
+void Instance::LogServing() const {
   LogLine line{LogLevel::kInfo,
                "daemon",
                fmt::format("kvd {} serves", ReleaseVersion()),
@@ -253,7 +253,7 @@ void Instance::SayServes() const {
 }
 
 // Reports readiness even while the node waits to found or join a cluster, which has no time limit.
-void Instance::SayReady() {
+void Instance::NotifyReady() {
   if (!manager_.listens()) return;
   if (const Status said = manager_.Say({{"READY", "1"}, {"STATUS", "started"}}); !said.ok()) {
     logger_.Write({LogLevel::kWarn,
@@ -397,7 +397,7 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
   if (access_applies) SetAccess(setup);
   setup_.file.log.slow = setup.file.log.slow;
   runtime_->PostToAll(
-      [in_force = LimitsOf(setup.file)](node::Node& node, Instant) { node.SetLimits(in_force); });
+      [in_effect = LimitsOf(setup.file)](node::Node& node, Instant) { node.SetLimits(in_effect); });
   server_->SetMaxConnections(setup_.file.limits.max_connections);
   if (before != setup_.file.limits.max_connections) ExamineFiles();
   server_->SetResponseBudget(setup_.file.limits.max_inflight_bytes);

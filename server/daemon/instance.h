@@ -69,8 +69,8 @@ class Instance {
                                                 const std::string& unreached) const;
   void Secure(const MaybeCertificates& certificates);
   [[nodiscard]] std::optional<ExitError> BeObserved();
-  void SayServes() const;
-  void SayReady();
+  void LogServing() const;
+  void NotifyReady();
   void ExamineFiles() const;
   void SetAccess(const Setup& setup);
 

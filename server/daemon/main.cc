@@ -210,7 +210,7 @@ class StopsWhileStarting {
 }
 
 // The wait is short if other nodes are missing, so that a script can start nodes one by one.
-Duration PatienceFor(const NodeCommandLine& line, const Setup& setup) {
+Duration StartTimeoutFor(const NodeCommandLine& line, const Setup& setup) {
   const bool is_alone = setup.file.nodes.size() == 1 && setup.join.empty();
   return std::chrono::seconds(line.starts_with_all || is_alone ? 30 : 2);
 }
@@ -234,7 +234,7 @@ int Serve(const NodeCommandLine& line, const Setup& setup, const OnStarted& star
   if (started) {
     const std::string awaited = [&] {
       const StopsWhileStarting stops(**logger);
-      return instance.AwaitService(PatienceFor(line, setup));
+      return instance.AwaitService(StartTimeoutFor(line, setup));
     }();
     started(awaited);
   }

@@ -1,4 +1,4 @@
-kvd_room(server/gateway
+kvd_module(server/gateway
   SOURCES authorizer.cc gateway.cc request_metrics.cc
   DEPS kvd::common kvd::config kvd::node kvd::observability kvd::runtime kvd::security
        absl::synchronization

@@ -1,3 +1,3 @@
-kvd_room(server/heartbeat
+kvd_module(server/heartbeat
   SOURCES failure_detector.cc handback.cc pacer.cc
   DEPS kvd::common)

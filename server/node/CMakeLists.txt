@@ -1,4 +1,4 @@
-kvd_room(server/node
+kvd_module(server/node
   SOURCES heartbeats.cc node.cc node_view.cc readiness.cc replica_lifecycle.cc
           cluster/admin_requests.cc cluster/admin_view.cc cluster/awaited_changes.cc
           cluster/cluster_membership.cc cluster/job_watch.cc cluster/system_group.cc

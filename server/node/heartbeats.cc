@@ -56,7 +56,7 @@ void Heartbeats::Refresh(Instant now) {
              .load = LoadAt(now),
              .draining = leadership_.is_draining(),
              .unfit = !leadership_.IsFit(now),
-             .takes_up_to = disk_.room().takes_up_to,
+             .takes_up_to = disk_.headroom().takes_up_to,
              .weakened = replicas_->led().FindWeakened(),
              .hears = peers_->Heard(now)};
   clocks_.AddTo(common_);
@@ -84,7 +84,7 @@ Load Heartbeats::LoadAt(Instant now) const {
           .version = ReleaseVersion(),
           .disk_free_bytes = disk.capacity_bytes - disk.used_bytes,
           .disk_capacity_bytes = disk.capacity_bytes,
-          .disk_full = disk_.room().full,
+          .disk_full = disk_.headroom().full,
           .largest = replicas_ ? replicas_->FindLargest() : PartitionKeys{},
           .damaged = damage_.is_found(),
           .wall_clock_ahead = clocks_.WallClockLead()};

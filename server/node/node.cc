@@ -343,7 +343,7 @@ void Node::OnFlushed(const std::vector<partition::StateMachines::Truncation>& fl
   if (!replicas_) return;
   for (const auto& [partition, through] : flushed) {
     if (replicas_->Find(partition) == nullptr) continue;
-    const Index truncate = replicas_->OnFlushed(partition, through, disk_.room().full);
+    const Index truncate = replicas_->OnFlushed(partition, through, disk_.headroom().full);
     if (truncate > 0) effects_.truncations.push_back({GroupOf(partition), truncate});
   }
 }
@@ -393,9 +393,10 @@ void Node::OnDropped(PartitionId partition, Instant now) {
   lifecycle_.OnDropped(partition);
 }
 
-void Node::OnDisk(uint64_t used_bytes, const topology::Disk& disk, const Room& room, Instant now) {
+void Node::OnDisk(uint64_t used_bytes, const topology::Disk& disk, const Headroom& headroom,
+                  Instant now) {
   context_.now = now;
-  if (disk_.OnMeasured(used_bytes, disk, room) && peers_) leadership_.HandOver(now);
+  if (disk_.OnMeasured(used_bytes, disk, headroom) && peers_) leadership_.HandOver(now);
 }
 
 void Node::OnDamage(const Status& status, Instant now) {

@@ -159,7 +159,8 @@ class Node {
   void OnDropped(PartitionId partition, Instant now);
 
   // `used_bytes`: by kvd's own files; `disk`: the whole that they are on.
-  void OnDisk(uint64_t used_bytes, const topology::Disk& disk, const Room& room, Instant now);
+  void OnDisk(uint64_t used_bytes, const topology::Disk& disk, const Headroom& headroom,
+              Instant now);
 
   // The store has found damage by itself, not in a read that the node asked for.
   void OnDamage(const Status& status, Instant now);

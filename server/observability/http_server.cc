@@ -26,7 +26,7 @@ constexpr int kBacklog = 64;
 constexpr Duration kAcceptPause = std::chrono::milliseconds(100);
 
 // How long to wait for the client to close after the response. Closing first could lose it.
-constexpr Duration kLastWords = std::chrono::seconds(1);
+constexpr Duration kDrainTimeout = std::chrono::seconds(1);
 
 Instant Now() {
   return Instant(
@@ -198,12 +198,12 @@ void HttpServer::Accept(const Socket& listener) {
       }
       return;
     }
-    if (connections_.size() >= options_.max_connections) MakeRoom();
+    if (connections_.size() >= options_.max_connections) EvictOne();
     connections_.push_back({.socket = std::move(socket), .deadline = Now() + options_.timeout});
   }
 }
 
-void HttpServer::MakeRoom() {
+void HttpServer::EvictOne() {
   const auto idle =
       std::ranges::find(connections_, Connection::Stage::kReading, &Connection::stage);
   connections_.erase(idle != connections_.end() ? idle : connections_.begin());
@@ -220,7 +220,7 @@ void HttpServer::Go(Connection& connection) const {
     if (connection.sent < connection.out.size()) return;
     shutdown(connection.socket.get(), SHUT_WR);
     connection.stage = Stage::kDraining;
-    connection.deadline = std::min(connection.deadline, Now() + kLastWords);
+    connection.deadline = std::min(connection.deadline, Now() + kDrainTimeout);
   }
   // Discards further input. Closing with unread input sends a reset, which can lose the response.
   if (connection.stage == Stage::kDraining) {

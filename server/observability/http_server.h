@@ -63,7 +63,7 @@ class HttpServer {
   void Run();
   void Await();
   void Accept(const Socket& listener);
-  void MakeRoom();
+  void EvictOne();
   void Go(Connection& connection) const;
   void Read(Connection& connection) const;
   void Answer(Connection& connection, std::string response) const;

@@ -26,7 +26,7 @@ namespace kvd::observability {
 namespace {
 
 // The pending lines of all writers. Global, so that a signal handler can read it.
-std::atomic<uint64_t> lines_underway = 0;
+std::atomic<uint64_t> pending_lines = 0;
 
 void MakeFolder(const std::filesystem::path& folder) {
   std::error_code error;
@@ -102,7 +102,7 @@ struct LineWriter::State {
   int fd;
   bool was_opened = false;      // Open() has run, successfully or not.
   bool is_within_line = false;  // The last line was written only in part, as on a full disk.
-  uint64_t untold = 0;          // Dropped lines that no notice has reported yet.
+  uint64_t unreported = 0;      // Dropped lines that no notice has reported yet.
 };
 
 // After one line is dropped, all lines are dropped until the next Take(), so the log has one gap.
@@ -115,7 +115,7 @@ void LineWriter::State::Add(Order order) {
     return;
   }
   bytes += size;
-  ++lines_underway;
+  ++pending_lines;
   waiting.push_back(std::move(order));
 }
 
@@ -138,9 +138,9 @@ void LineWriter::State::Run() {
     Orders taken = Take();
     for (Order& order : taken.orders) {
       order ? Say(*std::move(order)) : Open();
-      --lines_underway;
+      --pending_lines;
     }
-    untold += taken.dropped;
+    unreported += taken.dropped;
     SayWhatWasDropped();
     if (taken.ends) break;
   }
@@ -162,13 +162,13 @@ void LineWriter::State::Open() {
 
 void LineWriter::State::Say(std::string line) {
   SayWhatWasDropped();
-  if (untold == 0 && Put(std::move(line))) return;
-  ++untold;
+  if (unreported == 0 && Put(std::move(line))) return;
+  ++unreported;
   ++all_dropped;
 }
 
 void LineWriter::State::SayWhatWasDropped() {
-  if (untold > 0 && Put(options.say_dropped(untold))) untold = 0;
+  if (unreported > 0 && Put(options.say_dropped(unreported))) unreported = 0;
 }
 
 bool LineWriter::State::Put(std::string line) {
@@ -208,9 +208,9 @@ uint64_t LineWriter::dropped() const {
 void Tell(int descriptor, std::string text) {
   const auto say = [descriptor, text = std::move(text)] {
     WriteAll(descriptor, text);
-    --lines_underway;
+    --pending_lines;
   };
-  ++lines_underway;
+  ++pending_lines;
   try {
     std::thread(say).detach();
   } catch (const std::system_error&) {
@@ -223,7 +223,7 @@ void AwaitLines(Duration at_most) {
   using std::chrono::steady_clock;
   constexpr timespec kStep{.tv_sec = 0, .tv_nsec = 1'000'000};
   const auto until = steady_clock::now() + at_most;
-  while (lines_underway > 0 && steady_clock::now() < until) nanosleep(&kStep, nullptr);
+  while (pending_lines > 0 && steady_clock::now() < until) nanosleep(&kStep, nullptr);
 }
 
 }  // namespace kvd::observability

@@ -73,7 +73,7 @@ class Encoder {
     if (write.if_value) out_.String(*write.if_value);
     out_.U8(write.if_exists.has_value() ? 1 : 0);
     if (write.if_exists.has_value()) out_.U8(*write.if_exists ? 1 : 0);
-    out_.U8(static_cast<uint8_t>(write.if_end));
+    out_.U8(static_cast<uint8_t>(write.if_expiry));
     WriteOperand(write);
   }
 
@@ -160,7 +160,7 @@ class Decoder {
     write.if_version = Condition();
     if (Flag()) write.if_value = String();
     if (Flag()) write.if_exists = Flag();
-    KVD_ASSIGN_OR_RETURN(write.if_end, UpTo("condition", KeyWrite::IfEnd::kAfter));
+    KVD_ASSIGN_OR_RETURN(write.if_expiry, UpTo("condition", KeyWrite::IfExpiry::kAfter));
     ReadOperand(write);
     return OkStatus();
   }
@@ -224,7 +224,7 @@ class MutationDigest {
     Add(write.lifetime.ms);
     Add(write.if_value ? Hash64(*write.if_value) : 0);
     Add(write.if_exists.has_value() ? static_cast<uint64_t>(*write.if_exists) : 2);
-    Add(static_cast<uint64_t>(write.if_end));
+    Add(static_cast<uint64_t>(write.if_expiry));
   }
 
   [[nodiscard]] uint32_t Get() const { return std::max(static_cast<uint32_t>(hash_), 1U); }

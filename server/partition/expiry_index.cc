@@ -15,19 +15,19 @@ constexpr size_t kMaxEntries = 64;
 constexpr uint64_t kSweptKeyBytes = uint64_t{64} << 10U;
 constexpr uint64_t kSweptValueBytes = uint64_t{4} << 20U;
 
-// Whether `due` equals the expiry time `end` with zero or more low bits cleared.
-bool IsDueOf(UnixMillis due, UnixMillis end) {
+// Whether `due` equals the expiry time `expires_at` with zero or more low bits cleared.
+bool IsDueOf(UnixMillis due, UnixMillis expires_at) {
   if (due == 0) return false;
   const int cleared = std::countr_zero(due);
-  return due >> cleared == end >> cleared;
+  return due >> cleared == expires_at >> cleared;
 }
 
 }  // namespace
 
-UnixMillis RoundedDue(UnixMillis end, UnixMillis time) {
-  KVD_CHECK_OP(<, time, end);
-  const uint64_t step = std::bit_floor(std::max<uint64_t>((end - time) / 16, 1));
-  return end - end % step;
+UnixMillis RoundedDue(UnixMillis expires_at, UnixMillis time) {
+  KVD_CHECK_OP(<, time, expires_at);
+  const uint64_t step = std::bit_floor(std::max<uint64_t>((expires_at - time) / 16, 1));
+  return expires_at - expires_at % step;
 }
 
 // A partition whose time is still 0 has no keys that expire.

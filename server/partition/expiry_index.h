@@ -46,8 +46,9 @@ struct Swept {
   uint64_t visited = 0;                   // The number of index entries visited.
 };
 
-// The expiry time `end`, rounded down for the index at partition time `time`. REQUIRES: time < end.
-[[nodiscard]] UnixMillis RoundedDue(UnixMillis end, UnixMillis time);
+// The expiry time `expires_at`, rounded down for the index at partition time `time`. REQUIRES: time
+// < end.
+[[nodiscard]] UnixMillis RoundedDue(UnixMillis expires_at, UnixMillis time);
 
 class ExpiryIndex {
  public:

@@ -25,13 +25,13 @@ void KeySpace::Write(std::string&& key, const Before& before, storage::StoredVal
   if (storage::HasExpired(value.expires_at, applied_.time)) return Erase(key, before);
   if (before.stored) applied_.size_estimate.Remove(key, before.stored->bytes);
   applied_.size_estimate.Add(key, value.value.size());
-  Refile(key, before, value.expires_at);
+  UpdateExpiryIndex(key, before, value.expires_at);
   changed_.insert_or_assign(std::move(key), std::move(value));
 }
 
 void KeySpace::Erase(const std::string& key, const Before& before) {
   if (before.stored) applied_.size_estimate.Remove(key, before.stored->bytes);
-  Refile(key, before, 0);
+  UpdateExpiryIndex(key, before, 0);
   changed_[key] = std::nullopt;
 }
 
@@ -44,10 +44,10 @@ void KeySpace::Expire(const std::string& key, const Before& before) {
 
 // A first, short TTL is indexed at its exact expiry time, so the sweeper visits the key once. Other
 // TTLs are rounded down, so that repeated renewals share one index entry.
-void KeySpace::Refile(const std::string& key, const Before& before, UnixMillis end) {
+void KeySpace::UpdateExpiryIndex(const std::string& key, const Before& before, UnixMillis end) {
   constexpr uint64_t kShortTtlMs = 3'600'000;
-  const UnixMillis old_end = before.stored ? before.stored->expires_at : 0;
-  if (end == old_end) return;
+  const UnixMillis old_expiry = before.stored ? before.stored->expires_at : 0;
+  if (end == old_expiry) return;
   if (end != 0) {
     const bool is_exact = before.is_known && before.end() == 0 && end - time() <= kShortTtlMs;
     ++counts_.filed;
@@ -55,9 +55,9 @@ void KeySpace::Refile(const std::string& key, const Before& before, UnixMillis e
                       index_changes_);
   }
   // Removes the key's most likely index entries. A sweep removes any other when it is due.
-  index_.Remove({.due = old_end, .key = key}, index_changes_);
+  index_.Remove({.due = old_expiry, .key = key}, index_changes_);
   if (before.exists)
-    index_.Remove({.due = RoundedDue(old_end, time()), .key = key}, index_changes_);
+    index_.Remove({.due = RoundedDue(old_expiry, time()), .key = key}, index_changes_);
 }
 
 void KeySpace::MoveChangesTo(storage::StoreBatch& batch) {

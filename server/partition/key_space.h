@@ -65,7 +65,7 @@ class KeySpace {
   void MoveChangesTo(storage::StoreBatch& batch);
 
  private:
-  void Refile(const std::string& key, const Before& before, UnixMillis end);
+  void UpdateExpiryIndex(const std::string& key, const Before& before, UnixMillis end);
 
   const PartitionId partition_;
   storage::AppliedRecord& applied_;

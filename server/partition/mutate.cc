@@ -25,14 +25,14 @@ KeySpace::Need NeedOf(const KeyWrite& write) {
   if (write.if_value || write.traits().computes || write.action == Action::kTouch) {
     return KeySpace::Need::kValue;
   }
-  const bool may_keep_end = write.lifetime.kind == Lifetime::Kind::kKeep ||
-                            write.lifetime.kind == Lifetime::Kind::kTtlIfNew;
-  const bool is_blind = write.action == Action::kPut && !write.has_condition() && !may_keep_end;
+  const bool may_keep_expiry = write.lifetime.kind == Lifetime::Kind::kKeep ||
+                               write.lifetime.kind == Lifetime::Kind::kTtlIfNew;
+  const bool is_blind = write.action == Action::kPut && !write.has_condition() && !may_keep_expiry;
   return is_blind ? KeySpace::Need::kNothing : KeySpace::Need::kHead;
 }
 
 // The expiry time that the key has after the write; 0: none.
-UnixMillis EndAfter(const KeyWrite& write, const Before& before, UnixMillis time) {
+UnixMillis ExpiryAfter(const KeyWrite& write, const Before& before, UnixMillis time) {
   switch (write.lifetime.kind) {
     case Lifetime::Kind::kUnset:
       return write.traits().computes ? before.end() : 0;
@@ -48,21 +48,21 @@ UnixMillis EndAfter(const KeyWrite& write, const Before& before, UnixMillis time
   return 0;
 }
 
-bool EndIs(KeyWrite::IfEnd condition, UnixMillis end, UnixMillis new_end) {
+bool ExpiryIs(KeyWrite::IfExpiry condition, UnixMillis end, UnixMillis new_expiry) {
   const auto when = [](UnixMillis one) {
     return one == 0 ? std::numeric_limits<UnixMillis>::max() : one;
   };
   switch (condition) {
-    case KeyWrite::IfEnd::kAny:
+    case KeyWrite::IfExpiry::kAny:
       return true;
-    case KeyWrite::IfEnd::kNone:
+    case KeyWrite::IfExpiry::kNone:
       return end == 0;
-    case KeyWrite::IfEnd::kSet:
+    case KeyWrite::IfExpiry::kSet:
       return end != 0;
-    case KeyWrite::IfEnd::kBefore:
-      return when(end) < when(new_end);
-    case KeyWrite::IfEnd::kAfter:
-      return when(end) > when(new_end);
+    case KeyWrite::IfExpiry::kBefore:
+      return when(end) < when(new_expiry);
+    case KeyWrite::IfExpiry::kAfter:
+      return when(end) > when(new_expiry);
   }
   return false;
 }
@@ -72,7 +72,7 @@ bool ConditionsHold(const KeyWrite& write, const Before& before, UnixMillis time
   if (write.if_exists && *write.if_exists != before.exists) return false;
   if (!before.exists) return !write.if_value;
   if (write.if_value && *write.if_value != before.value) return false;
-  return EndIs(write.if_end, before.end(), EndAfter(write, before, time));
+  return ExpiryIs(write.if_expiry, before.end(), ExpiryAfter(write, before, time));
 }
 
 Decision Sum(const Before& before, int64_t by) {
@@ -88,7 +88,7 @@ Decision Sum(const Before& before, int64_t by) {
 // REQUIRES: the conditions of the write hold.
 Decision Perform(KeyWrite& write, Before& before, Index index, KeySpace& keys) {
   const auto store = [&](std::string&& value) {
-    const UnixMillis end = EndAfter(write, before, keys.time());
+    const UnixMillis end = ExpiryAfter(write, before, keys.time());
     keys.Write(std::move(write.key), before,
                {.version = index, .value = std::move(value), .expires_at = end});
   };

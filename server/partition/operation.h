@@ -70,7 +70,7 @@ struct KeyWrite {
     kCheck = 4,
     kExpire = 5,  // Deletes the key if it has expired. Owners propose this, clients cannot.
   };
-  enum class IfEnd : uint8_t { kAny = 0, kNone = 1, kSet = 2, kBefore = 3, kAfter = 4 };
+  enum class IfExpiry : uint8_t { kAny = 0, kNone = 1, kSet = 2, kBefore = 3, kAfter = 4 };
 
   std::string key;
   Action action = Action::kPut;
@@ -80,7 +80,7 @@ struct KeyWrite {
   std::optional<Version> if_version = {};  // 0: only if the key is absent.
   std::optional<std::string> if_value = {};
   std::optional<bool> if_exists = {};
-  IfEnd if_end = IfEnd::kAny;  // A touch's condition on the key's expiry time.
+  IfExpiry if_expiry = IfExpiry::kAny;  // A touch's condition on the key's expiry time.
 
   // The client sent a Put, Delete or Increment message, which every release understands. This
   // decides the encodings, the digest and the label in metrics, but not what the write does.
@@ -88,7 +88,7 @@ struct KeyWrite {
 
   [[nodiscard]] const ActionTraits& traits() const { return kActions[static_cast<size_t>(action)]; }
   [[nodiscard]] bool has_condition() const {
-    return if_version || if_value || if_exists.has_value() || if_end != IfEnd::kAny;
+    return if_version || if_value || if_exists.has_value() || if_expiry != IfExpiry::kAny;
   }
   [[nodiscard]] uint64_t bytes() const {
     return key.size() + value.size() + (if_value ? if_value->size() : 0);

@@ -74,7 +74,7 @@ class PageReader {
     if (storage::HasExpired(end, time)) return;
     if (query_.snapshot) return TakeOfSnapshot(record);
     if (end != 0) {
-      UnixMillis& earliest = read_.earliest_ends.try_emplace(partition, end).first->second;
+      UnixMillis& earliest = read_.earliest_expiries.try_emplace(partition, end).first->second;
       earliest = std::min(earliest, end);
     }
     if (query_.want == ScanWant::kCount) return page_.Count();

@@ -42,7 +42,7 @@ struct ScanRead {
   ScanPage page = {};
 
   // For each partition, the earliest expiry time among the unexpired keys that were read.
-  std::map<PartitionId, UnixMillis> earliest_ends = {};
+  std::map<PartitionId, UnixMillis> earliest_expiries = {};
   uint64_t records = 0;                 // The number of records visited.
   Obstacle obstacle = Obstacle::kNone;  // Why nothing was read, if so.
 
@@ -55,8 +55,8 @@ struct ScanRead {
                                           std::span<const ScanSource> sources,
                                           const ScanPace& pace);
 
-// Reads a page from a snapshot of `partition`. `earliest_ends` stays empty, because the time of a
-// snapshot never advances. REQUIRES: query.snapshot is set.
+// Reads a page from a snapshot of `partition`. `earliest_expiries` stays empty, because the time of
+// a snapshot never advances. REQUIRES: query.snapshot is set.
 [[nodiscard]] StatusOr<ScanRead> ReadPage(const storage::PartitionSnapshot& snapshot,
                                           PartitionId partition, const ScanQuery& query,
                                           const ScanPace& pace);

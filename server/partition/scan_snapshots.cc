@@ -43,7 +43,7 @@ StatusOr<ScanRead> ScanSnapshots::OpenAndRead(const ScanQuery& query, const Scan
   KVD_ASSIGN_OR_RETURN(ScanRead read, ReadFrom(held, source.partition, query, pace, now));
   const bool is_only_page = !query.snapshot->index && read.page.next.empty();
   if (is_only_page) return read;
-  if (!MakeRoom()) return ScanRead{.obstacle = ScanRead::Obstacle::kTooManySnapshots};
+  if (!FreeSlot()) return ScanRead{.obstacle = ScanRead::Obstacle::kTooManySnapshots};
   held_.emplace(std::pair(source.partition, index), std::move(held));
   return read;
 }
@@ -72,7 +72,7 @@ StatusOr<ScanRead> ScanSnapshots::ReadFrom(Held& held, PartitionId partition,
   return read;
 }
 
-bool ScanSnapshots::MakeRoom() {
+bool ScanSnapshots::FreeSlot() {
   if (held_.size() < kMaxHeld) return true;
   const auto oldest = std::ranges::min_element(held_, {}, [](const auto& each) {
     return std::pair(!each.second.is_finished(), each.second.until);

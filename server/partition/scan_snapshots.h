@@ -73,7 +73,7 @@ class ScanSnapshots {
                                                    Instant now);
 
   // Evicts a finished snapshot if all slots are in use. Returns false if no snapshot is finished.
-  [[nodiscard]] bool MakeRoom();
+  [[nodiscard]] bool FreeSlot();
 
   const storage::Store& store_;
   std::map<std::pair<PartitionId, Index>, Held> held_;

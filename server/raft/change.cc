@@ -34,9 +34,10 @@ std::optional<Replica::ChangeRefused> Leader::WhyNot(const Replica::Change& chan
   if (IsTransferring()) return ChangeRefused::kTransferring;
   if (!HasCommittedInTerm()) return ChangeRefused::kNoEntryOfOwnTerm;
   if (change.if_index != log_.configuration_index()) return ChangeRefused::kOtherConfiguration;
-  const bool is_under_way =
+  const bool is_in_progress =
       log_.configuration_index() > log_.commit() || log_.configuration().IsJoint();
-  if (is_under_way && !IsBroken(RaftRule::kTwoChangesAtOnce)) return ChangeRefused::kChangeUnderWay;
+  if (is_in_progress && !IsBroken(RaftRule::kTwoChangesAtOnce))
+    return ChangeRefused::kChangeInProgress;
   if (change.voters.empty()) return ChangeRefused::kNoVoters;
   if (next.IsJoint() && !IsCaughtUp(next) && !IsBroken(RaftRule::kPromoteUnfilled)) {
     return ChangeRefused::kNotCaughtUp;
@@ -79,7 +80,7 @@ void Leader::LeaveJoint() {
 }
 
 // Before a removed leader steps down, it asks the active voter with the longest log to campaign.
-void Leader::TellSuccessor() {
+void Leader::TransferToSuccessor() {
   const ReplicaDescriptor* successor = nullptr;
   for (const ReplicaDescriptor& voter : log_.configuration().voters) {
     if (!IsActive(voter.id)) continue;

@@ -16,7 +16,7 @@ void ConfigurationHistory::Append(Index index, Configuration configuration) {
   by_index_.emplace_back(index, std::move(configuration));
 }
 
-void ConfigurationHistory::CutFrom(Index from) {
+void ConfigurationHistory::TruncateFrom(Index from) {
   KVD_CHECK_OP(<, by_index_.begin()->first, from);
   while (index() >= from) by_index_.pop_back();
 }

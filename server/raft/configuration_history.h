@@ -21,7 +21,7 @@ class ConfigurationHistory {
   void Append(Index index, Configuration configuration);
 
   // Drops the configurations of entries at or after `from`. REQUIRES: at least one remains.
-  void CutFrom(Index from);
+  void TruncateFrom(Index from);
 
   // Drops the configurations that were superseded at or before entry `committed`.
   void ForgetBelow(Index committed);

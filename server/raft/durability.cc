@@ -6,16 +6,16 @@
 
 namespace kvd::raft {
 
-void Durability::CutFrom(Index from) {
+void Durability::TruncateFrom(Index from) {
   const Index kept = from - 1;
-  for (Written& write : under_way_) write.to = std::min(write.to, kept);
+  for (Written& write : in_flight_) write.to = std::min(write.to, kept);
   last_ = std::min(last_, kept);
   written_ = std::min(written_, kept);
   durable_ = std::min(durable_, kept);
 }
 
 void Durability::Reset(Index index, Term term) {
-  for (Written& write : under_way_) write.to = 0;
+  for (Written& write : in_flight_) write.to = 0;
   reset_ = {.index = index, .term = term};
   last_ = index;
   written_ = index;
@@ -38,17 +38,17 @@ Durability::Plan Durability::Begin() {
   hard_state_changed_ = false;
   reset_.reset();
   written_ = last_;
-  under_way_.push_back({plan.number, plan.to});
+  in_flight_.push_back({plan.number, plan.to});
   return plan;
 }
 
 void Durability::OnDurable(uint64_t number) {
   KVD_CHECK_OP(<, number, next_);
-  auto* write = under_way_.begin();
-  for (; write != under_way_.end() && write->number <= number; ++write) {
+  auto* write = in_flight_.begin();
+  for (; write != in_flight_.end() && write->number <= number; ++write) {
     durable_ = std::max(durable_, write->to);
   }
-  under_way_.erase(under_way_.begin(), write);
+  in_flight_.erase(in_flight_.begin(), write);
   done_ = std::max(done_, number);
 }
 
@@ -60,8 +60,8 @@ uint64_t Durability::NumberOf(Index index) const {
   if (index > written_ || reset_.has_value()) return next_;
   const auto carries = [&](const Written& write) { return write.to >= index; };
   if (index <= durable_) return reset_number_;
-  const auto it = std::ranges::find_if(under_way_, carries);
-  KVD_CHECK(it != under_way_.end(), "an entry that was written is under way or durable");
+  const auto it = std::ranges::find_if(in_flight_, carries);
+  KVD_CHECK(it != in_flight_.end(), "an entry that was written is under way or durable");
   return std::max(it->number, reset_number_);
 }
 

@@ -33,7 +33,7 @@ class Durability {
   // These four methods record changes in memory, which the next Begin() picks up.
   void HardStateChanged() { hard_state_changed_ = true; }
   void Appended(Index last) { last_ = last; }
-  void CutFrom(Index from);
+  void TruncateFrom(Index from);
   void Reset(Index index, Term term);
 
   [[nodiscard]] bool IsDirty() const;
@@ -64,7 +64,7 @@ class Durability {
   Index last_;
   Index written_;  // The last entry included in a started write.
   Index durable_;
-  absl::InlinedVector<Written, 3> under_way_;
+  absl::InlinedVector<Written, 3> in_flight_;
   uint64_t next_ = 1;
   uint64_t done_ = 0;
   bool hard_state_changed_ = false;

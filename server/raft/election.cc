@@ -7,8 +7,8 @@
 namespace kvd::raft {
 
 void Replica::State::Advance() {
-  if (office) {
-    if (!office->Advance()) BecomeFollower(term, std::nullopt);
+  if (leadership) {
+    if (!leadership->Advance()) BecomeFollower(term, std::nullopt);
     return;
   }
   if (timer.now() < timer.campaign_at() || !CanCampaign()) return;
@@ -18,7 +18,7 @@ void Replica::State::Advance() {
 }
 
 Instant Replica::State::NextWakeAt() const {
-  if (office) return office->NextWakeAt();
+  if (leadership) return leadership->NextWakeAt();
   return CanCampaign() ? timer.campaign_at() : Instant::max();
 }
 
@@ -32,11 +32,11 @@ bool Replica::State::CanCampaign() const {
 
 // Always true on a leader, which steps down by check-quorum if it loses its majority.
 bool Replica::State::HearsLeader() const {
-  return office || (leader.has_value() && timer.HearsLeader());
+  return leadership || (leader.has_value() && timer.HearsLeader());
 }
 
 void Replica::State::Suspect(Duration delay) {
-  if (office) return;
+  if (leadership) return;
   timer.Suspect(role == Role::kFollower ? std::optional(delay) : std::nullopt);
 }
 
@@ -72,7 +72,7 @@ void Replica::State::BecomeLeader() {
   timer.OnElected();
   own_vote.reset();
   ballot.Clear();
-  office.emplace(options, timer, term, round, log, outbox, outcomes);
+  leadership.emplace(options, timer, term, round, log, outbox, outcomes);
 }
 
 void Replica::State::AskVoters(const VoteRequest& request, Term in_term) {

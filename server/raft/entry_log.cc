@@ -81,7 +81,7 @@ void EntryLog::Append(storage::LogEntry entry) {
   cache_.push_back(std::move(entry));
 }
 
-void EntryLog::CutFrom(Index from) {
+void EntryLog::TruncateFrom(Index from) {
   KVD_CHECK_OP(>=, from, first_);
   KVD_CHECK_OP(<=, from, last_);
   while (!cache_.empty() && cache_.back().index >= from) {

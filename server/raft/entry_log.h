@@ -68,7 +68,7 @@ class EntryLog {
   void Append(storage::LogEntry entry);
 
   // Drops the entries from `from` on. REQUIRES: first <= from <= last.
-  void CutFrom(Index from);
+  void TruncateFrom(Index from);
 
   // Empties the log after a snapshot was installed. The next entry follows `position`.
   void Reset(Position position);

@@ -10,30 +10,32 @@ namespace kvd::raft {
 
 void Followers::Follow(Instant now) {
   const Configuration& configuration = log_.configuration();
-  std::erase_if(fed_, [&](const auto& entry) { return !configuration.Contains(entry.first); });
+  std::erase_if(followers_,
+                [&](const auto& entry) { return !configuration.Contains(entry.first); });
   for (const ReplicaDescriptor& member : configuration.All()) {
     if (member.id == options_.self.id) continue;
-    fed_.try_emplace(member.id, Fed{member, Progress(log_.last() + 1, now, options_.first_index)});
+    followers_.try_emplace(member.id,
+                           Follower{member, Progress(log_.last() + 1, now, options_.first_index)});
   }
 }
 
 const Progress* Followers::Find(ReplicaId member) const {
-  const auto it = fed_.find(member);
-  return it == fed_.end() ? nullptr : &it->second.progress;
+  const auto it = followers_.find(member);
+  return it == followers_.end() ? nullptr : &it->second.progress;
 }
 
 const Progress* Followers::FindOn(NodeId node) const {
   const auto on_node = [node](const auto& entry) { return entry.second.member.node == node; };
-  const auto it = std::ranges::find_if(fed_, on_node);
-  return it == fed_.end() ? nullptr : &it->second.progress;
+  const auto it = std::ranges::find_if(followers_, on_node);
+  return it == followers_.end() ? nullptr : &it->second.progress;
 }
 
 void Followers::SendAll() {
   if (!std::exchange(wants_to_send_, false)) return;
-  for (auto& [member, one] : fed_) SendTo(one);
+  for (auto& [member, one] : followers_) SendTo(one);
 }
 
-void Followers::SendTo(Fed& one) {
+void Followers::SendTo(Follower& one) {
   if (std::exchange(one.install, false) && one.progress.snapshot().has_value()) {
     one.progress.InstallSent(round_);
     Send(one.member, InstallRequest{*one.progress.snapshot()});
@@ -43,7 +45,7 @@ void Followers::SendTo(Fed& one) {
 }
 
 // Returns whether more can be sent. A follower that is held back only gets empty probes.
-bool Followers::SendNext(Fed& one) {
+bool Followers::SendNext(Follower& one) {
   const EntryLog& log = log_.entries();
   Progress& progress = one.progress;
   if (progress.mode() == Progress::Mode::kSnapshot) return false;
@@ -70,7 +72,7 @@ bool Followers::SendNext(Fed& one) {
   return true;
 }
 
-void Followers::SendEntries(Fed& one, std::vector<storage::LogEntry> entries) {
+void Followers::SendEntries(Follower& one, std::vector<storage::LogEntry> entries) {
   const Index previous = one.progress.next() - 1;
   const std::optional<Term> previous_term = log_.entries().TermAt(previous);
   KVD_CHECK(previous_term.has_value(), "what is sent follows an entry of the log");
@@ -91,8 +93,8 @@ void Followers::Send(const ReplicaDescriptor& to, decltype(Message::body) body) 
 
 std::optional<Message> Followers::BeatFor(NodeId node, bool is_current) {
   const auto on_node = [node](const auto& entry) { return entry.second.member.node == node; };
-  const auto it = std::ranges::find_if(fed_, on_node);
-  if (it == fed_.end()) return std::nullopt;
+  const auto it = std::ranges::find_if(followers_, on_node);
+  if (it == followers_.end()) return std::nullopt;
   Progress& progress = it->second.progress;
   const Index known = std::min(log_.commit(), progress.match());
   progress.BeatSent(++round_, known);
@@ -102,8 +104,8 @@ std::optional<Message> Followers::BeatFor(NodeId node, bool is_current) {
 }
 
 bool Followers::OnAppendReply(const AppendReply& reply, ReplicaId from, Instant now) {
-  const auto it = fed_.find(from);
-  if (it == fed_.end()) return false;
+  const auto it = followers_.find(from);
+  if (it == followers_.end()) return false;
   Progress& progress = it->second.progress;
   const EntryLog& log = log_.entries();
   if (reply.accepted && reply.index > log.last()) return false;  // Beyond the leader's log.
@@ -119,9 +121,9 @@ bool Followers::OnAppendReply(const AppendReply& reply, ReplicaId from, Instant 
 }
 
 bool Followers::OnBeatReply(const BeatReply& reply, ReplicaId from, Instant now) {
-  const auto it = fed_.find(from);
-  if (it == fed_.end() || reply.round > round_) return false;
-  Fed& one = it->second;
+  const auto it = followers_.find(from);
+  if (it == followers_.end() || reply.round > round_) return false;
+  Follower& one = it->second;
   one.progress.Heard(now);
   switch (one.progress.BeatAnswered(reply.round, reply.last)) {
     case Progress::Repair::kNone:
@@ -142,23 +144,23 @@ bool Followers::OnBeatReply(const BeatReply& reply, ReplicaId from, Instant now)
 }
 
 void Followers::OnLinkDown(NodeId node) {
-  for (auto& [member, one] : fed_) {
+  for (auto& [member, one] : followers_) {
     if (one.member.node == node) one.progress.LinkDown(round_);
   }
 }
 
 bool Followers::HoldBack(NodeId node, bool held) {
   const auto on_node = [node](const auto& entry) { return entry.second.member.node == node; };
-  const auto it = std::ranges::find_if(fed_, on_node);
-  if (it == fed_.end() || it->second.held == held) return false;
+  const auto it = std::ranges::find_if(followers_, on_node);
+  if (it == followers_.end() || it->second.held == held) return false;
   it->second.held = held;
   WantToSend();
   return true;
 }
 
 void Followers::OnFetched(ReplicaId follower, std::vector<storage::LogEntry> entries) {
-  const auto it = fed_.find(follower);
-  if (it == fed_.end() || !it->second.progress.fetching()) return;
+  const auto it = followers_.find(follower);
+  if (it == followers_.end() || !it->second.progress.fetching()) return;
   Progress& progress = it->second.progress;
   progress.EndFetch();
   if (entries.empty()) return progress.Pause(round_);
@@ -176,8 +178,8 @@ void Followers::OnFetched(ReplicaId follower, std::vector<storage::LogEntry> ent
 }
 
 void Followers::OnSnapshotSent(ReplicaId follower, std::optional<SnapshotPoint> sent) {
-  const auto it = fed_.find(follower);
-  if (it == fed_.end()) return;
+  const auto it = followers_.find(follower);
+  if (it == followers_.end()) return;
   Progress& progress = it->second.progress;
   if (progress.mode() != Progress::Mode::kSnapshot || progress.snapshot().has_value()) return;
   if (!sent.has_value()) return progress.SnapshotFailed(round_);

@@ -37,13 +37,13 @@ class Followers {
   [[nodiscard]] const Progress* FindOn(NodeId node) const;
 
   // See Replica::HoldBack(). REQUIRES: Find(member) != nullptr.
-  [[nodiscard]] bool IsHeld(ReplicaId member) const { return fed_.at(member).held; }
+  [[nodiscard]] bool IsHeld(ReplicaId member) const { return followers_.at(member).held; }
 
   // Whether `holds(id, progress)` is true for any follower, or for all.
   template <typename Holds>
   [[nodiscard]] bool Any(const Holds& holds) const {
     return std::ranges::any_of(
-        fed_, [&](const auto& each) { return holds(each.first, each.second.progress); });
+        followers_, [&](const auto& each) { return holds(each.first, each.second.progress); });
   }
   template <typename Holds>
   [[nodiscard]] bool All(const Holds& holds) const {
@@ -82,7 +82,7 @@ class Followers {
   }
 
  private:
-  struct Fed {
+  struct Follower {
     ReplicaDescriptor member;
     Progress progress;
     bool confirm = false;  // Send an empty append to get a lost acknowledgement again.
@@ -90,15 +90,15 @@ class Followers {
     bool held = false;     // See HoldBack().
   };
 
-  void SendTo(Fed& fed);
-  [[nodiscard]] bool SendNext(Fed& fed);
-  void SendEntries(Fed& fed, std::vector<storage::LogEntry> entries);
+  void SendTo(Follower& follower);
+  [[nodiscard]] bool SendNext(Follower& follower);
+  void SendEntries(Follower& follower, std::vector<storage::LogEntry> entries);
 
   const Replica::Options& options_;
   const Term term_;
   const LocalLog& log_;
   Outbox& outbox_;
-  std::map<ReplicaId, Fed> fed_;
+  std::map<ReplicaId, Follower> followers_;
   uint64_t round_;
   bool wants_to_send_ = false;
   std::vector<Fetch> fetches_;

@@ -100,7 +100,7 @@ bool Leader::AfterCommit() {
     return true;
   }
   if (log_.configuration().IsVoter(options_.self.id)) return true;
-  TellSuccessor();
+  TransferToSuccessor();
   return false;
 }
 
@@ -179,16 +179,16 @@ bool Leader::Transfer(ReplicaId to) {
   // Three round trips: to acknowledge the entries in flight, to elect `to`, and to hear the result.
   transfer_ = Transferring{
       .to = to, .until = timer_.now() + options_.transfer_timeout + 3 * timer_.round_trip()};
-  TellTransferTarget();
+  MaybeSendTimeoutNow();
   return true;
 }
 
 // Sends TimeoutNow only once, because a second one could depose the leader that the first elected.
-void Leader::TellTransferTarget() {
-  if (!transfer_.has_value() || transfer_->told) return;
+void Leader::MaybeSendTimeoutNow() {
+  if (!transfer_.has_value() || transfer_->timeout_now_sent) return;
   const Progress* progress = followers_.Find(transfer_->to);
   if (progress == nullptr || progress->match() < log_.last()) return;
-  transfer_->told = true;
+  transfer_->timeout_now_sent = true;
   followers_.Send(*log_.configuration().Find(transfer_->to), TimeoutNow{});
 }
 
@@ -214,7 +214,7 @@ std::optional<Replica::Progress> Leader::ProgressOf(ReplicaId member) const {
 
 bool Leader::OnAppendReply(const AppendReply& reply, ReplicaId from) {
   if (!followers_.OnAppendReply(reply, from, timer_.now())) return true;
-  TellTransferTarget();
+  MaybeSendTimeoutNow();
   return CommitByCounting();
 }
 

@@ -66,7 +66,7 @@ class Leader {
   struct Transferring {
     ReplicaId to;
     Instant until;
-    bool told = false;
+    bool timeout_now_sent = false;
   };
 
   Replica::Proposed Append(storage::EntryKind kind, std::string payload);
@@ -74,7 +74,7 @@ class Leader {
   [[nodiscard]] bool HasCommittedInTerm() const { return log_.commit() >= own_term_from_; }
   void ConfirmReads();
   [[nodiscard]] bool IsAtRest() const;
-  void TellTransferTarget();
+  void MaybeSendTimeoutNow();
   [[nodiscard]] Index MatchOf(ReplicaId member) const;
   [[nodiscard]] bool MayBeActive(ReplicaId member) const;
   [[nodiscard]] bool IsActive(ReplicaId member) const;
@@ -85,7 +85,7 @@ class Leader {
   [[nodiscard]] bool IsCaughtUp(const Configuration& next) const;
   void CheckChange(const Replica::Change& change) const;
   void LeaveJoint();
-  void TellSuccessor();
+  void TransferToSuccessor();
 
   const Replica::Options& options_;
   const ElectionTimer& timer_;

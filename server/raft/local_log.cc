@@ -50,15 +50,15 @@ void LocalLog::Take(const std::vector<storage::LogEntry>& entries) {
   };
   const auto first = std::ranges::find_if(entries, differs);
   if (first == entries.end()) return;
-  if (first->index <= last()) CutFrom(first->index);
+  if (first->index <= last()) TruncateFrom(first->index);
   std::for_each(first, entries.end(), [this](const storage::LogEntry& entry) { Append(entry); });
 }
 
-void LocalLog::CutFrom(Index from) {
+void LocalLog::TruncateFrom(Index from) {
   KVD_CHECK_OP(>, from, commit_);
-  entries_.CutFrom(from);
-  durability_.CutFrom(from);
-  if (configurations_.index() >= from) configurations_.CutFrom(from);
+  entries_.TruncateFrom(from);
+  durability_.TruncateFrom(from);
+  if (configurations_.index() >= from) configurations_.TruncateFrom(from);
   handed_out_ = std::min(handed_out_, from - 1);  // Matters only if a test breaks a RaftRule.
 }
 
@@ -110,11 +110,11 @@ void LocalLog::OnApplied(Index index) {
 
 void LocalLog::BeginInstall(const SnapshotPoint& snapshot) {
   installing_ = snapshot;
-  install_told_ = false;
+  install_reported_ = false;
 }
 
 const SnapshotPoint& LocalLog::TakeInstall() {
-  install_told_ = true;
+  install_reported_ = true;
   return *installing_;
 }
 

@@ -63,13 +63,13 @@ class LocalLog {
   // OnInstallFailed().
   void BeginInstall(const SnapshotPoint& snapshot);
   [[nodiscard]] bool IsInstalling() const { return installing_.has_value(); }
-  [[nodiscard]] bool HasInstall() const { return installing_.has_value() && !install_told_; }
+  [[nodiscard]] bool HasInstall() const { return installing_.has_value() && !install_reported_; }
   [[nodiscard]] const SnapshotPoint& TakeInstall();  // REQUIRES: HasInstall().
   void OnInstalled(const SnapshotPoint& snapshot);
   [[nodiscard]] SnapshotPoint OnInstallFailed();  // Returns the snapshot that failed.
 
  private:
-  void CutFrom(Index from);
+  void TruncateFrom(Index from);
   [[nodiscard]] Index HandOutLimit(bool is_follower) const;
 
   const Replica::Options& options_;
@@ -80,7 +80,7 @@ class LocalLog {
   Index handed_out_;
   Index apply_now_ = 0;  // A follower applies entries up to here without batching.
   std::optional<SnapshotPoint> installing_;
-  bool install_told_ = false;
+  bool install_reported_ = false;
 };
 
 }  // namespace kvd::raft

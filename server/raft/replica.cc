@@ -50,8 +50,8 @@ void Replica::State::Step(const Message& message, NodeId node) {
   if (IsAnswer(message) && !configuration().Contains(message.from)) return;
 
   if (const auto* reply = std::get_if<BeatReply>(&message.body);
-      reply != nullptr && office && IsBroken(RaftRule::kConfirmationAcrossTerms)) {
-    office->OnBeatReply(*reply, message.from);
+      reply != nullptr && leadership && IsBroken(RaftRule::kConfirmationAcrossTerms)) {
+    leadership->OnBeatReply(*reply, message.from);
   }
   if (message.term > term) return StepHigherTerm(message, node);
   if (message.term < term) return AnswerLowerTerm(message, node);
@@ -96,7 +96,7 @@ void Replica::State::Dispatch(const Message& message, NodeId node) {
   } else if (const auto* append = std::get_if<AppendRequest>(&message.body)) {
     OnAppendRequest(*append, message, node);
   } else if (const auto* append_reply = std::get_if<AppendReply>(&message.body)) {
-    if (office && !office->OnAppendReply(*append_reply, message.from)) {
+    if (leadership && !leadership->OnAppendReply(*append_reply, message.from)) {
       BecomeFollower(term, std::nullopt);
     }
   } else if (const auto* install = std::get_if<InstallRequest>(&message.body)) {
@@ -104,7 +104,7 @@ void Replica::State::Dispatch(const Message& message, NodeId node) {
   } else if (const auto* beat = std::get_if<Beat>(&message.body)) {
     OnBeat(*beat, message, node);
   } else if (const auto* beat_reply = std::get_if<BeatReply>(&message.body)) {
-    if (office) office->OnBeatReply(*beat_reply, message.from);
+    if (leadership) leadership->OnBeatReply(*beat_reply, message.from);
   } else {
     OnTimeoutNow(message);
   }
@@ -116,10 +116,10 @@ void Replica::State::BecomeFollower(Term new_term, std::optional<ReplicaDescript
     vote = {};
     log.durability().HardStateChanged();
   }
-  if (office) {
-    office->Leave();
-    round = office->followers().round();
-    office.reset();
+  if (leadership) {
+    leadership->Leave();
+    round = leadership->followers().round();
+    leadership.reset();
     timer.Restart();
   }
   role = Role::kFollower;
@@ -132,12 +132,12 @@ void Replica::State::OnDurable(uint64_t number) {
   log.durability().OnDurable(number);
   outbox.Release(number, term);
   CountOwnVote();
-  if (office && !office->CommitByCounting()) BecomeFollower(term, std::nullopt);
+  if (leadership && !leadership->CommitByCounting()) BecomeFollower(term, std::nullopt);
 }
 
 void Replica::State::OnLinkDown(NodeId node) {
   if (leader.has_value() && leader->node == node) timer.OnLeaderLost();
-  if (office) office->followers().OnLinkDown(node);
+  if (leadership) leadership->followers().OnLinkDown(node);
 }
 
 void Replica::State::Send(ReplicaId to, NodeId node, decltype(Message::body) body,
@@ -161,14 +161,15 @@ void Replica::State::SendInTerm(Term in_term, ReplicaId to, NodeId node,
 bool Replica::State::HasEffects() const {
   return log.durability().IsDirty() || outbox.HasReady() ||
          log.HasCommitted(role == Role::kFollower) || !outcomes.confirmed.empty() ||
-         !outcomes.lost.empty() || log.HasInstall() || (office && office->followers().HasEffects());
+         !outcomes.lost.empty() || log.HasInstall() ||
+         (leadership && leadership->followers().HasEffects());
 }
 
 // Most effects are usually empty, so each one is checked before it is moved.
 ReplicaEffects Replica::State::TakeEffects() {
   ReplicaEffects effects;
-  if (office && office->followers().HasEffects()) {
-    Followers& followers = office->followers();
+  if (leadership && leadership->followers().HasEffects()) {
+    Followers& followers = leadership->followers();
     followers.SendAll();
     effects.fetches = followers.TakeFetches();
     effects.snapshots = followers.TakeSnapshots();
@@ -218,54 +219,54 @@ void Replica::OnLinkDown(NodeId node) {
 }
 
 bool Replica::HoldBack(NodeId node, bool held) {
-  return state_->office && state_->office->followers().HoldBack(node, held);
+  return state_->leadership && state_->leadership->followers().HoldBack(node, held);
 }
 
 std::variant<Replica::Proposed, Replica::Refused> Replica::Propose(std::string payload) {
-  if (!state_->office) return Refused::kNotLeader;
-  return state_->office->Propose(std::move(payload));
+  if (!state_->leadership) return Refused::kNotLeader;
+  return state_->leadership->Propose(std::move(payload));
 }
 
 bool Replica::Read(ReadId id) {
-  if (!state_->office) return false;
-  state_->office->Read(id);
+  if (!state_->leadership) return false;
+  state_->leadership->Read(id);
   return true;
 }
 
 std::optional<Message> Replica::BeatFor(NodeId node) {
-  return state_->office ? state_->office->BeatFor(node) : std::nullopt;
+  return state_->leadership ? state_->leadership->BeatFor(node) : std::nullopt;
 }
 
 bool Replica::WantsBeat() const {
-  return state_->office && state_->office->WantsBeat();
+  return state_->leadership && state_->leadership->WantsBeat();
 }
 
 bool Replica::IsQuietWith(NodeId node) const {
-  return state_->office && state_->office->IsQuietWith(node);
+  return state_->leadership && state_->leadership->IsQuietWith(node);
 }
 
 bool Replica::IsQuiet() const {
-  return state_->office && state_->office->IsQuiet();
+  return state_->leadership && state_->leadership->IsQuiet();
 }
 
 Lag Replica::LagOn(NodeId node) const {
-  return state_->office ? state_->office->LagOn(node) : Lag{};
+  return state_->leadership ? state_->leadership->LagOn(node) : Lag{};
 }
 
 bool Replica::IsCatchingUpFrom(Index index) const {
-  return state_->office && state_->office->IsCatchingUpFrom(index);
+  return state_->leadership && state_->leadership->IsCatchingUpFrom(index);
 }
 
 bool Replica::Transfer(ReplicaId to, Instant now) {
   state_->timer.Advance(now);
-  return state_->office && state_->office->Transfer(to);
+  return state_->leadership && state_->leadership->Transfer(to);
 }
 
 std::variant<Replica::Proposed, Replica::ChangeRefused> Replica::ProposeChange(const Change& change,
                                                                                Instant now) {
   state_->timer.Advance(now);
-  if (!state_->office) return ChangeRefused::kNotLeader;
-  return state_->office->ProposeChange(change);
+  if (!state_->leadership) return ChangeRefused::kNotLeader;
+  return state_->leadership->ProposeChange(change);
 }
 
 void Replica::OnDurable(uint64_t number, Instant now) {
@@ -282,11 +283,11 @@ void Replica::OnTruncated(Index through) {
 }
 
 void Replica::OnFetched(ReplicaId follower, std::vector<storage::LogEntry> entries) {
-  if (state_->office) state_->office->followers().OnFetched(follower, std::move(entries));
+  if (state_->leadership) state_->leadership->followers().OnFetched(follower, std::move(entries));
 }
 
 void Replica::OnSnapshotSent(ReplicaId follower, std::optional<SnapshotPoint> sent) {
-  if (state_->office) state_->office->followers().OnSnapshotSent(follower, std::move(sent));
+  if (state_->leadership) state_->leadership->followers().OnSnapshotSent(follower, std::move(sent));
 }
 
 void Replica::OnInstalled(const SnapshotPoint& snapshot) {
@@ -327,10 +328,10 @@ bool Replica::MayBeLedBy(NodeId node) const {
   return voted_for != members.end() && voted_for->node == node;
 }
 bool Replica::IsServing() const {
-  return state_->office && state_->office->IsServing();
+  return state_->leadership && state_->leadership->IsServing();
 }
 bool Replica::IsTransferring() const {
-  return state_->office && state_->office->IsTransferring();
+  return state_->leadership && state_->leadership->IsTransferring();
 }
 Index Replica::commit() const {
   return state_->log.commit();
@@ -352,7 +353,7 @@ Index Replica::configuration_index() const {
 }
 
 std::optional<Replica::Progress> Replica::ProgressOf(ReplicaId member) const {
-  return state_->office ? state_->office->ProgressOf(member) : std::nullopt;
+  return state_->leadership ? state_->leadership->ProgressOf(member) : std::nullopt;
 }
 
 }  // namespace kvd::raft

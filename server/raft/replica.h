@@ -243,7 +243,7 @@ class Replica {
     kNotLeader,
     kTransferring,
     kOtherConfiguration,  // if_index differs from configuration_index().
-    kChangeUnderWay,      // The previous change is uncommitted, or still joint.
+    kChangeInProgress,    // The previous change is uncommitted, or still joint.
     kNoEntryOfOwnTerm,    // Nothing of this term is committed yet.
     kNotCaughtUp,         // A new voter is behind, or the active members are not a majority.
     kNoVoters,

@@ -79,8 +79,8 @@ struct Replica::State {
   Ballot ballot;
   std::optional<uint64_t> own_vote;  // The write that must be durable before the own vote counts.
 
-  std::optional<Leader> office;  // Set while this replica is the leader.
-  uint64_t round = 0;            // The last beat sent in earlier terms.
+  std::optional<Leader> leadership;  // Set while this replica is the leader.
+  uint64_t round = 0;                // The last beat sent in earlier terms.
 
   // Pending output for TakeEffects().
   std::optional<ElectionCause> election_begun;

@@ -48,9 +48,9 @@ class ReplicaChoice {
         quotas_(Quotas(table, rule, static_cast<uint32_t>(before.size()), CountHeld(table, kept))),
         assignment_(table, rule, kept),
         reroute_(table, before, quotas_, assignment_),
-        zone_room_(table.zones()) {
+        zone_spare_(table.zones()) {
     for (MemberIndex member = 0; member < members_.size(); ++member) {
-      zone_room_[members_.ZoneOf(member)] += Room(member);
+      zone_spare_[members_.ZoneOf(member)] += SpareQuota(member);
     }
   }
 
@@ -73,7 +73,7 @@ class ReplicaChoice {
   }
 
  private:
-  [[nodiscard]] uint32_t Room(MemberIndex member) const {
+  [[nodiscard]] uint32_t SpareQuota(MemberIndex member) const {
     const uint32_t count = assignment_.CountOf(member);
     return count < quotas_.Of(member) ? quotas_.Of(member) - count : 0;
   }
@@ -88,12 +88,12 @@ class ReplicaChoice {
 
   void Take(uint32_t partition, MemberIndex member) {
     assignment_.Add(partition, member);
-    --zone_room_[members_.ZoneOf(member)];
+    --zone_spare_[members_.ZoneOf(member)];
   }
 
   void TakeOver(uint32_t partition, MemberIndex from, MemberIndex to) {
     assignment_.Exchange(partition, from, to);
-    --zone_room_[members_.ZoneOf(to)];
+    --zone_spare_[members_.ZoneOf(to)];
   }
 
   // Returns excess replicas of `from` to their holders in the previous ring, which copies no data.
@@ -104,7 +104,7 @@ class ReplicaChoice {
     for (const uint32_t partition : held) {
       for (const MemberIndex to : before_[partition]) {
         if (Excess(from) == 0) return;
-        if (Room(to) == 0 || !assignment_.Exchangeable(partition, from, to)) continue;
+        if (SpareQuota(to) == 0 || !assignment_.Exchangeable(partition, from, to)) continue;
         TakeOver(partition, from, to);
         break;
       }
@@ -116,7 +116,7 @@ class ReplicaChoice {
     if (Excess(from) == 0) return;
     std::vector<MemberIndex> takers;
     for (MemberIndex member = 0; member < members_.size(); ++member) {
-      if (Room(member) > 0) takers.push_back(member);
+      if (SpareQuota(member) > 0) takers.push_back(member);
     }
     for (const uint32_t partition : OrderToGive(from)) {
       if (Excess(from) == 0) return;
@@ -170,16 +170,16 @@ class ReplicaChoice {
   // 0/1 matrix with given row and column sums (Gale and Ryser, 1957).
   [[nodiscard]] std::optional<MemberIndex> BestInBestZone(uint32_t partition) const {
     std::optional<MemberIndex> best;
-    uint64_t best_room = 1;
+    uint64_t best_spare = 1;
     for (ZoneIndex zone = 0; zone < members_.zones(); ++zone) {
-      if (zone_room_[zone] < best_room || !assignment_.AdmitsZone(partition, zone)) continue;
+      if (zone_spare_[zone] < best_spare || !assignment_.AdmitsZone(partition, zone)) continue;
       const auto member = Best(partition, members_.MembersOf(zone), [&](MemberIndex candidate) {
         return !assignment_.Holds(partition, candidate);
       });
       if (!member) continue;
-      if (best && zone_room_[zone] == best_room && !Suits(partition, *member, *best)) continue;
+      if (best && zone_spare_[zone] == best_spare && !Suits(partition, *member, *best)) continue;
       best = member;
-      best_room = zone_room_[zone];
+      best_spare = zone_spare_[zone];
     }
     return best;
   }
@@ -190,17 +190,17 @@ class ReplicaChoice {
                                                 std::span<const MemberIndex> candidates,
                                                 const Allowed& allowed) const {
     std::optional<MemberIndex> best;
-    uint32_t best_room = 1;
+    uint32_t best_spare = 1;
     Suitability best_suits;
     for (const MemberIndex member : candidates) {
-      const uint32_t room = Room(member);
-      if (room < best_room || !allowed(member)) continue;
+      const uint32_t spare = SpareQuota(member);
+      if (spare < best_spare || !allowed(member)) continue;
       const Suitability suits = SuitabilityOf(partition, member);
-      const bool better = !best || room > best_room || suits < best_suits ||
+      const bool better = !best || spare > best_spare || suits < best_suits ||
                           (suits == best_suits && ScattersBefore(partition, member, *best));
       if (!better) continue;
       best = member;
-      best_room = room;
+      best_spare = spare;
       best_suits = suits;
     }
     return best;
@@ -229,7 +229,7 @@ class ReplicaChoice {
   Quotas quotas_;
   Assignment assignment_;
   Reroute reroute_;
-  std::vector<uint64_t> zone_room_;  // By zone: the unfilled quota of its members.
+  std::vector<uint64_t> zone_spare_;  // By zone: the unfilled quota of its members.
 };
 
 }  // namespace

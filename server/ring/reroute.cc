@@ -11,12 +11,12 @@ Reroute::Reroute(const MemberTable& table, std::span<const std::vector<MemberInd
     : members_(table), before_(before), quotas_(quotas), assignment_(assignment) {}
 
 void Reroute::Relieve(MemberIndex member) {
-  if (FindRoom(member)) return;
+  if (BorrowQuota(member)) return;
   Clear();
   root_ = member;
   reached_[member] = Step{.cost = 0};
   ExpandMember(member);
-  FollowToRoom();
+  FollowToSpareQuota();
 }
 
 void Reroute::Complete(uint32_t partition) {
@@ -25,7 +25,7 @@ void Reroute::Complete(uint32_t partition) {
     if (!assignment_.AdmitsZone(partition, zone)) continue;
     ExpandZone(zone, Step{.cost = 0, .partition = partition});
   }
-  FollowToRoom();
+  FollowToSpareQuota();
 }
 
 void Reroute::Clear() {
@@ -35,25 +35,25 @@ void Reroute::Clear() {
   frontier_ = {};
 }
 
-void Reroute::FollowToRoom() {
+void Reroute::FollowToSpareQuota() {
   while (!frontier_.empty()) {
     const auto [cost, full, member] = frontier_.top();
     frontier_.pop();
     if (cost > reached_[member]->cost) continue;  // A stale queue entry.
-    if (HasRoom(member) || FindRoom(member)) return Apply(member);
+    if (HasSpareQuota(member) || BorrowQuota(member)) return Apply(member);
     ExpandMember(member);
   }
   KVD_CHECK(false, "fair shares can always be met");
 }
 
-bool Reroute::HasRoom(MemberIndex member) const {
+bool Reroute::HasSpareQuota(MemberIndex member) const {
   return assignment_.CountOf(member) < quotas_.Of(member);
 }
 
 // Raises the quota of `member` by taking one unit from a member that is below its own quota.
-bool Reroute::FindRoom(MemberIndex member) {
+bool Reroute::BorrowQuota(MemberIndex member) {
   for (MemberIndex other = 0; other < members_.size(); ++other) {
-    if (!HasRoom(other) || !quotas_.Shiftable(other, member)) continue;
+    if (!HasSpareQuota(other) || !quotas_.Shiftable(other, member)) continue;
     quotas_.Shift(other, member);
     return true;
   }
@@ -65,7 +65,7 @@ void Reroute::Reach(MemberIndex member, const Step& step) {
   auto& reached = reached_[member];
   if (reached && reached->cost <= step.cost) return;
   reached = step;
-  frontier_.emplace(step.cost, !HasRoom(member), member);
+  frontier_.emplace(step.cost, !HasSpareQuota(member), member);
 }
 
 // Explores giving each replica of `member` away: within its zone, or to another zone if allowed.

@@ -48,9 +48,9 @@ class Reroute {
   void Reach(MemberIndex member, const Step& step);
   void ExpandMember(MemberIndex member);
   void ExpandZone(ZoneIndex zone, const Step& step);
-  void FollowToRoom();
-  [[nodiscard]] bool HasRoom(MemberIndex member) const;
-  bool FindRoom(MemberIndex member);
+  void FollowToSpareQuota();
+  [[nodiscard]] bool HasSpareQuota(MemberIndex member) const;
+  bool BorrowQuota(MemberIndex member);
   void Apply(MemberIndex last);
   [[nodiscard]] bool HadBefore(uint32_t partition, MemberIndex member) const;
 

@@ -158,8 +158,8 @@ void Server::SendClientsAway(Duration at_most) {
   const runtime::SteadyClock clock;
   const Instant begun = clock.Now();
   for (Instant now = begun; now - begun < at_most; now = clock.Now()) {
-    if (!last_underway_at_ || !gateway_.IsIdle()) last_underway_at_ = now;
-    const bool all_are_awaited = now - *last_underway_at_ < kSilence;
+    if (!last_busy_at_ || !gateway_.IsIdle()) last_busy_at_ = now;
+    const bool all_are_awaited = now - *last_busy_at_ < kSilence;
     if (!limiter_.HasLiveConnection(all_are_awaited ? Duration::max() : kSilence)) return;
     SendGoaways(*client_server_);
     absl::SleepFor(absl::Milliseconds(10));

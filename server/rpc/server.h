@@ -113,8 +113,8 @@ class Server final : public driver::Transport {
   ConnectionLimiter peer_limiter_;
   std::unique_ptr<grpc::Server> client_server_;
   std::unique_ptr<grpc::Server> peer_server_;
-  std::optional<Instant> last_underway_at_;  // Since clients are sent away.
-  bool has_topology_ = false;                // Shard.
+  std::optional<Instant> last_busy_at_;  // Since clients are sent away.
+  bool has_topology_ = false;            // Shard.
 };
 
 }  // namespace kvd::rpc

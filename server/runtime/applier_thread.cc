@@ -133,7 +133,7 @@ void ApplierThread::MeasureIfDue() {
   measure_at_ = now + kMeasureEvery;
   measure_after_ = std::max((space.disk.capacity_bytes - space.disk.used_bytes) / 32, kMeasureStep);
   unmeasured_bytes_ = 0;
-  if (space.room.full) truncate_at_ = std::min(truncate_at_, now + kFlushWhenFull);
+  if (space.headroom.full) truncate_at_ = std::min(truncate_at_, now + kFlushWhenFull);
   callbacks_.on_disk(space);
 }
 

@@ -28,7 +28,7 @@ namespace kvd::runtime {
 struct DiskUsage {
   uint64_t used_bytes = 0;   // By this node.
   topology::Disk disk = {};  // The whole file system.
-  node::Room room = {};
+  node::Headroom headroom = {};
   Status damage = {};  // An error if the store has found damage.
 };
 

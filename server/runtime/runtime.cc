@@ -270,9 +270,9 @@ ApplierThread::Callbacks Runtime::ApplierCallbacks() {
               },
           .on_disk =
               [this](const DiskUsage& disk) {
-                disk_full_ = disk.room.full;
+                disk_full_ = disk.headroom.full;
                 PostToAll([disk](node::Node& node, Instant now) {
-                  node.OnDisk(disk.used_bytes, disk.disk, disk.room, now);
+                  node.OnDisk(disk.used_bytes, disk.disk, disk.headroom, now);
                   if (node.shard().is_first()) node.OnDamage(disk.damage, now);
                 });
               },

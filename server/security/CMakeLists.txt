@@ -1,4 +1,4 @@
-kvd_room(server/security
+kvd_module(server/security
   SOURCES certificates.cc handshakes.cc identity.cc rules.cc
   DEPS kvd::common kvd::config
   PRIVATE fmt::fmt OpenSSL::Crypto OpenSSL::SSL)

@@ -56,7 +56,7 @@ struct Source {
 };
 
 // Returns OpenSSL's last error message, and clears its error queue.
-std::string WhatOpensslSays() {
+std::string TakeOpensslError() {
   const char* reason = ERR_reason_error_string(ERR_peek_last_error());
   ERR_clear_error();
   return reason != nullptr ? reason : "unknown error";
@@ -91,7 +91,7 @@ StatusOr<Chain> ParseCertificates(const Source& source, const std::string& text)
   }
   // OpenSSL also reports the end of the input as an error.
   const bool ended = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
-  const std::string why = WhatOpensslSays();
+  const std::string why = TakeOpensslError();
   if (!ended) return source.Bad("a certificate in it is damaged: " + why);
   if (chain.empty()) return source.Bad("there is no certificate in it (-----BEGIN CERTIFICATE)");
   return chain;
@@ -105,7 +105,7 @@ StatusOr<Key> ParseKey(const Source& source, const std::string& text) {
   };
   bool encrypted = false;
   Key key(PEM_read_bio_PrivateKey(Reader(text).get(), nullptr, no_passphrase, &encrypted));
-  const std::string why = WhatOpensslSays();
+  const std::string why = TakeOpensslError();
   if (encrypted) {
     return source.Bad("the key is encrypted; write it without a passphrase: openssl pkey");
   }
@@ -167,7 +167,7 @@ std::vector<std::string> UrisOf(const Certificate& certificate) {
 Status CheckUsable(const Source& certificate, const Source& key, const Chain& chain,
                    const Key& private_key, SSL_CTX* context) {
   if (SSL_CTX_use_certificate(context, chain.front().get()) != 1) {
-    return certificate.Bad("OpenSSL will not use it: " + WhatOpensslSays());
+    return certificate.Bad("OpenSSL will not use it: " + TakeOpensslError());
   }
   if (X509_check_private_key(chain.front().get(), private_key.get()) != 1) {
     ERR_clear_error();
@@ -177,7 +177,7 @@ Status CheckUsable(const Source& certificate, const Source& key, const Chain& ch
                     certificate.path));
   }
   if (SSL_CTX_use_PrivateKey(context, private_key.get()) == 1) return OkStatus();
-  return key.Bad("OpenSSL will not use it: " + WhatOpensslSays());
+  return key.Bad("OpenSSL will not use it: " + TakeOpensslError());
 }
 
 // Verifies the chain as peers will, for both purposes: a node is a TLS server and a TLS client.

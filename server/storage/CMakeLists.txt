@@ -1,4 +1,4 @@
-kvd_room(server/storage
+kvd_module(server/storage
   SOURCES data_dir.cc extent.cc files.cc identity.cc keys.cc merge.cc record.cc reserve.cc
           size_estimate.cc sizing.cc store.cc store_memory.cc value_table.cc write_back.cc
   DEPS kvd::common absl::flat_hash_set absl::hash absl::synchronization

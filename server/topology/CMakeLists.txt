@@ -1,4 +1,4 @@
-kvd_room(server/topology
+kvd_module(server/topology
   SOURCES addressees.cc decision.cc desired_placement.cc explain.cc exposure.cc fields.cc
           founding.cc group_change.cc hello_answer.cc incarnation_table.cc join_refusals.cc
           job_progress.cc joining.cc messages.cc plan.cc reconciler.cc reports.cc salvage.cc silence.cc

@@ -92,7 +92,7 @@ const Job* FindJoinOf(const Topology& now, const std::vector<NodeCard>& cards) {
 Decision Apply(const Topology& now, Index at, const AddMembers& command) {
   if (command.cards.empty()) return Rejection{.why = Rejection::Why::kNoMembers};
   if (const Job* same = FindJoinOf(now, command.cards); same != nullptr) {
-    return Rejection{.why = Rejection::Why::kUnderWay, .job = same->id};
+    return Rejection{.why = Rejection::Why::kAlreadyInProgress, .job = same->id};
   }
   std::set<std::string> names;
   std::set<Uuid> uuids;
@@ -118,11 +118,11 @@ std::optional<Rejection> CheckIdle(const Topology& now, NodeId node) {
 Decision Depart(const Topology& now, Index at, JobKind kind, const auto& command) {
   const Job* job = now.FindJobOf(command.node);
   if (job != nullptr && job->kind == kind && job->state == JobState::kRunning) {
-    return Rejection{.why = Rejection::Why::kUnderWay, .job = job->id};
+    return Rejection{.why = Rejection::Why::kAlreadyInProgress, .job = job->id};
   }
   if (const auto rejection = CheckIdle(now, command.node)) return *rejection;
   const size_t left = Placeable(now).size() - 1;
-  if (left == 0) return Rejection{.why = Rejection::Why::kNobodyLeft, .node = command.node};
+  if (left == 0) return Rejection{.why = Rejection::Why::kNoNodeLeft, .node = command.node};
   if (left < now.replication && !command.accept_fewer_copies) {
     return Rejection{.why = Rejection::Why::kFewerCopies, .node = command.node};
   }
@@ -173,7 +173,7 @@ Decision Apply(const Topology& now, Index at, const StartReplace& command) {
   const Job* job = now.FindJobOf(command.old);
   const Member* arrived = now.Find(command.card.uuid);
   if (job != nullptr && arrived != nullptr && job->nodes == std::vector{command.old, arrived->id}) {
-    return Rejection{.why = Rejection::Why::kUnderWay, .job = job->id};
+    return Rejection{.why = Rejection::Why::kAlreadyInProgress, .job = job->id};
   }
   if (const auto rejection = CheckIdle(now, command.old)) return *rejection;
   if (const auto rejection = CheckNewcomer(now, command.card)) {
@@ -214,7 +214,7 @@ Decision Apply(const Topology& now, Index at, const ReplaceWiped& command) {
 Decision Apply(const Topology& now, Index at, const StartRebalance& command) {
   for (const Job& job : now.jobs) {
     if (job.kind != JobKind::kRebalance || job.HasEnded()) continue;
-    return Rejection{.why = Rejection::Why::kUnderWay, .job = job.id};
+    return Rejection{.why = Rejection::Why::kAlreadyInProgress, .job = job.id};
   }
   const Topology next = NextOf(now);
   if (WithDesiredPlacement(next).ring == now.ring) {
@@ -324,7 +324,7 @@ Decision Apply(const Topology& now, Index /*at*/, const StartAbort& command) {
   if (job == nullptr) return Rejection{.why = Rejection::Why::kNoSuchJob, .job = command.job};
   if (job->HasEnded()) return Rejection{.why = Rejection::Why::kJobEnded, .job = command.job};
   if (job->state == JobState::kAborting)
-    return Rejection{.why = Rejection::Why::kUnderWay, .job = job->id};
+    return Rejection{.why = Rejection::Why::kAlreadyInProgress, .job = job->id};
   if (!HasWayBack(now, *job))
     return Rejection{.why = Rejection::Why::kNoWayBack, .job = command.job};
   Topology next = NextOf(now);
@@ -334,7 +334,7 @@ Decision Apply(const Topology& now, Index /*at*/, const StartAbort& command) {
     member.state = was_leaving ? MemberState::kActive : MemberState::kLeaving;
   }
   if (Placeable(next).empty())
-    return Rejection{.why = Rejection::Why::kNobodyLeft, .job = command.job};
+    return Rejection{.why = Rejection::Why::kNoNodeLeft, .job = command.job};
   const Job* departure = FindDeparture(now);
   if (departure != nullptr && departure != job && Placeable(next).size() < now.replication) {
     return Rejection{

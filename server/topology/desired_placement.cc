@@ -11,9 +11,9 @@ namespace kvd::topology {
 namespace {
 
 // One replica per node. A node that is in `before` keeps its id; the others get ids from `next`.
-std::vector<raft::ReplicaDescriptor> Allot(std::span<const NodeId> nodes,
-                                           const std::vector<raft::ReplicaDescriptor>& before,
-                                           ReplicaId& next) {
+std::vector<raft::ReplicaDescriptor> AssignReplicaIds(
+    std::span<const NodeId> nodes, const std::vector<raft::ReplicaDescriptor>& before,
+    ReplicaId& next) {
   std::vector<raft::ReplicaDescriptor> replicas;
   for (const NodeId node : nodes) {
     const auto same = std::ranges::find(before, node, &raft::ReplicaDescriptor::node);
@@ -59,13 +59,13 @@ Topology WithDesiredPlacement(Topology topology) {
   topology.replication = ring.replication();
   for (uint32_t p = 0; p < topology.partitions(); ++p) {
     topology.ring[p] =
-        Allot(ring.Replicas(PartitionId{p}), topology.ring[p], topology.next_replica);
+        AssignReplicaIds(ring.Replicas(PartitionId{p}), topology.ring[p], topology.next_replica);
   }
   return topology;
 }
 
 Topology WithVoters(Topology topology, const std::vector<NodeId>& voters) {
-  topology.system_voters = Allot(voters, topology.system_voters, topology.next_replica);
+  topology.system_voters = AssignReplicaIds(voters, topology.system_voters, topology.next_replica);
   return topology;
 }
 

@@ -91,14 +91,14 @@ Refusal Explain(const Rejection& rejection, const Topology& now) {
     case Rejection::Why::kBusy:
       return InTheWay(rejection,
                       fmt::format("{} is under way for {}; wait for it or abort it", job, name));
-    case Rejection::Why::kUnderWay:
+    case Rejection::Why::kAlreadyInProgress:
       return InTheWay(rejection, fmt::format("{} does that already", job));
     case Rejection::Why::kFewerCopies:
       return Unsafe(
           fmt::format("{} would remain and there are {} replicas; use replace, or "
                       "accept fewer",
                       Plural(Placeable(now).size() - 1, "node"), now.replication));
-    case Rejection::Why::kNobodyLeft:
+    case Rejection::Why::kNoNodeLeft:
       return Unsafe("no node would be left to hold the data");
     case Rejection::Why::kStillDesired:
       return Unsafe(fmt::format("the ring still has replicas on {}", name));

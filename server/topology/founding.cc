@@ -97,7 +97,7 @@ void Founding::Advance(Instant now) {
 }
 
 Instant Founding::NextWakeAt() const {
-  if (storing_ || binding_underway_) return Instant::max();
+  if (storing_ || binding_in_flight_) return Instant::max();
   const bool calls = topology_ ? announcing_ || HandsOn() : seen_ || !known_.empty();
   return calls ? hello_at_ : Instant::max();
 }
@@ -129,14 +129,14 @@ void Founding::OnHelloAnswer(const std::string& name, const HelloResponse& respo
 }
 
 void Founding::Bind(const Binding& binding) {
-  binding_underway_ = binding;
+  binding_in_flight_ = binding;
   effects_.bind = binding;
 }
 
 void Founding::OnBound() {
-  KVD_CHECK(binding_underway_.has_value(), "a binding must be under way");
-  const Binding before = std::exchange(binding_, *binding_underway_);
-  binding_underway_.reset();
+  KVD_CHECK(binding_in_flight_.has_value(), "a binding must be under way");
+  const Binding before = std::exchange(binding_, *binding_in_flight_);
+  binding_in_flight_.reset();
   if (binding_.cluster_id.is_nil()) {
     Say(LogLevel::kInfo, fmt::format("gave up founding cluster {}", before.cluster_id.ToString()));
   } else if (binding_.founder.is_nil()) {

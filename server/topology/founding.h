@@ -175,7 +175,7 @@ class Founding {
   const Options options_;
   std::vector<Peer> known_;  // From the cluster file and --join.
   Binding binding_;
-  std::optional<Binding> binding_underway_;
+  std::optional<Binding> binding_in_flight_;
   std::optional<Topology> joining_;  // To be stored once the binding to its cluster is durable.
   std::optional<Topology> storing_;
   std::optional<Topology> to_store_;  // To be stored after `storing_`.

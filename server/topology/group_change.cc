@@ -142,7 +142,7 @@ GroupChange NextChange(const std::vector<raft::ReplicaDescriptor>& desired,
     if (!silent.contains(member.node)) ++change.transfers;
   }
   if (!report.settled || report.configuration.IsJoint()) {
-    change.obstacle = {Obstacle::Why::kChangeUnderWay};
+    change.obstacle = {Obstacle::Why::kChangeInProgress};
     return change;
   }
   change.as_desired = compared.voting.size() == desired.size() && compared.surplus.empty() &&

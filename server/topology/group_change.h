@@ -33,14 +33,14 @@ namespace kvd::topology {
 // Why a group has not reached its desired replicas yet.
 struct Obstacle {
   enum class Why : uint8_t {
-    kNoReport,        // No leader has reported in this term of the system group.
-    kChangeUnderWay,  // The last change is uncommitted or joint.
-    kCatchingUp,      // The learner on `node` has not caught up yet.
-    kNodeSilent,      // `node` should hold a replica, and is silent.
-    kNoMajority,      // Too many of the old or of the new voters are silent.
-    kTurn,            // The limit on concurrent steps or transfers is reached.
-    kRate,            // The budget of bytes is spent.
-    kAsked,           // The step was requested in this pass.
+    kNoReport,          // No leader has reported in this term of the system group.
+    kChangeInProgress,  // The last change is uncommitted or joint.
+    kCatchingUp,        // The learner on `node` has not caught up yet.
+    kNodeSilent,        // `node` should hold a replica, and is silent.
+    kNoMajority,        // Too many of the old or of the new voters are silent.
+    kTurn,              // The limit on concurrent steps or transfers is reached.
+    kRate,              // The budget of bytes is spent.
+    kAsked,             // The step was requested in this pass.
   };
   Why why = Why::kAsked;
   std::optional<NodeId> node = std::nullopt;

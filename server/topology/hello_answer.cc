@@ -32,10 +32,10 @@ void Founding::OnHello(HelloId id, const HelloRequest& request) {
     return;
   }
   const bool wants_bind = request.found && !topology_ && !storing_ && binding_.cluster_id.is_nil();
-  if (wants_bind && !binding_underway_) {
+  if (wants_bind && !binding_in_flight_) {
     Bind({.cluster_id = request.envelope.cluster_id, .founder = request.from.uuid});
   }
-  if (wants_bind || binding_underway_) {
+  if (wants_bind || binding_in_flight_) {
     waiting_for_bind_.emplace_back(id, request);
     return;
   }

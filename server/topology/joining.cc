@@ -20,7 +20,7 @@ bool SaysMore(const Refusal& refusal) {
 
 void Founding::ConsiderTopology(const std::string& record, const std::string& from,
                                 const std::optional<Refusal>& refused) {
-  if (topology_ || storing_ || binding_underway_) return;
+  if (topology_ || storing_ || binding_in_flight_) return;
   auto topology = DecodeTopology(record);
   if (!topology.ok()) {
     return SetObstacle(from, fmt::format("{} sent a topology that cannot be read: {}", from,

@@ -92,8 +92,8 @@ Topology WithoutLost(const Topology& newest, const std::set<NodeId>& survivors,
 }
 
 // The surviving replica `best` keeps its id. All other desired replicas get new ids.
-void AllotAnew(std::vector<raft::ReplicaDescriptor>& desired,
-               const std::optional<FoundReplica>& best, ReplicaId& next) {
+void ReassignReplicaIds(std::vector<raft::ReplicaDescriptor>& desired,
+                        const std::optional<FoundReplica>& best, ReplicaId& next) {
   for (raft::ReplicaDescriptor& replica : desired) {
     if (best && best->replica.node == replica.node) {
       replica.id = best->replica.id;
@@ -136,7 +136,7 @@ Salvage PlanSalvage(const Topology& newest, const std::set<NodeId>& survivors,
   next.next_replica = std::max(next.next_replica, FirstFreeId(newest, replicas));
   for (GroupSalvage& group : salvage.groups) {
     std::vector<raft::ReplicaDescriptor>& desired = DesiredOf(next, group.group);
-    AllotAnew(desired, group.best, next.next_replica);
+    ReassignReplicaIds(desired, group.best, next.next_replica);
     if (!group.best) group.replica = {.id = desired.front().id, .node = desired.front().node};
   }
   salvage.topology = std::move(next);

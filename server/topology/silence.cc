@@ -62,10 +62,10 @@ std::set<NodeId> DownNodes(const Silences& silences) {
   return down;
 }
 
-RemovalDecision JudgeSilence(const Topology& topology, const Silences& silences,
-                             const std::map<NodeId, Disk>& disks,
-                             const std::map<PartitionId, uint64_t>& sizes,
-                             const RemovalRules& rules) {
+RemovalDecision DecideRemoval(const Topology& topology, const Silences& silences,
+                              const std::map<NodeId, Disk>& disks,
+                              const std::map<PartitionId, uint64_t>& sizes,
+                              const RemovalRules& rules) {
   if (rules.remove_after == Duration::zero()) return NoRemoval{};
   const Member* lost = FindLost(topology, silences, rules.remove_after);
   if (lost == nullptr) return NoRemoval{};
@@ -104,8 +104,8 @@ std::string Describe(const RemovalHalted& halted, const Topology& topology) {
   KVD_CHECK(false, "every reason is described");
 }
 
-ReturnDecision JudgeReturn(const Topology& topology, const NodeCard& card,
-                           const Silences& silences) {
+ReturnDecision DecideReturn(const Topology& topology, const NodeCard& card,
+                            const Silences& silences) {
   const Member* namesake = topology.FindName(card.name);
   const Member* same = topology.Find(card.uuid);
   if (same != nullptr && same->card.name == card.name) {

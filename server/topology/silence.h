@@ -67,10 +67,10 @@ using RemovalDecision = std::variant<NoRemoval, StartRemove, RemovalHalted>;
 
 // Decides whether to remove the node that has been silent longest. Nodes in a job are skipped.
 // `sizes` has the bytes of each partition.
-[[nodiscard]] RemovalDecision JudgeSilence(const Topology& topology, const Silences& silences,
-                                           const std::map<NodeId, Disk>& disks,
-                                           const std::map<PartitionId, uint64_t>& sizes,
-                                           const RemovalRules& rules);
+[[nodiscard]] RemovalDecision DecideRemoval(const Topology& topology, const Silences& silences,
+                                            const std::map<NodeId, Disk>& disks,
+                                            const std::map<PartitionId, uint64_t>& sizes,
+                                            const RemovalRules& rules);
 
 // The announcing node is a member, and its card is unchanged.
 struct Known {
@@ -90,7 +90,7 @@ using ReturnDecision = std::variant<Known, NoteCard, ReplaceWiped, Stranger, Ref
 // node (known name, new UUID) yields ReplaceWiped if its former entry is down and no other
 // replacement is in progress. Otherwise it is refused with NAME_IN_USE or JOB_CONFLICT. A removed
 // UUID is refused with NODE_REMOVED, and an old release with NODE_TOO_OLD.
-[[nodiscard]] ReturnDecision JudgeReturn(const Topology& topology, const NodeCard& card,
-                                         const Silences& silences);
+[[nodiscard]] ReturnDecision DecideReturn(const Topology& topology, const NodeCard& card,
+                                          const Silences& silences);
 
 }  // namespace kvd::topology

@@ -23,10 +23,10 @@ function(kvd_fuzz name)
   target_link_libraries(${name} PRIVATE ${FUZZ_DEPS} kvd_options)
 endfunction()
 
-# kvd_fuzz_part(<name> OF <room> SOURCES <some of its sources> DEPS ...)
+# kvd_fuzz_part(<name> OF <module> SOURCES <some of its sources> DEPS ...)
 #
-# For fuzzing everything is built anew, with sanitizers. Of rooms that speak gRPC, which takes longest
-# to compile, this is only what decodes. Where the room is built anyway it is the room.
+# For fuzzing everything is built anew, with sanitizers. Of modules that speak gRPC, which takes longest
+# to compile, this is only what decodes. Where the module is built anyway it is the module.
 function(kvd_fuzz_part name)
   cmake_parse_arguments(PART "" "OF" "SOURCES;DEPS" ${ARGN})
   if(KVD_FUZZ)
@@ -34,9 +34,9 @@ function(kvd_fuzz_part name)
     add_library(${name} STATIC ${PART_SOURCES})
     target_link_libraries(${name} PUBLIC ${PART_DEPS} kvd_options)
   else()
-    string(REPLACE "/" "_" room kvd_${PART_OF})
+    string(REPLACE "/" "_" module kvd_${PART_OF})
     add_library(${name} INTERFACE)
-    target_link_libraries(${name} INTERFACE ${room})
+    target_link_libraries(${name} INTERFACE ${module})
   endif()
 endfunction()
 
@@ -52,8 +52,8 @@ kvd_fuzz_part(fuzz_client OF client
           codec/walk_position.cc
   DEPS kvd_proto kvd::common kvd::config absl::strings fmt::fmt)
 
-foreach(room client config storage node observability)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/CMakeLists.txt)
-    add_subdirectory(${room})
+foreach(module client config storage node observability)
+  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${module}/CMakeLists.txt)
+    add_subdirectory(${module})
   endif()
 endforeach()

@@ -1,14 +1,14 @@
-# Two rooms once more, in a build whose rules can be broken (rules.h of each). Their objects come before
-# the rooms' own libraries, of which nothing is left to be wanted then.
+# Two modules once more, in a build whose rules can be broken (rules.h of each). Their objects come before
+# the modules' own libraries, of which nothing is left to be wanted then.
 set(breakable "")
-foreach(room raft topology)
-  get_target_property(sources kvd_server_${room} SOURCES)
-  get_target_property(libraries kvd_server_${room} LINK_LIBRARIES)
-  string(TOUPPER KVD_${room}_BREAKABLE switch)
-  add_library(kvd_simulation_${room} OBJECT EXCLUDE_FROM_ALL ${sources})
-  target_compile_definitions(kvd_simulation_${room} PRIVATE ${switch})
-  target_link_libraries(kvd_simulation_${room} PRIVATE ${libraries})
-  list(APPEND breakable $<TARGET_OBJECTS:kvd_simulation_${room}>)
+foreach(module raft topology)
+  get_target_property(sources kvd_server_${module} SOURCES)
+  get_target_property(libraries kvd_server_${module} LINK_LIBRARIES)
+  string(TOUPPER KVD_${module}_BREAKABLE switch)
+  add_library(kvd_simulation_${module} OBJECT EXCLUDE_FROM_ALL ${sources})
+  target_compile_definitions(kvd_simulation_${module} PRIVATE ${switch})
+  target_link_libraries(kvd_simulation_${module} PRIVATE ${libraries})
+  list(APPEND breakable $<TARGET_OBJECTS:kvd_simulation_${module}>)
 endforeach()
 
 add_library(kvd_simulation STATIC

@@ -1,10 +1,10 @@
-"""A small house of rooms; each test draws one arrow in it and expects it refused or allowed."""
+"""A small house of modules; each test draws one arrow in it and expects it refused or allowed."""
 
 import unittest
 
 import arrows
 
-ROOMS = arrows.parse_rooms("""\
+MODULES = arrows.parse_modules("""\
 common: absl::status | fmt::fmt
 config: kvd::common | yaml-cpp
 server/ring: kvd::common |
@@ -21,36 +21,36 @@ client/kvctl: kvd::common kvd::client kvd::load |
 
 def breaches(path, *includes):
     text = "".join(f'#include "{i}"\n' for i in includes)
-    return [f.message for f in arrows.check({path: text}, ROOMS)]
+    return [f.message for f in arrows.check({path: text}, MODULES)]
 
 
 class ArrowsTest(unittest.TestCase):
     def test_the_house_itself_is_sound(self):
-        self.assertEqual(arrows.check({}, ROOMS), [])
+        self.assertEqual(arrows.check({}, MODULES), [])
 
-    def test_listed_rooms_own_room_and_libraries_may_be_included(self):
+    def test_listed_modules_own_module_and_libraries_may_be_included(self):
         self.assertEqual(breaches("server/raft/raft.h", "common/types.h", "server/raft/log.h",
                                   "absl/status/status.h", "kvd/v1/kv.pb.h"), [])
 
-    def test_a_room_not_listed_is_refused(self):
+    def test_a_module_not_listed_is_refused(self):
         self.assertIn("neither under DEPS nor under PRIVATE",
                       breaches("server/raft/raft.cc", "server/ring/ring.h")[0])
 
-    def test_a_private_room_is_for_sources_only(self):
+    def test_a_private_module_is_for_sources_only(self):
         self.assertEqual(breaches("server/raft/raft.cc", "server/storage/log.h"), [])
         self.assertIn("only sources", breaches("server/raft/raft.h", "server/storage/log.h")[0])
 
     def test_angle_brackets_do_not_hide_an_arrow(self):
-        found = arrows.check({"server/ring/ring.h": "#include <server/raft/raft.h>\n"}, ROOMS)
+        found = arrows.check({"server/ring/ring.h": "#include <server/raft/raft.h>\n"}, MODULES)
         self.assertEqual(len(found), 1)
 
     def test_upward_and_sideways_arrows_are_refused_even_if_listed(self):
         for target in ("server/node", "server/storage"):
-            ring = arrows.Room(frozenset({"common", target}), frozenset())
-            found = arrows.check({}, {**ROOMS, "server/ring": ring})
+            ring = arrows.Module(frozenset({"common", target}), frozenset())
+            found = arrows.check({}, {**MODULES, "server/ring": ring})
             self.assertEqual([f.path for f in found], ["server/ring/CMakeLists.txt"], target)
 
-    def test_a_room_within_a_room_may_use_the_one_around_it_but_not_the_reverse(self):
+    def test_a_module_within_a_module_may_use_the_one_around_it_but_not_the_reverse(self):
         self.assertEqual(breaches("server/storage/rocks/rocks_store.h", "server/storage/log.h"), [])
         found = breaches("server/storage/log.h", "server/storage/rocks/rocks_store.h")
         self.assertEqual(len(found), 1)
@@ -69,15 +69,15 @@ class ArrowsTest(unittest.TestCase):
     def test_bare_names_tests_and_homeless_files_are_refused(self):
         self.assertIn("bare name", breaches("server/ring/ring.cc", "ring.h")[0])
         self.assertIn("a test's header", breaches("server/ring/ring.cc", "tests/support/x.h")[0])
-        self.assertIn("belongs to no room", breaches("server/attic/x.cc")[0])
+        self.assertIn("belongs to no module", breaches("server/attic/x.cc")[0])
 
-    def test_a_room_without_a_layer_is_refused(self):
-        rooms = {**ROOMS, "server/attic": arrows.Room(frozenset({"common"}), frozenset())}
-        self.assertIn("has no layer", arrows.check({}, rooms)[0].message)
+    def test_a_module_without_a_layer_is_refused(self):
+        modules = {**MODULES, "server/attic": arrows.Module(frozenset({"common"}), frozenset())}
+        self.assertIn("has no layer", arrows.check({}, modules)[0].message)
 
-    def test_two_rooms_of_one_name_are_refused(self):
+    def test_two_modules_of_one_name_are_refused(self):
         with self.assertRaises(ValueError):
-            arrows.parse_rooms("server/ring: |\nclient/ring: |\n")
+            arrows.parse_modules("server/ring: |\nclient/ring: |\n")
 
 
 if __name__ == "__main__":

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Checks what the compiler does not: tests/tidy/check.py CHECK [--build FOLDER] [--since COMMIT]
 
-  arrows    rooms include only what they list, and never upwards
-  walls     gRPC, RocksDB, clocks, threads and chance stay in their rooms
+  arrows    modules include only what they list, and never upwards
+  walls     gRPC, RocksDB, clocks, threads and chance stay in their modules
   headers   every header says what it is for
   alone     every header, and every source of the product, compiles by itself
   lint      clang-tidy has nothing to say about C++
@@ -62,8 +62,8 @@ def all_cpp() -> dict[str, str]:
 
 
 def check_arrows(options: Options) -> list[tree.Finding]:
-    rooms = arrows.parse_rooms((options.build / "rooms.txt").read_text(encoding="utf-8"))
-    return arrows.check(tree.cpp_sources(ROOT, tree.PRODUCT), rooms)
+    modules = arrows.parse_modules((options.build / "modules.txt").read_text(encoding="utf-8"))
+    return arrows.check(tree.cpp_sources(ROOT, tree.PRODUCT), modules)
 
 
 def check_walls(_options: Options) -> list[tree.Finding]:

@@ -1,13 +1,13 @@
-"""The walls: which libraries and which facts of the machine stay in which rooms.
+"""The walls: which libraries and which facts of the machine stay in which modules.
 
-A wall is a pattern and the rooms it is for. The pattern is matched against code only: comments and
+A wall is a pattern and the modules it is for. The pattern is matched against code only: comments and
 string literals may speak of anything.
 """
 
 import re
 from typing import NamedTuple
 
-from arrows import room_of
+from arrows import module_of
 from tree import Finding, code_only, includes, line_of
 
 PURE = ("server/ring", "server/raft", "server/heartbeat", "server/partition", "server/topology",
@@ -22,11 +22,11 @@ class Wall(NamedTuple):
     what: str
     includes: str | None          # A pattern the whole of an include's target matches.
     code: str | None              # A pattern found anywhere in the code.
-    only_in: tuple[str, ...] = ()      # Rooms on the inside,
+    only_in: tuple[str, ...] = ()      # Modules on the inside,
     not_in: tuple[str, ...] = EVERYWHERE  # of the folders the wall is about.
 
     def keeps_out(self, path: str) -> bool:
-        return room_of(path, self.not_in) is not None and room_of(path, self.only_in) is None
+        return module_of(path, self.not_in) is not None and module_of(path, self.only_in) is None
 
 
 WALLS = (
@@ -84,7 +84,7 @@ def check(sources: dict[str, str]) -> list[Finding]:
 
 
 def _breaches(wall: Wall, path: str, code: str, listed) -> list[Finding]:
-    where = "not in a pure room" if wall.not_in == PURE else "only in " + ", ".join(wall.only_in)
+    where = "not in a pure module" if wall.not_in == PURE else "only in " + ", ".join(wall.only_in)
     found: dict[int, str] = {}
     for include in listed:
         if wall.includes and re.fullmatch(wall.includes, include.target):

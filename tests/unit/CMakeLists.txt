@@ -1,7 +1,7 @@
-foreach(room common common/machine config client server/ring server/heartbeat server/storage server/raft
+foreach(module common common/machine config client server/ring server/heartbeat server/storage server/raft
              server/partition server/topology server/node server/driver server/runtime
              server/gateway server/rpc server/observability server/security server/daemon)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/CMakeLists.txt)
-    add_subdirectory(${room})
+  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${module}/CMakeLists.txt)
+    add_subdirectory(${module})
   endif()
 endforeach()

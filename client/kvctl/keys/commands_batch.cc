@@ -42,13 +42,13 @@ std::variant<CommandLine, Failure> ParseItem(const std::vector<std::string>& wor
 // An item has no operators and no variables. A word that begins with # is a word if it is needed.
 std::optional<formats::Command> ReadItem(formats::Cursor& in) {
   constexpr size_t kMaxItemWords = 32;
-  const auto judge_hash = [](const formats::Words& words) {
+  const auto classify_hash = [](const formats::Words& words) {
     const auto parsed = ParseItem(words);
     const auto* line = std::get_if<CommandLine>(&parsed);
     return line == nullptr || LacksValue(*line) ? formats::Hash::kWord : formats::Hash::kComment;
   };
-  while (auto item =
-             formats::ReadCommand(in, {.max_words = kMaxItemWords, .judge_hash = judge_hash})) {
+  while (auto item = formats::ReadCommand(
+             in, {.max_words = kMaxItemWords, .classify_hash = classify_hash})) {
     if (item->flaw || !item->words.empty()) return item;
   }
   return std::nullopt;

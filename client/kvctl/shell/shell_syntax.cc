@@ -67,14 +67,14 @@ std::optional<std::string> WhyRefused(const formats::Words& words, size_t hash_a
 
 std::optional<formats::Command> ReadShellCommand(formats::Cursor& in, const std::string& home) {
   size_t hash_at = 0;
-  const auto judge_hash = [&](const formats::Words& before) {
+  const auto classify_hash = [&](const formats::Words& before) {
     if (hash_at == 0) hash_at = static_cast<size_t>(before.end() - AfterProgram(before));
     return JudgeHashAfter(before);
   };
   auto command = formats::ReadCommand(in, {.max_words = kMaxShellWords,
                                            .home = home,
                                            .operators = OperatorsAfter,
-                                           .judge_hash = judge_hash});
+                                           .classify_hash = classify_hash});
   if (!command) return command;
   formats::Words& words = command->words;
   words.erase(words.begin(), AfterProgram(words));

@@ -56,14 +56,14 @@ void DiskMonitor::Measure(uint64_t passing_bytes) {
   KeepReserve();
 }
 
-bool DiskMonitor::HasRoomFor(uint64_t bytes) const {
+bool DiskMonitor::HasSpaceFor(uint64_t bytes) const {
   return free_bytes_ >= kept_bytes_ + bytes;
 }
 
-node::Room DiskMonitor::RoomFor(uint64_t partition_bytes) const {
-  node::Room room{.full = is_full_};
-  if (is_cramped_) room.takes_up_to = sizing_.TakesUpTo(partition_bytes, free_bytes_);
-  return room;
+node::Headroom DiskMonitor::HeadroomFor(uint64_t partition_bytes) const {
+  node::Headroom headroom{.full = is_full_};
+  if (is_cramped_) headroom.takes_up_to = sizing_.TakesUpTo(partition_bytes, free_bytes_);
+  return headroom;
 }
 
 // The reserve lets the node write votes and deletions even if another program has filled the disk.

@@ -33,10 +33,10 @@ class DiskMonitor {
   [[nodiscard]] const storage::Volume& volume() const { return volume_; }
 
   // Whether `bytes` more can be written before the disk counts as full.
-  [[nodiscard]] bool HasRoomFor(uint64_t bytes) const;
+  [[nodiscard]] bool HasSpaceFor(uint64_t bytes) const;
 
   // Returns which writes the node can still accept, given the average size of a partition.
-  [[nodiscard]] node::Room RoomFor(uint64_t partition_bytes) const;
+  [[nodiscard]] node::Headroom HeadroomFor(uint64_t partition_bytes) const;
 
   // Measures the disk again; a failure changes nothing. `passing_bytes` is used space that is about
   // to be freed.

@@ -16,10 +16,10 @@ std::optional<LogLine> ExamineClock(const Clock& clock) {
   const Instant begun = clock.Now();
   Instant now = begun;
   for (int i = 0; i < kLooks; ++i) now = clock.Now();
-  return JudgeClock((now - begun) / kLooks, std::chrono::system_clock::now());
+  return CheckClock((now - begun) / kLooks, std::chrono::system_clock::now());
 }
 
-std::optional<LogLine> JudgeClock(Duration look, std::chrono::system_clock::time_point today) {
+std::optional<LogLine> CheckClock(Duration look, std::chrono::system_clock::time_point today) {
   constexpr std::chrono::system_clock::time_point kFirstRelease =
       std::chrono::sys_days(2026y / 1 / 1);
   constexpr Duration kDear = 500ns;
@@ -55,7 +55,7 @@ std::optional<LogLine> ExamineFolder(const std::string& folder) {
                  {{"data_dir", folder}}};
 }
 
-std::optional<LogLine> JudgeDisk(const Durations& syncs) {
+std::optional<LogLine> CheckDiskSpeed(const Durations& syncs) {
   constexpr Duration kSlow = 25ms;  // A bucket bound. A hard disk takes about 10 ms.
   const uint64_t all = syncs.count();
   const auto first_slow = syncs.counts.begin() + Durations::BucketOf(kSlow) + 1;

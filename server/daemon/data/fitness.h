@@ -14,21 +14,21 @@
 
 namespace kvd::daemon {
 
-// Measures the clock and calls JudgeClock(). Takes about 10 microseconds with a fast clock.
+// Measures the clock and calls CheckClock(). Takes about 10 microseconds with a fast clock.
 [[nodiscard]] std::optional<LogLine> ExamineClock(const Clock& clock);
 
 // `look` is the cost of reading the clock, which every round does. `today` is the wall clock time,
 // which log lines and certificate checks use.
-[[nodiscard]] std::optional<LogLine> JudgeClock(Duration look,
+[[nodiscard]] std::optional<LogLine> CheckClock(Duration look,
                                                 std::chrono::system_clock::time_point today);
 
 // Warns if `folder` is on a file system in memory, unless it is in the temporary directory.
 [[nodiscard]] std::optional<LogLine> ExamineFolder(const std::string& folder);
 
-// The number of log syncs to observe before calling JudgeDisk().
+// The number of log syncs to observe before calling CheckDiskSpeed().
 inline constexpr uint64_t kEnoughSyncs = 20;
 
 // Warns if most of the first log syncs were slow. REQUIRES: `syncs` is not empty.
-[[nodiscard]] std::optional<LogLine> JudgeDisk(const Durations& syncs);
+[[nodiscard]] std::optional<LogLine> CheckDiskSpeed(const Durations& syncs);
 
 }  // namespace kvd::daemon

@@ -162,35 +162,35 @@ StatusOr<std::optional<topology::IncarnationTable>> NodeData::ReadIncarnations(
 runtime::DiskUsage NodeData::Measure() {
   measuring_.Check();
   metrics_.NoteSessions(machines_->session_bytes());
-  JudgeDiskOnce();
+  CheckDiskSpeedOnce();
   disk_->Measure(on_disk_->passing_bytes());
   const storage::Volume& disk = disk_->volume();
-  const node::Room room = disk_->RoomFor(machines_->average_bytes());
-  on_disk_->SetRoom(disk.free_bytes);
+  const node::Headroom headroom = disk_->HeadroomFor(machines_->average_bytes());
+  on_disk_->SetFreeSpace(disk.free_bytes);
   const StorageMetrics::Disk found{.log_bytes = log_->disk_bytes(),
                                    .data_bytes = store_->disk_bytes(),
                                    .free_bytes = disk.free_bytes,
                                    .capacity_bytes = disk.capacity_bytes,
-                                   .full = room.full,
+                                   .full = headroom.full,
                                    .renewed = renewal_->before().has_value()};
   metrics_.NoteDisk(found);
-  has_room_for_copy_ = disk_->HasRoomFor(found.data_bytes + found.log_bytes);
-  const auto topology = renewal_->is_underway() ? ReadTopology() : std::nullopt;
+  has_space_for_copy_ = disk_->HasSpaceFor(found.data_bytes + found.log_bytes);
+  const auto topology = renewal_->is_in_progress() ? ReadTopology() : std::nullopt;
   if (topology) renewal_->Tend(*topology, identity_.node_uuid);
   return {.used_bytes = found.log_bytes + found.data_bytes,
           .disk = {.used_bytes = disk.capacity_bytes - disk.free_bytes,
                    .capacity_bytes = disk.capacity_bytes},
-          .room = room,
+          .headroom = headroom,
           .damage = on_disk_->damage()};
 }
 
 // Rates the disk by the first real log syncs, so that the start needs no benchmark.
-void NodeData::JudgeDiskOnce() {
-  if (disk_judged_) return;
+void NodeData::CheckDiskSpeedOnce() {
+  if (disk_checked_) return;
   const Durations syncs = metrics_.syncs();
   if (syncs.count() < kEnoughSyncs) return;
-  disk_judged_ = true;
-  if (const auto line = JudgeDisk(syncs)) logger_.Write(*line);
+  disk_checked_ = true;
+  if (const auto line = CheckDiskSpeed(syncs)) logger_.Write(*line);
 }
 
 // Exits without destructors, because an orderly shutdown would send messages.

@@ -65,7 +65,7 @@ class NodeData {
   [[nodiscard]] runtime::DiskUsage Measure();
 
   [[nodiscard]] const Renewal& renewal() const { return *renewal_; }
-  void TryRenewal() const { renewal_->Try(has_room_for_copy_); }
+  void TryRenewal() const { renewal_->Try(has_space_for_copy_); }
 
   // Logs `status` and ends the process with the matching exit code.
   [[noreturn]] void Fail(const Status& status) const;
@@ -86,7 +86,7 @@ class NodeData {
       const topology::Topology& topology) const;
   [[nodiscard]] ExitError FailureOf(const Status& status) const;
   [[nodiscard]] Status Explain(const Status& status) const;
-  void JudgeDiskOnce();
+  void CheckDiskSpeedOnce();
 
   const Setup setup_;
   const Clock& clock_;
@@ -104,9 +104,9 @@ class NodeData {
   std::unique_ptr<storage::WriteBackStore> store_;  // Caches `on_disk_`.
   std::unique_ptr<partition::StateMachines> machines_;
 
-  std::atomic<bool> has_room_for_copy_ = false;
+  std::atomic<bool> has_space_for_copy_ = false;
   runtime::OwnThread measuring_;
-  bool disk_judged_ = false;  // Only Measure() uses it.
+  bool disk_checked_ = false;  // Only Measure() uses it.
 };
 
 }  // namespace kvd::daemon

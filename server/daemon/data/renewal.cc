@@ -61,13 +61,13 @@ StatusOr<std::unique_ptr<Renewal>> Renewal::Open(const storage::DataDir& dir, Lo
                                   dir.path(), Message(before.status())));
   }
   renewal->before_ = *std::move(before);
-  renewal->is_underway_ = true;
+  renewal->is_in_progress_ = true;
   return renewal;
 }
 
-void Renewal::Try(bool has_room) {
-  const Status why_not = SetAsideAndRestart(has_room);
-  if (std::exchange(has_told_, true)) return;
+void Renewal::Try(bool has_space) {
+  const Status why_not = SetAsideAndRestart(has_space);
+  if (std::exchange(has_logged_, true)) return;
   logger_.Write({LogLevel::kError,
                  "daemon",
                  fmt::format("the damaged data is not copied anew by itself: {}; stop the node, "
@@ -76,8 +76,8 @@ void Renewal::Try(bool has_room) {
                  {{"data_dir", dir_.path()}}});
 }
 
-Status Renewal::SetAsideAndRestart(bool has_room) const {
-  if (!has_room) {
+Status Renewal::SetAsideAndRestart(bool has_space) const {
+  if (!has_space) {
     return MakeStatus(StatusCode::kResourceExhausted, "the disk has no room for a second copy");
   }
   KVD_ASSIGN_OR_RETURN(const auto earlier, dir_.ReadSetAside());
@@ -105,7 +105,7 @@ Status Renewal::SetAsideAndRestart(bool has_room) const {
 // The node's job ends when its former identity has left every Raft group.
 void Renewal::Tend(const topology::Topology& now, const Uuid& self) {
   if (now.cluster_id != before_->cluster_id) {
-    is_underway_ = false;
+    is_in_progress_ = false;
     return logger_.Write({LogLevel::kWarn,
                           "daemon",
                           "the folder DAMAGED is of another cluster, and is kept: move it away",
@@ -114,7 +114,7 @@ void Renewal::Tend(const topology::Topology& now, const Uuid& self) {
   const topology::Member* member = now.Find(self);
   if (member == nullptr || member->state != topology::MemberState::kActive) return;
   if (now.FindJobOf(member->id) != nullptr) return;
-  is_underway_ = false;
+  is_in_progress_ = false;
   deleting_ = std::async(std::launch::async, [this] {
     const Status deleted = dir_.DeleteSetAside();
     logger_.Write({deleted.ok() ? LogLevel::kInfo : LogLevel::kError,

@@ -29,26 +29,26 @@ class Renewal {
   [[nodiscard]] const std::optional<topology::Topology>& before() const { return before_; }
 
   // Whether data is set aside and its deletion has not begun.
-  [[nodiscard]] bool is_underway() const { return is_underway_; }
+  [[nodiscard]] bool is_in_progress() const { return is_in_progress_; }
 
   // Sets the data aside and restarts the process. Returns only on failure, and logs the reason
-  // once. `has_room`: the disk has space for a second copy of the data.
-  void Try(bool has_room);
+  // once. `has_space`: the disk has space for a second copy of the data.
+  void Try(bool has_space);
 
   // Deletes the old data in the background if `self` is an active member without a job in `now`.
-  // REQUIRES: is_underway().
+  // REQUIRES: is_in_progress().
   void Tend(const topology::Topology& now, const Uuid& self);
 
  private:
   Renewal(const storage::DataDir& dir, Logger& logger) : dir_(dir), logger_(logger) {}
 
-  [[nodiscard]] Status SetAsideAndRestart(bool has_room) const;
+  [[nodiscard]] Status SetAsideAndRestart(bool has_space) const;
 
   const storage::DataDir& dir_;
   Logger& logger_;
   std::optional<topology::Topology> before_;
-  std::atomic<bool> is_underway_ = false;
-  bool has_told_ = false;
+  std::atomic<bool> is_in_progress_ = false;
+  bool has_logged_ = false;
   std::future<void> deleting_;
 };
 

@@ -64,7 +64,7 @@ CertificateWatch::CertificateWatch(Options options, Logger& logger)
       use_(std::move(options.use)),
       logger_(logger),
       files_(std::move(options.files)),
-      in_force_(std::move(options.in_force)) {}
+      in_effect_(std::move(options.in_effect)) {}
 
 void CertificateWatch::Start() {
   thread_ = std::jthread([this](const std::stop_token& stop) { Run(stop); });
@@ -112,8 +112,8 @@ void CertificateWatch::Look(sys_seconds now) {
   const security::CertificateFiles from = files();
   const Stamps stamps = StampsOf(from);
   const bool at_rest = std::exchange(seen_, stamps) == stamps;
-  if (at_rest && judged_ != stamps) {
-    judged_ = stamps;
+  if (at_rest && checked_ != stamps) {
+    checked_ = stamps;
     Renew(from, now);
   }
   NoteExpiry(now);
@@ -123,43 +123,43 @@ void CertificateWatch::Renew(const security::CertificateFiles& files, sys_second
   auto read = security::ReadCertificates(files, uri_, now);
   if (!read.ok()) {
     // A certificate that is not valid yet may become valid without a change, so check it again.
-    if (read.status().code() == StatusCode::kUnavailable) judged_.reset();
+    if (read.status().code() == StatusCode::kUnavailable) checked_.reset();
     if (std::exchange(broken_, Message(read.status())) == broken_) return;
     return logger_.Write({LogLevel::kError,
                           "daemon",
                           "new certificate not used, the old one stays: " + broken_,
-                          {{"expires", security::FormatTime(in_force_.expires)}}});
+                          {{"expires", security::FormatTime(in_effect_.expires)}}});
   }
   const bool was_broken = !std::exchange(broken_, "").empty();
-  if (*read == in_force_) {
+  if (*read == in_effect_) {
     if (was_broken) {
       logger_.Write(
           {LogLevel::kInfo, "daemon", "the files of the certificate are whole again", {}});
     }
     return;
   }
-  in_force_ = *std::move(read);
-  use_(in_force_);
+  in_effect_ = *std::move(read);
+  use_(in_effect_);
   logger_.Write({LogLevel::kInfo,
                  "daemon",
                  "new certificate in use",
-                 {{"expires", security::FormatTime(in_force_.expires)}}});
+                 {{"expires", security::FormatTime(in_effect_.expires)}}});
 }
 
 // Warns 14 days ahead, or in the last quarter of a short-lived certificate's lifetime.
 void CertificateWatch::NoteExpiry(sys_seconds now) {
-  const auto life = in_force_.expires - in_force_.issued;
+  const auto life = in_effect_.expires - in_effect_.issued;
   const auto soon = std::min<std::chrono::seconds>(life / 4, std::chrono::days(14));
-  if (now + soon < in_force_.expires) return;
-  const bool over = now >= in_force_.expires;
-  const std::string said = security::FormatTime(in_force_.expires) + (over ? " over" : "");
-  if (std::exchange(expiry_said_, said) == said) return;
+  if (now + soon < in_effect_.expires) return;
+  const bool over = now >= in_effect_.expires;
+  const std::string said = security::FormatTime(in_effect_.expires) + (over ? " over" : "");
+  if (std::exchange(expiry_logged_, said) == said) return;
   logger_.Write({over ? LogLevel::kError : LogLevel::kWarn,
                  "daemon",
                  over ? "certificate has expired, nobody connects to this node any more; put a new "
                         "one in its place"
                       : "certificate expires soon; put a new one in its place",
-                 {{"expires", security::FormatTime(in_force_.expires)}}});
+                 {{"expires", security::FormatTime(in_effect_.expires)}}});
 }
 
 }  // namespace kvd::daemon

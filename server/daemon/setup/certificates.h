@@ -42,7 +42,7 @@ class CertificateWatch {
   struct Options {
     security::CertificateFiles files;
     std::string uri;  // The URI that the node's certificate must contain.
-    security::Certificates in_force;
+    security::Certificates in_effect;
     std::function<void(const security::Certificates&)> use;  // Called on the polling thread.
   };
 
@@ -75,11 +75,11 @@ class CertificateWatch {
   security::CertificateFiles files_ ABSL_GUARDED_BY(mu_);
 
   // Used only by Look().
-  security::Certificates in_force_;
+  security::Certificates in_effect_;
   Stamps seen_ = {};
-  std::optional<Stamps> judged_;
-  std::string broken_;       // The last error that was logged.
-  std::string expiry_said_;  // Identifies the last expiry warning that was logged.
+  std::optional<Stamps> checked_;
+  std::string broken_;         // The last error that was logged.
+  std::string expiry_logged_;  // Identifies the last expiry warning that was logged.
 
   std::jthread thread_;  // Declared last, so that it is joined before other members are destroyed.
 };

@@ -41,7 +41,7 @@ Refusal NoSuchPartition(PartitionId partition) {
 }
 
 // A placeholder card for a node that has not contacted the cluster. Never written to a topology.
-topology::NodeCard Imagine(const std::string& name, const std::string& zone) {
+topology::NodeCard PlaceholderCard(const std::string& name, const std::string& zone) {
   std::string bytes;
   for (const uint64_t part : {Hash64(name), Hash64(name + "'")}) {
     for (uint32_t i = 0; i < 8; ++i) bytes += static_cast<char>((part >> (8 * i)) & 0xFFU);
@@ -75,7 +75,8 @@ struct ToCommand {
   const std::string& asked_by;
 
   Wanted operator()(const JoinNode& join) const {
-    return topology::AddMembers{.cards = {Imagine(join.node, join.zone)}, .asked_by = asked_by};
+    return topology::AddMembers{.cards = {PlaceholderCard(join.node, join.zone)},
+                                .asked_by = asked_by};
   }
   Wanted operator()(const LeaveNode& leave) const {
     const topology::Member* member = topology.FindName(leave.node);
@@ -97,7 +98,7 @@ struct ToCommand {
   Wanted operator()(const ReplaceNode& replace) const {
     const topology::Member* old = topology.FindName(replace.node);
     if (old == nullptr) return NoSuchNode(replace.node, topology);
-    return topology::StartReplace{old->id, Imagine(replace.by, replace.zone), asked_by};
+    return topology::StartReplace{old->id, PlaceholderCard(replace.by, replace.zone), asked_by};
   }
   Wanted operator()(const Rebalance&) const {
     return topology::StartRebalance{.asked_by = asked_by};
@@ -253,7 +254,7 @@ AdminRequests::Outcome AdminRequests::Start(const StartChange& start, const Know
   const auto& command = std::get<topology::Command>(wanted);
   auto decision = topology::Decide(topology, topology.epoch.value + 1, command);
   if (const auto* no = std::get_if<topology::Rejection>(&decision)) {
-    if (no->why == topology::Rejection::Why::kUnderWay) {
+    if (no->why == topology::Rejection::Why::kAlreadyInProgress) {
       return OnlyJob(*topology.FindJob(*no->job), known, now);
     }
     return topology::Explain(*no, topology);
@@ -277,7 +278,7 @@ AdminRequests::Outcome AdminRequests::Abort(const AbortJob& abort, const Known& 
   auto decision =
       topology::Decide(topology, topology.epoch.value + 1, topology::StartAbort{abort.job});
   if (const auto* no = std::get_if<topology::Rejection>(&decision)) {
-    if (no->why == topology::Rejection::Why::kUnderWay) return OnlyJob(*job, known, now);
+    if (no->why == topology::Rejection::Why::kAlreadyInProgress) return OnlyJob(*job, known, now);
     return topology::Explain(*no, topology);
   }
   return std::get<Topology>(std::move(decision));

@@ -11,7 +11,7 @@ constexpr Duration kBetweenSamples = std::chrono::seconds(1);
 constexpr size_t kSamples = 11;
 
 // In smaller jobs the per-replica steps dominate the time, so the byte rate predicts nothing.
-constexpr uint64_t kTellingBytes = uint64_t{16} << 20U;
+constexpr uint64_t kMinBytesForEstimate = uint64_t{16} << 20U;
 
 // Caps the estimate, so that implausible reports cause no overflow.
 constexpr uint64_t kLongestMs = uint64_t{365} * 24 * 3600 * 1000;
@@ -39,7 +39,7 @@ JobWatch::Pace JobWatch::PaceOf(topology::JobId job, Instant now) const {
   const auto took = static_cast<uint64_t>((last.at - first.at) / milliseconds(1));
   if (took == 0 || first.bytes_left <= last.bytes_left) return pace;
   pace.bytes_per_second = (first.bytes_left - last.bytes_left) * 1000 / took;
-  if (pace.bytes_per_second == 0 || pace.bytes_total < kTellingBytes) return pace;
+  if (pace.bytes_per_second == 0 || pace.bytes_total < kMinBytesForEstimate) return pace;
   const uint64_t left_s = last.bytes_left / pace.bytes_per_second;
   pace.left = milliseconds(
       left_s >= kLongestMs / 1000 ? kLongestMs : last.bytes_left * 1000 / pace.bytes_per_second);

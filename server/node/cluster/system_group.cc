@@ -84,7 +84,7 @@ void SystemGroup::OnLivenessReport(NodeId from, LivenessReport liveness_report,
 
 void SystemGroup::OnAnnounced(const topology::NodeCard& card, Instant now) {
   if (!topology_) return;
-  const auto decision = topology::JudgeReturn(*topology_, card, AgreedSilences(now));
+  const auto decision = topology::DecideReturn(*topology_, card, AgreedSilences(now));
   if (const auto* refusal = std::get_if<Refusal>(&decision)) {
     effects_.join_answers.emplace_back(card.uuid, *refusal);
     return;
@@ -167,7 +167,7 @@ void SystemGroup::Advance(const std::set<NodeId>& silent, Instant now) {
 bool SystemGroup::IsFoundingHeld(Instant now) const {
   const topology::Silences silences = AgreedSilences(now);
   return std::ranges::all_of(topology_->members, [&](const topology::Member& member) {
-    if (liveness_reports_.HasTold(member.id) || IsToBeReplaced(member.id)) return true;
+    if (liveness_reports_.HasReported(member.id) || IsToBeReplaced(member.id)) return true;
     const auto silence = silences.find(member.id);
     return silence != silences.end() && silence->second >= LostAfter();
   });
@@ -183,7 +183,7 @@ std::string SystemGroup::WhyNothingIsDecided(const std::set<NodeId>& silent) con
   std::string names;
   for (const NodeId node : silent) {
     const topology::Member* member = topology_->Find(node);
-    if (member == nullptr || liveness_reports_.HasTold(node)) continue;
+    if (member == nullptr || liveness_reports_.HasReported(node)) continue;
     names += fmt::format("{}{}", names.empty() ? "" : ", ", member->card.name);
   }
   if (names.empty()) return names;
@@ -255,8 +255,8 @@ bool SystemGroup::DecideWhatIsDue(Instant now) {
     return Decide(*rise);
   }
   const auto decision =
-      topology::JudgeSilence(*topology_, silences, liveness_reports_.disks(),
-                             reports_->Sizes(topology_->partitions()), options_.removal);
+      topology::DecideRemoval(*topology_, silences, liveness_reports_.disks(),
+                              reports_->Sizes(topology_->partitions()), options_.removal);
   const auto* halted = std::get_if<topology::RemovalHalted>(&decision);
   NoteHalted(halted != nullptr ? topology::Describe(*halted, *topology_) : std::string());
   const auto* remove = std::get_if<topology::StartRemove>(&decision);

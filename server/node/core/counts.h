@@ -67,19 +67,20 @@ class Proposals {
   };
 
   // REQUIRES: indexes ascend until Forget().
-  void Add(Index index, Instant at) { underway_.push_back({index, at}); }
+  void Add(Index index, Instant at) { in_flight_.push_back({index, at}); }
 
   // Marks the entries up to `through` as locally durable.
   void Sync(Index through, Instant now) {
-    for (; durable_ < underway_.size() && underway_[durable_].index <= through; ++durable_) {
-      underway_[durable_].durable = now;
+    for (; durable_ < in_flight_.size() && in_flight_[durable_].index <= through; ++durable_) {
+      in_flight_[durable_].durable = now;
     }
   }
 
   // Marks the entries up to `through` as committed and locally durable.
   void Commit(Index through, Instant now, Durations& took) {
-    for (; committed_ < underway_.size() && underway_[committed_].index <= through; ++committed_) {
-      One& one = underway_[committed_];
+    for (; committed_ < in_flight_.size() && in_flight_[committed_].index <= through;
+         ++committed_) {
+      One& one = in_flight_[committed_];
       one.committed = now;
       took.Add(now - one.proposed);
     }
@@ -88,27 +89,27 @@ class Proposals {
   // Forgets the committed entries up to `through`, which have been applied.
   void Apply(Index through) {
     size_t applied = 0;
-    while (applied < committed_ && underway_[applied].index <= through) ++applied;
-    underway_.erase(underway_.begin(), underway_.begin() + static_cast<ptrdiff_t>(applied));
+    while (applied < committed_ && in_flight_[applied].index <= through) ++applied;
+    in_flight_.erase(in_flight_.begin(), in_flight_.begin() + static_cast<ptrdiff_t>(applied));
     committed_ -= applied;
     durable_ -= std::min(durable_, applied);
   }
 
   // nullopt: the entry was not proposed here, or is no longer tracked.
   [[nodiscard]] std::optional<One> Find(Index index) const {
-    const auto it = std::ranges::lower_bound(underway_, index, {}, &One::index);
-    if (it == underway_.end() || it->index != index) return std::nullopt;
+    const auto it = std::ranges::lower_bound(in_flight_, index, {}, &One::index);
+    if (it == in_flight_.end() || it->index != index) return std::nullopt;
     return *it;
   }
 
   // Forgets all entries, because a deposed leader does not learn their outcome.
   void Forget() {
-    underway_.clear();
+    in_flight_.clear();
     durable_ = committed_ = 0;
   }
 
  private:
-  std::vector<One> underway_;
+  std::vector<One> in_flight_;
   size_t durable_ = 0;  // The number of leading entries that are durable.
   size_t committed_ = 0;
 };

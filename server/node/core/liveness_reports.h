@@ -29,7 +29,7 @@ class LivenessReports {
   void Take(NodeId from, LivenessReport report, Instant now);
 
   // Whether `node` has ever reported.
-  [[nodiscard]] bool HasTold(NodeId node) const { return told_.contains(node); }
+  [[nodiscard]] bool HasReported(NodeId node) const { return told_.contains(node); }
 
   // How long each member of `topology` has been silent to a majority of `voters`. A voter without a
   // recent report counts as hearing every member.

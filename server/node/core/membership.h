@@ -71,7 +71,7 @@ using topology::Step;
 enum class StepRefused : uint8_t {
   kNotLeader,           // The node does not lead the group in the step's term.
   kOtherConfiguration,  // if_index is not the index of the current configuration.
-  kChangeUnderWay,
+  kChangeInProgress,
   kTransferring,
   kHandingOver,  // The step removes the leader, which transfers leadership first. Retry there.
   kNotReady,     // The leader has committed no entry of its term yet.

@@ -54,7 +54,7 @@ struct ForwardReply {
 };
 
 // Which writes the free space on a node's disk allows.
-struct Room {
+struct Headroom {
   bool full = false;  // Free space is below the reserve, so the node refuses puts.
 
   // Set if free space is below what the node needs to work. The node then accepts replicated puts
@@ -82,7 +82,7 @@ struct Load {
   // For the whole disk, including other programs' files. 0: not measured yet.
   uint64_t disk_free_bytes = 0;
   uint64_t disk_capacity_bytes = 0;
-  bool disk_full = false;  // See Room.
+  bool disk_full = false;  // See Headroom.
 
   PartitionKeys largest = {};  // The node's partition with the most keys.
 
@@ -107,10 +107,10 @@ struct Shard {
 
 // The number of entries that a replica may lack and still count as caught up. Under load, some
 // entries are always in flight.
-inline constexpr uint64_t kUnderway = 1000;
+inline constexpr uint64_t kInFlightEntries = 1000;
 
 [[nodiscard]] inline bool IsCaughtUp(const raft::Lag& lag) {
-  return lag.entries <= kUnderway && lag.snapshots == 0;
+  return lag.entries <= kInFlightEntries && lag.snapshots == 0;
 }
 
 // Groups that have too few voters, or a voter that is still catching up. One more failure may make
@@ -144,7 +144,7 @@ struct Heartbeat {
   bool draining = false;
   bool unfit = false;
 
-  std::optional<uint64_t> takes_up_to = {};  // See Room.
+  std::optional<uint64_t> takes_up_to = {};  // See Headroom.
 
   // Counts only the groups that the sender leads.
   Weakened weakened = {};

@@ -81,7 +81,7 @@ struct Request {
   // Of a read: the partition's time when it went to the store, and the end of a value that it has
   // had to wait for; 0: none.
   UnixMillis read_at = 0;
-  UnixMillis awaited_end = 0;
+  UnixMillis awaited_expiry = 0;
 
   [[nodiscard]] bool is_write() const { return std::holds_alternative<Command>(operation); }
   [[nodiscard]] bool is_scan() const { return std::holds_alternative<Scan>(operation); }

@@ -76,7 +76,7 @@ UnixMillis Expiry::TimeOf(PartitionId partition) const {
   return found == partitions_.end() ? 0 : found->second.time;
 }
 
-UnixMillis Expiry::RunOn(const State& state) const {
+UnixMillis Expiry::ExtrapolatedTime(const State& state) const {
   if (state.anchor == 0) return 0;
   return state.anchor + Milliseconds((context_.now - state.anchored) / 100 * 99);
 }
@@ -97,7 +97,7 @@ UnixMillis Expiry::Now(PartitionId partition) const {
   // Extrapolate the log's time within one term only. The previous owner may have extrapolated less,
   // and the TTLs that it set would expire early.
   const bool runs_on = state.term == replicas_->Find(partition)->term();
-  const UnixMillis by_log = runs_on ? RunOn(state) : state.time;
+  const UnixMillis by_log = runs_on ? ExtrapolatedTime(state) : state.time;
   return std::min(std::max(MajorityTime(partition, 0), by_log), kLatestTime);
 }
 
@@ -130,7 +130,7 @@ bool Expiry::Owns(PartitionId partition) const {
   return replicas_->Find(partition)->role() == raft::Role::kLeader;
 }
 
-bool Expiry::IsUnderway(PartitionId partition, const Proposal& proposal) const {
+bool Expiry::IsInFlight(PartitionId partition, const Proposal& proposal) const {
   return proposal.term != 0 && proposal.term == replicas_->Find(partition)->term();
 }
 
@@ -153,7 +153,7 @@ void Expiry::CatchUp(PartitionId partition, UnixMillis time) {
   const auto found = partitions_.find(partition);
   if (found == partitions_.end() || found->second.time >= time || !Owns(partition)) return;
   Proposal& last = found->second.catching_up;
-  if (!IsUnderway(partition, last)) last = Propose(partition, {});
+  if (!IsInFlight(partition, last)) last = Propose(partition, {});
 }
 
 bool Expiry::OnApplied(const partition::Applied& applied) {
@@ -162,7 +162,7 @@ bool Expiry::OnApplied(const partition::Applied& applied) {
   State& state = found->second;
   state.time = applied.time;
   // Re-anchoring at every entry would lose each entry's commit latency.
-  if (state.time > RunOn(state) || state.term != applied.outcomes.back().term) {
+  if (state.time > ExtrapolatedTime(state) || state.term != applied.outcomes.back().term) {
     state.term = applied.outcomes.back().term;
     state.anchor = state.time;
     state.anchored = context_.now;
@@ -206,7 +206,7 @@ void Expiry::FindDue() {
     const UnixMillis now = Now(partition);
     if (state.next_due != 0 && due > now) continue;
     has_backlog = has_backlog || due + kBacklogMs < now;
-    if (context_.now < state.sweep_from || IsUnderway(partition, state.clearing)) continue;
+    if (context_.now < state.sweep_from || IsInFlight(partition, state.clearing)) continue;
     state.sweeps_left = kSweepsPerTurn;
     due_.push_back(partition);
   }

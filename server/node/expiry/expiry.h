@@ -82,7 +82,7 @@ class Expiry {
   struct State {
     UnixMillis time = 0;
     Term term = 0;          // Of the last entry applied since startup.
-    UnixMillis anchor = 0;  // The partition time from which RunOn() extrapolates.
+    UnixMillis anchor = 0;  // The partition time from which ExtrapolatedTime() extrapolates.
     Instant anchored = {};  // When `anchor` was applied.
     UnixMillis next_due = partition::kNothingDue;
     Instant sweep_from = Instant::min();
@@ -91,10 +91,10 @@ class Expiry {
     Proposal clearing = {};
   };
 
-  [[nodiscard]] UnixMillis RunOn(const State& state) const;
+  [[nodiscard]] UnixMillis ExtrapolatedTime(const State& state) const;
   [[nodiscard]] UnixMillis MajorityTime(PartitionId partition, UnixMillis if_unknown) const;
   [[nodiscard]] bool Owns(PartitionId partition) const;
-  [[nodiscard]] bool IsUnderway(PartitionId partition, const Proposal& proposal) const;
+  [[nodiscard]] bool IsInFlight(PartitionId partition, const Proposal& proposal) const;
   [[nodiscard]] Proposal Propose(PartitionId partition, std::vector<std::string> expired);
   void SetDue(State& state, UnixMillis due);
   void FindDue();

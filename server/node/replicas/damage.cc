@@ -16,7 +16,7 @@ bool CanBeReliedOn(const NodeView& node) {
          !node.load->disk_full && !node.load->disk_stalled;
 }
 
-bool IsWhole(const ClusterView& view) {
+bool IsHealthy(const ClusterView& view) {
   return std::ranges::all_of(view.nodes, CanBeReliedOn) && view.cut_links.empty() &&
          view.leaderless == 0 && view.weakened == Weakened{};
 }
@@ -60,7 +60,7 @@ std::string_view Damage::WhyNotYet(const ClusterView& view) const {
     return "so many nodes are damaged that a key may have no good replica; make a backup, then "
            "empty their data directories, one node at a time";
   }
-  if (!IsWhole(view) || !std::ranges::all_of(context_.topology->jobs, &topology::Job::HasEnded)) {
+  if (!IsHealthy(view) || !std::ranges::all_of(context_.topology->jobs, &topology::Job::HasEnded)) {
     return "the cluster cannot do without this node, see kvctl status and kvctl jobs";
   }
   const bool is_first = std::ranges::find_if(view.nodes, IsDamaged)->card.uuid == view.self.uuid;

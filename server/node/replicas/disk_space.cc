@@ -13,7 +13,7 @@ namespace kvd::node {
 namespace {
 
 // Deletes do not count, because they free space.
-bool TakesRoom(const Operation& operation) {
+bool NeedsSpace(const Operation& operation) {
   return std::ranges::any_of(WritesOf(operation),
                              [](const KeyWrite& write) { return write.traits().may_grow; });
 }
@@ -35,38 +35,39 @@ bool IsNear(const raft::Replica& leader, ReplicaId member, bool has_committed) {
 
 }  // namespace
 
-bool DiskSpace::OnMeasured(uint64_t used_bytes, const topology::Disk& disk, const Room& room) {
+bool DiskSpace::OnMeasured(uint64_t used_bytes, const topology::Disk& disk,
+                           const Headroom& headroom) {
   disk_ = disk;
   used_bytes_ = used_bytes;
-  const Room before = std::exchange(room_, room);
-  if (room.full != before.full) {
+  const Headroom before = std::exchange(headroom_, headroom);
+  if (headroom.full != before.full) {
     outbox_.LogOnce(
-        {room.full ? LogLevel::kError : LogLevel::kInfo,
+        {headroom.full ? LogLevel::kError : LogLevel::kInfo,
          "node",
-         room.full
+         headroom.full
              ? "disk is full, puts are refused until it is not: delete something, or make room"
              : "disk has room again, puts are accepted",
          {}});
   }
-  if (room.takes_up_to.has_value() != before.takes_up_to.has_value()) {
-    outbox_.LogOnce({room.takes_up_to ? LogLevel::kError : LogLevel::kInfo,
+  if (headroom.takes_up_to.has_value() != before.takes_up_to.has_value()) {
+    outbox_.LogOnce({headroom.takes_up_to ? LogLevel::kError : LogLevel::kInfo,
                      "node",
-                     room.takes_up_to
+                     headroom.takes_up_to
                          ? "disk is full even for what others put: the replicas here fall behind"
                          : "disk has room for what others put: the replicas here catch up",
                      {}});
   }
-  return room.full && !before.full;
+  return headroom.full && !before.full;
 }
 
-bool DiskSpace::LacksRoomFor(const Request& request) const {
-  return room_.full && !request.is_system() && TakesRoom(request.operation);
+bool DiskSpace::LacksSpaceFor(const Request& request) const {
+  return headroom_.full && !request.is_system() && NeedsSpace(request.operation);
 }
 
 std::optional<Refusal> DiskSpace::Refuse(const Request& request, Instant now) const {
-  if (request.is_system() || !TakesRoom(request.operation)) return std::nullopt;
+  if (request.is_system() || !NeedsSpace(request.operation)) return std::nullopt;
   const PartitionId partition = request.partition;
-  if (room_.full) {
+  if (headroom_.full) {
     const std::string& self = context_.card.name;
     return DiskFull(
         partition, self,
@@ -79,13 +80,13 @@ std::optional<Refusal> DiskSpace::Refuse(const Request& request, Instant now) co
   if (!spares_) return std::nullopt;
   const LocalReplica& replica = *replicas_->Get(partition);
   const auto is_up = [&](NodeId id) { return !peers_->IsDown(id, now); };
-  const auto has_room = [&](NodeId id) { return TakesOf(partition, id) == Takes::kAll; };
-  const auto counts = [&](NodeId id) { return is_up(id) && has_room(id); };
+  const auto has_space = [&](NodeId id) { return TakesOf(partition, id) == Takes::kAll; };
+  const auto counts = [&](NodeId id) { return is_up(id) && has_space(id); };
   if (replica.HasMajority(counts)) return std::nullopt;
   if (!replica.HasMajority(is_up)) return std::nullopt;  // Too many nodes are down anyway.
   const auto members = replica.raft().configuration().All();
   const auto full = std::ranges::find_if(members, [&](const raft::ReplicaDescriptor& each) {
-    return each.node != context_.self && is_up(each.node) && !has_room(each.node);
+    return each.node != context_.self && is_up(each.node) && !has_space(each.node);
   });
   const std::string name = context_.NameOf(full->node);
   return DiskFull(

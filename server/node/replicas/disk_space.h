@@ -33,15 +33,16 @@ class DiskSpace {
 
   // Records a measurement. `used_bytes` counts kvd's files, `disk` the entire disk. Returns true if
   // the disk has just become full.
-  [[nodiscard]] bool OnMeasured(uint64_t used_bytes, const topology::Disk& disk, const Room& room);
+  [[nodiscard]] bool OnMeasured(uint64_t used_bytes, const topology::Disk& disk,
+                                const Headroom& headroom);
 
   // From the latest measurement.
   [[nodiscard]] uint64_t used_bytes() const { return used_bytes_; }
   [[nodiscard]] const topology::Disk& disk() const { return disk_; }
-  [[nodiscard]] const Room& room() const { return room_; }
+  [[nodiscard]] const Headroom& headroom() const { return headroom_; }
 
   // Whether the request is a write that needs space, and the local disk is full.
-  [[nodiscard]] bool LacksRoomFor(const Request& request) const;
+  [[nodiscard]] bool LacksSpaceFor(const Request& request) const;
 
   // Refuses a write to a partition led here if the write cannot commit without a full disk.
   [[nodiscard]] std::optional<Refusal> Refuse(const Request& request, Instant now) const;
@@ -65,7 +66,7 @@ class DiskSpace {
   Snapshots& snapshots_;
   uint64_t used_bytes_ = 0;
   topology::Disk disk_;
-  Room room_;
+  Headroom headroom_;
   bool spares_ = false;  // Some peer's disk was full at the last SpareFullDisks().
 };
 

@@ -39,8 +39,8 @@ StepRefused ReasonOf(raft::Replica::ChangeRefused why) {
       return StepRefused::kTransferring;
     case raft::Replica::ChangeRefused::kOtherConfiguration:
       return StepRefused::kOtherConfiguration;
-    case raft::Replica::ChangeRefused::kChangeUnderWay:
-      return StepRefused::kChangeUnderWay;
+    case raft::Replica::ChangeRefused::kChangeInProgress:
+      return StepRefused::kChangeInProgress;
     case raft::Replica::ChangeRefused::kNoEntryOfOwnTerm:
       return StepRefused::kNotReady;
     case raft::Replica::ChangeRefused::kNotCaughtUp:

@@ -61,7 +61,8 @@ void LeaderSelection::HandBack(const IsAlive& may_lead, Instant now) {
     });
     if (first == ranked.end() || first->node == raft.self().node) continue;
     const auto progress = raft.ProgressOf(first->id);
-    if (!progress || !progress->active || progress->match + kUnderway < raft.last()) continue;
+    if (!progress || !progress->active || progress->match + kInFlightEntries < raft.last())
+      continue;
     (void)replicas_->Transfer(partition, first->id, now);
   }
 }

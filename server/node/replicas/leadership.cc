@@ -36,7 +36,7 @@ bool Leadership::IsSettling(Instant now) const {
 }
 
 bool Leadership::IsFit(Instant now) const {
-  return !draining_ && !disk_.room().full && !damage_.is_found() && now >= stalled_until_;
+  return !draining_ && !disk_.headroom().full && !damage_.is_found() && now >= stalled_until_;
 }
 
 IsAlive Leadership::Campaigners(Instant now) const {

@@ -186,7 +186,7 @@ bool LocalReplica::HasAllVoters() const {
     if (!progress) return false;
     // A new leader does not know the follower's match index yet.
     if (progress->match == first_index_) return progress->snapshot;
-    return progress->match + 1 < raft_.first() || progress->match + kUnderway < raft_.last();
+    return progress->match + 1 < raft_.first() || progress->match + kInFlightEntries < raft_.last();
   });
 }
 

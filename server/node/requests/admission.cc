@@ -138,7 +138,7 @@ std::optional<Refusal> RefuseNames(const Administer& asked) {
 
 }  // namespace
 
-std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t underway) const {
+std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t in_flight) const {
   const std::string& self = context_.card.name;
   if (!is_open_) {
     return Refusal{.reason = Reason::kNodeDraining,
@@ -155,13 +155,13 @@ std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t un
   if (auto refusal = RefuseTooNew(operation, *context_.topology)) return refusal;
   // A shard's part of the limit may be less than one operation, so an idle shard admits any.
   const uint64_t most = limits_.max_inflight_bytes / context_.shard.count;
-  const bool is_alone = underway == 0;
-  if (is_alone || underway + SizeOf(operation) <= most) return std::nullopt;
+  const bool is_alone = in_flight == 0;
+  if (is_alone || in_flight + SizeOf(operation) <= most) return std::nullopt;
   constexpr auto kRetryAfter = std::chrono::milliseconds(50);
   return Refusal{.reason = Reason::kOverloaded,
                  .message = fmt::format("{} is overloaded, {} of requests are underway "
                                         "(limits.max_inflight_bytes); try again in {} ms",
-                                        self, FormatBytes(underway), kRetryAfter.count()),
+                                        self, FormatBytes(in_flight), kRetryAfter.count()),
                  .metadata = {{"node", self}},
                  .retry_after = kRetryAfter};
 }
@@ -185,8 +185,8 @@ std::optional<Refusal> Admission::RefuseSizes(const Operation& operation) const 
 }
 
 std::optional<Refusal> Admission::Refuse(NodeId peer, const Forward& forward,
-                                         uint64_t underway) const {
-  if (auto refusal = Refuse(forward.operation, underway)) return refusal;
+                                         uint64_t in_flight) const {
+  if (auto refusal = Refuse(forward.operation, in_flight)) return refusal;
   if (forward.partition == context_.PartitionFor(forward.operation)) return std::nullopt;
   return BadRequest(
       "partition", fmt::format("{} forwarded a key under partition {}, to which it does not belong",

@@ -40,13 +40,13 @@ class Admission {
   // From now on every operation is refused: the node stops, or is no member any more.
   void Close() { is_open_ = false; }
 
-  // Why the operation is not taken on; nullopt: it is. `underway`: bytes of all accepted
+  // Why the operation is not taken on; nullopt: it is. `in_flight`: bytes of all accepted
   // operations.
-  [[nodiscard]] std::optional<Refusal> Refuse(const Operation& operation, uint64_t underway) const;
+  [[nodiscard]] std::optional<Refusal> Refuse(const Operation& operation, uint64_t in_flight) const;
 
   // Likewise, of what a peer forwards.
   [[nodiscard]] std::optional<Refusal> Refuse(NodeId peer, const Forward& forward,
-                                              uint64_t underway) const;
+                                              uint64_t in_flight) const;
 
  private:
   [[nodiscard]] std::optional<Refusal> RefuseSizes(const Operation& operation) const;

@@ -72,13 +72,13 @@ void GetExecutor::OnReadExpiring(Ticket ticket, storage::StoredValue found) {
   const raft::Replica* replica = replicas_->Find(request.partition);
   if (replica == nullptr || request.answered) return router_.RouteElsewhere(ticket, context_.now);
   const UnixMillis now = expiry_.NowForReads(request.partition);
-  if (now < end || storage::HasExpired(request.awaited_end, request.read_at)) {
+  if (now < end || storage::HasExpired(request.awaited_expiry, request.read_at)) {
     return router_.Finish(ticket, Found{.value = std::move(found.value),
-                                .version = found.version,
-                                .expires_at = end,
-                                .expires_in_ms = now < end ? end - now : 1});
+                                        .version = found.version,
+                                        .expires_at = end,
+                                        .expires_in_ms = now < end ? end - now : 1});
   }
-  request.awaited_end = end;
+  request.awaited_expiry = end;
   if (replica->role() != raft::Role::kLeader || expiry_.TimeOf(request.partition) >= end) {
     return router_.RouteElsewhere(ticket, context_.now);
   }

@@ -15,26 +15,26 @@ constexpr Duration kGatherFor = std::chrono::milliseconds(2);
 std::vector<Ticket> ReadConfirmations::Begin(Instant now) {
   begun_ = now;
   begin_at_ = now + kGatherFor;
-  const bool is_late = !underway_.empty() && now >= underway_.begin()->second.since + kLateAfter;
+  const bool is_late = !in_flight_.empty() && now >= in_flight_.begin()->second.since + kLateAfter;
   is_thrifty_ = next_.size() >= kManyReads && now >= thrifty_from_ && !is_late;
-  has_left_out_ = is_thrifty_ || (has_left_out_ && !underway_.empty());
+  has_left_out_ = is_thrifty_ || (has_left_out_ && !in_flight_.empty());
   return std::exchange(next_, {});
 }
 
 raft::ReadId ReadConfirmations::Await(Ticket read) {
   const raft::ReadId id{++last_id_};
-  underway_.emplace_hint(underway_.end(), id, Underway{read, begun_});
+  in_flight_.emplace_hint(in_flight_.end(), id, InFlight{read, begun_});
   return id;
 }
 
 std::optional<Ticket> ReadConfirmations::End(raft::ReadId id) {
-  const auto ended = underway_.extract(id);
+  const auto ended = in_flight_.extract(id);
   return ended ? std::optional(ended.mapped().read) : std::nullopt;
 }
 
 Instant ReadConfirmations::LateAt() const {
-  if (!has_left_out_ || underway_.empty()) return Instant::max();
-  return underway_.begin()->second.since + kLateAfter;
+  if (!has_left_out_ || in_flight_.empty()) return Instant::max();
+  return in_flight_.begin()->second.since + kLateAfter;
 }
 
 bool ReadConfirmations::TakeLate(Instant now) {

@@ -32,7 +32,7 @@ class ReadConfirmations {
 
   // Whether there are reads for another round, and the last one is over or has taken long.
   [[nodiscard]] bool MayBegin(Instant now) const {
-    return !next_.empty() && (underway_.empty() || now >= begin_at_);
+    return !next_.empty() && (in_flight_.empty() || now >= begin_at_);
   }
 
   // Begins a round, and answers its reads. Each is to be asked about under the id from Await().
@@ -51,14 +51,14 @@ class ReadConfirmations {
   // Takes out every read for which `is_over`.
   template <typename Predicate>
   void Remove(const Predicate& is_over) {
-    absl::erase_if(underway_, [&](const auto& each) { return is_over(each.second.read); });
+    absl::erase_if(in_flight_, [&](const auto& each) { return is_over(each.second.read); });
     std::erase_if(next_, is_over);
   }
 
   [[nodiscard]] Instant NextWakeAt() const;
 
  private:
-  struct Underway {
+  struct InFlight {
     Ticket read;
     Instant since;
   };
@@ -66,7 +66,7 @@ class ReadConfirmations {
   [[nodiscard]] Instant LateAt() const;
 
   std::vector<Ticket> next_;
-  absl::btree_map<raft::ReadId, Underway> underway_;
+  absl::btree_map<raft::ReadId, InFlight> in_flight_;
   Instant begin_at_ = Instant::min();
   Instant begun_;
   Instant thrifty_from_ = Instant::min();

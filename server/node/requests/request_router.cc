@@ -91,7 +91,7 @@ void RequestRouter::Route(Ticket ticket, Instant now) {
     return executor.Execute(ticket, request);
   }
   if (request.is_system()) return Finish(ticket, routes_.NotOwner(request.partition));
-  if (request.is_stale_read() && request.awaited_end == 0 && !request.met_damage &&
+  if (request.is_stale_read() && request.awaited_expiry == 0 && !request.met_damage &&
       routes_.ServesStaleReads(request.partition)) {
     const auto as_of = replicas_->Get(request.partition)->applied_as_of();
     request.stale_by = as_of ? std::optional(now - *as_of) : std::nullopt;
@@ -256,7 +256,7 @@ void RequestRouter::AskForScan(Ticket scan, ScanPart part, Instant deadline) {
                   .accepted = context_.now,
                   .deadline = deadline};
   // The scan has reserved the memory.
-  if (auto refusal = admission_.Refuse(request.operation, /*underway=*/0)) {
+  if (auto refusal = admission_.Refuse(request.operation, /*in_flight=*/0)) {
     return answers_.Give(request, *std::move(refusal));
   }
   request.partition = context_.PartitionFor(request.operation);

@@ -17,9 +17,9 @@ constexpr std::string_view kOwnerLost = "an owner was lost while it worked on th
 
 Refusal IdReused(PartitionId partition) {
   return RefusalOf(Reason::kRequestIdReused, partition,
-                 "the request id was used before, for another operation; not written: every "
-                 "operation needs an id of its own",
-                 {{"field", "request_id"}});
+                   "the request id was used before, for another operation; not written: every "
+                   "operation needs an id of its own",
+                   {{"field", "request_id"}});
 }
 
 // Turns the outcome of an entry into the answer for its client.
@@ -32,23 +32,24 @@ struct ToResult {
   }
   Result operator()(const partition::Impossible& impossible) const {
     return RefusalOf(Reason::kBadRequest, partition, fmt::format("{}; not written", impossible.why),
-                   {{"field", std::string(impossible.field)}});
+                     {{"field", std::string(impossible.field)}});
   }
   Result operator()(const partition::Stale& stale) const {
     return RefusalOf(Reason::kStaleRequest, partition,
-                   fmt::format("the client has called everything below request {} done; not "
-                               "applied by this call",
-                               stale.done_below),
-                   {{"done_below", fmt::to_string(stale.done_below)}});
+                     fmt::format("the client has called everything below request {} done; not "
+                                 "applied by this call",
+                                 stale.done_below),
+                     {{"done_below", fmt::to_string(stale.done_below)}});
   }
   Result operator()(const partition::Reused&) const { return IdReused(partition); }
   // The floor itself would be a valid base, but it may rise before the client has sent again.
   Result operator()(const partition::BaseTooOld& old) const {
-    return RefusalOf(Reason::kBaseTooOld, partition,
-                   fmt::format("partition {} has forgotten requests up to index {}; not applied by "
-                               "this call: send it with the base that this refusal names",
-                               partition.value, old.floor),
-                   {{"base", fmt::to_string(index)}});
+    return RefusalOf(
+        Reason::kBaseTooOld, partition,
+        fmt::format("partition {} has forgotten requests up to index {}; not applied by "
+                    "this call: send it with the base that this refusal names",
+                    partition.value, old.floor),
+        {{"base", fmt::to_string(index)}});
   }
 
   template <typename Outcome>
@@ -62,10 +63,11 @@ struct ToResult {
 void WriteExecutor::Execute(Ticket ticket, Request& request) {
   const PartitionId partition = request.partition;
   const Instant now = context_.now;
-  if (disk_.LacksRoomFor(request) && routes_.HasSuccessor(partition)) {
+  if (disk_.LacksSpaceFor(request) && routes_.HasSuccessor(partition)) {
     return router_.Wait(ticket, now);
   }
-  if (auto refusal = disk_.Refuse(request, now)) return Refuse(ticket, request, *std::move(refusal));
+  if (auto refusal = disk_.Refuse(request, now))
+    return Refuse(ticket, request, *std::move(refusal));
   Command& command = std::get<Command>(request.operation);
   if (auto refusal = expiry_.Refuse(partition, command.mutation)) {
     return Refuse(ticket, request, *std::move(refusal));
@@ -116,11 +118,12 @@ void WriteExecutor::Refuse(Ticket ticket, const Request& request, Refusal why) {
 std::optional<Refusal> WriteExecutor::RefuseBase(const Request& request) const {
   const Command& command = std::get<Command>(request.operation);
   if (TimeOfBase(command.id->base, context_.topology->cluster_id) <= command.now) return {};
-  return RefusalOf(Reason::kBaseTooOld, request.partition,
-                 fmt::format("the base is ahead of the clocks of partition {}; not applied by this "
-                             "call: send it with the base that this refusal names",
-                             request.partition.value),
-                 {{"base", fmt::to_string(router_.AppliedOf(request.partition))}});
+  return RefusalOf(
+      Reason::kBaseTooOld, request.partition,
+      fmt::format("the base is ahead of the clocks of partition {}; not applied by this "
+                  "call: send it with the base that this refusal names",
+                  request.partition.value),
+      {{"base", fmt::to_string(router_.AppliedOf(request.partition))}});
 }
 
 // The command keeps an issued base, because the next owner has to look it up for itself.
@@ -170,7 +173,8 @@ void WriteExecutor::RetryOlderTerms(Pending& pending, Term term) {
   for (const Ticket ticket : lost) router_.RouteElsewhere(ticket, context_.now);
 }
 
-void WriteExecutor::Answer(Ticket ticket, PartitionId partition, const partition::Outcome& outcome) {
+void WriteExecutor::Answer(Ticket ticket, PartitionId partition,
+                           const partition::Outcome& outcome) {
   const Request* request = router_.table().Find(ticket);
   if (request == nullptr) return;
   Result result = std::visit(ToResult{partition, outcome.index}, outcome.what);
@@ -202,8 +206,9 @@ void WriteExecutor::GiveUp(Pending& pending, Index through) {
       request->maybe_applied = true;
       router_.RouteElsewhere(ticket, context_.now);
     } else {
-      router_.Finish(ticket, OutcomeUnknown(context_, *request,
-                                            "the owner was replaced, and a snapshot took its place"));
+      router_.Finish(ticket,
+                     OutcomeUnknown(context_, *request,
+                                    "the owner was replaced, and a snapshot took its place"));
     }
   }
 }

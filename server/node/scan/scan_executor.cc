@@ -115,7 +115,7 @@ bool ScanExecutor::TryRead(Part& part) {
   }
   // As for a stale get, only the owner can tell whether a key is over.
   if (part.was_read && !IsReady(part.sources.front())) {
-    request.awaited_end = part.sources.front().awaited;
+    request.awaited_expiry = part.sources.front().awaited;
     router_.RouteElsewhere(part.ticket, context_.now);
     return true;
   }
@@ -146,8 +146,8 @@ void ScanExecutor::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read) 
 
 bool ScanExecutor::AwaitOverdue(Part& part, const partition::ScanRead& read) {
   const auto is_overdue = [&](const Source& source) {
-    const auto end = read.earliest_ends.find(source.partition);
-    return end != read.earliest_ends.end() && end->second <= source.arrived;
+    const auto end = read.earliest_expiries.find(source.partition);
+    return end != read.earliest_expiries.end() && end->second <= source.arrived;
   };
   if (std::ranges::none_of(part.sources, is_overdue)) return false;
   // Each read may reach further, and meet such keys in other partitions. After the second read all

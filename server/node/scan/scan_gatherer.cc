@@ -11,7 +11,7 @@
 namespace kvd::node {
 namespace {
 
-constexpr size_t kMaxPartsUnderway = 128;  // Of one scan and shard.
+constexpr size_t kMaxPartsInFlight = 128;  // Of one scan and shard.
 
 // The partition of all keys of the range, if they share a prefix with a whole tag.
 std::optional<PartitionId> OnlyPartitionOf(const KeyRange& range, const KeyPlacement& placement) {
@@ -63,7 +63,7 @@ void ScanGatherer::OnScan(Ticket ticket) {
 
 // Scans reserve at most half of the memory for requests, so that gets and puts find room.
 void ScanGatherer::StartWaiting() {
-  const uint64_t room = admission_.limits().max_inflight_bytes / context_.shard.count / 2;
+  const uint64_t headroom = admission_.limits().max_inflight_bytes / context_.shard.count / 2;
   RequestTable& requests = router_.table();
   for (; !waiting_.empty(); waiting_.pop_front()) {
     const Ticket ticket = waiting_.front();
@@ -73,10 +73,10 @@ void ScanGatherer::StartWaiting() {
       continue;
     }
     const Scan& scan = std::get<Scan>(request.operation);
-    const uint64_t bytes = std::min(MemoryOfScan(scan), room);
+    const uint64_t bytes = std::min(MemoryOfScan(scan), headroom);
     uint64_t reserved = 0;
     for (const auto& [other, gathering] : running_) reserved += MemoryOfScan(gathering.order.scan);
-    if (running_.size() == kMaxRunning || reserved + bytes > room) return;
+    if (running_.size() == kMaxRunning || reserved + bytes > headroom) return;
     requests.Reserve(ticket, bytes);
     requests.ClearDeadline(ticket);  // Its parts keep it, and can name the partition that is late.
     Start({ticket, scan, request.deadline});
@@ -94,7 +94,7 @@ void ScanGatherer::Start(ScanOrder order) {
   for (uint32_t shard = kFirstShard + 1; shard < context_.shard.count; ++shard) {
     if (only && ShardOf(*only, context_.shard.count) != shard) continue;
     effects_.shard_messages[shard].scan_orders.push_back(gathering.order);
-    ++gathering.underway;
+    ++gathering.in_flight;
   }
   GoOn(gathering);
 }
@@ -137,7 +137,7 @@ void ScanGatherer::OnResult(ScanResult result) {
         gathering.unasked.push_back({asked});
     }
     gathering.page.Merge(std::move(*page));
-    --gathering.underway;
+    --gathering.in_flight;
     GoOn(gathering);
   } else {
     End(result.ticket, std::move(result.result));
@@ -147,17 +147,17 @@ void ScanGatherer::OnResult(ScanResult result) {
 
 void ScanGatherer::GoOn(Gathering& gathering) {
   const auto& [ticket, scan, deadline] = gathering.order;
-  while (!gathering.unasked.empty() && gathering.underway < kMaxPartsUnderway) {
+  while (!gathering.unasked.empty() && gathering.in_flight < kMaxPartsInFlight) {
     ScanPart part{scan.query, scan.stale, std::move(gathering.unasked.back())};
     gathering.unasked.pop_back();
     if (!scan.partition) {
       part.query =
           ShareOfQuery(scan.query, part.partitions.size(), context_.topology->partitions());
     }
-    ++gathering.underway;
+    ++gathering.in_flight;
     router_.AskForScan(ticket, std::move(part), deadline);
   }
-  if (gathering.underway > 0) return;
+  if (gathering.in_flight > 0) return;
   ScanPage page = std::move(gathering.page).Build();
   if (context_.shard.is_first()) PrepareForClient(scan, page);
   End(ticket, std::move(page));

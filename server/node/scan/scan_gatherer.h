@@ -53,7 +53,7 @@ class ScanGatherer final : public Executor {
     ScanOrder order;
     partition::PageBuilder page;
     std::vector<std::vector<PartitionId>> unasked = {};  // Each becomes a part.
-    size_t underway = 0;                                 // Parts, and orders to other shards.
+    size_t in_flight = 0;                                // Parts, and orders to other shards.
   };
 
   void StartWaiting();

@@ -13,7 +13,7 @@ using partition::KeyWrite;
 using partition::Lifetime;
 
 // The two enums have the same numbers.
-static_assert(static_cast<int>(KeyWrite::IfEnd::kAfter) == pb::KeyWrite::Touch::IfEnd_MAX);
+static_assert(static_cast<int>(KeyWrite::IfExpiry::kAfter) == pb::KeyWrite::Touch::IfEnd_MAX);
 
 // False: the message has no action that this release knows.
 bool ReadAction(pb::KeyWrite& in, KeyWrite& out) {
@@ -31,7 +31,7 @@ bool ReadAction(pb::KeyWrite& in, KeyWrite& out) {
       return true;
     case pb::KeyWrite::kTouch:
       out.action = KeyWrite::Action::kTouch;
-      out.if_end = static_cast<KeyWrite::IfEnd>(in.touch().if_end());
+      out.if_expiry = static_cast<KeyWrite::IfExpiry>(in.touch().if_end());
       return true;
     case pb::KeyWrite::kCheck:
       out.action = KeyWrite::Action::kCheck;
@@ -68,7 +68,7 @@ void WriteAction(KeyWrite& in, pb::KeyWrite& out) {
     case KeyWrite::Action::kIncrement:
       return out.mutable_increment()->set_by(in.by);
     case KeyWrite::Action::kTouch:
-      return out.mutable_touch()->set_if_end(static_cast<pb::KeyWrite::Touch::IfEnd>(in.if_end));
+      return out.mutable_touch()->set_if_end(static_cast<pb::KeyWrite::Touch::IfEnd>(in.if_expiry));
     case KeyWrite::Action::kCheck:
       out.mutable_check();
       return;

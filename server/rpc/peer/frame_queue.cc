@@ -42,7 +42,7 @@ void Append(std::vector<T>& to, std::vector<T>& from) {
   to.insert(to.end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
 }
 
-Refusal NoRoom() {
+Refusal QueueFull() {
   return {.reason = Reason::kOverloaded,
           .message =
               "too many large values are on their way to the node that was asked; not "
@@ -64,7 +64,7 @@ void Fill(std::deque<T>& from, std::vector<T>& to, uint64_t max, uint64_t& bytes
 
 }  // namespace
 
-bool FrameQueue::MakeRoom(uint64_t bytes) {
+bool FrameQueue::ReserveSpace(uint64_t bytes) {
   if (queued_bytes_ != 0 && queued_bytes_ + bytes > options_.max_queued_bytes) return false;
   queued_bytes_ += bytes;
   return true;
@@ -99,12 +99,12 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
   if (frame.heartbeat) TakeNewer(*std::move(frame.heartbeat));
   reply_now_ = reply_now_ || frame.reply_now;
   for (node::GroupMessage& message : frame.raft) {
-    if (MakeRoom(SizeOf(message))) raft_.push_back(std::move(message));
+    if (ReserveSpace(SizeOf(message))) raft_.push_back(std::move(message));
   }
   for (node::ForwardReply& reply : frame.replies) {
-    if (!MakeRoom(SizeOf(reply))) {
+    if (!ReserveSpace(SizeOf(reply))) {
       // Only a read's reply may be replaced. A successful write must not be reported as refused.
-      if (node::DataBytesOf(reply.result) > 0) reply.result = NoRoom();
+      if (node::DataBytesOf(reply.result) > 0) reply.result = QueueFull();
       queued_bytes_ += SizeOf(reply);
     }
     replies_.push_back(std::move(reply));
@@ -130,7 +130,7 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
   }
   std::vector<uint64_t> refused;
   for (node::Forward& forward : frame.forwards) {
-    if (MakeRoom(SizeOf(forward))) {
+    if (ReserveSpace(SizeOf(forward))) {
       forwards_.push_back(std::move(forward));
     } else {
       refused.push_back(forward.id);

@@ -33,7 +33,7 @@ class FrameQueue {
   [[nodiscard]] std::optional<node::Frame> Take();
 
  private:
-  [[nodiscard]] bool MakeRoom(uint64_t bytes);
+  [[nodiscard]] bool ReserveSpace(uint64_t bytes);
   void TakeNewer(node::Membership& from);
   void TakeNewer(node::Heartbeat heartbeat);
 

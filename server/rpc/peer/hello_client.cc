@@ -43,8 +43,8 @@ struct HelloClient::Call final : Completion {
   const std::string target;
   HelloClient& owner;
   const Credentials& credentials;
-  bool is_underway = true;  // Guarded by `owner.mu_`.
-  bool is_welcome = false;  // The peer responded without a refusal.
+  bool is_in_flight = true;  // Guarded by `owner.mu_`.
+  bool is_welcome = false;   // The peer responded without a refusal.
   std::shared_ptr<grpc::Channel> channel;
   std::unique_ptr<peer_pb::Peer::Stub> stub;
   grpc::ClientContext context;
@@ -150,7 +150,7 @@ void HelloClient::SendHello(const topology::FoundingEffects::Hello& hello) {
     const runtime::EffectLock lock(&mu_);
     if (stopping_) return;
     std::shared_ptr<Call>& last = calls_[hello.name];
-    if (last != nullptr && last->is_underway) return;
+    if (last != nullptr && last->is_in_flight) return;
     previous = std::exchange(last, call);
   }
   // Reuse only a successful channel. A failed one would back off, or may have stale certificates.
@@ -168,7 +168,7 @@ void HelloClient::End(Call& call) {
   {
     const runtime::EffectLock lock(&mu_);
     if (!stopping_) {
-      call.is_underway = false;
+      call.is_in_flight = false;
       ended = calls_.at(call.name);
       if (is_member_) calls_.erase(call.name);
     }
@@ -181,7 +181,7 @@ void HelloClient::OnMember() {
   const runtime::EffectLock lock(&mu_);
   is_member_ = true;
   for (const auto& [name, call] : calls_) {
-    if (!call->is_underway) ended.push_back(call);
+    if (!call->is_in_flight) ended.push_back(call);
   }
   for (const auto& call : ended) calls_.erase(call->name);
 }

@@ -66,7 +66,7 @@ class OperationCall final : public UnaryCall<Api, Request, Response>, public Gat
     if (!posted) Refuse(Gateway::Overloaded());
   }
 
-  void RefuseNonsense(const Refusal& refusal) override {
+  void RefuseMalformed(const Refusal& refusal) override {
     port_.gateway.metrics().CountRefused(std::nullopt, refusal.reason);
     Refuse(refusal);
   }

@@ -14,13 +14,13 @@ PipelineFlow::Step PipelineFlow::Next() {
     Enter();
     return Step::kWrite;
   }
-  const bool is_enough = underway_ >= kEnoughUnderway || waiting_bytes_ >= kEnoughBytes;
+  const bool is_enough = in_flight_ >= kEnoughInFlight || waiting_bytes_ >= kEnoughBytes;
   if (!over_ && !reading_ && !is_enough) {
     reading_ = true;
     Enter();
     return Step::kRead;
   }
-  if (!over_ || writing_ || underway_ > 0 || starting_ > 0) return Step::kNone;
+  if (!over_ || writing_ || in_flight_ > 0 || starting_ > 0) return Step::kNone;
   finishing_ = true;
   return Step::kFinish;
 }

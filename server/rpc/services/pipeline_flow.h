@@ -26,7 +26,7 @@ class PipelineFlow {
  public:
   // Nothing more is read while so many operations are underway, or so many bytes of answers wait.
   // What other clients ask for waits behind them.
-  static constexpr uint64_t kEnoughUnderway = 512;
+  static constexpr uint64_t kEnoughInFlight = 512;
   static constexpr uint64_t kEnoughBytes = uint64_t{1} << 20U;
 
   // Of one message of answers, about: large enough for none to cost much.
@@ -63,8 +63,8 @@ class PipelineFlow {
   bool StopReading();
 
   // Operations went to the node; or they are done, and their answers were added.
-  void Begin(uint64_t operations) { underway_ += operations; }
-  void End(uint64_t operations) { underway_ -= operations; }
+  void Begin(uint64_t operations) { in_flight_ += operations; }
+  void End(uint64_t operations) { in_flight_ -= operations; }
 
   // `fill` writes the answer in its place. `share`: of the response budget, for the value in the
   // answer.
@@ -76,7 +76,7 @@ class PipelineFlow {
  private:
   std::deque<Message> waiting_;  // All but the last are full.
   uint64_t waiting_bytes_ = 0;
-  uint64_t underway_ = 0;
+  uint64_t in_flight_ = 0;
   int starting_ = 0;
   bool reading_ = false;
   bool writing_ = false;

@@ -206,7 +206,7 @@ void ConnectionLimiter::LogWaiting(int error) {
 }
 
 void ConnectionLimiter::Admit(int listener, int fd, const std::string& from) {
-  if (!HasRoom(from)) {
+  if (!HasCapacity(from)) {
     close(fd);
     return LogRejected(from);
   }
@@ -252,7 +252,7 @@ uint32_t ConnectionLimiter::Most() const {
   return std::min(max_connections_.load(), ConnectionsWithin(FilesAllowed(), kind_));
 }
 
-bool ConnectionLimiter::HasRoomNow(const std::string& from) const {
+bool ConnectionLimiter::HasCapacityNow(const std::string& from) const {
   const uint32_t most = Most();
   const uint32_t most_of_one = most - most / 8;
   if (connections_.size() < most_of_one) return true;  // No address can be at its limit.
@@ -261,13 +261,13 @@ bool ConnectionLimiter::HasRoomNow(const std::string& from) const {
 }
 
 // Looks for closed connections only at the limit, and at most once per kRecheckEvery.
-bool ConnectionLimiter::HasRoom(const std::string& from) {
-  if (HasRoomNow(from)) return true;
+bool ConnectionLimiter::HasCapacity(const std::string& from) {
+  if (HasCapacityNow(from)) return true;
   const Instant now = runtime::SteadyClock().Now();
   if (now < recheck_at_) return false;
   recheck_at_ = now + kRecheckEvery;
   ForgetClosed();
-  return HasRoomNow(from);
+  return HasCapacityNow(from);
 }
 
 void ConnectionLimiter::ForgetClosed() {

@@ -84,8 +84,8 @@ class ConnectionLimiter {
   void Admit(int listener, int fd, const std::string& from);
   void LogWaiting(int error);
   [[nodiscard]] uint32_t Most() const;
-  [[nodiscard]] bool HasRoom(const std::string& from);
-  [[nodiscard]] bool HasRoomNow(const std::string& from) const;
+  [[nodiscard]] bool HasCapacity(const std::string& from);
+  [[nodiscard]] bool HasCapacityNow(const std::string& from) const;
   void LogRejected(const std::string& from) const;
   void ForgetClosed();
 

@@ -14,7 +14,7 @@ namespace kvd::rpc {
 namespace {
 
 // The most events per round, so that a node under load still responds promptly.
-constexpr int kMostAtHand = 64;
+constexpr int kMaxEventsPerRound = 64;
 
 // The queue for the server that this thread is building.
 thread_local grpc::ServerCompletionQueue* queue_to_share = nullptr;
@@ -106,7 +106,7 @@ void EventLoop::Run() {
     const Next next = Await(ToGrpc(rounds_.SleepUntil()));
     if (next.status == Status::SHUTDOWN) return rounds_.StopWatching();
     if (next.status == Status::GOT_EVENT) {
-      HandleAllAtHand(next);
+      HandleReadyEvents(next);
     } else {
       rounds_.RoundIfDue();
     }
@@ -121,11 +121,11 @@ EventLoop::Next EventLoop::Await(gpr_timespec deadline) {
 }
 
 // Batches the ready events: polling again is cheaper than a round, and its frames, per event.
-void EventLoop::HandleAllAtHand(Next next) {
+void EventLoop::HandleReadyEvents(Next next) {
   const bool gathers = rounds_.Gather();
   next.completion->Proceed(next.ok);
   if (!gathers) return;
-  for (int i = 1; i < kMostAtHand; ++i) {
+  for (int i = 1; i < kMaxEventsPerRound; ++i) {
     next = Await(gpr_inf_past(GPR_CLOCK_MONOTONIC));
     if (next.status != Status::GOT_EVENT) break;
     next.completion->Proceed(next.ok);

@@ -84,7 +84,7 @@ class EventLoop {
 
   void Run();
   Next Await(gpr_timespec deadline);
-  void HandleAllAtHand(Next next);
+  void HandleReadyEvents(Next next);
 
   runtime::RoundRunner& rounds_;
   std::unique_ptr<grpc::ServerCompletionQueue> queue_;

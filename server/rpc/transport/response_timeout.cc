@@ -29,12 +29,12 @@ void ResponseTimeout::Begin(grpc::ServerContext& call, uint64_t bytes) {
   const Instant now = clock_.Now();
   const Instant until = now + minimum_ + std::chrono::seconds(bytes / kBytesPerSecond);
   const runtime::EffectLock lock(&mu_);
-  underway_[&call] = {.since = now, .until = until, .client = {}};
+  in_flight_[&call] = {.since = now, .until = until, .client = {}};
 }
 
 void ResponseTimeout::End(grpc::ServerContext& call, bool ok) {
   const runtime::EffectLock lock(&mu_);
-  const auto write = underway_.extract(&call);
+  const auto write = in_flight_.extract(&call);
   if (ok || !write || write.mapped().client.empty()) return;
   if (write.mapped().since <= clock_.Now() - minimum_) ++unread_[write.mapped().client];
 }
@@ -53,28 +53,28 @@ void ResponseTimeout::Stop() {
 
 void ResponseTimeout::Proceed(bool) {
   if (stopping_) return;
-  BreakOffWhoeverIsLate();
-  NameWhoDoesNotRead();
+  CancelLateCalls();
+  LogUnreadCalls();
   Arm();
 }
 
 // The calls stay valid outside the lock, because they are destroyed only on this thread.
-void ResponseTimeout::BreakOffWhoeverIsLate() {
+void ResponseTimeout::CancelLateCalls() {
   std::vector<grpc::ServerContext*> late;
   {
     const runtime::EffectLock lock(&mu_);
     const Instant now = clock_.Now();
-    for (auto& [call, write] : underway_) {
+    for (auto& [call, write] : in_flight_) {
       const bool is_slow = write.since <= now - slow_;
       if (is_slow && write.client.empty()) write.client = AddressOf(call->peer());
       if (write.until < now) late.push_back(call);
     }
-    for (grpc::ServerContext* call : late) ++unread_[underway_.extract(call).mapped().client];
+    for (grpc::ServerContext* call : late) ++unread_[in_flight_.extract(call).mapped().client];
   }
   for (grpc::ServerContext* call : late) call->TryCancel();
 }
 
-void ResponseTimeout::NameWhoDoesNotRead() {
+void ResponseTimeout::LogUnreadCalls() {
   std::map<std::string, uint64_t> unread;
   {
     const runtime::EffectLock lock(&mu_);

@@ -63,8 +63,8 @@ class ResponseTimeout final : private Completion {
 
   void Proceed(bool ok) override;
   void Arm();
-  void BreakOffWhoeverIsLate() ABSL_LOCKS_EXCLUDED(mu_);
-  void NameWhoDoesNotRead() ABSL_LOCKS_EXCLUDED(mu_);
+  void CancelLateCalls() ABSL_LOCKS_EXCLUDED(mu_);
+  void LogUnreadCalls() ABSL_LOCKS_EXCLUDED(mu_);
 
   EventLoop& loop_;
   Logger& logger_;
@@ -75,7 +75,7 @@ class ResponseTimeout final : private Completion {
   grpc::Alarm alarm_;
   bool stopping_ = false;  // Used only on the loop's thread.
   absl::Mutex mu_;
-  absl::flat_hash_map<grpc::ServerContext*, Write> underway_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_map<grpc::ServerContext*, Write> in_flight_ ABSL_GUARDED_BY(mu_);
   std::map<std::string, uint64_t> unread_ ABSL_GUARDED_BY(mu_);  // By client; not logged yet.
 };
 

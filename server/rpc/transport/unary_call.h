@@ -34,7 +34,7 @@ class UnaryCall : public Completion {
     }
     finishing_ = true;  // The next completion of this call is for its response.
     AnnounceNext();
-    if (const auto refusal = Read(bytes_, request_)) return RefuseNonsense(*refusal);
+    if (const auto refusal = Read(bytes_, request_)) return RefuseMalformed(*refusal);
     Handle();
   }
 
@@ -53,7 +53,7 @@ class UnaryCall : public Completion {
   virtual void Handle() = 0;
 
   // Called instead of Handle() if the request is malformed or too large. Must call Finish() once.
-  virtual void RefuseNonsense(const Refusal& refusal) { Finish(ToGrpc(refusal)); }
+  virtual void RefuseMalformed(const Refusal& refusal) { Finish(ToGrpc(refusal)); }
 
   // Sends response() if `status` is OK. Nothing may touch the call afterwards.
   void Finish(const grpc::Status& status) {

@@ -1,4 +1,4 @@
-kvd_room(server/storage/rocks
+kvd_module(server/storage/rocks
   SOURCES database.cc first_blocks.cc owned_files.cc reclaimer.cc rocks_range.cc rocks_store.cc
   DEPS kvd::common kvd::storage absl::synchronization
   PRIVATE kvd::machine RocksDB::rocksdb-shared fmt::fmt absl::time)

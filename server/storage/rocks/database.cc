@@ -161,7 +161,7 @@ rocksdb::Options SafeOptions(bool must_exist) {
 
 StatusOr<std::unique_ptr<Database>> Database::Open(rocksdb::Options options,
                                                    const std::string& path, OnFatal on_fatal,
-                                                   std::optional<uint64_t> room) {
+                                                   std::optional<uint64_t> compaction_space) {
   auto errors = std::make_shared<Errors>(path, std::move(on_fatal));
   auto event_counters = std::make_shared<EventCounters>();
   options.listeners.push_back(errors);
@@ -171,7 +171,8 @@ StatusOr<std::unique_ptr<Database>> Database::Open(rocksdb::Options options,
   options.sst_file_manager.reset(rocksdb::NewSstFileManager(options.env));
   options.sst_file_manager->SetCompactionBufferSize(kBeyondAnyDisk);
   // Existing files count against this limit too, which errs on the safe side.
-  if (room) options.sst_file_manager->SetMaxAllowedSpaceUsage(kBeyondAnyDisk + *room);
+  if (compaction_space)
+    options.sst_file_manager->SetMaxAllowedSpaceUsage(kBeyondAnyDisk + *compaction_space);
   std::unique_ptr<rocksdb::DB> db;
   const rocksdb::Status opened = compat::OpenRocksDb(options, path, db);
   if (opened.ok()) {
@@ -373,7 +374,7 @@ Status Database::Merge(const std::string& from, const std::string& to) {
 }
 
 // After a compaction has found corruption, compactions get no space: they would fail repeatedly.
-void Database::SetRoomToMerge(uint64_t bytes) {
+void Database::SetCompactionSpace(uint64_t bytes) {
   if (errors_->has_merge_failed) bytes = 0;
   files_->SetMaxAllowedSpaceUsage(files_->GetTotalSize() + bytes + kBeyondAnyDisk);
 }

@@ -39,13 +39,12 @@ class Database {
   // but never under a lock of kvd.
   using OnFatal = std::function<void(const Status&)>;
 
-  // `room` limits compactions until SetRoomToMerge() is called; nullopt means no limit. DATA_LOSS
-  // if the files are inconsistent, or if there is no database and `options` forbids creating one.
-  // FAILED_PRECONDITION if a newer RocksDB wrote the files.
-  [[nodiscard]] static StatusOr<std::unique_ptr<Database>> Open(rocksdb::Options options,
-                                                                const std::string& path,
-                                                                OnFatal on_fatal,
-                                                                std::optional<uint64_t> room);
+  // `compaction_space` limits compactions until SetCompactionSpace() is called; nullopt means no
+  // limit. DATA_LOSS if the files are inconsistent, or if there is no database and `options`
+  // forbids creating one. FAILED_PRECONDITION if a newer RocksDB wrote the files.
+  [[nodiscard]] static StatusOr<std::unique_ptr<Database>> Open(
+      rocksdb::Options options, const std::string& path, OnFatal on_fatal,
+      std::optional<uint64_t> compaction_space);
 
   // Flushes, unless the database failed, and closes.
   ~Database();
@@ -132,7 +131,7 @@ class Database {
 
   // Lets compactions use at most `bytes` of the currently free disk space. A compaction that needs
   // more is postponed, because running out of space would make the database fail.
-  void SetRoomToMerge(uint64_t bytes);
+  void SetCompactionSpace(uint64_t bytes);
 
   // The sequence number of the latest write.
   [[nodiscard]] uint64_t sequence() const;

@@ -229,8 +229,8 @@ class RocksStore : public StoreOnDisk {
   [[nodiscard]] uint64_t disk_bytes() const override { return db_->disk_bytes(); }
   [[nodiscard]] Status damage() const override { return db_->damage(); }
   [[nodiscard]] RocksFigures figures() const override { return db_->figures(); }
-  void SetRoom(uint64_t free_bytes) override {
-    db_->SetRoomToMerge(free_bytes - std::min(free_bytes, sizing_.flush_bytes()));
+  void SetFreeSpace(uint64_t free_bytes) override {
+    db_->SetCompactionSpace(free_bytes - std::min(free_bytes, sizing_.flush_bytes()));
   }
   [[nodiscard]] uint64_t passing_bytes() const override { return db_->passing_bytes(); }
 
@@ -390,7 +390,7 @@ StatusOr<std::unique_ptr<StoreOnDisk>> OpenRocksStore(const std::string& path,
   KVD_ASSIGN_OR_RETURN(
       auto db, Database::Open(StoreOptions(options), path, options.on_fatal, options.free_bytes));
   auto store = std::make_unique<RocksStore>(std::move(db), options.sizing);
-  if (options.free_bytes) store->SetRoom(*options.free_bytes);
+  if (options.free_bytes) store->SetFreeSpace(*options.free_bytes);
   return store;
 }
 

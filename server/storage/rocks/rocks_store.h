@@ -24,7 +24,7 @@ struct RocksStoreOptions {
   // The store flushes when its write buffer is full, which bounds the replay after a crash.
   Sizing sizing = {};
 
-  // Free disk space, assumed until SetRoom() is called; nullopt means unlimited.
+  // Free disk space, assumed until SetFreeSpace() is called; nullopt means unlimited.
   std::optional<uint64_t> free_bytes = {};
 
   Compression compression = Compression::kLz4;
@@ -45,7 +45,7 @@ class StoreOnDisk : public Store {
   [[nodiscard]] virtual Status damage() const = 0;
 
   // Reports the free disk space. A compaction runs only if it leaves enough space for flushes.
-  virtual void SetRoom(uint64_t free_bytes) = 0;
+  virtual void SetFreeSpace(uint64_t free_bytes) = 0;
 
   // The part of disk_bytes() that is freed when the running compactions finish.
   [[nodiscard]] virtual uint64_t passing_bytes() const = 0;

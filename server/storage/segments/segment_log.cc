@@ -100,7 +100,7 @@ class SegmentLog : public Log {
   [[nodiscard]] StatusOr<std::string> MovedEntries(uint64_t max_bytes);
   void ChooseWhatToMove();
 
-  [[nodiscard]] uint64_t RoomOf(const SegmentFile& file) const;
+  [[nodiscard]] uint64_t CapacityOf(const SegmentFile& file) const;
   void PrepareNext();
   void DropDead();
   [[nodiscard]] Status Failed(const Status& status) const;
@@ -306,7 +306,7 @@ Segment SegmentLog::LastSegment() const {
 }
 
 // The capacity of a segment. An unfilled file may grow to `segment_bytes_`.
-uint64_t SegmentLog::RoomOf(const SegmentFile& file) const {
+uint64_t SegmentLog::CapacityOf(const SegmentFile& file) const {
   const uint64_t filled = file.header().filled_bytes;
   return filled > 0 ? filled : segment_bytes_;
 }
@@ -315,14 +315,14 @@ StatusOr<Segment> SegmentLog::SegmentFor(uint64_t body_bytes) {
   const Segment last = LastSegment();
   // Leave space for the batch header, the trailing zeros and a clean stop.
   const uint64_t bytes = body_bytes + uint64_t{4} * kBatchHeaderBytes;
-  if (last.end + bytes <= RoomOf(*last.file)) return last;
+  if (last.end + bytes <= CapacityOf(*last.file)) return last;
   KVD_ASSIGN_OR_RETURN(auto next, supply_.Take(last.file->number() + 1));
   return Segment{.file = std::move(next), .end = kSegmentHeaderBytes};
 }
 
 void SegmentLog::PrepareNext() {
   const Segment last = LastSegment();
-  if (2 * last.end >= RoomOf(*last.file)) supply_.Prepare(last.file->number() + 1);
+  if (2 * last.end >= CapacityOf(*last.file)) supply_.Prepare(last.file->number() + 1);
 }
 
 void SegmentLog::DropDead() {

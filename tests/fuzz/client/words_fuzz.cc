@@ -27,7 +27,7 @@ void Try(uint8_t choice, const std::string& text) {
       .max_words = 64,
       .home = "/users/u",
       .operators = [choice](const Words&) { return static_cast<Operators>(choice % 3); },
-      .judge_hash = [choice](const Words&) { return static_cast<Hash>(choice / 3 % 3); }};
+      .classify_hash = [choice](const Words&) { return static_cast<Hash>(choice / 3 % 3); }};
   Cursor in(SourceOf(text));
   for (uint64_t before = 0; const auto command = ReadCommand(in, rules); before = in.offset()) {
     if (command->flaw && command->flaw->is_final) return;

@@ -48,7 +48,8 @@ KeyWrite ExpiringKeys::DrawWrite(const std::string& key, bool in_batch) {
   } else if (dice < 90) {
     write.action = KeyWrite::Action::kTouch;
     write.lifetime = DrawLifetime(/*may_keep=*/false);
-    if (random.Chance(500'000)) write.if_end = static_cast<KeyWrite::IfEnd>(random.Between(1, 4));
+    if (random.Chance(500'000))
+      write.if_expiry = static_cast<KeyWrite::IfExpiry>(random.Between(1, 4));
   } else {
     write.action = dice < 100 ? KeyWrite::Action::kDelete : KeyWrite::Action::kCheck;
   }

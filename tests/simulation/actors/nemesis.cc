@@ -114,10 +114,11 @@ void Nemesis::SlowDown(Duration lag) {
 
 void Nemesis::FillDisk(Duration time) {
   Machine& machine = AnyMachine();
-  node::Room room{.full = true};
-  if (around_.world.random().Chance(500'000)) room.takes_up_to = around_.world.random().Below(100);
-  machine.SetRoom(room);
-  around_.world.After(time, [&machine] { machine.SetRoom({}); });
+  node::Headroom headroom{.full = true};
+  if (around_.world.random().Chance(500'000))
+    headroom.takes_up_to = around_.world.random().Below(100);
+  machine.SetHeadroom(headroom);
+  around_.world.After(time, [&machine] { machine.SetHeadroom({}); });
 }
 
 void Nemesis::Heal() {
@@ -127,7 +128,7 @@ void Nemesis::Heal() {
   around_.network.Calm();
   overload_.End();
   for (const auto& machine : machines_) {
-    machine->SetRoom({});
+    machine->SetHeadroom({});
     machine->Resume();
     machine->Start();
   }

@@ -64,7 +64,7 @@ void Machine::Start() {
   if (process_ == nullptr) {
     is_off_ = true;  // It says why: it was removed.
   } else {
-    process_->SetRoom(room_);
+    process_->SetHeadroom(headroom_);
   }
 }
 
@@ -243,9 +243,9 @@ void Machine::SlowDown(Duration lag) {
   if (process_ != nullptr) process_->SlowDown(lag);
 }
 
-void Machine::SetRoom(const node::Room& room) {
-  room_ = room;
-  if (process_ != nullptr) process_->SetRoom(room);
+void Machine::SetHeadroom(const node::Headroom& headroom) {
+  headroom_ = headroom;
+  if (process_ != nullptr) process_->SetHeadroom(headroom);
 }
 
 }  // namespace kvd::simulation

@@ -53,7 +53,7 @@ class Machine {
   void Pause(Duration time);
   void Resume();
 
-  void SetRoom(const node::Room& room);
+  void SetHeadroom(const node::Headroom& headroom);
   void StallDisk(Duration time);
   void SlowDown(Duration lag);
 
@@ -126,7 +126,7 @@ class Machine {
   Options options_;
   std::vector<std::unique_ptr<Disk>> disks_;  // The last one is there; others remember.
   std::unique_ptr<Disk> copy_;                // Of the last one, earlier.
-  node::Room room_ = {};
+  node::Headroom headroom_ = {};
   bool draining_ = false;
   bool is_off_ = false;
   bool is_rolled_back_ = false;

@@ -173,14 +173,14 @@ void Process::NoteFlushed(std::vector<driver::Flushed> flushed) {
 void Process::MeasureDisk() {
   const uint64_t used = disk_.log().disk_bytes() + disk_.store().disk_bytes();
   const topology::Disk disk{.used_bytes = used, .capacity_bytes = kDiskBytes};
-  PostToAll([used, disk, room = room_](node::Node& node, Instant now) {
-    node.OnDisk(used, disk, room, now);
+  PostToAll([used, disk, headroom = headroom_](node::Node& node, Instant now) {
+    node.OnDisk(used, disk, headroom, now);
   });
   life_.After(kMeasureEvery, [this] { MeasureDisk(); });
 }
 
-void Process::SetRoom(const node::Room& room) {
-  room_ = room;
+void Process::SetHeadroom(const node::Headroom& headroom) {
+  headroom_ = headroom;
 }
 
 void Process::StallDisk(Duration time) {

@@ -77,7 +77,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   void HelloAnswer(const std::string& name, const topology::HelloResponse& response);
   void TellReports();  // Of the groups led here, to the reconciler.
   void SendStep(NodeId leader, const node::Step& step);
-  void SetRoom(const node::Room& room);
+  void SetHeadroom(const node::Headroom& headroom);
   void StallDisk(Duration time);
   void EndStall() { writer_->EndStall(); }
   void StartDraining();
@@ -182,7 +182,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   bool key_tags_ = false;  // Known as early as the runtime knows it.
   Duration lag_{};
   Duration stalled_until_{};  // As its node may see it.
-  node::Room room_ = {};
+  node::Headroom headroom_ = {};
   Epoch shown_{};  // The last one that was.
   uint64_t last_id_ = 0;
   std::map<node::CallId, PendingCall> calls_;

@@ -32,11 +32,11 @@ bool MeetsConditions(const KeyWrite& write, const KeyState& state, UnixMillis ne
   if (write.if_version.value_or(state.version) != state.version) return false;
   if (write.if_exists.value_or(exists) != exists) return false;
   if (write.if_value && (!exists || *write.if_value != state.value)) return false;
-  if (!exists || write.if_end == KeyWrite::IfEnd::kAny) return true;
+  if (!exists || write.if_expiry == KeyWrite::IfExpiry::kAny) return true;
   const auto is_before = [](UnixMillis a, UnixMillis b) { return a != 0 && (b == 0 || a < b); };
-  if (write.if_end == KeyWrite::IfEnd::kBefore) return is_before(state.end, next_end);
-  if (write.if_end == KeyWrite::IfEnd::kAfter) return is_before(next_end, state.end);
-  return (write.if_end == KeyWrite::IfEnd::kSet) == (state.end != 0);
+  if (write.if_expiry == KeyWrite::IfExpiry::kBefore) return is_before(state.end, next_end);
+  if (write.if_expiry == KeyWrite::IfExpiry::kAfter) return is_before(next_end, state.end);
+  return (write.if_expiry == KeyWrite::IfExpiry::kSet) == (state.end != 0);
 }
 
 }  // namespace

@@ -20,7 +20,7 @@ WordRules RulesWith(Operators operators) {
   return {.max_words = 100,
           .home = "/users/u",
           .operators = [operators](const Words&) { return operators; },
-          .judge_hash = [](const Words&) { return Hash::kComment; }};
+          .classify_hash = [](const Words&) { return Hash::kComment; }};
 }
 
 Command Split(const std::string& text, Operators operators = Operators::kRefused) {

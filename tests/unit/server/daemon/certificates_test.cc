@@ -40,7 +40,7 @@ class CertificateWatchTest : public ::testing::Test {
     watch_.emplace(
         CertificateWatch::Options{.files = files_,
                                   .uri = kUri,
-                                  .in_force = *read,
+                                  .in_effect = *read,
                                   .use = [this](const auto& used) { used_.push_back(used); }},
         log_);
     LookTwice();

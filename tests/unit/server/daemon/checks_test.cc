@@ -122,8 +122,8 @@ TEST(ChecksTest, WhoseDiskIsStalledIsNotReady) {
 
 TEST(ChecksTest, WhatIsUnderwayIsNotBehind) {
   NodeFacts facts = Whole();
-  facts.view.nodes[0].load->lag.entries = node::kUnderway + 1;
-  facts.view.nodes[1].load->lag.entries = node::kUnderway;
+  facts.view.nodes[0].load->lag.entries = node::kInFlightEntries + 1;
+  facts.view.nodes[1].load->lag.entries = node::kInFlightEntries;
   EXPECT_THAT(NotReady(facts), IsEmpty());
   ++facts.view.nodes[1].load->lag.entries;
   EXPECT_THAT(NotReady(facts), ElementsAre("caught_up"));

@@ -24,18 +24,18 @@ Durations Syncs(int fast, int slow) {
 }
 
 TEST(FitnessTest, ADiskIsSlowIfMostOfItsWritesAre) {
-  EXPECT_FALSE(JudgeDisk(Syncs(20, 0)));
-  EXPECT_FALSE(JudgeDisk(Syncs(10, 10)));
-  const auto line = JudgeDisk(Syncs(9, 11));
+  EXPECT_FALSE(CheckDiskSpeed(Syncs(20, 0)));
+  EXPECT_FALSE(CheckDiskSpeed(Syncs(10, 10)));
+  const auto line = CheckDiskSpeed(Syncs(9, 11));
   ASSERT_TRUE(line);
   EXPECT_EQ(line->level, LogLevel::kWarn);
   EXPECT_THAT(line->fields, ElementsAre(LogField("average_ms", 22), LogField("writes", 20)));
 }
 
 TEST(FitnessTest, AClockThatIsSlowToReadOrInThePastIsTold) {
-  EXPECT_FALSE(JudgeClock(30ns, kToday));
-  EXPECT_THAT(JudgeClock(900ns, kToday)->fields, ElementsAre(LogField("read_ns", 900)));
-  EXPECT_THAT(JudgeClock(30ns, std::chrono::system_clock::time_point())->message,
+  EXPECT_FALSE(CheckClock(30ns, kToday));
+  EXPECT_THAT(CheckClock(900ns, kToday)->fields, ElementsAre(LogField("read_ns", 900)));
+  EXPECT_THAT(CheckClock(30ns, std::chrono::system_clock::time_point())->message,
               HasSubstr("in the past"));
 }
 

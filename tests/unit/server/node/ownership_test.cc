@@ -165,7 +165,7 @@ class NoRoomTest : public OwnershipTest {
 
   void SetNoRoom(const std::vector<NodeId>& nodes, uint64_t takes_up_to = 0) {
     for (const NodeId node : nodes) {
-      world_.SetRoom(node, {.full = true, .takes_up_to = takes_up_to});
+      world_.SetHeadroom(node, {.full = true, .takes_up_to = takes_up_to});
     }
     world_.Pass(300ms);
   }

@@ -169,7 +169,7 @@ TEST_F(FoundedViewTest, ANodeHasItsReplicasWhateverBecameOfTheOthers) {
 TEST_F(FoundedViewTest, AVoterThatHasYetToCatchUpWeakensItsGroup) {
   world_.Kill(kN3);
   const std::string key = world_.KeyOf(kN1);
-  for (uint64_t i = 0; i <= kUnderway; ++i) (void)world_.Put(kN1, key, "v");
+  for (uint64_t i = 0; i <= kInFlightEntries; ++i) (void)world_.Put(kN1, key, "v");
   world_.HoldLog(kN3);
   world_.Restart(kN3);
   world_.Pass(500ms);

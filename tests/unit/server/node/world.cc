@@ -370,8 +370,8 @@ void World::ReleaseApplier(NodeId node) {
   Settle();
 }
 
-void World::SetRoom(NodeId node, const Room& room) {
-  machines_.at(node).node->OnDisk(1000, {}, room, now_);
+void World::SetHeadroom(NodeId node, const Headroom& headroom) {
+  machines_.at(node).node->OnDisk(1000, {}, headroom, now_);
   Settle();
 }
 

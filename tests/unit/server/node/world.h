@@ -138,8 +138,8 @@ class World {
   void ReleaseLog(NodeId node);
   void HoldApplier(NodeId node) { machines_.at(node).applier_held = true; }
   void ReleaseApplier(NodeId node);
-  void SetRoom(NodeId node, const Room& room);
-  void SetDiskFull(NodeId node, bool full) { SetRoom(node, {.full = full}); }
+  void SetHeadroom(NodeId node, const Headroom& headroom);
+  void SetDiskFull(NodeId node, bool full) { SetHeadroom(node, {.full = full}); }
   void Flush(NodeId node);
   [[nodiscard]] storage::MemoryStore& store(NodeId node) { return *machines_.at(node).store; }
   [[nodiscard]] storage::MemoryLog& log(NodeId node) { return *machines_.at(node).log; }

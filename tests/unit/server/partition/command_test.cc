@@ -43,7 +43,7 @@ const std::vector<Command>& Samples() {
       {.mutation = Batch{{KeyWrite{.key = "a", .action = KeyWrite::Action::kExpire},
                           KeyWrite{.key = "b",
                                    .action = KeyWrite::Action::kTouch,
-                                   .if_end = KeyWrite::IfEnd::kAfter}}}},
+                                   .if_expiry = KeyWrite::IfExpiry::kAfter}}}},
       {.id = kId,
        .mutation = Batch{{Put{"a", "1", 0}, Delete{"b"}, Put{"c", ""}, Delete{"d", 5}}}}};
   return kSamples;

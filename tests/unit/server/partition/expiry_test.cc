@@ -25,7 +25,7 @@ using ::testing::SizeIs;
 class PartitionExpiryTest : public ::testing::Test {
  protected:
   using Action = KeyWrite::Action;
-  using IfEnd = KeyWrite::IfEnd;
+  using IfExpiry = KeyWrite::IfExpiry;
   using What = decltype(Outcome::what);
 
   static constexpr UnixMillis kStart = 1'800'000'000'123;
@@ -44,8 +44,9 @@ class PartitionExpiryTest : public ::testing::Test {
   void Set(const std::string& key, Lifetime lifetime, const std::string& value = "1") {
     EXPECT_TRUE(Writes(KeyWrite{.key = key, .value = value, .lifetime = lifetime}));
   }
-  static KeyWrite Touch(const std::string& key, Lifetime lifetime, IfEnd if_end = IfEnd::kAny) {
-    return {.key = key, .action = Action::kTouch, .lifetime = lifetime, .if_end = if_end};
+  static KeyWrite Touch(const std::string& key, Lifetime lifetime,
+                        IfExpiry if_expiry = IfExpiry::kAny) {
+    return {.key = key, .action = Action::kTouch, .lifetime = lifetime, .if_expiry = if_expiry};
   }
   bool Exists(const std::string& key) {
     return Writes(Batch{{KeyWrite{.key = key, .action = Action::kCheck, .if_exists = true}}});
@@ -155,13 +156,13 @@ TEST_F(PartitionExpiryTest, ATouchChangesEndAndVersionAndRevivesNothing) {
 
 TEST_F(PartitionExpiryTest, NoEndIsLaterThanEveryEnd) {
   Set("k", {});
-  EXPECT_FALSE(Writes(Touch("k", Ttl(50), IfEnd::kSet)));
-  EXPECT_FALSE(Writes(Touch("k", Ttl(50), IfEnd::kBefore)));
-  EXPECT_TRUE(Writes(Touch("k", Ttl(50), IfEnd::kAfter)));
-  EXPECT_FALSE(Writes(Touch("k", Ttl(60), IfEnd::kNone)));
-  EXPECT_FALSE(Writes(Touch("k", Ttl(60), IfEnd::kAfter)));
-  EXPECT_TRUE(Writes(Touch("k", {}, IfEnd::kBefore)));
-  EXPECT_TRUE(Writes(Touch("k", Ttl(60), IfEnd::kNone)));
+  EXPECT_FALSE(Writes(Touch("k", Ttl(50), IfExpiry::kSet)));
+  EXPECT_FALSE(Writes(Touch("k", Ttl(50), IfExpiry::kBefore)));
+  EXPECT_TRUE(Writes(Touch("k", Ttl(50), IfExpiry::kAfter)));
+  EXPECT_FALSE(Writes(Touch("k", Ttl(60), IfExpiry::kNone)));
+  EXPECT_FALSE(Writes(Touch("k", Ttl(60), IfExpiry::kAfter)));
+  EXPECT_TRUE(Writes(Touch("k", {}, IfExpiry::kBefore)));
+  EXPECT_TRUE(Writes(Touch("k", Ttl(60), IfExpiry::kNone)));
 }
 
 TEST_F(PartitionExpiryTest, CompareAndDeleteNeedsTheVeryBytes) {

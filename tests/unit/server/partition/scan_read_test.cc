@@ -80,7 +80,7 @@ TEST_F(ScanReadTest, TheTimeOfThePartitionHidesExpiredKeys) {
   Fill(0, "b", 200);
   Fill(0, "e", 101);
   EXPECT_EQ(Page(), "bcdefg|");
-  EXPECT_EQ(Read().earliest_ends, (std::map<PartitionId, UnixMillis>{{PartitionId{0}, 101}}));
+  EXPECT_EQ(Read().earliest_expiries, (std::map<PartitionId, UnixMillis>{{PartitionId{0}, 101}}));
 }
 
 TEST_F(ScanReadTest, ADeletedReplicaIsNotTakenForAnEmptyOne) {

@@ -5,7 +5,7 @@ kvd_test(raft_test
   DEPS kvd::raft fmt::fmt)
 target_compile_definitions(raft_test PRIVATE KVD_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios")
 
-# The room once more, in a build whose rules can be broken (server/raft/rules.h).
+# The module once more, in a build whose rules can be broken (server/raft/rules.h).
 get_target_property(raft_sources kvd_server_raft SOURCES)
 add_library(raft_breakable STATIC EXCLUDE_FROM_ALL ${raft_sources})
 target_compile_definitions(raft_breakable PUBLIC KVD_RAFT_BREAKABLE)

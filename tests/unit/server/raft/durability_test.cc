@@ -52,7 +52,7 @@ TEST_F(DurabilityTest, ReportOfALaterWriteIsOneOfTheEarlierOnes) {
 TEST_F(DurabilityTest, OverwrittenEntriesOfAWriteUnderWayDoNotCount) {
   disk_.Appended(9);
   (void)disk_.Begin();
-  disk_.CutFrom(6);
+  disk_.TruncateFrom(6);
   disk_.Appended(7);
   const Durability::Plan second = disk_.Begin();
   EXPECT_EQ(second.from, 6U);
@@ -63,7 +63,7 @@ TEST_F(DurabilityTest, OverwrittenEntriesOfAWriteUnderWayDoNotCount) {
 }
 
 TEST_F(DurabilityTest, OverwrittenDurableEntriesDoNotCount) {
-  disk_.CutFrom(2);
+  disk_.TruncateFrom(2);
   EXPECT_EQ(disk_.durable(), 1U);
 }
 

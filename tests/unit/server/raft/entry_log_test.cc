@@ -62,7 +62,7 @@ TEST(EntryLogTest, RestoredLogKnowsTermsBelowItsTail) {
 
 TEST(EntryLogTest, CutSuffixIsForgotten) {
   EntryLog log = LogOf({1, 2, 2, 3});
-  log.CutFrom(3);
+  log.TruncateFrom(3);
   EXPECT_EQ(log.last(), 2U);
   EXPECT_EQ(log.last_term(), 2U);
   log.Append(TenByteEntry(3, 7));

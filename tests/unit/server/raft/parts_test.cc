@@ -51,10 +51,10 @@ TEST(ConfigurationHistoryTest, CutEntriesTakeTheirConfigurationsAlong) {
   ConfigurationHistory history(4, Voters({1}));
   history.Append(6, Voters({1, 2}));
   history.Append(9, Voters({1, 2, 3}));
-  history.CutFrom(7);
+  history.TruncateFrom(7);
   EXPECT_EQ(history.index(), 6U);
   EXPECT_EQ(history.current(), Voters({1, 2}));
-  history.CutFrom(5);
+  history.TruncateFrom(5);
   EXPECT_EQ(history.index(), 4U);
 }
 
@@ -63,7 +63,7 @@ TEST(ConfigurationHistoryTest, CommittedOneIsKept) {
   history.Append(6, Voters({1, 2}));
   history.Append(9, Voters({1, 2, 3}));
   history.ForgetBelow(8);
-  history.CutFrom(9);
+  history.TruncateFrom(9);
   EXPECT_EQ(history.index(), 6U);
   history.ForgetBelow(2);
   EXPECT_EQ(history.index(), 6U);

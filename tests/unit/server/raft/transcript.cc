@@ -36,7 +36,7 @@ std::string_view NameOf(Replica::ChangeRefused why) {
       return "transferring";
     case Replica::ChangeRefused::kOtherConfiguration:
       return "other configuration";
-    case Replica::ChangeRefused::kChangeUnderWay:
+    case Replica::ChangeRefused::kChangeInProgress:
       return "change under way";
     case Replica::ChangeRefused::kNoEntryOfOwnTerm:
       return "no entry of own term";

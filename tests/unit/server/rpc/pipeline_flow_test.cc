@@ -53,7 +53,7 @@ TEST_F(PipelineFlowTest, WhatIsAnsweredDuringAWriteIsOneMessage) {
 }
 
 TEST_F(PipelineFlowTest, NothingIsReadWhileEnoughOperationsAreUnderway) {
-  flow_.Begin(PipelineFlow::kEnoughUnderway);
+  flow_.Begin(PipelineFlow::kEnoughInFlight);
   EXPECT_EQ(Steps(), (std::vector{Step::kNone}));
   flow_.End(1);
   EXPECT_EQ(Steps(), (std::vector{Step::kRead, Step::kNone}));

@@ -88,7 +88,7 @@ TEST(DecisionTest, FewerCopiesNeedConsent) {
 
 TEST(DecisionTest, LastNodeCannotLeave) {
   Decided cluster(FoundedBy(1));
-  EXPECT_EQ(cluster.Reject(StartRemove{NodeId{1}, true, "ops"}).why, Why::kNobodyLeft);
+  EXPECT_EQ(cluster.Reject(StartRemove{NodeId{1}, true, "ops"}).why, Why::kNoNodeLeft);
 }
 
 TEST(DecisionTest, NameAndUuidAreUsedOnce) {
@@ -146,15 +146,15 @@ TEST(DecisionTest, ChangeThatIsUnderWayNamesItsJob) {
   Decided cluster(FoundedBy(4));
   cluster.Accept(StartLeave{NodeId{2}, false, "ops"});
   EXPECT_EQ(cluster.Reject(StartLeave{NodeId{2}, false, "ops"}),
-            (Rejection{.why = Why::kUnderWay, .job = JobId{1}}));
+            (Rejection{.why = Why::kAlreadyInProgress, .job = JobId{1}}));
   EXPECT_EQ(cluster.Reject(StartRemove{NodeId{2}, true, "ops"}),
             (Rejection{.why = Why::kBusy, .node = NodeId{2}, .job = JobId{1}}));
   cluster.Accept(AddMembers{{CardOf(5)}, "ops"});
   EXPECT_EQ(cluster.Reject(AddMembers{{CardOf(5)}, "ops"}),
-            (Rejection{.why = Why::kUnderWay, .job = JobId{2}}));
+            (Rejection{.why = Why::kAlreadyInProgress, .job = JobId{2}}));
   cluster.Accept(StartReplace{NodeId{1}, CardOf(6), "ops"});
   EXPECT_EQ(cluster.Reject(StartReplace{NodeId{1}, CardOf(6), "ops"}),
-            (Rejection{.why = Why::kUnderWay, .job = JobId{3}}));
+            (Rejection{.why = Why::kAlreadyInProgress, .job = JobId{3}}));
 }
 
 TEST(DecisionTest, ReplacementTakesTheCopiesOfTheOld) {
@@ -316,7 +316,7 @@ TEST(DecisionTest, AbortedLeaveTakesItsCopiesBack) {
   const Topology& next = cluster.Accept(StartAbort{JobId{1}});
   EXPECT_EQ(next.Find(NodeId{2})->state, MemberState::kActive);
   EXPECT_EQ(ReplicasOn(next, NodeId{2}), before);
-  EXPECT_EQ(cluster.Reject(StartAbort{JobId{1}}).why, Why::kUnderWay);
+  EXPECT_EQ(cluster.Reject(StartAbort{JobId{1}}).why, Why::kAlreadyInProgress);
 }
 
 TEST(DecisionTest, WhatCannotBeUndoneIsNotAborted) {
@@ -348,7 +348,7 @@ TEST(DecisionTest, RebalanceFollowsTheZones) {
   }
   const Topology& next = cluster.Accept(StartRebalance{"ops"});
   EXPECT_EQ(ReplicasOn(next, NodeId{1}), 16U);  // Alone in its zone.
-  EXPECT_EQ(cluster.Reject(StartRebalance{"ops"}).why, Why::kUnderWay);
+  EXPECT_EQ(cluster.Reject(StartRebalance{"ops"}).why, Why::kAlreadyInProgress);
   EXPECT_EQ(cluster.Reject(StartAbort{JobId{1}}).why, Why::kNoWayBack);
 }
 

@@ -68,9 +68,9 @@ TEST(FeatureLevelTest, OldNodesJoinUntilItRisesAndNotAfterwards) {
   cluster.Accept(RaiseLevel{2});
   EXPECT_THAT(cluster.WhyNot(AddMembers{{OldCardOf(5)}, "ops"}),
               HasSubstr("start it with the release of the others"));
-  const auto stranger = std::get<Refusal>(JudgeReturn(cluster.now(), OldCardOf(5), {}));
+  const auto stranger = std::get<Refusal>(DecideReturn(cluster.now(), OldCardOf(5), {}));
   EXPECT_EQ(stranger.reason, Reason::kNodeTooOld);
-  const auto member = std::get<Refusal>(JudgeReturn(cluster.now(), OldCardOf(2), {}));
+  const auto member = std::get<Refusal>(DecideReturn(cluster.now(), OldCardOf(2), {}));
   EXPECT_EQ(member.reason, Reason::kNodeTooOld);
   cluster.Accept(AddMembers{{CardOf(5)}, "ops"});
 }
@@ -78,7 +78,7 @@ TEST(FeatureLevelTest, OldNodesJoinUntilItRisesAndNotAfterwards) {
 // Below level 2 a topology has no place for the levels of cards.
 TEST(FeatureLevelTest, UpgradedMemberIsKnownWithoutANewTopology) {
   const Topology topology = FoundedByOldNodes(3);
-  EXPECT_TRUE(std::holds_alternative<Known>(JudgeReturn(topology, CardOf(2), {})));
+  EXPECT_TRUE(std::holds_alternative<Known>(DecideReturn(topology, CardOf(2), {})));
   Decided cluster(topology);
   EXPECT_EQ(cluster.Reject(NoteCard{NodeId{2}, CardOf(2)}).why, Rejection::Why::kNothingToDo);
 }

@@ -137,10 +137,12 @@ TEST_F(GroupChangeTest, VotersAreNotMoreWhileADesiredReplicaIsSilent) {
 TEST_F(GroupChangeTest, NothingIsAskedWhileAChangeIsUnderWay) {
   AddLearner(New(4), 0);
   report_.settled = false;
-  EXPECT_EQ(Next({Here(1), Here(2), New(4)}).obstacle, (Obstacle{Obstacle::Why::kChangeUnderWay}));
+  EXPECT_EQ(Next({Here(1), Here(2), New(4)}).obstacle,
+            (Obstacle{Obstacle::Why::kChangeInProgress}));
   report_.settled = true;
   report_.configuration.outgoing = report_.configuration.voters;
-  EXPECT_EQ(Next({Here(1), Here(2), New(4)}).obstacle, (Obstacle{Obstacle::Why::kChangeUnderWay}));
+  EXPECT_EQ(Next({Here(1), Here(2), New(4)}).obstacle,
+            (Obstacle{Obstacle::Why::kChangeInProgress}));
 }
 
 TEST_F(GroupChangeTest, LiveVotersMustBeAMajorityOfTheOldOnes) {

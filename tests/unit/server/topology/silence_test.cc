@@ -30,7 +30,7 @@ class JudgeSilenceTest : public ::testing::Test {
   }
 
   [[nodiscard]] RemovalDecision Judge() const {
-    return JudgeSilence(topology_, silences_, disks_, sizes_, rules_);
+    return DecideRemoval(topology_, silences_, disks_, sizes_, rules_);
   }
 
   Topology topology_;
@@ -111,26 +111,26 @@ TEST(DownNodesTest, ThirtySecondsOfAgreedSilenceAreDown) {
 
 TEST(JudgeReturnTest, MemberIsKnownWhateverItsAddress) {
   const Topology topology = FoundedBy(3);
-  EXPECT_THAT(JudgeReturn(topology, CardOf(2), {}), VariantWith<Known>(Known{NodeId{2}}));
+  EXPECT_THAT(DecideReturn(topology, CardOf(2), {}), VariantWith<Known>(Known{NodeId{2}}));
   NodeCard moved = CardOf(2);
   moved.peer_address = "10.0.0.2:7401";
-  EXPECT_THAT(JudgeReturn(topology, moved, {}), VariantWith<NoteCard>(NoteCard{NodeId{2}, moved}));
+  EXPECT_THAT(DecideReturn(topology, moved, {}), VariantWith<NoteCard>(NoteCard{NodeId{2}, moved}));
 }
 
 TEST(JudgeReturnTest, WhoNeverWasAMemberMayAskToJoin) {
-  EXPECT_THAT(JudgeReturn(FoundedBy(3), CardOf(4), {}), VariantWith<Stranger>(Stranger{}));
+  EXPECT_THAT(DecideReturn(FoundedBy(3), CardOf(4), {}), VariantWith<Stranger>(Stranger{}));
 }
 
 TEST(JudgeReturnTest, WipedNodeReplacesItsOldSelfOnceThatOneIsDown) {
   const Topology topology = FoundedBy(3);
-  EXPECT_THAT(JudgeReturn(topology, WipedCardOf(2), {{NodeId{2}, kDownAfter}}),
+  EXPECT_THAT(DecideReturn(topology, WipedCardOf(2), {{NodeId{2}, kDownAfter}}),
               VariantWith<ReplaceWiped>(ReplaceWiped{NodeId{2}, WipedCardOf(2)}));
 }
 
 TEST(JudgeReturnTest, NameOfANodeThatIsHeardIsInUse) {
   const Topology topology = FoundedBy(3);
   for (const Silences& silences : {Silences{}, Silences{{NodeId{2}, kDownAfter - seconds(1)}}}) {
-    const auto refusal = std::get<Refusal>(JudgeReturn(topology, WipedCardOf(2), silences));
+    const auto refusal = std::get<Refusal>(DecideReturn(topology, WipedCardOf(2), silences));
     EXPECT_EQ(refusal.reason, Reason::kNameInUse);
     EXPECT_EQ(refusal.message, "name n2 is in use by " + UuidOf(2).ToString() +
                                    " at 127.0.0.1:7421; if that node is lost, a new one of its "
@@ -142,7 +142,7 @@ TEST(JudgeReturnTest, WipedNodesReturnOneAtATime) {
   Decided cluster(FoundedBy(3));
   cluster.Accept(ReplaceWiped{NodeId{2}, WipedCardOf(2)});
   const auto refusal =
-      std::get<Refusal>(JudgeReturn(cluster.now(), WipedCardOf(3), {{NodeId{3}, minutes(1)}}));
+      std::get<Refusal>(DecideReturn(cluster.now(), WipedCardOf(3), {{NodeId{3}, minutes(1)}}));
   EXPECT_EQ(refusal.reason, Reason::kJobConflict);
   EXPECT_EQ(refusal.metadata.at("job"), "1");
 }
@@ -151,7 +151,7 @@ TEST(JudgeReturnTest, RemovedNodeIsToldSo) {
   Decided cluster(FoundedBy(4));
   cluster.Accept(StartLeave{NodeId{4}, false, "ops"});
   cluster.Accept(FinishRemoval{NodeId{4}});
-  const auto refusal = std::get<Refusal>(JudgeReturn(cluster.now(), CardOf(4), {}));
+  const auto refusal = std::get<Refusal>(DecideReturn(cluster.now(), CardOf(4), {}));
   EXPECT_EQ(refusal.reason, Reason::kNodeRemoved);
   EXPECT_THAT(refusal.message, HasSubstr("n4 was removed at epoch 3"));
 }
@@ -159,7 +159,7 @@ TEST(JudgeReturnTest, RemovedNodeIsToldSo) {
 TEST(JudgeReturnTest, UuidOfAnotherNameIsRefused) {
   NodeCard renamed = CardOf(2);
   renamed.name = "n7";
-  const auto refusal = std::get<Refusal>(JudgeReturn(FoundedBy(3), renamed, {}));
+  const auto refusal = std::get<Refusal>(DecideReturn(FoundedBy(3), renamed, {}));
   EXPECT_EQ(refusal.reason, Reason::kNameInUse);
   EXPECT_EQ(refusal.message, UuidOf(2).ToString() +
                                  " is the UUID of n2 at 127.0.0.1:7421; was a data directory "

@@ -93,12 +93,12 @@ TEST_F(ReclaimTest, WhatIsNotWorthItIsNotWrittenAgain) {
 // Merging takes room before it makes some, and without it the database would fail for good.
 TEST_F(ReclaimTest, WithoutRoomItWaitsForSome) {
   Put(kPartition, 200);
-  store_->SetRoom(150 * kBytes);
+  store_->SetFreeSpace(150 * kBytes);
   Delete(kPartition, 0, 150);
   for (int i = 0; i < 20; ++i) Delete(kPartition, 1000, 1001);  // Enough to be merged anyway.
   EXPECT_GE(KeysOnDisk(), 200U);
   EXPECT_TRUE(store_->Get(kPartition, 1, "key199").value().has_value());
-  store_->SetRoom(uint64_t{1} << 30U);
+  store_->SetFreeSpace(uint64_t{1} << 30U);
   ASSERT_TRUE(store_->Flush().ok());
   AwaitKeysOnDisk(50);
 }
@@ -147,7 +147,7 @@ TEST_F(ReclaimTest, WhatCannotBeReclaimedIsTriedOnce) {
 // Each flush makes a file, and there are soon more than writes would wait for.
 TEST_F(ReclaimTest, DeletesGoOnWhereThereIsNoRoomToMerge) {
   Put(kPartition, 1);
-  store_->SetRoom(0);
+  store_->SetFreeSpace(0);
   for (int i = 0; i < 60; ++i) Delete(kPartition, 0, 1);
   EXPECT_TRUE(store_->Scan(kPartition, 1, "", 1000).value().empty());
 }
