@@ -2,68 +2,47 @@
 
 #include <fmt/format.h>
 
-#include <cstdint>
-
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "common/bytes.h"
+#include "common/compat.h"
 
 namespace kvd::formats {
 namespace {
-
-constexpr std::string_view kHex = "0123456789abcdef";
-constexpr std::string_view kBase64 =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-uint32_t Byte(char c) {
-  return static_cast<unsigned char>(c);
-}
 
 Status NotEncoded(std::string_view text, std::string_view what, std::string_view why) {
   return MakeStatus(StatusCode::kInvalidArgument,
                     fmt::format("{} is not {}: {}", Quoted(text), what, why));
 }
 
+// Abseil's decoders skip or misread some other characters, and do not say where one is.
+Status CheckDigits(std::string_view text, size_t count, std::string_view what,
+                   bool (*is_digit)(unsigned char)) {
+  for (size_t i = 0; i < count; ++i) {
+    if (is_digit(static_cast<unsigned char>(text[i]))) continue;
+    return NotEncoded(text, what, fmt::format("character {} is no digit", i + 1));
+  }
+  return OkStatus();
+}
+
+bool IsBase64Digit(unsigned char c) {
+  return absl::ascii_isalnum(c) || c == '+' || c == '/';
+}
+
 }  // namespace
 
 std::string ToHex(std::string_view bytes) {
-  std::string out;
-  out.reserve(bytes.size() * 2);
-  for (const char c : bytes) {
-    out += kHex[Byte(c) >> 4U];
-    out += kHex[Byte(c) & 15U];
-  }
-  return out;
+  return absl::BytesToHexString({bytes.data(), bytes.size()});
 }
 
 StatusOr<std::string> FromHex(std::string_view text) {
   if (text.size() % 2 != 0) return NotEncoded(text, "hex", "an odd number of digits");
-  std::string out;
-  out.reserve(text.size() / 2);
-  uint32_t byte = 0;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i] >= 'A' && text[i] <= 'F' ? static_cast<char>(text[i] + 32) : text[i];
-    const size_t digit = kHex.find(c);
-    if (digit == std::string_view::npos) {
-      return NotEncoded(text, "hex", fmt::format("character {} is no digit", i + 1));
-    }
-    byte = byte << 4U | static_cast<uint32_t>(digit);
-    if (i % 2 == 1) out += static_cast<char>(byte & 0xFFU);
-  }
-  return out;
+  KVD_RETURN_IF_ERROR(CheckDigits(text, text.size(), "hex", absl::ascii_isxdigit));
+  return compat::HexToBytes(std::string(text));
 }
 
 std::string ToBase64(std::string_view bytes) {
-  std::string out;
-  out.reserve((bytes.size() + 2) / 3 * 4);
-  for (size_t i = 0; i < bytes.size(); i += 3) {
-    const size_t have = std::min<size_t>(3, bytes.size() - i);
-    uint32_t group = Byte(bytes[i]) << 16U;
-    if (have > 1) group |= Byte(bytes[i + 1]) << 8U;
-    if (have > 2) group |= Byte(bytes[i + 2]);
-    for (size_t digit = 0; digit < 4; ++digit) {
-      out += digit <= have ? kBase64[group >> (18U - 6U * digit) & 63U] : '=';
-    }
-  }
-  return out;
+  return absl::Base64Escape({bytes.data(), bytes.size()});
 }
 
 StatusOr<std::string> FromBase64(std::string_view text) {
@@ -72,23 +51,14 @@ StatusOr<std::string> FromBase64(std::string_view text) {
     digits.remove_suffix(1);
   }
   if (digits.size() % 4 == 1) return NotEncoded(text, "base64", "it is cut short");
-  std::string out;
-  uint32_t bits = 0;
-  unsigned held = 0;
-  for (size_t i = 0; i < digits.size(); ++i) {
-    const size_t digit = kBase64.find(digits[i]);
-    if (digit == std::string_view::npos) {
-      return NotEncoded(text, "base64", fmt::format("character {} is no digit", i + 1));
-    }
-    bits = bits << 6U | static_cast<uint32_t>(digit);
-    held += 6;
-    if (held < 8) continue;
-    held -= 8;
-    out += static_cast<char>(bits >> held & 0xFFU);
+  KVD_RETURN_IF_ERROR(CheckDigits(text, digits.size(), "base64", IsBase64Digit));
+  // Abseil ignores the unused bits of the last digit. They are 0 if encoding gives the same digits.
+  std::string bytes;
+  if (absl::Base64Unescape({digits.data(), digits.size()}, &bytes) &&
+      ToBase64(bytes).starts_with(digits)) {
+    return bytes;
   }
-  const uint32_t rest = bits & ((1U << held) - 1);
-  if (rest != 0) return NotEncoded(text, "base64", "bits are left over");
-  return out;
+  return NotEncoded(text, "base64", "bits are left over");
 }
 
 }  // namespace kvd::formats
