@@ -180,13 +180,14 @@ TEST_P(RunTest, AwaitDoesNotWaitForeverForWhatHangs) {
   EXPECT_TRUE(run_->Await(kTimeout));
 }
 
-// There was a time when one caller on a pipeline connected with one read after the other.
+// Connecting has a short limit of its own. With the timeout of the client, Begin() would not
+// return.
 TEST_P(RunTest, ItBeginsAlsoIfNobodyAnswers) {
   node_.Hang();
-  const auto before = std::chrono::steady_clock::now();
-  Begin({.workload = *ParseWorkload("c"), .callers = 1, .length = hours(1)}, kTimeout);
-  EXPECT_LT(std::chrono::steady_clock::now() - before, kTimeout / 2);
+  Begin({.workload = *ParseWorkload("c"), .callers = 1, .length = hours(1)}, hours(24));
+  EXPECT_EQ(run_->Look().tally.Total().answered(), 0U);
   node_.Resume();
+  EndWhen([](const Figures& so_far) { return so_far.tally.Total().answered() > 0; });
 }
 
 }  // namespace
