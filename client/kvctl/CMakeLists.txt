@@ -2,9 +2,8 @@ kvd_module(client/kvctl
   SOURCES run.cc
           bench/bench_plan.cc bench/commands_bench.cc bench/render_bench.cc
           cli/arguments.cc cli/command_line.cc cli/contexts.cc cli/exit_code.cc cli/failure.cc
-          cli/grammar.cc cli/grammar_backup.cc cli/grammar_data.cc cli/guards.cc cli/help.cc
-          cli/live_line.cc cli/manual.cc cli/render_entry.cc cli/session.cc cli/settings.cc
-          cli/ttl.cc
+          cli/grammar.cc cli/help.cc cli/live_line.cc cli/render_entry.cc cli/session.cc
+          cli/settings.cc cli/ttl.cc
           jobs/commands_change.cc jobs/commands_jobs.cc jobs/follow.cc jobs/progress.cc
           jobs/refresh.cc jobs/render_jobs.cc jobs/render_plan.cc
           keys/bulk.cc keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
@@ -12,10 +11,9 @@ kvd_module(client/kvctl
           lock/commands_lock.cc lock/descendants.cc lock/signal_relay.cc
           lock/supervised_command.cc lock/supervisor.cc
           shell/commands_completion.cc shell/commands_context.cc shell/commands_shell.cc
-          shell/commands_tools.cc shell/completion.cc shell/grouped_puts.cc shell/line_reader.cc
-          shell/shell_syntax.cc
-          status/commands_cluster.cc status/commands_doctor.cc status/commands_node.cc
-          status/commands_top.cc status/crowding.cc status/diagnosis.cc status/health.cc
+          shell/completion.cc shell/grouped_puts.cc shell/line_reader.cc shell/shell_syntax.cc
+          status/commands_cluster.cc status/commands_node.cc status/commands_top.cc
+          status/crowding.cc status/diagnosis.cc status/health.cc
           status/outlook.cc status/render_ring.cc status/render_status.cc status/render_top.cc
           term/console.cc term/escape.cc term/interrupt.cc term/layout.cc term/typed_bytes.cc
           transfer/backup_source.cc transfer/cluster_clock.cc transfer/commands_backup.cc
@@ -23,8 +21,8 @@ kvd_module(client/kvctl
           transfer/export_file.cc transfer/export_format.cc transfer/import_writer.cc
           transfer/render_backup.cc
   DEPS kvd::backup kvd::client kvd::common kvd::config kvd::files kvd::formats kvd::load
-  PRIVATE kvd::machine kvd::version absl::strings fmt::fmt
-          nlohmann_json::nlohmann_json PkgConfig::EDIT)
+       nlohmann_json::nlohmann_json
+  PRIVATE kvd::machine kvd::version absl::strings fmt::fmt PkgConfig::EDIT)
 
 add_executable(kvctl main.cc)
 include(link.cmake)

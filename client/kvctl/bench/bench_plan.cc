@@ -9,6 +9,7 @@
 
 #include "client/formats/record.h"
 #include "client/kvctl/cli/arguments.h"
+#include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/ttl.h"
 #include "common/bytes.h"
 #include "config/units.h"
@@ -23,7 +24,7 @@ class PlanMaker {
  public:
   explicit PlanMaker(const CommandLine& line) : line_(line) {}
 
-  std::variant<BenchPlan, Failure> Run() {
+  Result<BenchPlan> Run() {
     TakeWorkload();
     TakeKeys();
     TakeRecords();
@@ -187,7 +188,7 @@ load::RunOptions BenchPlan::RunWith(size_t some_callers) const {
           .expiry = ttl ? client::Expiry::Ttl(*ttl) : client::Expiry()};
 }
 
-std::variant<BenchPlan, Failure> MakeBenchPlan(const CommandLine& line) {
+Result<BenchPlan> MakeBenchPlan(const CommandLine& line) {
   return PlanMaker(line).Run();
 }
 

@@ -6,11 +6,11 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
-#include <variant>
 #include <vector>
 
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/failure.h"
+#include "client/kvctl/cli/result.h"
 #include "client/load/records.h"
 #include "client/load/run.h"
 #include "client/load/workload.h"
@@ -39,6 +39,6 @@ struct BenchPlan {
 
 // Fails with an error that names the option: of usage, or of a limit if values are larger than any
 // cluster takes.
-[[nodiscard]] std::variant<BenchPlan, Failure> MakeBenchPlan(const CommandLine& line);
+Result<BenchPlan> MakeBenchPlan(const CommandLine& line);
 
 }  // namespace kvd::kvctl

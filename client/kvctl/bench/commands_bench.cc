@@ -1,17 +1,15 @@
-#include "client/kvctl/bench/commands_bench.h"
-
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <memory>
-#include <optional>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "client/kvctl/bench/bench_plan.h"
+#include "client/kvctl/bench/commands.h"
 #include "client/kvctl/bench/render_bench.h"
 #include "client/kvctl/cli/live_line.h"
+#include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/jobs/progress.h"
 #include "client/kvctl/term/interrupt.h"
@@ -62,37 +60,39 @@ class Bencher {
   Bencher(Session& session, BenchPlan plan)
       : session_(session), plan_(std::move(plan)), format_(plan_.format), records_(plan_.records) {}
 
-  // Each phase if those before it did what they should.
-  ExitCode Run() {
-    ExitCode code = Connect();
-    if (code != ExitCode::kDone) return code;
+  Result<> Run() {
+    KVD_RETURN_IF_ERROR(Connect());
     // Whoever asked for clean keys has to know if they are not.
     const LastWords words(plan_.cleans ? fmt::format("kvctl: {}\n", WhatIsLeft()) : "");
-    if (plan_.loads) code = Load();
-    if (code == ExitCode::kDone && plan_.runs && !interruption_.asked()) code = RunAll();
-    if (code == ExitCode::kDone && plan_.cleans && !interruption_.asked()) code = Clean();
-    if (plan_.cleans && !cleaned_) session_.Fail(NotCleaned(code));
+    const ExitCode code = session_.Report(RunPhases());
+    if (plan_.cleans && !cleaned_) session_.Report(NotCleaned(code));
     if (interruption_.asked()) interruption_.EndProcess();
-    if (code != ExitCode::kDone) return code;
+    if (code != ExitCode::kDone) return ExitWith(code);
     const auto failure = BenchFailure(results_);
-    return failure ? session_.Fail(*failure) : ExitCode::kDone;
+    return failure ? *failure : Ok();
   }
 
  private:
+  Result<> RunPhases() {
+    if (plan_.loads) KVD_RETURN_IF_ERROR(Load());
+    if (plan_.runs && !interruption_.asked()) KVD_RETURN_IF_ERROR(RunAll());
+    return plan_.cleans && !interruption_.asked() ? Clean() : Ok();
+  }
+
   // From here on whichever node answers is asked: the one named may be the one that is killed.
-  ExitCode Connect() {
-    if (session_.Cluster() == nullptr) return ExitCode::kUsage;
-    const auto status = session_.Cluster()->GetStatus();
-    if (!status.ok()) return session_.Fail(status.error());
+  Result<> Connect() {
+    KVD_RETURN_IF_ERROR(session_.Connect());
+    const auto status = session_.cluster().GetStatus();
+    if (!status.ok()) return status.error();
     session_.Widen(*status);
-    return ExitCode::kDone;
+    return Ok();
   }
 
   // What both sweeps have in common; `done` says what became of how many.
   template <typename Sweep>
-  std::variant<load::Swept, Failure> SweepOver(const std::string& doing, Sweep sweep) {
+  Result<load::Swept> SweepOver(const std::string& doing, Sweep sweep) {
     auto pipeline = client::Pipeline::Open(session_.access());
-    if (!pipeline.ok()) return FromError(pipeline.error());
+    if (!pipeline.ok()) return pipeline.error();
     PhaseDisplay display(session_);
     const load::Swept swept = sweep(*pipeline, [&](const load::Swept& so_far) {
       display.Show(SweepProgress(doing, so_far.looked_at, plan_.records,
@@ -107,31 +107,27 @@ class Bencher {
     return failure;
   }
 
-  ExitCode Load() {
-    const auto loaded =
-        SweepOver("load", [&](client::Pipeline& pipeline, const load::Watch& watch) {
-          return load::Fill(pipeline, format_, plan_.records, watch);
-        });
-    if (const auto* failure = std::get_if<Failure>(&loaded)) return session_.Fail(*failure);
-    const auto& swept = std::get<load::Swept>(loaded);
+  Result<> Load() {
+    const auto fill = [&](client::Pipeline& pipeline, const load::Watch& watch) {
+      return load::Fill(pipeline, format_, plan_.records, watch);
+    };
+    KVD_ASSIGN_OR_RETURN(const load::Swept swept, SweepOver("load", fill));
     if (swept.changed > 0 || interruption_.asked()) {
       session_.Note(fmt::format("{} of {} written in {}, as {}", swept.changed,
                                 Plural(plan_.records, "record"), FormatAge(took_), ShownKeys()));
     }
-    return ExitCode::kDone;
+    return Ok();
   }
 
-  ExitCode Clean() {
-    const auto cleaned =
-        SweepOver("clean", [&](client::Pipeline& pipeline, const load::Watch& watch) {
-          return load::Clean(pipeline, format_, records_.count(), watch);
-        });
-    if (const auto* failure = std::get_if<Failure>(&cleaned)) return session_.Fail(*failure);
+  Result<> Clean() {
+    const auto clean = [&](client::Pipeline& pipeline, const load::Watch& watch) {
+      return load::Clean(pipeline, format_, records_.count(), watch);
+    };
+    KVD_ASSIGN_OR_RETURN(const load::Swept swept, SweepOver("clean", clean));
     cleaned_ = !interruption_.asked();
-    session_.Note(fmt::format("{} deleted in {}, {}",
-                              Plural(std::get<load::Swept>(cleaned).changed, "record"),
+    session_.Note(fmt::format("{} deleted in {}, {}", Plural(swept.changed, "record"),
                               FormatAge(took_), ShownKeys()));
-    return ExitCode::kDone;
+    return Ok();
   }
 
   [[nodiscard]] std::string WhatIsLeft() const {
@@ -153,34 +149,27 @@ class Bencher {
 
   [[nodiscard]] std::string ShownKeys() const { return fmt::format("{} and on", format_.Key(0)); }
 
-  ExitCode RunAll() {
-    if (!session_.json()) {
-      const ExitCode printed = session_.Print(BenchTitle(plan_));
-      if (printed != ExitCode::kDone) return printed;
-    }
+  Result<> RunAll() {
+    if (!session_.json()) KVD_RETURN_IF_ERROR(session_.Print(BenchTitle(plan_)));
     for (const size_t callers : plan_.callers) {
-      if (const auto failure = RunOne(callers)) return session_.Fail(*failure);
-      if (session_.json()) {
-        const ExitCode printed = session_.Print(BenchJson(plan_, results_.back()));
-        if (printed != ExitCode::kDone) return printed;
-      }
+      KVD_RETURN_IF_ERROR(RunOne(callers));
+      if (session_.json()) KVD_RETURN_IF_ERROR(session_.Print(BenchJson(plan_, results_.back())));
       if (interruption_.asked()) break;
     }
-    if (session_.json()) return ExitCode::kDone;
-    const ExitCode printed =
-        session_.Print(BenchTable(plan_, results_, session_.settings().out_colour));
+    if (session_.json()) return Ok();
+    Result<> printed = session_.Print(BenchTable(plan_, results_, session_.settings().out_colour));
     for (const std::string& remark : BenchRemarks(results_)) session_.Note(remark);
     return printed;
   }
 
-  std::optional<Failure> RunOne(size_t callers) {
+  Result<> RunOne(size_t callers) {
     const load::Target target{.format = format_, .records = records_};
     if (plan_.pipelined) {
       auto started = load::StartPipelined(session_.access(), target, plan_.RunWith(callers));
-      if (!started.ok()) return FromError(started.error());
+      if (!started.ok()) return started.error();
       run_ = *std::move(started);
     } else {
-      run_ = load::StartCalls(*session_.Cluster(), target, plan_.RunWith(callers));
+      run_ = load::StartCalls(session_.cluster(), target, plan_.RunWith(callers));
     }
     Follow(callers);
     const bool interrupted = interruption_.asked();
@@ -190,7 +179,7 @@ class Bencher {
                         .records_left = interrupted && plan_.cleans ? records_.count() : 0});
     // Whatever still hangs ends with the process.
     if (!interrupted) run_.reset();
-    return std::nullopt;
+    return Ok();
   }
 
   // Until it has ended, or was interrupted.
@@ -217,12 +206,57 @@ class Bencher {
   bool cleaned_ = false;
 };
 
+Result<> Bench(Session& session, const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(BenchPlan plan, MakeBenchPlan(line));
+  return Bencher(session, std::move(plan)).Run();
+}
+
 }  // namespace
 
-ExitCode Bench(Session& session, const CommandLine& line) {
-  auto plan = MakeBenchPlan(line);
-  if (const auto* failure = std::get_if<Failure>(&plan)) return session.Fail(*failure);
-  return Bencher(session, std::get<BenchPlan>(std::move(plan))).Run();
+CommandSpec BenchCommand() {
+  return {.name = "bench",
+          .run = Bench,
+          .usage = "[--workload NAME] [--threads N] [--duration D] [--rate N]",
+          .text = "put a load on the cluster, and measure it",
+          .more =
+              "Loads records first, unless they are there; then runs a workload of YCSB:\n"
+              "  a  50% read 50% update     b  95% read 5% update     c  100% read\n"
+              "  d  95% read 5% insert, of the latest records         f  50% read 50% rmw\n"
+              "  e  95% scan 5% insert; a scan reads 1 to 100 records in key order\n"
+              "rmw writes only over the version that it read, and begins again if somebody\n"
+              "else wrote.\n"
+              "\n"
+              "What it writes are the keys bench/000000000000000000 and on, as many as there\n"
+              "are records (d and e add some). It touches no other key, and leaves the\n"
+              "records for the next run; --clean deletes them, those of an earlier run too.\n"
+              "\n"
+              "Without --rate a thread does one operation after another. With it so many are\n"
+              "due per second, and their latency counts from when they were due, whether or not\n"
+              "a thread was free. Latencies are of what was answered, failures are counted\n"
+              "beside them: then rc is 7 if the outcome of a write is unknown, else that of the\n"
+              "first error. --timeout is of each operation. Ctrl-C ends the run and prints the\n"
+              "figures so far.",
+          .examples = {"kvctl bench --workload b --threads 32 --duration 30s",
+                       "kvctl bench --workload c --threads 1,16,64 --pipeline",
+                       "kvctl bench --mix read=80,update=20 --keys uniform --rate 5000",
+                       "kvctl bench --no-load --no-run --clean"},
+          .options = {{"workload", 0, "NAME", "", "a to f; default a", false, "a|b|c|d|e|f"},
+                      {"mix", 0, "KIND=%,..", "", "or shares of read, update, insert, rmw, scan"},
+                      {"keys", 0, "HOW", "", "zipf uniform latest; default as in YCSB", false,
+                       "zipf|uniform|latest"},
+                      {"records", 0, "N", "", "default 100000"},
+                      {"key-size", 0, "SIZE", "", "default 24"},
+                      {"value-size", 0, "SIZE", "", "default 1KiB; random letters"},
+                      {"ttl", 0, "DUR", "", "what the run writes expires after so long"},
+                      {"threads", 0, "N[,N..]", "", "at once, default 16; several: a run each"},
+                      {"duration", 0, "DUR", "", "of each run, default 10s"},
+                      {"rate", 0, "N", "", "operations per second, of all threads together"},
+                      {"pipeline", 0, "", "", "on a stream to each owner; else calls of one node"},
+                      {"seed", 0, "N", "", "the same seed, the same operations; default 1"},
+                      {"prefix", 0, "TEXT", "", "of the keys, bench/ or longer; default bench/"},
+                      {"no-load", 0, "", "", "the records are there"},
+                      {"no-run", 0, "", "", "only load, or clean"},
+                      {"clean", 0, "", "", "delete the records afterwards"}}};
 }
 
 }  // namespace kvd::kvctl

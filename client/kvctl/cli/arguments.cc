@@ -26,16 +26,14 @@ StatusOr<client::Expiry> ParseExpiry(std::string_view option, const std::string&
   if (option == "clear") return client::Expiry{};
   if (option == "keep-ttl") return client::Expiry::Keep();
   if (option == "expires-at") {
-    const auto end = ParseTimestamp(text);
-    if (!end.ok()) return end.status();
-    return client::Expiry::At(*end);
+    KVD_ASSIGN_OR_RETURN(const UnixMillis expires_at, ParseTimestamp(text));
+    return client::Expiry::At(expires_at);
   }
-  const auto ttl = ParseTtl(text);
-  if (!ttl.ok()) return ttl.status();
-  return option == "ttl-if-new" ? client::Expiry::TtlIfNew(*ttl) : client::Expiry::Ttl(*ttl);
+  KVD_ASSIGN_OR_RETURN(const auto ttl, ParseTtl(text));
+  return option == "ttl-if-new" ? client::Expiry::TtlIfNew(ttl) : client::Expiry::Ttl(ttl);
 }
 
-std::optional<Failure> TakeExpiry(const CommandLine& line, client::WriteOptions& options) {
+Result<> TakeExpiry(const CommandLine& line, client::WriteOptions& options) {
   std::string_view taken;
   for (const std::string_view option : kExpiryOptions) {
     const std::string* text = line.Value(option);
@@ -44,15 +42,13 @@ std::optional<Failure> TakeExpiry(const CommandLine& line, client::WriteOptions&
       return UsageFailure(
           fmt::format("--{} and --{} both say when the key expires; give one", taken, option));
     }
-    const auto expiry = ParseExpiry(option, *text);
-    if (!expiry.ok()) return BadOption(option, expiry.status());
-    options.expiry = *expiry;
+    KVD_ASSIGN_OR_RETURN(options.expiry, FromOption(option, ParseExpiry(option, *text)));
     taken = option;
   }
-  return std::nullopt;
+  return Ok();
 }
 
-std::optional<Failure> TakeConditions(const CommandLine& line, client::WriteOptions& options) {
+Result<> TakeConditions(const CommandLine& line, client::WriteOptions& options) {
   for (const std::string_view other : {"if-version", "if-exists", "if-value"}) {
     if (line.Has("if-absent") && line.Has(other)) {
       return UsageFailure(fmt::format("--if-absent and --{} are two conditions; give one", other));
@@ -62,36 +58,33 @@ std::optional<Failure> TakeConditions(const CommandLine& line, client::WriteOpti
   if (line.Has("if-exists")) options.if_exists = true;
   if (const std::string* value = line.Value("if-value")) options.if_value = *value;
   if (const std::string* text = line.Value("if-version")) {
-    const auto version = config::ParseNumber(*text);
-    if (!version.ok()) return BadOption("if-version", version.status());
-    options.if_version = *version;
+    KVD_ASSIGN_OR_RETURN(options.if_version, FromOption("if-version", config::ParseNumber(*text)));
   }
-  return std::nullopt;
+  return Ok();
 }
 
-std::optional<Failure> TakeIfEnd(const CommandLine& line, client::WriteOptions& options) {
+Result<> TakeIfEnd(const CommandLine& line, client::WriteOptions& options) {
   const std::string* text = line.Value("if-end");
-  if (text == nullptr) return std::nullopt;
+  if (text == nullptr) return Ok();
   if (*text == "none") options.if_end = client::IfEnd::kNone;
   if (*text == "set") options.if_end = client::IfEnd::kSet;
   if (*text == "before") options.if_end = client::IfEnd::kBefore;
   if (*text == "after") options.if_end = client::IfEnd::kAfter;
-  if (options.if_end != client::IfEnd::kAny) return std::nullopt;
+  if (options.if_end != client::IfEnd::kAny) return Ok();
   return BadOption("if-end", config::Refused(*text, "is not one of none, set, before, after"));
 }
 
-std::optional<Failure> TakeRequestId(const CommandLine& line, client::WriteOptions& options) {
+Result<> TakeRequestId(const CommandLine& line, client::WriteOptions& options) {
   const std::string* text = line.Value("request-id");
-  if (text == nullptr) return std::nullopt;
+  if (text == nullptr) return Ok();
   options.request_id = client::RequestId::Parse(*text);
-  if (options.request_id) return std::nullopt;
+  if (options.request_id) return Ok();
   return BadOption(
       "request-id",
       config::Refused(*text, "is no request id; it is CLIENT:SEQUENCE@BASE, as kvctl printed it"));
 }
 
-std::optional<Failure> TakeRange(const CommandLine& line, const std::string* prefix,
-                                 client::KeyRange& range) {
+Result<> TakeRange(const CommandLine& line, const std::string* prefix, client::KeyRange& range) {
   if (prefix != nullptr && line.Has("prefix")) {
     return UsageFailure("PREFIX and --prefix are two prefixes; give one");
   }
@@ -100,19 +93,17 @@ std::optional<Failure> TakeRange(const CommandLine& line, const std::string* pre
        {std::pair(prefix, &range.prefix), std::pair(line.Value("from"), &range.start),
         std::pair(line.Value("to"), &range.end)}) {
     if (text == nullptr) continue;
-    auto key = KeyOf(*text, line);
-    if (auto* failure = std::get_if<Failure>(&key)) return std::move(*failure);
-    *bound = std::get<std::string>(std::move(key));
+    KVD_ASSIGN_OR_RETURN(*bound, KeyOf(*text, line));
   }
-  if (range.end.empty() || range.start <= range.end) return std::nullopt;
+  if (range.end.empty() || range.start <= range.end) return Ok();
   return UsageFailure(fmt::format("--from {} comes after --to {} in byte order; swap them",
                                   ShowKey(range.start), ShowKey(range.end)));
 }
 
 }  // namespace
 
-std::optional<Failure> ResolvePaths(CommandLine& line, std::string_view home) {
-  if (line.command == nullptr) return std::nullopt;
+Result<> ResolvePaths(CommandLine& line, std::string_view home) {
+  if (line.command == nullptr) return Ok();
   std::vector<std::string*> paths;
   for (const auto options : {GlobalOptions(), std::span(line.command->options)}) {
     for (const OptionSpec& option : options) {
@@ -127,7 +118,7 @@ std::optional<Failure> ResolvePaths(CommandLine& line, std::string_view home) {
     if (!resolved.ok()) return UsageFailure(Message(resolved.status()));
     *path = *std::move(resolved);
   }
-  return std::nullopt;
+  return Ok();
 }
 
 bool LacksValue(const CommandLine& line) {
@@ -135,7 +126,7 @@ bool LacksValue(const CommandLine& line) {
          !line.Has("empty");
 }
 
-std::variant<std::string, Failure> KeyOf(const std::string& argument, const CommandLine& line) {
+Result<std::string> KeyOf(const std::string& argument, const CommandLine& line) {
   const std::string* encoding = line.Value("key-encoding");
   if (encoding == nullptr) return argument;
   if (*encoding != "hex" && *encoding != "base64") {
@@ -147,18 +138,16 @@ std::variant<std::string, Failure> KeyOf(const std::string& argument, const Comm
   return *std::move(key);
 }
 
-std::variant<std::vector<std::string>, Failure> KeysOf(const CommandLine& line) {
+Result<std::vector<std::string>> KeysOf(const CommandLine& line) {
   std::vector<std::string> keys;
   for (const std::string& argument : line.arguments) {
-    auto key = KeyOf(argument, line);
-    if (auto* failure = std::get_if<Failure>(&key)) return std::move(*failure);
-    keys.push_back(std::get<std::string>(std::move(key)));
+    KVD_ASSIGN_OR_RETURN(keys.emplace_back(), KeyOf(argument, line));
   }
   return keys;
 }
 
-std::variant<client::ReadOptions, Failure> ReadOptionsOf(const CommandLine& line,
-                                                         std::optional<Duration> timeout) {
+Result<client::ReadOptions> ReadOptionsOf(const CommandLine& line,
+                                          std::optional<Duration> timeout) {
   client::ReadOptions options{.timeout = timeout};
   const std::string* how = line.Value("consistency");
   if (how == nullptr || *how == "linearizable") return options;
@@ -169,11 +158,11 @@ std::variant<client::ReadOptions, Failure> ReadOptionsOf(const CommandLine& line
   return options;
 }
 
-std::variant<client::WriteOptions, Failure> WriteOptionsOf(const CommandLine& line,
-                                                           std::optional<Duration> timeout) {
+Result<client::WriteOptions> WriteOptionsOf(const CommandLine& line,
+                                            std::optional<Duration> timeout) {
   client::WriteOptions options{.timeout = timeout};
   for (auto* take : {&TakeConditions, &TakeIfEnd, &TakeExpiry, &TakeRequestId}) {
-    if (auto failure = take(line, options)) return *std::move(failure);
+    KVD_RETURN_IF_ERROR(take(line, options));
   }
   return options;
 }
@@ -183,14 +172,13 @@ bool HasExpiryOption(const CommandLine& line) {
                              [&](std::string_view option) { return line.Has(option); });
 }
 
-std::variant<RangeQuery, Failure> RangeQueryOf(const CommandLine& line, client::Want want,
-                                               const std::string* prefix) {
-  const auto read = ReadOptionsOf(line, std::nullopt);
-  if (const auto* failure = std::get_if<Failure>(&read)) return *failure;
+Result<RangeQuery> RangeQueryOf(const CommandLine& line, client::Want want,
+                                const std::string* prefix) {
+  KVD_ASSIGN_OR_RETURN(const client::ReadOptions read, ReadOptionsOf(line, std::nullopt));
   RangeQuery query;
-  query.options.consistency = std::get<client::ReadOptions>(read).consistency;
+  query.options.consistency = read.consistency;
   query.options.want = want;
-  if (auto failure = TakeRange(line, prefix, query.range)) return *std::move(failure);
+  KVD_RETURN_IF_ERROR(TakeRange(line, prefix, query.range));
   if (const std::string* text = line.Value("after")) {
     auto token = formats::FromBase64(*text);
     if (!token.ok()) {
@@ -202,15 +190,13 @@ std::variant<RangeQuery, Failure> RangeQueryOf(const CommandLine& line, client::
   return query;
 }
 
-std::variant<uint64_t, Failure> PositiveNumberOf(const CommandLine& line, std::string_view option,
-                                                 uint64_t by_default) {
+Result<uint64_t> PositiveNumberOf(const CommandLine& line, std::string_view option,
+                                  uint64_t by_default) {
   const std::string* text = line.Value(option);
   if (text == nullptr) return by_default;
-  const auto number = config::ParseNumber(*text);
-  if (!number.ok()) return BadOption(option, number.status());
-  if (*number == 0)
-    return BadOption(option, config::Refused(*text, "is too small; give 1 or more"));
-  return *number;
+  KVD_ASSIGN_OR_RETURN(const uint64_t number, FromOption(option, config::ParseNumber(*text)));
+  if (number > 0) return number;
+  return BadOption(option, config::Refused(*text, "is too small; give 1 or more"));
 }
 
 }  // namespace kvd::kvctl

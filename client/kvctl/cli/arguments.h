@@ -8,35 +8,84 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <variant>
+#include <utility>
 #include <vector>
 
 #include "client/client.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/failure.h"
+#include "client/kvctl/cli/grammar.h"
+#include "client/kvctl/cli/result.h"
+#include "common/status.h"
 
 namespace kvd::kvctl {
 
+// Options that several commands have.
+inline constexpr OptionSpec kKeyEncoding{
+    .name = "key-encoding", .value = "hex|base64", .text = "KEY is given in hex or base64"};
+inline constexpr OptionSpec kRequestId{
+    .name = "request-id", .value = "ID", .text = "repeat a write of unknown outcome (rc 7)"};
+inline constexpr OptionSpec kIfAbsent{.name = "if-absent",
+                                      .text = "only if the key does not exist"};
+inline constexpr OptionSpec kIfExists{.name = "if-exists", .text = "only if the key exists"};
+inline constexpr OptionSpec kIfVersion{
+    .name = "if-version", .value = "N", .text = "only if the key is at version N; 0: absent"};
+inline constexpr OptionSpec kIfValue{
+    .name = "if-value", .value = "TEXT", .text = "only if the key has this value"};
+inline constexpr OptionSpec kIfEnd{.name = "if-end",
+                                   .value = "HOW",
+                                   .text = "only if its end is: none set before after",
+                                   .choices = "none|set|before|after"};
+inline constexpr OptionSpec kTtl{
+    .name = "ttl", .value = "TTL", .text = "the key expires after 500ms, 30s, 1h30m, 7d, 1y"};
+inline constexpr OptionSpec kTtlIfNew{
+    .name = "ttl-if-new", .value = "TTL", .text = "as --ttl for a new key, else as --keep-ttl"};
+inline constexpr OptionSpec kKeepTtl{.name = "keep-ttl",
+                                     .text = "the key keeps the end that it has"};
+inline constexpr OptionSpec kExpiresAt{
+    .name = "expires-at", .value = "TIME", .text = "the key expires at 2030-01-31T12:00:00Z"};
+inline constexpr OptionSpec kSetTtl{
+    .name = "set", .value = "TTL", .text = "the key expires after 500ms, 30s, 1h30m, 7d, 1y"};
+inline constexpr OptionSpec kClearTtl{.name = "clear", .text = "the key does not expire"};
+inline constexpr OptionSpec kKeyPrefix{.name = "prefix",
+                                       .value = "PREFIX",
+                                       .text = "the keys that begin with PREFIX",
+                                       .choices = "KEY",
+                                       .once = true};
+inline constexpr OptionSpec kFromKey{
+    .name = "from", .value = "KEY", .text = "this key and later ones"};
+inline constexpr OptionSpec kToKey{
+    .name = "to", .value = "KEY", .text = "the keys before this one"};
+inline constexpr OptionSpec kConsistency{.name = "consistency",
+                                         .value = "HOW",
+                                         .text = "linearizable, or stale: any replica answers",
+                                         .choices = "linearizable|stale"};
+
+// Turns an error of parsing the value of `option` into a usage error that names the option.
+template <typename T>
+Result<T> FromOption(std::string_view option, StatusOr<T> parsed) {
+  if (parsed.ok()) return *std::move(parsed);
+  return UsageFailure("--" + std::string(option) + ": " + Message(parsed.status()));
+}
+
 // Passes every FILE and DIR of the line through machine::ResolveUserPath().
-[[nodiscard]] std::optional<Failure> ResolvePaths(CommandLine& line, std::string_view home);
+Result<> ResolvePaths(CommandLine& line, std::string_view home);
 
 // The line is a put without its value.
 [[nodiscard]] bool LacksValue(const CommandLine& line);
 
 // The bytes of a KEY argument, decoded as --key-encoding says.
-[[nodiscard]] std::variant<std::string, Failure> KeyOf(const std::string& argument,
-                                                       const CommandLine& line);
+Result<std::string> KeyOf(const std::string& argument, const CommandLine& line);
 
 // The same of all arguments.
-[[nodiscard]] std::variant<std::vector<std::string>, Failure> KeysOf(const CommandLine& line);
+Result<std::vector<std::string>> KeysOf(const CommandLine& line);
 
 // --consistency.
-[[nodiscard]] std::variant<client::ReadOptions, Failure> ReadOptionsOf(
-    const CommandLine& line, std::optional<Duration> timeout);
+Result<client::ReadOptions> ReadOptionsOf(const CommandLine& line, std::optional<Duration> timeout);
 
 // Conditions, expiry and --request-id.
-[[nodiscard]] std::variant<client::WriteOptions, Failure> WriteOptionsOf(
-    const CommandLine& line, std::optional<Duration> timeout);
+Result<client::WriteOptions> WriteOptionsOf(const CommandLine& line,
+                                            std::optional<Duration> timeout);
 
 // An option sets, keeps or clears the end of the key.
 [[nodiscard]] bool HasExpiryOption(const CommandLine& line);
@@ -47,13 +96,11 @@ struct RangeQuery {
 };
 
 // --prefix, --from, --to, --after and --consistency. `prefix` is the argument PREFIX, or null.
-[[nodiscard]] std::variant<RangeQuery, Failure> RangeQueryOf(const CommandLine& line,
-                                                             client::Want want,
-                                                             const std::string* prefix = nullptr);
+Result<RangeQuery> RangeQueryOf(const CommandLine& line, client::Want want,
+                                const std::string* prefix = nullptr);
 
 // The value of an option that is 1 or more.
-[[nodiscard]] std::variant<uint64_t, Failure> PositiveNumberOf(const CommandLine& line,
-                                                               std::string_view option,
-                                                               uint64_t by_default);
+Result<uint64_t> PositiveNumberOf(const CommandLine& line, std::string_view option,
+                                  uint64_t by_default);
 
 }  // namespace kvd::kvctl

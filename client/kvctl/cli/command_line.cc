@@ -132,7 +132,7 @@ class Parser {
     line_.command = &item;
   }
 
-  std::variant<CommandLine, Failure> Run() {
+  Result<CommandLine> Run() {
     while (at_ < words_.size() && !failure_) {
       const std::string& word = words_[at_++];
       if (line_.arguments_before_dashes || word == "-" || !word.starts_with('-') ||
@@ -290,12 +290,11 @@ Failure UnknownCommand(const std::string& word, const std::string& next) {
                                   config::InQuotes(word), hint, hint.ends_with('?') ? "" : "."));
 }
 
-std::variant<CommandLine, Failure> ParseCommandLine(const std::vector<std::string>& words) {
+Result<CommandLine> ParseCommandLine(const std::vector<std::string>& words) {
   return Parser(words).Run();
 }
 
-std::variant<CommandLine, Failure> ParseItemLine(const std::vector<std::string>& words,
-                                                 const CommandSpec& item) {
+Result<CommandLine> ParseItemLine(const std::vector<std::string>& words, const CommandSpec& item) {
   return Parser(words, item).Run();
 }
 

@@ -9,11 +9,11 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
 
 #include "client/kvctl/cli/failure.h"
 #include "client/kvctl/cli/grammar.h"
+#include "client/kvctl/cli/result.h"
 
 namespace kvd::kvctl {
 
@@ -25,6 +25,7 @@ struct CommandLine {
   std::map<std::string, std::string, std::less<>> options;
 
   std::optional<size_t> arguments_before_dashes{};  // nullopt: there was no "--".
+  bool resumes_shell = false;  // The process was restarted after Ctrl-C in a shell.
 
   [[nodiscard]] bool Has(std::string_view option) const { return options.contains(option); }
 
@@ -38,12 +39,10 @@ struct CommandLine {
 // Options may stand anywhere, as --name=V, --name V, -xV, -x V, or flags together (-qv); after "--"
 // everything is an argument. The number of arguments is checked, unless help is asked for. Errors
 // say what is wrong and what was probably meant.
-[[nodiscard]] std::variant<CommandLine, Failure> ParseCommandLine(
-    const std::vector<std::string>& words);
+Result<CommandLine> ParseCommandLine(const std::vector<std::string>& words);
 
 // The same for an item of a batch, which the first word names. It has no global options.
-[[nodiscard]] std::variant<CommandLine, Failure> ParseItemLine(
-    const std::vector<std::string>& words, const CommandSpec& item);
+Result<CommandLine> ParseItemLine(const std::vector<std::string>& words, const CommandSpec& item);
 
 // Says what was probably meant. `next` is the word after it: other stores have commands of two.
 [[nodiscard]] Failure UnknownCommand(const std::string& word, const std::string& next = {});

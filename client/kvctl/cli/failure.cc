@@ -90,6 +90,11 @@ Failure NotFound(std::string_view key) {
           .message = fmt::format("key {} not found", ShowKey(key))};
 }
 
+Failure WithSuffix(Failure failure, std::string_view suffix) {
+  failure.message += suffix;
+  return failure;
+}
+
 Failure InScript(Failure failure, uint64_t line) {
   if (line == 0) return failure;
   failure.message = fmt::format("line {}: {}", line, failure.message);

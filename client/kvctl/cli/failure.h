@@ -16,7 +16,7 @@ namespace kvd::kvctl {
 
 struct Failure {
   ExitCode exit_code = ExitCode::kError;
-  std::string reason{};   // "VALUE_TOO_LARGE", "NOT_FOUND"; stable.
+  std::string reason{};   // "VALUE_TOO_LARGE", "NOT_FOUND"; stable. Empty: nothing is printed.
   std::string message{};  // One sentence.
   std::map<std::string, std::string> metadata{};
 };
@@ -25,6 +25,8 @@ struct Failure {
 [[nodiscard]] Failure FromError(const client::Error& error);
 [[nodiscard]] Failure LocalFailure(const Status& status);
 [[nodiscard]] Failure NotFound(std::string_view key);
+
+[[nodiscard]] Failure WithSuffix(Failure failure, std::string_view suffix);
 
 // With the line of the script that has the command; 0: there is no script.
 [[nodiscard]] Failure InScript(Failure failure, uint64_t line);

@@ -1,5 +1,5 @@
-// What can be said to kvctl: its commands and options, as data. The parser, the help texts and
-// whatever else must know the commands read this one table, so that they cannot drift apart.
+// The commands and options of kvctl, as data. The parser, the help, the manual page, completion and
+// the dispatch of commands all read this one table. Each entry is defined beside its function.
 //
 // Immutable.
 #pragma once
@@ -9,7 +9,12 @@
 #include <string_view>
 #include <vector>
 
+#include "client/kvctl/cli/result.h"
+
 namespace kvd::kvctl {
+
+class Session;
+struct CommandLine;
 
 struct OptionSpec {
   std::string_view name;     // Without the dashes.
@@ -26,22 +31,24 @@ struct CommandSpec {
   static constexpr size_t kAnyNumber = 1'000'000;
 
   std::string_view name;
-  std::string_view alias;  // Hidden; empty: none.
-  std::string_view usage;  // After the name.
-  std::string_view text;   // One line, for the list of commands.
-  std::string_view more;   // Further lines, for its own help.
-  std::vector<std::string_view> examples;
+  Result<> (*run)(Session&, const CommandLine&) = nullptr;  // Null for an item of a batch.
+  std::string_view alias{};                                 // Hidden; empty: none.
+  std::string_view usage{};                                 // After the name.
+  std::string_view text{};                                  // One line, for the list of commands.
+  std::string_view more{};                                  // Further lines, for its own help.
+  std::vector<std::string_view> examples{};
   size_t min_arguments = 0;
   size_t max_arguments = 0;
   std::string_view instead_of_arguments{};  // An option with which no argument is needed.
   bool takes_numbers = false;               // After the first argument, -5 is an argument too.
   bool runs_command = false;                // The arguments after the first must follow "--".
+  bool prints_bytes = false;  // The command has the output formats raw, hex and base64.
 
   // What the arguments can be, for completion, one after the other: "add|rm CONTEXT"; the last one
   // goes for those that follow. KEY, NODE, JOB, CONTEXT, COMMAND and FILE stand for those that
   // there are, any other word in capitals for nothing that is known.
   std::string_view choices{};
-  std::vector<OptionSpec> options;
+  std::vector<OptionSpec> options{};
 
   std::string_view group{};  // Its heading in the help.
 };
@@ -49,7 +56,7 @@ struct CommandSpec {
 // Understood anywhere on the command line.
 [[nodiscard]] std::span<const OptionSpec> GlobalOptions();
 
-// In the order of the help.
+// In the order of the help. Defined in run.cc, which may include every sub-folder.
 [[nodiscard]] std::span<const CommandSpec> Commands();
 
 // By name or alias; null if there is none.

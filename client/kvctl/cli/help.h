@@ -1,9 +1,10 @@
-// kvctl's help pages, from its grammar. They fit 80 columns.
+// kvctl's help pages and manual page, made from its grammar. Help pages fit 80 columns.
 //
 // Pure. Threading: values.
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "client/kvctl/cli/grammar.h"
 
@@ -15,7 +16,7 @@ namespace kvd::kvctl {
 // One command: usage, options, examples.
 [[nodiscard]] std::string CommandHelp(const CommandSpec& command);
 
-// "-o, --output FORMAT"
-[[nodiscard]] std::string OptionTitle(const OptionSpec& option);
+// kvctl(1) in the man(7) language; `date` as in "2026-12-18".
+[[nodiscard]] std::string Manual(std::string_view date);
 
 }  // namespace kvd::kvctl

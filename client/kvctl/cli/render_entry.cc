@@ -16,22 +16,8 @@ namespace {
 
 using nlohmann::ordered_json;
 
-// One encoding for all byte strings of an object: as they are if all are text, else base64.
-std::string Encode(std::string_view bytes, bool text) {
-  return text ? std::string(bytes) : formats::ToBase64(bytes);
-}
-
-std::string_view EncodingName(bool text) {
-  return text ? "utf-8" : "base64";
-}
-
 int64_t MillisecondsRoundedUp(Duration duration) {
   return std::chrono::ceil<std::chrono::milliseconds>(duration).count();
-}
-
-void AddServed(ordered_json& object, const client::Served& served) {
-  object["partition"] = served.partition.value;
-  object["owner"] = Visible(served.owner);
 }
 
 // Further lines are indented, so that none passes for a field.
@@ -42,34 +28,27 @@ std::string ShowValue(std::string_view value, Format format) {
   return absl::StrReplaceAll(TextOnTerminal(value), {{"\n", "\n           "}});
 }
 
+}  // namespace
+
+ordered_json KeyObject(std::string_view key, std::optional<std::string_view> value) {
+  const bool text = IsUtf8(key) && IsUtf8(value.value_or(""));
+  ordered_json object;
+  object["key"] = text ? std::string(key) : formats::ToBase64(key);
+  if (value) object["value"] = text ? std::string(*value) : formats::ToBase64(*value);
+  object["encoding"] = text ? "utf-8" : "base64";
+  return object;
+}
+
 void AddExpires(ordered_json& object, const std::optional<client::Expires>& expires) {
   if (!expires) return;
   object["expires_in_ms"] = expires->in.count();
   object["expires_at_ms"] = expires->at;
 }
 
-ordered_json KeyObject(std::string_view key, std::optional<std::string_view> value = std::nullopt) {
-  const bool text = IsUtf8(key) && IsUtf8(value.value_or(""));
-  ordered_json object;
-  object["key"] = Encode(key, text);
-  if (value) object["value"] = Encode(*value, text);
-  object["encoding"] = EncodingName(text);
-  return object;
+void AddServed(ordered_json& object, const client::Served& served) {
+  object["partition"] = served.partition.value;
+  object["owner"] = Visible(served.owner);
 }
-
-using Escape = std::string (*)(std::string_view);
-
-std::string ScanField(std::string_view bytes, Format format, Escape escape) {
-  if (format == Format::kHex) return formats::ToHex(bytes);
-  if (format == Format::kBase64) return formats::ToBase64(bytes);
-  return format == Format::kRaw ? std::string(bytes) : escape(bytes);
-}
-
-std::string LineOnTerminal(std::string_view value) {
-  return TextOnTerminal(Visible(value));
-}
-
-}  // namespace
 
 std::string RenderValue(std::string_view value, Format format, bool as_line) {
   if (format == Format::kHex) return formats::ToHex(value) + "\n";
@@ -109,47 +88,18 @@ std::string EntryJson(const EntryView& entry) {
   return object.dump() + "\n";
 }
 
-std::string KeyFactJson(const KeyFact& fact) {
-  ordered_json object = KeyObject(fact.key);
-  object[std::string(fact.flag)] = fact.holds;
-  if (fact.version) object["version"] = *fact.version;
-  AddExpires(object, fact.expires);
-  AddServed(object, fact.served);
-  return object.dump() + "\n";
+ordered_json FlagAndVersion(std::string_view flag, std::optional<Version> version) {
+  ordered_json fields{{std::string(flag), version.has_value()}};
+  if (version) fields["version"] = *version;
+  return fields;
 }
 
-std::string SumJson(std::string_view key, const client::IncrementAnswer& answer) {
+std::string KeyJson(std::string_view key, const ordered_json& fields, const client::Served& served,
+                    const std::optional<client::Expires>& expires) {
   ordered_json object = KeyObject(key);
-  object["value"] = answer.value;
-  object["version"] = answer.version;
-  AddServed(object, answer.served);
-  return object.dump() + "\n";
-}
-
-std::string BatchJson(size_t items, const client::BatchAnswer& answer) {
-  ordered_json object{{"written", true}, {"items", items}, {"version", answer.version}};
-  AddServed(object, answer.served);
-  return object.dump() + "\n";
-}
-
-std::string ScanLine(const client::ScanEntry& entry, const ScanStyle& style) {
-  const auto& [format, keys_only, on_terminal, end] = style;
-  if (format != Format::kJson) {
-    const std::string key = ScanField(entry.key, format, on_terminal ? KeyOnTerminal : EscapedKey);
-    if (keys_only) return key + end;
-    return key + "\t" + ScanField(entry.value, format, on_terminal ? LineOnTerminal : Visible) +
-           end;
-  }
-  if (keys_only) return KeyObject(entry.key).dump() + "\n";
-  ordered_json object = KeyObject(entry.key, entry.value);
-  object["version"] = entry.version;
-  AddExpires(object, entry.expires);
-  return object.dump() + "\n";
-}
-
-std::string ExportLine(const client::ScanEntry& entry) {
-  ordered_json object = KeyObject(entry.key, entry.value);
-  if (entry.expires) object["expires_at_ms"] = entry.expires->at;
+  object.update(fields);
+  AddExpires(object, expires);
+  AddServed(object, served);
   return object.dump() + "\n";
 }
 

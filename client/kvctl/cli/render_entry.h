@@ -3,6 +3,7 @@
 // Pure. Threading: values.
 #pragma once
 
+#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -30,35 +31,21 @@ struct EntryView {
 // {"key":...,"value":...,"encoding":...,"version":...,"partition":...,"owner":...}
 [[nodiscard]] std::string EntryJson(const EntryView& entry);
 
-// {"key":...,"encoding":...,FLAG:...,"version":...,...}: what became of a key.
-struct KeyFact {
-  std::string_view key;
-  std::string_view flag;  // "written", "deleted", "exists", "expires".
-  bool holds = false;
-  std::optional<Version> version;
-  const client::Served& served;
-  std::optional<client::Expires> expires{};
-};
-[[nodiscard]] std::string KeyFactJson(const KeyFact& fact);
+// The answer of an operation on one key, as a line: the key and its encoding, `fields`, the expiry
+// time, the partition and its owner.
+[[nodiscard]] std::string KeyJson(std::string_view key, const nlohmann::ordered_json& fields,
+                                  const client::Served& served,
+                                  const std::optional<client::Expires>& expires = {});
 
-// {"key":...,"encoding":...,"value":SUM,"version":...,...}
-[[nodiscard]] std::string SumJson(std::string_view key, const client::IncrementAnswer& answer);
+// {FLAG:true,"version":...}, or {FLAG:false} without a version.
+[[nodiscard]] nlohmann::ordered_json FlagAndVersion(std::string_view flag,
+                                                    std::optional<Version> version);
 
-// {"written":true,"items":...,"version":...,...}
-[[nodiscard]] std::string BatchJson(size_t items, const client::BatchAnswer& answer);
-
-// One line of a scan: the key, and unless `keys_only` a tab and the value; or an object.
-struct ScanStyle {
-  Format format = Format::kText;
-  bool keys_only = false;
-  bool on_terminal = false;
-  char end = '\n';
-};
-[[nodiscard]] std::string ScanLine(const client::ScanEntry& entry, const ScanStyle& style);
-
-// One line of an export, as import reads it. It has no version and no relative time, so
-// equal data gives equal lines.
-[[nodiscard]] std::string ExportLine(const client::ScanEntry& entry);
+// {"key":...,"value":...,"encoding":...}. Key and value are both base64 unless both are UTF-8.
+[[nodiscard]] nlohmann::ordered_json KeyObject(std::string_view key,
+                                               std::optional<std::string_view> value = {});
+void AddExpires(nlohmann::ordered_json& object, const std::optional<client::Expires>& expires);
+void AddServed(nlohmann::ordered_json& object, const client::Served& served);
 
 // A key after its label: as it is if it can be shown, else between quotes.
 [[nodiscard]] std::string KeyInField(std::string_view key);

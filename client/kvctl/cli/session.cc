@@ -52,30 +52,27 @@ void ReportFailure(Console& console, const Failure& failure, FailureStyle style)
                                  : FitForErr(console, FailureText(failure, style.colour)));
 }
 
-Session::Session(Settings settings, Console& console, ShellState* shell)
+Session::Session(Settings settings, Console& console, ShellState* shell, Launcher launcher)
     : settings_(std::move(settings)),
       console_(console),
       started_at_(std::chrono::steady_clock::now()),
       access_(settings_.client),
-      shell_(shell) {}
+      shell_(shell),
+      launcher_(std::move(launcher)) {}
 
-const client::Client* Session::Cluster() {
-  if (client_ != nullptr) return client_.get();
+Result<> Session::Connect() {
+  if (client_ != nullptr) return Ok();
   Kept<client::Client> own;
   auto opened = (shell_ != nullptr ? shell_->client : own).Open(access_);
-  if (!opened.ok()) {
-    Fail(opened.error());
-    return nullptr;
-  }
+  if (!opened.ok()) return opened.error();
   client_ = *std::move(opened);
-  return client_.get();
+  return Ok();
 }
 
-client::Pipeline* Session::Pipeline() {
+Result<client::Pipeline*> Session::OpenPipeline() {
   auto opened = (shell_ != nullptr ? shell_->pipeline : pipeline_).Open(access_);
-  if (opened.ok()) return opened->get();
-  Fail(opened.error());
-  return nullptr;
+  if (!opened.ok()) return opened.error();
+  return opened->get();
 }
 
 void Session::Widen(const client::ClusterStatus& status) {
@@ -110,21 +107,19 @@ bool Session::IsOutOfTime() const {
          std::chrono::steady_clock::now() - started_at_ >= timeout;
 }
 
-ExitCode Session::Print(std::string_view result, std::string_view done) {
+Result<> Session::Print(std::string_view result, std::string_view done) {
   if (shell_ != nullptr && std::exchange(shell_->is_after_value, false)) {
     (void)console_.WriteOut("\n").ok();  // If this fails, so does the next.
   }
   const bool escapes = json() && console_.out_is_terminal();
   const Status written = console_.WriteOut(escapes ? JsonOnTerminal(result) : result);
-  if (written.ok()) return ExitCode::kDone;
-  if (written.code() == StatusCode::kCancelled) return ExitCode::kError;
-  std::string message = Message(written);
-  if (!done.empty()) message += fmt::format("; {}", done);
-  return Fail({.exit_code = ExitCode::kError, .reason = "LOCAL_FILE", .message = message});
+  if (written.ok()) return Ok();
+  if (written.code() == StatusCode::kCancelled) return ExitWith(ExitCode::kError);
+  return WithSuffix(LocalFailure(written), done.empty() ? "" : fmt::format("; {}", done));
 }
 
-ExitCode Session::PrintValue(std::string_view value) {
-  const ExitCode printed = Print(value);
+Result<> Session::PrintValue(std::string_view value) {
+  Result<> printed = Print(value);
   if (shell_ != nullptr) shell_->is_after_value = true;
   return printed;
 }
@@ -134,7 +129,7 @@ void Session::TakeInput() {
 }
 
 bool Session::Confirm(std::string_view question) {
-  if (PrintPage(fmt::format("{} [y/N] ", question)) != ExitCode::kDone) return false;
+  if (Report(PrintPage(fmt::format("{} [y/N] ", question))) != ExitCode::kDone) return false;
   const auto answer = console_.ReadSomeOfLine();
   return answer.ok() && IsYes(*answer);
 }
@@ -143,14 +138,16 @@ size_t Session::columns() const {
   return console_.out_is_terminal() && !json() ? console_.out_columns() : kAnyWidth;
 }
 
-ExitCode Session::PrintPage(std::string_view page) {
+Result<> Session::PrintPage(std::string_view page) {
   return Print(Fold(page, columns()));
 }
 
-ExitCode Session::Fail(const Failure& failure) {
-  ReportFailure(console_, InScript(failure, shell_ != nullptr ? shell_->script_line : 0),
-                {.as_json = json(), .colour = settings_.err_colour});
-  return failure.exit_code;
+ExitCode Session::Report(const Result<>& result) {
+  if (!result.ok() && !result.status().reason.empty()) {
+    ReportFailure(console_, InScript(result.status(), shell_ != nullptr ? shell_->script_line : 0),
+                  {.as_json = json(), .colour = settings_.err_colour});
+  }
+  return result.exit_code();
 }
 
 void Session::Note(std::string_view text) {

@@ -4,14 +4,17 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "client/client.h"
 #include "client/kvctl/cli/exit_code.h"
 #include "client/kvctl/cli/failure.h"
+#include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/settings.h"
 #include "client/kvctl/term/console.h"
 #include "client/pipeline.h"
@@ -59,27 +62,40 @@ struct FailureStyle {
 };
 void ReportFailure(Console& console, const Failure& failure, FailureStyle style);
 
+class Session;
+
+// Runs instead of the command that a command line names.
+using Work = std::function<Result<>(Session&)>;
+
+// Runs one command line of a shell in this process and prints its failure. `work` may be empty.
+using Launcher = std::function<ExitCode(ShellState& shell, const std::vector<std::string>& words,
+                                        const Work& work)>;
+
 class Session {
  public:
   // The time of the whole command starts now. `shell`: the shell that runs the command; null if
   // there is none.
-  Session(Settings settings, Console& console, ShellState* shell = nullptr);
+  Session(Settings settings, Console& console, ShellState* shell = nullptr, Launcher launcher = {});
 
   [[nodiscard]] const Settings& settings() const { return settings_; }
   [[nodiscard]] Console& console() { return console_; }
+  [[nodiscard]] const Launcher& launcher() const { return launcher_; }
   [[nodiscard]] bool json() const { return settings_.output == Format::kJson; }
 
-  // The cluster at the endpoints of the settings; null after a failure, which has been reported.
-  [[nodiscard]] const client::Client* Cluster();
+  // Opens cluster() for the endpoints of the settings, unless it is open. Sends nothing.
+  Result<> Connect();
 
-  // As Cluster(), for operations that are sent together.
-  [[nodiscard]] client::Pipeline* Pipeline();
+  // REQUIRES: Connect() has succeeded.
+  [[nodiscard]] const client::Client& cluster() const { return *client_; }
 
-  // From now on Cluster() also asks the nodes that `status` lists, after the endpoints: whoever
+  // For operations that are sent together. The session, or its shell, owns the pipeline.
+  Result<client::Pipeline*> OpenPipeline();
+
+  // From now on cluster() also asks the nodes that `status` lists, after the endpoints: whoever
   // answers now may be about to stop. Those that the settings do not permit are left out.
   void Widen(const client::ClusterStatus& status);
 
-  // How Cluster() reaches the cluster, for whoever opens something else.
+  // How cluster() reaches the cluster, for whoever opens something else.
   [[nodiscard]] const client::Options& access() const { return access_; }
 
   // The time of the whole command starts anew: until now it waited for its input.
@@ -96,13 +112,16 @@ class Session {
   [[nodiscard]] std::optional<Duration> TimeLeft() const;
   [[nodiscard]] bool IsOutOfTime() const;
 
-  // Writes a result. kError, reported, if standard output does not take it; `done` is what has been
-  // done nevertheless ("the value was written"). A reader that went away is not worth a message.
-  ExitCode Print(std::string_view result, std::string_view done = {});
+  // Writes to standard output. If that fails, the message ends in `done`, which says what has been
+  // done nevertheless ("the value was written"). A closed pipe is a failure without a message.
+  Result<> Print(std::string_view result, std::string_view done = {});
+  Result<> PrintUnlessQuiet(std::string_view result, std::string_view done = {}) {
+    return settings_.quiet ? Ok() : Print(result, done);
+  }
 
   // As Print(), for the value of a key as it is stored. In a shell, a newline separates it from the
   // next output.
-  ExitCode PrintValue(std::string_view value);
+  Result<> PrintValue(std::string_view value);
 
   // The command reads standard input to its end. If it fails before, a shell must not take what is
   // left for commands.
@@ -118,11 +137,11 @@ class Session {
   [[nodiscard]] size_t columns() const;
 
   // Writes a result of sentences and tables, no wider than the terminal.
-  ExitCode PrintPage(std::string_view page);
+  Result<> PrintPage(std::string_view page);
 
-  // Reports what went wrong; returns its exit code.
-  ExitCode Fail(const Failure& failure);
-  ExitCode Fail(const client::Error& error) { return Fail(FromError(error)); }
+  // Prints the failure of `result`, if any, and returns the exit code. Commands return their
+  // failure instead; they call this only for a failure after which they go on.
+  ExitCode Report(const Result<>& result);
 
   // What people may want to know meanwhile, on standard error; not with --quiet, nor for programs.
   void Note(std::string_view text);
@@ -140,6 +159,7 @@ class Session {
   bool limited_ = true;
   client::Options access_;
   ShellState* const shell_;
+  const Launcher launcher_;
   std::shared_ptr<const client::Client> client_;
   Kept<client::Pipeline> pipeline_;  // Outside a shell.
 };

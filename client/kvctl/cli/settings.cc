@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/kvctl/cli/contexts.h"
+#include "client/kvctl/cli/result.h"
 #include "client/kvctl/term/layout.h"
 #include "common/machine/user_path.h"
 #include "config/diagnostic.h"
@@ -50,10 +51,6 @@ bool IsForValues(Format format) {
   return format == Format::kRaw || format == Format::kHex || format == Format::kBase64;
 }
 
-bool PrintsBytes(const CommandSpec& command) {
-  return command.name == "get" || command.name == "keys" || command.name == "scan";
-}
-
 // At commas, and at spaces: addresses are pasted from all kinds of lists.
 std::vector<std::string> SplitEndpoints(std::string_view text) {
   std::vector<std::string> parts;
@@ -93,7 +90,7 @@ class SettingsMaker {
   SettingsMaker(const CommandLine& line, const Surroundings& around)
       : line_(line), around_(around) {}
 
-  std::variant<Settings, Failure> Run() {
+  Result<Settings> Run() {
     settings_.quiet = line_.Has("quiet");
     settings_.verbose = line_.Has("verbose");
     settings_.yes = line_.Has("yes");
@@ -173,7 +170,7 @@ class SettingsMaker {
                               given->source, config::InQuotes(given->value)));
     }
     const bool fits =
-        !IsForValues(it->second) || line_.command == nullptr || PrintsBytes(*line_.command);
+        !IsForValues(it->second) || line_.command == nullptr || line_.command->prints_bytes;
     if (fits) {
       settings_.output = it->second;
     } else if (given->by_flag) {
@@ -268,7 +265,7 @@ class SettingsMaker {
 
 }  // namespace
 
-std::variant<Settings, Failure> MakeSettings(const CommandLine& line, const Surroundings& around) {
+Result<Settings> MakeSettings(const CommandLine& line, const Surroundings& around) {
   return SettingsMaker(line, around).Run();
 }
 

@@ -9,11 +9,11 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <variant>
 
 #include "client/client.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/failure.h"
+#include "client/kvctl/cli/result.h"
 #include "common/status.h"
 
 namespace kvd::kvctl {
@@ -53,7 +53,6 @@ struct Surroundings {
 
 // Fails with a usage error that names the flag or variable. A format from the environment that the
 // command does not have is ignored, one from a flag is an error.
-[[nodiscard]] std::variant<Settings, Failure> MakeSettings(const CommandLine& line,
-                                                           const Surroundings& around);
+Result<Settings> MakeSettings(const CommandLine& line, const Surroundings& around);
 
 }  // namespace kvd::kvctl

@@ -1,4 +1,5 @@
-#include "client/kvctl/jobs/commands_change.h"
+// join, leave, remove, replace, rebalance: changes of the cluster. What they would do is shown
+// first, whoever is at a terminal is asked, and followed is what takes its time.
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -11,6 +12,8 @@
 #include <vector>
 
 #include "client/admin.h"
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/jobs/commands.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/jobs/render_jobs.h"
 #include "client/kvctl/jobs/render_plan.h"
@@ -19,6 +22,21 @@
 
 namespace kvd::kvctl {
 namespace {
+
+// Help text that the commands share.
+constexpr const char* kChanges =
+    "On a terminal shows what it would do, asks, and follows the job to its end.\n"
+    "Ctrl-C detaches, and the job goes on. Elsewhere it needs --yes, and prints the\n"
+    "job. rc 10 if it is refused because it is unsafe, 12 if the job was aborted.";
+
+constexpr OptionSpec kPlan{.name = "plan", .text = "show what it would do, and stop"};
+constexpr OptionSpec kWait{.name = "wait", .text = "follow the job to its end"};
+constexpr OptionSpec kZone{
+    .name = "zone", .value = "Z", .text = "where it will be, for the plan alone"};
+constexpr OptionSpec kAddress{
+    .name = "address", .value = "HOST:PORT", .text = "where to start it, for what is said of that"};
+constexpr OptionSpec kFewerReplicas{.name = "accept-fewer-replicas",
+                                    .text = "even if too few nodes remain"};
 
 using client::Change;
 using client::Job;
@@ -64,13 +82,13 @@ class Changer {
         change_(std::move(change)),
         follows_(line.Has("wait") || session.settings().on_terminal) {}
 
-  // REQUIRES: session.Cluster() is not null.
-  ExitCode Run() {
+  // REQUIRES: the session is connected.
+  Result<> Run() {
     if (line_.Has("plan")) return ShowPlan();
-    if (const auto missing = MissingConsent()) return session_.Fail(*missing);
+    KVD_RETURN_IF_ERROR(CheckConsent());
     if (HasNothingToDo()) {
       session_.Note("nothing to do: the replicas are spread as evenly as the zones permit");
-      return ExitCode::kDone;
+      return Ok();
     }
     session_.LiftDefaultTimeout();
     if (ShowsPlan()) {
@@ -78,14 +96,14 @@ class Changer {
         session_.Note(fmt::format("under way already: {}", JobTitle(*job)));
         return Attend(*job);
       }
-      if (const ExitCode shown = ShowPlan(); shown != ExitCode::kDone) return shown;
-      if (!consented() && !session_.Confirm("Proceed?")) return session_.Fail(Declined());
+      KVD_RETURN_IF_ERROR(ShowPlan());
+      if (!consented() && !session_.Confirm("Proceed?")) return Declined();
     }
     return Start();
   }
 
  private:
-  [[nodiscard]] client::Admin admin() { return client::Admin(*session_.Cluster()); }
+  [[nodiscard]] client::Admin admin() { return client::Admin(session_.cluster()); }
 
   // A lost node is confirmed by its name.
   [[nodiscard]] bool consented() const {
@@ -98,7 +116,7 @@ class Changer {
     return is_read || !consented();
   }
 
-  [[nodiscard]] std::optional<Failure> MissingConsent() const {
+  Result<> CheckConsent() const {
     const std::string_view command = line_.command->name;
     if (const auto* remove = std::get_if<client::Remove>(&change_)) {
       const std::string* confirmed = line_.Value("confirm");
@@ -107,12 +125,12 @@ class Changer {
             "remove: what only {0} holds is lost; to go on, confirm its name: --confirm {0}",
             config::InQuotes(remove->node)));
       }
-      if (*confirmed == remove->node) return std::nullopt;
+      if (*confirmed == remove->node) return Ok();
       return UsageFailure(fmt::format("remove: --confirm says {}, and the node is {}",
                                       config::InQuotes(*confirmed),
                                       config::InQuotes(remove->node)));
     }
-    if (consented() || session_.settings().may_ask) return std::nullopt;
+    if (consented() || session_.settings().may_ask) return Ok();
     return UsageFailure(fmt::format(
         "{}: nobody can be asked here; add --yes to begin, or --plan to see what it would do",
         command));
@@ -135,11 +153,11 @@ class Changer {
     return *it;
   }
 
-  ExitCode ShowPlan() {
+  Result<> ShowPlan() {
     const auto plan = admin().PlanChange(change_, {.timeout = session_.TimeLeft()});
-    if (!plan.ok()) return session_.Fail(plan.error());
+    if (!plan.ok()) return plan.error();
     if (session_.json()) return session_.Print(PlanJson(change_, *plan));
-    const auto ping = session_.Cluster()->Ping({.timeout = LookTime(session_)});
+    const auto ping = session_.cluster().Ping({.timeout = LookTime(session_)});
     return session_.Print(RenderPlan(change_, *plan, ping.ok() ? ping->cluster : ""));
   }
 
@@ -147,23 +165,20 @@ class Changer {
     return {.exit_code = ExitCode::kError, .reason = "DECLINED", .message = "not started"};
   }
 
-  ExitCode Start() {
+  Result<> Start() {
     const auto job = [&] {
       const LastWords words("kvctl: interrupted; it may have begun: kvctl jobs\n");
       return Ask(session_.TimeLeft());
     }();
-    if (!job.ok()) return session_.Fail(job.error());
+    if (!job.ok()) return job.error();
     if (job->id != 0) return Attend(*job);
     const client::ClusterStatus status = LookAround(session_);
     const std::string node =
         client::NodesOf(change_).empty() ? "" : client::NodesOf(change_).back();
     const std::string how = HowToStart(node, TextOf(line_, "address"), status);
-    if (!follows_) return session_.Fail(NotCalledIn(*job, how));
+    if (!follows_) return NotCalledIn(*job, how);
     session_.Note(fmt::format("waiting for {} to call in: {}", node, how));
-    if (session_.json()) {
-      const ExitCode printed = session_.Print(JobJson(*job));
-      if (printed != ExitCode::kDone) return printed;
-    }
+    if (session_.json()) KVD_RETURN_IF_ERROR(session_.Print(JobJson(*job)));
     return AwaitCallIn(*job, how);
   }
 
@@ -173,19 +188,19 @@ class Changer {
   }
 
   // Asks again until the node has called in.
-  ExitCode AwaitCallIn(Job job, const std::string& how) {
+  Result<> AwaitCallIn(Job job, const std::string& how) {
     const LastWords words(fmt::format("{}kvctl: interrupted; it has not begun\n",
                                       session_.settings().animated ? "\n" : ""));
     Looking looking;
     while (job.id == 0) {
-      if (session_.IsOutOfTime()) return session_.Fail(NotCalledIn(job, how));
+      if (session_.IsOutOfTime()) return NotCalledIn(job, how);
       Rest(session_, kAskAgainEvery);
       auto again = Ask(LookTime(session_));
       if (again.ok()) {
         looking.OnAnswer();
         job = *std::move(again);
-      } else if (const auto failure = looking.OnError(again.error())) {
-        return session_.Fail(*failure);
+      } else {
+        KVD_RETURN_IF_ERROR(looking.OnError(again.error()));
       }
     }
     return Attend(job);
@@ -200,10 +215,10 @@ class Changer {
   }
 
   // The job has begun.
-  ExitCode Attend(const Job& job) {
+  Result<> Attend(const Job& job) {
     if (follows_) return FollowJob(session_, job);
     if (session_.json()) return session_.Print(JobJson(job));
-    return session_.settings().quiet ? ExitCode::kDone : session_.Print(JobLine(job) + "\n");
+    return session_.PrintUnlessQuiet(JobLine(job) + "\n");
   }
 
   Session& session_;
@@ -212,39 +227,92 @@ class Changer {
   const bool follows_;
 };
 
-ExitCode ChangeCluster(Session& session, const CommandLine& line, Change change) {
-  if (session.Cluster() == nullptr) return ExitCode::kUsage;
+Result<> ChangeCluster(Session& session, const CommandLine& line, Change change) {
+  KVD_RETURN_IF_ERROR(session.Connect());
   return Changer(session, line, std::move(change)).Run();
 }
 
-}  // namespace
-
-ExitCode Join(Session& session, const CommandLine& line) {
+Result<> Join(Session& session, const CommandLine& line) {
   return ChangeCluster(session, line,
                        client::Join{.node = line.arguments[0], .zone = TextOf(line, "zone")});
 }
 
-ExitCode Leave(Session& session, const CommandLine& line) {
+Result<> Leave(Session& session, const CommandLine& line) {
   return ChangeCluster(session, line,
                        client::Leave{.node = line.arguments[0],
                                      .accept_fewer_copies = line.Has("accept-fewer-replicas")});
 }
 
-ExitCode Remove(Session& session, const CommandLine& line) {
+Result<> Remove(Session& session, const CommandLine& line) {
   return ChangeCluster(session, line,
                        client::Remove{.node = line.arguments[0],
                                       .accept_fewer_copies = line.Has("accept-fewer-replicas")});
 }
 
-ExitCode Replace(Session& session, const CommandLine& line) {
+Result<> Replace(Session& session, const CommandLine& line) {
   return ChangeCluster(
       session, line,
       client::Replace{
           .node = line.arguments[0], .by = line.arguments[1], .zone = TextOf(line, "zone")});
 }
 
-ExitCode Rebalance(Session& session, const CommandLine& line) {
+Result<> Rebalance(Session& session, const CommandLine& line) {
   return ChangeCluster(session, line, client::Rebalance{});
+}
+
+}  // namespace
+
+std::vector<CommandSpec> ChangeCommands() {
+  return {
+      {.name = "join",
+       .run = Join,
+       .usage = "NAME [--zone Z] [--address HOST:PORT]",
+       .text = "add a node",
+       .more = kChanges,
+       .examples = {"kvctl join n4 --zone rack-d", "kvctl join n4 --plan"},
+       .min_arguments = 1,
+       .max_arguments = 1,
+       .options = {kZone, kAddress, kPlan, kWait}},
+      {.name = "leave",
+       .run = Leave,
+       .alias = "decommission",
+       .usage = "NODE [--accept-fewer-replicas]",
+       .text = "let a node hand over what it has, and stop",
+       .more = kChanges,
+       .examples = {"kvctl leave n2", "kvctl leave n2 --yes --wait"},
+       .min_arguments = 1,
+       .max_arguments = 1,
+       .choices = "NODE",
+       .options = {kFewerReplicas, kPlan, kWait}},
+      {.name = "remove",
+       .run = Remove,
+       .usage = "NODE --confirm NODE [--accept-fewer-replicas]",
+       .text = "give up a node that is lost",
+       .more = "Its replicas are made anew from those of other nodes. On a terminal shows what\n"
+               "it does, and follows the job to its end. Ctrl-C detaches, and the job goes on.\n"
+               "rc 10 if it is refused because it is unsafe, 12 if the job was aborted.",
+       .examples = {"kvctl remove n3 --confirm n3", "kvctl remove n3 --plan"},
+       .min_arguments = 1,
+       .max_arguments = 1,
+       .choices = "NODE",
+       .options = {{"confirm", 0, "NODE", "", "its name once more"}, kFewerReplicas, kPlan, kWait}},
+      {.name = "replace",
+       .run = Replace,
+       .usage = "OLD NEW [--zone Z] [--address HOST:PORT]",
+       .text = "put a new node in the place of another",
+       .more = kChanges,
+       .examples = {"kvctl replace n3 n4"},
+       .min_arguments = 2,
+       .max_arguments = 2,
+       .choices = "NODE",
+       .options = {kZone, kAddress, kPlan, kWait}},
+      {.name = "rebalance",
+       .run = Rebalance,
+       .text = "spread the replicas as evenly as zones permit",
+       .more = kChanges,
+       .examples = {"kvctl rebalance --plan"},
+       .options = {kPlan, kWait}},
+  };
 }
 
 }  // namespace kvd::kvctl

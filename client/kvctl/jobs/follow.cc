@@ -19,26 +19,6 @@ namespace {
 using client::Job;
 using client::JobState;
 
-// Shows how far a job is: a line, or objects.
-class JobDisplay {
- public:
-  explicit JobDisplay(Session& session) : session_(session), line_(session) {}
-
-  // `due`: it is worth a line where lines stay.
-  ExitCode Show(const Job& job, bool due) {
-    if (session_.json()) return due ? session_.Print(JobJson(job)) : ExitCode::kDone;
-    line_.Show(ProgressBar(job, session_.console().err_columns()), JobLine(job), due);
-    return ExitCode::kDone;
-  }
-
-  // What is written next begins a line.
-  void Finish() { line_.Finish(); }
-
- private:
-  Session& session_;
-  LiveLine line_;
-};
-
 std::string DetachedText(const Session& session, const Job& job) {
   // The cursor is at the end of a line that is redrawn.
   return fmt::format("{}kvctl: detached; the job goes on: kvctl jobs {}\n",
@@ -49,27 +29,28 @@ class Follower {
  public:
   Follower(Session& session, Job job, ExpectedEnd expected)
       : session_(session),
-        admin_(*session.Cluster()),
+        admin_(session.cluster()),
         job_(std::move(job)),
         expected_(expected),
-        display_(session) {}
+        line_(session) {}
 
-  ExitCode Run() {
+  Result<> Run() {
     const LastWords words(DetachedText(session_, job_));
     while (true) {
       const bool due = progress_.OnLook(job_, stopwatch_.Elapsed());
-      if (const ExitCode shown = display_.Show(job_, due); shown != ExitCode::kDone) return shown;
+      if (session_.json() && due) KVD_RETURN_IF_ERROR(session_.Print(JobJson(job_)));
+      line_.Show(ProgressBar(job_, session_.console().err_columns()), JobLine(job_), due);
       if (job_.has_ended() || job_.state == JobState::kUnknown) return End();
-      if (auto failure = LookAgain()) {
-        display_.Finish();
-        return session_.Fail(*failure);
+      if (Result<> polled = LookAgain(); !polled.ok()) {
+        line_.Finish();
+        return polled;
       }
     }
   }
 
  private:
   // Until there is an answer. Else why there is no sense in waiting for one.
-  std::optional<Failure> LookAgain() {
+  Result<> LookAgain() {
     while (true) {
       if (session_.IsOutOfTime()) return NotDone();
       Rest(session_, kJobInterval);
@@ -77,25 +58,25 @@ class Follower {
       if (jobs.ok()) {
         looking_.OnAnswer();
         job_ = jobs->front();
-        return std::nullopt;
+        return Ok();
       }
-      if (auto failure = looking_.OnError(jobs.error())) return failure;
+      KVD_RETURN_IF_ERROR(looking_.OnError(jobs.error()));
     }
   }
 
-  ExitCode End() {
-    display_.Finish();
+  Result<> End() {
+    line_.Finish();
     if (job_.state == JobState::kUnknown) {
-      return session_.Fail({.exit_code = ExitCode::kError,
-                            .reason = "UNKNOWN_STATE",
-                            .message = fmt::format("{} is in a state this kvctl does not know; a "
-                                                   "newer kvctl does",
-                                                   JobTitle(job_)),
-                            .metadata = Metadata()});
+      return Failure{.exit_code = ExitCode::kError,
+                     .reason = "UNKNOWN_STATE",
+                     .message = fmt::format("{} is in a state this kvctl does not know; a "
+                                            "newer kvctl does",
+                                            JobTitle(job_)),
+                     .metadata = Metadata()};
     }
     const bool aborted = job_.state == JobState::kAborted;
-    if (aborted && expected_ == ExpectedEnd::kDone) return session_.Fail(Aborted());
-    if (session_.json() || session_.settings().quiet) return ExitCode::kDone;
+    if (aborted && expected_ == ExpectedEnd::kDone) return Aborted();
+    if (session_.json() || session_.settings().quiet) return Ok();
     std::string text = aborted ? "aborted" : "done";
     if (progress_.age() > Duration::zero()) text += " in " + FormatAge(progress_.age());
     return session_.Print(text + "\n");
@@ -130,7 +111,7 @@ class Follower {
   const client::Admin admin_;
   Job job_;  // As last seen.
   const ExpectedEnd expected_;
-  JobDisplay display_;
+  LiveLine line_;
   Stopwatch stopwatch_;
   JobTracker progress_;
   Looking looking_;
@@ -139,7 +120,7 @@ class Follower {
 }  // namespace
 
 client::ClusterStatus LookAround(Session& session) {
-  const auto status = session.Cluster()->GetStatus({.timeout = LookTime(session)});
+  const auto status = session.cluster().GetStatus({.timeout = LookTime(session)});
   if (!status.ok()) return {};
   session.Widen(*status);
   return *status;
@@ -157,19 +138,17 @@ void Rest(const Session& session, Duration pause) {
   std::this_thread::sleep_for(std::min(pause, session.TimeLeft().value_or(pause)));
 }
 
-std::optional<Failure> Looking::OnError(const client::Error& error) {
-  if (!IsPassing(error)) return FromError(error);
+Result<> Looking::OnError(const client::Error& error) {
+  if (!IsPassing(error)) return error;
   if (error.kind != client::ErrorKind::kUnreachable) {
     answer_timeout_.OnAnswer();
-    return std::nullopt;
+    return Ok();
   }
-  if (!answer_timeout_.OnSilence(stopwatch_.Elapsed())) return std::nullopt;
-  Failure failure = FromError(error);
-  failure.message += "; what was begun goes on";
-  return failure;
+  if (!answer_timeout_.OnSilence(stopwatch_.Elapsed())) return Ok();
+  return WithSuffix(FromError(error), "; what was begun goes on");
 }
 
-ExitCode FollowJob(Session& session, client::Job job, ExpectedEnd expected) {
+Result<> FollowJob(Session& session, client::Job job, ExpectedEnd expected) {
   LookAround(session);
   return Follower(session, std::move(job), expected).Run();
 }

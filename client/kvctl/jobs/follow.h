@@ -8,6 +8,7 @@
 
 #include "client/change.h"
 #include "client/kvctl/cli/exit_code.h"
+#include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/jobs/progress.h"
 
@@ -22,7 +23,7 @@ inline constexpr Duration kJobInterval = std::chrono::milliseconds(250);
 
 // What the cluster says of itself; empty if it does not. From now on the session asks any of its
 // nodes: whoever answers now may stop before the command has ended.
-// REQUIRES: session.Cluster() is not null.
+// REQUIRES: the session is connected.
 client::ClusterStatus LookAround(Session& session);
 
 // What one look may take of the command's time.
@@ -46,7 +47,7 @@ class Looking {
   void OnAnswer() { answer_timeout_.OnAnswer(); }
 
   // nullopt: look again. Else why there is no sense in it.
-  [[nodiscard]] std::optional<Failure> OnError(const client::Error& error);
+  Result<> OnError(const client::Error& error);
 
  private:
   Stopwatch stopwatch_;
@@ -57,7 +58,7 @@ enum class ExpectedEnd : uint8_t { kDone, kAborted };
 
 // Shows the job, last seen as `job`, until it has ended or the command's time is over, whichever
 // node answers. kDone if it ended as expected; kDegraded, reported, if it ended otherwise or not in
-// time. REQUIRES: the job has a number; session.Cluster() is not null.
-ExitCode FollowJob(Session& session, client::Job job, ExpectedEnd expected = ExpectedEnd::kDone);
+// time. REQUIRES: the job has a number; the session is connected.
+Result<> FollowJob(Session& session, client::Job job, ExpectedEnd expected = ExpectedEnd::kDone);
 
 }  // namespace kvd::kvctl

@@ -27,11 +27,11 @@ class Screen {
         redraws_(session.settings().animated && session.settings().on_terminal && !session.json()) {
   }
 
-  ExitCode Show(const Look& look) {
+  Result<> Show(const Look& look) {
     const Duration now = stopwatch_.Elapsed();
     const bool first = !shown_at_;
     if (!redraws_ && !first && look.state == state_ && now - *shown_at_ < Milestones::kEvery) {
-      return ExitCode::kDone;
+      return Ok();
     }
     shown_at_ = now;
     state_ = look.state;
@@ -52,7 +52,7 @@ Look Described(const Session& session, const client::Error& error) {
   return {.page = session.json() ? FailureJson(failure)
                                  : FailureText(failure, session.settings().out_colour),
           .state = failure.reason,
-          .exit_code = failure.exit_code};
+          .result = ExitWith(failure.exit_code)};
 }
 
 // False: somebody pressed q.
@@ -71,24 +71,22 @@ bool AwaitNextLook(Session& session, Duration interval) {
 
 }  // namespace
 
-ExitCode Watch(Session& session, Duration interval, const std::function<Look()>& look) {
+Result<> RefreshUntilDone(Session& session, Duration interval, const std::function<Look()>& look) {
   session.LiftDefaultTimeout();
   LookAround(session);
   Screen screen(session);
-  ExitCode last = ExitCode::kDone;
+  Result<> last = Ok();
   for (bool first = true; true; first = false) {
     Look seen = look();
     if (seen.error) {
-      if (first || !IsPassing(*seen.error)) return session.Fail(*seen.error);
+      if (first || !IsPassing(*seen.error)) return *seen.error;
       // A look that was cut short by the end of the time says less than the one before it.
       if (session.IsOutOfTime()) return last;
       seen = Described(session, *seen.error);
     }
-    if (!seen.page.empty()) {
-      if (const ExitCode shown = screen.Show(seen); shown != ExitCode::kDone) return shown;
-    }
-    if (seen.is_last || session.IsOutOfTime()) return seen.exit_code;
-    last = seen.exit_code;
+    if (!seen.page.empty()) KVD_RETURN_IF_ERROR(screen.Show(seen));
+    if (seen.is_last || session.IsOutOfTime()) return seen.result;
+    last = seen.result;
     if (!AwaitNextLook(session, interval)) return last;
   }
 }

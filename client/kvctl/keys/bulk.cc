@@ -9,6 +9,7 @@
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
+#include "config/units.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -47,17 +48,13 @@ Status CheckTimeLeft(const Session& session) {
   return MakeStatus(StatusCode::kDeadlineExceeded, NotDoneInTime().message);
 }
 
-ExitCode PrintSummary(Session& session, std::string_view summary) {
-  if (session.settings().quiet && !session.json()) return ExitCode::kDone;
+Result<> PrintSummary(Session& session, std::string_view summary) {
+  if (session.settings().quiet && !session.json()) return Ok();
   return session.Print(Fold(summary, session.columns()), "the command is done");
 }
 
 Failure BulkFailure(const Session& session, const client::Error& error) {
-  if (session.IsOutOfTime()) {
-    Failure late = NotDoneInTime();
-    late.message += ": " + error.message;
-    return late;
-  }
+  if (session.IsOutOfTime()) return WithSuffix(NotDoneInTime(), ": " + error.message);
   Failure failure = FromError(error);
   // The command is repeated, not one request of it.
   if (failure.exit_code == ExitCode::kOutcomeUnknown) failure.message = error.message;
@@ -96,35 +93,49 @@ void NoteIfPattern(Session& session, const client::KeyRange& range) {
   if (range.prefix.ends_with('*')) session.Note("a prefix is no pattern; try it without the *");
 }
 
-std::optional<Failure> WalkRange(Session& session, RangeQuery query, std::string_view title,
-                                 const PageVisitor& visit) {
+Result<> WalkRange(Session& session, RangeQuery query, std::string_view title,
+                   const PageVisitor& visit) {
   LookAround(session);
   query.options.timeout = std::min(session.TimeLeft().value_or(kPageTimeout), kPageTimeout);
-  auto walk = client::PartitionWalk::Open(*session.Cluster(), query.range, query.options);
-  if (!walk.ok()) return FromError(walk.error());
+  auto walk = client::PartitionWalk::Open(session.cluster(), query.range, query.options);
+  if (!walk.ok()) return walk.error();
   BulkProgress progress(session, title);
   uint64_t keys = 0;
   while (true) {
     const auto page = AwaitPage(session, *walk);
     if (!page.ok()) return BulkFailure(session, page.error());
-    if (!*page) return std::nullopt;
+    if (!*page) return Ok();
     if (session.IsOutOfTime()) return NotDoneInTime();
-    if (auto failure = visit(**page, *walk)) return failure;
+    KVD_RETURN_IF_ERROR(visit(**page, *walk));
     keys += (*page)->count;
     progress.Show(keys, walk->partitions_done(), walk->partitions() > 1 ? walk->partitions() : 0);
   }
 }
 
-std::variant<uint64_t, Failure> CountRange(Session& session, RangeQuery query) {
+Result<uint64_t> CountRange(Session& session, RangeQuery query) {
   query.options.want = client::Want::kCount;
   uint64_t count = 0;
   const auto add = [&](const client::ScanPage& page, const client::PartitionWalk&) {
     count += page.count;
-    return std::optional<Failure>();
+    return Ok();
   };
   const std::string_view title = session.settings().animated ? "counting" : "";
-  if (auto failure = WalkRange(session, std::move(query), title, add)) return *std::move(failure);
+  KVD_RETURN_IF_ERROR(WalkRange(session, std::move(query), title, add));
   return count;
+}
+
+Result<> ConfirmCluster(Session& session, const CommandLine& line, std::string_view danger) {
+  const std::string_view command = line.command->name;
+  const std::string* name = line.Value("confirm");
+  if (name == nullptr) {
+    return UsageFailure(
+        fmt::format("{}: {}; to go on, name the cluster: --confirm CLUSTER", command, danger));
+  }
+  const auto ping = session.cluster().Ping({.timeout = session.TimeLeft()});
+  if (!ping.ok()) return ping.error();
+  if (*name == ping->cluster) return Ok();
+  return UsageFailure(fmt::format("{}: --confirm says {}, and the cluster is {}", command,
+                                  config::InQuotes(*name), config::InQuotes(ping->cluster)));
 }
 
 }  // namespace kvd::kvctl

@@ -10,10 +10,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <variant>
 
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/live_line.h"
+#include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/jobs/progress.h"
 #include "client/scan.h"
@@ -29,7 +29,7 @@ namespace kvd::kvctl {
 [[nodiscard]] Status CheckTimeLeft(const Session& session);
 
 // Prints what a command has done. --quiet leaves out text, but not JSON.
-ExitCode PrintSummary(Session& session, std::string_view summary);
+Result<> PrintSummary(Session& session, std::string_view summary);
 
 // Why a command stops after this error of one page or one write.
 [[nodiscard]] Failure BulkFailure(const Session& session, const client::Error& error);
@@ -68,15 +68,20 @@ class BulkProgress {
 void NoteIfPattern(Session& session, const client::KeyRange& range);
 
 // A failure ends the walk. The walk's position is behind the page.
-using PageVisitor = std::function<std::optional<Failure>(const client::ScanPage& page,
-                                                         const client::PartitionWalk& walk)>;
+using PageVisitor =
+    std::function<Result<>(const client::ScanPage& page, const client::PartitionWalk& walk)>;
 
 // Visits every page of a range, in no order, and shows the progress under `title`.
-// REQUIRES: session.Cluster() is not null.
-[[nodiscard]] std::optional<Failure> WalkRange(Session& session, RangeQuery query,
-                                               std::string_view title, const PageVisitor& visit);
+// REQUIRES: the session is connected.
+Result<> WalkRange(Session& session, RangeQuery query, std::string_view title,
+                   const PageVisitor& visit);
 
 // REQUIRES: as WalkRange().
-[[nodiscard]] std::variant<uint64_t, Failure> CountRange(Session& session, RangeQuery query);
+Result<uint64_t> CountRange(Session& session, RangeQuery query);
+
+// Demands --confirm with the name of the cluster before a command destroys all keys. An empty
+// prefix is often an unset variable, so --yes is not enough. `danger`: "an empty prefix deletes all
+// keys". REQUIRES: the session is connected.
+Result<> ConfirmCluster(Session& session, const CommandLine& line, std::string_view danger);
 
 }  // namespace kvd::kvctl

@@ -1,29 +1,51 @@
-#include "client/kvctl/keys/commands_batch.h"
+// batch: several writes and checks in one partition, all or none.
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "client/formats/encoding.h"
 #include "client/formats/gzip.h"
 #include "client/formats/words.h"
 #include "client/kvctl/cli/arguments.h"
-#include "client/kvctl/cli/grammar_data.h"
 #include "client/kvctl/cli/render_entry.h"
-#include "client/kvctl/keys/commands_data.h"
-#include "client/kvctl/term/interrupt.h"
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/keys/commands.h"
 #include "common/bytes.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
 namespace {
 
-std::variant<CommandLine, Failure> ParseItem(const std::vector<std::string>& words) {
+CommandSpec ItemCommand(std::string_view name, std::string_view usage, size_t max_arguments,
+                        std::vector<OptionSpec> options) {
+  options.insert(options.end(), {kIfAbsent, kIfExists, kIfVersion, kIfValue, kKeyEncoding});
+  return {.name = name,
+          .usage = usage,
+          .min_arguments = 1,
+          .max_arguments = max_arguments,
+          .takes_numbers = true,
+          .options = std::move(options)};
+}
+
+std::span<const CommandSpec> BatchItemCommands() {
+  static const std::vector<CommandSpec> commands = {
+      ItemCommand("put", "KEY VALUE", 2,
+                  {{"file", 0, "FILE"}, {"empty"}, kTtl, kTtlIfNew, kKeepTtl, kExpiresAt}),
+      ItemCommand("del", "KEY", 1, {}),
+      ItemCommand("ttl", "KEY --set TTL", 1, {kSetTtl, kExpiresAt, kClearTtl, kIfEnd}),
+      ItemCommand("check", "KEY CONDITION", 1, {}),
+  };
+  return commands;
+}
+
+Result<CommandLine> ParseItem(const std::vector<std::string>& words) {
   const CommandSpec* aliased = FindCommand(words[0]);
   const std::string_view name = aliased != nullptr ? aliased->name : std::string_view(words[0]);
   const auto commands = BatchItemCommands();
@@ -44,8 +66,7 @@ std::optional<formats::Command> ReadItem(formats::Cursor& in) {
   constexpr size_t kMaxItemWords = 32;
   const auto classify_hash = [](const formats::Words& words) {
     const auto parsed = ParseItem(words);
-    const auto* line = std::get_if<CommandLine>(&parsed);
-    return line == nullptr || LacksValue(*line) ? formats::Hash::kWord : formats::Hash::kComment;
+    return !parsed.ok() || LacksValue(*parsed) ? formats::Hash::kWord : formats::Hash::kComment;
   };
   while (auto item = formats::ReadCommand(
              in, {.max_words = kMaxItemWords, .classify_hash = classify_hash})) {
@@ -54,21 +75,21 @@ std::optional<formats::Command> ReadItem(formats::Cursor& in) {
   return std::nullopt;
 }
 
-std::optional<Failure> TakeItemValue(const CommandLine& line, client::BatchItem& item) {
+Result<> TakeItemValue(const CommandLine& line, client::BatchItem& item) {
   if (line.arguments.size() + line.options.count("file") + line.options.count("empty") != 2) {
     return UsageFailure("put: give one of VALUE, --file, --empty");
   }
   item.value = line.arguments.size() == 2 ? line.arguments[1] : "";
   const std::string* file = line.Value("file");
-  if (file == nullptr) return std::nullopt;
+  if (file == nullptr) return Ok();
   auto value = ReadFile(*file, client::kMaxBatchBytes);
   if (!value.ok()) return LocalFailure(value.status());
   item.value = *std::move(value);
-  return std::nullopt;
+  return Ok();
 }
 
 // REQUIRES: the item has its conditions.
-std::optional<Failure> TakeItemAction(const CommandLine& line, client::BatchItem& item) {
+Result<> TakeItemAction(const CommandLine& line, client::BatchItem& item) {
   const std::string_view name = line.command->name;
   if (name == "put") return TakeItemValue(line, item);
   if (name == "ttl") {
@@ -81,7 +102,7 @@ std::optional<Failure> TakeItemAction(const CommandLine& line, client::BatchItem
       return UsageFailure("check: give --if-absent, --if-exists, --if-version or --if-value");
     }
   }
-  return std::nullopt;
+  return Ok();
 }
 
 // Collects the items of a batch, and stops at the first one that is wrong or exceeds a limit.
@@ -89,33 +110,31 @@ class BatchReader {
  public:
   BatchReader(const CommandLine& batch, std::string home) : batch_(batch), home_(std::move(home)) {}
 
-  std::optional<Failure> ReadArguments() {
+  Result<> ReadArguments() {
     for (size_t i = 0; i < batch_.arguments.size(); ++i) {
-      if (auto failure = AddArgument(batch_.arguments[i])) {
-        return Placed(fmt::format("item {}", i + 1), *std::move(failure));
-      }
+      KVD_RETURN_IF_ERROR(Placed(fmt::format("item {}", i + 1), AddArgument(batch_.arguments[i])));
     }
-    return std::nullopt;
+    return Ok();
   }
 
-  std::optional<Failure> ReadLines(Console& console, const std::string& file) {
+  Result<> ReadLines(Console& console, const std::string& file) {
     formats::Cursor in(formats::SavedText(OpenInput(console, file)));
     while (true) {
       const auto item = ReadItem(in);
       if (!in.status().ok()) return LocalFailure(in.status());
-      if (!item) return std::nullopt;
+      if (!item) return Ok();
       if (item->flaw) return Unreadable(file, *item);
-      if (auto failure = AddWords(item->words)) {
-        return Placed(fmt::format("{}, line {}", NameOfInput(file), item->line),
-                      *std::move(failure));
-      }
+      KVD_RETURN_IF_ERROR(
+          Placed(fmt::format("{}, line {}", NameOfInput(file), item->line), AddWords(item->words)));
     }
   }
 
   [[nodiscard]] const std::vector<client::BatchItem>& items() const { return items_; }
 
  private:
-  static Failure Placed(const std::string& place, Failure failure) {
+  static Result<> Placed(const std::string& place, const Result<>& added) {
+    if (added.ok()) return Ok();
+    Failure failure = added.status();
     failure.message = fmt::format("batch: {}: {}", place, failure.message);
     return failure;
   }
@@ -127,10 +146,10 @@ class BatchReader {
                            : UsageFailure(message);
   }
 
-  std::optional<Failure> AddArgument(const std::string& text) {
+  Result<> AddArgument(const std::string& text) {
     formats::Cursor in(formats::SourceOf(text));
     const auto item = ReadItem(in);
-    if (!item) return std::nullopt;
+    if (!item) return Ok();
     if (item->flaw) return UsageFailure(item->flaw->why);
     if (ReadItem(in)) {
       return UsageFailure("has several lines; give each item as an argument of its own");
@@ -138,30 +157,25 @@ class BatchReader {
     return AddWords(item->words);
   }
 
-  std::optional<Failure> AddWords(const formats::Words& words) {
-    auto parsed = ParseItem(words);
-    if (auto* failure = std::get_if<Failure>(&parsed)) return std::move(*failure);
-    auto& line = std::get<CommandLine>(parsed);
+  Result<> AddWords(const formats::Words& words) {
+    KVD_ASSIGN_OR_RETURN(CommandLine line, ParseItem(words));
     if (const std::string* encoding = batch_.Value("key-encoding")) {
       line.options.emplace("key-encoding", *encoding);
     }
-    if (auto failure = ResolvePaths(line, home_)) return failure;
+    KVD_RETURN_IF_ERROR(ResolvePaths(line, home_));
     return AddItem(line);
   }
 
-  std::optional<Failure> AddItem(const CommandLine& line) {
-    const auto key = KeyOf(line.arguments[0], line);
-    if (const auto* failure = std::get_if<Failure>(&key)) return *failure;
-    const auto options = WriteOptionsOf(line, std::nullopt);
-    if (const auto* failure = std::get_if<Failure>(&options)) return *failure;
-    const auto& write = std::get<client::WriteOptions>(options);
-    client::BatchItem item{.key = std::get<std::string>(key),
+  Result<> AddItem(const CommandLine& line) {
+    KVD_ASSIGN_OR_RETURN(const std::string key, KeyOf(line.arguments[0], line));
+    KVD_ASSIGN_OR_RETURN(const client::WriteOptions write, WriteOptionsOf(line, std::nullopt));
+    client::BatchItem item{.key = key,
                            .if_version = write.if_version,
                            .if_value = write.if_value,
                            .if_exists = write.if_exists,
                            .expiry = write.expiry,
                            .if_end = write.if_end};
-    if (auto failure = TakeItemAction(line, item)) return failure;
+    KVD_RETURN_IF_ERROR(TakeItemAction(line, item));
     if (item.if_value && item.if_value->size() > client::kMaxIfValueBytes) {
       return UsageFailure(fmt::format("--if-value takes {} at most; use --if-version",
                                       FormatBytes(client::kMaxIfValueBytes)));
@@ -175,7 +189,7 @@ class BatchReader {
                                  client::kMaxBatchItems, FormatBytes(client::kMaxBatchBytes))};
     }
     items_.push_back(std::move(item));
-    return std::nullopt;
+    return Ok();
   }
 
   const CommandLine& batch_;
@@ -184,7 +198,7 @@ class BatchReader {
   uint64_t bytes_ = 0;
 };
 
-std::optional<Failure> ReadBatch(Session& session, const CommandLine& line, BatchReader& reader) {
+Result<> ReadBatch(Session& session, const CommandLine& line, BatchReader& reader) {
   const std::string* file = line.Value("file");
   const bool dash = std::ranges::find(line.arguments, "-") != line.arguments.end();
   if (file == nullptr && !dash) return reader.ReadArguments();
@@ -195,7 +209,7 @@ std::optional<Failure> ReadBatch(Session& session, const CommandLine& line, Batc
   return reader.ReadLines(session.console(), file != nullptr ? *file : "-");
 }
 
-ExitCode ReportBatch(Session& session, const CommandLine& line,
+Result<> ReportBatch(Session& session, const CommandLine& line,
                      const std::vector<client::BatchItem>& items,
                      const client::BatchAnswer& answer) {
   session.Trace("batch", answer.served);
@@ -210,35 +224,64 @@ ExitCode ReportBatch(Session& session, const CommandLine& line,
     failure.metadata["failed_key"] =
         is_text ? answer.failed_key : formats::ToBase64(answer.failed_key);
     failure.metadata["encoding"] = is_text ? "utf-8" : "base64";
-    return session.Fail(failure);
+    return failure;
   }
   const std::string done = fmt::format("the batch was written (version {})", answer.version);
-  if (session.json()) return session.Print(BatchJson(items.size(), answer), done);
+  if (session.json()) {
+    nlohmann::ordered_json object{
+        {"written", true}, {"items", items.size()}, {"version", answer.version}};
+    AddServed(object, answer.served);
+    return session.Print(object.dump() + "\n", done);
+  }
   if (line.Has("print-version")) return session.Print(fmt::format("{}\n", answer.version), done);
-  return session.settings().quiet ? ExitCode::kDone : session.Print("OK\n", done);
+  return session.PrintUnlessQuiet("OK\n", done);
+}
+
+Result<> Batch(Session& session, const CommandLine& line) {
+  BatchReader reader(line, session.settings().home);
+  KVD_RETURN_IF_ERROR(ReadBatch(session, line, reader));
+  if (reader.items().empty()) {
+    return UsageFailure(
+        "batch: no items; give them as arguments, or - for standard input, or --file FILE");
+  }
+  session.StartClock();
+  KVD_ASSIGN_OR_RETURN(const client::WriteOptions write, PrepareWrite(session, line));
+  const auto answer = SendWrite([&] {
+    return session.cluster().Batch(reader.items(),
+                                   {.timeout = write.timeout, .request_id = write.request_id});
+  });
+  if (!answer.ok()) return answer.error();
+  return ReportBatch(session, line, reader.items(), *answer);
 }
 
 }  // namespace
 
-ExitCode Batch(Session& session, const CommandLine& line) {
-  BatchReader reader(line, session.settings().home);
-  if (const auto failure = ReadBatch(session, line, reader)) return session.Fail(*failure);
-  if (reader.items().empty()) {
-    return session.Fail(UsageFailure(
-        "batch: no items; give them as arguments, or - for standard input, or --file FILE"));
-  }
-  session.StartClock();
-  const auto prepared = PrepareWrite(session, line);
-  if (const auto* code = std::get_if<ExitCode>(&prepared)) return *code;
-  const auto& write = std::get<client::WriteOptions>(prepared);
-
-  const auto answer = [&] {
-    const LastWords words(kInterrupted);
-    return session.Cluster()->Batch(reader.items(),
-                                    {.timeout = write.timeout, .request_id = write.request_id});
-  }();
-  if (!answer.ok()) return session.Fail(answer.error());
-  return ReportBatch(session, line, reader.items(), *answer);
+CommandSpec BatchCommand() {
+  return {.name = "batch",
+          .run = Batch,
+          .usage = "ITEM... | - | --file FILE",
+          .text = "write several keys, all or none",
+          .more =
+              "Each argument, or each line of the file or of standard input (-), is one item:\n"
+              "  put KEY VALUE       or --file, --empty; conditions and expiry as of kvctl put\n"
+              "  del KEY             with conditions; an absent key is no error\n"
+              "  ttl KEY --set TTL   or --expires-at, --clear; the key must exist\n"
+              "  check KEY           writes nothing; its conditions must hold\n"
+              "Conditions are --if-absent, --if-exists, --if-version N and --if-value TEXT.\n"
+              "Quotes and comments are those of shells.\n"
+              "\n"
+              "A batch has up to 1000 different keys of one partition. Keys share a partition\n"
+              "if they have the same tag in braces. rc 4 if a condition did not hold: then\n"
+              "nothing is written.",
+          .examples = {"kvctl batch \"put {u7}:cart book\" \"put {u7}:total 12\"",
+                       "kvctl batch \"check {u7}:state --if-value paid\" \"del {u7}:cart\"",
+                       R"(kvctl batch "put {u7}:cart '{\"item\": \"book\"}'")",
+                       "kvctl batch --file order.txt"},
+          .max_arguments = CommandSpec::kAnyNumber,
+          .options = {{"file", 0, "FILE", "", "an item per line; -: stdin"},
+                      {"print-version", 0, "", "", "print the version written, not OK"},
+                      kRequestId,
+                      kKeyEncoding}};
 }
 
 }  // namespace kvd::kvctl

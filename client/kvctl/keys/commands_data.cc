@@ -1,9 +1,10 @@
-#include "client/kvctl/keys/commands_data.h"
+// put, del, incr, ttl: writes of single keys.
 
 #include <fmt/format.h>
 
 #include <charconv>
 #include <filesystem>
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -11,9 +12,9 @@
 
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
-#include "client/kvctl/keys/commands_read.h"
-#include "client/kvctl/keys/delete_prefix.h"
-#include "client/kvctl/term/interrupt.h"
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/keys/commands.h"
+#include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
 #include "config/units.h"
 
@@ -39,7 +40,7 @@ Failure TooLarge(const std::string& size) {
 }
 
 // Reads one byte more than is allowed, which is enough to know.
-std::variant<std::string, Failure> Bounded(StatusOr<std::string> bytes, const std::string& file) {
+Result<std::string> Bounded(StatusOr<std::string> bytes, const std::string& file) {
   if (!bytes.ok()) return LocalFailure(bytes.status());
   if (bytes->size() <= client::kMaxValueBytes) return *std::move(bytes);
   std::error_code error;
@@ -55,7 +56,7 @@ bool TakesInput(const CommandLine& line) {
 }
 
 // The value comes from exactly one place.
-std::variant<std::string, Failure> ValueOf(Session& session, const CommandLine& line) {
+Result<std::string> ValueOf(Session& session, const CommandLine& line) {
   const std::string* file = line.Value("file");
   const bool argument = line.arguments.size() == 2;
   const int places = (argument ? 1 : 0) + (file != nullptr ? 1 : 0) + (line.Has("empty") ? 1 : 0);
@@ -72,186 +73,235 @@ std::variant<std::string, Failure> ValueOf(Session& session, const CommandLine& 
   return line.arguments[1];
 }
 
-}  // namespace
-
-std::variant<client::WriteOptions, ExitCode> PrepareWrite(Session& session,
-                                                          const CommandLine& line) {
-  auto options = WriteOptionsOf(line, session.TimeLeft());
-  if (const auto* failure = std::get_if<Failure>(&options)) return session.Fail(*failure);
-  if (session.Cluster() == nullptr) return ExitCode::kUsage;
-  return std::get<client::WriteOptions>(std::move(options));
-}
-
-ExitCode Put(Session& session, const CommandLine& line) {
+Result<> Put(Session& session, const CommandLine& line) {
   if (TakesInput(line)) session.TakeInput();
-  const auto key = KeyOf(line.arguments[0], line);
-  if (const auto* failure = std::get_if<Failure>(&key)) return session.Fail(*failure);
-  const auto value = ValueOf(session, line);
-  if (const auto* failure = std::get_if<Failure>(&value)) return session.Fail(*failure);
+  KVD_ASSIGN_OR_RETURN(const std::string key, KeyOf(line.arguments[0], line));
+  KVD_ASSIGN_OR_RETURN(const std::string value, ValueOf(session, line));
   session.StartClock();
-  const auto prepared = PrepareWrite(session, line);
-  if (const auto* code = std::get_if<ExitCode>(&prepared)) return *code;
-  const auto& write = std::get<client::WriteOptions>(prepared);
-
-  const auto put = [&] {
-    const LastWords words(kInterrupted);
-    return session.Cluster()->Put(std::get<std::string>(key), std::get<std::string>(value), write);
-  }();
+  KVD_ASSIGN_OR_RETURN(const client::WriteOptions write, PrepareWrite(session, line));
+  const auto put = SendWrite([&] { return session.cluster().Put(key, value, write); });
   if (put.ok() && !put->written()) {
     session.Trace("put", put->served);
-    return session.Fail(
-        NotWritten("written", std::get<std::string>(key), write, *put->actual_version));
+    return NotWritten("written", key, write, *put->actual_version);
   }
-  return ReportPut(session, std::get<std::string>(key), put, line.Has("print-version"));
+  return ReportPut(session, key, put, line.Has("print-version"));
 }
 
-ExitCode ReportPut(Session& session, const std::string& key,
-                   const client::Result<client::PutAnswer>& put, bool prints_version) {
-  if (!put.ok()) return session.Fail(put.error());
-  session.Trace("put", put->served);
-  const std::string done = fmt::format("the value was written (version {})", put->version);
-  if (session.json()) {
-    return session.Print(KeyFactJson({.key = key,
-                                      .flag = "written",
-                                      .holds = true,
-                                      .version = put->version,
-                                      .served = put->served}),
-                         done);
-  }
-  if (prints_version) return session.Print(fmt::format("{}\n", put->version), done);
-  return session.settings().quiet ? ExitCode::kDone : session.Print("OK\n", done);
-}
-
-namespace {
-
-ExitCode DeleteOne(Session& session, const CommandLine& line, const client::Client& cluster,
-                   const std::string& key) {
-  const auto options = WriteOptionsOf(line, session.TimeLeft());
-  if (const auto* failure = std::get_if<Failure>(&options)) return session.Fail(*failure);
-  const auto& write = std::get<client::WriteOptions>(options);
-  const auto deleted = [&] {
-    const LastWords words(kInterrupted);
-    return cluster.Delete(key, write);
-  }();
+Result<> DeleteOne(Session& session, const CommandLine& line, const std::string& key) {
+  KVD_ASSIGN_OR_RETURN(const client::WriteOptions write, WriteOptionsOf(line, session.TimeLeft()));
+  const auto deleted = SendWrite([&] { return session.cluster().Delete(key, write); });
   if (!deleted.ok()) {
     Failure failure = FromError(deleted.error());
     if (line.arguments.size() > 1) {
       failure.message = fmt::format("del {}: {}", ShowKey(key), failure.message);
     }
-    return session.Fail(failure);
+    return failure;
   }
   session.Trace("del", deleted->served);
-  if (deleted->actual_version) {
-    return session.Fail(NotWritten("deleted", key, write, *deleted->actual_version));
-  }
+  if (deleted->actual_version) return NotWritten("deleted", key, write, *deleted->actual_version);
   if (session.json()) {
-    const ExitCode printed = session.Print(KeyFactJson({.key = key,
-                                                        .flag = "deleted",
-                                                        .holds = deleted->version.has_value(),
-                                                        .version = deleted->version,
-                                                        .served = deleted->served}),
-                                           "the key was deleted");
-    if (printed != ExitCode::kDone) return printed;
+    KVD_RETURN_IF_ERROR(
+        session.Print(KeyJson(key, FlagAndVersion("deleted", deleted->version), deleted->served),
+                      "the key was deleted"));
   }
-  if (deleted->version || line.Has("missing-ok")) return ExitCode::kDone;
-  return session.Fail(NotFound(key));
+  return deleted->version || line.Has("missing-ok") ? Ok() : NotFound(key);
 }
 
-}  // namespace
-
-ExitCode Del(Session& session, const CommandLine& line) {
-  const auto keys = KeysOf(line);
-  if (const auto* failure = std::get_if<Failure>(&keys)) return session.Fail(*failure);
+Result<> Del(Session& session, const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(const std::vector<std::string> keys, KeysOf(line));
   const bool several = line.arguments.size() > 1 || line.Has("prefix");
   for (const std::string_view option : {"if-version", "if-value", "if-exists", "request-id"}) {
     if (several && line.Has(option)) {
-      return session.Fail(UsageFailure(fmt::format("del: --{} goes with one KEY", option)));
+      return UsageFailure(fmt::format("del: --{} goes with one KEY", option));
     }
   }
   if (line.Has("prefix")) return DeletePrefix(session, line);
-  if (line.Has("confirm")) return session.Fail(UsageFailure("del: --confirm goes with --prefix"));
-  const client::Client* cluster = session.Cluster();
-  if (cluster == nullptr) return ExitCode::kUsage;
-
-  ExitCode result = ExitCode::kDone;
-  for (const std::string& key : std::get<std::vector<std::string>>(keys)) {
-    const ExitCode deleted = DeleteOne(session, line, *cluster, key);
-    if (deleted != ExitCode::kDone && deleted != ExitCode::kNotFound) return deleted;
-    if (deleted == ExitCode::kNotFound) result = deleted;
-  }
-  if (result != ExitCode::kDone || session.json() || session.settings().quiet) return result;
-  return session.Print("OK\n", "the keys were deleted");
+  if (line.Has("confirm")) return UsageFailure("del: --confirm goes with --prefix");
+  KVD_RETURN_IF_ERROR(session.Connect());
+  const auto delete_one = [&](const std::string& key) { return DeleteOne(session, line, key); };
+  KVD_RETURN_IF_ERROR(ForEachKey(session, keys, delete_one));
+  return session.json() ? Ok() : session.PrintUnlessQuiet("OK\n", "the keys were deleted");
 }
 
-ExitCode Incr(Session& session, const CommandLine& line) {
-  const auto decoded = KeyOf(line.arguments[0], line);
-  if (const auto* failure = std::get_if<Failure>(&decoded)) return session.Fail(*failure);
-  const auto& key = std::get<std::string>(decoded);
+Result<> Incr(Session& session, const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(const std::string key, KeyOf(line.arguments[0], line));
   const auto by = line.arguments.size() == 2 ? ParseSummand(line.arguments[1]) : 1;
   if (!by) {
-    return session.Fail(UsageFailure(fmt::format("incr: {} is not a whole number of 64 bits",
-                                                 config::InQuotes(line.arguments[1]))));
+    return UsageFailure(fmt::format("incr: {} is not a whole number of 64 bits",
+                                    config::InQuotes(line.arguments[1])));
   }
-  const auto prepared = PrepareWrite(session, line);
-  if (const auto* code = std::get_if<ExitCode>(&prepared)) return *code;
-  const auto& write = std::get<client::WriteOptions>(prepared);
-
-  const auto sum = [&] {
-    const LastWords words(kInterrupted);
-    return session.Cluster()->Increment(key, *by, write);
-  }();
-  if (!sum.ok()) return session.Fail(sum.error());
+  KVD_ASSIGN_OR_RETURN(const client::WriteOptions write, PrepareWrite(session, line));
+  const auto sum = SendWrite([&] { return session.cluster().Increment(key, *by, write); });
+  if (!sum.ok()) return sum.error();
   session.Trace("incr", sum->served);
-  if (!sum->written()) return session.Fail(NotWritten("written", key, write, *sum->actual_version));
+  if (!sum->written()) return NotWritten("written", key, write, *sum->actual_version);
   const std::string done = fmt::format("the sum {} was written", sum->value);
-  if (session.json()) return session.Print(SumJson(key, *sum), done);
-  return session.settings().quiet ? ExitCode::kDone
-                                  : session.Print(fmt::format("{}\n", sum->value), done);
+  if (!session.json()) return session.PrintUnlessQuiet(fmt::format("{}\n", sum->value), done);
+  return session.Print(
+      KeyJson(key, {{"value", sum->value}, {"version", sum->version}}, sum->served), done);
 }
 
-namespace {
+Result<> ShowTtl(Session& session, const std::string& key) {
+  KVD_RETURN_IF_ERROR(session.Connect());
+  const auto exists = session.cluster().Exists(key, {.timeout = session.TimeLeft()});
+  if (!exists.ok()) return exists.error();
+  session.Trace("ttl", exists->served);
+  if (!exists->version) return NotFound(key);
+  const auto& expires = exists->expires;
+  if (!session.json()) return session.Print(expires ? FormatAge(expires->in) + "\n" : "none\n");
+  return session.Print(KeyJson(key,
+                               {{"expires", expires.has_value()}, {"version", *exists->version}},
+                               exists->served, expires));
+}
 
-ExitCode ChangeTtl(Session& session, const std::string& key, const client::WriteOptions& write) {
-  const client::Client* cluster = session.Cluster();
-  if (cluster == nullptr) return ExitCode::kUsage;
-  const auto touched = [&] {
-    const LastWords words(kInterrupted);
-    return cluster->Touch(key, write);
-  }();
-  if (!touched.ok()) return session.Fail(touched.error());
+Result<> ChangeTtl(Session& session, const std::string& key, const client::WriteOptions& write) {
+  KVD_RETURN_IF_ERROR(session.Connect());
+  const auto touched = SendWrite([&] { return session.cluster().Touch(key, write); });
+  if (!touched.ok()) return touched.error();
   session.Trace("ttl", touched->served);
-  if (touched->actual_version) {
-    return session.Fail(NotWritten("changed", key, write, *touched->actual_version));
-  }
-  if (!touched->version) return session.Fail(NotFound(key));
+  if (touched->actual_version) return NotWritten("changed", key, write, *touched->actual_version);
+  if (!touched->version) return NotFound(key);
   constexpr std::string_view kDone = "the TTL was changed";
-  if (session.json()) {
-    return session.Print(KeyFactJson({.key = key,
-                                      .flag = "written",
-                                      .holds = true,
-                                      .version = touched->version,
-                                      .served = touched->served}),
-                         kDone);
+  if (!session.json()) return session.PrintUnlessQuiet("OK\n", kDone);
+  return session.Print(KeyJson(key, FlagAndVersion("written", touched->version), touched->served),
+                       kDone);
+}
+
+Result<> Ttl(Session& session, const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(const std::string key, KeyOf(line.arguments[0], line));
+  KVD_ASSIGN_OR_RETURN(const client::WriteOptions write, WriteOptionsOf(line, session.TimeLeft()));
+  if (HasExpiryOption(line)) return ChangeTtl(session, key, write);
+  for (const std::string_view option : {"if-version", "if-value", "if-end", "request-id"}) {
+    if (!line.Has(option)) continue;
+    return UsageFailure(fmt::format("ttl: --{} goes with --set, --expires-at or --clear", option));
   }
-  return session.settings().quiet ? ExitCode::kDone : session.Print("OK\n", kDone);
+  return ShowTtl(session, key);
 }
 
 }  // namespace
 
-ExitCode Ttl(Session& session, const CommandLine& line) {
-  const auto key = KeyOf(line.arguments[0], line);
-  if (const auto* failure = std::get_if<Failure>(&key)) return session.Fail(*failure);
-  const auto options = WriteOptionsOf(line, session.TimeLeft());
-  if (const auto* failure = std::get_if<Failure>(&options)) return session.Fail(*failure);
-  if (HasExpiryOption(line)) {
-    return ChangeTtl(session, std::get<std::string>(key), std::get<client::WriteOptions>(options));
+std::vector<CommandSpec> KeyCommands() {
+  return {
+      {.name = "put",
+       .run = Put,
+       .alias = "set",
+       .usage = "KEY VALUE | KEY - | KEY --file FILE | KEY --empty",
+       .text = "write a value",
+       .more = "The value is the argument, standard input (-), a file, or empty. Standard\n"
+               "input is never read unless asked. A key or value that begins with a dash\n"
+               "goes after --. Prints OK once the write is durable; rc 4 if a condition did\n"
+               "not hold, rc 7 if it is not known whether the value was written: --request-id\n"
+               "with the id that is then printed writes it at most once. Without an option for\n"
+               "expiry the key does not expire, whatever was set before.",
+       .examples = {"kvctl put greeting \"hello world\"", "kvctl put photo:1 --file cat.jpg",
+                    "date | kvctl put now -", "kvctl put lock me --if-absent",
+                    "kvctl put session:7 alice --ttl 30m"},
+       .min_arguments = 1,
+       .max_arguments = 2,
+       .choices = "KEY VALUE",
+       .options = {{"file", 0, "FILE", "", "the value is the file's content; -: stdin"},
+                   {"empty", 0, "", "", "the value has 0 bytes"},
+                   kTtl,
+                   kTtlIfNew,
+                   kKeepTtl,
+                   kExpiresAt,
+                   kIfAbsent,
+                   kIfExists,
+                   kIfVersion,
+                   kIfValue,
+                   {"print-version", 0, "", "", "print the version written, not OK"},
+                   kRequestId,
+                   kKeyEncoding}},
+      GetCommand(),
+      {.name = "del",
+       .run = Del,
+       .alias = "rm",
+       .usage = "KEY... | --prefix PREFIX",
+       .text = "delete keys",
+       .more = "rc 3 if a key does not exist; the others are deleted. A condition or a request\n"
+               "id goes with one KEY; rc 4 if the condition did not hold.\n"
+               "\n"
+               "--prefix asks first, or needs --yes. It deletes each key at the version that it\n"
+               "saw, so a key that is written in between stays. It has no time limit unless\n"
+               "--timeout is given: rc 12 if it is over. Run it again to continue.",
+       .examples = {"kvctl del greeting", "kvctl del a b c --missing-ok",
+                    "kvctl del lock --if-version 17", "kvctl del lock --if-value me",
+                    "kvctl del --prefix cache/"},
+       .min_arguments = 1,
+       .max_arguments = CommandSpec::kAnyNumber,
+       .instead_of_arguments = "prefix",
+       .choices = "KEY",
+       .options = {{"missing-ok", 0, "", "", "an absent key is no error"},
+                   {"if-version", 0, "N", "", "only if the key is at version N"},
+                   kIfValue,
+                   kIfExists,
+                   kKeyPrefix,
+                   {"confirm", 0, "CLUSTER", "", "its name, if PREFIX is empty: all keys go"},
+                   kRequestId,
+                   kKeyEncoding}},
+      {.name = "incr",
+       .run = Incr,
+       .usage = "KEY [BY]",
+       .text = "add to a number",
+       .more = "Adds 1, or BY, to a value that is a decimal 64-bit integer, and prints the sum.\n"
+               "A key that does not exist counts as 0. rc 2 if the value is no number or the\n"
+               "sum does not fit; nothing is written then. The key keeps its end, unless an\n"
+               "option sets one. rc 4 if a condition did not hold.",
+       .examples = {"kvctl incr visits", "kvctl incr stock:42 -5",
+                    "kvctl incr requests:alice --ttl-if-new 60s"},
+       .min_arguments = 1,
+       .max_arguments = 2,
+       .takes_numbers = true,
+       .choices = "KEY BY",
+       .options = {kTtl, kTtlIfNew, kKeepTtl, kExpiresAt, kIfAbsent, kIfExists, kIfVersion,
+                   kIfValue, kRequestId, kKeyEncoding}},
+      ExistsCommand(),
+      {.name = "ttl",
+       .run = Ttl,
+       .usage = "KEY [--set TTL | --expires-at TIME | --clear]",
+       .text = "show or change when a key expires",
+       .more = "Prints how long the key has left, or \"none\". -o json has milliseconds. A change\n"
+               "keeps the value and gives the key a new version. --if-end before only prolongs,\n"
+               "--if-end after only shortens. A TTL is 1ms to 100y. A TIME in the past deletes\n"
+               "the key. rc 3 if the key does not exist, 4 if a condition did not hold.",
+       .examples = {"kvctl ttl session:7", "kvctl ttl session:7 --set 10m",
+                    "kvctl ttl session:7 --clear"},
+       .min_arguments = 1,
+       .max_arguments = 1,
+       .choices = "KEY",
+       .options = {kSetTtl, kExpiresAt, kClearTtl, kIfVersion, kIfValue, kIfEnd, kRequestId,
+                   kKeyEncoding}},
+  };
+}
+
+Result<client::WriteOptions> PrepareWrite(Session& session, const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(client::WriteOptions options, WriteOptionsOf(line, session.TimeLeft()));
+  KVD_RETURN_IF_ERROR(session.Connect());
+  return options;
+}
+
+Result<> ReportPut(Session& session, const std::string& key,
+                   const client::Result<client::PutAnswer>& put, bool prints_version) {
+  if (!put.ok()) return put.error();
+  session.Trace("put", put->served);
+  const std::string done = fmt::format("the value was written (version {})", put->version);
+  if (session.json()) {
+    return session.Print(KeyJson(key, FlagAndVersion("written", put->version), put->served), done);
   }
-  for (const std::string_view option : {"if-version", "if-value", "if-end", "request-id"}) {
-    if (!line.Has(option)) continue;
-    return session.Fail(
-        UsageFailure(fmt::format("ttl: --{} goes with --set, --expires-at or --clear", option)));
+  if (prints_version) return session.Print(fmt::format("{}\n", put->version), done);
+  return session.PrintUnlessQuiet("OK\n", done);
+}
+
+Result<> ForEachKey(Session& session, const std::vector<std::string>& keys,
+                    const std::function<Result<>(const std::string& key)>& run) {
+  ExitCode code = ExitCode::kDone;
+  for (const std::string& key : keys) {
+    Result<> result = run(key);
+    if (result.ok()) continue;
+    if (result.exit_code() != ExitCode::kNotFound) return result;
+    code = session.Report(result);
   }
-  return ShowTtl(session, std::get<std::string>(key));
+  return ExitWith(code);
 }
 
 }  // namespace kvd::kvctl

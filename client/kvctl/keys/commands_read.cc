@@ -1,34 +1,35 @@
-#include "client/kvctl/keys/commands_read.h"
+// get, exists, and ttl without options: reads of single keys.
 
 #include <fmt/format.h>
 
+#include <nlohmann/json.hpp>
 #include <optional>
-#include <variant>
 #include <vector>
 
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
-#include "client/kvctl/term/layout.h"
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/keys/commands.h"
+#include "client/kvctl/term/escape.h"
 #include "common/bytes.h"
 
 namespace kvd::kvctl {
 namespace {
 
-ExitCode WriteToFile(Session& session, const std::string& file, const EntryView& entry,
+Result<> WriteToFile(Session& session, const std::string& file, const EntryView& entry,
                      bool with_meta) {
   const Format format = session.settings().output;
   const Format as = session.json() || format == Format::kTable ? Format::kRaw : format;
-  const Status written = WriteFile(file, RenderValue(*entry.value, as, /*as_line=*/false));
-  if (!written.ok()) return session.Fail(LocalFailure(written));
+  KVD_RETURN_IF_ERROR(FromLocal(WriteFile(file, RenderValue(*entry.value, as, /*as_line=*/false))));
   EntryView meta = entry;
   meta.value = std::nullopt;
   if (session.json()) return session.Print(EntryJson(meta));
-  return with_meta ? session.Print(RenderMeta(meta, format)) : ExitCode::kDone;
+  return with_meta ? session.Print(RenderMeta(meta, format)) : Ok();
 }
 
 // The values of several keys are a line each. The value of one key is written as it is stored, and
 // on a terminal as a line, unless --out names where it goes.
-ExitCode WriteEntry(Session& session, const CommandLine& line, const EntryView& entry) {
+Result<> WriteEntry(Session& session, const CommandLine& line, const EntryView& entry) {
   const std::string* out = line.Value("out");
   const Format format = session.settings().output;
   const bool with_meta = line.Has("with-meta") || format == Format::kTable;
@@ -38,12 +39,12 @@ ExitCode WriteEntry(Session& session, const CommandLine& line, const EntryView& 
   const bool to_terminal = out == nullptr && session.console().out_is_terminal();
   const bool bytes = format == Format::kText || format == Format::kRaw;
   if (to_terminal && bytes && !IsUtf8(*entry.value)) {
-    return session.Fail({.exit_code = ExitCode::kError,
-                         .reason = "NOT_TEXT",
-                         .message = fmt::format(
-                             "the value ({}) is not UTF-8 text and is not written to a terminal; "
-                             "use -o hex, -o base64 or --out FILE",
-                             FormatBytes(entry.value->size()))});
+    return Failure{
+        .exit_code = ExitCode::kError,
+        .reason = "NOT_TEXT",
+        .message = fmt::format("the value ({}) is not UTF-8 text and is not written to a terminal; "
+                               "use -o hex, -o base64 or --out FILE",
+                               FormatBytes(entry.value->size()))};
   }
   const bool as_line = to_terminal || (out == nullptr && line.arguments.size() > 1);
   const std::string value = RenderValue(*entry.value, format, as_line);
@@ -52,12 +53,10 @@ ExitCode WriteEntry(Session& session, const CommandLine& line, const EntryView& 
   return may_lack_newline ? session.PrintValue(value) : session.Print(value);
 }
 
-ExitCode GetOne(Session& session, const CommandLine& line, const client::Client& cluster,
-                const std::string& key) {
-  const auto options = ReadOptionsOf(line, session.TimeLeft());
-  if (const auto* failure = std::get_if<Failure>(&options)) return session.Fail(*failure);
-  const auto get = cluster.Get(key, std::get<client::ReadOptions>(options));
-  if (!get.ok()) return session.Fail(get.error());
+Result<> GetOne(Session& session, const CommandLine& line, const std::string& key) {
+  KVD_ASSIGN_OR_RETURN(const client::ReadOptions options, ReadOptionsOf(line, session.TimeLeft()));
+  const auto get = session.cluster().Get(key, options);
+  if (!get.ok()) return get.error();
   session.Trace("get", get->served);
   EntryView entry{.key = key,
                   .value = {},
@@ -71,71 +70,77 @@ ExitCode GetOne(Session& session, const CommandLine& line, const client::Client&
   } else if (const std::string* text = line.Value("default")) {
     entry.value = *text;
   } else {
-    return session.Fail(NotFound(key));
+    return NotFound(key);
   }
   return WriteEntry(session, line, entry);
 }
 
-}  // namespace
-
-ExitCode Get(Session& session, const CommandLine& line) {
-  const auto keys = KeysOf(line);
-  if (const auto* failure = std::get_if<Failure>(&keys)) return session.Fail(*failure);
+Result<> Get(Session& session, const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(const std::vector<std::string> keys, KeysOf(line));
   if (line.arguments.size() > 1 && line.Has("out")) {
-    return session.Fail(UsageFailure("get: --out goes with one KEY"));
+    return UsageFailure("get: --out goes with one KEY");
   }
-  const client::Client* cluster = session.Cluster();
-  if (cluster == nullptr) return ExitCode::kUsage;
+  KVD_RETURN_IF_ERROR(session.Connect());
 
-  ExitCode result = ExitCode::kDone;
-  for (const std::string& key : std::get<std::vector<std::string>>(keys)) {
-    const ExitCode got = GetOne(session, line, *cluster, key);
-    if (got != ExitCode::kDone && got != ExitCode::kNotFound) return got;
-    if (got == ExitCode::kNotFound) result = got;
-  }
-  return result;
+  return ForEachKey(session, keys,
+                    [&](const std::string& key) { return GetOne(session, line, key); });
 }
 
-ExitCode Exists(Session& session, const CommandLine& line) {
-  const auto keys = KeysOf(line);
-  if (const auto* failure = std::get_if<Failure>(&keys)) return session.Fail(*failure);
-  const client::Client* cluster = session.Cluster();
-  if (cluster == nullptr) return ExitCode::kUsage;
+Result<> Exists(Session& session, const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(const std::vector<std::string> keys, KeysOf(line));
+  KVD_RETURN_IF_ERROR(session.Connect());
 
   ExitCode result = ExitCode::kDone;
-  for (const std::string& key : std::get<std::vector<std::string>>(keys)) {
-    const auto exists = cluster->Exists(key, {.timeout = session.TimeLeft()});
-    if (!exists.ok()) return session.Fail(exists.error());
+  for (const std::string& key : keys) {
+    const auto exists = session.cluster().Exists(key, {.timeout = session.TimeLeft()});
+    if (!exists.ok()) return exists.error();
     session.Trace("exists", exists->served);
     if (!exists->version) result = ExitCode::kNotFound;
     if (!session.json()) continue;
-    const ExitCode printed = session.Print(KeyFactJson({.key = key,
-                                                        .flag = "exists",
-                                                        .holds = exists->version.has_value(),
-                                                        .version = exists->version,
-                                                        .served = exists->served,
-                                                        .expires = exists->expires}));
-    if (printed != ExitCode::kDone) return printed;
+    KVD_RETURN_IF_ERROR(session.Print(
+        KeyJson(key, FlagAndVersion("exists", exists->version), exists->served, exists->expires)));
   }
-  return result;
+  return ExitWith(result);
 }
 
-ExitCode ShowTtl(Session& session, const std::string& key) {
-  const client::Client* cluster = session.Cluster();
-  if (cluster == nullptr) return ExitCode::kUsage;
-  const auto exists = cluster->Exists(key, {.timeout = session.TimeLeft()});
-  if (!exists.ok()) return session.Fail(exists.error());
-  session.Trace("ttl", exists->served);
-  if (!exists->version) return session.Fail(NotFound(key));
-  if (!session.json()) {
-    return session.Print(exists->expires ? FormatAge(exists->expires->in) + "\n" : "none\n");
-  }
-  return session.Print(KeyFactJson({.key = key,
-                                    .flag = "expires",
-                                    .holds = exists->expires.has_value(),
-                                    .version = exists->version,
-                                    .served = exists->served,
-                                    .expires = exists->expires}));
+}  // namespace
+
+CommandSpec GetCommand() {
+  return {.name = "get",
+          .run = Get,
+          .usage = "KEY...",
+          .text = "read values",
+          .more =
+              "Writes exactly the bytes that were put, and a newline only on a terminal. What\n"
+              "is not text is not written to a terminal, and control characters are escaped\n"
+              "there. rc 3 if a key does not exist.\n"
+              "Of several keys, and in a shell, each value ends in a newline; not with -o raw.\n"
+              "A key that does not exist has no line, unless there is a --default.",
+          .examples = {"kvctl get greeting", "kvctl get a b c", "kvctl get photo:1 --out cat.jpg",
+                       "kvctl get greeting --with-meta", "kvctl get colour --default blue",
+                       "kvctl get greeting --consistency stale"},
+          .min_arguments = 1,
+          .max_arguments = CommandSpec::kAnyNumber,
+          .prints_bytes = true,
+          .choices = "KEY",
+          .options = {{"out", 0, "FILE", "", "write the value to a file; -: to stdout"},
+                      {"with-meta", 0, "", "", "version, expiry, partition and owner as well"},
+                      {"default", 0, "TEXT", "", "the value of a key that does not exist"},
+                      kConsistency,
+                      kKeyEncoding}};
+}
+
+CommandSpec ExistsCommand() {
+  return {.name = "exists",
+          .run = Exists,
+          .usage = "KEY...",
+          .text = "rc 0 if every key exists, else rc 3",
+          .more = "Prints nothing, unless -o json: then an object per key.",
+          .examples = {"kvctl exists greeting && echo yes"},
+          .min_arguments = 1,
+          .max_arguments = CommandSpec::kAnyNumber,
+          .choices = "KEY",
+          .options = {kKeyEncoding}};
 }
 
 }  // namespace kvd::kvctl

@@ -1,21 +1,61 @@
-#include "client/kvctl/keys/commands_scan.h"
+// keys, scan, count: the keys of a range. Each page is printed before the next one is read.
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <limits>
+#include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
-#include <variant>
 
 #include "client/formats/encoding.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/keys/commands.h"
+#include "client/kvctl/term/escape.h"
 
 namespace kvd::kvctl {
 namespace {
+
+constexpr OptionSpec kKeyLimit{.name = "limit", .value = "N", .text = "stop after N keys"};
+constexpr OptionSpec kAfterToken{
+    .name = "after", .value = "TOKEN", .text = "continue an earlier run over the same range"};
+
+struct ScanStyle {
+  Format format = Format::kText;
+  bool keys_only = false;
+  bool on_terminal = false;
+  char end = '\n';
+};
+
+std::string ScanField(std::string_view bytes, Format format,
+                      std::string (*escape)(std::string_view)) {
+  if (format == Format::kHex) return formats::ToHex(bytes);
+  if (format == Format::kBase64) return formats::ToBase64(bytes);
+  return format == Format::kRaw ? std::string(bytes) : escape(bytes);
+}
+
+std::string LineOnTerminal(std::string_view value) {
+  return TextOnTerminal(Visible(value));
+}
+
+std::string ScanLine(const client::ScanEntry& entry, const ScanStyle& style) {
+  const auto& [format, keys_only, on_terminal, end] = style;
+  if (format != Format::kJson) {
+    const std::string key = ScanField(entry.key, format, on_terminal ? KeyOnTerminal : EscapedKey);
+    if (keys_only) return key + end;
+    return key + "\t" + ScanField(entry.value, format, on_terminal ? LineOnTerminal : Visible) +
+           end;
+  }
+  if (keys_only) return KeyObject(entry.key).dump() + "\n";
+  nlohmann::ordered_json object = KeyObject(entry.key, entry.value);
+  object["version"] = entry.version;
+  AddExpires(object, entry.expires);
+  return object.dump() + "\n";
+}
 
 const std::string* PrefixArgument(const CommandLine& line) {
   return line.arguments.empty() ? nullptr : &line.arguments.front();
@@ -23,19 +63,19 @@ const std::string* PrefixArgument(const CommandLine& line) {
 
 void NoteToken(Session& session, const std::string& token) {
   if (session.json()) {
-    return session.console().WriteErr(
-        fmt::format("{{\"next\":\"{}\"}}\n", formats::ToBase64(token)));
+    return session.console().WriteErr(nlohmann::json{{"next", formats::ToBase64(token)}}.dump() +
+                                      "\n");
   }
   session.Note("more keys may follow; to continue: --after " + formats::ToBase64(token));
 }
 
 // `token` is behind what this run has printed; empty: nothing was printed.
-ExitCode FailScan(Session& session, Failure failure, const std::string& token) {
+Failure WithToken(Failure failure, const std::string& token) {
   if (!token.empty()) {
     failure.metadata["next"] = formats::ToBase64(token);
     failure.message += ". To continue: --after " + formats::ToBase64(token);
   }
-  return session.Fail(failure);
+  return failure;
 }
 
 ScanStyle ScanStyleOf(Session& session, const CommandLine& line) {
@@ -48,16 +88,16 @@ ScanStyle ScanStyleOf(Session& session, const CommandLine& line) {
   return style;
 }
 
-ExitCode PrintEntries(Session& session, const client::ScanPage& page, const ScanStyle& style) {
+Result<> PrintEntries(Session& session, const client::ScanPage& page, const ScanStyle& style) {
   std::string out;
   for (const client::ScanEntry& entry : page.entries) {
     const std::string line = ScanLine(entry, style);
     if (style.end == '\0' && line.find('\0') + 1 < line.size()) {
-      session.Print(out);
-      return session.Fail({.reason = "NOT_TEXT",
-                           .message = fmt::format("key {} has a NUL byte, and would pass for two "
-                                                  "keys; add -o hex",
-                                                  ShowKey(entry.key))});
+      session.Report(session.Print(out));
+      return Failure{.reason = "NOT_TEXT",
+                     .message = fmt::format("key {} has a NUL byte, and would pass for two "
+                                            "keys; add -o hex",
+                                            ShowKey(entry.key))};
     }
     out += line;
   }
@@ -65,54 +105,107 @@ ExitCode PrintEntries(Session& session, const client::ScanPage& page, const Scan
 }
 
 // No page is larger than what is left of `limit`, so that the last token skips no key.
-ExitCode PrintRange(Session& session, RangeQuery query, uint64_t limit, const ScanStyle& style) {
+Result<> PrintRange(Session& session, RangeQuery query, uint64_t limit, const ScanStyle& style) {
   std::string token;
   for (uint64_t keys = 0; keys < limit;) {
-    if (session.IsOutOfTime()) return FailScan(session, NotDoneInTime(), token);
+    if (session.IsOutOfTime()) return WithToken(NotDoneInTime(), token);
     query.options.timeout = token.empty() ? session.TimeLeft() : BulkTimeout(session);
     query.options.limit =
         static_cast<uint32_t>(std::min<uint64_t>(limit - keys, client::kMaxPageEntries));
-    const auto page = session.Cluster()->Scan(query.range, query.options);
-    if (!page.ok()) return FailScan(session, BulkFailure(session, page.error()), token);
+    const auto page = session.cluster().Scan(query.range, query.options);
+    if (!page.ok()) return WithToken(BulkFailure(session, page.error()), token);
     keys += page->entries.size();
     if (token.empty() && !page->next.empty() && keys < limit) LookAround(session);
-    const ExitCode printed = PrintEntries(session, *page, style);
+    KVD_RETURN_IF_ERROR(PrintEntries(session, *page, style));
     if (keys == 0 && page->next.empty()) NoteIfPattern(session, query.range);
-    if (printed != ExitCode::kDone || page->next.empty()) return printed;
+    if (page->next.empty()) return Ok();
     query.options.after = token = page->next;
   }
   NoteToken(session, token);
-  return ExitCode::kDone;
+  return Ok();
+}
+
+Result<> Scan(Session& session, const CommandLine& line) {
+  if (line.Has("null") && session.json()) {
+    return UsageFailure("keys: -0 does not go with -o json; give one of them");
+  }
+  const ScanStyle style = ScanStyleOf(session, line);
+  KVD_ASSIGN_OR_RETURN(
+      const RangeQuery query,
+      RangeQueryOf(line, style.keys_only ? client::Want::kKeys : client::Want::kValues,
+                   PrefixArgument(line)));
+  KVD_ASSIGN_OR_RETURN(const uint64_t limit,
+                       PositiveNumberOf(line, "limit", std::numeric_limits<uint64_t>::max()));
+  KVD_RETURN_IF_ERROR(session.Connect());
+  session.LiftDefaultTimeout();
+  return PrintRange(session, query, limit, style);
+}
+
+Result<> CountKeys(Session& session, const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(const RangeQuery query,
+                       RangeQueryOf(line, client::Want::kCount, PrefixArgument(line)));
+  KVD_RETURN_IF_ERROR(session.Connect());
+  session.LiftDefaultTimeout();
+  KVD_ASSIGN_OR_RETURN(const uint64_t count, CountRange(session, query));
+  if (count == 0) NoteIfPattern(session, query.range);
+  return session.Print(session.json() ? nlohmann::json{{"count", count}}.dump() + "\n"
+                                      : fmt::format("{}\n", count));
 }
 
 }  // namespace
 
-ExitCode Scan(Session& session, const CommandLine& line) {
-  if (line.Has("null") && session.json()) {
-    return session.Fail(UsageFailure("keys: -0 does not go with -o json; give one of them"));
-  }
-  const ScanStyle style = ScanStyleOf(session, line);
-  const auto query = RangeQueryOf(
-      line, style.keys_only ? client::Want::kKeys : client::Want::kValues, PrefixArgument(line));
-  if (const auto* failure = std::get_if<Failure>(&query)) return session.Fail(*failure);
-  const auto limit = PositiveNumberOf(line, "limit", std::numeric_limits<uint64_t>::max());
-  if (const auto* failure = std::get_if<Failure>(&limit)) return session.Fail(*failure);
-  if (session.Cluster() == nullptr) return ExitCode::kUsage;
-  session.LiftDefaultTimeout();
-  return PrintRange(session, std::get<RangeQuery>(query), std::get<uint64_t>(limit), style);
-}
-
-ExitCode CountKeys(Session& session, const CommandLine& line) {
-  const auto query = RangeQueryOf(line, client::Want::kCount, PrefixArgument(line));
-  if (const auto* failure = std::get_if<Failure>(&query)) return session.Fail(*failure);
-  if (session.Cluster() == nullptr) return ExitCode::kUsage;
-  session.LiftDefaultTimeout();
-  const auto counted = CountRange(session, std::get<RangeQuery>(query));
-  if (const auto* failure = std::get_if<Failure>(&counted)) return session.Fail(*failure);
-  const uint64_t count = std::get<uint64_t>(counted);
-  if (count == 0) NoteIfPattern(session, std::get<RangeQuery>(query).range);
-  return session.Print(session.json() ? fmt::format("{{\"count\":{}}}\n", count)
-                                      : fmt::format("{}\n", count));
+std::vector<CommandSpec> ScanCommands() {
+  return {
+      {.name = "keys",
+       .run = Scan,
+       .alias = "ls",
+       .usage = "[PREFIX] [--from KEY] [--to KEY] [--limit N]",
+       .text = "list keys, in order",
+       .more = "The same as scan --keys-only. PREFIX is plain bytes, not a pattern.",
+       .examples = {"kvctl keys user:", "kvctl keys --limit 20",
+                    "kvctl keys user: -0 | xargs -0 kvctl get --"},
+       .max_arguments = 1,
+       .prints_bytes = true,
+       .choices = "KEY",
+       .options = {kKeyPrefix,
+                   kFromKey,
+                   kToKey,
+                   kKeyLimit,
+                   kAfterToken,
+                   {"null", '0', "", "", "exact bytes, each ending in NUL: for xargs -0"},
+                   kConsistency,
+                   kKeyEncoding}},
+      {.name = "scan",
+       .run = Scan,
+       .usage = "[PREFIX] [--from KEY] [--to KEY] [--limit N] [--keys-only]",
+       .text = "list keys with their values, in order",
+       .more = "Prints a line per key: the key, a tab, the value. Control characters and bytes\n"
+               "that are not text are escaped; -o json, hex, base64 and raw are exact. A key\n"
+               "that exists throughout comes exactly once. If --limit or an error ends the scan,\n"
+               "standard error has the token for --after. There is no time limit unless\n"
+               "--timeout is given: rc 12 if it is over.",
+       .examples = {"kvctl scan user:", "kvctl scan --from log:2030-01 --to log:2030-02 -o json"},
+       .max_arguments = 1,
+       .prints_bytes = true,
+       .choices = "KEY",
+       .options = {kKeyPrefix,
+                   kFromKey,
+                   kToKey,
+                   kKeyLimit,
+                   kAfterToken,
+                   {"keys-only", 0, "", "", "without the values"},
+                   kConsistency,
+                   kKeyEncoding}},
+      {.name = "count",
+       .run = CountKeys,
+       .usage = "[PREFIX] [--from KEY] [--to KEY]",
+       .text = "count keys",
+       .more = "There is no time limit unless --timeout is given: rc 12 if it is over.",
+       .examples = {"kvctl count user:"},
+       .max_arguments = 1,
+       .choices = "KEY",
+       .options = {kKeyPrefix, kFromKey, kToKey, kConsistency, kKeyEncoding}},
+  };
 }
 
 }  // namespace kvd::kvctl

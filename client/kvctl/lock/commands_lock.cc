@@ -1,5 +1,3 @@
-#include "client/kvctl/lock/commands_lock.h"
-
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -10,13 +8,14 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <variant>
 
 #include "client/files/file.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/ttl.h"
 #include "client/kvctl/jobs/follow.h"
+#include "client/kvctl/lock/commands.h"
 #include "client/kvctl/lock/supervised_command.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/lock.h"
@@ -33,52 +32,49 @@ struct LockRequest {
   ExitCode if_held = ExitCode::kNotWritten;
 };
 
-std::optional<Failure> TakeLockTtl(const CommandLine& line, LockRequest& request) {
+Result<> TakeLockTtl(const CommandLine& line, LockRequest& request) {
   const std::string* text = line.Value("ttl");
-  if (text == nullptr) return std::nullopt;
-  const auto ttl = ParseTtl(*text);
-  if (!ttl.ok()) return UsageFailure("--ttl: " + Message(ttl.status()));
-  if (*ttl < std::chrono::milliseconds(100)) {
+  if (text == nullptr) return Ok();
+  KVD_ASSIGN_OR_RETURN(const auto ttl, FromOption("ttl", ParseTtl(*text)));
+  if (ttl < std::chrono::milliseconds(100)) {
     return UsageFailure(fmt::format("--ttl: {} is too short to renew a lock; give 100ms or more",
                                     config::InQuotes(*text)));
   }
-  request.options.ttl = *ttl;
-  return std::nullopt;
+  request.options.ttl = ttl;
+  return Ok();
 }
 
-std::optional<Failure> TakeLockWait(const CommandLine& line, LockRequest& request) {
+Result<> TakeLockWait(const CommandLine& line, LockRequest& request) {
   if (line.Has("wait")) {
     request.options.wait = Duration::max();
     request.limit = "--timeout";
   }
   const std::string* text = line.Value("wait-timeout");
-  if (text == nullptr) return std::nullopt;
-  const auto wait = config::ParseDuration(*text);
-  if (!wait.ok()) return UsageFailure("--wait-timeout: " + Message(wait.status()));
-  request.options.wait = *wait;
+  if (text == nullptr) return Ok();
+  KVD_ASSIGN_OR_RETURN(request.options.wait,
+                       FromOption("wait-timeout", config::ParseDuration(*text)));
   request.limit = "--wait-timeout";
-  return std::nullopt;
+  return Ok();
 }
 
-std::optional<Failure> TakeConflictCode(const CommandLine& line, LockRequest& request) {
+Result<> TakeConflictCode(const CommandLine& line, LockRequest& request) {
   const std::string* text = line.Value("conflict-exit-code");
-  if (text == nullptr) return std::nullopt;
+  if (text == nullptr) return Ok();
   const auto code = config::ParseNumber(*text);
   if (!code.ok() || *code > UINT8_MAX) {
     return UsageFailure(
         fmt::format("--conflict-exit-code: {} is not 0 to 255", config::InQuotes(*text)));
   }
   request.if_held = static_cast<ExitCode>(*code);
-  return std::nullopt;
+  return Ok();
 }
 
-std::variant<LockRequest, Failure> LockRequestOf(const Session& session, const CommandLine& line) {
-  auto key = KeyOf(line.arguments[0], line);
-  if (auto* failure = std::get_if<Failure>(&key)) return std::move(*failure);
-  LockRequest request{.key = std::get<std::string>(std::move(key))};
+Result<LockRequest> LockRequestOf(const Session& session, const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(std::string key, KeyOf(line.arguments[0], line));
+  LockRequest request{.key = std::move(key)};
   request.options.holder = fmt::format("{} pid {}", session.settings().asked_by, getpid());
   for (auto* take : {&TakeLockTtl, &TakeLockWait, &TakeConflictCode}) {
-    if (auto failure = take(line, request)) return *std::move(failure);
+    KVD_RETURN_IF_ERROR(take(line, request));
   }
   return request;
 }
@@ -96,15 +92,15 @@ Holder FindHolder(const client::Client& cluster, const std::string& key) {
   return {held + "a key that never expires; choose another name", /*is_plain_key=*/true};
 }
 
-ExitCode ReportHeld(Session& session, const LockRequest& request) {
-  if (request.if_held == ExitCode::kDone && session.settings().quiet) return ExitCode::kDone;
-  auto [message, is_plain_key] = FindHolder(*session.Cluster(), request.key);
+Result<> ReportHeld(Session& session, const LockRequest& request) {
+  if (request.if_held == ExitCode::kDone && session.settings().quiet) return Ok();
+  auto [message, is_plain_key] = FindHolder(session.cluster(), request.key);
   if (!is_plain_key) {
     const std::string_view limit = session.IsOutOfTime() ? "--timeout" : request.limit;
     message +=
         request.limit.empty() ? "; --wait waits for it" : fmt::format(", and {} is over", limit);
   }
-  return session.Fail({.exit_code = request.if_held, .reason = "LOCK_HELD", .message = message});
+  return Failure{.exit_code = request.if_held, .reason = "LOCK_HELD", .message = message};
 }
 
 // Says what a wait is for once it has lasted a second, and again when that changes.
@@ -116,7 +112,7 @@ class WaitReporter {
     if (waited_.Elapsed() < std::chrono::seconds(1) || is_outage_ == outage.has_value()) return;
     is_outage_ = outage.has_value();
     session_.Note(outage ? "waiting for the cluster: " + outage->message
-                         : "waiting: " + FindHolder(*session_.Cluster(), key_).text);
+                         : "waiting: " + FindHolder(session_.cluster(), key_).text);
   }
 
  private:
@@ -160,7 +156,7 @@ Failure NotAcquired(const client::Error& error) {
 }
 
 // `lost` is read only after the lock and its thread are gone.
-ExitCode RunAndRelease(Session& session, const CommandLine& line, std::optional<client::Lock>& lock,
+Result<> RunAndRelease(Session& session, const CommandLine& line, std::optional<client::Lock>& lock,
                        Duration ttl, const std::string& lost) {
   const auto time_to_run = [&] {
     return session.IsOutOfTime() ? Duration::zero() : std::min(lock->time_left(), ttl / 2);
@@ -172,23 +168,19 @@ ExitCode RunAndRelease(Session& session, const CommandLine& line, std::optional<
   lock.reset();
   if (is_interrupted) EndBySignal(SIGINT);
 
-  if (end.kind == CommandEnd::Kind::kNotStarted) {
-    return session.Fail(CannotRun(line.arguments[1], end.number));
-  }
+  if (end.kind == CommandEnd::Kind::kNotStarted) return CannotRun(line.arguments[1], end.number);
   const bool was_ended = end.kind == CommandEnd::Kind::kEnded;
-  if (!was_held || (released.ok() && !*released)) return session.Fail(LockIsLost(lost, was_ended));
+  if (!was_held || (released.ok() && !*released)) return LockIsLost(lost, was_ended);
   if (!released.ok()) session.Note("the lock stays until it expires: " + released.error().message);
-  if (end.kind == CommandEnd::Kind::kKilled) return static_cast<ExitCode>(128 + end.number);
-  if (!was_ended) return static_cast<ExitCode>(end.number);
-  if (!session.IsOutOfTime()) {
-    return session.Fail(LockIsLost(lost + ": kvctl was suspended", was_ended));
+  if (end.kind == CommandEnd::Kind::kKilled) {
+    return ExitWith(static_cast<ExitCode>(128 + end.number));
   }
-  Failure late = NotDoneInTime();
-  late.message += "; the command was ended";
-  return session.Fail(late);
+  if (!was_ended) return ExitWith(static_cast<ExitCode>(end.number));
+  if (!session.IsOutOfTime()) return LockIsLost(lost + ": kvctl was suspended", was_ended);
+  return WithSuffix(NotDoneInTime(), "; the command was ended");
 }
 
-ExitCode AcquireAndRun(Session& session, const CommandLine& line, const LockRequest& request) {
+Result<> AcquireAndRun(Session& session, const CommandLine& line, const LockRequest& request) {
   client::LockOptions options = request.options;
   options.on_wait = WaitReporter(session, request.key);
   const Stopwatch looking;
@@ -201,21 +193,52 @@ ExitCode AcquireAndRun(Session& session, const CommandLine& line, const LockRequ
   }
   std::string lost = fmt::format("the lock {} is lost", ShowKey(request.key));
   options.on_lost = [&](const std::string& why) { lost = why; };
-  auto lock = client::Lock::Acquire(*session.Cluster(), request.key, options);
-  if (!lock.ok()) return session.Fail(NotAcquired(lock.error()));
+  auto lock = client::Lock::Acquire(session.cluster(), request.key, options);
+  if (!lock.ok()) return NotAcquired(lock.error());
   if (!*lock) return ReportHeld(session, request);
   return RunAndRelease(session, line, *lock, options.ttl, lost);
 }
 
-}  // namespace
-
-ExitCode RunLocked(Session& session, const CommandLine& line) {
+Result<> RunLocked(Session& session, const CommandLine& line) {
   // The timeout of the environment or a context is meant for requests, not for the user's command.
   if (!line.Has("timeout")) session.LiftTimeout();
-  const auto request = LockRequestOf(session, line);
-  if (const auto* failure = std::get_if<Failure>(&request)) return session.Fail(*failure);
-  if (session.Cluster() == nullptr) return ExitCode::kUsage;
-  return AcquireAndRun(session, line, std::get<LockRequest>(request));
+  KVD_ASSIGN_OR_RETURN(const LockRequest request, LockRequestOf(session, line));
+  KVD_RETURN_IF_ERROR(session.Connect());
+  return AcquireAndRun(session, line, request);
+}
+
+}  // namespace
+
+CommandSpec LockCommand() {
+  return {.name = "lock",
+          .run = RunLocked,
+          .usage = "NAME [--wait] [--ttl TTL] -- COMMAND [ARGUMENT...]",
+          .text = "run a command while holding a lock",
+          .more =
+              "The lock is the key NAME. kvctl renews it while COMMAND runs, forwards signals,\n"
+              "and deletes the key afterwards. KVCTL_LOCK_TOKEN gives COMMAND the fencing\n"
+              "token, a number that is higher for every later holder.\n"
+              "\n"
+              "If the lock is lost, --timeout is over, or kvctl is killed, COMMAND and its\n"
+              "children get SIGTERM, and SIGKILL a twentieth of the TTL later. There is no time\n"
+              "limit unless --timeout is given. rc is that of COMMAND; 4 if somebody else holds\n"
+              "the lock, 12 if it was lost or time ran out, 126 or 127 if COMMAND cannot run.\n"
+              "KVCTL_TIMEOUT limits neither the wait nor COMMAND. After Ctrl-C, kvctl releases\n"
+              "the lock and dies of that signal, so that a script around it stops.",
+          .examples = {"kvctl lock locks/report -- ./report.sh",
+                       "kvctl lock locks/deploy --wait --ttl 1m -- make deploy",
+                       "kvctl lock locks/report --wait-timeout 10s -E 0 -- ./report.sh"},
+          .min_arguments = 2,
+          .max_arguments = CommandSpec::kAnyNumber,
+          .runs_command = true,
+          .choices = "KEY FILE",
+          .options = {
+              {"wait", 0, "", "", "wait for the lock, and through outages"},
+              {"wait-timeout", 0, "DUR", "", "as --wait, for so long; COMMAND has no limit"},
+              {"conflict-exit-code", 'E', "N", "", "rc if the lock is held; default 4"},
+              {"wait-for-children", 0, "", "", "hold it until all that COMMAND began has ended"},
+              {"ttl", 0, "TTL", "", "how long it outlives a dead kvctl; default 10s"},
+              kKeyEncoding}};
 }
 
 }  // namespace kvd::kvctl

@@ -1,15 +1,22 @@
-#include "client/kvctl/shell/commands_completion.h"
+// What shells need to complete command lines: a script each, and whoever answers it.
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
+#include <nlohmann/json.hpp>
 #include <vector>
 
 #include "client/admin.h"
 #include "client/kvctl/cli/contexts.h"
+#include "client/kvctl/cli/help.h"
+#include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/render_jobs.h"
+#include "client/kvctl/shell/commands.h"
 #include "client/kvctl/term/layout.h"
+#include "common/features.h"
+#include "common/release.h"
+#include "common/version/commit.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -88,18 +95,76 @@ bool NeedsQuotes(std::string_view word) {
 
 std::vector<Candidate> Known(Session& session, std::string_view wanted, const std::string& begun) {
   if (wanted == "CONTEXT") return SavedContexts(session);
-  if (wanted.empty() || wanted == "FILE" || session.Cluster() == nullptr) return {};
-  if (wanted == "KEY") return KnownKeys(*session.Cluster(), begun);
-  return wanted == "NODE" ? KnownNodes(*session.Cluster()) : KnownJobs(*session.Cluster());
+  if (wanted.empty() || wanted == "FILE") return {};
+  if (session.Report(session.Connect()) != ExitCode::kDone) return {};
+  if (wanted == "KEY") return KnownKeys(session.cluster(), begun);
+  return wanted == "NODE" ? KnownNodes(session.cluster()) : KnownJobs(session.cluster());
+}
+
+Result<> PrintCompletionScript(Session& session, const CommandLine& line) {
+  const std::string_view script = CompletionScript(line.arguments[0]);
+  if (!script.empty()) return session.Print(script);
+  return UsageFailure(fmt::format("completion: {} is not one of bash, zsh, fish",
+                                  config::InQuotes(line.arguments[0])));
+}
+
+Result<> Help(Session& session, const CommandLine& line) {
+  if (line.arguments.empty()) return session.Print(GeneralHelp());
+  const CommandSpec* command = FindCommand(line.arguments[0]);
+  if (command == nullptr) return UnknownCommand(line.arguments[0]);
+  return session.Print(CommandHelp(*command));
 }
 
 }  // namespace
 
-ExitCode PrintCompletionScript(Session& session, const CommandLine& line) {
-  const std::string_view script = CompletionScript(line.arguments[0]);
-  if (!script.empty()) return session.Print(script);
-  return session.Fail(UsageFailure(fmt::format("completion: {} is not one of bash, zsh, fish",
-                                               config::InQuotes(line.arguments[0]))));
+std::vector<CommandSpec> InfoCommands() {
+  return {
+      {.name = "completion",
+       .run = PrintCompletionScript,
+       .usage = "bash|zsh|fish",
+       .text = "a script with which the shell completes commands",
+       .more = "It completes commands, options, what options can be, and the keys, nodes and\n"
+               "jobs of the cluster. To have it in every new shell, for bash a line in\n"
+               "~/.bashrc: source <(kvctl completion bash). For zsh the same in ~/.zshrc,\n"
+               "after compinit. For fish: kvctl completion fish\n"
+               "> ~/.config/fish/completions/kvctl.fish. Packages have installed it already.",
+       .examples = {"source <(kvctl completion bash)"},
+       .min_arguments = 1,
+       .max_arguments = 1,
+       .choices = "bash|zsh|fish"},
+      {.name = "version",
+       .run = ShowVersion,
+       .usage = "[--server]",
+       .text = "kvctl's version",
+       .examples = {"kvctl version --server"},
+       .options = {{"server", 0, "", "", "and that of the node that answers"}}},
+      {.name = "help",
+       .run = Help,
+       .usage = "[COMMAND]",
+       .text = "this page, or a command's",
+       .examples = {"kvctl help put"},
+       .max_arguments = 1,
+       .choices = "COMMAND"},
+  };
+}
+
+Result<> ShowVersion(Session& session, const CommandLine& line) {
+  nlohmann::ordered_json object{
+      {"kvctl", ReleaseVersion()}, {"commit", version::Commit()}, {"feature_level", kFeatureLevel}};
+  std::string text = fmt::format("kvctl {}\n", version::VersionAndCommit());
+  if (line.Has("server")) {
+    KVD_RETURN_IF_ERROR(session.Connect());
+    const auto server = session.cluster().Ping({.timeout = session.TimeLeft()});
+    if (!server.ok()) return server.error();
+    object["server"] = {{"kvd", Visible(server->version)},
+                        {"node", Visible(server->node)},
+                        {"endpoint", server->endpoint},
+                        {"feature_level", server->feature_level}};
+    text += Visible(fmt::format("kvd   {} ({} at {})", server->version, server->node,
+                                server->endpoint)) +
+            "\n";
+  }
+  return session.Print(session.json() ? object.dump() + "\n" : text);
 }
 
 ShellCompletion FindCompletion(Session& session, std::span<const std::string> words) {
@@ -111,7 +176,7 @@ ShellCompletion FindCompletion(Session& session, std::span<const std::string> wo
   return completion;
 }
 
-ExitCode PrintCompletion(Session& session, std::span<const std::string> words) {
+Result<> PrintCompletion(Session& session, std::span<const std::string> words) {
   const ShellCompletion completion = FindCompletion(session, words);
   if (completion.wanted == "FILE") return session.Print(":file\n");
   std::string out;

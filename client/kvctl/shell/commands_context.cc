@@ -1,4 +1,4 @@
-#include "client/kvctl/shell/commands_context.h"
+// context: clusters saved under names.
 
 #include <fmt/format.h>
 
@@ -8,16 +8,14 @@
 #include <vector>
 
 #include "client/kvctl/cli/contexts.h"
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/shell/commands.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
 namespace {
-
-Failure FileFailure(const Status& status) {
-  return {.exit_code = ExitCode::kError, .reason = "LOCAL_FILE", .message = Message(status)};
-}
 
 // Files are named as they are seen from anywhere.
 Contexts::Options OptionsOf(const CommandLine& line) {
@@ -69,7 +67,7 @@ class Editor {
   Editor(Session& session, const CommandLine& line, Contexts contexts)
       : session_(session), line_(line), contexts_(std::move(contexts)) {}
 
-  ExitCode Run() {
+  Result<> Run() {
     const std::string& what = line_.arguments[0];
     if (what == "list") {
       return session_.Print(session_.json() ? ListJson(contexts_)
@@ -83,26 +81,25 @@ class Editor {
     const std::string& name = line_.arguments[1];
     if (what == "add") return Add(name);
     if (!contexts_.saved.contains(name)) {
-      return session_.Fail(
-          {.exit_code = ExitCode::kNotFound,
-           .reason = "NOT_FOUND",
-           .message = fmt::format("there is no context {}; kvctl context list shows "
-                                  "them",
-                                  config::InQuotes(name))});
+      return Failure{.exit_code = ExitCode::kNotFound,
+                     .reason = "NOT_FOUND",
+                     .message = fmt::format("there is no context {}; kvctl context list shows "
+                                            "them",
+                                            config::InQuotes(name))};
     }
     return what == "use" ? Use(name) : Remove(name);
   }
 
  private:
-  ExitCode Wrong(const std::string& why) { return session_.Fail(UsageFailure("context: " + why)); }
+  static Failure Wrong(const std::string& why) { return UsageFailure("context: " + why); }
 
   // The file of contexts is JSON.
-  ExitCode NotText(const std::string& value) {
+  static Failure NotText(const std::string& value) {
     return Wrong(fmt::format("{} is not UTF-8, and cannot be saved; give it another name",
                              config::InQuotes(value)));
   }
 
-  ExitCode Add(const std::string& name) {
+  Result<> Add(const std::string& name) {
     if (name.empty()) return Wrong("the name is empty");
     Contexts::Options options = OptionsOf(line_);
     if (!options.contains("endpoints") && !options.contains("cluster-file")) {
@@ -119,22 +116,21 @@ class Editor {
     return Save(fmt::format("saved; kvctl context use {} makes it the current one", name));
   }
 
-  ExitCode Use(const std::string& name) {
+  Result<> Use(const std::string& name) {
     contexts_.current = name;
     return Save(fmt::format("{} is asked from now on", name));
   }
 
-  ExitCode Remove(const std::string& name) {
+  Result<> Remove(const std::string& name) {
     contexts_.saved.erase(name);
     if (contexts_.current == name) contexts_.current.clear();
     return Save("removed");
   }
 
-  ExitCode Save(const std::string& done) {
-    const Status saved = SaveContexts(session_.settings().contexts_file, contexts_);
-    if (!saved.ok()) return session_.Fail(FileFailure(saved));
+  Result<> Save(const std::string& done) {
+    KVD_RETURN_IF_ERROR(FromLocal(SaveContexts(session_.settings().contexts_file, contexts_)));
     session_.Note(done);
-    return ExitCode::kDone;
+    return Ok();
   }
 
   Session& session_;
@@ -142,18 +138,35 @@ class Editor {
   Contexts contexts_;
 };
 
-}  // namespace
-
-ExitCode Context(Session& session, const CommandLine& line) {
+Result<> Context(Session& session, const CommandLine& line) {
   const std::string& file = session.settings().contexts_file;
   if (file.empty()) {
-    return session.Fail({.exit_code = ExitCode::kError,
-                         .reason = "LOCAL_FILE",
-                         .message = "nowhere to save contexts: set HOME or XDG_CONFIG_HOME"});
+    return Failure{.exit_code = ExitCode::kError,
+                   .reason = "LOCAL_FILE",
+                   .message = "nowhere to save contexts: set HOME or XDG_CONFIG_HOME"};
   }
   auto contexts = LoadContexts(file);
-  if (!contexts.ok()) return session.Fail(FileFailure(contexts.status()));
+  if (!contexts.ok()) return LocalFailure(contexts.status());
   return Editor(session, line, *std::move(contexts)).Run();
+}
+
+}  // namespace
+
+CommandSpec ContextCommand() {
+  return {.name = "context",
+          .run = Context,
+          .usage = "add NAME -e HOST:PORT[,..] ... | use NAME | list | rm NAME",
+          .text = "save where clusters are, under names",
+          .more =
+              "add saves what the same line says of --endpoints, --cluster-file, --cacert,\n"
+              "--cert, --key and --insecure; use makes it the one that is asked when neither\n"
+              "options nor variables say where the cluster is. --context NAME is for one\n"
+              "command. They are in $XDG_CONFIG_HOME/kvctl/contexts.json.",
+          .examples = {"kvctl context add prod -e 10.0.0.1:7400 --cacert ca.pem",
+                       "kvctl context use prod", "kvctl --context prod status"},
+          .min_arguments = 1,
+          .max_arguments = 2,
+          .choices = "add|use|list|rm CONTEXT"};
 }
 
 }  // namespace kvd::kvctl

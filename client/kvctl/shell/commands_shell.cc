@@ -1,4 +1,5 @@
-#include "client/kvctl/shell/commands_shell.h"
+// shell: one command after the other, without typing "kvctl" and where the cluster is. All of them
+// run in this process and on one connection.
 
 #include <fmt/format.h>
 
@@ -6,9 +7,9 @@
 #include <csignal>
 #include <optional>
 #include <utility>
-#include <variant>
 
-#include "client/kvctl/shell/commands_completion.h"
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/shell/commands.h"
 #include "client/kvctl/shell/grouped_puts.h"
 #include "client/kvctl/shell/line_reader.h"
 #include "client/kvctl/shell/shell_syntax.h"
@@ -39,8 +40,8 @@ std::vector<std::string> Joined(std::vector<std::string> words,
 
 class Interpreter {
  public:
-  Interpreter(const CommandLine& line, const ShellWorld& world)
-      : options_(OptionsFor(line)), world_(world) {}
+  Interpreter(const CommandLine& line, const Launcher& launch, ShellState& state)
+      : options_(OptionsFor(line)), launch_(launch), state_(state) {}
 
   // False: the words end the shell.
   bool Run(const formats::Words& words) {
@@ -54,14 +55,14 @@ class Interpreter {
     if (std::ranges::find(words, "--debug") != words.end()) {
       compat::EnableGrpcDebugLog();
     }
-    code_ = world_.run(Joined(options_, words), nullptr);
+    code_ = launch_(state_, Joined(options_, words), nullptr);
     return true;
   }
 
   // REQUIRES: the group is not empty.
   void Run(GroupedPuts& group) {
-    code_ = world_.run(Joined(options_, {"put", "key", "value"}),
-                       [&](Session& session) { return group.Send(session, world_.state); });
+    code_ = launch_(state_, Joined(options_, {"put", "key", "value"}),
+                    [&](Session& session) { return group.Send(session, state_); });
   }
 
   [[nodiscard]] const std::vector<std::string>& options() const { return options_; }
@@ -70,7 +71,8 @@ class Interpreter {
 
  private:
   const std::vector<std::string> options_;
-  const ShellWorld& world_;
+  const Launcher& launch_;
+  ShellState& state_;
   ExitCode code_ = ExitCode::kDone;  // Of the last command.
 };
 
@@ -111,7 +113,7 @@ class ScriptRunner {
   ExitCode Stop(const Failure& failure) {
     SendGroup();
     state_.script_line = 0;
-    return session_.Fail(failure);
+    return session_.Report(failure);
   }
 
   std::optional<formats::Command> Read() {
@@ -166,40 +168,67 @@ bool RunTypedCommand(Session& session, Interpreter& interpreter, LineReader& rea
   if (!typed.status().ok()) return true;
   if (!command || !command->flaw) return command && interpreter.Run(command->words);
   const std::string rest = LineReader::DropPasted() ? ". The lines after it are not run" : "";
-  interpreter.set_code(session.Fail(UsageFailure(command->flaw->why + rest)));
+  interpreter.set_code(session.Report(UsageFailure(command->flaw->why + rest)));
   return true;
 }
 
 // Ctrl-C is for the command alone.
-ExitCode RunTyped(Session& session, Interpreter& interpreter, bool goes_on) {
+ExitCode RunTyped(Session& session, Interpreter& interpreter, bool resumes) {
   const Settings& settings = session.settings();
   LineReader reader({.history_file = settings.on_terminal ? settings.history_file : "",
                      .complete = [&](const std::vector<std::string>& words) {
                        return FindCompletion(session, words);
                      }});
-  if (goes_on) {
+  if (resumes) {
     session.console().WriteErr("\n");
     interpreter.set_code(static_cast<ExitCode>(128 + SIGINT));
   } else if (settings.on_terminal) {
     session.Note("Tab completes, help lists the commands, Ctrl-D ends");
   }
   const NewBeginning on_interrupt(
-      Joined({std::string(kShellGoesOn)}, Joined(interpreter.options(), {"shell"})), goes_on);
+      Joined({std::string(kResumeShellWord)}, Joined(interpreter.options(), {"shell"})), resumes);
   while (RunTypedCommand(session, interpreter, reader)) continue;
   return interpreter.code();
 }
 
+Result<> Shell(Session& outer, const CommandLine& line) {
+  // Failures go through the inner session, which knows the line numbers of this script.
+  ShellState state;
+  Session session(outer.settings(), outer.console(), &state);
+  if (line.Has("unordered") && line.Has("stop-on-error")) {
+    return ExitWith(session.Report(UsageFailure(
+        "shell: --unordered sends puts before earlier ones are answered, so it cannot stop at an "
+        "error; leave out one of the two options")));
+  }
+  Interpreter interpreter(line, outer.launcher(), state);
+  return ExitWith(session.console().in_is_terminal()
+                      ? RunTyped(session, interpreter, line.resumes_shell)
+                      : ScriptRunner(session, interpreter, state, line).Run());
+}
+
 }  // namespace
 
-ExitCode Shell(Session& session, const CommandLine& line, const ShellWorld& world) {
-  if (line.Has("unordered") && line.Has("stop-on-error")) {
-    return session.Fail(UsageFailure(
-        "shell: --unordered sends puts before earlier ones are answered, so it cannot stop at an "
-        "error; leave out one of the two options"));
-  }
-  Interpreter interpreter(line, world);
-  if (session.console().in_is_terminal()) return RunTyped(session, interpreter, world.goes_on);
-  return ScriptRunner(session, interpreter, world.state, line).Run();
+CommandSpec ShellCommand() {
+  return {.name = "shell",
+          .run = Shell,
+          .text = "one command after the other, with completion",
+          .more =
+              "Commands as usual, without kvctl before them; what was said to the shell of\n"
+              "where the cluster is goes for all of them. Quotes, backslashes, comments and ~\n"
+              "are those of sh. Its operators, such as ; and |, and $NAME are refused, and end\n"
+              "a script.\n"
+              "\n"
+              "Each line of a script waits for the one before. If more than 100 puts without\n"
+              "options follow each other, the further ones are sent together and applied in\n"
+              "any order, which takes a fraction of the time; with --unordered all of them.\n"
+              "The last put, a second put of the same key, and other commands wait for them.\n"
+              "Lines are remembered, values too: in $XDG_STATE_HOME/kvctl/history, which only\n"
+              "you may read. rc is that of the last command.",
+          .examples = {"kvctl shell -e 10.0.0.1:7400", "echo status | kvctl shell",
+                       "cat puts.txt | kvctl shell -q", "kvctl shell --stop-on-error < puts.txt"},
+          .options = {
+              {"stop-on-error", 0, "", "", "end a script at the first command whose rc is not 0"},
+              {"unordered", 0, "", "", "send puts of a script together, in any order"}}};
 }
 
 }  // namespace kvd::kvctl

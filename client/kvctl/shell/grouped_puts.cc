@@ -4,7 +4,7 @@
 #include <future>
 #include <utility>
 
-#include "client/kvctl/keys/commands_data.h"
+#include "client/kvctl/keys/commands.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -29,13 +29,12 @@ void GroupedPuts::Add(formats::Command put) {
   puts_.push_back(std::move(put));
 }
 
-ExitCode GroupedPuts::Send(Session& session, ShellState& shell) {
+Result<> GroupedPuts::Send(Session& session, ShellState& shell) {
   const std::vector<formats::Command> puts = std::exchange(puts_, {});
   keys_.clear();
   bytes_ = 0;
   shell.script_line = puts.front().line;
-  client::Pipeline* pipeline = session.Pipeline();
-  if (pipeline == nullptr) return ExitCode::kUsage;
+  KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session.OpenPipeline());
 
   std::vector<std::future<client::Result<client::PutAnswer>>> answers;
   answers.reserve(puts.size());
@@ -46,9 +45,9 @@ ExitCode GroupedPuts::Send(Session& session, ShellState& shell) {
   ExitCode last = ExitCode::kDone;
   for (size_t i = 0; i < puts.size(); ++i) {
     shell.script_line = puts[i].line;
-    last = ReportPut(session, puts[i].words[1], answers[i].get());
+    last = session.Report(ReportPut(session, puts[i].words[1], answers[i].get()));
   }
-  return last;
+  return ExitWith(last);
 }
 
 }  // namespace kvd::kvctl

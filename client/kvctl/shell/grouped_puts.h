@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/formats/words.h"
+#include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
 
 namespace kvd::kvctl {
@@ -35,7 +36,7 @@ class GroupedPuts {
 
   // Sends the puts, waits for the answers, and reports them in the order of the script. Returns the
   // exit code of the last put. The group is empty afterwards. REQUIRES: size() > 0.
-  ExitCode Send(Session& session, ShellState& shell);
+  Result<> Send(Session& session, ShellState& shell);
 
  private:
   std::vector<formats::Command> puts_;

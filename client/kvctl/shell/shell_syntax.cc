@@ -4,7 +4,6 @@
 #include <array>
 #include <string_view>
 #include <utility>
-#include <variant>
 
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/command_line.h"
@@ -27,9 +26,8 @@ formats::Operators OperatorsAfter(const formats::Words& words) {
 formats::Hash JudgeHashAfter(const formats::Words& words) {
   constexpr size_t kMostParsed = 64;  // Each # has the line parsed anew.
   if (words.size() > kMostParsed) return formats::Hash::kAmbiguous;
-  const auto parsed = ParseCommandLine({AfterProgram(words), words.end()});
-  const auto* line = std::get_if<CommandLine>(&parsed);
-  if (line == nullptr) return formats::Hash::kWord;
+  const auto line = ParseCommandLine({AfterProgram(words), words.end()});
+  if (!line.ok()) return formats::Hash::kWord;
   const CommandSpec* command = line->command;
   if (command == nullptr) return formats::Hash::kComment;
   if (command->name == "put") {

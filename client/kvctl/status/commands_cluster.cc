@@ -1,17 +1,22 @@
-#include "client/kvctl/status/commands_cluster.h"
+// status, ring, nodes, wait: how the cluster is.
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
+#include <future>
 #include <optional>
 #include <utility>
 
 #include "client/admin.h"
 #include "client/kvctl/cli/arguments.h"
-#include "client/kvctl/jobs/commands_jobs.h"
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/jobs/commands.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/jobs/refresh.h"
+#include "client/kvctl/status/commands.h"
+#include "client/kvctl/status/diagnosis.h"
 #include "client/kvctl/status/render_ring.h"
 #include "client/kvctl/status/render_status.h"
 #include "client/kvctl/term/layout.h"
@@ -49,7 +54,7 @@ std::optional<client::Ring> RingOf(const Session& session, const client::Client&
 }
 
 Look Describe(Session& session, const client::ClusterStatus& status) {
-  const client::Client& cluster = *session.Cluster();
+  const client::Client& cluster = session.cluster();
   const auto under_way = JobsOf(session, cluster);
   const JobCount jobs = under_way ? JobCount(under_way->size()) : std::nullopt;
   const auto ring = RingOf(session, cluster, status);
@@ -58,12 +63,12 @@ Look Describe(Session& session, const client::ClusterStatus& status) {
                                    : RenderStatus(status, health, jobs,
                                                   session.settings().out_colour, session.columns()),
             .state = fmt::format("{} {}", HealthName(health.state), health.nodes_up)};
-  if (health.state != Health::State::kHealthy) look.exit_code = ExitCode::kDegraded;
+  if (health.state != Health::State::kHealthy) look.result = ExitWith(ExitCode::kDegraded);
   return look;
 }
 
 Look LookAtStatus(Session& session) {
-  const auto status = session.Cluster()->GetStatus({.timeout = LookTime(session)});
+  const auto status = session.cluster().GetStatus({.timeout = LookTime(session)});
   return status.ok() ? Describe(session, *status) : Look{.error = status.error()};
 }
 
@@ -71,7 +76,7 @@ Look LookAtStatus(Session& session) {
 // group does: without it there is nothing to add.
 std::vector<client::Group> GroupsOf(Session& session, std::optional<PartitionId> partition) {
   const Duration limit = std::min(session.TimeLeft().value_or(kExtraLimit), kExtraLimit);
-  auto groups = client::Admin(*session.Cluster()).ListGroups(partition, {.timeout = limit});
+  auto groups = client::Admin(session.cluster()).ListGroups(partition, {.timeout = limit});
   return groups.ok() ? *std::move(groups) : std::vector<client::Group>{};
 }
 
@@ -91,57 +96,62 @@ std::optional<Failure> NotReady(const client::ClusterStatus& status, uint64_t no
   return Failure{.exit_code = ExitCode::kDegraded, .reason = "NOT_READY", .message = why};
 }
 
-ExitCode WaitUntilReady(Session& session, uint64_t nodes) {
+Result<> WaitUntilReady(Session& session, uint64_t nodes) {
   std::optional<Failure> last;
   while (true) {
-    const auto status = session.Cluster()->GetStatus({.timeout = LookTime(session)});
+    const auto status = session.cluster().GetStatus({.timeout = LookTime(session)});
     if (!status.ok()) {
-      if (!IsPassing(status.error())) return session.Fail(status.error());
+      if (!IsPassing(status.error())) return status.error();
       // A look that was cut short by the end of the time says less than the one before it.
       if (!last || !session.IsOutOfTime()) last = FromError(status.error());
     } else if (auto not_ready = NotReady(*status, nodes)) {
       last = *std::move(not_ready);
     } else {
-      return ExitCode::kDone;
+      return Ok();
     }
     if (session.IsOutOfTime()) {
       last->message =
           fmt::format("not ready after {}: {}",
                       config::FormatDuration(session.settings().client.timeout), last->message);
-      return session.Fail(*last);
+      return *last;
     }
     Rest(session, kWaitInterval);
   }
 }
 
-}  // namespace
-
-ExitCode ShowStatus(Session& session, const CommandLine& line) {
-  if (session.Cluster() == nullptr) return ExitCode::kUsage;
-  if (line.Has("watch"))
-    return Watch(session, kWatchInterval, [&] { return LookAtStatus(session); });
-  const auto status = session.Cluster()->GetStatus({.timeout = session.TimeLeft()});
-  if (!status.ok()) return session.Fail(status.error());
+Result<> ShowStatus(Session& session, const CommandLine& line) {
+  KVD_RETURN_IF_ERROR(session.Connect());
+  if (line.Has("watch")) {
+    return RefreshUntilDone(session, kWatchInterval, [&] { return LookAtStatus(session); });
+  }
+  const auto status = session.cluster().GetStatus({.timeout = session.TimeLeft()});
+  if (!status.ok()) return status.error();
   const Look seen = Describe(session, *status);
-  const ExitCode printed = session.PrintPage(seen.page);
-  return printed != ExitCode::kDone ? printed : seen.exit_code;
+  KVD_RETURN_IF_ERROR(session.PrintPage(seen.page));
+  return seen.result;
 }
 
-ExitCode ShowRing(Session& session, const CommandLine& line) {
+Result<> ShowNodes(Session& session, const CommandLine& /*line*/) {
+  KVD_RETURN_IF_ERROR(session.Connect());
+  const auto status = session.cluster().GetStatus({.timeout = session.TimeLeft()});
+  if (!status.ok()) return status.error();
+  return session.PrintPage(
+      session.json() ? NodesJson(*status)
+                     : NodesTable(*status, session.settings().out_colour, session.columns()));
+}
+
+Result<> ShowRing(Session& session, const CommandLine& line) {
   std::optional<std::string> key;
   if (!line.arguments.empty()) {
-    auto decoded = KeyOf(line.arguments[0], line);
-    if (const auto* failure = std::get_if<Failure>(&decoded)) return session.Fail(*failure);
-    key = std::get<std::string>(std::move(decoded));
-    if (key->empty()) return session.Fail(UsageFailure("ring: the key is empty"));
+    KVD_ASSIGN_OR_RETURN(key, KeyOf(line.arguments[0], line));
+    if (key->empty()) return UsageFailure("ring: the key is empty");
   }
-  const client::Client* cluster = session.Cluster();
-  if (cluster == nullptr) return ExitCode::kUsage;
-  const auto ring = cluster->GetRing({.timeout = session.TimeLeft()});
+  KVD_RETURN_IF_ERROR(session.Connect());
+  const auto ring = session.cluster().GetRing({.timeout = session.TimeLeft()});
   if (!ring.ok()) {
     const bool is_founding = ring.error().reason == Reason::kNodeJoining;
-    if (is_founding && !key && !session.json()) ShowNodes(session, line);
-    return session.Fail(ring.error());
+    if (is_founding && !key && !session.json()) session.Report(ShowNodes(session, line));
+    return ring.error();
   }
 
   const bool colour = session.settings().out_colour;
@@ -158,31 +168,150 @@ ExitCode ShowRing(Session& session, const CommandLine& line) {
                                           : RingPicture(*ring, colour, moving, session.columns()));
 }
 
-ExitCode ShowNodes(Session& session, const CommandLine& /*line*/) {
-  const client::Client* cluster = session.Cluster();
-  if (cluster == nullptr) return ExitCode::kUsage;
-  const auto status = cluster->GetStatus({.timeout = session.TimeLeft()});
-  if (!status.ok()) return session.Fail(status.error());
-  return session.PrintPage(
-      session.json() ? NodesJson(*status)
-                     : NodesTable(*status, session.settings().out_colour, session.columns()));
-}
-
-ExitCode Wait(Session& session, const CommandLine& line) {
+Result<> Wait(Session& session, const CommandLine& line) {
   const std::string* job = line.Value("job");
   if (line.Has("ready") == (job != nullptr)) {
-    return session.Fail(
-        UsageFailure("wait: for what? kvctl wait --ready [--nodes N], or kvctl wait --job ID"));
+    return UsageFailure("wait: for what? kvctl wait --ready [--nodes N], or kvctl wait --job ID");
   }
   if (job != nullptr) return WaitForJob(session, *job);
   uint64_t nodes = 1;
   if (const std::string* text = line.Value("nodes")) {
-    const auto number = config::ParseNumber(*text);
-    if (!number.ok()) return session.Fail(UsageFailure("--nodes: " + Message(number.status())));
-    nodes = *number;
+    KVD_ASSIGN_OR_RETURN(nodes, FromOption("nodes", config::ParseNumber(*text)));
   }
-  if (session.Cluster() == nullptr) return ExitCode::kUsage;
+  KVD_RETURN_IF_ERROR(session.Connect());
   return WaitUntilReady(session, nodes);
+}
+
+// Of one address alone; which one it is, stands before.
+std::string WithoutAddress(const std::string& message, const std::string& address) {
+  const size_t at = message.find(address + " ");
+  return at == std::string::npos ? message : message.substr(at + address.size() + 1);
+}
+
+void Ask(client::Options options, Duration limit, Probe& probe) {
+  options.endpoints = {probe.address};
+  const auto at = client::Client::Open(options);
+  if (!at.ok()) {
+    probe.error = at.error().message;
+    return;
+  }
+  auto answer = at->Ping({.timeout = limit});
+  if (answer.ok()) {
+    probe.answer = *std::move(answer);
+  } else {
+    probe.error = WithoutAddress(answer.error().message, probe.address);
+  }
+}
+
+// Many at the same time: connecting to each may take seconds, and whoever is silent must not use up
+// the time for the others.
+void AskAll(const Session& session, std::vector<Probe>& probes) {
+  constexpr size_t kAtOnce = 64;  // A process may have few files open.
+  for (size_t first = 0; first < probes.size(); first += kAtOnce) {
+    std::vector<std::future<void>> asked;  // Their end waits for the answers.
+    for (size_t i = first; i < std::min(first + kAtOnce, probes.size()); ++i) {
+      asked.push_back(std::async(std::launch::async, Ask, session.settings().client,
+                                 LookTime(session), std::ref(probes[i])));
+    }
+  }
+}
+
+Examination Examine(Session& session, client::ClusterStatus status) {
+  const client::Client& cluster = session.cluster();
+  const client::Admin admin(cluster);
+  const client::CallOptions call{.timeout = LookTime(session)};
+  auto ring = std::async(std::launch::async, [&] { return cluster.GetRing(call); });
+  auto jobs = std::async(std::launch::async, [&] { return admin.ListJobs(std::nullopt, call); });
+  auto moving =
+      std::async(std::launch::async, [&] { return admin.ListGroups(std::nullopt, call); });
+
+  std::vector<Probe> probes;
+  for (const std::string& endpoint : session.settings().client.endpoints) {
+    probes.push_back({.address = endpoint});
+  }
+  const auto endpoints = static_cast<std::ptrdiff_t>(probes.size());
+  for (const client::NodeStatus& node : status.nodes) {
+    if (node.state != client::NodeState::kUp || node.address.empty()) continue;
+    probes.push_back({.address = node.address, .node = node.name});
+  }
+  AskAll(session, probes);
+
+  Examination found{.endpoints = {probes.begin(), probes.begin() + endpoints},
+                    .nodes = {probes.begin() + endpoints, probes.end()},
+                    .status = std::move(status)};
+  if (auto answer = ring.get(); answer.ok()) found.ring = *std::move(answer);
+  if (auto answer = jobs.get(); answer.ok()) found.jobs = *std::move(answer);
+  if (auto answer = moving.get(); answer.ok()) found.moving = *std::move(answer);
+  found.crowding = FindCrowding(found.status);
+  if (found.crowding) found.crowding->tag = SampleTag(cluster, *found.crowding, LookTime(session));
+  return found;
+}
+
+Result<> Doctor(Session& session, const CommandLine& /*line*/) {
+  KVD_RETURN_IF_ERROR(session.Connect());
+  auto status = session.cluster().GetStatus({.timeout = session.TimeLeft()});
+  if (!status.ok()) return status.error();
+  const auto findings = Diagnose(Examine(session, *std::move(status)));
+  KVD_RETURN_IF_ERROR(
+      session.PrintPage(session.json() ? FindingsJson(findings)
+                                       : RenderFindings(findings, session.settings().out_colour)));
+  const bool wrong = std::ranges::any_of(
+      findings, [](const Finding& finding) { return finding.grade == Finding::Grade::kWrong; });
+  return wrong ? ExitWith(ExitCode::kDegraded) : Ok();
+}
+
+}  // namespace
+
+std::vector<CommandSpec> StatusCommands() {
+  return {
+      {.name = "status",
+       .run = ShowStatus,
+       .usage = "[--watch]",
+       .text = "the cluster on one screen",
+       .more = "Says what is wrong, what that means for keys, and what to do next. A terminal\n"
+               "gets as much of the nodes as fits into a line, -o json everything. rc 0 if it is\n"
+               "healthy, 12 if it is degraded, 5 if nobody answers.",
+       .examples = {"kvctl status", "kvctl status --watch"},
+       .options = {{"watch", 0, "", "", "again every second, until --timeout, q or Ctrl-C"}}},
+      TopCommand(),
+      {.name = "doctor",
+       .run = Doctor,
+       .text = "examine the cluster, and say what to do",
+       .more = "Asks every endpoint and every node, and checks versions, majorities, replicas,\n"
+               "zones, balance and jobs. For each finding it says what it means and what to do\n"
+               "next. rc 0, or 12 if something is wrong that needs doing; advice alone is 0.",
+       .examples = {"kvctl doctor"}},
+      {.name = "ring",
+       .run = ShowRing,
+       .alias = "locate",
+       .usage = "[KEY]",
+       .text = "the members and what they own, or where a key lives",
+       .more = "The members, then a map with one letter per partition: letter and colour are\n"
+               "the owner's, red if it is down. -o table prints one line per partition, -o json\n"
+               "one object.",
+       .examples = {"kvctl ring", "kvctl ring greeting", "kvctl ring -o json"},
+       .max_arguments = 1,
+       .choices = "KEY",
+       .options = {kKeyEncoding}},
+      {.name = "nodes",
+       .run = ShowNodes,
+       .text = "the nodes: state, zone, load, version",
+       .more = "A terminal gets as much as fits into a line, -o json everything.",
+       .examples = {"kvctl nodes", "kvctl nodes -o json"}},
+      PingCommand(),
+      LogLevelCommand(),
+      {.name = "wait",
+       .run = Wait,
+       .usage = "--ready [--nodes N] | --job ID",
+       .text = "return once the cluster is healthy, or a job done",
+       .more = "Looks at the cluster every 100 ms until --timeout. Then rc 12 if it is not\n"
+               "healthy, 5 if nobody answered. A job takes its time, unless --timeout is given:\n"
+               "rc 12 if it was aborted, or not done by then.",
+       .examples = {"kvctl wait --ready --nodes 3 --timeout 60s", "kvctl wait --job 1"},
+       .options = {{"ready", 0, "", "", "every node is up, with all its replicas"},
+                   {"nodes", 0, "N", "", "and there are at least N"},
+                   {"job", 0, "ID", "", "the job has ended", false, "JOB"}}},
+  };
 }
 
 }  // namespace kvd::kvctl

@@ -1,4 +1,4 @@
-#include "client/kvctl/status/commands_node.h"
+// ping, log-level: one node, asked itself.
 
 #include <fmt/format.h>
 
@@ -8,10 +8,11 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "client/admin.h"
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/status/commands.h"
 #include "client/kvctl/term/layout.h"
 #include "config/choices.h"
 #include "config/suggest.h"
@@ -42,35 +43,33 @@ std::string PingJson(const client::PingAnswer& answer) {
   return object.dump() + "\n";
 }
 
-ExitCode PingAt(Session& session, const client::Client& at) {
+Result<> PingAt(Session& session, const client::Client& at) {
   const auto answer = at.Ping({.timeout = session.TimeLeft()});
-  if (!answer.ok()) return session.Fail(answer.error());
+  if (!answer.ok()) return answer.error();
   return session.Print(session.json() ? PingJson(*answer) : PingText(*answer));
 }
 
 // The node called `name` and nobody else, at the address that the cluster knows; or the exit code
 // of what went wrong, which has been reported.
-std::variant<client::Client, ExitCode> Reach(Session& session, const std::string& name) {
-  const client::Client* cluster = session.Cluster();
-  if (cluster == nullptr) return ExitCode::kUsage;
-  const auto status = cluster->GetStatus({.timeout = session.TimeLeft()});
-  if (!status.ok()) return session.Fail(status.error());
+Result<client::Client> Reach(Session& session, const std::string& name) {
+  KVD_RETURN_IF_ERROR(session.Connect());
+  const auto status = session.cluster().GetStatus({.timeout = session.TimeLeft()});
+  if (!status.ok()) return status.error();
   const auto node = std::ranges::find(status->nodes, name, &client::NodeStatus::name);
   if (node == status->nodes.end()) {
-    return session.Fail(
-        {.exit_code = ExitCode::kNotFound,
-         .reason = "NOT_FOUND",
-         .message = fmt::format("node {} not found in cluster {}; kvctl nodes lists them",
-                                config::InQuotes(name), status->cluster)});
+    return Failure{.exit_code = ExitCode::kNotFound,
+                   .reason = "NOT_FOUND",
+                   .message = fmt::format("node {} not found in cluster {}; kvctl nodes lists them",
+                                          config::InQuotes(name), status->cluster)};
   }
   client::Options options = session.settings().client;
   options.endpoints = {node->address};
   auto at = client::Client::Open(options);
-  if (!at.ok()) return session.Fail(at.error());
+  if (!at.ok()) return at.error();
   return *std::move(at);
 }
 
-std::variant<LogLevel, Failure> LevelOf(const std::string& word) {
+Result<LogLevel> LevelOf(const std::string& word) {
   if (const auto level = config::ByName(config::kLogLevels, word)) return *level;
   std::vector<std::string> names;
   for (const auto& choice : config::kLogLevels) names.emplace_back(choice.name);
@@ -89,33 +88,54 @@ std::string ChangeJson(const std::string& node, std::string_view before, std::st
   return nlohmann::ordered_json{{"node", node}, {"level", level}, {"before", before}}.dump() + "\n";
 }
 
-}  // namespace
-
-ExitCode Ping(Session& session, const CommandLine& line) {
-  if (line.arguments.empty()) {
-    const client::Client* cluster = session.Cluster();
-    return cluster == nullptr ? ExitCode::kUsage : PingAt(session, *cluster);
-  }
-  const auto node = Reach(session, line.arguments[0]);
-  if (const auto* failed = std::get_if<ExitCode>(&node)) return *failed;
-  return PingAt(session, std::get<client::Client>(node));
+Result<> Ping(Session& session, const CommandLine& line) {
+  KVD_RETURN_IF_ERROR(session.Connect());
+  if (line.arguments.empty()) return PingAt(session, session.cluster());
+  KVD_ASSIGN_OR_RETURN(const client::Client node, Reach(session, line.arguments[0]));
+  return PingAt(session, node);
 }
 
-ExitCode SetLogLevel(Session& session, const CommandLine& line) {
+Result<> SetLogLevel(Session& session, const CommandLine& line) {
   const std::string& name = line.arguments[0];
-  const auto level = LevelOf(line.arguments[1]);
-  if (const auto* failure = std::get_if<Failure>(&level)) return session.Fail(*failure);
-  const auto node = Reach(session, name);
-  if (const auto* failed = std::get_if<ExitCode>(&node)) return *failed;
-  const client::Admin admin(std::get<client::Client>(node));
-  const auto before =
-      admin.SetLogLevel(name, std::get<LogLevel>(level),
-                        {.timeout = session.TimeLeft(), .asked_by = session.settings().asked_by});
-  if (!before.ok()) return session.Fail(before.error());
-  if (session.settings().quiet) return ExitCode::kDone;
+  KVD_ASSIGN_OR_RETURN(const LogLevel level, LevelOf(line.arguments[1]));
+  KVD_ASSIGN_OR_RETURN(const client::Client node, Reach(session, name));
+  const client::Admin admin(node);
+  const auto before = admin.SetLogLevel(
+      name, level, {.timeout = session.TimeLeft(), .asked_by = session.settings().asked_by});
+  if (!before.ok()) return before.error();
+  if (session.settings().quiet) return Ok();
   const auto was = config::NameOf(config::kLogLevels, *before);
   return session.Print(session.json() ? ChangeJson(name, was, line.arguments[1])
                                       : ChangeText(name, was, line.arguments[1]));
+}
+
+}  // namespace
+
+CommandSpec PingCommand() {
+  return {.name = "ping",
+          .run = Ping,
+          .usage = "[NODE]",
+          .text = "who answers, and how fast",
+          .more =
+              "Without NODE the first endpoint that answers; with NODE that node, at the\n"
+              "address the cluster knows.",
+          .examples = {"kvctl ping", "kvctl ping n2"},
+          .max_arguments = 1,
+          .choices = "NODE"};
+}
+
+CommandSpec LogLevelCommand() {
+  return {.name = "log-level",
+          .run = SetLogLevel,
+          .usage = "NODE trace|debug|info|warn|error",
+          .text = "how much a node writes to its log, from now on",
+          .more =
+              "Until the node restarts, or reads its file again (SIGHUP): that says how much\n"
+              "it is then. Needs the right admin, and no majority.",
+          .examples = {"kvctl log-level n2 debug"},
+          .min_arguments = 2,
+          .max_arguments = 2,
+          .choices = "NODE trace|debug|info|warn|error"};
 }
 
 }  // namespace kvd::kvctl

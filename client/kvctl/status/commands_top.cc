@@ -1,4 +1,4 @@
-#include "client/kvctl/status/commands_top.h"
+// top: what the nodes are doing, live.
 
 #include <algorithm>
 #include <chrono>
@@ -8,8 +8,11 @@
 #include <string>
 #include <utility>
 
+#include "client/kvctl/cli/arguments.h"
+#include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/jobs/refresh.h"
+#include "client/kvctl/status/commands.h"
 #include "client/kvctl/status/render_top.h"
 #include "config/units.h"
 
@@ -34,10 +37,10 @@ class Sampler {
 
   client::Result<Sample> Take() {
     const Duration began = stopwatch_.Elapsed();
-    auto status = session_.Cluster()->GetStatus({.timeout = LookTime(session_)});
+    auto status = session_.cluster().GetStatus({.timeout = LookTime(session_)});
     if (!status.ok()) return status.error();
     const Duration status_at = stopwatch_.Elapsed();
-    auto ring = session_.Cluster()->GetRing({.timeout = LookTime(session_)});
+    auto ring = session_.cluster().GetRing({.timeout = LookTime(session_)});
     if (!ring.ok()) return ring.error();
     Sample sample{
         .status = *std::move(status), .ring = *std::move(ring), .at = stopwatch_.Elapsed()};
@@ -107,7 +110,7 @@ class Sampler {
   // Each partition is scanned once: watching must not add to its load.
   std::optional<std::string> TagOf(const Crowding& crowding) {
     const auto [known, is_new] = tags_.try_emplace(crowding.partition);
-    if (is_new) known->second = SampleTag(*session_.Cluster(), crowding, LookTime(session_));
+    if (is_new) known->second = SampleTag(session_.cluster(), crowding, LookTime(session_));
     return known->second;
   }
 
@@ -128,40 +131,35 @@ class Sampler {
   Stopwatch stopwatch_;
 };
 
-std::variant<Duration, Failure> IntervalOf(const CommandLine& line) {
+Result<Duration> IntervalOf(const CommandLine& line) {
   const std::string* text = line.Value("interval");
   if (text == nullptr) return Duration(std::chrono::seconds(1));
-  const auto interval = config::ParseDuration(*text);
-  if (!interval.ok()) return UsageFailure("--interval: " + Message(interval.status()));
-  if (*interval < kShortest) return UsageFailure("--interval: 100ms at least");
-  return *interval;
+  KVD_ASSIGN_OR_RETURN(const Duration interval,
+                       FromOption("interval", config::ParseDuration(*text)));
+  if (interval < kShortest) return UsageFailure("--interval: 100ms at least");
+  return interval;
 }
 
-std::variant<uint64_t, Failure> CountOf(const CommandLine& line) {
+Result<uint64_t> CountOf(const CommandLine& line) {
   const std::string* text = line.Value("count");
   if (text == nullptr) return uint64_t{0};
-  const auto count = config::ParseNumber(*text);
-  if (!count.ok()) return UsageFailure("--count: " + Message(count.status()));
-  if (*count == 0) return UsageFailure("--count: 1 at least");
-  return *count;
+  KVD_ASSIGN_OR_RETURN(const uint64_t count, FromOption("count", config::ParseNumber(*text)));
+  if (count == 0) return UsageFailure("--count: 1 at least");
+  return count;
 }
 
-}  // namespace
-
-ExitCode Top(Session& session, const CommandLine& line) {
-  const auto interval = IntervalOf(line);
-  if (const auto* failure = std::get_if<Failure>(&interval)) return session.Fail(*failure);
-  const auto count = CountOf(line);
-  if (const auto* failure = std::get_if<Failure>(&count)) return session.Fail(*failure);
-  if (session.Cluster() == nullptr) return ExitCode::kUsage;
+Result<> Top(Session& session, const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(const Duration interval, IntervalOf(line));
+  KVD_ASSIGN_OR_RETURN(const uint64_t count, CountOf(line));
+  KVD_RETURN_IF_ERROR(session.Connect());
 
   Sampler sampler(session);
   auto first = sampler.Take();
-  if (!first.ok()) return session.Fail(first.error());
+  if (!first.ok()) return first.error();
   Sample before = *std::move(first);
-  Rest(session, std::min(std::get<Duration>(interval), kFirstPage));
+  Rest(session, std::min(interval, kFirstPage));
   uint64_t pages = 0;
-  return Watch(session, std::get<Duration>(interval), [&]() -> Look {
+  return RefreshUntilDone(session, interval, [&]() -> Look {
     auto now = sampler.Take();
     if (!now.ok()) return {.error = now.error()};
     const Sample earlier = std::exchange(before, *std::move(now));
@@ -170,8 +168,25 @@ ExitCode Top(Session& session, const CommandLine& line) {
                                    : RenderTop(earlier, before, session.settings().out_colour,
                                                session.columns()),
             .state = std::to_string(pages),
-            .is_last = pages == std::get<uint64_t>(count)};
+            .is_last = pages == count};
   });
+}
+
+}  // namespace
+
+CommandSpec TopCommand() {
+  return {.name = "top",
+          .run = Top,
+          .usage = "[--interval DUR] [--count N]",
+          .text = "what the nodes are doing, live",
+          .more =
+              "Reads per second by the node that was asked, writes by the one that owns their\n"
+              "partition, and how long half of them and 99% took at most, about; how much the\n"
+              "nodes hold, how fast that grows, and the partitions that are written most.\n"
+              "q ends it.",
+          .examples = {"kvctl top", "kvctl top --interval 5s --count 12 -o json"},
+          .options = {{"interval", 0, "DUR", "", "between two looks, default 1s"},
+                      {"count", 0, "N", "", "stop after N pages"}}};
 }
 
 }  // namespace kvd::kvctl

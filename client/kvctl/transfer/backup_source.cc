@@ -49,7 +49,7 @@ void BackupSource::Begin(uint32_t partition, Index known) {
       .known = known,
       .max_bytes = static_cast<uint32_t>(std::clamp(page, kMinBackupPage, kMaxBackupPage)),
       .timeout = std::min(session_.TimeLeft().value_or(kBackupPageTimeout), kBackupPageTimeout)};
-  reader_.emplace(*session_.Cluster(), PartitionId{partition}, options);
+  reader_.emplace(session_.cluster(), PartitionId{partition}, options);
 }
 
 StatusOr<std::optional<client::PartitionPage>> BackupSource::NextPage() {

@@ -18,7 +18,7 @@ namespace kvd::kvctl {
 
 class BackupSource final : public backup::Source {
  public:
-  // `rate` is in bytes per second; 0: no limit. REQUIRES: session.Cluster() is not null.
+  // `rate` is in bytes per second; 0: no limit. REQUIRES: the session is connected.
   BackupSource(Session& session, const backup::Manifest& head, uint64_t rate);
 
   void Begin(uint32_t partition, Index known) override;

@@ -1,4 +1,4 @@
-#include "client/kvctl/transfer/commands_backup.h"
+// backup: create, list, verify and prune. Also what restore shares with them.
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -18,12 +18,13 @@
 #include "client/backup/verify.h"
 #include "client/files/file.h"
 #include "client/kvctl/cli/arguments.h"
-#include "client/kvctl/cli/grammar_backup.h"
 #include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/ttl.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/transfer/backup_source.h"
+#include "client/kvctl/transfer/commands.h"
 #include "client/kvctl/transfer/render_backup.h"
 #include "common/features.h"
 #include "config/units.h"
@@ -33,6 +34,8 @@ namespace {
 
 using FolderAccess = backup::Folder::Access;
 
+// Per second. tests/bench/README.md shows what it costs other clients.
+constexpr std::string_view kDefaultBackupRate = "4MiB";
 constexpr uint64_t kMinBackupRate = config::kKiB;
 constexpr Duration kReachTimeout = std::chrono::seconds(5);
 
@@ -43,12 +46,12 @@ StatusOr<uint64_t> BackupRateOf(const CommandLine& line) {
   return config::Refused(text, "is below 1KiB per second; give a unit, as in 50MiB");
 }
 
-std::optional<Failure> CheckBackupOutputs(Session& session, const CommandLine& line) {
+Result<> CheckBackupOutputs(Session& session, const CommandLine& line) {
   if (line.arguments[1] == "-" && session.console().out_is_terminal()) {
     return UsageFailure("standard output is a terminal; redirect it, or name a folder");
   }
   const std::string* metrics = line.Value("metrics-file");
-  if (metrics == nullptr) return std::nullopt;
+  if (metrics == nullptr) return Ok();
   std::error_code ignored;
   const auto status = std::filesystem::symlink_status(*metrics, ignored);
   const bool is_special =
@@ -56,7 +59,7 @@ std::optional<Failure> CheckBackupOutputs(Session& session, const CommandLine& l
   const auto folder = std::filesystem::absolute(*metrics, ignored).parent_path() / "";
   const bool will_be_made = folder == std::filesystem::absolute(line.arguments[1], ignored) / "";
   const bool is_writable = will_be_made || access(folder.c_str(), W_OK) == 0;
-  if (is_writable && !is_special && !metrics->empty() && *metrics != "-") return std::nullopt;
+  if (is_writable && !is_special && !metrics->empty() && *metrics != "-") return Ok();
   return UsageFailure(
       fmt::format("--metrics-file: {} cannot be replaced; name a regular file in a writable folder",
                   config::InQuotes(*metrics)));
@@ -87,13 +90,12 @@ StatusOr<backup::Created> WriteBackup(Session& session, const std::string& place
   return backup::Create(folder, source, head);
 }
 
-std::variant<backup::Created, Failure> BackUpCluster(Session& session, const std::string& place,
-                                                     const std::string& prefix, uint64_t rate) {
+Result<backup::Created> BackUpCluster(Session& session, const std::string& place,
+                                      const std::string& prefix, uint64_t rate) {
   const std::string advice = place == "-" ? "the backup is incomplete" : "run it again to resume";
   const LastWords words(InterruptedText(session, advice));
-  const auto reached = ReachAllNodes(session);
-  if (const auto* failure = std::get_if<Failure>(&reached)) return *failure;
-  const auto& [cluster, feature_level] = std::get<ReachedCluster>(reached);
+  KVD_ASSIGN_OR_RETURN(const ReachedCluster reached, ReachAllNodes(session));
+  const auto& [cluster, feature_level] = reached;
   // The nodes would refuse too, but only after the folder is made.
   if (!Includes(feature_level, Feature::kReadPartition)) {
     return Failure{
@@ -112,7 +114,7 @@ std::variant<backup::Created, Failure> BackUpCluster(Session& session, const std
   return failure;
 }
 
-ExitCode ReportCreated(Session& session, const CommandLine& line, const backup::Created& created) {
+Result<> ReportCreated(Session& session, const CommandLine& line, const backup::Created& created) {
   if (!created.damage.ok()) {
     session.Warn("DATA_DAMAGED",
                  Message(created.damage) +
@@ -125,52 +127,49 @@ ExitCode ReportCreated(Session& session, const CommandLine& line, const backup::
   }
   if (const std::string* file = line.Value("metrics-file")) {
     const Status written = WriteBackupMetrics(*file, created.backup.manifest);
-    if (!written.ok())
-      return session.Fail(
-          LocalFailure(Annotate(written, "the backup is complete, but --metrics-file failed")));
+    KVD_RETURN_IF_ERROR(
+        FromLocal(Annotate(written, "the backup is complete, but --metrics-file failed")));
   }
   const std::string result = RenderCreated(created, session.json());
   if (line.arguments[1] != "-") return PrintSummary(session, result);
   if (session.json() || !session.settings().quiet) session.console().WriteErr(result);
-  return ExitCode::kDone;
+  return Ok();
 }
 
-ExitCode CreateBackup(Session& session, const CommandLine& line) {
-  const auto prefix = BackupPrefixOf(line);
-  if (const auto* failure = std::get_if<Failure>(&prefix)) return session.Fail(*failure);
-  const auto rate = BackupRateOf(line);
-  if (!rate.ok()) return session.Fail(UsageFailure("--rate: " + Message(rate.status())));
-  if (const auto failure = CheckBackupOutputs(session, line)) return session.Fail(*failure);
-  if (session.Cluster() == nullptr) return ExitCode::kUsage;
-  const auto created =
-      BackUpCluster(session, line.arguments[1], std::get<std::string>(prefix), *rate);
-  if (const auto* failure = std::get_if<Failure>(&created)) return session.Fail(*failure);
-  return ReportCreated(session, line, std::get<backup::Created>(created));
+Result<> CreateBackup(Session& session, const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(const std::string prefix, BackupPrefixOf(line));
+  KVD_ASSIGN_OR_RETURN(const uint64_t rate, FromOption("rate", BackupRateOf(line)));
+  KVD_RETURN_IF_ERROR(CheckBackupOutputs(session, line));
+  KVD_RETURN_IF_ERROR(session.Connect());
+  KVD_ASSIGN_OR_RETURN(const backup::Created created,
+                       BackUpCluster(session, line.arguments[1], prefix, rate));
+  return ReportCreated(session, line, created);
 }
 
-ExitCode ListBackups(Session& session, const CommandLine& line) {
+Result<> ListBackups(Session& session, const CommandLine& line) {
   backup::Folder folder(line.arguments[1]);
   const Status opened = folder.Open(FolderAccess::kRead);
-  if (!opened.ok()) return session.Fail(BackupFailure(opened));
+  if (!opened.ok()) return BackupFailure(opened);
   ExitCode code = ExitCode::kDone;
   std::vector<backup::Backup> backups;
   std::string objects;
   for (const backup::ManifestId& id : folder.backups()) {
     auto manifest = folder.ReadManifest(id);
     if (!manifest.ok()) {
-      code = std::max(code, session.Fail(FaultFailure({manifest.status()})));
+      code = std::max(code, session.Report(FaultFailure({manifest.status()})));
       continue;
     }
     backups.push_back({id, *std::move(manifest)});
     objects += BackupJson(backups.back());
   }
-  if (backups.empty()) return code;
+  if (backups.empty()) return ExitWith(code);
   if (!folder.checkpoints().empty())
     session.Note("a further backup is under way or was interrupted");
   Table table = BackupTable(backups);
   table.Fit(session.columns(), std::to_array<std::string_view>({"TOOK", "WRITTEN"}));
-  return std::max(
-      code, session.Print(session.json() ? objects : table.Render(session.settings().out_colour)));
+  const bool colour = session.settings().out_colour;
+  return ExitWith(std::max(
+      code, session.Report(session.Print(session.json() ? objects : table.Render(colour)))));
 }
 
 backup::Progress ShownBy(const Session& session, BulkProgress& shown) {
@@ -202,10 +201,10 @@ StatusOr<backup::Verified> VerifyInput(Session& session, const CommandLine& line
   return backup::VerifyBackups(folder, {id}, progress);
 }
 
-ExitCode VerifyBackup(Session& session, const CommandLine& line) {
-  if (const auto failure = CheckBackupInput(session, line)) return session.Fail(*failure);
+Result<> VerifyBackup(Session& session, const CommandLine& line) {
+  KVD_RETURN_IF_ERROR(CheckBackupInput(session, line));
   const auto verified = VerifyInput(session, line);
-  if (!verified.ok()) return session.Fail(FaultFailure({verified.status()}));
+  if (!verified.ok()) return FaultFailure({verified.status()});
   if (verified->faults.empty())
     return PrintSummary(session, RenderVerified(*verified, session.json()));
   ExitCode code = ExitCode::kError;
@@ -213,39 +212,34 @@ ExitCode VerifyBackup(Session& session, const CommandLine& line) {
     Failure failure = fault.backups.empty() ? BackupFailure(fault.status) : FaultFailure(fault);
     if (fault.backups.empty()) failure.message += "; no intact backup needs it";
     failure.metadata["file"] = path;
-    code = std::max(code, session.Fail(failure));
+    code = std::max(code, session.Report(failure));
   }
-  return code;
+  return ExitWith(code);
 }
 
-std::variant<backup::Retention, Failure> RetentionOf(const CommandLine& line) {
+Result<backup::Retention> RetentionOf(const CommandLine& line) {
   if (!line.Has("keep") && !line.Has("keep-within")) {
     return UsageFailure(
         "backup prune: say which backups stay, as in --keep 7 or --keep-within 30d");
   }
-  const auto count = PositiveNumberOf(line, "keep", 1);
-  if (const auto* failure = std::get_if<Failure>(&count)) return *failure;
-  backup::Retention keep{.count = std::get<uint64_t>(count), .now = WallClockNow()};
+  KVD_ASSIGN_OR_RETURN(const uint64_t count, PositiveNumberOf(line, "keep", 1));
+  backup::Retention keep{.count = count, .now = WallClockNow()};
   if (const std::string* text = line.Value("keep-within")) {
-    const auto within = ParseTtl(*text);
-    if (!within.ok()) return UsageFailure("--keep-within: " + Message(within.status()));
-    keep.within = *within;
+    KVD_ASSIGN_OR_RETURN(keep.within, FromOption("keep-within", ParseTtl(*text)));
   }
   return keep;
 }
 
-ExitCode PruneBackups(Session& session, const CommandLine& line) {
-  const auto keep = RetentionOf(line);
-  if (const auto* failure = std::get_if<Failure>(&keep)) return session.Fail(*failure);
+Result<> PruneBackups(Session& session, const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(const backup::Retention keep, RetentionOf(line));
   backup::Folder folder(line.arguments[1]);
   const Status opened = folder.Open(FolderAccess::kPrune);
-  if (!opened.ok()) return session.Fail(BackupFailure(opened));
+  if (!opened.ok()) return BackupFailure(opened);
   const LastWords words(InterruptedText(session, "the backups that stay are unharmed"));
   BulkProgress shown(session, "pruning");
-  const auto pruned =
-      backup::Prune(folder, std::get<backup::Retention>(keep), ShownBy(session, shown));
+  const auto pruned = backup::Prune(folder, keep, ShownBy(session, shown));
   shown.Erase();
-  if (!pruned.ok()) return session.Fail(BackupFailure(pruned.status()));
+  if (!pruned.ok()) return BackupFailure(pruned.status());
   return PrintSummary(session, RenderPruned(*pruned, session.json()));
 }
 
@@ -265,19 +259,19 @@ StatusOr<std::string> SetPin(const CommandLine& line, bool pinned) {
   return chosen.id.name;
 }
 
-ExitCode PinOrUnpin(Session& session, const CommandLine& line) {
+Result<> PinOrUnpin(Session& session, const CommandLine& line) {
   const bool pinned = line.arguments[0] == "pin";
   if (!pinned && !line.Has("backup")) {
-    return session.Fail(UsageFailure("backup unpin: name the backup with --backup NAME"));
+    return UsageFailure("backup unpin: name the backup with --backup NAME");
   }
   const auto name = SetPin(line, pinned);
-  if (!name.ok()) return session.Fail(BackupFailure(name.status()));
+  if (!name.ok()) return BackupFailure(name.status());
   return PrintSummary(session, RenderPin(*name, pinned, session.json()));
 }
 
 struct BackupAction {
   std::string_view name;
-  ExitCode (*run)(Session&, const CommandLine&);
+  Result<> (*run)(Session&, const CommandLine&);
   bool takes_pipe = false;
   std::array<std::string_view, 4> options{};
 };
@@ -291,7 +285,7 @@ constexpr std::array kBackupActions = std::to_array<BackupAction>({
     {"unpin", PinOrUnpin, false, {"backup"}},
 });
 
-std::optional<Failure> CheckBackupUsage(const BackupAction& action, const CommandLine& line) {
+Result<> CheckBackupUsage(const BackupAction& action, const CommandLine& line) {
   for (const OptionSpec& option : line.command->options) {
     if (!line.Has(option.name) || std::ranges::count(action.options, option.name) > 0) continue;
     return UsageFailure(
@@ -300,38 +294,77 @@ std::optional<Failure> CheckBackupUsage(const BackupAction& action, const Comman
   const std::string& place = line.arguments[1];
   if (!place.empty() && (place != "-" || action.takes_pipe) &&
       place.find("://") == std::string::npos)
-    return std::nullopt;
+    return Ok();
   return UsageFailure(fmt::format("backup {}: DIR is {}; name a local folder{}", action.name,
                                   config::InQuotes(place),
                                   action.takes_pipe ? ", or - for a pipe" : ""));
 }
 
-}  // namespace
-
-ExitCode RunBackup(Session& session, const CommandLine& line) {
+Result<> RunBackup(Session& session, const CommandLine& line) {
   const std::string_view name = line.arguments[0];
   const auto* action = std::ranges::find(kBackupActions, name, &BackupAction::name);
   if (action == kBackupActions.end()) {
-    return session.Fail(UsageFailure(
+    return UsageFailure(
         fmt::format("backup: {} is not one of create, list, verify, prune, pin, unpin{}",
-                    config::InQuotes(name), name == "restore" ? "; use kvctl restore" : "")));
+                    config::InQuotes(name), name == "restore" ? "; use kvctl restore" : ""));
   }
-  if (const auto failure = CheckBackupUsage(*action, line)) return session.Fail(*failure);
+  KVD_RETURN_IF_ERROR(CheckBackupUsage(*action, line));
   session.LiftDefaultTimeout();
   return action->run(session, line);
 }
 
-std::variant<std::string, Failure> BackupPrefixOf(const CommandLine& line) {
+}  // namespace
+
+CommandSpec BackupCommand() {
+  static const std::string rate =
+      "create: per second, default " + std::string(kDefaultBackupRate) + "; 0: no limit";
+  return {
+      .name = "backup",
+      .run = RunBackup,
+      .usage = "create|list|verify|prune|pin|unpin DIR",
+      .text = "back up a running cluster, and manage the backups",
+      .more =
+          "create adds a whole backup to DIR, and stores only values that DIR lacks. It has\n"
+          "every write that was acknowledged before the command began. Each partition is\n"
+          "exact at one moment, but the moments differ: of two writes during the backup, it\n"
+          "may have only the later one. A batch is never split. After an interruption, run\n"
+          "it again. It needs the right to read the whole prefix. - is a pipe.\n"
+          "\n"
+          "The others need no cluster. verify names every damaged file: rc 11. prune keeps\n"
+          "the latest N backups of each cluster and prefix, those of --keep-within, and\n"
+          "those that are pinned or renamed. It verifies them first. There is no time limit\n"
+          "unless --timeout is given: rc 12 if it is over.",
+      .examples = {"kvctl backup create backups", "kvctl backup list backups",
+                   "kvctl backup verify backups", "kvctl backup prune backups --keep 7",
+                   "kvctl backup prune backups --keep-within 30d", "kvctl backup pin backups",
+                   "kvctl backup create - --prefix user: --rate 50MiB"},
+      .min_arguments = 2,
+      .max_arguments = 2,
+      .choices = "create|list|verify|prune|pin|unpin FILE",
+      .options = {{.name = "prefix",
+                   .value = "PREFIX",
+                   .text = "create: only the keys that begin with PREFIX",
+                   .choices = "KEY",
+                   .once = true},
+                  {"rate", 0, "SIZE", "", rate},
+                  {"metrics-file", 0, "FILE", "", "create: metrics of a success, for Prometheus"},
+                  {"backup", 0, "NAME", "", "verify, pin, unpin: this backup"},
+                  {"keep", 0, "N", "", "prune: how many backups stay, 1 or more"},
+                  {"keep-within", 0, "TIME", "", "prune: keep those of TIME before the latest"},
+                  kKeyEncoding}};
+}
+
+Result<std::string> BackupPrefixOf(const CommandLine& line) {
   if (!line.Has("prefix")) return std::string();
   return KeyOf(*line.Value("prefix"), line);
 }
 
-std::optional<Failure> CheckBackupInput(Session& session, const CommandLine& line) {
+Result<> CheckBackupInput(Session& session, const CommandLine& line) {
   if (line.arguments.back().empty()) return UsageFailure("DIR is empty; name a folder, or -");
-  if (line.arguments.back() != "-") return std::nullopt;
+  if (line.arguments.back() != "-") return Ok();
   session.TakeInput();
   if (line.Has("backup")) return UsageFailure("--backup goes with a folder; a pipe has one backup");
-  if (!session.console().in_is_terminal()) return std::nullopt;
+  if (!session.console().in_is_terminal()) return Ok();
   return UsageFailure("standard input is a terminal; redirect it, or name a folder");
 }
 
@@ -339,18 +372,18 @@ backup::StreamReader StreamOfInput(Session& session) {
   return {"standard input", [&session] { return session.console().ReadSome(); }};
 }
 
-std::variant<ReachedCluster, Failure> ReachAllNodes(Session& session) {
+Result<ReachedCluster> ReachAllNodes(Session& session) {
   const auto timeout = [&] {
     return std::min(session.TimeLeft().value_or(kReachTimeout), kReachTimeout);
   };
-  auto status = session.Cluster()->GetStatus({.timeout = timeout()});
+  auto status = session.cluster().GetStatus({.timeout = timeout()});
   if (!status.ok()) return BulkFailure(session, status.error());
   if (status->epoch.value == 0 || status->partitions == 0) {
     return Failure{ExitCode::kRefused, "NODE_JOINING",
                    "the cluster is not founded yet; wait with kvctl wait --ready"};
   }
   session.Widen(*status);
-  const auto ping = session.Cluster()->Ping({.timeout = timeout()});
+  const auto ping = session.cluster().Ping({.timeout = timeout()});
   if (!ping.ok()) return BulkFailure(session, ping.error());
   return ReachedCluster{*std::move(status), ping->feature_level};
 }

@@ -1,32 +1,29 @@
-#include "client/kvctl/transfer/commands_export.h"
+// export: the keys of a range as JSON lines, partition by partition.
 
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
 #include <filesystem>
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
-#include <variant>
 
 #include "client/files/file.h"
 #include "client/kvctl/cli/arguments.h"
+#include "client/kvctl/cli/result.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/term/layout.h"
+#include "client/kvctl/transfer/commands.h"
 #include "client/kvctl/transfer/export_file.h"
 #include "client/kvctl/transfer/export_format.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
 namespace {
-
-std::optional<Failure> FailureUnlessOk(const Status& status) {
-  if (status.ok()) return std::nullopt;
-  return LocalFailure(status);
-}
 
 // The regular file that an export to `name` creates or replaces, behind any symbolic links.
 // nullopt: a stream, such as a pipe, a device, or an open descriptor (/dev/stdout leads to /proc).
@@ -49,95 +46,114 @@ std::optional<std::string> FileToReplace(const std::string& name) {
   return path.string();
 }
 
-std::optional<Failure> CheckExportName(const std::string& name) {
+Result<> CheckExportName(const std::string& name) {
   if (name.empty()) return UsageFailure("export: FILE is empty; name a file, or -");
-  if (!name.ends_with(':')) return std::nullopt;
+  if (!name.ends_with(':')) return Ok();
   return UsageFailure(fmt::format(
       "export: FILE {0} looks like a prefix; did you mean --prefix {0}?", config::InQuotes(name)));
 }
 
-ExitCode ExportToStream(Session& session, const RangeQuery& query, const ExportFormat& format,
+Result<> ExportToStream(Session& session, const RangeQuery& query, const ExportFormat& format,
                         const std::string& name) {
   static constexpr std::string_view kIncomplete = "the export is incomplete";
   files::File file;
   uint64_t keys = 0;
-  ExitCode printed = ExitCode::kDone;
+  bool cannot_print = false;
   bool is_first = true;
   const bool shows_lines = name == "-" && session.console().out_is_terminal();
-  const auto write = [&](const client::ScanPage& page,
-                         const client::PartitionWalk&) -> std::optional<Failure> {
+  const auto write = [&](const client::ScanPage& page, const client::PartitionWalk&) {
     keys += page.entries.size();
     std::string part = format.Encode(page.entries, std::exchange(is_first, false));
     if (shows_lines) part = format.delimiter ? TextOnTerminal(part) : JsonOnTerminal(part);
     if (name == "-") {
-      printed = session.Print(part, kIncomplete);
-      return printed == ExitCode::kDone ? std::nullopt : std::optional(Failure{});
+      Result<> printed = session.Print(part, kIncomplete);
+      cannot_print = !printed.ok();
+      return printed;
     }
     const Status opened =
         file.is_open() ? OkStatus() : file.Open(name, O_WRONLY | O_CREAT | O_TRUNC);
-    return FailureUnlessOk(opened.ok() ? file.Write(part) : opened);
+    return FromLocal(opened.ok() ? file.Write(part) : opened);
   };
   const LastWords words(InterruptedText(session, kIncomplete));
-  auto failure = WalkRange(session, query, shows_lines ? "" : "exporting", write);
-  if (printed != ExitCode::kDone) return printed;  // Print() has reported it.
-  if (!failure)
-    failure = FailureUnlessOk(file.is_open() ? file.Finish() : session.console().FinishOut());
-  if (failure) {
-    failure->message += fmt::format("; {}", kIncomplete);
-    return session.Fail(*failure);
-  }
+  Result<> result = WalkRange(session, query, shows_lines ? "" : "exporting", write);
+  if (cannot_print) return result;  // Print() has added kIncomplete.
+  if (result.ok())
+    result = FromLocal(file.is_open() ? file.Finish() : session.console().FinishOut());
+  if (!result.ok()) return WithSuffix(result.status(), fmt::format("; {}", kIncomplete));
   session.Note("exported " + Plural(keys, "key") + (name == "-" ? "" : " to " + name));
-  return ExitCode::kDone;
+  return Ok();
 }
 
-ExitCode ExportToFile(Session& session, RangeQuery query, const ExportFormat& format,
+Result<> ExportToFile(Session& session, RangeQuery query, const ExportFormat& format,
                       ExportFile& file) {
   query.options.after = file.position();
   const auto write = [&](const client::ScanPage& page, const client::PartitionWalk& walk) {
     const std::string part = format.Encode(page.entries, /*is_first=*/file.position().empty());
-    return FailureUnlessOk(file.Append(part, page.entries.size(), walk.position()));
+    return FromLocal(file.Append(part, page.entries.size(), walk.position()));
   };
   const LastWords words(InterruptedText(session, "to continue: --resume"));
-  auto failure = WalkRange(session, query, "exporting", write);
-  if (!failure) failure = FailureUnlessOk(file.Finish());
-  if (failure && file.is_begun()) {
+  Result<> result = WalkRange(session, query, "exporting", write);
+  if (result.ok()) result = FromLocal(file.Finish());
+  if (!result.ok()) {
+    if (!file.is_begun()) return result;
     // After a fault of the disk, only the earlier checkpoint can be trusted.
-    if (failure->reason != "LOCAL_FILE") file.Checkpoint().IgnoreError();
-    failure->message += ". To continue: --resume";
+    if (result.status().reason != "LOCAL_FILE") file.Checkpoint().IgnoreError();
+    return WithSuffix(result.status(), ". To continue: --resume");
   }
-  if (failure) return session.Fail(*failure);
   const std::string done = "exported " + Plural(file.keys(), "key") + " to " + file.name();
-  if (session.json()) return session.Print(fmt::format("{{\"exported\":{}}}\n", file.keys()), done);
-  return PrintSummary(session, Visible(done) + "\n");
+  if (!session.json()) return PrintSummary(session, Visible(done) + "\n");
+  return session.Print(nlohmann::json{{"exported", file.keys()}}.dump() + "\n", done);
 }
 
-}  // namespace
-
-ExitCode Export(Session& session, const CommandLine& line) {
-  const auto query = RangeQueryOf(line, client::Want::kValues);
-  if (const auto* failure = std::get_if<Failure>(&query)) return session.Fail(*failure);
-  if (session.Cluster() == nullptr) return ExitCode::kUsage;
+Result<> Export(Session& session, const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(const RangeQuery query, RangeQueryOf(line, client::Want::kValues));
+  KVD_RETURN_IF_ERROR(session.Connect());
   session.LiftDefaultTimeout();
   const std::string name = line.arguments.empty() ? "-" : line.arguments[0];
-  if (const auto failure = CheckExportName(name)) return session.Fail(*failure);
-  const auto chosen = ExportFormatOf(line, name);
-  if (const auto* failure = std::get_if<Failure>(&chosen)) return session.Fail(*failure);
-  const auto& format = std::get<ExportFormat>(chosen);
+  KVD_RETURN_IF_ERROR(CheckExportName(name));
+  KVD_ASSIGN_OR_RETURN(const ExportFormat format, ExportFormatOf(line, name));
   if (name.ends_with(".json"))
     session.Note("the file has a JSON object per line; jq -s makes an array of them");
   const auto target = FileToReplace(name);
   if (!target) {
-    if (!line.Has("resume"))
-      return ExportToStream(session, std::get<RangeQuery>(query), format, name);
-    return session.Fail(UsageFailure("export: --resume goes with a regular FILE"));
+    if (!line.Has("resume")) return ExportToStream(session, query, format, name);
+    return UsageFailure("export: --resume goes with a regular FILE");
   }
-  const auto ping = session.Cluster()->Ping({.timeout = session.TimeLeft()});
-  if (!ping.ok()) return session.Fail(ping.error());
+  const auto ping = session.cluster().Ping({.timeout = session.TimeLeft()});
+  if (!ping.ok()) return ping.error();
   ExportFile file(*target, ping->cluster_id.value_or(Uuid{}).ToString(), format.name());
-  if (line.Has("resume")) {
-    if (const auto failure = FailureUnlessOk(file.Resume())) return session.Fail(*failure);
-  }
-  return ExportToFile(session, std::get<RangeQuery>(query), format, file);
+  if (line.Has("resume")) KVD_RETURN_IF_ERROR(FromLocal(file.Resume()));
+  return ExportToFile(session, query, format, file);
+}
+
+}  // namespace
+
+CommandSpec ExportCommand() {
+  return {.name = "export",
+          .run = Export,
+          .usage = "[FILE|-] [--prefix PREFIX] [--format FORMAT] [--resume]",
+          .text = "write keys and values to a file",
+          .more =
+              "Writes a line per key, in no order, to FILE or standard output: CSV or TSV if\n"
+              "FILE ends in .csv or .tsv, else JSON lines. A further .gz compresses it. A key\n"
+              "that exists throughout comes exactly once, but an export is no snapshot.\n"
+              "\n"
+              "FILE appears when it is complete, and only you may read it. Until then there are\n"
+              "FILE.partial and FILE.resume, from which --resume continues after any\n"
+              "interruption. There is no time limit unless --timeout is given: rc 12 if it is\n"
+              "over.",
+          .examples = {"kvctl export all.jsonl", "kvctl export all.jsonl --resume",
+                       "kvctl export --prefix user: -", "kvctl export users.csv.gz --prefix user:"},
+          .max_arguments = 1,
+          .choices = "FILE",
+          .options = {kKeyPrefix,
+                      kFromKey,
+                      kToKey,
+                      {"format", 0, "FORMAT", "", "jsonl csv tsv; default by the name of FILE",
+                       false, "jsonl|csv|tsv"},
+                      {"resume", 0, "", "", "continue an interrupted export to FILE"},
+                      kConsistency,
+                      kKeyEncoding}};
 }
 
 }  // namespace kvd::kvctl

@@ -1,4 +1,4 @@
-#include "client/kvctl/transfer/commands_import.h"
+// import: puts the keys of JSON lines through the pipeline.
 
 #include <fmt/format.h>
 
@@ -15,11 +15,13 @@
 #include "client/files/file.h"
 #include "client/formats/import_input.h"
 #include "client/kvctl/cli/arguments.h"
+#include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/term/layout.h"
 #include "client/kvctl/transfer/cluster_clock.h"
+#include "client/kvctl/transfer/commands.h"
 #include "client/kvctl/transfer/import_writer.h"
 #include "config/units.h"
 
@@ -30,13 +32,13 @@ constexpr size_t kMaxBadLines = 10;
 
 using InputOptions = formats::ImportInput::Options;
 
-std::optional<Failure> TakeTableOptions(const CommandLine& line, formats::TableOptions& table) {
+Result<> TakeTableOptions(const CommandLine& line, formats::TableOptions& table) {
   if (line.Has("header") && line.Has("no-header")) {
     return UsageFailure("import: give one of --header and --no-header");
   }
   if (line.Has("header") || line.Has("no-header")) table.has_header = line.Has("header");
   const std::string* text = line.Value("delimiter");
-  if (text == nullptr) return std::nullopt;
+  if (text == nullptr) return Ok();
   const std::string delimiter = *text == "tab" || *text == "\\t" ? "\t" : *text;
   const auto byte = static_cast<unsigned char>(delimiter[0]);
   if (delimiter.size() != 1 || byte == '"' ||
@@ -45,15 +47,13 @@ std::optional<Failure> TakeTableOptions(const CommandLine& line, formats::TableO
                                     config::InQuotes(*text)));
   }
   table.delimiter = delimiter[0];
-  return std::nullopt;
+  return Ok();
 }
 
-std::variant<InputOptions, Failure> InputOptionsOf(const CommandLine& line) {
-  const auto from = PositiveNumberOf(line, "from-line", 1);
-  if (const auto* failure = std::get_if<Failure>(&from)) return *failure;
-  InputOptions options{
-      .name = line.arguments[0], .first_line = std::get<uint64_t>(from), .now = WallClockNow()};
-  if (auto failure = TakeTableOptions(line, options.table)) return *std::move(failure);
+Result<InputOptions> InputOptionsOf(const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(const uint64_t from, PositiveNumberOf(line, "from-line", 1));
+  InputOptions options{.name = line.arguments[0], .first_line = from, .now = WallClockNow()};
+  KVD_RETURN_IF_ERROR(TakeTableOptions(line, options.table));
   std::error_code ignored;
   if (options.name != "-" && std::filesystem::is_directory(options.name, ignored)) {
     return Failure{.reason = "LOCAL_FILE",
@@ -77,13 +77,13 @@ class ImportClock {
   // A pipe may bring the first such record during an outage, which only puts would outlast.
   void AskEarly() {
     if (clock_) return;
-    const auto status = session_.Cluster()->GetStatus({.timeout = LookTime(session_)});
+    const auto status = session_.cluster().GetStatus({.timeout = LookTime(session_)});
     if (status.ok()) clock_.emplace(*status);
   }
 
-  std::variant<UnixMillis, Failure> Now() {
+  Result<UnixMillis> Now() {
     if (clock_) return clock_->Now();
-    const auto status = session_.Cluster()->GetStatus({.timeout = BulkTimeout(session_)});
+    const auto status = session_.cluster().GetStatus({.timeout = BulkTimeout(session_)});
     if (!status.ok() && needs_cluster_) return BulkFailure(session_, status.error());
     return clock_.emplace(status.ok() ? *status : client::ClusterStatus{}).Now();
   }
@@ -113,9 +113,8 @@ class ImportPass {
     while (auto record = NextRecord()) {
       const bool has_end = record->expiry.kind == client::Expiry::Kind::kAt;
       const auto now = has_end ? clock_.Now() : UnixMillis{0};
-      if (const auto* failure = std::get_if<Failure>(&now)) return failures_.push_back(*failure);
-      const bool has_expired =
-          has_end && std::cmp_less_equal(record->expiry.milliseconds, std::get<UnixMillis>(now));
+      if (!now.ok()) return failures_.push_back(now.status());
+      const bool has_expired = has_end && std::cmp_less_equal(record->expiry.milliseconds, *now);
       ++(has_expired ? expired_ : records_);
       if (!has_expired && !take(*std::move(record))) return;
       progress.Show(records_, bytes_read_, size_);
@@ -203,7 +202,7 @@ struct ImportTotals {
   bool dry_run = false;
 };
 
-ExitCode ReportImport(Session& session, const ImportPass& pass, const ImportTotals& totals) {
+Result<> ReportImport(Session& session, const ImportPass& pass, const ImportTotals& totals) {
   pass.TellFormatAndCaveats();
   std::string done =
       (totals.dry_run ? "would import " : "imported ") + Plural(totals.imported, "key");
@@ -217,20 +216,20 @@ ExitCode ReportImport(Session& session, const ImportPass& pass, const ImportTota
                                         {"read_as", pass.format()}};
     return session.Print(object.dump() + "\n", done);
   }
-  return session.settings().quiet ? ExitCode::kDone : session.Print(done + "\n", done);
+  return session.PrintUnlessQuiet(done + "\n", done);
 }
 
-ExitCode CheckRecords(Session& session, ImportPass& reader) {
+Result<> CheckRecords(Session& session, ImportPass& reader) {
   const LastWords words(InterruptedText(session, "nothing was written"));
   reader.ReadAll("checking", [](const formats::Record&) { return true; });
   std::vector<Failure> failures = reader.failures();
-  if (failures.empty()) return ExitCode::kDone;
+  if (failures.empty()) return Ok();
   failures.back().message += reader.HowItWasRead() + ". Nothing was written";
-  for (const Failure& failure : failures) session.Fail(failure);
-  return failures.front().exit_code;
+  for (const Failure& failure : failures) session.Report(failure);
+  return ExitWith(failures.front().exit_code);
 }
 
-ExitCode WriteRecords(Session& session, ImportPass& reader, ImportWriter& writer) {
+Result<> WriteRecords(Session& session, ImportPass& reader, ImportWriter& writer) {
   // A signal ends the process even while it waits for input, so the advice must be ready before.
   LastNumber advice(InterruptedText(session, "to continue: --from-line"), writer.next_line());
   reader.ReadAll("importing", [&](formats::Record record) {
@@ -245,42 +244,77 @@ ExitCode WriteRecords(Session& session, ImportPass& reader, ImportWriter& writer
         {.imported = writer.written(), .expired = reader.expired(), .existing = writer.existing()});
   }
   Failure failure = writer.failure() ? *writer.failure() : reader.failures().front();
-  if (reader.starts_beyond_end()) return session.Fail(failure);
+  if (reader.starts_beyond_end()) return failure;
   failure.message += reader.HowItWasRead();
   failure.metadata["from_line"] = std::to_string(writer.next_line());
   if (writer.written() > 0 || writer.next_line() > 1) {
     failure.message += fmt::format(". Imported {}; to continue: --from-line {}",
                                    Plural(writer.written(), "key"), writer.next_line());
   }
-  return session.Fail(failure);
+  return failure;
 }
 
-}  // namespace
-
-ExitCode Import(Session& session, const CommandLine& line) {
+Result<> Import(Session& session, const CommandLine& line) {
   const std::string& name = line.arguments[0];
   if (name == "-") session.TakeInput();
-  const auto given = InputOptionsOf(line);
-  if (const auto* failure = std::get_if<Failure>(&given)) return session.Fail(*failure);
-  const auto& options = std::get<InputOptions>(given);
+  KVD_ASSIGN_OR_RETURN(const InputOptions options, InputOptionsOf(line));
   session.LiftDefaultTimeout();
-  if (session.Cluster() == nullptr) return ExitCode::kUsage;
+  KVD_RETURN_IF_ERROR(session.Connect());
 
   ImportClock clock(session, /*needs_cluster=*/!line.Has("dry-run"));
   ImportPass check(session, clock, options, kMaxBadLines);
   if (check.can_be_read_twice() || line.Has("dry-run")) {
-    if (const ExitCode code = CheckRecords(session, check); code != ExitCode::kDone) return code;
+    KVD_RETURN_IF_ERROR(CheckRecords(session, check));
   }
   if (line.Has("dry-run")) {
     return ReportImport(session, check,
                         {.imported = check.records(), .expired = check.expired(), .dry_run = true});
   }
-  client::Pipeline* pipeline = session.Pipeline();
-  if (pipeline == nullptr) return ExitCode::kUsage;
+  KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session.OpenPipeline());
   if (!check.can_be_read_twice()) clock.AskEarly();
   ImportPass reader(session, clock, options, /*max_failures=*/1);
   ImportWriter writer(session, *pipeline, line.Has("if-absent"), options.first_line);
   return WriteRecords(session, reader, writer);
+}
+
+}  // namespace
+
+CommandSpec ImportCommand() {
+  return {.name = "import",
+          .run = Import,
+          .usage = "FILE|- [--format FORMAT] [--if-absent] [--dry-run]",
+          .text = "put the keys of a file: JSON, CSV, .env, etcd, Consul",
+          .more =
+              "Tells the format from the name and the content, also of a gzipped file:\n"
+              "  jsonl   {\"key\":\"a\",\"value\":\"1\"}, one after the other, as export writes\n"
+              "  json    the same, in an array\n"
+              "  object  {\"a\":\"1\",\"b\":2}\n"
+              "  csv tsv rows of a key and a value, or a header with the names of the fields\n"
+              "  env     NAME=VALUE\n"
+              "  etcd    the output of etcdctl get --prefix -w json\n"
+              "  consul  the output of consul kv export\n"
+              "Further fields are ttl_ms or expires_at_ms, and encoding (utf-8 or base64).\n"
+              "Of several lines with one key the last wins, with --if-absent the first. Lines\n"
+              "that have expired by the cluster's clock are left out and counted. If the last\n"
+              "line of a key has expired, the key keeps the value of the earlier line.\n"
+              "\n"
+              "A file is checked first, and a bad line means rc 11 with nothing written. A pipe\n"
+              "is imported up to its first bad line. An import that stops names the line for\n"
+              "--from-line. There is no time limit unless --timeout is given: rc 12 if it is\n"
+              "over. A cluster's lower limits on keys and values show only while writing.",
+          .examples = {"kvctl import all.jsonl", "zcat all.jsonl.gz | kvctl import -",
+                       "kvctl import users.csv.gz --dry-run"},
+          .min_arguments = 1,
+          .max_arguments = 1,
+          .choices = "FILE",
+          .options = {{"format", 0, "FORMAT", "", "one of those above", false,
+                       "jsonl|json|object|csv|tsv|env|etcd|consul"},
+                      {"delimiter", 0, "SIGN", "", "of a table; default: comma, semicolon or tab"},
+                      {"header", 0, "", "", "the first row of a table is no key"},
+                      {"no-header", 0, "", "", "the first row of a table is a key"},
+                      {"if-absent", 0, "", "", "leave keys that exist as they are"},
+                      {"dry-run", 0, "", "", "check the lines, and write nothing"},
+                      {"from-line", 0, "N", "", "skip the lines before line N"}}};
 }
 
 }  // namespace kvd::kvctl

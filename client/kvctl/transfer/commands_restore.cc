@@ -1,23 +1,24 @@
-#include "client/kvctl/transfer/commands_restore.h"
+// restore: puts the keys of a backup through a pipeline. A folder is read twice, first to check it
+// and the cluster. A pipe is read once, and each piece is checked before its keys are written.
 
 #include <fmt/format.h>
 
 #include <optional>
 #include <string>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "client/backup/folder.h"
 #include "client/backup/order.h"
 #include "client/backup/read.h"
 #include "client/backup/restore_plan.h"
-#include "client/kvctl/cli/guards.h"
+#include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/cli/result.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/transfer/cluster_clock.h"
-#include "client/kvctl/transfer/commands_backup.h"
+#include "client/kvctl/transfer/commands.h"
 #include "client/kvctl/transfer/import_writer.h"
 #include "client/kvctl/transfer/render_backup.h"
 
@@ -38,17 +39,15 @@ class Restoration {
   Restoration(Session& session, const CommandLine& line, std::string prefix)
       : session_(session), line_(line), prefix_(std::move(prefix)) {}
 
-  ExitCode Run() {
-    if (const Status opened = Open(); !opened.ok()) return session_.Fail(FaultFailure({opened}));
-    if (session_.Cluster() == nullptr) return ExitCode::kUsage;
-    const std::optional<Failure> unreached = AskTarget();
-    if (line_.Has("plan")) return ShowPlan(unreached);
-    if (unreached) return session_.Fail(*unreached);
-    if (const auto failure = CheckEmptyPrefix()) return session_.Fail(*failure);
+  Result<> Run() {
+    if (const Status opened = Open(); !opened.ok()) return FaultFailure({opened});
+    KVD_RETURN_IF_ERROR(session_.Connect());
+    const Result<> reached = AskTarget();
+    if (line_.Has("plan")) return ShowPlan(reached.ok());
+    KVD_RETURN_IF_ERROR(reached);
+    KVD_RETURN_IF_ERROR(CheckEmptyPrefix());
     if (folder_) {
-      if (const auto failure = CheckOrigin(backup_.manifest.series, backup_.manifest.cluster)) {
-        return session_.Fail(*failure);
-      }
+      KVD_RETURN_IF_ERROR(CheckOrigin(backup_.manifest.series, backup_.manifest.cluster));
       const auto plan = MakePlan();
       if (!plan.ok()) return FailAfter(0, FaultFailure({plan.status()}));
       if (const auto misfit = FindMisfit(*plan, target_, feature_level_))
@@ -69,19 +68,17 @@ class Restoration {
     return OkStatus();
   }
 
-  std::optional<Failure> AskTarget() {
-    auto reached = ReachAllNodes(session_);
-    if (const auto* failure = std::get_if<Failure>(&reached)) return *failure;
-    auto& cluster = std::get<ReachedCluster>(reached);
+  Result<> AskTarget() {
+    KVD_ASSIGN_OR_RETURN(ReachedCluster cluster, ReachAllNodes(session_));
     target_ = std::move(cluster.status);
     feature_level_ = cluster.feature_level;
     clock_ = ClusterClock(target_);
-    return std::nullopt;
+    return Ok();
   }
 
-  std::optional<Failure> CheckEmptyPrefix() {
+  Result<> CheckEmptyPrefix() {
     const bool overwrites_all = line_.Has("overwrite") && line_.Has("prefix") && prefix_.empty();
-    if (!overwrites_all && !line_.Has("confirm")) return std::nullopt;
+    if (!overwrites_all && !line_.Has("confirm")) return Ok();
     std::string danger = "an empty prefix overwrites all keys";
     const backup::Manifest& manifest = backup_.manifest;
     if (folder_ && target_.cluster_id != manifest.series.cluster_id) {
@@ -97,12 +94,10 @@ class Restoration {
   }
 
   // A backup of another cluster may be a slip: the wrong folder, or the wrong context.
-  std::optional<Failure> CheckOrigin(const backup::Series& series, std::string_view cluster) {
-    if (!line_.Has("overwrite") || target_.cluster_id == series.cluster_id) return std::nullopt;
-    if (line_.Has("confirm") || session_.settings().yes) return std::nullopt;
-    if (!MayHaveKeys(prefix_.size() > series.prefix.size() ? prefix_ : series.prefix)) {
-      return std::nullopt;
-    }
+  Result<> CheckOrigin(const backup::Series& series, std::string_view cluster) {
+    if (!line_.Has("overwrite") || target_.cluster_id == series.cluster_id) return Ok();
+    if (line_.Has("confirm") || session_.settings().yes) return Ok();
+    if (!MayHaveKeys(prefix_.size() > series.prefix.size() ? prefix_ : series.prefix)) return Ok();
     const std::string facts = Origins(series, cluster);
     if (!session_.settings().may_ask || !folder_) {
       return UsageFailure(fmt::format("restore: the {}; add --yes to go on", facts));
@@ -111,11 +106,11 @@ class Restoration {
       return Failure{.reason = "DECLINED", .message = "nothing was restored"};
     }
     session_.StartClock();
-    return std::nullopt;
+    return Ok();
   }
 
   bool MayHaveKeys(const std::string& prefix) {
-    const auto page = session_.Cluster()->Scan(
+    const auto page = session_.cluster().Scan(
         {.prefix = prefix},
         {.timeout = BulkTimeout(session_), .want = client::Want::kKeys, .limit = 1});
     return !page.ok() || !page->entries.empty() || !page->next.empty();
@@ -140,21 +135,21 @@ class Restoration {
     return plan;
   }
 
-  ExitCode ShowPlan(const std::optional<Failure>& unreached) {
+  Result<> ShowPlan(bool is_reached) {
     const auto plan = MakePlan();
-    if (!plan.ok()) return session_.Fail(FaultFailure({plan.status()}));
-    const auto misfit = unreached ? std::nullopt : FindMisfit(*plan, target_, feature_level_);
+    if (!plan.ok()) return FaultFailure({plan.status()});
+    const auto misfit = is_reached ? FindMisfit(*plan, target_, feature_level_) : std::nullopt;
     std::string verdict =
         fmt::format("cluster {} {} take it", target_.cluster, misfit ? "cannot" : "can");
     if (!misfit && IsTight(*plan, target_))
       verdict += ", if the data compresses or is partly there";
     if (!misfit && target_.max_value_bytes == 0)
       verdict += "; its release does not tell its limits on keys and values";
-    if (unreached) verdict = "not checked, because no founded cluster told its status";
-    const ExitCode printed = session_.Print(RenderRestorePlan(
-        {backup_, *plan, FirstIndexFor(backup_.manifest, WallClockNow()), !unreached, verdict},
-        session_.json()));
-    return misfit ? session_.Fail(MisfitFailure(*misfit)) : printed;
+    if (!is_reached) verdict = "not checked, because no founded cluster told its status";
+    const ExitCode printed = session_.Report(session_.Print(RenderRestorePlan(
+        {backup_, *plan, FirstIndexFor(backup_.manifest, WallClockNow()), is_reached, verdict},
+        session_.json())));
+    return misfit ? MisfitFailure(*misfit) : ExitWith(printed);
   }
 
   void WarnOf(const backup::RestorePlan& plan, const backup::Series& series, Index index) {
@@ -171,9 +166,8 @@ class Restoration {
     }
   }
 
-  ExitCode WriteKeys() {
-    client::Pipeline* pipeline = session_.Pipeline();
-    if (pipeline == nullptr) return ExitCode::kUsage;
+  Result<> WriteKeys() {
+    KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session_.OpenPipeline());
     const LastWords words(InterruptedText(session_, "run it again to restore the rest"));
     ImportWriter writer(session_, *pipeline, !line_.Has("overwrite"), /*first_line=*/0);
     BulkProgress progress(session_, "restoring");
@@ -184,12 +178,11 @@ class Restoration {
     writer.AwaitAll();
     progress.Erase();
     if (writer.failure()) {
-      Failure failure = *writer.failure();  // Other puts may have an unknown outcome.
-      failure.message +=
-          fmt::format(". Restored {}; run it again for the rest", Plural(writer.written(), "key"));
-      return session_.Fail(failure);
+      // Other puts may have an unknown outcome.
+      return WithSuffix(*writer.failure(), fmt::format(". Restored {}; run it again for the rest",
+                                                       Plural(writer.written(), "key")));
     }
-    if (refusal_) return FailAfter(writer.written(), *refusal_);
+    if (!refusal_.ok()) return FailAfter(writer.written(), refusal_.status());
     if (!read.ok()) return FailAfter(writer.written(), FaultFailure({read}));
     // A pipe tells its highest index last.
     WarnOf(sent_, backup_.manifest.series, backup_.manifest.highest_index());
@@ -205,7 +198,7 @@ class Restoration {
       if (!std::exchange(knows_origin_, true)) refusal_ = CheckOrigin(at.series, at.cluster);
       if (const auto misfit = FindMisfit(sent_, target_, feature_level_))
         refusal_ = MisfitFailure(*misfit);
-      if (refusal_) return MakeStatus(StatusCode::kCancelled, refusal_->message);
+      if (!refusal_.ok()) return MakeStatus(StatusCode::kCancelled, refusal_.status().message);
       WarnOf(sent_, at.series, at.index);
     }
     for (const backup::Record& record : wanted) {
@@ -227,10 +220,10 @@ class Restoration {
     }
   }
 
-  ExitCode FailAfter(uint64_t written, Failure failure) {
+  static Failure FailAfter(uint64_t written, Failure failure) {
     failure.message += written == 0 ? ". Nothing was written"
                                     : ". The restore is incomplete, with " + Plural(written, "key");
-    return session_.Fail(failure);
+    return failure;
   }
 
   Session& session_;
@@ -242,20 +235,54 @@ class Restoration {
   uint32_t feature_level_ = 0;
   ClusterClock clock_;
   backup::RestorePlan sent_;
-  std::optional<Failure> refusal_;  // Of a pipe.
-  bool knows_origin_ = false;       // Of a pipe.
+  Result<> refusal_ = Ok();    // Of a pipe.
+  bool knows_origin_ = false;  // Of a pipe.
   bool versions_may_repeat_ = false;
   bool is_tight_ = false;
 };
 
+Result<> Restore(Session& session, const CommandLine& line) {
+  KVD_RETURN_IF_ERROR(CheckBackupInput(session, line));
+  KVD_ASSIGN_OR_RETURN(std::string prefix, BackupPrefixOf(line));
+  session.LiftDefaultTimeout();
+  return Restoration(session, line, std::move(prefix)).Run();
+}
+
 }  // namespace
 
-ExitCode Restore(Session& session, const CommandLine& line) {
-  if (const auto failure = CheckBackupInput(session, line)) return session.Fail(*failure);
-  auto prefix = BackupPrefixOf(line);
-  if (const auto* failure = std::get_if<Failure>(&prefix)) return session.Fail(*failure);
-  session.LiftDefaultTimeout();
-  return Restoration(session, line, std::get<std::string>(std::move(prefix))).Run();
+CommandSpec RestoreCommand() {
+  return {
+      .name = "restore",
+      .run = Restore,
+      .usage = "DIR|- [--backup NAME] [--prefix P] [--overwrite] [--plan]",
+      .text = "put the keys of a backup into any cluster",
+      .more =
+          "Keys that exist are kept, keys that have expired are left out, and both are\n"
+          "counted. No key is deleted. After an interruption, run it again. Each partition\n"
+          "of the backup is exact at its own moment, see kvctl help backup.\n"
+          "\n"
+          "--overwrite asks first if the backup is of another cluster and there are keys\n"
+          "to overwrite; --yes answers. With an empty prefix it needs --confirm.\n"
+          "\n"
+          "Keys get new versions. Found a new cluster with the cluster.first_index that\n"
+          "--plan prints, so that no old version matches by accident.\n"
+          "\n"
+          "Damage in DIR is rc 11, and a cluster that is too small rc 9, with nothing\n"
+          "written. A pipe is checked while it is restored; --plan checks it beforehand.\n"
+          "There is no time limit unless --timeout is given: rc 12 if it is over.",
+      .examples = {"kvctl restore backups", "kvctl restore backups --plan",
+                   "kvctl restore backups --prefix user: --overwrite",
+                   "cat all.kvd | kvctl restore -"},
+      .min_arguments = 1,
+      .max_arguments = 1,
+      .choices = "FILE",
+      .options = {
+          {"backup", 0, "NAME", "", "this backup instead of the latest"},
+          {.name = "prefix", .value = "P", .text = "only the keys that begin with P", .once = true},
+          {"overwrite", 0, "", "", "replace keys that exist"},
+          {"confirm", 0, "CLUSTER", "", "its name, to overwrite if P is empty"},
+          {"plan", 0, "", "", "check, and write nothing; needs no cluster"},
+          kKeyEncoding}};
 }
 
 }  // namespace kvd::kvctl

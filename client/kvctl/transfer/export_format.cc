@@ -4,12 +4,14 @@
 
 #include <algorithm>
 #include <array>
+#include <nlohmann/json.hpp>
 #include <string_view>
 
 #include "client/formats/gzip.h"
 #include "client/formats/import_input.h"
 #include "client/formats/table.h"
 #include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/cli/result.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -20,14 +22,21 @@ constexpr auto kUnwrittenFormats = std::to_array<std::string_view>(
      "rdb",  "sql", "sqlite", "tab",  "tar",  "tgz", "toml", "xls",
      "xlsx", "xml", "xz",     "yaml", "yml",  "zip", "zst",  "zstd"});
 
+// A line has no version and no relative time, so that equal data gives equal lines.
+std::string ExportLine(const client::ScanEntry& entry) {
+  nlohmann::ordered_json object = KeyObject(entry.key, entry.value);
+  if (entry.expires) object["expires_at_ms"] = entry.expires->at;
+  return object.dump() + "\n";
+}
+
 }  // namespace
 
 std::string ExportFormat::Encode(std::span<const client::ScanEntry> entries, bool is_first) const {
   std::string text = delimiter && is_first ? formats::ExportHeader(*delimiter) : "";
   for (const client::ScanEntry& entry : entries) {
-    const UnixMillis end = entry.expires ? entry.expires->at : 0;
-    text +=
-        delimiter ? formats::ExportRow(entry.key, entry.value, end, *delimiter) : ExportLine(entry);
+    const UnixMillis expires_at = entry.expires ? entry.expires->at : 0;
+    text += delimiter ? formats::ExportRow(entry.key, entry.value, expires_at, *delimiter)
+                      : ExportLine(entry);
   }
   return is_gzip && (is_first || !text.empty()) ? formats::Gzip(text) : text;
 }
@@ -37,8 +46,7 @@ std::string ExportFormat::name() const {
   return fmt::format("{}{}", delimiter == '\t' ? "tsv" : "csv", is_gzip ? ".gz" : "");
 }
 
-std::variant<ExportFormat, Failure> ExportFormatOf(const CommandLine& line,
-                                                   const std::string& file) {
+Result<ExportFormat> ExportFormatOf(const CommandLine& line, const std::string& file) {
   const auto [extension, is_gzip] = formats::ReadNameOfFile(file);
   const std::string* given = line.Value("format");
   const std::string& name = given != nullptr ? *given : extension;

@@ -6,11 +6,11 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <variant>
 
 #include "client/answers.h"
 #include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/failure.h"
+#include "client/kvctl/cli/result.h"
 
 namespace kvd::kvctl {
 
@@ -25,7 +25,6 @@ struct ExportFormat {
   [[nodiscard]] std::string name() const;
 };
 
-[[nodiscard]] std::variant<ExportFormat, Failure> ExportFormatOf(const CommandLine& line,
-                                                                 const std::string& file);
+Result<ExportFormat> ExportFormatOf(const CommandLine& line, const std::string& file);
 
 }  // namespace kvd::kvctl

@@ -14,26 +14,24 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
-std::variant<BenchPlan, Failure> PlanOrFailure(std::vector<std::string> words) {
+Result<BenchPlan> PlanOrFailure(std::vector<std::string> words) {
   words.insert(words.begin(), "bench");
-  const auto line = ParseCommandLine(words);
-  if (const auto* failure = std::get_if<Failure>(&line)) return *failure;
-  return MakeBenchPlan(std::get<CommandLine>(line));
+  KVD_ASSIGN_OR_RETURN(const CommandLine line, ParseCommandLine(words));
+  return MakeBenchPlan(line);
 }
 
 BenchPlan PlanOf(const std::vector<std::string>& words) {
   const auto made = PlanOrFailure(words);
-  if (const auto* failure = std::get_if<Failure>(&made)) {
-    ADD_FAILURE() << failure->message;
+  if (!made.ok()) {
+    ADD_FAILURE() << made.status().message;
     return {.workload = *load::ParseWorkload("a")};
   }
-  return std::get<BenchPlan>(made);
+  return *made;
 }
 
 Failure FailureOf(const std::vector<std::string>& words) {
   const auto made = PlanOrFailure(words);
-  const auto* failure = std::get_if<Failure>(&made);
-  return failure == nullptr ? Failure{.message = "was taken"} : *failure;
+  return made.ok() ? Failure{.message = "was taken"} : made.status();
 }
 
 std::string RefusedPlan(const std::vector<std::string>& words) {

@@ -14,18 +14,14 @@ using ::testing::HasSubstr;
 
 CommandLine Parsed(const std::vector<std::string>& words) {
   const auto parsed = ParseCommandLine(words);
-  const auto* failure = std::get_if<Failure>(&parsed);
-  EXPECT_EQ(failure, nullptr) << failure->message;
-  return failure == nullptr ? std::get<CommandLine>(parsed) : CommandLine{};
+  EXPECT_TRUE(parsed.ok()) << parsed.status().message;
+  return parsed.ok() ? *parsed : CommandLine{};
 }
 
 std::string Refused(const std::vector<std::string>& words) {
   const auto parsed = ParseCommandLine(words);
-  const auto* failure = std::get_if<Failure>(&parsed);
-  EXPECT_NE(failure, nullptr);
-  if (failure == nullptr) return {};
-  EXPECT_EQ(failure->exit_code, ExitCode::kUsage);
-  return failure->message;
+  EXPECT_EQ(parsed.exit_code(), ExitCode::kUsage);
+  return parsed.ok() ? "" : parsed.status().message;
 }
 
 TEST(CommandLineTest, ArgumentsPassThroughUntouched) {
@@ -105,6 +101,7 @@ TEST(HelpTest, EveryPageFitsEightyColumnsAndHasAnExample) {
   for (const CommandSpec& command : Commands()) {
     ASSERT_FALSE(command.examples.empty()) << command.name;
     EXPECT_THAT(pages[0], HasSubstr(std::string(command.examples.front())));
+    EXPECT_NE(command.run, nullptr) << command.name;
     pages.push_back(CommandHelp(command));
   }
   for (const std::string& page : pages) {
@@ -129,7 +126,7 @@ TEST(HelpTest, EveryExampleParses) {
         words.push_back(rest.substr(at, end - at));
         at = end == std::string::npos || end + 1 >= rest.size() ? std::string::npos : end + 1;
       }
-      EXPECT_TRUE(std::holds_alternative<CommandLine>(ParseCommandLine(words))) << example;
+      EXPECT_TRUE(ParseCommandLine(words).ok()) << example;
     }
   }
 }

@@ -1,9 +1,8 @@
-#include "client/kvctl/cli/manual.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "client/kvctl/cli/grammar.h"
+#include "client/kvctl/cli/help.h"
 
 namespace kvd::kvctl {
 namespace {

@@ -5,9 +5,9 @@
 
 #include <chrono>
 #include <string>
-#include <variant>
 
-#include "client/kvctl/lock/commands_lock.h"
+#include "client/kvctl/cli/command_line.h"
+#include "client/kvctl/cli/session.h"
 #include "tests/unit/client/kvctl/run_world.h"
 
 namespace kvd::kvctl {
@@ -100,7 +100,7 @@ TEST_F(RunWriteTest, OnlyTheFlagLimitsTheTimeOfALock) {
   const auto is_limited = [&](const std::string& option) {
     Session session(settings, console_);
     const auto line = ParseCommandLine({"lock", "l", option, "--", "true"});
-    EXPECT_EQ(RunLocked(session, std::get<CommandLine>(line)), ExitCode::kNotWritten);
+    EXPECT_EQ(line->command->run(session, *line).exit_code(), ExitCode::kNotWritten);
     return session.TimeLeft().has_value();
   };
   EXPECT_FALSE(is_limited("--quiet"));

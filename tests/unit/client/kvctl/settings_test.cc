@@ -14,28 +14,28 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using Variables = std::map<std::string, std::string, std::less<>>;
 
-std::variant<Settings, Failure> Make(const std::vector<std::string>& words,
-                                     const Variables& variables = {}, bool terminal = false) {
+Result<Settings> Make(const std::vector<std::string>& words, const Variables& variables = {},
+                      bool terminal = false) {
   const auto line = ParseCommandLine(words);
   const auto environment = [&](std::string_view name) -> std::optional<std::string> {
     const auto it = variables.find(name);
     return it == variables.end() ? std::nullopt : std::optional(it->second);
   };
-  return MakeSettings(std::get<CommandLine>(line), {.environment = environment,
-                                                    .in_is_terminal = terminal,
-                                                    .out_is_terminal = terminal,
-                                                    .err_is_terminal = terminal,
-                                                    .host = "laptop"});
+  return MakeSettings(*line, {.environment = environment,
+                              .in_is_terminal = terminal,
+                              .out_is_terminal = terminal,
+                              .err_is_terminal = terminal,
+                              .host = "laptop"});
 }
 
 Settings Made(const std::vector<std::string>& words, const Variables& variables = {},
               bool terminal = false) {
-  return std::get<Settings>(Make(words, variables, terminal));
+  return *Make(words, variables, terminal);
 }
 
 std::string RefusedSettings(const std::vector<std::string>& words,
                             const Variables& variables = {}) {
-  return std::get<Failure>(Make(words, variables)).message;
+  return Make(words, variables).status().message;
 }
 
 TEST(SettingsTest, DefaultsAreOneLocalNodeAndFiveSeconds) {
@@ -47,12 +47,11 @@ TEST(SettingsTest, DefaultsAreOneLocalNodeAndFiveSeconds) {
 
 TEST(SettingsTest, DashIsStandardInputForAnOptionThatTakesAFile) {
   const auto line = ParseCommandLine({"ring", "--cacert", "-", "--cert", "c.pem"});
-  const auto settings =
-      MakeSettings(std::get<CommandLine>(line),
-                   {.environment = [](std::string_view) { return std::optional<std::string>(); },
-                    .input_file = [] { return StatusOr<std::string>("/kept/input"); }});
-  EXPECT_EQ(std::get<Settings>(settings).client.tls->ca_file, "/kept/input");
-  EXPECT_EQ(std::get<Settings>(settings).client.tls->cert_file, "c.pem");
+  const auto settings = MakeSettings(
+      *line, {.environment = [](std::string_view) { return std::optional<std::string>(); },
+              .input_file = [] { return StatusOr<std::string>("/kept/input"); }});
+  EXPECT_EQ(settings->client.tls->ca_file, "/kept/input");
+  EXPECT_EQ(settings->client.tls->cert_file, "c.pem");
 }
 
 TEST(SettingsTest, FlagBeatsEnvironmentBeatsClusterFileBeatsDefault) {

@@ -1,27 +1,30 @@
-// backup: create, list, verify and prune. Also what restore shares with them.
+// The commands that copy keys to and from files, and what backup and restore share.
 //
 // Threading: confined to the main thread.
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
-#include <variant>
 
 #include "client/answers.h"
 #include "client/backup/stream.h"
 #include "client/kvctl/cli/command_line.h"
+#include "client/kvctl/cli/grammar.h"
+#include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/session.h"
 
 namespace kvd::kvctl {
 
-ExitCode RunBackup(Session& session, const CommandLine& line);
+[[nodiscard]] CommandSpec ExportCommand();
+[[nodiscard]] CommandSpec ImportCommand();
+[[nodiscard]] CommandSpec BackupCommand();
+[[nodiscard]] CommandSpec RestoreCommand();
 
 // --prefix; empty if it is not given.
-[[nodiscard]] std::variant<std::string, Failure> BackupPrefixOf(const CommandLine& line);
+Result<std::string> BackupPrefixOf(const CommandLine& line);
 
 // Checks the last argument, DIR or -, of a command that reads a backup.
-[[nodiscard]] std::optional<Failure> CheckBackupInput(Session& session, const CommandLine& line);
+Result<> CheckBackupInput(Session& session, const CommandLine& line);
 
 [[nodiscard]] backup::StreamReader StreamOfInput(Session& session);
 
@@ -31,7 +34,7 @@ struct ReachedCluster {
 };
 
 // The status of a founded cluster. From then on the session asks all its nodes, so it outlives its
-// endpoints. REQUIRES: session.Cluster() is not null.
-[[nodiscard]] std::variant<ReachedCluster, Failure> ReachAllNodes(Session& session);
+// endpoints. REQUIRES: the session is connected.
+Result<ReachedCluster> ReachAllNodes(Session& session);
 
 }  // namespace kvd::kvctl

@@ -1,0 +1,61 @@
+// What every command of kvctl, and every step of one, returns: a value or a Failure. The caller
+// passes a failure on with KVD_RETURN_IF_ERROR or KVD_ASSIGN_OR_RETURN, and Session::Report()
+// prints it.
+//
+// Threading: values.
+#pragma once
+
+#include <concepts>
+#include <utility>
+#include <variant>
+
+#include "client/error.h"
+#include "client/kvctl/cli/exit_code.h"
+#include "client/kvctl/cli/failure.h"
+#include "common/status.h"
+
+namespace kvd::kvctl {
+
+// Result<> has no value.
+template <typename T = std::monostate>
+class [[nodiscard]] Result {
+ public:
+  // All implicit, so that a function can return any of them.
+  Result(T value) : held_(std::in_place_index<0>, std::move(value)) {}
+  Result(Failure failure) : held_(std::in_place_index<1>, std::move(failure)) {}
+  Result(const client::Error& error) : Result(FromError(error)) {}
+  template <std::same_as<std::monostate> NoValue>
+  Result(const Result<NoValue>& failed) : Result(failed.status()) {}  // REQUIRES: !failed.ok().
+
+  [[nodiscard]] bool ok() const { return held_.index() == 0; }
+  [[nodiscard]] ExitCode exit_code() const { return ok() ? ExitCode::kDone : status().exit_code; }
+
+  // Named as in StatusOr, for KVD_ASSIGN_OR_RETURN. REQUIRES: !ok().
+  [[nodiscard]] const Failure& status() const { return std::get<1>(held_); }
+
+  // REQUIRES: ok().
+  const T& operator*() const& { return std::get<0>(held_); }
+  T& operator*() & { return std::get<0>(held_); }
+  T&& operator*() && { return std::get<0>(std::move(held_)); }
+  const T* operator->() const { return &**this; }
+  T* operator->() { return &**this; }
+
+ private:
+  std::variant<T, Failure> held_;
+};
+
+inline Result<> Ok() {
+  return std::monostate();
+}
+
+// Ends a command with `code` and no message, because its output has said what is wrong.
+inline Result<> ExitWith(ExitCode code) {
+  return code == ExitCode::kDone ? Ok() : Failure{.exit_code = code};
+}
+
+// Converts the status of an operation on a local file.
+inline Result<> FromLocal(const Status& status) {
+  return status.ok() ? Ok() : LocalFailure(status);
+}
+
+}  // namespace kvd::kvctl

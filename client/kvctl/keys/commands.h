@@ -1,0 +1,47 @@
+// The commands on keys, and what they share.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "client/kvctl/cli/command_line.h"
+#include "client/kvctl/cli/grammar.h"
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/cli/session.h"
+#include "client/kvctl/term/interrupt.h"
+
+namespace kvd::kvctl {
+
+// The commands on single keys, including get and exists.
+[[nodiscard]] std::vector<CommandSpec> KeyCommands();
+[[nodiscard]] CommandSpec GetCommand();
+[[nodiscard]] CommandSpec ExistsCommand();
+[[nodiscard]] CommandSpec BatchCommand();
+[[nodiscard]] std::vector<CommandSpec> ScanCommands();
+
+Result<> DeletePrefix(Session& session, const CommandLine& line);
+
+// Parses the options of a write, and connects the session.
+Result<client::WriteOptions> PrepareWrite(Session& session, const CommandLine& line);
+
+// Returns send(). If a signal ends the process meanwhile, the user learns that the outcome is
+// unknown.
+template <typename Send>
+auto SendWrite(const Send& send) {
+  const LastWords words(
+      "kvctl: interrupted; the write may or may not be applied. Read the key to find out\n");
+  return send();
+}
+
+// Prints the answer to a put that had no condition, or whose condition held.
+Result<> ReportPut(Session& session, const std::string& key,
+                   const client::Result<client::PutAnswer>& put, bool prints_version = false);
+
+// Stops at the first failure, except that a missing key is reported and the other keys follow.
+Result<> ForEachKey(Session& session, const std::vector<std::string>& keys,
+                    const std::function<Result<>(const std::string& key)>& run);
+
+}  // namespace kvd::kvctl

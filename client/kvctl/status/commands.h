@@ -1,0 +1,18 @@
+// The commands that show the state of the cluster.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <vector>
+
+#include "client/kvctl/cli/grammar.h"
+
+namespace kvd::kvctl {
+
+// All of them, including the three below.
+[[nodiscard]] std::vector<CommandSpec> StatusCommands();
+[[nodiscard]] CommandSpec TopCommand();
+[[nodiscard]] CommandSpec PingCommand();
+[[nodiscard]] CommandSpec LogLevelCommand();
+
+}  // namespace kvd::kvctl
