@@ -38,17 +38,24 @@ std::vector<std::string> Joined(std::vector<std::string> words,
   return words;
 }
 
+// The result of `exit CODE` or `quit CODE`.
+Result<> ExitAs(const formats::Words& words) {
+  const auto code = config::ParseNumber(words.back());
+  if (code.ok() && *code <= UINT8_MAX) return ExitWith(static_cast<ExitCode>(*code));
+  return UsageFailure(
+      fmt::format("{}: {} is not 0 to 255", words.front(), config::InQuotes(words.back())));
+}
+
 class Interpreter {
  public:
-  Interpreter(const CommandLine& line, const Launcher& launch, ShellState& state)
-      : options_(OptionsFor(line)), launch_(launch), state_(state) {}
+  Interpreter(Session& session, const CommandLine& line, const Launcher& launch, ShellState& state)
+      : session_(session), options_(OptionsFor(line)), launch_(launch), state_(state) {}
 
   // False: the words end the shell.
   bool Run(const formats::Words& words) {
     if (words.empty()) return true;
     if (words.front() == "exit" || words.front() == "quit") {
-      const auto code = config::ParseNumber(words.back());
-      if (code.ok() && *code <= UINT8_MAX) code_ = static_cast<ExitCode>(*code);
+      if (words.size() > 1) code_ = session_.Report(ExitAs(words));
       return false;
     }
     // gRPC looked at its environment when the first command used it.
@@ -70,6 +77,7 @@ class Interpreter {
   void set_code(ExitCode code) { code_ = code; }
 
  private:
+  Session& session_;
   const std::vector<std::string> options_;
   const Launcher& launch_;
   ShellState& state_;
@@ -200,7 +208,7 @@ Result<> Shell(Session& outer, const CommandLine& line) {
         "shell: --unordered sends puts before earlier ones are answered, so it cannot stop at an "
         "error; leave out one of the two options")));
   }
-  Interpreter interpreter(line, outer.launcher(), state);
+  Interpreter interpreter(session, line, outer.launcher(), state);
   return ExitWith(session.console().in_is_terminal()
                       ? RunTyped(session, interpreter, line.resumes_shell)
                       : ScriptRunner(session, interpreter, state, line).Run());

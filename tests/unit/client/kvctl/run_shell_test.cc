@@ -70,6 +70,15 @@ TEST_F(RunShellTest, ExitCodeIsThatOfTheLastCommandAndErrorsNameTheirLine) {
   EXPECT_EQ(Shell("exit 3"), ExitCode::kNotFound);
 }
 
+TEST_F(RunShellTest, ExitWithoutAValidCodeIsAUsageErrorAndEndsTheScript) {
+  EXPECT_EQ(Shell("exit abc\nput b 1\n"), ExitCode::kUsage);
+  EXPECT_EQ(console_.err, "kvctl: line 1: exit: 'abc' is not 0 to 255\n");
+  EXPECT_EQ(Do({"exists", "b"}), ExitCode::kNotFound);
+  EXPECT_EQ(Shell("quit 256"), ExitCode::kUsage);
+  EXPECT_EQ(Shell("get nosuch\nexit 0"), ExitCode::kDone);
+  EXPECT_EQ(Shell("exit # a comment"), ExitCode::kDone);
+}
+
 TEST_F(RunShellTest, NoKeyIsDeletedThatNoCommandNames) {
   Out({"put", "keep", "1"});
   for (const std::string& script :
