@@ -1,4 +1,4 @@
-// ping, log-level: one node, asked itself.
+// ping, log-level: commands that are sent to one particular node.
 
 #include <fmt/format.h>
 
@@ -11,7 +11,9 @@
 #include <vector>
 
 #include "client/admin.h"
+#include "client/kvctl/cli/command_line.h"
 #include "client/kvctl/cli/result.h"
+#include "client/kvctl/cli/session.h"
 #include "client/kvctl/status/commands.h"
 #include "client/kvctl/term/layout.h"
 #include "config/choices.h"
@@ -49,8 +51,7 @@ Result<> PingAt(Session& session, const client::Client& at) {
   return session.Print(session.json() ? PingJson(*answer) : PingText(*answer));
 }
 
-// The node called `name` and nobody else, at the address that the cluster knows; or the exit code
-// of what went wrong, which has been reported.
+// Opens a client for only the node `name`, at the address that the cluster lists.
 Result<client::Client> Reach(Session& session, const std::string& name) {
   KVD_RETURN_IF_ERROR(session.Connect());
   const auto status = session.cluster().GetStatus({.timeout = session.TimeLeft()});
