@@ -13,10 +13,10 @@ namespace kvd::formats {
 [[nodiscard]] std::string ToHex(std::string_view bytes);
 [[nodiscard]] std::string ToBase64(std::string_view bytes);
 
-// Either case. The error names the text and the first offence.
+// Accepts upper and lower case. The error quotes the text and names the first invalid character.
 [[nodiscard]] StatusOr<std::string> FromHex(std::string_view text);
 
-// Padding may be left out; nothing else may deviate.
+// Accepts missing padding, but no other deviation from RFC 4648.
 [[nodiscard]] StatusOr<std::string> FromBase64(std::string_view text);
 
 }  // namespace kvd::formats

@@ -23,8 +23,8 @@ std::optional<std::string> Environment(std::string_view name) {
   return value;
 }
 
-// A descriptor that was closed would be given to the next file or connection opened, and what is
-// meant for the terminal would be written into it.
+// A closed standard descriptor would be reused for the next file or connection, which would then
+// receive kvctl's output.
 void OpenStandardStreams() {
   for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
     if (fcntl(fd, F_GETFD) == -1) (void)open("/dev/null", O_RDWR);
@@ -47,11 +47,11 @@ int main(int argc, char** argv) {
     std::_Exit(kvd::kvctl::Supervise(std::span(words).subspan(1)));
   }
   SetVerbosityOfGrpc(words);
-  // Debian builds Abseil with the search for deadlocks, which every lock pays for.
+  // Debian builds Abseil with deadlock detection, which slows down every lock.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   kvd::kvctl::HandleSignals();
   kvd::kvctl::StandardConsole console;
   const auto code = kvd::kvctl::Run(words, Environment, console);
-  // Nothing is buffered, and taking gRPC apart takes longer than most commands.
+  // Nothing is buffered, and shutting gRPC down takes longer than most commands.
   std::_Exit(static_cast<int>(code));
 }

@@ -51,10 +51,10 @@ Result<Settings> SettingsOf(const CommandLine& line, const Environment& environm
                              .input_file = FileOfStandardInput});
 }
 
-// The line is being typed, and may already say where the cluster is.
+// The incomplete line may already have options that say where the cluster is.
 ExitCode CompleteLine(std::span<const std::string> words, const Environment& environment,
                       Console& console) {
-  std::vector<std::string> so_far = {"--help"};  // Then nothing has to be complete.
+  std::vector<std::string> so_far = {"--help"};  // Allows missing arguments.
   if (!words.empty()) so_far.insert(so_far.end(), words.begin(), words.end() - 1);
   const auto line = ParseCommandLine(so_far);
   auto settings = SettingsOf(line.ok() ? *line : CommandLine{}, environment, console);
@@ -73,7 +73,7 @@ Result<> Dispatch(Session& session, const CommandLine& line) {
 // `shell`: the shell that the words were typed in; null if there is none.
 ExitCode RunIn(ShellState* shell, const std::vector<std::string>& words, const Work& work,
                const Environment& environment, Console& console) {
-  // These are for shells and for the build, which knows what it asks for.
+  // Hidden commands, for completion scripts and for the build.
   if (!words.empty() && words[0] == "__complete") {
     return CompleteLine(std::span(words).subspan(1), environment, console);
   }

@@ -1,8 +1,8 @@
 // kvctl: one command per run, for people and for scripts.
 //
-// A run goes from words (command_line.h, against the grammar in grammar.h) over settings
-// (settings.h) to a command (commands_*.h), whose result is rendered by pure functions (render_*.h)
-// and whose failure becomes a message and an exit code (failure.h, exit_code.h).
+// The words are parsed (command_line.h) against the table of commands (grammar.h), and give the
+// settings (settings.h). The function of the command prints its output and returns a Result
+// (result.h). A failure in that result becomes a message and an exit code.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -20,8 +20,8 @@ namespace kvd::kvctl {
 
 using Environment = std::function<std::optional<std::string>(std::string_view name)>;
 
-// Does what `words` (without the program's name) say. Results go to the console's standard output,
-// everything else to its standard error.
+// Runs the command line `words`, which lacks the program's name. Results go to the console's
+// standard output, everything else to its standard error.
 [[nodiscard]] ExitCode Run(const std::vector<std::string>& words, const Environment& environment,
                            Console& console);
 

@@ -1,4 +1,4 @@
-// What `kvctl bench` was asked for.
+// Parses the options of kvctl bench.
 //
 // Pure. Threading: values.
 #pragma once
@@ -26,19 +26,17 @@ struct BenchPlan {
   std::optional<uint64_t> per_second{};  // nullopt: a closed loop.
   Duration length = std::chrono::seconds(10);
   uint64_t seed = 1;
-  std::optional<std::chrono::milliseconds> ttl{};  // Of what the runs write.
+  std::optional<std::chrono::milliseconds> ttl{};  // For the records that the runs write.
 
-  // What is done, in this order.
+  // The phases to run, in this order.
   bool loads = true;
   bool runs = true;
   bool cleans = false;
 
-  // One of its runs.
   [[nodiscard]] load::RunOptions RunWith(size_t some_callers) const;
 };
 
-// Fails with an error that names the option: of usage, or of a limit if values are larger than any
-// cluster takes.
+// Fails with a usage error that names the option, or with kLimit if --value-size is too large.
 Result<BenchPlan> MakeBenchPlan(const CommandLine& line);
 
 }  // namespace kvd::kvctl

@@ -22,22 +22,22 @@
 namespace kvd::kvctl {
 namespace {
 
-constexpr Duration kBetweenLooks = std::chrono::milliseconds(200);
+constexpr Duration kProgressInterval = std::chrono::milliseconds(200);
 
-// Operations that hang when the run is interrupted are not waited for any longer.
+// How long to wait for operations in flight when a run ends or is interrupted.
 constexpr Duration kLastAnswers = std::chrono::seconds(1);
 
-// Shows how far one phase is.
+// Shows the progress of one phase.
 class PhaseDisplay {
  public:
   explicit PhaseDisplay(Session& session) : session_(session), line_(session) {}
 
   [[nodiscard]] double PerSecond(uint64_t done) {
-    return speedometer_.OnLook(done, stopwatch_.Elapsed());
+    return speedometer_.OnPoll(done, stopwatch_.Elapsed());
   }
 
   void Show(const BenchProgress& progress) {
-    const bool due = milestones_.OnLook(progress.percent, stopwatch_.Elapsed());
+    const bool due = milestones_.OnPoll(progress.percent, stopwatch_.Elapsed());
     const std::string title = progress.title + "   ";
     line_.Show(BarLine(title, progress.percent, progress.figures, session_.console().err_columns()),
                title + progress.figures, due);
@@ -62,7 +62,7 @@ class Bencher {
 
   Result<> Run() {
     KVD_RETURN_IF_ERROR(Connect());
-    // Whoever asked for clean keys has to know if they are not.
+    // With --clean, an interrupted run must report that records are left.
     const LastWords words(plan_.cleans ? fmt::format("kvctl: {}\n", WhatIsLeft()) : "");
     const ExitCode code = session_.Report(RunPhases());
     if (plan_.cleans && !cleaned_) session_.Report(NotCleaned(code));
@@ -79,7 +79,7 @@ class Bencher {
     return plan_.cleans && !interruption_.asked() ? Clean() : Ok();
   }
 
-  // From here on whichever node answers is asked: the one named may be the one that is killed.
+  // Adds all nodes to the endpoints, because the given one may be killed during the run.
   Result<> Connect() {
     KVD_RETURN_IF_ERROR(session_.Connect());
     const auto status = session_.cluster().GetStatus();
@@ -88,7 +88,7 @@ class Bencher {
     return Ok();
   }
 
-  // What both sweeps have in common; `done` says what became of how many.
+  // Runs the load or clean phase, which `doing` names, and shows its progress.
   template <typename Sweep>
   Result<load::Swept> SweepOver(const std::string& doing, Sweep sweep) {
     auto pipeline = client::Pipeline::Open(session_.access());
@@ -177,15 +177,15 @@ class Bencher {
                         .figures = run_->Look(),
                         .interrupted = interrupted,
                         .records_left = interrupted && plan_.cleans ? records_.count() : 0});
-    // Whatever still hangs ends with the process.
+    // After an interrupt, hanging operations are left to the exit of the process.
     if (!interrupted) run_.reset();
     return Ok();
   }
 
-  // Until it has ended, or was interrupted.
+  // Shows progress until the run has ended or is interrupted.
   void Follow(size_t callers) {
     PhaseDisplay display(session_);
-    while (!run_->Await(kBetweenLooks) && !interruption_.asked()) {
+    while (!run_->Await(kProgressInterval) && !interruption_.asked()) {
       const load::Figures figures = run_->Look();
       const double per_second = display.PerSecond(figures.tally.Total().answered());
       display.Show(RunProgress(callers, figures, plan_.length, per_second));
@@ -202,7 +202,7 @@ class Bencher {
   const Interruption interruption_;
   std::unique_ptr<load::Run> run_;
   std::vector<BenchResult> results_;
-  Duration took_{};  // The latest sweep.
+  Duration took_{};  // Of the latest load or clean phase.
   bool cleaned_ = false;
 };
 

@@ -35,12 +35,12 @@ double Rate(uint64_t count, Duration elapsed) {
   return seconds > 0 ? static_cast<double>(count) / seconds : 0;
 }
 
-// To the microsecond.
+// Rounded to microseconds.
 double FractionalMilliseconds(Duration duration) {
   return std::round(static_cast<double>(duration.count()) / 1000) / 1000;
 }
 
-// Nothing was answered: no latency is known, which is not none.
+// Without answers the latency is null, not 0.
 ordered_json Latency(const Outcomes& outcomes, Duration latency) {
   if (outcomes.answered() == 0) return nullptr;
   return FractionalMilliseconds(latency);

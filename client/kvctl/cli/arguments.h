@@ -1,5 +1,5 @@
-// From the words of a command to the library's keys, ranges and options. Every failure is a usage
-// error that names the option.
+// Converts the arguments and options of a command to the keys, ranges and options of the client
+// library. Every failure is a usage error that names the option.
 //
 // Pure, but for ResolvePaths(). Threading: values.
 #pragma once
@@ -71,23 +71,23 @@ Result<T> FromOption(std::string_view option, StatusOr<T> parsed) {
 // Passes every FILE and DIR of the line through machine::ResolveUserPath().
 Result<> ResolvePaths(CommandLine& line, std::string_view home);
 
-// The line is a put without its value.
+// Whether the line is a put that has no value yet.
 [[nodiscard]] bool LacksValue(const CommandLine& line);
 
 // The bytes of a KEY argument, decoded as --key-encoding says.
 Result<std::string> KeyOf(const std::string& argument, const CommandLine& line);
 
-// The same of all arguments.
+// KeyOf() for every argument.
 Result<std::vector<std::string>> KeysOf(const CommandLine& line);
 
-// --consistency.
+// Parses --consistency.
 Result<client::ReadOptions> ReadOptionsOf(const CommandLine& line, std::optional<Duration> timeout);
 
-// Conditions, expiry and --request-id.
+// Parses the conditions, the expiry options and --request-id.
 Result<client::WriteOptions> WriteOptionsOf(const CommandLine& line,
                                             std::optional<Duration> timeout);
 
-// An option sets, keeps or clears the end of the key.
+// Whether an option sets, keeps or clears the expiry time of the key.
 [[nodiscard]] bool HasExpiryOption(const CommandLine& line);
 
 struct RangeQuery {
@@ -95,11 +95,11 @@ struct RangeQuery {
   client::ScanOptions options{};
 };
 
-// --prefix, --from, --to, --after and --consistency. `prefix` is the argument PREFIX, or null.
+// Parses --prefix, --from, --to, --after and --consistency. `prefix`: the argument PREFIX, or null.
 Result<RangeQuery> RangeQueryOf(const CommandLine& line, client::Want want,
                                 const std::string* prefix = nullptr);
 
-// The value of an option that is 1 or more.
+// Parses an option whose value must be 1 or more.
 Result<uint64_t> PositiveNumberOf(const CommandLine& line, std::string_view option,
                                   uint64_t by_default);
 

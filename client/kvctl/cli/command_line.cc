@@ -14,7 +14,7 @@
 namespace kvd::kvctl {
 namespace {
 
-// What people type who know other stores, and what it is here.
+// A command or option of another store, and the hint at its equivalent in kvctl.
 struct Word {
   std::string_view word;
   std::string_view hint;
@@ -208,7 +208,7 @@ class Parser {
     held = option.appends && !held.empty() ? held + "," + *value : value.value_or("");
   }
 
-  // The command's own options, if it is known by now, and the global ones.
+  // Searches the options of the command, if it is known yet, and then the global ones.
   template <typename Predicate>
   const OptionSpec* Find(Predicate matches) const {
     if (line_.command != nullptr) {

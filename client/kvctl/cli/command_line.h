@@ -1,5 +1,5 @@
-// What was said to kvctl, against its grammar. Arguments are bytes and pass through untouched; what
-// looks like an option and is none is an error, never a key.
+// Parses a command line against the grammar. Arguments are bytes and pass through unchanged. An
+// unknown word that looks like an option is an error, never a key.
 //
 // Pure. Threading: values.
 #pragma once
@@ -32,7 +32,6 @@ struct CommandLine {
   // Null if it was not given.
   [[nodiscard]] const std::string* Value(std::string_view option) const;
 
-  // Help was asked for, or is all that can be given.
   [[nodiscard]] bool WantsHelp() const { return Has("help"); }
 };
 
@@ -41,13 +40,13 @@ struct CommandLine {
 // say what is wrong and what was probably meant.
 Result<CommandLine> ParseCommandLine(const std::vector<std::string>& words);
 
-// The same for an item of a batch, which the first word names. It has no global options.
+// As ParseCommandLine(), for an item of a batch. An item has no global options.
 Result<CommandLine> ParseItemLine(const std::vector<std::string>& words, const CommandSpec& item);
 
-// Says what was probably meant. `next` is the word after it: other stores have commands of two.
+// Suggests a command. `next` is the following word: other stores have commands of two words.
 [[nodiscard]] Failure UnknownCommand(const std::string& word, const std::string& next = {});
 
-// True if errors should be JSON objects, as far as that can be told from words that may not parse.
+// Whether the words ask for JSON output. Works also for words that do not parse.
 [[nodiscard]] bool AsksForJson(const std::vector<std::string>& words);
 
 }  // namespace kvd::kvctl

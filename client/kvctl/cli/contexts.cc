@@ -15,7 +15,7 @@ using nlohmann::json;
 
 constexpr size_t kMaxFileBytes = size_t{1} << 20U;
 
-// nullopt if it is something else.
+// nullopt if `text` is not a valid file of contexts.
 std::optional<Contexts> Parse(const std::string& text) {
   const json object = json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!object.is_object()) return std::nullopt;
@@ -39,7 +39,7 @@ std::optional<Contexts> Parse(const std::string& text) {
   return contexts;
 }
 
-// As the XDG Base Directory Specification has it.
+// Follows the XDG Base Directory Specification.
 std::string FileAt(const Variables& environment, std::string_view variable,
                    std::string_view in_home, std::string_view file) {
   const std::string folder = environment(variable).value_or("");

@@ -1,5 +1,5 @@
-// Contexts: where clusters are and how they are reached, saved under names in
-// $XDG_CONFIG_HOME/kvctl/contexts.json, so that nobody has to type it again.
+// A context is a named set of the options that say where a cluster is and how to connect. Contexts
+// are saved in $XDG_CONFIG_HOME/kvctl/contexts.json.
 //
 // Threading: values.
 #pragma once
@@ -23,20 +23,19 @@ struct Contexts {
   // By name, without dashes; the value of insecure is empty.
   using Options = std::map<std::string, std::string, std::less<>>;
 
-  std::string current;  // Used where nobody says otherwise; empty: none.
+  std::string current;  // The default context; empty: none.
   std::map<std::string, Options, std::less<>> saved;
 };
 
-// Where they are, and where the history of `kvctl shell` is; empty if the environment names no
-// home.
+// The paths of the contexts and of the shell's history; empty if the environment names no home.
 using Variables = std::function<std::optional<std::string>(std::string_view name)>;
 [[nodiscard]] std::string ContextsFile(const Variables& environment);
 [[nodiscard]] std::string HistoryFile(const Variables& environment);
 
-// None if there is no file. Errors name the file and what to do.
+// A missing file means no contexts. Errors name the file and say what to do.
 [[nodiscard]] StatusOr<Contexts> LoadContexts(const std::string& file);
 
-// Makes folders that are missing. Whoever reads meanwhile sees the old ones or the new ones.
+// Replaces the file atomically, and creates missing folders.
 [[nodiscard]] Status SaveContexts(const std::string& file, const Contexts& contexts);
 
 }  // namespace kvd::kvctl

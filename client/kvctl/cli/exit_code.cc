@@ -85,8 +85,8 @@ ExitCode ExitCodeOf(const client::Error& error) {
   return ExitCode::kError;
 }
 
-bool IsPassing(const client::Error& error) {
-  if (error.reason == Reason::kNodeTooOld) return false;  // It takes an upgrade.
+bool IsTransient(const client::Error& error) {
+  if (error.reason == Reason::kNodeTooOld) return false;  // Lasts until an upgrade.
   const ExitCode code = ExitCodeOf(error);
   return code == ExitCode::kUnreachable || code == ExitCode::kRefused || code == ExitCode::kLimit;
 }

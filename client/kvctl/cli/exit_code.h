@@ -16,8 +16,8 @@ enum class ExitCode : int {
   kUsage = 2,           //
   kNotFound = 3,        // The key, node, job or backup does not exist.
   kNotWritten = 4,      // A condition failed.
-  kUnreachable = 5,     // Nobody answered; nothing was sent.
-  kRefused = 6,         // For now; nothing was applied.
+  kUnreachable = 5,     // No node was reached; nothing was sent.
+  kRefused = 6,         // Refused for now; nothing was applied.
   kOutcomeUnknown = 7,  // Writes only.
   kNotPermitted = 8,    //
   kLimit = 9,           // Size, overload, disk full.
@@ -35,7 +35,7 @@ struct ExitCodeMeaning {
 
 [[nodiscard]] ExitCode ExitCodeOf(const client::Error& error);
 
-// Time may mend it: whoever waits for something asks again.
-[[nodiscard]] bool IsPassing(const client::Error& error);
+// Whether the error may go away by itself, so that a retry makes sense.
+[[nodiscard]] bool IsTransient(const client::Error& error);
 
 }  // namespace kvd::kvctl

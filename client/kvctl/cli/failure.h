@@ -1,4 +1,4 @@
-// What kvctl says on stderr when it cannot do what was asked.
+// The one error type of kvctl, and its form on standard error.
 //
 // Pure. Threading: values.
 #pragma once
@@ -28,7 +28,7 @@ struct Failure {
 
 [[nodiscard]] Failure WithSuffix(Failure failure, std::string_view suffix);
 
-// With the line of the script that has the command; 0: there is no script.
+// Adds the script's line number to message and metadata. Line 0 means that there is no script.
 [[nodiscard]] Failure InScript(Failure failure, uint64_t line);
 
 // --timeout ended a command that has no time limit by default.

@@ -19,12 +19,12 @@ struct CommandLine;
 struct OptionSpec {
   std::string_view name;     // Without the dashes.
   char letter = 0;           // 0: none.
-  std::string_view value{};  // What its value is called; empty: it takes none.
+  std::string_view value{};  // The name of its value; empty: it takes none.
   std::string_view environment{};
   std::string_view text{};     // For the help, one line.
-  bool appends = false;        // Given again: joined by a comma, instead of replacing.
-  std::string_view choices{};  // As of a command; empty: those that `value` names, if it does.
-  bool once = false;           // Given again: an error.
+  bool appends = false;        // Repeated values are joined by commas.
+  std::string_view choices{};  // As CommandSpec::choices; empty: `value` is used.
+  bool once = false;           // Repeating the option is an error.
 };
 
 struct CommandSpec {
@@ -44,16 +44,16 @@ struct CommandSpec {
   bool runs_command = false;                // The arguments after the first must follow "--".
   bool prints_bytes = false;  // The command has the output formats raw, hex and base64.
 
-  // What the arguments can be, for completion, one after the other: "add|rm CONTEXT"; the last one
-  // goes for those that follow. KEY, NODE, JOB, CONTEXT, COMMAND and FILE stand for those that
-  // there are, any other word in capitals for nothing that is known.
+  // For completion: the choices for each argument, as in "add|rm CONTEXT". The last entry also
+  // covers further arguments. KEY, NODE, JOB, CONTEXT, COMMAND and FILE stand for the existing
+  // ones; any other word in capitals is not completed.
   std::string_view choices{};
   std::vector<OptionSpec> options{};
 
   std::string_view group{};  // Its heading in the help.
 };
 
-// Understood anywhere on the command line.
+// The options that every command takes, anywhere on the command line.
 [[nodiscard]] std::span<const OptionSpec> GlobalOptions();
 
 // In the order of the help. Defined in run.cc, which may include every sub-folder.

@@ -18,7 +18,7 @@ std::string OptionTitle(const OptionSpec& option) {
                      option.value);
 }
 
-// One that has no letter is where the others have their name.
+// Indents an option without a letter, so that all long names line up.
 std::string Aligned(const OptionSpec& option) {
   return (option.letter == 0 ? "    " : "") + OptionTitle(option);
 }

@@ -1,5 +1,5 @@
-// The line on standard error that says how far something is: drawn again and again on a terminal,
-// elsewhere now and then one below the other. Nothing is said with --quiet, nor to programs.
+// The progress line on standard error. A terminal redraws it in place; other streams get a new line
+// now and then. Nothing is shown with --quiet or -o json.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -14,13 +14,13 @@ class LiveLine {
  public:
   explicit LiveLine(Session& session) : session_(session) {}
 
-  // `drawn` for terminals; `line` for elsewhere, if it is `due`.
+  // Shows `drawn` on a terminal. Other streams get `line`, and only if `due`.
   void Show(const std::string& drawn, const std::string& line, bool due);
 
-  // What is written next begins a line.
+  // Ends the drawn line, so that further output begins on a new line.
   void Finish();
 
-  // As Finish(), and the drawn line is gone.
+  // Removes the drawn line.
   void Erase();
 
  private:

@@ -13,8 +13,8 @@
 
 namespace kvd::kvctl {
 
-// The value as text, raw, hex or base64. Text and raw are the bytes themselves, text with a newline
-// if it is to be a line; encodings end in a newline always.
+// Text and raw are the bytes themselves; text gets a newline if `as_line`. Hex and base64 always
+// end in a newline.
 [[nodiscard]] std::string RenderValue(std::string_view value, Format format, bool as_line);
 
 // The fields of an entry, a line each. The value is left out if it is nullopt.
@@ -47,10 +47,10 @@ struct EntryView {
 void AddExpires(nlohmann::ordered_json& object, const std::optional<client::Expires>& expires);
 void AddServed(nlohmann::ordered_json& object, const client::Served& served);
 
-// A key after its label: as it is if it can be shown, else between quotes.
+// A key for a labelled field: unchanged if it is printable, else quoted and escaped.
 [[nodiscard]] std::string KeyInField(std::string_view key);
 
-// A key in a sentence: between quotes, as it is if it can be shown.
+// A key for a message: always quoted, and escaped if it is not printable.
 [[nodiscard]] std::string ShowKey(std::string_view key);
 
 }  // namespace kvd::kvctl

@@ -109,7 +109,7 @@ bool Session::IsOutOfTime() const {
 
 Result<> Session::Print(std::string_view result, std::string_view done) {
   if (shell_ != nullptr && std::exchange(shell_->is_after_value, false)) {
-    (void)console_.WriteOut("\n").ok();  // If this fails, so does the next.
+    (void)console_.WriteOut("\n").ok();  // Else the next write fails too.
   }
   const bool escapes = json() && console_.out_is_terminal();
   const Status written = console_.WriteOut(escapes ? JsonOnTerminal(result) : result);

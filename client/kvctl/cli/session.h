@@ -21,7 +21,7 @@
 
 namespace kvd::kvctl {
 
-// Both reach the same cluster in the same way.
+// Whether both options connect to the same endpoints in the same way.
 [[nodiscard]] bool AreSame(const client::Options& a, const client::Options& b);
 
 // A client::Client or client::Pipeline that is opened anew only if the options have changed.
@@ -52,14 +52,15 @@ struct ShellState {
   // A command took the rest of standard input as its value. No commands follow in it.
   bool input_is_taken = false;
 
-  uint64_t script_line = 0;  // Where the running command begins; 0: it was typed.
+  uint64_t script_line = 0;  // Where the running command begins; 0: no script.
 };
 
-// On standard error; also before there is a session.
 struct FailureStyle {
   bool as_json = false;
   bool colour = false;
 };
+
+// Prints on standard error. Session::Report() calls it; run.cc does before there is a session.
 void ReportFailure(Console& console, const Failure& failure, FailureStyle style);
 
 class Session;
@@ -73,8 +74,8 @@ using Launcher = std::function<ExitCode(ShellState& shell, const std::vector<std
 
 class Session {
  public:
-  // The time of the whole command starts now. `shell`: the shell that runs the command; null if
-  // there is none.
+  // The command's timeout starts now. `shell`: the shell that runs the command; null if there is
+  // none.
   Session(Settings settings, Console& console, ShellState* shell = nullptr, Launcher launcher = {});
 
   [[nodiscard]] const Settings& settings() const { return settings_; }
@@ -91,24 +92,23 @@ class Session {
   // For operations that are sent together. The session, or its shell, owns the pipeline.
   Result<client::Pipeline*> OpenPipeline();
 
-  // From now on cluster() also asks the nodes that `status` lists, after the endpoints: whoever
-  // answers now may be about to stop. Those that the settings do not permit are left out.
+  // Adds the nodes in `status` to the endpoints of cluster(), because the current endpoint may
+  // stop. Addresses that the settings do not permit are left out.
   void Widen(const client::ClusterStatus& status);
 
-  // How cluster() reaches the cluster, for whoever opens something else.
+  // The options of cluster(), for opening further connections.
   [[nodiscard]] const client::Options& access() const { return access_; }
 
-  // The time of the whole command starts anew: until now it waited for its input.
+  // Restarts the command's timeout, so that waiting for input does not count.
   void StartClock() { started_at_ = std::chrono::steady_clock::now(); }
 
-  // The command takes as long as it takes, unless it was given a time. One call still has the
-  // default.
+  // Removes the command's time limit unless a timeout was given. Each call keeps the default one.
   void LiftDefaultTimeout() { limited_ = settings_.timeout_given; }
 
-  // As LiftDefaultTimeout(), even if a time was given.
+  // Removes the command's time limit even if a timeout was given.
   void LiftTimeout() { limited_ = false; }
 
-  // For the next call: what is left of the command's time; nullopt: it has no limit.
+  // What is left of the command's timeout, at least 1 ms; nullopt: there is no limit.
   [[nodiscard]] std::optional<Duration> TimeLeft() const;
   [[nodiscard]] bool IsOutOfTime() const;
 
@@ -123,33 +123,33 @@ class Session {
   // next output.
   Result<> PrintValue(std::string_view value);
 
-  // The command reads standard input to its end. If it fails before, a shell must not take what is
-  // left for commands.
+  // Announces that the command reads standard input to its end. Even if the command fails earlier,
+  // a shell then does not run the remaining input.
   void TakeInput();
 
-  // Standard input holds the further commands of a shell.
+  // Whether standard input holds the further commands of a shell.
   [[nodiscard]] bool in_script() const { return shell_ != nullptr && !console_.in_is_terminal(); }
 
   // Asks on standard output; true if the answer is yes. REQUIRES: settings().may_ask.
   [[nodiscard]] bool Confirm(std::string_view question);
 
-  // The width of what people look at; kAnyWidth if nobody does.
+  // The width of the terminal on standard output; kAnyWidth for JSON or without a terminal.
   [[nodiscard]] size_t columns() const;
 
-  // Writes a result of sentences and tables, no wider than the terminal.
+  // As Print(), with the lines wrapped to the width of the terminal.
   Result<> PrintPage(std::string_view page);
 
   // Prints the failure of `result`, if any, and returns the exit code. Commands return their
   // failure instead; they call this only for a failure after which they go on.
   ExitCode Report(const Result<>& result);
 
-  // What people may want to know meanwhile, on standard error; not with --quiet, nor for programs.
+  // Prints a remark on standard error, except with --quiet or -o json.
   void Note(std::string_view text);
 
-  // A risk that does not stop the command, on standard error; also with --quiet, and for programs.
+  // Prints a warning on standard error, also with --quiet or -o json.
   void Warn(std::string_view reason, std::string_view message);
 
-  // With --verbose: how an operation was served.
+  // With --verbose, prints the endpoint, latency, partition and owner of an operation.
   void Trace(std::string_view operation, const client::Served& served);
 
  private:

@@ -51,7 +51,7 @@ bool IsForValues(Format format) {
   return format == Format::kRaw || format == Format::kHex || format == Format::kBase64;
 }
 
-// At commas, and at spaces: addresses are pasted from all kinds of lists.
+// Splits at commas and at white space, because addresses are pasted from all kinds of lists.
 std::vector<std::string> SplitEndpoints(std::string_view text) {
   std::vector<std::string> parts;
   while (true) {
@@ -62,7 +62,7 @@ std::vector<std::string> SplitEndpoints(std::string_view text) {
   }
 }
 
-// NO_COLOR (no-color.org) beats CLICOLOR_FORCE, which beats what the stream is.
+// NO_COLOR (no-color.org) overrides CLICOLOR_FORCE, which overrides the test for a terminal.
 bool IsColourful(bool is_terminal, const Surroundings& around) {
   const auto is_set = [&](std::string_view name) {
     const auto value = around.environment(name);
@@ -73,7 +73,7 @@ bool IsColourful(bool is_terminal, const Surroundings& around) {
   return is_terminal && around.environment("TERM").value_or("") != "dumb";
 }
 
-// Cut where a character begins.
+// USER@HOST, truncated at a character boundary.
 std::string WhoAsks(const Surroundings& around) {
   constexpr size_t kMaxBytes = 128;
   const auto user = around.environment("USER");
@@ -119,7 +119,7 @@ class SettingsMaker {
     return Given{saved->second, fmt::format("{} of the context", option), false};
   }
 
-  // The name of the file, of which - is standard input; empty after a failure.
+  // Resolves a path, where - means standard input. Returns "" after a failure.
   std::string FileOf(const Given& given) {
     auto file = given.value == "-" && around_.input_file
                     ? around_.input_file()
@@ -133,8 +133,8 @@ class SettingsMaker {
     return std::ranges::find(kContextOptions, option) != kContextOptions.end();
   }
 
-  // One that is named stands in for the environment. The current one is for those who say nothing
-  // of where the cluster is.
+  // A named context overrides the environment variables. The current context is used only if no
+  // option or variable says where the cluster is.
   void TakeContext() {
     settings_.contexts_file = ContextsFile(around_.environment);
     settings_.history_file = HistoryFile(around_.environment);
@@ -191,7 +191,7 @@ class SettingsMaker {
     settings_.out_colour = settings_.err_colour = *when == "always";
   }
 
-  // REQUIRES: the output is taken.
+  // REQUIRES: TakeOutput() has run.
   void TakeTerminal() {
     settings_.on_terminal = around_.in_is_terminal && around_.out_is_terminal;
     settings_.may_ask =

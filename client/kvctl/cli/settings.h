@@ -1,5 +1,5 @@
-// What holds for a whole run of kvctl, from flags, environment, cluster file and defaults, in this
-// order; where the cluster is, also from a context (contexts.h).
+// The settings of one run of kvctl, from flags, environment, cluster file and defaults, in this
+// order of precedence. The address of the cluster may also come from a context (contexts.h).
 //
 // Threading: values.
 #pragma once
@@ -22,32 +22,32 @@ enum class Format : uint8_t { kText, kJson, kTable, kRaw, kHex, kBase64 };
 
 struct Settings {
   client::Options client;      // Its timeout is that of the whole command.
-  bool timeout_given = false;  // It is not the default, which does not limit what takes its time.
+  bool timeout_given = false;  // Only a given timeout limits long-running commands.
   Format output = Format::kText;
   bool out_colour = false;
   bool err_colour = false;
   bool quiet = false;
   bool verbose = false;
-  bool yes = false;           // Every question is answered already.
-  bool on_terminal = false;   // Somebody types, and reads the results.
-  bool may_ask = false;       // And may be asked.
+  bool yes = false;           // --yes: no confirmation is needed.
+  bool on_terminal = false;   // Standard input and output are terminals.
+  bool may_ask = false;       // Questions are allowed.
   bool animated = false;      // Lines on standard error may be redrawn.
   std::string asked_by;       // USER@HOST, as jobs show it: at most 128 bytes.
   std::string home;           // Empty: HOME is not set.
-  std::string contexts_file;  // Empty: there is no place for one.
-  std::string history_file;   // Of `kvctl shell`; likewise.
+  std::string contexts_file;  // Empty: the environment names no home.
+  std::string history_file;   // Of `kvctl shell`; empty as above.
 };
 
-// What surrounds a run.
+// The facts about the process that settings depend on.
 struct Surroundings {
   // An environment variable; nullopt if it is not set.
   std::function<std::optional<std::string>(std::string_view name)> environment;
   bool in_is_terminal = false;
   bool out_is_terminal = false;
   bool err_is_terminal = false;
-  std::string host{};  // This machine.
+  std::string host{};  // The host name.
 
-  // What stands for standard input where a file is named; see FileOfStandardInput().
+  // Returns the path to use for the file name -; see FileOfStandardInput().
   std::function<StatusOr<std::string>()> input_file{};
 };
 

@@ -1,5 +1,5 @@
-// join, leave, remove, replace, rebalance: changes of the cluster. What they would do is shown
-// first, whoever is at a terminal is asked, and followed is what takes its time.
+// join, leave, remove, replace, rebalance: changes of the cluster. On a terminal, each shows its
+// plan, asks for confirmation, and follows the job.
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -43,7 +43,7 @@ using client::Job;
 
 constexpr Duration kAskAgainEvery = std::chrono::milliseconds(500);
 
-// How many nodes a newcomer is told of: one would do, if it does not stop.
+// A new node gets several addresses for --join, in case one node stops.
 constexpr size_t kNodesToJoin = 3;
 
 // Empty if it was not given.
@@ -52,7 +52,7 @@ std::string TextOf(const CommandLine& line, std::string_view option) {
   return value == nullptr ? "" : *value;
 }
 
-// How the node that has to call in is brought to do so. `address`: where it is meant to be.
+// Advice on how to start the new node. `address`: where it should run; may be empty.
 std::string HowToStart(const std::string& node, const std::string& address,
                        const client::ClusterStatus& status) {
   std::vector<std::string> peers;
@@ -65,7 +65,7 @@ std::string HowToStart(const std::string& node, const std::string& address,
                      peers.empty() ? "HOST:PORT" : fmt::format("{}", fmt::join(peers, ",")));
 }
 
-// Several nodes that join may share a job.
+// Whether `job` is carrying out `change`. Several joining nodes may share a job.
 bool Makes(const Job& job, const Change& change) {
   if (job.id == 0 || job.has_ended() || job.kind != client::KindOf(change)) return false;
   return std::ranges::all_of(client::NodesOf(change), [&](const std::string& node) {
@@ -92,7 +92,7 @@ class Changer {
     }
     session_.LiftDefaultTimeout();
     if (ShowsPlan()) {
-      if (const auto job = FindUnderWay()) {
+      if (const auto job = FindRunningJob()) {
         session_.Note(fmt::format("under way already: {}", JobTitle(*job)));
         return Attend(*job);
       }
@@ -105,7 +105,7 @@ class Changer {
  private:
   [[nodiscard]] client::Admin admin() { return client::Admin(session_.cluster()); }
 
-  // A lost node is confirmed by its name.
+  // remove needs no --yes: it is confirmed by the name of the node.
   [[nodiscard]] bool consented() const {
     return session_.settings().yes || std::holds_alternative<client::Remove>(change_);
   }
@@ -136,17 +136,17 @@ class Changer {
         command));
   }
 
-  // A ring that is even is what was asked for. If nobody says so, whoever begins says why not.
+  // Whether a rebalance would move nothing. An error is left for the later calls to report.
   [[nodiscard]] bool HasNothingToDo() {
     if (!std::holds_alternative<client::Rebalance>(change_)) return false;
-    const auto plan = admin().PlanChange(change_, {.timeout = LookTime(session_)});
+    const auto plan = admin().PlanChange(change_, {.timeout = PollTimeout(session_)});
     return plan.ok() && plan->copies == 0;
   }
 
-  // The job that makes the change already: somebody else asked for it, or who does now detached.
-  std::optional<Job> FindUnderWay() {
-    const auto jobs = admin().ListJobs(std::nullopt, {.timeout = LookTime(session_)});
-    if (!jobs.ok()) return std::nullopt;  // Whoever plans will say why.
+  // Finds a job that already carries out this change, such as one that the user detached from.
+  std::optional<Job> FindRunningJob() {
+    const auto jobs = admin().ListJobs(std::nullopt, {.timeout = PollTimeout(session_)});
+    if (!jobs.ok()) return std::nullopt;  // ShowPlan() reports the error.
     const auto it =
         std::ranges::find_if(*jobs, [&](const Job& job) { return Makes(job, change_); });
     if (it == jobs->end()) return std::nullopt;
@@ -157,7 +157,7 @@ class Changer {
     const auto plan = admin().PlanChange(change_, {.timeout = session_.TimeLeft()});
     if (!plan.ok()) return plan.error();
     if (session_.json()) return session_.Print(PlanJson(change_, *plan));
-    const auto ping = session_.cluster().Ping({.timeout = LookTime(session_)});
+    const auto ping = session_.cluster().Ping({.timeout = PollTimeout(session_)});
     return session_.Print(RenderPlan(change_, *plan, ping.ok() ? ping->cluster : ""));
   }
 
@@ -172,7 +172,7 @@ class Changer {
     }();
     if (!job.ok()) return job.error();
     if (job->id != 0) return Attend(*job);
-    const client::ClusterStatus status = LookAround(session_);
+    const client::ClusterStatus status = DiscoverNodes(session_);
     const std::string node =
         client::NodesOf(change_).empty() ? "" : client::NodesOf(change_).back();
     const std::string how = HowToStart(node, TextOf(line_, "address"), status);
@@ -187,20 +187,20 @@ class Changer {
                                {.timeout = timeout, .asked_by = session_.settings().asked_by});
   }
 
-  // Asks again until the node has called in.
+  // Repeats the request until the new node has contacted the cluster.
   Result<> AwaitCallIn(Job job, const std::string& how) {
     const LastWords words(fmt::format("{}kvctl: interrupted; it has not begun\n",
                                       session_.settings().animated ? "\n" : ""));
-    Looking looking;
+    PollRetry retry;
     while (job.id == 0) {
       if (session_.IsOutOfTime()) return NotCalledIn(job, how);
       Rest(session_, kAskAgainEvery);
-      auto again = Ask(LookTime(session_));
+      auto again = Ask(PollTimeout(session_));
       if (again.ok()) {
-        looking.OnAnswer();
+        retry.OnAnswer();
         job = *std::move(again);
       } else {
-        KVD_RETURN_IF_ERROR(looking.OnError(again.error()));
+        KVD_RETURN_IF_ERROR(retry.OnError(again.error()));
       }
     }
     return Attend(job);
@@ -214,7 +214,7 @@ class Changer {
                             job.reason.empty() ? "its node has not called in" : job.reason, how)};
   }
 
-  // The job has begun.
+  // Follows or prints a job that has begun.
   Result<> Attend(const Job& job) {
     if (follows_) return FollowJob(session_, job);
     if (session_.json()) return session_.Print(JobJson(job));

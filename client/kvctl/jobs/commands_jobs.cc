@@ -1,4 +1,4 @@
-// jobs, wait --job: the changes under way.
+// jobs, wait --job: the changes of the cluster that are in progress.
 
 #include <fmt/format.h>
 
@@ -36,7 +36,7 @@ Result<> Follow(Session& session, Job job, ExpectedEnd expected) {
   return FollowJob(session, std::move(job), expected);
 }
 
-// Which jobs there are, and how each is.
+// The ids and states of the jobs, to detect a change between two polls.
 std::string StatesOf(const std::vector<Job>& jobs) {
   std::string states;
   for (const Job& job : jobs)
@@ -44,17 +44,17 @@ std::string StatesOf(const std::vector<Job>& jobs) {
   return states;
 }
 
-// The list, until nothing is under way.
+// Refreshes the list until all jobs have ended.
 Result<> WatchAll(Session& session) {
-  Looking looking;
-  return RefreshUntilDone(session, kJobInterval, [&]() -> Look {
+  PollRetry retry;
+  return RefreshUntilDone(session, kJobInterval, [&]() -> Frame {
     const auto jobs =
-        Admin(session.cluster()).ListJobs(std::nullopt, {.timeout = LookTime(session)});
+        Admin(session.cluster()).ListJobs(std::nullopt, {.timeout = PollTimeout(session)});
     if (!jobs.ok()) {
-      const Result<> result = looking.OnError(jobs.error());
+      const Result<> result = retry.OnError(jobs.error());
       return {.result = result, .is_last = !result.ok()};
     }
-    looking.OnAnswer();
+    retry.OnAnswer();
     return {.page = Render(session, *jobs),
             .state = StatesOf(*jobs),
             .is_last = std::ranges::all_of(*jobs, &Job::has_ended)};
@@ -87,7 +87,7 @@ Result<> Abort(Session& session, uint64_t number, bool watch) {
   return ShowAborted(session, job, watch);
 }
 
-// What concerns a node is found by its name: until it has called in there is no number.
+// Finds jobs by the name of a node. A job has no id until its new node has contacted the cluster.
 Result<> OfNode(Session& session, const std::string& node, bool watch, bool abort) {
   const Admin admin(session.cluster());
   auto jobs = admin.ListJobs(std::nullopt, {.timeout = session.TimeLeft()});
@@ -115,7 +115,7 @@ Result<> OfNode(Session& session, const std::string& node, bool watch, bool abor
 Result<> Jobs(Session& session, const CommandLine& line) {
   const bool watch = line.Has("watch");
   const bool abort = line.Has("abort");
-  // A node may be called 4, as a job is.
+  // --node is an option because the name of a node may look like a job id.
   if (const std::string* node = line.Value("node")) {
     if (!line.arguments.empty()) return UsageFailure("jobs: an ID or --node NODE, not both");
     KVD_RETURN_IF_ERROR(session.Connect());

@@ -37,11 +37,11 @@ class Follower {
   Result<> Run() {
     const LastWords words(DetachedText(session_, job_));
     while (true) {
-      const bool due = progress_.OnLook(job_, stopwatch_.Elapsed());
+      const bool due = progress_.OnPoll(job_, stopwatch_.Elapsed());
       if (session_.json() && due) KVD_RETURN_IF_ERROR(session_.Print(JobJson(job_)));
       line_.Show(ProgressBar(job_, session_.console().err_columns()), JobLine(job_), due);
       if (job_.has_ended() || job_.state == JobState::kUnknown) return End();
-      if (Result<> polled = LookAgain(); !polled.ok()) {
+      if (Result<> polled = PollAgain(); !polled.ok()) {
         line_.Finish();
         return polled;
       }
@@ -49,18 +49,18 @@ class Follower {
   }
 
  private:
-  // Until there is an answer. Else why there is no sense in waiting for one.
-  Result<> LookAgain() {
+  // Polls until a node answers, the command times out, or an error is permanent.
+  Result<> PollAgain() {
     while (true) {
       if (session_.IsOutOfTime()) return NotDone();
       Rest(session_, kJobInterval);
-      const auto jobs = admin_.ListJobs(job_.id, {.timeout = LookTime(session_)});
+      const auto jobs = admin_.ListJobs(job_.id, {.timeout = PollTimeout(session_)});
       if (jobs.ok()) {
-        looking_.OnAnswer();
+        retry_.OnAnswer();
         job_ = jobs->front();
         return Ok();
       }
-      KVD_RETURN_IF_ERROR(looking_.OnError(jobs.error()));
+      KVD_RETURN_IF_ERROR(retry_.OnError(jobs.error()));
     }
   }
 
@@ -114,20 +114,20 @@ class Follower {
   LiveLine line_;
   Stopwatch stopwatch_;
   JobTracker progress_;
-  Looking looking_;
+  PollRetry retry_;
 };
 
 }  // namespace
 
-client::ClusterStatus LookAround(Session& session) {
-  const auto status = session.cluster().GetStatus({.timeout = LookTime(session)});
+client::ClusterStatus DiscoverNodes(Session& session) {
+  const auto status = session.cluster().GetStatus({.timeout = PollTimeout(session)});
   if (!status.ok()) return {};
   session.Widen(*status);
   return *status;
 }
 
-Duration LookTime(const Session& session) {
-  return std::min(session.TimeLeft().value_or(kLookLimit), kLookLimit);
+Duration PollTimeout(const Session& session) {
+  return std::min(session.TimeLeft().value_or(kPollLimit), kPollLimit);
 }
 
 Duration Stopwatch::Elapsed() const {
@@ -138,8 +138,8 @@ void Rest(const Session& session, Duration pause) {
   std::this_thread::sleep_for(std::min(pause, session.TimeLeft().value_or(pause)));
 }
 
-Result<> Looking::OnError(const client::Error& error) {
-  if (!IsPassing(error)) return error;
+Result<> PollRetry::OnError(const client::Error& error) {
+  if (!IsTransient(error)) return error;
   if (error.kind != client::ErrorKind::kUnreachable) {
     answer_timeout_.OnAnswer();
     return Ok();
@@ -149,7 +149,7 @@ Result<> Looking::OnError(const client::Error& error) {
 }
 
 Result<> FollowJob(Session& session, client::Job job, ExpectedEnd expected) {
-  LookAround(session);
+  DiscoverNodes(session);
   return Follower(session, std::move(job), expected).Run();
 }
 

@@ -1,5 +1,5 @@
-// Following a job until it has ended. What answers may change meanwhile, and nobody may answer for
-// a while; the job goes on by itself, also when kvctl is interrupted.
+// Polls a job until it has ended, at any node and through short outages. The job continues even if
+// kvctl is interrupted.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -14,22 +14,20 @@
 
 namespace kvd::kvctl {
 
-// One look while following, connecting to another continent included: a node that is frozen must
-// not use up the whole time.
-inline constexpr Duration kLookLimit = std::chrono::seconds(3);
+// The timeout of one poll. It allows for connecting to another continent, and keeps a frozen node
+// from using up the command's timeout.
+inline constexpr Duration kPollLimit = std::chrono::seconds(3);
 
-// From one look at a job to the next.
+// The pause between two polls of a job.
 inline constexpr Duration kJobInterval = std::chrono::milliseconds(250);
 
-// What the cluster says of itself; empty if it does not. From now on the session asks any of its
-// nodes: whoever answers now may stop before the command has ended.
-// REQUIRES: the session is connected.
-client::ClusterStatus LookAround(Session& session);
+// Returns the status of the cluster, empty after an error, and adds its nodes to the session's
+// endpoints. REQUIRES: the session is connected.
+client::ClusterStatus DiscoverNodes(Session& session);
 
-// What one look may take of the command's time.
-[[nodiscard]] Duration LookTime(const Session& session);
+// kPollLimit, or what is left of the command's timeout if that is less.
+[[nodiscard]] Duration PollTimeout(const Session& session);
 
-// Time since it was made.
 class Stopwatch {
  public:
   [[nodiscard]] Duration Elapsed() const;
@@ -41,12 +39,12 @@ class Stopwatch {
 // Sleeps for `pause`, or for what is left of the command's time.
 void Rest(const Session& session, Duration pause);
 
-// What a look that failed means for who goes on looking.
-class Looking {
+// Decides whether to continue polling after an error.
+class PollRetry {
  public:
   void OnAnswer() { answer_timeout_.OnAnswer(); }
 
-  // nullopt: look again. Else why there is no sense in it.
+  // Returns a failure if the error is permanent, or if no node was reachable for too long.
   Result<> OnError(const client::Error& error);
 
  private:
@@ -56,9 +54,8 @@ class Looking {
 
 enum class ExpectedEnd : uint8_t { kDone, kAborted };
 
-// Shows the job, last seen as `job`, until it has ended or the command's time is over, whichever
-// node answers. kDone if it ended as expected; kDegraded, reported, if it ended otherwise or not in
-// time. REQUIRES: the job has a number; the session is connected.
+// Shows the progress of `job` until it ends. Fails with kDegraded if the command times out, or if
+// the job is aborted unexpectedly. REQUIRES: the job has an id; the session is connected.
 Result<> FollowJob(Session& session, client::Job job, ExpectedEnd expected = ExpectedEnd::kDone);
 
 }  // namespace kvd::kvctl

@@ -7,13 +7,13 @@
 
 namespace kvd::kvctl {
 
-bool Milestones::OnLook(uint64_t percent, Duration now) {
+bool Milestones::OnPoll(uint64_t percent, Duration now) {
   const bool due = !said_ || now - said_->at >= kEvery || percent >= said_->percent + kStepPercent;
   if (due) said_ = Said{.percent = percent, .at = now};
   return due;
 }
 
-double Speedometer::OnLook(uint64_t done, Duration now) {
+double Speedometer::OnPoll(uint64_t done, Duration now) {
   const std::chrono::duration<double> passed = now - since_;
   if (passed <= Duration::zero()) return per_second_.value_or(0);
   const double per_second = static_cast<double>(done - done_before_) / passed.count();
@@ -24,13 +24,13 @@ double Speedometer::OnLook(uint64_t done, Duration now) {
   return per_second;
 }
 
-bool JobTracker::OnLook(const client::Job& job, Duration now) {
+bool JobTracker::OnPoll(const client::Job& job, Duration now) {
   using State = client::JobState;
   if (job.state == State::kRunning || job.state == State::kWaiting) forward_ = job;
   born_at_ = std::min(born_at_.value_or(Duration::max()), now - job.age);
   age_ = now - *born_at_;
   if (std::exchange(state_, job.state) != job.state) milestones_.Reset();
-  return milestones_.OnLook(PercentDone(job), now);
+  return milestones_.OnPoll(PercentDone(job), now);
 }
 
 bool AnswerTimeout::OnSilence(Duration now) {

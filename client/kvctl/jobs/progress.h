@@ -1,7 +1,7 @@
-// Decides, from one look after another at what takes its time, when its progress is worth a line;
-// and of a job, what to say of the time it took and of how far it came.
+// Evaluates repeated polls of long-running work: when to print a progress line, how fast the work
+// is, and how long a job has run.
 //
-// Pure: time is the caller's, from when it began to look. Threading: confined to its caller.
+// Pure: `now` is the time since the caller began to poll. Threading: confined to the caller.
 #pragma once
 
 #include <chrono>
@@ -14,14 +14,14 @@ namespace kvd::kvctl {
 
 class Milestones {
  public:
-  // A line says what the one before it did not: so much later, or so much further.
+  // A new line is due after this much time or progress since the last line.
   static constexpr Duration kEvery = std::chrono::seconds(5);
   static constexpr uint64_t kStepPercent = 10;
 
-  // True if this look is worth a line: the first one is, and what kEvery and kStepPercent say.
-  [[nodiscard]] bool OnLook(uint64_t percent, Duration now);
+  // Returns whether a line is due. The first poll always prints one.
+  [[nodiscard]] bool OnPoll(uint64_t percent, Duration now);
 
-  // The next look is worth a line.
+  // Makes a line due at the next poll.
   void Reset() { said_.reset(); }
 
  private:
@@ -33,14 +33,14 @@ class Milestones {
   std::optional<Said> said_;
 };
 
-// How fast something is, from one look at what is done after another.
+// Computes a rate from a growing count.
 class Speedometer {
  public:
-  // Over which the speed is averaged, so that it can be read.
+  // The rate is averaged over this window, so that the figure does not flicker.
   static constexpr Duration kWindow = std::chrono::seconds(1);
 
-  // Per second, in the last window that has ended; in the first one, since it began.
-  [[nodiscard]] double OnLook(uint64_t done, Duration now);
+  // The rate per second in the last complete window, or since the start during the first window.
+  [[nodiscard]] double OnPoll(uint64_t done, Duration now);
 
  private:
   uint64_t done_before_ = 0;
@@ -48,37 +48,36 @@ class Speedometer {
   std::optional<double> per_second_;
 };
 
-// What was seen of a job, and which looks are worth a line.
+// Remembers the polls of one job.
 class JobTracker {
  public:
-  // True if this look is worth a line: a new state is, and what Milestones say.
-  [[nodiscard]] bool OnLook(const client::Job& job, Duration now);
+  // Returns whether a line is due: after a change of state, or as Milestones decides.
+  [[nodiscard]] bool OnPoll(const client::Job& job, Duration now);
 
-  // How long the job had run at the last look; zero if nobody told. Nodes count from when they
-  // began to lead, and know nothing once it has ended: so it is the longest that follows from any
-  // look.
+  // The age of the job at the last poll. A node reports the age only since it became leader, and
+  // none for an ended job, so this is the largest age that any poll implies.
   [[nodiscard]] Duration age() const { return age_; }
 
-  // The job when it last went forward: a job that is aborted counts what is to be undone. nullopt:
-  // it has not been seen to.
+  // The last poll in which the job was running or waiting, if any. After an abort, the counts of a
+  // job describe the undo instead.
   [[nodiscard]] const std::optional<client::Job>& forward() const { return forward_; }
 
  private:
   Milestones milestones_;
-  std::optional<client::JobState> state_;  // At the last look.
+  std::optional<client::JobState> state_;  // At the last poll.
   std::optional<client::Job> forward_;
-  std::optional<Duration> born_at_;  // By the looks so far: below zero, if it had begun before.
+  std::optional<Duration> born_at_;  // Negative if the job began before the first poll.
   Duration age_{};
 };
 
-// How long to go on asking when nobody answers.
+// Limits how long to keep polling while no node is reachable.
 class AnswerTimeout {
  public:
   static constexpr Duration kLimit = std::chrono::seconds(10);
 
   void OnAnswer() { silent_since_.reset(); }
 
-  // True if nobody has answered for too long.
+  // Returns true if no node has answered for kLimit.
   [[nodiscard]] bool OnSilence(Duration now);
 
  private:

@@ -27,15 +27,15 @@ class Screen {
         redraws_(session.settings().animated && session.settings().on_terminal && !session.json()) {
   }
 
-  Result<> Show(const Look& look) {
+  Result<> Show(const Frame& frame) {
     const Duration now = stopwatch_.Elapsed();
     const bool first = !shown_at_;
-    if (!redraws_ && !first && look.state == state_ && now - *shown_at_ < Milestones::kEvery) {
+    if (!redraws_ && !first && frame.state == state_ && now - *shown_at_ < Milestones::kEvery) {
       return Ok();
     }
     shown_at_ = now;
-    state_ = look.state;
-    const std::string page = Fold(look.page, session_.columns());
+    state_ = frame.state;
+    const std::string page = Fold(frame.page, session_.columns());
     return session_.Print(redraws_ ? InPlace(page, first) : page);
   }
 
@@ -47,7 +47,7 @@ class Screen {
   std::string state_;
 };
 
-Look Described(const Session& session, const client::Error& error) {
+Frame Described(const Session& session, const client::Error& error) {
   const Failure failure = FromError(error);
   return {.page = session.json() ? FailureJson(failure)
                                  : FailureText(failure, session.settings().out_colour),
@@ -55,8 +55,8 @@ Look Described(const Session& session, const client::Error& error) {
           .result = ExitWith(failure.exit_code)};
 }
 
-// False: somebody pressed q.
-bool AwaitNextLook(Session& session, Duration interval) {
+// Returns false if the user pressed q.
+bool AwaitNextPoll(Session& session, Duration interval) {
   if (!session.settings().on_terminal) {
     Rest(session, interval);
     return true;
@@ -71,23 +71,23 @@ bool AwaitNextLook(Session& session, Duration interval) {
 
 }  // namespace
 
-Result<> RefreshUntilDone(Session& session, Duration interval, const std::function<Look()>& look) {
+Result<> RefreshUntilDone(Session& session, Duration interval, const std::function<Frame()>& poll) {
   session.LiftDefaultTimeout();
-  LookAround(session);
+  DiscoverNodes(session);
   Screen screen(session);
   Result<> last = Ok();
   for (bool first = true; true; first = false) {
-    Look seen = look();
+    Frame seen = poll();
     if (seen.error) {
-      if (first || !IsPassing(*seen.error)) return *seen.error;
-      // A look that was cut short by the end of the time says less than the one before it.
+      if (first || !IsTransient(*seen.error)) return *seen.error;
+      // Keep the previous result if this poll hit the deadline.
       if (session.IsOutOfTime()) return last;
       seen = Described(session, *seen.error);
     }
     if (!seen.page.empty()) KVD_RETURN_IF_ERROR(screen.Show(seen));
     if (seen.is_last || session.IsOutOfTime()) return seen.result;
     last = seen.result;
-    if (!AwaitNextLook(session, interval)) return last;
+    if (!AwaitNextPoll(session, interval)) return last;
   }
 }
 

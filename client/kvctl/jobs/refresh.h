@@ -1,5 +1,5 @@
-// Looking at something again and again: one page, drawn anew in its place on a terminal, and
-// elsewhere printed again when it says something new, or has not for a while.
+// Shows a page that is polled repeatedly. A terminal redraws it in place. Other streams get it
+// again when its state changes, or after a few seconds.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -14,18 +14,17 @@
 
 namespace kvd::kvctl {
 
-struct Look {
+struct Frame {
   std::string page{};      // Empty: there is nothing to show this time.
-  std::string state{};     // Differs if the page says something new, not only other figures.
+  std::string state{};     // Changes when more than the figures of the page changes.
   Result<> result = Ok();  // Of the command, if it ends after this page.
   bool is_last = false;
-  std::optional<client::Error> error{};  // Instead of a page: nobody answered.
+  std::optional<client::Error> error{};  // Set instead of `page` if the poll failed.
 };
 
-// Until a look is the last one, q is pressed, or the command's time is over. The exit
-// code is that of the last look, or that of a page that could not be printed. Whoever watches wants
-// to see the cluster return: that nobody answers is a page like any other, unless it is the first
-// one, or time will not mend it.
-Result<> RefreshUntilDone(Session& session, Duration interval, const std::function<Look()>& look);
+// Calls `poll` every `interval` until a frame is the last, the user presses q, or the command times
+// out. Returns the result of the last frame. A transient error after the first poll is shown as a
+// page, so that the user can watch the cluster recover.
+Result<> RefreshUntilDone(Session& session, Duration interval, const std::function<Frame()>& poll);
 
 }  // namespace kvd::kvctl

@@ -26,18 +26,18 @@ std::string FormatClock(Duration left) {
   return fmt::format("{}:{:02}:{:02}", s / 3600, s / 60 % 60, s % 60);
 }
 
-// "0.9/1.6 GiB": both in the unit that suits the whole.
-std::string FormatBytesOf(uint64_t part, uint64_t whole) {
+// "0.9/1.6 GiB": both in the unit that suits the total.
+std::string FormatBytesOf(uint64_t part, uint64_t total) {
   constexpr std::array kUnits = {"KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
-  if (whole < 1024) return fmt::format("{}/{} bytes", part, whole);
+  if (total < 1024) return fmt::format("{}/{} bytes", part, total);
   size_t unit = 0;
   double scale = 1024;
-  while (unit + 1 < kUnits.size() && static_cast<double>(whole) / scale >= 1024) {
+  while (unit + 1 < kUnits.size() && static_cast<double>(total) / scale >= 1024) {
     scale *= 1024;
     ++unit;
   }
   return fmt::format("{:.1f}/{:.1f} {}", static_cast<double>(part) / scale,
-                     static_cast<double>(whole) / scale, kUnits.at(unit));
+                     static_cast<double>(total) / scale, kUnits.at(unit));
 }
 
 std::string CopiesOf(const Job& job) {
@@ -53,8 +53,8 @@ std::string LeftOf(const Job& job) {
   return job.has_ended() || !job.left ? std::string() : FormatClock(*job.left);
 }
 
-// What follows the title: figures while it advances, else the state and the reason. An aborted job
-// counts what it had to undo, and has.
+// The text after the title: figures while the job runs, else also its state and reason. An aborted
+// job has no figures, because its counts describe the undo.
 std::string Figures(const Job& job) {
   if (job.state == JobState::kAborted) return " aborted";
   std::string out = fmt::format("{:>3}%  {} replicas", PercentDone(job), CopiesOf(job));
@@ -83,7 +83,7 @@ Tint JobTint(JobState state) {
 }
 
 std::vector<Table::Cell> RowOf(const Job& job) {
-  // Of an aborted job only what was undone in the end is known.
+  // The counts of an aborted job describe the undo, so they are not shown.
   const bool counts = job.id != 0 && job.state != JobState::kAborted;
   return {{job.id == 0 ? "" : std::to_string(job.id)},
           {std::string(client::JobKindName(job.kind))},

@@ -1,4 +1,4 @@
-// Jobs, as a table, as objects, and as the one line that shows how far one is.
+// Renders jobs as a table, as JSON, and as a progress line.
 //
 // Pure. Threading: values.
 #pragma once
@@ -15,10 +15,10 @@ namespace kvd::kvctl {
 // "job 7 join n4", "job 8 replace n3 n4"; without a number "join n4".
 [[nodiscard]] std::string JobTitle(const client::Job& job);
 
-// Of its replicas; 100 if there are none to make.
+// The share of the job's replicas that are copied; 100 if it copies none.
 [[nodiscard]] uint64_t PercentDone(const client::Job& job);
 
-// The title, how far, how fast and for how long, or why not.
+// The title, the progress, and either rate and time left or state and reason.
 [[nodiscard]] std::string JobLine(const client::Job& job);
 
 // As JobLine(), with a bar, and never wider than `columns`.
@@ -27,7 +27,7 @@ namespace kvd::kvctl {
 // A line per job; "no jobs" if there are none.
 [[nodiscard]] std::string JobsTable(const std::vector<client::Job>& jobs, bool colour);
 
-// An object, a line.
+// One line of JSON per job.
 [[nodiscard]] std::string JobJson(const client::Job& job);
 [[nodiscard]] std::string JobsJson(const std::vector<client::Job>& jobs);
 

@@ -22,7 +22,7 @@ using nlohmann::ordered_json;
 using Exposure = Plan::Exposure;
 using Side = Plan::Side;
 
-// How many of a kind are named; the others are counted.
+// A list names this many items and counts the others.
 constexpr size_t kMostNamed = 6;
 
 std::string List(const std::vector<std::string>& items, std::string_view separator) {
@@ -85,7 +85,7 @@ std::string Spread(const Counts& counts, std::string_view word) {
   return fmt::format("{} {} each of {}", *different.begin(), word, List(names, ", "));
 }
 
-// Who gives and who takes, as shortly as it can be said.
+// Summarises which nodes give and which receive replicas.
 std::string Movements(const Plan& plan) {
   Counts given;
   Counts taken;
@@ -120,7 +120,7 @@ std::string After(const Plan& plan) {
   if (side.shares.empty()) return {};
   std::set<std::string> zones;
   for (const Plan::Share& share : side.shares) zones.insert(share.zone);
-  if (zones.contains("")) zones.clear();  // Nobody knows where a node without one is.
+  if (zones.contains("")) zones.clear();  // A node has no zone, so zones cannot be counted.
   std::string out =
       fmt::format("  after  every node {} replicas and {} partitions owned",
                   Range(side, &Plan::Share::replicas), Range(side, &Plan::Share::owned));

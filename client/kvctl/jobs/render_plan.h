@@ -15,7 +15,6 @@ namespace kvd::kvctl {
 [[nodiscard]] std::string RenderPlan(const client::Change& change, const client::Plan& plan,
                                      std::string_view cluster);
 
-// One object.
 [[nodiscard]] std::string PlanJson(const client::Change& change, const client::Plan& plan);
 
 }  // namespace kvd::kvctl

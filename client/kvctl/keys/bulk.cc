@@ -18,15 +18,15 @@ constexpr Duration kBulkTimeout = std::chrono::seconds(30);
 constexpr Duration kPageTimeout = std::chrono::seconds(5);
 constexpr Duration kBulkInterval = std::chrono::milliseconds(100);
 
-// A walk has one timeout for all its pages. That one is short, and a page is asked for again.
+// A walk uses the same short timeout for every page, so transient errors are retried here.
 client::Result<std::optional<client::ScanPage>> AwaitPage(const Session& session,
                                                           client::PartitionWalk& walk) {
   const auto asked_at = std::chrono::steady_clock::now();
-  const Duration patience = BulkTimeout(session).value_or(Duration::max());
+  const Duration timeout = BulkTimeout(session).value_or(Duration::max());
   while (true) {
     auto page = walk.NextPage();
-    if (page.ok() || std::chrono::steady_clock::now() - asked_at >= patience) return page;
-    if (!IsPassing(page.error()) || page.error().reason == Reason::kKeyTooLarge) return page;
+    if (page.ok() || std::chrono::steady_clock::now() - asked_at >= timeout) return page;
+    if (!IsTransient(page.error()) || page.error().reason == Reason::kKeyTooLarge) return page;
     std::this_thread::sleep_for(kBulkInterval);
   }
 }
@@ -56,7 +56,7 @@ Result<> PrintSummary(Session& session, std::string_view summary) {
 Failure BulkFailure(const Session& session, const client::Error& error) {
   if (session.IsOutOfTime()) return WithSuffix(NotDoneInTime(), ": " + error.message);
   Failure failure = FromError(error);
-  // The command is repeated, not one request of it.
+  // The user repeats the whole command, so the advice about a request id does not apply.
   if (failure.exit_code == ExitCode::kOutcomeUnknown) failure.message = error.message;
   failure.metadata.erase("request_id");
   return failure;
@@ -68,10 +68,10 @@ BulkProgress::BulkProgress(Session& session, std::string_view title)
 void BulkProgress::Show(uint64_t keys, uint64_t done, uint64_t total,
                         std::optional<uint64_t> bytes) {
   const Duration now = std::chrono::steady_clock::now() - started_at_;
-  if (title_.empty() || now < next_look_) return;
-  next_look_ = now + kBulkInterval;
+  if (title_.empty() || now < next_update_) return;
+  next_update_ = now + kBulkInterval;
   const uint64_t percent = total == 0 ? 0 : std::min(done, total) * 100 / total;
-  const auto rate = static_cast<uint64_t>(speedometer_.OnLook(bytes.value_or(keys), now));
+  const auto rate = static_cast<uint64_t>(speedometer_.OnPoll(bytes.value_or(keys), now));
   std::string figures =
       fmt::format("{}{} keys   {}/s", total == 0 ? "" : fmt::format("{}%   ", percent),
                   FormatCount(keys), bytes ? FormatBytes(rate) : FormatCount(rate));
@@ -81,7 +81,7 @@ void BulkProgress::Show(uint64_t keys, uint64_t done, uint64_t total,
   const std::string plain = title_ + "  " + figures;
   const size_t columns = session_.console().err_columns();
   line_.Show(total == 0 ? plain : BarLine(title_ + "  ", percent, figures, columns), plain,
-             milestones_.OnLook(percent, now));
+             milestones_.OnPoll(percent, now));
 }
 
 std::string InterruptedText(const Session& session, std::string_view advice) {
@@ -95,7 +95,7 @@ void NoteIfPattern(Session& session, const client::KeyRange& range) {
 
 Result<> WalkRange(Session& session, RangeQuery query, std::string_view title,
                    const PageVisitor& visit) {
-  LookAround(session);
+  DiscoverNodes(session);
   query.options.timeout = std::min(session.TimeLeft().value_or(kPageTimeout), kPageTimeout);
   auto walk = client::PartitionWalk::Open(session.cluster(), query.range, query.options);
   if (!walk.ok()) return walk.error();

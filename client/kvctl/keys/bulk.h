@@ -31,11 +31,10 @@ namespace kvd::kvctl {
 // Prints what a command has done. --quiet leaves out text, but not JSON.
 Result<> PrintSummary(Session& session, std::string_view summary);
 
-// Why a command stops after this error of one page or one write.
+// The failure of a command that stops because one page or one write failed.
 [[nodiscard]] Failure BulkFailure(const Session& session, const client::Error& error);
 
-// Shows on standard error how far a command is. A command that is done within a second shows
-// nothing. The line is gone with this object.
+// Shows progress on standard error after the first second. The destructor erases the line.
 class BulkProgress {
  public:
   // An empty title shows nothing.
@@ -48,14 +47,14 @@ class BulkProgress {
   // and the time left.
   void Show(uint64_t keys, uint64_t done, uint64_t total, std::optional<uint64_t> bytes = {});
 
-  // Makes room for another line.
+  // Call it before printing another line.
   void Erase() { line_.Erase(); }
 
  private:
   Session& session_;
   const std::string title_;
   const std::chrono::steady_clock::time_point started_at_ = std::chrono::steady_clock::now();
-  Duration next_look_ = std::chrono::seconds(1);
+  Duration next_update_ = std::chrono::seconds(1);
   LiveLine line_;
   Milestones milestones_;
   Speedometer speedometer_;
@@ -67,7 +66,7 @@ class BulkProgress {
 // After no key was found: a hint if the prefix looks like a pattern.
 void NoteIfPattern(Session& session, const client::KeyRange& range);
 
-// A failure ends the walk. The walk's position is behind the page.
+// A failure ends the walk. The walk's position is already past the page.
 using PageVisitor =
     std::function<Result<>(const client::ScanPage& page, const client::PartitionWalk& walk)>;
 
@@ -76,7 +75,7 @@ using PageVisitor =
 Result<> WalkRange(Session& session, RangeQuery query, std::string_view title,
                    const PageVisitor& visit);
 
-// REQUIRES: as WalkRange().
+// REQUIRES: the session is connected.
 Result<uint64_t> CountRange(Session& session, RangeQuery query);
 
 // Demands --confirm with the name of the cluster before a command destroys all keys. An empty

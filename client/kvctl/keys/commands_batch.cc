@@ -61,7 +61,7 @@ Result<CommandLine> ParseItem(const std::vector<std::string>& words) {
   return ParseItemLine(words, *command);
 }
 
-// An item has no operators and no variables. A word that begins with # is a word if it is needed.
+// An item has no shell operators or variables. # begins a comment only after a complete item.
 std::optional<formats::Command> ReadItem(formats::Cursor& in) {
   constexpr size_t kMaxItemWords = 32;
   const auto classify_hash = [](const formats::Words& words) {

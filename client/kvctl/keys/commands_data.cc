@@ -39,7 +39,7 @@ Failure TooLarge(const std::string& size) {
           .metadata = {{"field", "value"}, {"limit", std::to_string(client::kMaxValueBytes)}}};
 }
 
-// Reads one byte more than is allowed, which is enough to know.
+// Refuses a value that is too large. `bytes` was read up to one byte beyond the limit.
 Result<std::string> Bounded(StatusOr<std::string> bytes, const std::string& file) {
   if (!bytes.ok()) return LocalFailure(bytes.status());
   if (bytes->size() <= client::kMaxValueBytes) return *std::move(bytes);

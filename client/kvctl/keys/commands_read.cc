@@ -1,4 +1,4 @@
-// get, exists, and ttl without options: reads of single keys.
+// get, exists: reads of single keys.
 
 #include <fmt/format.h>
 

@@ -69,7 +69,7 @@ void NoteToken(Session& session, const std::string& token) {
   session.Note("more keys may follow; to continue: --after " + formats::ToBase64(token));
 }
 
-// `token` is behind what this run has printed; empty: nothing was printed.
+// Adds how to continue. `token` is the position after the last printed key; empty: none yet.
 Failure WithToken(Failure failure, const std::string& token) {
   if (!token.empty()) {
     failure.metadata["next"] = formats::ToBase64(token);
@@ -115,7 +115,7 @@ Result<> PrintRange(Session& session, RangeQuery query, uint64_t limit, const Sc
     const auto page = session.cluster().Scan(query.range, query.options);
     if (!page.ok()) return WithToken(BulkFailure(session, page.error()), token);
     keys += page->entries.size();
-    if (token.empty() && !page->next.empty() && keys < limit) LookAround(session);
+    if (token.empty() && !page->next.empty() && keys < limit) DiscoverNodes(session);
     KVD_RETURN_IF_ERROR(PrintEntries(session, *page, style));
     if (keys == 0 && page->next.empty()) NoteIfPattern(session, query.range);
     if (page->next.empty()) return Ok();

@@ -19,7 +19,7 @@
 namespace kvd::kvctl {
 namespace {
 
-// False: there is no key to ask about.
+// Gets the user's consent. The value is false if the prefix has no keys.
 Result<bool> MayDelete(Session& session, const CommandLine& line, const RangeQuery& query) {
   if (query.range.prefix.empty() || line.Has("confirm")) {
     KVD_RETURN_IF_ERROR(ConfirmCluster(session, line, "an empty prefix deletes all keys"));

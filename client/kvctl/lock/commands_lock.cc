@@ -24,7 +24,6 @@
 namespace kvd::kvctl {
 namespace {
 
-// What the command line asks for.
 struct LockRequest {
   std::string key{};
   client::LockOptions options{};
@@ -103,7 +102,7 @@ Result<> ReportHeld(Session& session, const LockRequest& request) {
   return Failure{.exit_code = request.if_held, .reason = "LOCK_HELD", .message = message};
 }
 
-// Says what a wait is for once it has lasted a second, and again when that changes.
+// Prints why the lock is not acquired yet: after one second, and again when the reason changes.
 class WaitReporter {
  public:
   WaitReporter(Session& session, const std::string& key) : session_(session), key_(key) {}
@@ -119,10 +118,10 @@ class WaitReporter {
   Session& session_;
   const std::string& key_;
   Stopwatch waited_;
-  std::optional<bool> is_outage_;  // As it was told.
+  std::optional<bool> is_outage_;  // The reason that was printed last.
 };
 
-// With the exit codes of shells.
+// Uses the exit codes of shells: 127 if the program is not found, else 126.
 Failure CannotRun(const std::string& program, int error) {
   return {.exit_code = static_cast<ExitCode>(error == ENOENT ? 127 : 126),
           .reason = "CANNOT_RUN",
@@ -183,12 +182,12 @@ Result<> RunAndRelease(Session& session, const CommandLine& line, std::optional<
 Result<> AcquireAndRun(Session& session, const CommandLine& line, const LockRequest& request) {
   client::LockOptions options = request.options;
   options.on_wait = WaitReporter(session, request.key);
-  const Stopwatch looking;
-  LookAround(session);
+  const Stopwatch discovery;
+  DiscoverNodes(session);
   if (options.wait > Duration::zero()) {
     // A wait of less than a second would leave the first call its whole timeout.
     const Duration least = std::min<Duration>(options.wait, std::chrono::seconds(1));
-    options.wait = std::min(std::max(options.wait - looking.Elapsed(), least),
+    options.wait = std::min(std::max(options.wait - discovery.Elapsed(), least),
                             session.TimeLeft().value_or(Duration::max()));
   }
   std::string lost = fmt::format("the lock {} is lost", ShowKey(request.key));

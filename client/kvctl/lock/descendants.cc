@@ -19,7 +19,7 @@
 namespace kvd::kvctl {
 namespace {
 
-// All processes, by their parents.
+// Maps each process to its children.
 std::multimap<pid_t, pid_t> ProcessTree() {
   std::multimap<pid_t, pid_t> children;
   std::error_code error;
@@ -58,10 +58,10 @@ Descendants::~Descendants() {
 
 // A process can fork while the others are listed, so the list is made again until it is empty.
 void Descendants::End(Duration grace) const {
-  constexpr Duration kLookEvery = std::chrono::milliseconds(5);
+  constexpr Duration kCheckEvery = std::chrono::milliseconds(5);
   const Duration kill_at = client::TimeSinceBoot() + grace;
   for (int signal = SIGTERM; Signal(signal);) {
-    std::this_thread::sleep_for(kLookEvery);
+    std::this_thread::sleep_for(kCheckEvery);
     signal = client::TimeSinceBoot() < kill_at ? 0 : SIGKILL;
   }
 }

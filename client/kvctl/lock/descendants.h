@@ -11,8 +11,8 @@
 
 namespace kvd::kvctl {
 
-// While one exists, orphans below this process become its children, so that none is lost from
-// sight. The children that it had before are none of its business.
+// While this object exists, the process adopts its orphaned descendants, so that all can be found.
+// Children that the process had before are ignored.
 class Descendants {
  public:
   Descendants();
@@ -24,7 +24,7 @@ class Descendants {
   void End(Duration grace) const;
 
  private:
-  // Returns false if there is none.
+  // Signals all descendants. Returns false if there is none.
   bool Signal(int signal) const;
 
   std::set<pid_t> earlier_;

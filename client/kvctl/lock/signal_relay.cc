@@ -13,7 +13,7 @@
 namespace kvd::kvctl {
 namespace {
 
-// systemd signals the processes of a service one after the other, so this waits a moment.
+// Whether this process received `signal` too. Waits briefly: systemd signals processes one by one.
 bool HasGotToo(int signal) {
   constexpr timespec kMoment{.tv_sec = 0, .tv_nsec = 50'000'000};
   sigset_t one;
@@ -54,13 +54,13 @@ SignalRelay::SignalRelay(pid_t command, int unwanted_fd) : command_(command) {
 SignalRelay::~SignalRelay() {
   close(orders_);
   if (process_ <= 0) return;
-  // Unless somebody else has ended it, and it was reaped with the other children.
+  // The relay may have been killed, and reaped with the other children.
   if (waitpid(process_, nullptr, WNOHANG) != 0) return;
   kill(process_, SIGKILL);
   waitpid(process_, nullptr, 0);
 }
 
-// Without the process, twice is better than never.
+// If the relay is gone, signals directly: a duplicate signal is better than a lost one.
 void SignalRelay::Forward(int signal) const {
   const auto order = static_cast<unsigned char>(signal);
   if (write(orders_, &order, 1) != 1) kill(command_, signal);

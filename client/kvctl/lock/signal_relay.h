@@ -1,6 +1,6 @@
-// Gives a command every signal that kvctl gets, exactly once. A signal to the process group, as
-// from Ctrl-C or a CI runner, reaches a command in that group by itself, and kvctl cannot tell it
-// from a signal to kvctl alone. A process that waits in the group can: it has got the signal too.
+// Delivers each signal that kvctl receives to the command exactly once. A signal to the process
+// group, as from Ctrl-C, reaches the command directly, and kvctl cannot distinguish it from a
+// signal to kvctl alone. A relay process in the same group can, because it receives the signal too.
 //
 // Threading: confined to the supervisor.
 #pragma once
@@ -11,14 +11,14 @@ namespace kvd::kvctl {
 
 class SignalRelay {
  public:
-  // Starts that process, which closes `unwanted_fd`. REQUIRES: all signals are blocked; this
+  // Starts the relay process, which closes `unwanted_fd`. REQUIRES: all signals are blocked; this
   // process has one thread, and is in the process group of kvctl.
   SignalRelay(pid_t command, int unwanted_fd);
   ~SignalRelay();
   SignalRelay(const SignalRelay&) = delete;
   SignalRelay& operator=(const SignalRelay&) = delete;
 
-  // kvctl has got the signal. Does not wait.
+  // Passes on a signal that kvctl has received. Does not block.
   void Forward(int signal) const;
 
  private:

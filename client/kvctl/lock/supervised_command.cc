@@ -42,7 +42,7 @@ void ForwardSignal(int signal, siginfo_t* info, void* /*context*/) {
   errno = saved;
 }
 
-// While one exists, signals go to the supervisor. A signal that the caller ignores stays ignored.
+// While this object exists, signals go to the supervisor. Ignored signals stay ignored.
 class SignalForwarding {
  public:
   explicit SignalForwarding(int socket) {
@@ -93,7 +93,7 @@ int SpawnSupervisor(const SupervisedCommand& command, int socket, pid_t& supervi
 
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);
-  posix_spawn_file_actions_adddup2(&files, socket, socket);  // It stays open.
+  posix_spawn_file_actions_adddup2(&files, socket, socket);  // Clears FD_CLOEXEC.
   if (!command.reads_input) {
     posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
   }
@@ -114,7 +114,7 @@ int SpawnSupervisor(const SupervisedCommand& command, int socket, pid_t& supervi
   return error;
 }
 
-// False: there is no time left.
+// Extends the command's deadline at the supervisor. Returns false if no time is left.
 bool GrantTime(int socket, const TimeToRun& time_to_run) {
   const Duration now = client::TimeSinceBoot();  // First, so that a pause shortens the grant.
   const Duration time = time_to_run();
@@ -142,7 +142,7 @@ std::optional<CommandEnd> AwaitReport(int socket) {
   }
 }
 
-// A program such as psql takes Ctrl-C for its own ends, goes on, and succeeds.
+// Whether Ctrl-C ended the command. A program such as psql handles Ctrl-C and may still succeed.
 bool IsInterrupted(const CommandEnd& end) {
   if (end.kind == CommandEnd::Kind::kKilled && end.number == SIGINT) return has_got_sigint;
   if (ctrl_c_at == 0) return false;
@@ -165,7 +165,7 @@ CommandEnd RunOverSockets(const SupervisedCommand& command, int ours, int theirs
   const std::optional<CommandEnd> end = AwaitReport(ours);
   waitpid(supervisor, nullptr, 0);
   if (end) return *end;
-  // The command dies with its supervisor, and what it began is now below kvctl.
+  // The command dies with its supervisor, and kvctl has adopted its descendants.
   descendants.End(command.grace);
   return {CommandEnd::Kind::kKilled, SIGKILL};
 }

@@ -17,7 +17,7 @@ struct SupervisedCommand {
   std::string variable{};        // NAME=VALUE, beside the environment that kvctl was started with.
   bool reads_input = true;       // False: its standard input is empty.
   Duration grace{};              // Between SIGTERM and SIGKILL.
-  bool awaits_children = false;  // It has ended only when all that it began have.
+  bool awaits_children = false;  // Also wait for all its descendants.
 };
 
 struct SupervisedEnd {
@@ -28,7 +28,7 @@ struct SupervisedEnd {
   bool is_interrupted = false;
 };
 
-// For how long the command may go on, even if kvctl is suspended meanwhile.
+// Returns how long the command may continue, even if kvctl is suspended meanwhile.
 using TimeToRun = std::function<Duration()>;
 
 // Returns when the command has ended. `time_to_run` is asked several times within `grace`. When

@@ -37,7 +37,7 @@ class Supervisor {
     const auto is_broken_off = [&] { return interrupted_by_ != 0 || WIFSIGNALED(*status_); };
     const bool awaits_children = is_in_time && awaits_children_ && !is_broken_off();
     if (awaits_children) is_in_time = AwaitWhile([&] { return !is_broken_off() && Reap(); });
-    // A command that ends by itself may leave a daemon behind. Work that was broken off may not.
+    // A command that ends by itself may leave a daemon behind. An interrupted command may not.
     if (!is_in_time || is_broken_off()) descendants_.End(grace_);
     if (!is_in_time) return Report({CommandEnd::Kind::kEnded, 0});
     if (awaits_children && is_broken_off())
@@ -63,9 +63,9 @@ class Supervisor {
       std::signal(SIGCHLD, callers_handler);
       Execute(arguments, supervisor);
     }
-    // Whoever kills kvctl by its name or by its process group leaves the supervisor alive. From
-    // another group of the same session it would keep kvctl's group from being orphaned, and the
-    // kernel would hang up on that group when the command ends.
+    // A new name and session let the supervisor survive when kvctl is killed by name or by process
+    // group. A mere new group in the same session would keep kvctl's group from being orphaned, and
+    // the kernel would send SIGHUP to that group when the command ends.
     prctl(PR_SET_NAME, "lock-supervisor");
     relay_.emplace(command_, socket_);
     setsid();
@@ -83,7 +83,7 @@ class Supervisor {
     _exit(1);
   }
 
-  // False: the time is over first, or kvctl is gone.
+  // Returns false if the deadline passes first, or if kvctl is gone.
   template <typename Predicate>
   bool AwaitWhile(const Predicate& goes_on) {
     // poll() does not count the time for which the machine is suspended.
@@ -97,7 +97,7 @@ class Supervisor {
     return true;
   }
 
-  // False: kvctl has closed the socket.
+  // Returns false if kvctl has closed the socket.
   bool TakeOrders() {
     while (true) {
       SupervisorOrder order;
@@ -122,7 +122,7 @@ class Supervisor {
     [[maybe_unused]] const auto taken = read(signals_, &info, sizeof(info));
   }
 
-  // False: no child is left.
+  // Returns false if no child is left.
   bool Reap() {
     while (true) {
       int status = 0;
@@ -141,7 +141,7 @@ class Supervisor {
   std::optional<SignalRelay> relay_;  // While the command runs.
   int signals_ = -1;
   pid_t command_ = -1;
-  std::optional<int> status_;  // Of the command, as waitpid() gives it.
+  std::optional<int> status_;  // The command's status from waitpid().
   int interrupted_by_ = 0;     // A signal; 0: none.
   Duration run_until_{};
 };

@@ -28,20 +28,20 @@ struct SupervisorOrder {
   int64_t signal = 0;
 };
 
-// From the supervisor to kvctl. The first one counts.
+// From the supervisor to kvctl. Only the first report counts.
 struct CommandEnd {
   enum class Kind : int {
     kExited,      // `number` is the exit code.
     kKilled,      // `number` is the signal.
     kNotStarted,  // `number` is an errno.
-    kEnded,       // By the supervisor.
+    kEnded,       // The supervisor ended the command.
   };
 
   Kind kind = Kind::kExited;
   int number = 0;
 };
 
-// The main function of that process. `words` follow kSuperviseWord.
+// The main function of the supervisor. `words` follow kSuperviseWord.
 // REQUIRES: all signals are blocked; the first order has been sent.
 [[nodiscard]] int Supervise(std::span<const std::string> words);
 

@@ -1,4 +1,4 @@
-// What shells need to complete command lines: a script each, and whoever answers it.
+// completion, version, help; and the candidates that completion scripts ask for.
 
 #include <fmt/format.h>
 
@@ -22,9 +22,9 @@
 namespace kvd::kvctl {
 namespace {
 
-// Somebody has pressed a key, and waits.
+// Short, because the user is waiting after pressing Tab.
 constexpr Duration kTimeout = std::chrono::milliseconds(500);
-constexpr Duration kKeysTimeout = std::chrono::seconds(2);  // Of several scans.
+constexpr Duration kKeysTimeout = std::chrono::seconds(2);  // For all scans together.
 
 std::vector<Candidate> KnownNodes(const client::Client& cluster) {
   std::vector<Candidate> found;
@@ -58,8 +58,8 @@ std::vector<Candidate> SavedContexts(const Session& session) {
   return found;
 }
 
-// The first keys that begin with `prefix` and can be typed. Shells insert what all candidates
-// share, so after a full page the search goes on behind that shared beginning.
+// The first printable keys that begin with `prefix`. Shells insert the common prefix of all
+// candidates, so after a full page the scan looks for a key beyond that common prefix.
 std::vector<Candidate> KnownKeys(const client::Client& cluster, const std::string& prefix) {
   constexpr uint32_t kKeysShown = 50;
   const auto deadline = std::chrono::steady_clock::now() + kKeysTimeout;

@@ -17,7 +17,7 @@
 namespace kvd::kvctl {
 namespace {
 
-// Files are named as they are seen from anywhere.
+// Paths are made absolute, so that the context works in any folder.
 Contexts::Options OptionsOf(const CommandLine& line) {
   Contexts::Options options;
   for (const std::string_view name : kContextOptions) {
@@ -93,7 +93,7 @@ class Editor {
  private:
   static Failure Wrong(const std::string& why) { return UsageFailure("context: " + why); }
 
-  // The file of contexts is JSON.
+  // The file of contexts is JSON, which holds only UTF-8.
   static Failure NotText(const std::string& value) {
     return Wrong(fmt::format("{} is not UTF-8, and cannot be saved; give it another name",
                              config::InQuotes(value)));

@@ -1,5 +1,4 @@
-// shell: one command after the other, without typing "kvctl" and where the cluster is. All of them
-// run in this process and on one connection.
+// shell: runs commands from a terminal or a script, all in this process and on one connection.
 
 #include <fmt/format.h>
 
@@ -20,7 +19,7 @@
 namespace kvd::kvctl {
 namespace {
 
-// What was said to the shell itself goes for every command in it.
+// The global options of the shell's own command line, which apply to every command in it.
 std::vector<std::string> OptionsFor(const CommandLine& line) {
   std::vector<std::string> words;
   for (const OptionSpec& option : GlobalOptions()) {
@@ -51,14 +50,14 @@ class Interpreter {
   Interpreter(Session& session, const CommandLine& line, const Launcher& launch, ShellState& state)
       : session_(session), options_(OptionsFor(line)), launch_(launch), state_(state) {}
 
-  // False: the words end the shell.
+  // Returns false if the command ends the shell.
   bool Run(const formats::Words& words) {
     if (words.empty()) return true;
     if (words.front() == "exit" || words.front() == "quit") {
       if (words.size() > 1) code_ = session_.Report(ExitAs(words));
       return false;
     }
-    // gRPC looked at its environment when the first command used it.
+    // gRPC has read GRPC_VERBOSITY already, if an earlier command used it.
     if (std::ranges::find(words, "--debug") != words.end()) {
       compat::EnableGrpcDebugLog();
     }
@@ -84,11 +83,11 @@ class Interpreter {
   ExitCode code_ = ExitCode::kDone;  // Of the last command.
 };
 
-// So many puts without options may follow each other before a script counts as a bulk load.
+// After this many consecutive puts without options, a script counts as a bulk load.
 constexpr size_t kOrderedPuts = 100;
 
-// Runs a script command by command, and bulk loads in groups. A line that cannot be read ends it,
-// because the lines after it may belong to that one. An interrupted script says how far it came.
+// Runs a script command by command, and bulk loads in groups. A syntax error ends the script,
+// because the next lines may belong to the faulty command. An interrupted script prints its line.
 class ScriptRunner {
  public:
   ScriptRunner(Session& session, Interpreter& interpreter, ShellState& state,
@@ -130,14 +129,14 @@ class ScriptRunner {
     return ReadShellCommand(script_, session_.settings().home);
   }
 
-  // False: the script ends here.
+  // Returns false if the script ends here.
   bool RunCommand(formats::Command command) {
     const bool may_join = !stops_on_error_ && GroupedPuts::Takes(command.words);
     puts_in_a_row_ = may_join ? puts_in_a_row_ + 1 : 0;
     if (puts_in_a_row_ > (unordered_ ? 0 : kOrderedPuts)) {
-      if (!group_.HasRoomFor(command.words)) SendGroup();
+      if (!group_.HasCapacityFor(command.words)) SendGroup();
       group_.Add(std::move(command));
-      // Whoever writes the script may be waiting for the answer.
+      // The program that writes the script may be waiting for the answer.
       if (!session_.console().has_more_in()) SendGroup();
       return true;
     }
@@ -166,7 +165,7 @@ class ScriptRunner {
   size_t puts_in_a_row_ = 0;
 };
 
-// False: the shell ends.
+// Returns false if the shell ends.
 bool RunTypedCommand(Session& session, Interpreter& interpreter, LineReader& reader) {
   bool is_first = true;
   formats::Cursor typed([&] {
@@ -180,7 +179,7 @@ bool RunTypedCommand(Session& session, Interpreter& interpreter, LineReader& rea
   return true;
 }
 
-// Ctrl-C is for the command alone.
+// Ctrl-C ends only the running command: the process restarts and resumes the shell.
 ExitCode RunTyped(Session& session, Interpreter& interpreter, bool resumes) {
   const Settings& settings = session.settings();
   LineReader reader({.history_file = settings.on_terminal ? settings.history_file : "",
@@ -193,7 +192,7 @@ ExitCode RunTyped(Session& session, Interpreter& interpreter, bool resumes) {
   } else if (settings.on_terminal) {
     session.Note("Tab completes, help lists the commands, Ctrl-D ends");
   }
-  const NewBeginning on_interrupt(
+  const RestartOnInterrupt on_interrupt(
       Joined({std::string(kResumeShellWord)}, Joined(interpreter.options(), {"shell"})), resumes);
   while (RunTypedCommand(session, interpreter, reader)) continue;
   return interpreter.code();

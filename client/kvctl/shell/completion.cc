@@ -7,7 +7,7 @@
 namespace kvd::kvctl {
 namespace {
 
-// Reads what is there as far as it makes sense: a line that is being typed need not be right yet.
+// Parses leniently, because a line that is being typed need not be valid yet.
 class Completer {
  public:
   ShellCompletion Run(std::span<const std::string> words) {
@@ -58,7 +58,7 @@ class Completer {
     command_ = FindCommand(word);
   }
 
-  // Of letters together only the last one can want the next word.
+  // In a group of short options such as -qo, only the last one can take the next word as value.
   void ReadOption(const std::string& word) {
     const OptionSpec* option =
         word.starts_with("--") ? Find([&](const OptionSpec& o) { return o.name == word.substr(2); })
@@ -75,7 +75,7 @@ class Completer {
     return nullptr;
   }
 
-  // The command's own before those of all.
+  // The options of the command, then the global ones.
   [[nodiscard]] std::vector<std::span<const OptionSpec>> Options() const {
     if (command_ == nullptr) return {GlobalOptions()};
     return {command_->options, GlobalOptions()};
@@ -135,7 +135,7 @@ class Completer {
   }
 
   const CommandSpec* command_ = nullptr;
-  bool is_named_ = false;  // A command, even if there is none of that name.
+  bool is_named_ = false;  // A command word was seen, even an unknown one.
   size_t arguments_ = 0;
   const OptionSpec* awaits_value_ = nullptr;
   bool only_arguments_ = false;

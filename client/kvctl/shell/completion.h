@@ -1,5 +1,5 @@
-// What could come next on a command line: the shells ask `kvctl __complete WORDS...` for it, which
-// says it from the grammar.
+// Completes a command line from the grammar. The scripts of bash, zsh and fish get their candidates
+// from `kvctl __complete WORDS...`.
 //
 // Pure. Threading: values.
 #pragma once
@@ -13,15 +13,15 @@ namespace kvd::kvctl {
 
 struct Candidate {
   std::string word;
-  std::string text;  // What it means, for shells that show it; may be empty.
+  std::string text;  // A description, for shells that show one; may be empty.
 };
 
 struct ShellCompletion {
-  // In the order of the help, all of them beginning as the last word does.
+  // The words that begin with the last word, in the order of the help.
   std::vector<Candidate> candidates;
 
-  // What only somebody else can list: "KEY", "NODE", "JOB", "CONTEXT" or "FILE"; empty: nothing.
-  // `typed` stands before whatever that is, and `begun` is what there is of it.
+  // What the caller must list itself: "KEY", "NODE", "JOB", "CONTEXT", "FILE", or empty. The last
+  // word is `typed`, such as "--node=", followed by `begun`, the beginning of such a name.
   std::string_view wanted{};
   std::string typed{};
   std::string begun{};
@@ -30,11 +30,10 @@ struct ShellCompletion {
 // `words` follow the program's name; the last one is what is being typed, and may be empty.
 [[nodiscard]] ShellCompletion Complete(std::span<const std::string> words);
 
-// The bytes that all candidates begin with. REQUIRES: there is one.
+// The longest common prefix of the candidates. REQUIRES: there is at least one.
 [[nodiscard]] std::string SharedBeginning(const std::vector<Candidate>& candidates);
 
-// For source or eval, or a file in the shell's own folder; empty if the shell is none of bash, zsh
-// and fish.
+// The completion script for bash, zsh or fish; empty for any other shell.
 [[nodiscard]] std::string_view CompletionScript(std::string_view shell);
 
 }  // namespace kvd::kvctl

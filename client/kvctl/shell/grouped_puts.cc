@@ -19,7 +19,7 @@ bool GroupedPuts::Takes(const Words& words) {
          !words[1].starts_with('-') && !words[2].starts_with('-');
 }
 
-bool GroupedPuts::HasRoomFor(const Words& put) const {
+bool GroupedPuts::HasCapacityFor(const Words& put) const {
   return puts_.size() < kMaxGroupPuts && bytes_ < kMaxGroupBytes && !keys_.contains(put[1]);
 }
 

@@ -19,23 +19,23 @@ class GroupedPuts {
  public:
   using Words = formats::Words;
 
-  // The command is put KEY VALUE, without options.
+  // Whether the command is `put KEY VALUE` without options.
   [[nodiscard]] static bool Takes(const Words& words);
 
-  // False: the group must be sent first.
-  [[nodiscard]] bool HasRoomFor(const Words& put) const;
+  // If false, the group must be sent before `put` is added.
+  [[nodiscard]] bool HasCapacityFor(const Words& put) const;
 
-  // REQUIRES: Takes(put) and HasRoomFor(put).
+  // REQUIRES: Takes(put) and HasCapacityFor(put).
   void Add(formats::Command put);
 
   [[nodiscard]] size_t size() const { return puts_.size(); }
 
-  // In the script. REQUIRES: size() > 0.
+  // Line numbers in the script. REQUIRES: size() > 0.
   [[nodiscard]] uint64_t first_line() const { return puts_.front().line; }
   [[nodiscard]] uint64_t last_line() const { return puts_.back().line; }
 
-  // Sends the puts, waits for the answers, and reports them in the order of the script. Returns the
-  // exit code of the last put. The group is empty afterwards. REQUIRES: size() > 0.
+  // Sends the puts, waits for the answers, and reports them in the order of the script. The result
+  // has the exit code of the last put. Empties the group. REQUIRES: size() > 0.
   Result<> Send(Session& session, ShellState& shell);
 
  private:

@@ -70,7 +70,7 @@ class LineReader::Editor {
     el_set(editor, EL_ADDFN, "kvctl-complete", "Complete what is being typed", &Editor::OnTab);
     el_set(editor, EL_BIND, "^I", "kvctl-complete", nullptr);
     el_set(editor, EL_BIND, "^R", "em-inc-search-prev", nullptr);
-    // Ctrl-C gives up the line, not the shell.
+    // Ctrl-C discards the line and does not end the shell.
     el_set(editor, EL_SETTY, "-d", "-isig", nullptr);
     el_set(editor, EL_ADDFN, "kvctl-give-up", "Give up the command", &Editor::OnCtrlC);
     el_set(editor, EL_BIND, "^C", "kvctl-give-up", nullptr);
@@ -96,7 +96,7 @@ class LineReader::Editor {
   }
 
  private:
-  // At once: what is typed next may end the process.
+  // Saves the history at once, because the next command may end the process.
   void Remember(const std::string& line) {
     HistEvent event{};
     history(history_.get(), &event, H_ENTER, line.c_str());

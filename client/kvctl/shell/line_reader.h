@@ -25,7 +25,7 @@ inline constexpr std::string_view kNextLinePrompt = "> ";
 
 class LineReader {
  public:
-  // What could be the last of the words.
+  // Returns the candidates for the last of the words.
   using Completer = std::function<ShellCompletion(const std::vector<std::string>& words)>;
 
   struct Options {
@@ -38,11 +38,11 @@ class LineReader {
   LineReader(const LineReader&) = delete;
   LineReader& operator=(const LineReader&) = delete;
 
-  // The next line with its end, exactly as typed; it is in the history from then on. Empty at the
-  // end of the input, kCancelled after Ctrl-C.
+  // Returns the next line with its newline, exactly as typed, and adds it to the history. Returns
+  // "" at the end of the input, and kCancelled after Ctrl-C.
   [[nodiscard]] StatusOr<std::string> Read(std::string prompt);
 
-  // Drops what was pasted behind the last line. False: there was nothing.
+  // Discards input that was pasted after the last line. Returns false if there was none.
   static bool DropPasted();
 
  private:

@@ -23,7 +23,7 @@ formats::Operators OperatorsAfter(const formats::Words& words) {
   return is_put ? formats::Operators::kInsideWords : formats::Operators::kRefused;
 }
 
-formats::Hash JudgeHashAfter(const formats::Words& words) {
+formats::Hash ClassifyHashAfter(const formats::Words& words) {
   constexpr size_t kMostParsed = 64;  // Each # has the line parsed anew.
   if (words.size() > kMostParsed) return formats::Hash::kAmbiguous;
   const auto line = ParseCommandLine({AfterProgram(words), words.end()});
@@ -41,7 +41,7 @@ formats::Hash JudgeHashAfter(const formats::Words& words) {
 
 // `hash_at`: the first word that begins with an unquoted #; 0: none.
 std::optional<std::string> WhyRefused(const formats::Words& words, size_t hash_at) {
-  // The lines that follow such a word must not run by themselves.
+  // Compound commands of sh. Their bodies must not run as plain commands.
   constexpr auto kCompounds =
       std::to_array<std::string_view>({"if", "for", "while", "until", "case", "function", "{"});
   const std::string& name = words.front();
@@ -67,7 +67,7 @@ std::optional<formats::Command> ReadShellCommand(formats::Cursor& in, const std:
   size_t hash_at = 0;
   const auto classify_hash = [&](const formats::Words& before) {
     if (hash_at == 0) hash_at = static_cast<size_t>(before.end() - AfterProgram(before));
-    return JudgeHashAfter(before);
+    return ClassifyHashAfter(before);
   };
   auto command = formats::ReadCommand(in, {.max_words = kMaxShellWords,
                                            .home = home,

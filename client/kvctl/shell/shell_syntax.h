@@ -1,6 +1,6 @@
-// How kvctl shell reads a command: as a POSIX shell does (formats/words.h), with two exceptions in
-// which nothing else can be meant. A word that begins with # is a key or a value where the command
-// needs one, and a put takes operators inside its words.
+// kvctl shell reads a command as a POSIX shell does (formats/words.h), with two unambiguous
+// exceptions. A word that begins with # is a key or a value where the command needs one, and the
+// words of a put may contain operators.
 //
 // Pure. Threading: values.
 #pragma once

@@ -1,4 +1,4 @@
-// status, ring, nodes, wait: how the cluster is.
+// status, doctor, ring, nodes, wait: the state of the cluster.
 
 #include <fmt/format.h>
 
@@ -31,10 +31,10 @@ using JobList = std::vector<client::Job>;
 
 constexpr Duration kWatchInterval = std::chrono::seconds(1);
 
-// For what is shown beside what was asked for.
+// The timeout of calls that only add detail to the output.
 constexpr Duration kExtraLimit = std::chrono::seconds(1);
 
-// Those under way; nullopt: nobody said.
+// The jobs in progress; nullopt if the call failed.
 std::optional<JobList> JobsOf(const Session& session, const client::Client& cluster) {
   const Duration limit = std::min(session.TimeLeft().value_or(kExtraLimit), kExtraLimit);
   auto jobs = client::Admin(cluster).ListJobs(std::nullopt, {.timeout = limit});
@@ -43,46 +43,47 @@ std::optional<JobList> JobsOf(const Session& session, const client::Client& clus
   return *std::move(jobs);
 }
 
-// What one more failure would do is worth a question once there is one.
+// Fetches the ring only for a degraded cluster, to predict the effect of one more failure.
 std::optional<client::Ring> RingOf(const Session& session, const client::Client& cluster,
                                    const client::ClusterStatus& status) {
-  if (JudgeHealth(status).state != Health::State::kDegraded) return std::nullopt;
+  if (CheckHealth(status).state != Health::State::kDegraded) return std::nullopt;
   auto ring =
       cluster.GetRing({.timeout = std::min(session.TimeLeft().value_or(kExtraLimit), kExtraLimit)});
   if (!ring.ok()) return std::nullopt;
   return *std::move(ring);
 }
 
-Look Describe(Session& session, const client::ClusterStatus& status) {
+Frame Describe(Session& session, const client::ClusterStatus& status) {
   const client::Client& cluster = session.cluster();
-  const auto under_way = JobsOf(session, cluster);
-  const JobCount jobs = under_way ? JobCount(under_way->size()) : std::nullopt;
+  const auto running_jobs = JobsOf(session, cluster);
+  const JobCount jobs = running_jobs ? JobCount(running_jobs->size()) : std::nullopt;
   const auto ring = RingOf(session, cluster, status);
-  const Health health = JudgeHealth(status, ring ? &*ring : nullptr, under_way.value_or(JobList{}));
-  Look look{.page = session.json() ? StatusJson(status, health, jobs)
-                                   : RenderStatus(status, health, jobs,
-                                                  session.settings().out_colour, session.columns()),
-            .state = fmt::format("{} {}", HealthName(health.state), health.nodes_up)};
-  if (health.state != Health::State::kHealthy) look.result = ExitWith(ExitCode::kDegraded);
-  return look;
+  const Health health =
+      CheckHealth(status, ring ? &*ring : nullptr, running_jobs.value_or(JobList{}));
+  Frame frame{.page = session.json()
+                          ? StatusJson(status, health, jobs)
+                          : RenderStatus(status, health, jobs, session.settings().out_colour,
+                                         session.columns()),
+              .state = fmt::format("{} {}", HealthName(health.state), health.nodes_up)};
+  if (health.state != Health::State::kHealthy) frame.result = ExitWith(ExitCode::kDegraded);
+  return frame;
 }
 
-Look LookAtStatus(Session& session) {
-  const auto status = session.cluster().GetStatus({.timeout = LookTime(session)});
-  return status.ok() ? Describe(session, *status) : Look{.error = status.error()};
+Frame PollStatus(Session& session) {
+  const auto status = session.cluster().GetStatus({.timeout = PollTimeout(session)});
+  return status.ok() ? Describe(session, *status) : Frame{.error = status.error()};
 }
 
-// What groups consist of. Beside the ring, which any node knows, only the leader of the system
-// group does: without it there is nothing to add.
+// The actual members of the groups; empty if the leader of the system group does not answer.
 std::vector<client::Group> GroupsOf(Session& session, std::optional<PartitionId> partition) {
   const Duration limit = std::min(session.TimeLeft().value_or(kExtraLimit), kExtraLimit);
   auto groups = client::Admin(session.cluster()).ListGroups(partition, {.timeout = limit});
   return groups.ok() ? *std::move(groups) : std::vector<client::Group>{};
 }
 
-// Why the wait is not over yet; nullopt: it is.
+// Why the cluster is not ready; nullopt if it is.
 std::optional<Failure> NotReady(const client::ClusterStatus& status, uint64_t nodes) {
-  const Health health = JudgeHealth(status);
+  const Health health = CheckHealth(status);
   std::string why = fmt::format("{}/{} nodes up", health.nodes_up, status.nodes.size());
   if (health.state != Health::State::kHealthy) {
     for (const Problem& problem : health.problems) why += "; " + problem.message;
@@ -99,10 +100,10 @@ std::optional<Failure> NotReady(const client::ClusterStatus& status, uint64_t no
 Result<> WaitUntilReady(Session& session, uint64_t nodes) {
   std::optional<Failure> last;
   while (true) {
-    const auto status = session.cluster().GetStatus({.timeout = LookTime(session)});
+    const auto status = session.cluster().GetStatus({.timeout = PollTimeout(session)});
     if (!status.ok()) {
-      if (!IsPassing(status.error())) return status.error();
-      // A look that was cut short by the end of the time says less than the one before it.
+      if (!IsTransient(status.error())) return status.error();
+      // Keep the previous error if this poll hit the deadline.
       if (!last || !session.IsOutOfTime()) last = FromError(status.error());
     } else if (auto not_ready = NotReady(*status, nodes)) {
       last = *std::move(not_ready);
@@ -122,11 +123,11 @@ Result<> WaitUntilReady(Session& session, uint64_t nodes) {
 Result<> ShowStatus(Session& session, const CommandLine& line) {
   KVD_RETURN_IF_ERROR(session.Connect());
   if (line.Has("watch")) {
-    return RefreshUntilDone(session, kWatchInterval, [&] { return LookAtStatus(session); });
+    return RefreshUntilDone(session, kWatchInterval, [&] { return PollStatus(session); });
   }
   const auto status = session.cluster().GetStatus({.timeout = session.TimeLeft()});
   if (!status.ok()) return status.error();
-  const Look seen = Describe(session, *status);
+  const Frame seen = Describe(session, *status);
   KVD_RETURN_IF_ERROR(session.PrintPage(seen.page));
   return seen.result;
 }
@@ -182,7 +183,7 @@ Result<> Wait(Session& session, const CommandLine& line) {
   return WaitUntilReady(session, nodes);
 }
 
-// Of one address alone; which one it is, stands before.
+// Removes the address from an error message, because the report names it already.
 std::string WithoutAddress(const std::string& message, const std::string& address) {
   const size_t at = message.find(address + " ");
   return at == std::string::npos ? message : message.substr(at + address.size() + 1);
@@ -203,15 +204,14 @@ void Ask(client::Options options, Duration limit, Probe& probe) {
   }
 }
 
-// Many at the same time: connecting to each may take seconds, and whoever is silent must not use up
-// the time for the others.
+// Probes in parallel, so that a slow or silent node does not use up the time for the others.
 void AskAll(const Session& session, std::vector<Probe>& probes) {
-  constexpr size_t kAtOnce = 64;  // A process may have few files open.
+  constexpr size_t kAtOnce = 64;  // Limits the open file descriptors.
   for (size_t first = 0; first < probes.size(); first += kAtOnce) {
-    std::vector<std::future<void>> asked;  // Their end waits for the answers.
+    std::vector<std::future<void>> asked;  // The destructors wait for the answers.
     for (size_t i = first; i < std::min(first + kAtOnce, probes.size()); ++i) {
       asked.push_back(std::async(std::launch::async, Ask, session.settings().client,
-                                 LookTime(session), std::ref(probes[i])));
+                                 PollTimeout(session), std::ref(probes[i])));
     }
   }
 }
@@ -219,7 +219,7 @@ void AskAll(const Session& session, std::vector<Probe>& probes) {
 Examination Examine(Session& session, client::ClusterStatus status) {
   const client::Client& cluster = session.cluster();
   const client::Admin admin(cluster);
-  const client::CallOptions call{.timeout = LookTime(session)};
+  const client::CallOptions call{.timeout = PollTimeout(session)};
   auto ring = std::async(std::launch::async, [&] { return cluster.GetRing(call); });
   auto jobs = std::async(std::launch::async, [&] { return admin.ListJobs(std::nullopt, call); });
   auto moving =
@@ -243,7 +243,8 @@ Examination Examine(Session& session, client::ClusterStatus status) {
   if (auto answer = jobs.get(); answer.ok()) found.jobs = *std::move(answer);
   if (auto answer = moving.get(); answer.ok()) found.moving = *std::move(answer);
   found.crowding = FindCrowding(found.status);
-  if (found.crowding) found.crowding->tag = SampleTag(cluster, *found.crowding, LookTime(session));
+  if (found.crowding)
+    found.crowding->tag = SampleTag(cluster, *found.crowding, PollTimeout(session));
   return found;
 }
 

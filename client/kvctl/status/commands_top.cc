@@ -21,42 +21,41 @@ namespace {
 
 constexpr Duration kShortest = std::chrono::milliseconds(100);
 
-// Rates need two looks, and people something to see.
+// Rates need two samples. The second one comes early, so that the first page appears soon.
 constexpr Duration kFirstPage = std::chrono::milliseconds(300);
 
-// Timeout for asking one node, beside what the way there takes. A node that does not answer is
-// skipped for a while.
+// The timeout for one node, plus two round trips. A node that does not answer is skipped for
+// kSkipped.
 constexpr Duration kAskLimit = std::chrono::seconds(1);
 constexpr Duration kSkipped = std::chrono::seconds(10);
 
-// Takes samples of the whole cluster. Each node counts the requests of its own clients, and knows
-// how far a partition is only if it holds a replica. So every node is asked, all at the same time.
+// Takes samples of the whole cluster. Each node counts only the requests of its own clients, and
+// knows the log index only of its own replicas. So all nodes are asked, in parallel.
 class Sampler {
  public:
   explicit Sampler(Session& session) : session_(session) {}
 
   client::Result<Sample> Take() {
     const Duration began = stopwatch_.Elapsed();
-    auto status = session_.cluster().GetStatus({.timeout = LookTime(session_)});
+    auto status = session_.cluster().GetStatus({.timeout = PollTimeout(session_)});
     if (!status.ok()) return status.error();
     const Duration status_at = stopwatch_.Elapsed();
-    auto ring = session_.cluster().GetRing({.timeout = LookTime(session_)});
+    auto ring = session_.cluster().GetRing({.timeout = PollTimeout(session_)});
     if (!ring.ok()) return ring.error();
     Sample sample{
         .status = *std::move(status), .ring = *std::move(ring), .at = stopwatch_.Elapsed()};
     if (sample.status.traffic) {
       sample.traffic[sample.status.answered_by] = {*sample.status.traffic, status_at};
     }
-    // The first answer took connecting, too, as those of the others will.
-    AskOthers(sample, std::min(LookTime(session_), kAskLimit + 2 * (status_at - began)));
+    // The first call included connecting, so it estimates how long the other calls take.
+    AskOthers(sample, std::min(PollTimeout(session_), kAskLimit + 2 * (status_at - began)));
     sample.crowding = FindCrowding(sample.status);
     if (sample.crowding) sample.crowding->tag = TagOf(*sample.crowding);
     return sample;
   }
 
  private:
-  // What one node says.
-  struct Told {
+  struct NodeReport {
     std::optional<client::ClusterStatus> status;  // nullopt: no answer.
     Duration at{};
     std::optional<client::Ring> ring{};  // Only if it was asked for.
@@ -69,7 +68,7 @@ class Sampler {
 
   void AskOthers(Sample& sample, Duration limit) {
     const bool with_ring = !IsComplete(sample.ring);
-    std::map<std::string, std::future<Told>> asked;
+    std::map<std::string, std::future<NodeReport>> asked;
     for (const client::NodeStatus& node : sample.status.nodes) {
       if (node.state != client::NodeState::kUp || node.name == sample.status.answered_by) continue;
       const auto silent = silent_since_.find(node.name);
@@ -80,24 +79,24 @@ class Sampler {
           std::launch::async, [=, this] { return Ask(*client, with_ring, {.timeout = limit}); });
     }
     for (auto& [node, answer] : asked) {
-      const Told told = answer.get();
-      if (!told.status) silent_since_[node] = sample.at;
-      if (told.status && told.status->traffic) {
-        sample.traffic[node] = {*told.status->traffic, told.at};
+      const NodeReport report = answer.get();
+      if (!report.status) silent_since_[node] = sample.at;
+      if (report.status && report.status->traffic) {
+        sample.traffic[node] = {*report.status->traffic, report.at};
       }
-      if (told.ring) Complete(sample.ring, *told.ring);
+      if (report.ring) Complete(sample.ring, *report.ring);
     }
   }
 
-  [[nodiscard]] Told Ask(const client::Client& node, bool with_ring,
-                         const client::CallOptions& options) const {
+  [[nodiscard]] NodeReport Ask(const client::Client& node, bool with_ring,
+                               const client::CallOptions& options) const {
     auto status = node.GetStatus(options);
     if (!status.ok()) return {};
-    Told told{.status = *std::move(status), .at = stopwatch_.Elapsed()};
-    if (!with_ring) return told;
+    NodeReport report{.status = *std::move(status), .at = stopwatch_.Elapsed()};
+    if (!with_ring) return report;
     auto ring = node.GetRing(options);
-    if (ring.ok()) told.ring = *std::move(ring);
-    return told;
+    if (ring.ok()) report.ring = *std::move(ring);
+    return report;
   }
 
   static void Complete(client::Ring& ring, const client::Ring& theirs) {
@@ -107,10 +106,10 @@ class Sampler {
     }
   }
 
-  // Each partition is scanned once: watching must not add to its load.
+  // Each partition is scanned only once, so that top adds no load to it.
   std::optional<std::string> TagOf(const Crowding& crowding) {
     const auto [known, is_new] = tags_.try_emplace(crowding.partition);
-    if (is_new) known->second = SampleTag(session_.cluster(), crowding, LookTime(session_));
+    if (is_new) known->second = SampleTag(session_.cluster(), crowding, PollTimeout(session_));
     return known->second;
   }
 
@@ -159,7 +158,7 @@ Result<> Top(Session& session, const CommandLine& line) {
   Sample before = *std::move(first);
   Rest(session, std::min(interval, kFirstPage));
   uint64_t pages = 0;
-  return RefreshUntilDone(session, interval, [&]() -> Look {
+  return RefreshUntilDone(session, interval, [&]() -> Frame {
     auto now = sampler.Take();
     if (!now.ok()) return {.error = now.error()};
     const Sample earlier = std::exchange(before, *std::move(now));

@@ -17,7 +17,7 @@ namespace kvd::kvctl {
 struct Crowding {
   PartitionId partition = {};
   uint64_t keys = 0;
-  uint64_t mean_keys = 0;               // Of all partitions, at least 1.
+  uint64_t mean_keys = 0;               // Per partition; at least 1.
   std::optional<std::string> tag = {};  // nullopt: not known.
 };
 
@@ -32,7 +32,7 @@ struct Crowding {
 [[nodiscard]] std::optional<std::string> SampleTag(const client::Client& cluster,
                                                    const Crowding& crowding, Duration timeout);
 
-// One line, without its end.
+// One line, without a trailing newline.
 [[nodiscard]] std::string DescribeCrowding(const Crowding& crowding);
 
 }  // namespace kvd::kvctl

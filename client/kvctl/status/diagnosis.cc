@@ -23,10 +23,10 @@ using client::NodeState;
 using client::Ring;
 using Grade = Finding::Grade;
 
-// From then on a node is slower than the cluster writes, and not only a moment late.
+// A node that lags by this many entries is too slow, and not just briefly late.
 constexpr uint64_t kFarBehind = 10'000;
 
-// What the fullest node holds, in percent of the mean, that a rebalance may make better.
+// A rebalance is advised if the fullest node holds more than this percentage of the mean.
 constexpr uint64_t kUneven = 130;
 
 class Examiner {
@@ -36,7 +36,7 @@ class Examiner {
   std::vector<Finding> Run() {
     ExamineEndpoints();
     ExamineHealth();
-    if (!found_.status.waiting_for.empty()) return std::move(findings_);  // Nothing else is there.
+    if (!found_.status.waiting_for.empty()) return std::move(findings_);  // Not founded yet.
     ExamineReach();
     ExamineDisks();
     ExamineVersions();
@@ -87,9 +87,9 @@ class Examiner {
     }
   }
 
-  // As `status` has it, problem by problem.
+  // Reports the same problems as kvctl status.
   void ExamineHealth() {
-    const Health health = JudgeHealth(found_.status, found_.ring ? &*found_.ring : nullptr);
+    const Health health = CheckHealth(found_.status, found_.ring ? &*found_.ring : nullptr);
     if (health.state == Health::State::kHealthy) {
       return AddFine("nodes", fmt::format("all {} are up", health.nodes_up));
     }
@@ -102,7 +102,7 @@ class Examiner {
          .next = fmt::format("{}", fmt::join(health.next, "; "))});
   }
 
-  // Nodes may reach each other where clients do not.
+  // Nodes may reach each other even if this client cannot reach them.
   void ExamineReach() {
     std::vector<std::string> unreachable;
     for (const Probe& probe : found_.nodes) {
@@ -123,7 +123,7 @@ class Examiner {
          .next = "compare nodes[].address in the cluster file with names, routes and firewalls"});
   }
 
-  // One that is full is among the problems above.
+  // Warns of low disk space. ExamineHealth() reports a full disk.
   void ExamineDisks() {
     std::vector<std::string> low;
     std::optional<uint64_t> least;
@@ -220,7 +220,7 @@ class Examiner {
          .next = "share a tag only between keys that a batch writes together, such as one user's"});
   }
 
-  // Although its nodes are up, which is all that the ring shows.
+  // Whether a partition may lack replicas although all nodes are up. The ring does not show that.
   [[nodiscard]] bool IsWeakened() const {
     const auto lacks_data = [](const client::NodeStatus& node) {
       return node.load && (node.load->awaited_snapshots > 0 || node.load->damaged);
@@ -277,7 +277,7 @@ class Examiner {
     if (zones == std::set<std::string>{""}) {
       return AddFine("zones", "none are named: each node counts as one of its own");
     }
-    std::map<std::string, uint32_t> stopped;  // By the loss of a zone.
+    std::map<std::string, uint32_t> stopped;  // Partitions that the loss of each zone stops.
     for (const auto& partition : ring.partitions) {
       std::map<std::string, size_t> copies;
       for (const uint32_t node : partition.replicas) ++copies[ring.nodes[node].zone];

@@ -1,5 +1,5 @@
-// Examines what was found out about a cluster: what is fine, what could be better, and what is
-// wrong, each with what it means and what to do next.
+// Turns the facts that kvctl doctor has collected into findings: what is fine, what could be better
+// and what is wrong, each with its consequence and the next step.
 //
 // Pure. Threading: values.
 #pragma once
@@ -16,21 +16,21 @@
 
 namespace kvd::kvctl {
 
-// What became of asking one address who it is.
+// The result of a ping to one address.
 struct Probe {
   std::string address;
-  std::string node{};                          // Who should answer; empty: anybody.
-  std::optional<client::PingAnswer> answer{};  // nullopt: nobody did, and `error` says why.
+  std::string node{};                          // The expected node; empty: any.
+  std::optional<client::PingAnswer> answer{};  // nullopt: see `error`.
   std::string error{};
 };
 
 struct Examination {
-  std::vector<Probe> endpoints;  // As they were given to kvctl,
-  std::vector<Probe> nodes;      // and as the cluster names its nodes that are up.
+  std::vector<Probe> endpoints;  // The endpoints that were given to kvctl.
+  std::vector<Probe> nodes;      // The nodes that are up, at their listed addresses.
   client::ClusterStatus status;
-  std::optional<client::Ring> ring{};                  // nullopt: there is none yet,
-  std::optional<std::vector<client::Job>> jobs{};      // or nobody could say.
-  std::optional<std::vector<client::Group>> moving{};  // Those that are not as desired.
+  std::optional<client::Ring> ring{};                  // nullopt: the call failed.
+  std::optional<std::vector<client::Job>> jobs{};      // nullopt: the call failed.
+  std::optional<std::vector<client::Group>> moving{};  // Groups that differ from the ring.
   std::optional<Crowding> crowding{};
 };
 
@@ -41,12 +41,12 @@ struct Finding {
   std::string_view subject;  // "zones".
   std::string what{};
   std::string meaning{};  // Empty if it is fine.
-  std::string next{};     // Likewise.
+  std::string next{};     // Empty if it is fine.
 };
 
 [[nodiscard]] std::vector<Finding> Diagnose(const Examination& found);
 
-// A paragraph each, or an object.
+// A paragraph, or a line of JSON, per finding.
 [[nodiscard]] std::string RenderFindings(const std::vector<Finding>& findings, bool colour);
 [[nodiscard]] std::string FindingsJson(const std::vector<Finding>& findings);
 

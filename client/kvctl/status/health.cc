@@ -34,7 +34,7 @@ std::string Listed(const std::vector<std::string>& names) {
   return fmt::format("{} and {}", fmt::join(first, ", "), names.back());
 }
 
-// A name that no member has, like theirs: "n4" after "n3".
+// Suggests a name for a new node: "n4" after "n3".
 std::string NextName(const ClusterStatus& status) {
   std::string stem;
   uint64_t highest = 0;
@@ -49,9 +49,9 @@ std::string NextName(const ClusterStatus& status) {
   return stem.empty() ? "NEW" : fmt::format("{}{}", stem, highest + 1);
 }
 
-class Judge {
+class HealthCheck {
  public:
-  Judge(const ClusterStatus& status, const Ring* ring, std::span<const Job> jobs)
+  HealthCheck(const ClusterStatus& status, const Ring* ring, std::span<const Job> jobs)
       : status_(status), ring_(ring), jobs_(jobs) {}
 
   Health Run() {
@@ -59,14 +59,14 @@ class Judge {
       if (node.state == NodeState::kUp) ++health_.nodes_up;
     }
     if (!status_.waiting_for.empty()) {
-      JudgeFounding();
+      CheckFounding();
       return std::move(health_);
     }
-    for (const NodeStatus& node : status_.nodes) JudgeNode(node);
-    JudgeUnserved();
-    JudgeWeakened();
-    JudgeLinks();
-    for (const NodeStatus& node : status_.nodes) JudgeDisk(node);
+    for (const NodeStatus& node : status_.nodes) CheckNode(node);
+    CheckUnserved();
+    CheckWeakened();
+    CheckLinks();
+    for (const NodeStatus& node : status_.nodes) CheckDisk(node);
     if (!status_.halted.empty()) Add({}, status_.halted);
     if (!health_.problems.empty() || status_.nodes.empty()) {
       health_.state = Health::State::kDegraded;
@@ -77,9 +77,9 @@ class Judge {
   }
 
  private:
-  // A node that waits may be a new one, or one that lost its disk: in both cases it goes on by
-  // itself as soon as it reaches the others.
-  void JudgeFounding() {
+  // The waiting node is new or has lost its disk. In both cases it continues by itself as soon as
+  // it reaches the others.
+  void CheckFounding() {
     health_.state = Health::State::kFounding;
     Add({}, status_.waiting_for);
     health_.next.push_back(
@@ -92,7 +92,7 @@ class Judge {
     health_.problems.push_back({.node = node, .message = std::move(message)});
   }
 
-  void JudgeNode(const NodeStatus& node) {
+  void CheckNode(const NodeStatus& node) {
     const auto add = [&](const std::string& text) { Add(node.name, node.name + " " + text); };
     switch (node.state) {
       case NodeState::kUp:
@@ -121,7 +121,7 @@ class Judge {
     return text;
   }
 
-  // What a missing owner means. With more replicas than one, the others take over.
+  // Describes what became of the partitions of a node that is down.
   [[nodiscard]] std::string WhatItOwned(const NodeStatus& node) const {
     if (status_.replication > 1) {
       if (status_.leaderless > 0) return "not all of its partitions have an owner";
@@ -136,9 +136,9 @@ class Judge {
                        node.owned == 1 ? "is" : "are");
   }
 
-  // The node that answers knows what has no owner only where it holds a replica itself. What only
-  // one node has is counted with that node.
-  void JudgeUnserved() {
+  // The answering node knows only of leaderless partitions of which it has a replica, so the ring
+  // is used too. Partitions with a single replica are counted in CheckNode().
+  void CheckUnserved() {
     uint64_t unserved = status_.leaderless;
     if (ring_ != nullptr && status_.replication > 1) {
       const Outlook outlook = LookAhead(*ring_);
@@ -151,8 +151,8 @@ class Judge {
                         Plural(unserved, "partition")));
   }
 
-  // Where a node is missing, it is the reason, and said already.
-  void JudgeWeakened() {
+  // Reports missing replicas, unless a node that is not up explains them already.
+  void CheckWeakened() {
     if (health_.nodes_up < status_.nodes.size()) return;
     const uint64_t partitions = status_.weakened_partitions;
     makes_copies_ = partitions > 0 || status_.weakened_system_group;
@@ -164,14 +164,14 @@ class Judge {
                       Plural(status_.replication, "replica"),
                       are_held_back ? "held back until a full disk has room" : "being created"));
     }
-    if (partitions == 0) JudgeSnapshots();
+    if (partitions == 0) CheckSnapshots();
     if (status_.weakened_system_group) {
       Add({}, "the group that decides who is a member has yet to get all its voters");
     }
   }
 
-  // A node hears of these from owners that do not know yet how much it lacks.
-  void JudgeSnapshots() {
+  // A node may be waiting for snapshots before their owners know how far it lags.
+  void CheckSnapshots() {
     for (const NodeStatus& node : status_.nodes) {
       if (!node.load || node.load->awaited_snapshots == 0) continue;
       makes_copies_ = true;
@@ -180,7 +180,7 @@ class Judge {
     }
   }
 
-  void JudgeLinks() {
+  void CheckLinks() {
     for (const auto& [first, second] : status_.cut_links) {
       Add({}, fmt::format("{} and {} cannot reach each other", first, second));
     }
@@ -195,7 +195,7 @@ class Judge {
     return node.state == NodeState::kUp && node.load && node.load->disk_full;
   }
 
-  void JudgeDisk(const NodeStatus& node) {
+  void CheckDisk(const NodeStatus& node) {
     if (node.state != NodeState::kUp || !node.load) return;
     if (node.load->disk_stalled) {
       Add(node.name, fmt::format("the disk of {} is stalled: writes to its log take too long; it "
@@ -205,7 +205,7 @@ class Judge {
           "look at the disk of {} (dmesg, smartctl, iostat); stop no other node meanwhile",
           node.name));
     }
-    if (node.load->damaged) JudgeDamage(node.name);
+    if (node.load->damaged) CheckDamage(node.name);
     if (!HasFullDisk(node)) return;
     full_disks_.push_back(node.name);
     unwritable_ += node.owned;
@@ -214,7 +214,7 @@ class Judge {
                                FormatBytes(node.load->disk_capacity_bytes)));
   }
 
-  void JudgeDamage(const std::string& node) {
+  void CheckDamage(const std::string& node) {
     Add(node, fmt::format("the data of {} is damaged", node));
     health_.next.push_back(fmt::format(
         "look at the disk of {}; {}", node,
@@ -323,7 +323,7 @@ class Judge {
     }
   }
 
-  // The job under way after which the cluster is without the node.
+  // The job in progress that removes or replaces `node`; null if there is none.
   [[nodiscard]] const Job* FindRemovalOf(const std::string& node) const {
     const auto it = std::ranges::find_if(jobs_, [&](const Job& job) {
       const bool removes = job.kind == JobKind::kRemove || job.kind == JobKind::kReplace;
@@ -344,21 +344,21 @@ class Judge {
   const ClusterStatus& status_;
   const Ring* const ring_;
   const std::span<const Job> jobs_;
-  std::vector<std::string> full_disks_;  // Their nodes.
-  uint64_t unwritable_ = 0;              // Partitions whose owner has no room.
-  bool makes_copies_ = false;            // All nodes are up, and not all replicas are there yet.
+  std::vector<std::string> full_disks_;  // Names of nodes.
+  uint64_t unwritable_ = 0;              // Partitions whose owner's disk is full.
+  bool makes_copies_ = false;            // All nodes are up, but replicas are missing.
   Health health_;
 };
 
 }  // namespace
 
 bool IsDiskLow(const client::NodeLoad& load) {
-  constexpr uint64_t kLowPercent = 15;  // As the alert KvdDiskLow has it.
+  constexpr uint64_t kLowPercent = 15;  // As in the alert KvdDiskLow.
   return load.disk_free_percent().value_or(100) < kLowPercent;
 }
 
-Health JudgeHealth(const ClusterStatus& status, const Ring* ring, std::span<const Job> jobs) {
-  return Judge(status, ring, jobs).Run();
+Health CheckHealth(const ClusterStatus& status, const Ring* ring, std::span<const Job> jobs) {
+  return HealthCheck(status, ring, jobs).Run();
 }
 
 std::string_view HealthName(Health::State state) {

@@ -1,5 +1,4 @@
-// Judges the state of a cluster: what is wrong, what that means for those who use it, and what to
-// do next.
+// Assesses a cluster: what is wrong, what that means for clients, and what to do next.
 //
 // Pure. Threading: values.
 #pragma once
@@ -16,7 +15,7 @@
 namespace kvd::kvctl {
 
 struct Problem {
-  std::string node;     // Empty: of the cluster as a whole.
+  std::string node;     // Empty if the problem concerns the whole cluster.
   std::string message;  // "n3 is unreachable for 4m12s (connection refused); ..."
 };
 
@@ -27,19 +26,19 @@ struct Health {
   size_t nodes_up = 0;
   uint64_t partitions_unavailable = 0;  // Without an owner.
   std::vector<Problem> problems;
-  std::vector<std::string> meaning;  // For keys; also what should surprise nobody later.
+  std::vector<std::string> meaning;  // Consequences for keys, now or after a further failure.
   std::vector<std::string> next;
 };
 
-// Healthy means founded, every node up with room on its disk and sound data, no link cut, and every
-// partition owned, with all the replicas that there should be, each with a vote and caught up. With
-// the `ring` it also says who took over, and what one more failure would do; null: it is not known.
-// Who is lost and already dealt with by one of the `jobs` needs nobody's hand.
-[[nodiscard]] Health JudgeHealth(const client::ClusterStatus& status,
+// Healthy means: the cluster is founded, every node is up with disk space and undamaged data, all
+// nodes reach each other, and every partition has an owner and all its replicas, voting and caught
+// up. With `ring`, the result also names the new owners and the effect of one more failure. No
+// action is advised for a lost node that one of `jobs` already removes.
+[[nodiscard]] Health CheckHealth(const client::ClusterStatus& status,
                                  const client::Ring* ring = nullptr,
                                  std::span<const client::Job> jobs = {});
 
-// Little of the disk is free: somebody should see to it before it is full.
+// Whether free disk space is so low that an operator should act.
 [[nodiscard]] bool IsDiskLow(const client::NodeLoad& load);
 
 // "healthy", "founding", "degraded".

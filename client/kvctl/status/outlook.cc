@@ -10,13 +10,13 @@ using client::NodeState;
 using client::Ring;
 using client::RingPartition;
 
-// One that stops still counts, until it has stopped.
+// A draining node counts as up until it has stopped.
 bool IsUp(const Ring& ring, uint32_t node) {
   const NodeState state = ring.nodes[node].state;
   return state == NodeState::kUp || state == NodeState::kDraining;
 }
 
-// How many more replicas could fail; below zero: it is not served.
+// How many more replicas may fail; negative if the partition has no majority.
 int Spare(const Ring& ring, const RingPartition& partition) {
   const auto up =
       std::ranges::count_if(partition.replicas, [&](uint32_t node) { return IsUp(ring, node); });

@@ -26,7 +26,7 @@ using client::RingNode;
 using client::RingPartition;
 using nlohmann::ordered_json;
 
-// Groups that are shown one by one, beside the picture.
+// At most this many moving groups are listed below the picture.
 constexpr size_t kMovingShown = 8;
 
 struct Share {
@@ -167,7 +167,7 @@ std::string MovingLines(const std::vector<Group>& moving, size_t partitions) {
   return out;
 }
 
-// What a replica is, and how far: nullptr if its owner has not told.
+// `copy` is null if the owner has not reported the replica.
 std::string RoleOf(const Group::Copy* copy) {
   if (copy == nullptr || copy->role == Group::Role::kVoter) {
     return copy != nullptr && !copy->wished ? "leaving" : "replica";
@@ -187,7 +187,7 @@ const Group::Copy* CopyOn(const std::optional<Group>& group, const std::string& 
   return it != group->copies.end() ? &*it : nullptr;
 }
 
-// Those whom the ring does not name any more, and who are still there.
+// The nodes that still have a replica although the ring no longer lists them.
 std::vector<uint32_t> Leaving(const Ring& ring, const std::optional<Group>& group,
                               const std::vector<uint32_t>& holders) {
   std::vector<uint32_t> leaving;

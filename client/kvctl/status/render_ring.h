@@ -17,9 +17,8 @@ namespace kvd::kvctl {
 // A to Z and a to z name up to 52 nodes, beyond that AA, AB, ...: as many letters as it takes.
 [[nodiscard]] std::string NodeLetters(size_t position, size_t nodes);
 
-// The members, as much of each as fits into `columns`, and then the picture. Partitions of a node
-// that is down are red if `colour`. `moving`: the groups that are not as desired, a line for each
-// of the first ones.
+// The table of members, fitted to `columns`, the map of partitions, and the first of the `moving`
+// groups, which differ from the ring. With `colour`, partitions without a live owner are red.
 [[nodiscard]] std::string RingPicture(const client::Ring& ring, bool colour,
                                       const std::vector<client::Group>& moving = {},
                                       size_t columns = kAnyWidth);
@@ -27,13 +26,13 @@ namespace kvd::kvctl {
 // One line per partition.
 [[nodiscard]] std::string RingTable(const client::Ring& ring, bool colour);
 
-// {"partition":0,"owner":"n3","term":7,"replicas":["n3","n1","n2"],"epoch":5}, a line each; of
-// groups that are not as desired also who votes, "actual", and who is on the way, "learners".
+// A line per partition: {"partition":0,"owner":"n3","term":7,"replicas":["n3","n1"],"epoch":5}. A
+// `moving` group also has its voters, as "actual", and its "learners".
 [[nodiscard]] std::string RingJson(const client::Ring& ring,
                                    const std::vector<client::Group>& moving = {});
 
-// Where `key` lives: its hash, its partition and the nodes that hold it, the owner first. `group`:
-// what its owner reported, if it could be asked for; then with how far each replica is.
+// The hash and partition of `key`, and the nodes that hold it, the owner first. `group` is the
+// owner's report, if available, and adds the role and lag of each replica.
 [[nodiscard]] std::string KeyPlace(const client::Ring& ring, std::string_view key, bool colour,
                                    const std::optional<client::Group>& group = {});
 [[nodiscard]] std::string KeyPlaceJson(const client::Ring& ring, std::string_view key,

@@ -40,7 +40,7 @@ std::string Summary(const ClusterStatus& status, const Health& health, JobCount 
                      JobsText(jobs));
 }
 
-// Of the whole disk, as `df` would say.
+// The free share of the whole disk, as df reports it.
 Table::Cell FreeOf(const std::optional<client::NodeLoad>& load) {
   const auto percent = load ? load->disk_free_percent() : std::nullopt;
   if (!percent) return {""};

@@ -1,4 +1,4 @@
-// The state of the cluster on one screen, and as an object.
+// Renders the state of the cluster as one screen of text, and as JSON.
 //
 // Pure. Threading: values.
 #pragma once
@@ -15,7 +15,7 @@ namespace kvd::kvctl {
 
 [[nodiscard]] Tint TintOf(client::NodeState state);
 
-// How many jobs are under way; nullopt if nobody could say.
+// The number of jobs in progress; nullopt if it is not known.
 using JobCount = std::optional<uint64_t>;
 
 // The summary, the problems with what they mean and what to do next, the nodes as NodesTable().
@@ -24,7 +24,7 @@ using JobCount = std::optional<uint64_t>;
 [[nodiscard]] std::string StatusJson(const client::ClusterStatus& status, const Health& health,
                                      JobCount jobs);
 
-// The nodes as a table, of which `columns` see what matters most; or as an object each.
+// A table that drops minor columns to fit into `columns`, or a line of JSON per node.
 [[nodiscard]] std::string NodesTable(const client::ClusterStatus& status, bool colour,
                                      size_t columns = kAnyWidth);
 [[nodiscard]] std::string NodesJson(const client::ClusterStatus& status);

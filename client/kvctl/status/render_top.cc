@@ -70,7 +70,7 @@ class Rates {
   }
 
  private:
-  // A node that answers instead of another may be a little behind it.
+  // May be negative if the two samples come from replicas with different lag.
   [[nodiscard]] double WritesOf(size_t partition) const {
     const auto& earlier = before_.ring.partitions;
     if (partition >= earlier.size() || earlier[partition].base == 0) return 0;
@@ -86,7 +86,7 @@ class Rates {
   std::vector<Busy> busiest_;
 };
 
-// What clients asked of one node or of several, between the two looks.
+// The requests that one or several nodes received between two samples.
 struct Asked {
   Durations reads;
   Durations writes;
@@ -113,23 +113,23 @@ Durations Grown(const std::vector<uint64_t>& before, const std::vector<uint64_t>
   return grown;
 }
 
-// By node, of those that told both times.
+// By node, for the nodes that are in both samples.
 std::map<std::string, Asked> AskedSince(const Sample& before, const Sample& now) {
   std::map<std::string, Asked> asked;
-  for (const auto& [node, told] : now.traffic) {
+  for (const auto& [node, reported] : now.traffic) {
     const auto earlier = before.traffic.find(node);
     if (earlier == before.traffic.end()) continue;
     const Sample::TrafficAt& then = earlier->second;
     Asked& of_node = asked[node];
-    of_node.reads = Grown(then.traffic.reads, told.traffic.reads);
-    of_node.writes = Grown(then.traffic.writes, told.traffic.writes);
+    of_node.reads = Grown(then.traffic.reads, reported.traffic.reads);
+    of_node.writes = Grown(then.traffic.writes, reported.traffic.writes);
     of_node.reads_per_second = static_cast<double>(of_node.reads.count()) /
-                               std::chrono::duration<double>(told.at - then.at).count();
+                               std::chrono::duration<double>(reported.at - then.at).count();
   }
   return asked;
 }
 
-// As if what is in a bucket were spread evenly over it; nullopt: there was nothing.
+// Interpolates linearly within a bucket; nullopt if the histogram is empty.
 std::optional<Duration> QuantileOf(const Durations& took, double quantile) {
   const double wanted = quantile * static_cast<double>(took.count());
   double below = 0;
@@ -152,7 +152,7 @@ std::string LatencyOf(const Durations& took, double quantile) {
   return latency ? FormatLatency(*latency) : "-";
 }
 
-uint64_t Whole(double rate) {
+uint64_t Rounded(double rate) {
   return static_cast<uint64_t>(std::llround(std::max(rate, 0.0)));
 }
 
@@ -183,9 +183,9 @@ std::string BusiestLine(const Sample& now, const Rates& rates) {
   std::string line = "written most: partition";
   for (const Busy& busy : rates.busiest()) {
     const auto& partition = now.ring.partitions[busy.partition];
-    line +=
-        fmt::format("{} {} ({}) {}/s", &busy == &rates.busiest().front() ? "" : ",", busy.partition,
-                    Visible(now.ring.nodes[partition.owner].name), FormatCount(Whole(busy.writes)));
+    line += fmt::format("{} {} ({}) {}/s", &busy == &rates.busiest().front() ? "" : ",",
+                        busy.partition, Visible(now.ring.nodes[partition.owner].name),
+                        FormatCount(Rounded(busy.writes)));
   }
   return line + "\n";
 }
@@ -197,7 +197,7 @@ std::string RenderTop(const Sample& before, const Sample& now, bool colour, size
   const Rates rates(before, now);
   const auto asked = AskedSince(before, now);
   Asked total;
-  const Health health = JudgeHealth(now.status);
+  const Health health = CheckHealth(now.status);
   const bool healthy = health.state == Health::State::kHealthy;
   Table table;
   table.AddColumn("NODE");
@@ -208,18 +208,19 @@ std::string RenderTop(const Sample& before, const Sample& now, bool colour, size
   }
   for (const NodeStatus& node : now.status.nodes) {
     const auto& load = node.load;
-    const auto told = asked.find(node.name);
-    if (told != asked.end()) total.Add(told->second);
-    table.AddRow({{node.name},
-                  {std::string(client::StateName(node.state)), TintOf(node.state)},
-                  {std::to_string(node.owned)},
-                  {told != asked.end() ? FormatCount(Whole(told->second.reads_per_second)) : ""},
-                  {FormatCount(Whole(rates.WritesAt(node.name)))},
-                  {load ? FormatCount(load->keys) : ""},
-                  {Signed(rates.GrowthOf(node, &client::NodeLoad::keys), FormatCount)},
-                  {load ? FormatBytes(load->disk_bytes) : ""},
-                  {Signed(rates.GrowthOf(node, &client::NodeLoad::disk_bytes), FormatBytes)},
-                  {node.behind ? FormatCount(*node.behind) : ""}});
+    const auto reported = asked.find(node.name);
+    if (reported != asked.end()) total.Add(reported->second);
+    table.AddRow(
+        {{node.name},
+         {std::string(client::StateName(node.state)), TintOf(node.state)},
+         {std::to_string(node.owned)},
+         {reported != asked.end() ? FormatCount(Rounded(reported->second.reads_per_second)) : ""},
+         {FormatCount(Rounded(rates.WritesAt(node.name)))},
+         {load ? FormatCount(load->keys) : ""},
+         {Signed(rates.GrowthOf(node, &client::NodeLoad::keys), FormatCount)},
+         {load ? FormatBytes(load->disk_bytes) : ""},
+         {Signed(rates.GrowthOf(node, &client::NodeLoad::disk_bytes), FormatBytes)},
+         {node.behind ? FormatCount(*node.behind) : ""}});
   }
   constexpr std::array<std::string_view, 5> kDispensable = {"BEHIND", "DISK/S", "KEYS/S", "DISK",
                                                             "KEYS"};
@@ -229,9 +230,9 @@ std::string RenderTop(const Sample& before, const Sample& now, bool colour, size
                                       healthy ? Tint::kGreen : Tint::kRed, colour),
                                 health.nodes_up, now.status.nodes.size());
   if (!asked.empty()) {
-    out += fmt::format("{} reads/s   ", FormatCount(Whole(total.reads_per_second)));
+    out += fmt::format("{} reads/s   ", FormatCount(Rounded(total.reads_per_second)));
   }
-  out += fmt::format("{} writes/s\n", FormatCount(Whole(rates.total())));
+  out += fmt::format("{} writes/s\n", FormatCount(Rounded(rates.total())));
   if (!asked.empty()) {
     out += LatencyLine("reads", total.reads) + LatencyLine("writes", total.writes);
   }
@@ -247,24 +248,24 @@ std::string TopJson(const Sample& before, const Sample& now) {
   Asked total;
   ordered_json object;
   object["cluster"] = Visible(now.status.cluster);
-  object["state"] = HealthName(JudgeHealth(now.status).state);
-  object["writes_per_second"] = Whole(rates.total());
+  object["state"] = HealthName(CheckHealth(now.status).state);
+  object["writes_per_second"] = Rounded(rates.total());
   object["nodes"] = ordered_json::array();
   for (const NodeStatus& node : now.status.nodes) {
     ordered_json each;
     each["name"] = Visible(node.name);
     each["state"] = client::StateName(node.state);
     each["owned"] = node.owned;
-    each["writes_per_second"] = Whole(rates.WritesAt(node.name));
+    each["writes_per_second"] = Rounded(rates.WritesAt(node.name));
     if (node.load) {
       each["keys"] = node.load->keys;
       each["disk_bytes"] = node.load->disk_bytes;
     }
     if (node.behind) each["behind"] = *node.behind;
-    if (const auto told = asked.find(node.name); told != asked.end()) {
-      total.Add(told->second);
-      each["reads_per_second"] = Whole(told->second.reads_per_second);
-      AddLatencies(each, told->second);
+    if (const auto reported = asked.find(node.name); reported != asked.end()) {
+      total.Add(reported->second);
+      each["reads_per_second"] = Rounded(reported->second.reads_per_second);
+      AddLatencies(each, reported->second);
     }
     object["nodes"].push_back(std::move(each));
   }
@@ -273,10 +274,10 @@ std::string TopJson(const Sample& before, const Sample& now) {
     const auto& partition = now.ring.partitions[busy.partition];
     object["busiest"].push_back({{"partition", busy.partition},
                                  {"owner", Visible(now.ring.nodes[partition.owner].name)},
-                                 {"writes_per_second", Whole(busy.writes)}});
+                                 {"writes_per_second", Rounded(busy.writes)}});
   }
   if (!asked.empty()) {
-    object["reads_per_second"] = Whole(total.reads_per_second);
+    object["reads_per_second"] = Rounded(total.reads_per_second);
     AddLatencies(object, total);
   }
   if (const auto& crowding = now.crowding) {

@@ -1,6 +1,5 @@
-// What a cluster is doing, from two looks at it. Writes are counted by the logs of the partitions,
-// which grow by one entry with each; reads, and how long both took, by the nodes that clients
-// asked.
+// Renders the activity of a cluster between two samples. Writes are counted by the growth of the
+// partitions' logs. Reads and latencies come from the nodes that received the requests.
 //
 // Pure. Threading: values.
 #pragma once
@@ -23,9 +22,9 @@ struct Sample {
   };
 
   client::ClusterStatus status;
-  client::Ring ring;  // The base of a partition is how far it was; 0: nobody asked knows.
-  Duration at{};      // Of the status and the ring.
-  std::map<std::string, TrafficAt> traffic{};  // By node, of those that told.
+  client::Ring ring;                           // A partition's base is its log index; 0: unknown.
+  Duration at{};                               // When status and ring were fetched.
+  std::map<std::string, TrafficAt> traffic{};  // By node, for those that answered.
   std::optional<Crowding> crowding{};
 };
 

@@ -32,7 +32,7 @@ StatusOr<std::string> ReadAll(int fd, const std::string& name, size_t limit) {
   return bytes;
 }
 
-// Of FileOfStandardInput(); empty: nobody asked for it.
+// The result of FileOfStandardInput(); empty before its first call.
 std::string file_of_standard_input;
 
 Status CheckInputIsLeft() {

@@ -17,29 +17,28 @@ class Console {
  public:
   virtual ~Console() = default;
 
-  // All of `bytes`, or an error: a full disk, a reader that went away (kCancelled).
+  // Writes all of `bytes` or fails. kCancelled means that the reader has closed the pipe.
   [[nodiscard]] virtual Status WriteOut(std::string_view bytes) = 0;
 
   // After the last WriteOut() of data that is to be kept: see files::FinishWriting().
   [[nodiscard]] virtual Status FinishOut() = 0;
 
-  // Best effort: there is nowhere left to complain to.
+  // Ignores errors, because there is no stream left to report them on.
   virtual void WriteErr(std::string_view text) = 0;
 
   // Standard input to its end, but no more than `limit` + 1 bytes.
   [[nodiscard]] virtual StatusOr<std::string> ReadIn(size_t limit) = 0;
 
-  // As ReadSome(), but nothing behind a newline.
+  // As ReadSome(), but stops after a newline.
   [[nodiscard]] virtual StatusOr<std::string> ReadSomeOfLine() = 0;
 
-  // Waits for `time`, or until a key is pressed on the terminal, which is not shown.
-  // REQUIRES: in_is_terminal().
+  // Waits up to `time` for a key press, which is not echoed. REQUIRES: in_is_terminal().
   [[nodiscard]] virtual std::optional<char> AwaitKey(Duration time) = 0;
 
   // The next bytes of standard input, as soon as there are any; empty at its end.
   [[nodiscard]] virtual StatusOr<std::string> ReadSome() = 0;
 
-  // Reading standard input would not wait now.
+  // Whether standard input can be read without blocking.
   [[nodiscard]] virtual bool has_more_in() const = 0;
 
   [[nodiscard]] virtual bool in_is_terminal() const = 0;
@@ -69,11 +68,11 @@ class StandardConsole final : public Console {
   [[nodiscard]] size_t err_columns() const override;
 
  private:
-  std::string ahead_;      // Of standard input: what was read behind a line,
-  size_t ahead_from_ = 0;  // from here on.
+  std::string ahead_;      // Input that was read beyond the last line.
+  size_t ahead_from_ = 0;  // The offset of the first unread byte in ahead_.
 };
 
-// Sentences for standard error. On a terminal their lines are broken between words.
+// Wraps `text` between words if standard error is a terminal.
 [[nodiscard]] std::string FitForErr(const Console& console, std::string_view text);
 
 // The bytes of a file, or of standard input if `name` is -. Errors name the file.
@@ -82,11 +81,11 @@ class StandardConsole final : public Console {
 // The file, or "standard input".
 [[nodiscard]] std::string NameOfInput(const std::string& name);
 
-// A name under which standard input can be read like a file, and again; for whoever takes only
-// names. It is read to its end, which leaves nothing for others: they get an error.
+// Copies all of standard input to a file in memory and returns its path, for code that needs a
+// path. Later reads of standard input fail.
 [[nodiscard]] StatusOr<std::string> FileOfStandardInput();
 
-// What this machine calls itself; empty if it does not.
+// Empty if it is not known.
 [[nodiscard]] std::string HostName();
 
 // The file to its end, but no more than `limit` + 1 bytes. Errors name the file.

@@ -1,5 +1,5 @@
-// Bytes of users and nodes as text that cannot move the cursor or pass for other text. What is
-// escaped becomes \xNN, a byte each.
+// Escapes bytes from users and nodes, so that they can neither control the terminal nor look like
+// other text. Each escaped byte becomes \xNN.
 //
 // Pure. Threading: values.
 #pragma once
@@ -12,14 +12,14 @@ namespace kvd::kvctl {
 // One line: control characters and what is not UTF-8 are escaped.
 [[nodiscard]] std::string Visible(std::string_view text);
 
-// As Visible(), and different for different keys: a backslash is escaped where it would pass for
-// an escape.
+// As Visible(), and also escapes a backslash that looks like an escape, so that different keys give
+// different text.
 [[nodiscard]] std::string EscapedKey(std::string_view key);
 
-// As EscapedKey(), and so are characters that have no shape of their own, and spaces at the ends.
+// As EscapedKey(), and also escapes invisible characters and leading or trailing spaces.
 [[nodiscard]] std::string KeyOnTerminal(std::string_view key);
 
-// As Visible(), but with its lines and tabs, and without the marks that reverse text.
+// As Visible(), but keeps line breaks and tabs, and also escapes bidirectional overrides.
 [[nodiscard]] std::string TextOnTerminal(std::string_view text);
 
 // The same JSON, with \uNNNN for what TextOnTerminal() would escape.

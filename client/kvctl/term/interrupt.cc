@@ -21,18 +21,18 @@ static_assert(std::atomic<const std::string*>::is_always_lock_free, "a signal ha
 
 std::atomic<uint64_t> last_number = 0;  // 0: none.
 
-std::atomic<char* const*> new_beginning = nullptr;
+std::atomic<char* const*> restart_arguments = nullptr;
 static_assert(std::atomic<char* const*>::is_always_lock_free, "a signal handler reads it");
 
-// Signals closer to each other are one: timeout(1) sends one to a process and one to its group.
+// Signals within this time count as one: timeout(1) signals both a process and its group.
 constexpr Duration kOneSignal = std::chrono::milliseconds(100);
 
 std::atomic<bool> is_noting = false;
-std::atomic<int> noted = 0;                // The first one; 0: none.
+std::atomic<int> noted = 0;                // The first signal; 0: none.
 std::atomic<Duration::rep> latest_at = 0;  // By the steady clock; 0: none.
 static_assert(std::atomic<Duration::rep>::is_always_lock_free, "a signal handler writes it");
 
-// True if the signal is taken note of, and no more.
+// Returns true if the signal is only recorded, and must not end the process.
 bool Note(int signal) {
   if (!is_noting) return false;
   const Duration now = std::chrono::steady_clock::now().time_since_epoch();
@@ -46,7 +46,7 @@ bool ignores_broken_pipe = false;
 termios terminal_before{};
 std::atomic<bool> is_terminal_kept = false;
 
-// A process that was sent to the background meanwhile would be stopped for it.
+// A background process must not set the modes: it would be stopped by SIGTTOU.
 void RestoreTerminal() {
   if (is_terminal_kept.exchange(false) && tcgetpgrp(STDIN_FILENO) == getpgrp()) {
     tcsetattr(STDIN_FILENO, TCSANOW, &terminal_before);
@@ -98,14 +98,14 @@ bool CallerIgnoresBrokenPipe() {
 
 void EndBySignal(int signal) {
   RestoreTerminal();
-  if (char* const* arguments = new_beginning.load(); arguments != nullptr && signal == SIGINT) {
-    std::signal(SIGINT, SIG_IGN);  // Until the new one listens: nobody means to end the shell.
+  if (char* const* arguments = restart_arguments.load(); arguments != nullptr && signal == SIGINT) {
+    std::signal(SIGINT, SIG_IGN);  // Until the new process handles it.
     if (!ignores_broken_pipe) std::signal(SIGPIPE, SIG_DFL);
     execve("/proc/self/exe", arguments, environ);
   }
   std::signal(signal, SIG_DFL);
   raise(signal);
-  _exit(128 + signal);  // The first process of a container does not die of its own signal.
+  _exit(128 + signal);  // PID 1 of a container does not die of its own signal.
 }
 
 KeptTerminal::KeptTerminal() {
@@ -146,17 +146,17 @@ void LastNumber::Set(uint64_t number) {
   last_number = number;
 }
 
-NewBeginning::NewBeginning(std::vector<std::string> words, bool follows_one)
+RestartOnInterrupt::RestartOnInterrupt(std::vector<std::string> words, bool is_restarted)
     : words_(std::move(words)) {
   words_.insert(words_.begin(), "kvctl");
   for (std::string& word : words_) arguments_.push_back(word.data());
   arguments_.push_back(nullptr);
-  before_ = new_beginning.exchange(arguments_.data());
-  if (follows_one) HandleSignal(SIGINT);
+  before_ = restart_arguments.exchange(arguments_.data());
+  if (is_restarted) HandleSignal(SIGINT);
 }
 
-NewBeginning::~NewBeginning() {
-  new_beginning = before_;
+RestartOnInterrupt::~RestartOnInterrupt() {
+  restart_arguments = before_;
 }
 
 Interruption::Interruption() {

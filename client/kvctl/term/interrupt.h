@@ -1,5 +1,5 @@
-// Ctrl-C: says what is known of the work it breaks off, or lets that come to an end, and then the
-// process dies of the signal as a shell expects (130, 143).
+// Handles SIGINT and SIGTERM. The process prints what is known about the interrupted work, or lets
+// the work finish, and then dies of the signal as a shell expects (130, 143).
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -10,18 +10,18 @@
 
 namespace kvd::kvctl {
 
-// Ignores SIGPIPE, so that a reader that goes away is an error of write(), and watches SIGINT and
-// SIGTERM, unless the caller ignores them.
+// Ignores SIGPIPE, so that a closed pipe is an error of write(). Handles SIGINT and SIGTERM, unless
+// the parent process ignores them.
 void HandleSignals();
 
 // Whether SIGPIPE was ignored before HandleSignals().
 [[nodiscard]] bool CallerIgnoresBrokenPipe();
 
-// The process dies of the signal, or begins anew.
+// Kills the process with `signal`, or restarts it (see RestartOnInterrupt).
 [[noreturn]] void EndBySignal(int signal);
 
-// Restores the modes of standard input's terminal at its end, or when a signal ends the process.
-// REQUIRES: there is no other.
+// Restores the modes of standard input's terminal when destroyed, or when a signal ends the
+// process. REQUIRES: only one exists at a time.
 class KeptTerminal {
  public:
   KeptTerminal();
@@ -29,13 +29,12 @@ class KeptTerminal {
   KeptTerminal(const KeptTerminal&) = delete;
   KeptTerminal& operator=(const KeptTerminal&) = delete;
 
-  // The terminal gives single keys, and does not show them. False: the process is in the
-  // background, and may not read it.
+  // Turns off line buffering and echo. Returns false if the process is in the background.
   [[nodiscard]] bool ReadSingleKeys() const;
 };
 
-// While one exists, its text is what an interrupted process says on standard error, after the texts
-// of those that were there before it. They end in the opposite order.
+// While this object exists, an interrupted process prints `text` on standard error, after the texts
+// of older objects. Objects must be destroyed in reverse order.
 class LastWords {
  public:
   explicit LastWords(const std::string& text);
@@ -63,26 +62,24 @@ class LastNumber {
   const LastWords words_;
 };
 
-// While one exists, Ctrl-C does not end the process but makes it begin anew, as kvctl with these
-// words: whatever it was doing is broken off, and nothing else of it remains. Of several the latest
-// counts; they end in the opposite order.
-class NewBeginning {
+// While this object exists, Ctrl-C abandons all work and executes kvctl anew with `words`. The
+// newest object counts. Objects must be destroyed in reverse order.
+class RestartOnInterrupt {
  public:
-  // `follows_one`: this process is such a beginning.
-  NewBeginning(std::vector<std::string> words, bool follows_one);
-  ~NewBeginning();
-  NewBeginning(const NewBeginning&) = delete;
-  NewBeginning& operator=(const NewBeginning&) = delete;
+  // `is_restarted`: this process was itself started that way.
+  RestartOnInterrupt(std::vector<std::string> words, bool is_restarted);
+  ~RestartOnInterrupt();
+  RestartOnInterrupt(const RestartOnInterrupt&) = delete;
+  RestartOnInterrupt& operator=(const RestartOnInterrupt&) = delete;
 
  private:
   std::vector<std::string> words_;
-  std::vector<char*> arguments_;  // Those words, as a signal handler can use them.
+  std::vector<char*> arguments_;  // argv, prepared for the signal handler.
   char* const* before_ = nullptr;
 };
 
-// While one exists, the first signal is noted and no more; a second one ends the process at once,
-// unless it comes with the first.
-// REQUIRES: there is no other.
+// While this object exists, the first signal is only recorded. A second one ends the process,
+// unless it follows within 100 ms. REQUIRES: only one exists at a time.
 class Interruption {
  public:
   Interruption();
@@ -93,7 +90,7 @@ class Interruption {
   [[nodiscard]] bool asked() const { return signal() != 0; }
   [[nodiscard]] int signal() const;  // 0: none.
 
-  // The process dies of the signal that was noted, or begins anew. REQUIRES: asked().
+  // EndBySignal() with the recorded signal. REQUIRES: asked().
   [[noreturn]] void EndProcess() const;
 };
 

@@ -21,7 +21,7 @@ std::string Bar(uint64_t percent, size_t cells) {
   return bar;
 }
 
-// `text` cut to `columns`. REQUIRES: UTF-8.
+// Truncates `text` to `columns`. REQUIRES: UTF-8.
 std::string Clip(std::string text, size_t columns) {
   size_t end = text.size();
   for (size_t width = DisplayWidth(text); width > columns; --width) {
@@ -78,10 +78,10 @@ std::string FormatLatency(Duration took) {
 std::string BarLine(const std::string& title, uint64_t percent, const std::string& figures,
                     size_t columns) {
   // The last column stays empty: some terminals begin a new line in it.
-  const size_t room = std::max<size_t>(columns, 1) - 1;
+  const size_t usable = std::max<size_t>(columns, 1) - 1;
   const size_t taken = DisplayWidth(title) + DisplayWidth(figures) + 1;
-  const size_t cells = room > taken ? std::min(room - taken, kWidestBar) : 0;
-  if (cells < kNarrowestBar) return Clip(title + figures, room);
+  const size_t cells = usable > taken ? std::min(usable - taken, kWidestBar) : 0;
+  if (cells < kNarrowestBar) return Clip(title + figures, usable);
   return title + Bar(percent, cells) + " " + figures;
 }
 

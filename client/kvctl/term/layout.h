@@ -20,7 +20,7 @@ enum class Tint : uint8_t { kNone, kBold, kGreen, kYellow, kRed };
 // `text` in that tint; unchanged unless `colour`.
 [[nodiscard]] std::string Paint(std::string_view text, Tint tint, bool colour);
 
-// `text` in a colour that tells the `n`th of several things from its neighbours; never red.
+// `text` in the `n`th of a cycle of colours, none of which is red.
 [[nodiscard]] std::string PaintNth(std::string_view text, size_t n, bool colour);
 
 // "812", "12.3K", "1.20M".
@@ -32,8 +32,8 @@ enum class Tint : uint8_t { kNone, kBold, kGreen, kYellow, kRed };
 // "0.42 ms", "12.3 ms", "1.52 s".
 [[nodiscard]] std::string FormatLatency(Duration took);
 
-// The title, a bar that is full at 100, the figures: never wider than `columns`. The bar gives way
-// first. REQUIRES: UTF-8.
+// A line of title, progress bar and figures, at most `columns` wide. The bar shrinks first.
+// REQUIRES: UTF-8.
 [[nodiscard]] std::string BarLine(const std::string& title, uint64_t percent,
                                   const std::string& figures, size_t columns);
 
@@ -51,8 +51,8 @@ class Table {
   // Cells of `row` that are empty show as "-". REQUIRES: as many as there are columns.
   void AddRow(std::vector<Cell> row);
 
-  // Leaves out columns until lines are no wider than `columns`: first those that say nothing, then
-  // those of `dispensable`, in that order. Once every row was added.
+  // Drops columns until the table is at most `columns` wide: first empty ones, then those named in
+  // `dispensable`, in that order. Call it after the last AddRow().
   void Fit(size_t columns, std::span<const std::string_view> dispensable);
 
   // The heading and the rows, each ending in a newline and in no spaces.

@@ -15,7 +15,7 @@
 namespace kvd::kvctl {
 namespace {
 
-// Plus the byte, which is 0x80 or more. In UTF-8 that is F4 8F, BE or BF, and six bits of the byte.
+// A stand-in is this plus the byte (0x80 or more). Its UTF-8 is F4 8F, BE or BF, and six bits.
 constexpr wchar_t kStandIn = 0x10FF00;
 
 bool StartsWithStandIn(std::string_view text) {
@@ -54,7 +54,7 @@ std::optional<wchar_t> TypedCharacters::Read() {
   return next;
 }
 
-// One at a time: what is typed ahead belongs to the command that runs next.
+// Reads single bytes, because input that is typed ahead belongs to the next command.
 std::optional<unsigned char> TypedCharacters::ReadByte() {
   if (unread_) return std::exchange(unread_, std::nullopt);
   while (true) {

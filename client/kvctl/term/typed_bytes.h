@@ -1,6 +1,6 @@
-// libedit takes characters of the locale, and drops every byte that is none. This gives it UTF-8
-// where no locale is set, and a stand-in from the end of Unicode's private use area for each byte
-// that is not UTF-8.
+// libedit reads characters of the locale and drops all other bytes. This file selects UTF-8 if no
+// locale is set, and maps each byte that is not UTF-8 to a stand-in character at the end of
+// Unicode's private use area.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -28,7 +28,7 @@ class TypedCharacters {
   std::optional<unsigned char> unread_;
 };
 
-// The bytes that were typed for this line of libedit's.
+// Replaces the stand-ins in a line from libedit by the bytes that were typed.
 [[nodiscard]] std::string WithoutStandIns(std::string_view line);
 
 }  // namespace kvd::kvctl

@@ -25,7 +25,7 @@ constexpr uint64_t kUnsentValueDivisor = 16;
 
 constexpr Duration kBackupPageTimeout = std::chrono::seconds(10);
 constexpr Duration kBackupTick = std::chrono::milliseconds(100);
-constexpr Duration kMaxSnapshotIdle = std::chrono::seconds(20);  // A node drops it after a minute.
+constexpr Duration kMaxSnapshotIdle = std::chrono::seconds(20);  // Nodes allow a minute.
 
 // Without --timeout, a backup gives up on a partition after this.
 constexpr Duration kMaxOutage = std::chrono::minutes(5);
@@ -64,7 +64,7 @@ StatusOr<std::optional<client::PartitionPage>> BackupSource::NextPage() {
     }
     const client::Error& error = page.error();
     const bool is_lost = client::IsSnapshotLost(error);
-    if (!is_lost && (!IsPassing(error) || error.reason == Reason::kKeyTooLarge))
+    if (!is_lost && (!IsTransient(error) || error.reason == Reason::kKeyTooLarge))
       return GiveUp(error);
     if (is_lost) ++lost_snapshots_;
     SleepUntil(steady_clock::now() + kBackupTick);
@@ -93,10 +93,10 @@ void BackupSource::Count(const client::PartitionPage& page, Time asked_at) {
 }
 
 void BackupSource::AwaitTurn(Time turn) {
-  constexpr Duration kWorthTelling = std::chrono::seconds(2);
-  const bool has_told = held_back_ >= kWorthTelling;
+  constexpr Duration kNoteAfter = std::chrono::seconds(2);
+  const bool has_noted = held_back_ >= kNoteAfter;
   if (const Time now = steady_clock::now(); turn > now) held_back_ += turn - now;
-  if (!has_told && held_back_ >= kWorthTelling) {
+  if (!has_noted && held_back_ >= kNoteAfter) {
     progress_.Erase();
     session_.Note(
         fmt::format("--rate holds the backup back to {} per second, to spare the nodes; "

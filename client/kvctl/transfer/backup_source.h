@@ -25,7 +25,7 @@ class BackupSource final : public backup::Source {
   [[nodiscard]] StatusOr<std::optional<client::PartitionPage>> NextPage() override;
   [[nodiscard]] UnixMillis Now() const override { return WallClockNow(); }
 
-  // Set if the cluster is why NextPage() failed for good.
+  // Set if NextPage() gave up because of an error from the cluster.
   [[nodiscard]] const std::optional<Failure>& failure() const { return failure_; }
 
  private:
@@ -45,7 +45,7 @@ class BackupSource final : public backup::Source {
   uint32_t partition_ = 0;
   uint32_t lost_snapshots_ = 0;  // Of this partition.
   Time next_page_at_{};
-  Duration held_back_{};  // By the rate, in all.
+  Duration held_back_{};  // The total delay that the rate has caused.
   uint64_t keys_ = 0;
   uint64_t bytes_ = 0;
   std::optional<Failure> failure_;

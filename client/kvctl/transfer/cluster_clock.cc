@@ -21,8 +21,8 @@ std::optional<UnixMillis> TimeOfCluster(const client::ClusterStatus& status) {
 }
 
 UnixMillis ClusterClock::Now() const {
-  if (!told_) return WallClockNow();
-  return *told_ + Milliseconds(std::chrono::steady_clock::now() - told_at_);
+  if (!reported_) return WallClockNow();
+  return *reported_ + Milliseconds(std::chrono::steady_clock::now() - reported_at_);
 }
 
 }  // namespace kvd::kvctl

@@ -1,5 +1,5 @@
-// The time by which a cluster lets keys expire: the latest that a majority of its nodes has
-// reached. No single clock may decide that a key is over, neither a node's nor this machine's.
+// The time by which keys expire in a cluster: the latest time that a majority of its nodes has
+// reached. No single clock, of a node or of this machine, may decide that a key has expired.
 //
 // Threading: values.
 #pragma once
@@ -12,19 +12,20 @@
 
 namespace kvd::kvctl {
 
-// By the slowest known clock if too few are known. nullopt: the node does not tell its clock.
+// Uses the slowest known clock if too few are known. nullopt: the node does not report its clock.
 [[nodiscard]] std::optional<UnixMillis> TimeOfCluster(const client::ClusterStatus& status);
 
 class ClusterClock {
  public:
-  // The status has just arrived. If it tells no time, this machine's clock stands in.
-  explicit ClusterClock(const client::ClusterStatus& status = {}) : told_(TimeOfCluster(status)) {}
+  // `status` must be fresh. If it has no time, this machine's clock is used.
+  explicit ClusterClock(const client::ClusterStatus& status = {})
+      : reported_(TimeOfCluster(status)) {}
 
   [[nodiscard]] UnixMillis Now() const;
 
  private:
-  std::optional<UnixMillis> told_;
-  std::chrono::steady_clock::time_point told_at_ = std::chrono::steady_clock::now();
+  std::optional<UnixMillis> reported_;
+  std::chrono::steady_clock::time_point reported_at_ = std::chrono::steady_clock::now();
 };
 
 }  // namespace kvd::kvctl

@@ -20,7 +20,7 @@ namespace kvd::kvctl {
 [[nodiscard]] CommandSpec BackupCommand();
 [[nodiscard]] CommandSpec RestoreCommand();
 
-// --prefix; empty if it is not given.
+// The decoded value of --prefix; empty if it is not given.
 Result<std::string> BackupPrefixOf(const CommandLine& line);
 
 // Checks the last argument, DIR or -, of a command that reads a backup.
@@ -33,8 +33,8 @@ struct ReachedCluster {
   uint32_t feature_level = 0;
 };
 
-// The status of a founded cluster. From then on the session asks all its nodes, so it outlives its
-// endpoints. REQUIRES: the session is connected.
+// Returns the status of a founded cluster, and adds all its nodes to the session's endpoints.
+// REQUIRES: the session is connected.
 Result<ReachedCluster> ReachAllNodes(Session& session);
 
 }  // namespace kvd::kvctl

@@ -1,4 +1,4 @@
-// backup: create, list, verify and prune. Also what restore shares with them.
+// backup: create, list, verify, prune, pin and unpin.
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -65,7 +65,7 @@ Result<> CheckBackupOutputs(Session& session, const CommandLine& line) {
                   config::InQuotes(*metrics)));
 }
 
-// The collector runs as another user, and must never see half a file.
+// The metrics collector runs as another user, and must never see a partial file.
 Status WriteBackupMetrics(const std::string& name, const backup::Manifest& manifest) {
   const std::string temporary = name + ".tmp";
   std::error_code ignored;

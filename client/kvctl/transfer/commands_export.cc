@@ -1,4 +1,4 @@
-// export: the keys of a range as JSON lines, partition by partition.
+// export: writes the keys of a range to a file or a stream, partition by partition.
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -41,8 +41,9 @@ std::optional<std::string> FileToReplace(const std::string& name) {
   const auto status = fs::symlink_status(path, ignored);
   if (!fs::exists(status)) return path.string();
   // In a container, a mounted file may be all that can be written.
-  const bool has_room_beside = access(fs::absolute(path, ignored).parent_path().c_str(), W_OK) == 0;
-  if (!fs::is_regular_file(status) || !has_room_beside) return std::nullopt;
+  const bool can_create_beside =
+      access(fs::absolute(path, ignored).parent_path().c_str(), W_OK) == 0;
+  if (!fs::is_regular_file(status) || !can_create_beside) return std::nullopt;
   return path.string();
 }
 

@@ -1,4 +1,4 @@
-// import: puts the keys of JSON lines through the pipeline.
+// import: puts the keys of a file or a stream through a pipeline.
 
 #include <fmt/format.h>
 
@@ -68,16 +68,16 @@ Result<InputOptions> InputOptionsOf(const CommandLine& line) {
                   config::InQuotes(*format)));
 }
 
-// Asks the cluster for its time when the first record with an end needs it.
+// Fetches the cluster's time when the first record with an expiry time needs it.
 class ImportClock {
  public:
   ImportClock(Session& session, bool needs_cluster)
       : session_(session), needs_cluster_(needs_cluster) {}
 
-  // A pipe may bring the first such record during an outage, which only puts would outlast.
+  // For a pipe: its first expiring record may arrive during an outage, which only the puts survive.
   void AskEarly() {
     if (clock_) return;
-    const auto status = session_.cluster().GetStatus({.timeout = LookTime(session_)});
+    const auto status = session_.cluster().GetStatus({.timeout = PollTimeout(session_)});
     if (status.ok()) clock_.emplace(*status);
   }
 
@@ -111,23 +111,23 @@ class ImportPass {
   void ReadAll(std::string_view title, const std::function<bool(formats::Record)>& take) {
     BulkProgress progress(session_, title);
     while (auto record = NextRecord()) {
-      const bool has_end = record->expiry.kind == client::Expiry::Kind::kAt;
-      const auto now = has_end ? clock_.Now() : UnixMillis{0};
+      const bool has_expiry = record->expiry.kind == client::Expiry::Kind::kAt;
+      const auto now = has_expiry ? clock_.Now() : UnixMillis{0};
       if (!now.ok()) return failures_.push_back(now.status());
-      const bool has_expired = has_end && std::cmp_less_equal(record->expiry.milliseconds, *now);
+      const bool has_expired = has_expiry && std::cmp_less_equal(record->expiry.milliseconds, *now);
       ++(has_expired ? expired_ : records_);
       if (!has_expired && !take(*std::move(record))) return;
       progress.Show(records_, bytes_read_, size_);
     }
   }
 
-  // For the end of a failure's message. JSON lines need no mention.
+  // A suffix for a failure's message that names the format, unless that is JSON lines.
   [[nodiscard]] std::string HowItWasRead() const {
     const std::string format = input_.description();
     return format.empty() || format == "JSON lines" ? "" : ". It was read as " + format;
   }
 
-  void TellFormatAndCaveats() const {
+  void NoteFormatAndCaveats() const {
     session_.Note(fmt::format("read {} as {}", name_, input_.description()));
     for (const std::string& caveat : input_.caveats()) session_.Warn("IMPORT_CAVEAT", caveat);
   }
@@ -203,7 +203,7 @@ struct ImportTotals {
 };
 
 Result<> ReportImport(Session& session, const ImportPass& pass, const ImportTotals& totals) {
-  pass.TellFormatAndCaveats();
+  pass.NoteFormatAndCaveats();
   std::string done =
       (totals.dry_run ? "would import " : "imported ") + Plural(totals.imported, "key");
   if (totals.expired > 0) done += fmt::format(", left out {} expired", totals.expired);

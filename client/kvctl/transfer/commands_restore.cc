@@ -93,7 +93,7 @@ class Restoration {
                        ClusterName(target_.cluster, target_.cluster_id.value_or(Uuid{})));
   }
 
-  // A backup of another cluster may be a slip: the wrong folder, or the wrong context.
+  // Overwriting from another cluster's backup may be a mistake: the wrong folder or context.
   Result<> CheckOrigin(const backup::Series& series, std::string_view cluster) {
     if (!line_.Has("overwrite") || target_.cluster_id == series.cluster_id) return Ok();
     if (line_.Has("confirm") || session_.settings().yes) return Ok();
@@ -154,7 +154,7 @@ class Restoration {
 
   void WarnOf(const backup::RestorePlan& plan, const backup::Series& series, Index index) {
     if (plan.keys == 0) return;
-    // The backup's own cluster goes on with higher versions.
+    // In the cluster that the backup came from, new versions are higher anyway.
     if (target_.first_index <= index && !std::exchange(versions_may_repeat_, true) &&
         target_.cluster_id != series.cluster_id) {
       session_.Warn("VERSIONS_MAY_REPEAT", kVersionWarning);
@@ -184,7 +184,7 @@ class Restoration {
     }
     if (!refusal_.ok()) return FailAfter(writer.written(), refusal_.status());
     if (!read.ok()) return FailAfter(writer.written(), FaultFailure({read}));
-    // A pipe tells its highest index last.
+    // The highest index of a piped backup is known only at its end.
     WarnOf(sent_, backup_.manifest.series, backup_.manifest.highest_index());
     NoteWhatIsAbsent();
     const RestoreTotals totals{backup_.id.name, writer.written(), writer.existing(), sent_.expired,
@@ -235,8 +235,8 @@ class Restoration {
   uint32_t feature_level_ = 0;
   ClusterClock clock_;
   backup::RestorePlan sent_;
-  Result<> refusal_ = Ok();    // Of a pipe.
-  bool knows_origin_ = false;  // Of a pipe.
+  Result<> refusal_ = Ok();    // Why a piped backup was refused.
+  bool knows_origin_ = false;  // A pipe's origin was checked.
   bool versions_may_repeat_ = false;
   bool is_tight_ = false;
 };

@@ -29,21 +29,21 @@ class ExportFile {
   // anew.
   [[nodiscard]] Status Resume();
 
-  // `position` is that of the walk behind these lines. No file changes before the first call.
+  // `position` is the walk's position after these lines. No file changes before the first call.
   [[nodiscard]] Status Append(std::string_view lines, uint64_t keys, std::string position);
 
-  // Saves a checkpoint behind the last successful Append(). REQUIRES: is_begun().
+  // Saves a checkpoint after the last successful Append(). REQUIRES: is_begun().
   [[nodiscard]] Status Checkpoint();
 
-  // Gives the file its name.
+  // Renames NAME.partial to NAME, and removes the checkpoint.
   [[nodiscard]] Status Finish();
 
   [[nodiscard]] const std::string& name() const { return name_; }
 
-  // This run has saved a checkpoint.
+  // Whether this run has saved a checkpoint.
   [[nodiscard]] bool is_begun() const { return is_begun_; }
 
-  // Earlier runs included.
+  // Includes the keys of earlier runs.
   [[nodiscard]] uint64_t keys() const { return keys_; }
   [[nodiscard]] const std::string& position() const { return position_; }
 

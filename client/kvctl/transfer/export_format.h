@@ -1,4 +1,4 @@
-// What an export writes: what --format says, or else what the name of its file promises.
+// The format of an export, from --format or else from the extension of the file.
 //
 // Pure. Threading: values.
 #pragma once
@@ -18,7 +18,7 @@ struct ExportFormat {
   std::optional<char> delimiter{};  // nullopt: JSON lines.
   bool is_gzip = false;
 
-  // The next part of the file. Every part is whole by itself, so the file can be cut after it.
+  // Encodes the next part of the file. The file is valid if it is truncated after any part.
   [[nodiscard]] std::string Encode(std::span<const client::ScanEntry> entries, bool is_first) const;
 
   // "csv.gz"; empty for plain JSON lines.

@@ -10,12 +10,12 @@
 namespace kvd::kvctl {
 namespace {
 
-// More than a pipeline has under way, so that one slow partition does not hold up the others.
+// More than a pipeline has in flight, so that one slow partition does not hold up the others.
 constexpr size_t kMaxPendingPuts = 4000;
 constexpr size_t kMaxPendingBytes = size_t{16} << 20U;
 
-// The first puts of a pipeline have ids that may be too old for the cluster to remember. If one of
-// them is tried twice, its outcome is unknown. It can no longer be applied, so it is sent anew.
+// The request ids of a pipeline's first puts may be too old for the cluster to remember. A retry of
+// such a put has an unknown outcome. It can no longer be applied, so it is sent as a new put.
 bool HasForgottenId(const client::Error& error) {
   return error.kind == client::ErrorKind::kOutcomeUnknown && error.metadata.contains("base");
 }
@@ -23,7 +23,7 @@ bool HasForgottenId(const client::Error& error) {
 }  // namespace
 
 void ImportWriter::Put(formats::Record record) {
-  while (!pending_.empty() && (!HasRoomFor(record.key) || IsOldestAnswered())) AwaitOldest();
+  while (!pending_.empty() && (!HasCapacityFor(record.key) || IsOldestAnswered())) AwaitOldest();
   if (failure_) return;
   auto answer = Send(record);
   const size_t bytes = record.key.size() + record.value.size();
@@ -42,9 +42,9 @@ void ImportWriter::AwaitAll() {
   while (!pending_.empty()) AwaitOldest();
 }
 
-// The timeout of a put begins when the pipeline has room for it. A command with a deadline
+// The timeout of a put begins only when the pipeline accepts it. A command with a deadline
 // therefore waits here, and not in the pipeline.
-bool ImportWriter::HasRoomFor(const std::string& key) const {
+bool ImportWriter::HasCapacityFor(const std::string& key) const {
   const size_t max_puts =
       session_.settings().timeout_given ? client::PipelineOptions{}.max_underway : kMaxPendingPuts;
   return pending_.size() < max_puts && pending_bytes_ < kMaxPendingBytes &&

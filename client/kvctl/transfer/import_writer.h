@@ -23,11 +23,11 @@ class ImportWriter {
                uint64_t first_line)
       : session_(session), pipeline_(pipeline), if_absent_(if_absent), next_line_(first_line) {}
 
-  // Waits for room, and sends the put unless an earlier one has failed.
+  // Waits for capacity, and sends the put unless an earlier one has failed.
   void Put(formats::Record record);
   void AwaitAll();
 
-  // Of the first line whose put failed.
+  // The failure of the first line whose put failed.
   [[nodiscard]] const std::optional<Failure>& failure() const { return failure_; }
 
   // All lines before this one are done.
@@ -44,7 +44,7 @@ class ImportWriter {
   };
 
   [[nodiscard]] std::future<client::Result<client::PutAnswer>> Send(const formats::Record& record);
-  [[nodiscard]] bool HasRoomFor(const std::string& key) const;
+  [[nodiscard]] bool HasCapacityFor(const std::string& key) const;
   [[nodiscard]] bool IsOldestAnswered() const;
   void AwaitOldest();
 

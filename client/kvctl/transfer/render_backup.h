@@ -17,7 +17,7 @@
 
 namespace kvd::kvctl {
 
-// By the codes that client/backup/folder.h lists.
+// Converts a status with one of the codes that client/backup/folder.h lists.
 [[nodiscard]] Failure BackupFailure(const Status& status);
 [[nodiscard]] Failure FaultFailure(const backup::Fault& fault);
 [[nodiscard]] Failure MisfitFailure(const backup::Misfit& misfit);

@@ -94,7 +94,7 @@ void TryStatus(std::string_view bytes) {
   v1::GetStatusResponse response;
   if (!Parse(bytes, response)) return;
   const client::ClusterStatus status = client::FromProto(response);
-  const Health health = JudgeHealth(status);
+  const Health health = CheckHealth(status);
   for (const JobCount jobs : {JobCount(), JobCount(0), JobCount(~uint64_t{0})}) {
     RequireText(RenderStatus(status, health, jobs, /*colour=*/false));
     RequireJson(StatusJson(status, health, jobs));
@@ -159,7 +159,7 @@ void TryJobs(std::string_view bytes) {
   JobTracker progress;
   Duration now{};
   for (const client::Job& job : *jobs) {
-    (void)progress.OnLook(job, now += std::chrono::seconds(1));
+    (void)progress.OnPoll(job, now += std::chrono::seconds(1));
     RequireText(JobTitle(job));
     RequireText(JobLine(job));
     KVD_CHECK_OP(<=, PercentDone(job), uint64_t{100});

@@ -38,14 +38,14 @@ TEST(ExitCodeTest, ReasonsMapAsDocumented) {
   EXPECT_EQ(OfReason(Reason::kInternal), ExitCode::kError);
 }
 
-TEST(ExitCodeTest, WhatTimeMayMendIsPassing) {
-  EXPECT_TRUE(IsPassing({.kind = ErrorKind::kUnreachable}));
-  EXPECT_TRUE(IsPassing({.kind = ErrorKind::kTimedOut}));
-  EXPECT_TRUE(IsPassing({.kind = ErrorKind::kRefused, .reason = Reason::kNoMajority}));
-  EXPECT_TRUE(IsPassing({.kind = ErrorKind::kRefused, .reason = Reason::kOverloaded}));
-  EXPECT_FALSE(IsPassing({.kind = ErrorKind::kRefused, .reason = Reason::kNotFound}));
-  EXPECT_FALSE(IsPassing({.kind = ErrorKind::kRefused, .reason = Reason::kUnsafeChange}));
-  EXPECT_FALSE(IsPassing({.kind = ErrorKind::kFault}));
+TEST(ExitCodeTest, ErrorsThatARetryMayOutlastAreTransient) {
+  EXPECT_TRUE(IsTransient({.kind = ErrorKind::kUnreachable}));
+  EXPECT_TRUE(IsTransient({.kind = ErrorKind::kTimedOut}));
+  EXPECT_TRUE(IsTransient({.kind = ErrorKind::kRefused, .reason = Reason::kNoMajority}));
+  EXPECT_TRUE(IsTransient({.kind = ErrorKind::kRefused, .reason = Reason::kOverloaded}));
+  EXPECT_FALSE(IsTransient({.kind = ErrorKind::kRefused, .reason = Reason::kNotFound}));
+  EXPECT_FALSE(IsTransient({.kind = ErrorKind::kRefused, .reason = Reason::kUnsafeChange}));
+  EXPECT_FALSE(IsTransient({.kind = ErrorKind::kFault}));
 }
 
 TEST(FailureTest, JsonCarriesReasonMessageCodeAndMetadata) {

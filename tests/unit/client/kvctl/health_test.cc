@@ -46,7 +46,7 @@ class HealthTest : public ::testing::Test {
     }
   }
 
-  [[nodiscard]] Health Judged() const { return JudgeHealth(status_, &ring_); }
+  [[nodiscard]] Health Judged() const { return CheckHealth(status_, &ring_); }
 
   client::ClusterStatus status_;
   client::Ring ring_;
@@ -150,17 +150,17 @@ TEST_F(HealthTest, NobodyIsToldToStartANodeThatAJobTakesOut) {
                                     .kind = client::JobKind::kReplace,
                                     .state = client::JobState::kRunning,
                                     .nodes = {"n4", "n5"}}};
-  EXPECT_THAT(JudgeHealth(status_, &ring_, jobs).next,
+  EXPECT_THAT(CheckHealth(status_, &ring_, jobs).next,
               ElementsAre("nothing for n4: job 7 takes it out (kvctl jobs 7)"));
   jobs.front().id = 0;  // It waits for n5.
-  EXPECT_THAT(JudgeHealth(status_, &ring_, jobs).next,
+  EXPECT_THAT(CheckHealth(status_, &ring_, jobs).next,
               ElementsAre("start n5, which takes the place of n4 then; kvctl jobs --node n5 "
                           "--abort withdraws that"));
   jobs.front().nodes = {"n5", "n4"};
-  EXPECT_THAT(JudgeHealth(status_, &ring_, jobs).next,
+  EXPECT_THAT(CheckHealth(status_, &ring_, jobs).next,
               ElementsAre(::testing::StartsWith("start n4 ")));
   jobs.front() = {.id = 8, .kind = client::JobKind::kJoin, .nodes = {"n4"}};
-  EXPECT_THAT(JudgeHealth(status_, &ring_, jobs).next,
+  EXPECT_THAT(CheckHealth(status_, &ring_, jobs).next,
               ElementsAre(::testing::StartsWith("start n4 ")));
 }
 
@@ -169,11 +169,11 @@ TEST_F(HealthTest, CopiesThatAreStillMadeBearNoFailure) {
   std::vector<client::Job> jobs = {
       {.id = 6, .kind = client::JobKind::kJoin, .nodes = {"n3"}, .copies = 9, .copies_left = 4}};
   EXPECT_THAT(
-      JudgeHealth(status_, &ring_, jobs).meaning,
+      CheckHealth(status_, &ring_, jobs).meaning,
       ElementsAre("job 6 still creates replicas: until it is done, one more failure may stop "
                   "keys"));
   Build(4, {});  // Three others have all replicas until the new ones are there.
-  EXPECT_THAT(JudgeHealth(status_, &ring_, jobs).meaning, IsEmpty());
+  EXPECT_THAT(CheckHealth(status_, &ring_, jobs).meaning, IsEmpty());
 }
 
 TEST_F(HealthTest, CopiesThatDoNotCountYetAreMissed) {
@@ -224,7 +224,7 @@ TEST_F(HealthTest, NodesThatAreUpMayStillBeUnwell) {
 
 TEST_F(HealthTest, WithoutTheRingNothingIsForetold) {
   Build(3, {2});
-  const Health health = JudgeHealth(status_);
+  const Health health = CheckHealth(status_);
   EXPECT_THAT(health.problems, ElementsAre(Says("n3 is unreachable; other nodes own its "
                                                 "partitions")));
   EXPECT_THAT(health.meaning, ElementsAre("every key is served"));

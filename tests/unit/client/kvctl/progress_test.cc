@@ -22,33 +22,33 @@ Job At(uint64_t done, JobState state = JobState::kRunning) {
 
 TEST(ProgressTest, FirstLookIsWorthALine) {
   JobTracker progress;
-  EXPECT_TRUE(progress.OnLook(At(0), seconds(0)));
+  EXPECT_TRUE(progress.OnPoll(At(0), seconds(0)));
 }
 
 TEST(ProgressTest, LinesAreFiveSecondsApart) {
   JobTracker progress;
-  EXPECT_TRUE(progress.OnLook(At(1), seconds(0)));
-  EXPECT_FALSE(progress.OnLook(At(2), milliseconds(4999)));
-  EXPECT_TRUE(progress.OnLook(At(2), seconds(5)));
-  EXPECT_FALSE(progress.OnLook(At(2), milliseconds(9999)));
-  EXPECT_TRUE(progress.OnLook(At(2), seconds(10)));
+  EXPECT_TRUE(progress.OnPoll(At(1), seconds(0)));
+  EXPECT_FALSE(progress.OnPoll(At(2), milliseconds(4999)));
+  EXPECT_TRUE(progress.OnPoll(At(2), seconds(5)));
+  EXPECT_FALSE(progress.OnPoll(At(2), milliseconds(9999)));
+  EXPECT_TRUE(progress.OnPoll(At(2), seconds(10)));
 }
 
 TEST(ProgressTest, LinesAreTenPercentApart) {
   JobTracker progress;
-  EXPECT_TRUE(progress.OnLook(At(5), seconds(0)));
-  EXPECT_FALSE(progress.OnLook(At(14), milliseconds(1)));
-  EXPECT_TRUE(progress.OnLook(At(15), milliseconds(2)));
-  EXPECT_FALSE(progress.OnLook(At(24), milliseconds(3)));
-  EXPECT_TRUE(progress.OnLook(At(70), milliseconds(4)));
+  EXPECT_TRUE(progress.OnPoll(At(5), seconds(0)));
+  EXPECT_FALSE(progress.OnPoll(At(14), milliseconds(1)));
+  EXPECT_TRUE(progress.OnPoll(At(15), milliseconds(2)));
+  EXPECT_FALSE(progress.OnPoll(At(24), milliseconds(3)));
+  EXPECT_TRUE(progress.OnPoll(At(70), milliseconds(4)));
 }
 
 TEST(ProgressTest, NewStateIsToldAtOnce) {
   JobTracker progress;
-  EXPECT_TRUE(progress.OnLook(At(5), seconds(0)));
-  EXPECT_TRUE(progress.OnLook(At(5, JobState::kWaiting), milliseconds(1)));
-  EXPECT_FALSE(progress.OnLook(At(5, JobState::kWaiting), milliseconds(2)));
-  EXPECT_TRUE(progress.OnLook(At(5, JobState::kAborting), milliseconds(3)));
+  EXPECT_TRUE(progress.OnPoll(At(5), seconds(0)));
+  EXPECT_TRUE(progress.OnPoll(At(5, JobState::kWaiting), milliseconds(1)));
+  EXPECT_FALSE(progress.OnPoll(At(5, JobState::kWaiting), milliseconds(2)));
+  EXPECT_TRUE(progress.OnPoll(At(5, JobState::kAborting), milliseconds(3)));
 }
 
 TEST(ProgressTest, AgeIsTheLongestThatFollowsFromAnyLook) {
@@ -56,43 +56,43 @@ TEST(ProgressTest, AgeIsTheLongestThatFollowsFromAnyLook) {
   EXPECT_EQ(progress.age(), Duration::zero());
   Job job = At(5);
   job.age = seconds(60);
-  EXPECT_TRUE(progress.OnLook(job, seconds(1)));
+  EXPECT_TRUE(progress.OnPoll(job, seconds(1)));
   EXPECT_EQ(progress.age(), Duration(seconds(60)));
   job.age = seconds(2);  // Another leader, which has just begun to lead.
-  EXPECT_FALSE(progress.OnLook(job, seconds(4)));
+  EXPECT_FALSE(progress.OnPoll(job, seconds(4)));
   EXPECT_EQ(progress.age(), Duration(seconds(63)));
-  EXPECT_TRUE(progress.OnLook(At(100, JobState::kDone), seconds(7)));  // Nobody watches it now.
+  EXPECT_TRUE(progress.OnPoll(At(100, JobState::kDone), seconds(7)));  // Nobody watches it now.
   EXPECT_EQ(progress.age(), Duration(seconds(66)));
 }
 
 TEST(ProgressTest, HowFarItCameIsKeptWhenItIsUndone) {
   JobTracker progress;
   EXPECT_FALSE(progress.forward());
-  EXPECT_TRUE(progress.OnLook(At(5, JobState::kAborting), seconds(0)));
+  EXPECT_TRUE(progress.OnPoll(At(5, JobState::kAborting), seconds(0)));
   EXPECT_FALSE(progress.forward());
-  EXPECT_TRUE(progress.OnLook(At(40), seconds(1)));
-  EXPECT_TRUE(progress.OnLook(At(55, JobState::kWaiting), seconds(2)));
-  EXPECT_TRUE(progress.OnLook(At(10, JobState::kAborting), seconds(3)));
-  EXPECT_TRUE(progress.OnLook(At(100, JobState::kAborted), seconds(4)));
+  EXPECT_TRUE(progress.OnPoll(At(40), seconds(1)));
+  EXPECT_TRUE(progress.OnPoll(At(55, JobState::kWaiting), seconds(2)));
+  EXPECT_TRUE(progress.OnPoll(At(10, JobState::kAborting), seconds(3)));
+  EXPECT_TRUE(progress.OnPoll(At(100, JobState::kAborted), seconds(4)));
   EXPECT_EQ(progress.forward()->copies_done(), 55U);
 }
 
 TEST(MilestonesTest, AfterAResetTheNextLookIsWorthALine) {
   Milestones milestones;
-  EXPECT_TRUE(milestones.OnLook(5, seconds(0)));
-  EXPECT_FALSE(milestones.OnLook(5, milliseconds(1)));
+  EXPECT_TRUE(milestones.OnPoll(5, seconds(0)));
+  EXPECT_FALSE(milestones.OnPoll(5, milliseconds(1)));
   milestones.Reset();
-  EXPECT_TRUE(milestones.OnLook(5, milliseconds(2)));
+  EXPECT_TRUE(milestones.OnPoll(5, milliseconds(2)));
 }
 
 TEST(SpeedometerTest, IsSteadyForASecondAtATime) {
   Speedometer speedometer;
-  EXPECT_EQ(speedometer.OnLook(0, seconds(0)), 0);
-  EXPECT_EQ(speedometer.OnLook(50, milliseconds(500)), 100) << "since it began";
-  EXPECT_EQ(speedometer.OnLook(400, seconds(2)), 200);
-  EXPECT_EQ(speedometer.OnLook(900, milliseconds(2999)), 200) << "of the last window that ended";
-  EXPECT_EQ(speedometer.OnLook(1000, seconds(3)), 600) << "of this one alone";
-  EXPECT_EQ(speedometer.OnLook(1000, seconds(4)), 0);
+  EXPECT_EQ(speedometer.OnPoll(0, seconds(0)), 0);
+  EXPECT_EQ(speedometer.OnPoll(50, milliseconds(500)), 100) << "since it began";
+  EXPECT_EQ(speedometer.OnPoll(400, seconds(2)), 200);
+  EXPECT_EQ(speedometer.OnPoll(900, milliseconds(2999)), 200) << "of the last window that ended";
+  EXPECT_EQ(speedometer.OnPoll(1000, seconds(3)), 600) << "of this one alone";
+  EXPECT_EQ(speedometer.OnPoll(1000, seconds(4)), 0);
 }
 
 TEST(AnswerTimeoutTest, EndsWhenNobodyHasAnsweredForTooLong) {
