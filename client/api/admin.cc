@@ -40,7 +40,7 @@ struct SetChange {
   void operator()(const Rebalance& /*rebalance*/) const { request.mutable_rebalance(); }
 };
 
-// What protobuf cannot carry, or what can name no node.
+// Rejects a node name that is empty or that protobuf cannot carry.
 std::optional<Error> BadNode(const std::string& node) {
   if (!node.empty() && IsUtf8(node)) return std::nullopt;
   return BadRequest(fmt::format("{} is not the name of a node", config::InQuotes(node)));
@@ -52,7 +52,6 @@ std::optional<Error> BadAsker(const std::string& asked_by) {
                                 kMaxAskedByBytes, config::InQuotes(asked_by)));
 }
 
-// Fails with kBadRequest.
 Result<v1::ChangeRequest> ToProto(const Change& change, const std::string& asked_by) {
   for (const std::string& node : NodesOf(change)) {
     if (auto bad = BadNode(node)) return *std::move(bad);

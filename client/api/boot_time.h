@@ -1,5 +1,5 @@
-// The time of locks. Unlike the steady clock, it goes on while the machine is suspended. It is the
-// same for all processes of a machine.
+// The clock that locks use. Unlike the steady clock, it keeps running while the machine is
+// suspended. It is the same for all processes of a machine.
 //
 // Threading: thread-safe.
 #pragma once

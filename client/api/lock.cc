@@ -40,7 +40,7 @@ class Acquisition {
   Acquisition(const Client& client, const LockOptions& options, Lease& lease)
       : client_(client), options_(options), lease_(lease) {}
 
-  // False: somebody else holds the lock.
+  // Returns false if another client holds the lock.
   Result<bool> Run() {
     while (true) {
       auto taken = TakeLease();
@@ -55,8 +55,8 @@ class Acquisition {
   }
 
  private:
-  // Puts the key if it is absent; false: it exists. After a late answer the lock may be over, or
-  // nearly so. It is then given back and taken anew.
+  // Creates the lock's key; returns false if the key exists. If the response is so late that the
+  // lease is half over, deletes the key and tries again.
   Result<bool> TakeLease() {
     for (late_answers_ = 0; late_answers_ < kMostLateAnswers; ++late_answers_) {
       lease_.sent_at = TimeSinceBoot();
@@ -73,7 +73,7 @@ class Acquisition {
     return false;
   }
 
-  // False: the wait is over first. A standby outlasts an outage.
+  // Polls until the lock's key is absent, also during an outage. False: the wait ended first.
   Result<bool> AwaitAbsence() {
     Random random(DrawClientNumber());
     while (TimeLeft() > Duration::zero() && (!options_.keep_waiting || options_.keep_waiting())) {
@@ -87,7 +87,7 @@ class Acquisition {
     return false;
   }
 
-  // It reads, because a put that fails costs an entry in the log.
+  // Checks with a read, because even a failed conditional put costs a log entry.
   Result<bool> IsAbsent() {
     if (!may_be_own_) {
       const auto exists = client_.Exists(lease_.key, {.timeout = CallTimeout()});
@@ -108,7 +108,7 @@ class Acquisition {
 
   [[nodiscard]] Duration TimeLeft() const { return options_.wait - (TimeSinceBoot() - began_); }
 
-  // A call must not outlast a long wait by much. nullopt: that of the client.
+  // Keeps one call from running far beyond the lock's wait time. nullopt: the client's timeout.
   [[nodiscard]] std::optional<Duration> CallTimeout() const {
     constexpr Duration kShortest = std::chrono::seconds(1);
     if (options_.wait < kShortest) return std::nullopt;
@@ -120,7 +120,7 @@ class Acquisition {
   Lease& lease_;
   const Duration began_ = TimeSinceBoot();
   int late_answers_ = 0;
-  std::optional<Error> outage_;  // Of the latest call.
+  std::optional<Error> outage_;  // Set if the latest call failed because of an outage.
   bool may_be_own_ = false;      // A put that failed may have been applied.
 };
 

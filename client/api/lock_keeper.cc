@@ -14,7 +14,7 @@ namespace {
 
 constexpr Duration kRenewalPause = std::chrono::milliseconds(50);
 
-// Waits use another clock than locks do, so they look at the time this often.
+// Waits use a different clock than leases do, so a waiter rechecks the lease at least this often.
 constexpr Duration kLongestNap = std::chrono::milliseconds(250);
 
 std::optional<RequestId> IdToRepeat(const Error& error) {
@@ -32,7 +32,7 @@ LockKeeper::LockKeeper(std::shared_ptr<Core> core, Lease lease, OnLost on_lost)
       thread_([this] { Run(); }) {}
 
 LockKeeper::~LockKeeper() {
-  (void)Release();  // After an error the key expires.
+  (void)Release();  // If the release fails, the key expires by its TTL.
 }
 
 Duration LockKeeper::time_left() const {
@@ -73,7 +73,7 @@ Result<bool> LockKeeper::Release() {
   WriteOptions options{.timeout = timeout, .if_value = lease_.value};
   auto deleted = core_->Execute<DeleteAnswer>(Op::Write(lease_.key, deletion, options));
   if (!deleted.ok() && deleted.error().reason == Reason::kPermissionDenied) {
-    options = {.timeout = timeout, .if_version = lease_.version};  // It needs no right to read.
+    options = {.timeout = timeout, .if_version = lease_.version};  // Needs no read right.
     deleted = core_->Execute<DeleteAnswer>(Op::Write(lease_.key, deletion, options));
   }
   if (!deleted.ok()) return deleted.error();
@@ -100,7 +100,7 @@ std::optional<std::string> LockKeeper::Renew() {
   for (Duration pause{}; !AwaitLoss(pause); pause = kRenewalPause) {
     const Duration now = TimeSinceBoot();
     if (!options.request_id) sent_at = now;
-    // A call that hangs thus ends when the lock is lost. Zero would mean no limit.
+    // A hanging renewal times out when the lease runs out. Zero would mean no limit.
     options.timeout = std::max(lease_.valid_until() - now, Duration(1));
     const auto touched =
         core_->Execute<TouchAnswer>(Op::Touch(lease_.key, options), released_.get_token());

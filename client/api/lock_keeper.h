@@ -25,12 +25,12 @@ namespace kvd::client {
 // A lock as it was last written.
 struct Lease {
   std::string key;
-  std::string value;  // No other holder has the same.
+  std::string value;  // Unique to this holder.
   std::chrono::milliseconds ttl{};
   Version token = 0;
   Version version = 0;
 
-  // When that write was first sent. The answer to a repetition may tell of a write long ago.
+  // When the last write was first sent. The TTL counts from here, even if a retry was answered.
   Duration sent_at{};
 
   [[nodiscard]] Duration renew_at() const { return sent_at + Duration(ttl) / 3; }
@@ -43,12 +43,10 @@ class LockKeeper {
 
   LockKeeper(std::shared_ptr<Core> core, Lease lease, OnLost on_lost);
 
-  // Calls Release().
   ~LockKeeper();
   LockKeeper(const LockKeeper&) = delete;
   LockKeeper& operator=(const LockKeeper&) = delete;
 
-  // As Lock's.
   [[nodiscard]] Version token() const { return lease_.token; }
   [[nodiscard]] Duration time_left() const ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] bool AwaitLoss(Duration timeout) const ABSL_LOCKS_EXCLUDED(mu_);
@@ -57,15 +55,15 @@ class LockKeeper {
  private:
   void Run();
 
-  // Tries for as long as the lock is held. Returns why it failed; nullopt: the lock is renewed.
+  // Retries while the lock is held. Returns why the renewal failed, or nullopt on success.
   std::optional<std::string> Renew();
 
-  // False: it is too late.
+  // Returns false if the lease has already run out.
   bool Extend(Duration valid_until) ABSL_LOCKS_EXCLUDED(mu_);
 
   const std::shared_ptr<Core> core_;
   const OnLost on_lost_;
-  Lease lease_;  // Only the thread uses `version` and `sent_at`. The rest is constant.
+  Lease lease_;  // Only thread_ uses `version` and `sent_at`. The other fields are constant.
   std::stop_source released_;
 
   mutable absl::Mutex mu_;

@@ -23,7 +23,7 @@ namespace kvd::client {
 
 class PageFetcher {
  public:
-  // Where a scan goes on.
+  // The position at which a scan continues.
   struct Cursor {
     std::optional<PartitionId> partition;
     std::string after;
@@ -62,7 +62,7 @@ class PageFetcher {
   const ScanOptions options_;
   std::stop_source stop_;
   std::vector<Cursor> added_;
-  size_t underway_ = 0;  // Requested, and not taken yet.
+  size_t underway_ = 0;  // Pages that were requested and not yet taken.
   std::vector<std::thread> threads_;
 
   absl::Mutex mu_;

@@ -10,7 +10,7 @@ Pipeline::Pipeline(std::shared_ptr<Core> core) : core_(std::move(core)) {}
 Pipeline::Pipeline(Pipeline&&) noexcept = default;
 Pipeline& Pipeline::operator=(Pipeline&&) noexcept = default;
 
-// The engine must stay reachable while callbacks may submit more.
+// Waits before releasing core_, because callbacks may still submit operations.
 Pipeline::~Pipeline() {
   if (core_ != nullptr) AwaitAll();
 }

@@ -31,7 +31,7 @@ Summary SummaryOfWrite(const Message& message) {
   return summary;
 }
 
-// A token that does not move would make a scan endless.
+// Checks that the keys ascend and the page token advances; otherwise a scan might never end.
 bool IsSoundPage(const v1::ScanRequest& request, const v1::ScanResponse& page) {
   if (!request.after().empty() && page.next() == request.after()) return false;
   for (int i = 1; i < page.entries_size(); ++i) {

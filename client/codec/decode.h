@@ -18,7 +18,7 @@ namespace kvd::client {
 struct Response {
   v1::PipelineResponse::Answer& message;
   const std::string& endpoint;
-  Duration took{};  // Of the last attempt.
+  Duration took{};  // Duration of the last attempt.
 };
 
 // What the responses to gets and to all writes have in common. Empty for a page of a scan.
@@ -31,21 +31,23 @@ struct Summary {
 };
 [[nodiscard]] Summary SummaryOf(const v1::PipelineResponse::Answer& message);
 
-// kFault if the response is not one to `op`, or contradicts itself.
+// Returns kFault if the response does not match `op` or contradicts itself.
 [[nodiscard]] std::optional<Error> Misfit(const Op& op, const Response& response);
 
 [[nodiscard]] Served ServedOf(const Summary& summary, const Response& response);
 
-// These take the bytes of the response.
+// These overloads move keys and values out of the response.
 void DecodeInto(const Response& response, GetAnswer& answer);
 void DecodeInto(const Response& response, ExistsAnswer& answer);
 void DecodeInto(const Response& response, ScanPage& page);
 
-// The answer to a write: it gets those fields of the summary that it has.
+// For all writes: copies those fields of the Summary that `WriteAnswer` has.
 template <typename WriteAnswer>
 void DecodeInto(const Response& response, WriteAnswer& answer) {
   const Summary summary = SummaryOf(response.message);
-  constexpr bool kIsOptional = requires { answer.version.has_value(); };
+  constexpr bool kIsOptional = requires {
+    answer.version.has_value();
+  };
   if (summary.written || !kIsOptional) answer.version = summary.version;
   answer.actual_version = summary.actual_version;
   answer.served = ServedOf(summary, response);

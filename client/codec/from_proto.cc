@@ -31,7 +31,7 @@ NodeState StateOf(v1::NodeState state) {
 }
 
 Duration FromMilliseconds(uint64_t count) {
-  // A thousand years: keeps nonsense from overflowing.
+  // Caps the value at 250 years, so that a bogus one cannot overflow a Duration.
   constexpr uint64_t kMost = 1000ULL * 365 * 24 * 3600 * 1000 / 4;
   return milliseconds(static_cast<int64_t>(std::min(count, kMost)));
 }
@@ -195,7 +195,6 @@ std::optional<Plan::Exposure> ExposureFromProto(const v1::PlanResponse::Exposure
   return exposure;
 }
 
-// One side of a plan: its shares and its exposures.
 std::optional<Plan::Side> SideFromProto(
     const google::protobuf::RepeatedPtrField<v1::PlanResponse::Share>& shares,
     const google::protobuf::RepeatedPtrField<v1::PlanResponse::Exposure>& exposures) {

@@ -1,6 +1,6 @@
-// From protocol messages to the library's values. What a node must not send (a partition count that
-// is no power of two, a position outside its list, a transfer to nobody) is an error here and
-// surprises nobody later. What only a newer node can say is unknown, and no error.
+// Converts protocol messages to the library's types. Invalid content (a partition count that is not
+// a power of two, an index out of range, a transfer without a target) is rejected here, so that
+// later code can trust the values. Enum values that only newer nodes send become kUnknown.
 //
 // Pure. Threading: values.
 #pragma once

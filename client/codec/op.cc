@@ -138,7 +138,7 @@ v1::KeyWrite::Touch::IfEnd IfEndToProto(IfEnd if_end) {
   return v1::KeyWrite::Touch::IF_END_UNSPECIFIED;
 }
 
-// Adds the conditions and the expiry to a write that has its action.
+// Adds the conditions and the expiry to a write whose action is already set.
 template <typename Terms>
 Result<v1::KeyWrite> WithTerms(v1::KeyWrite write, const Terms& terms) {
   if (auto bad = BadExpiry(terms.expiry, write)) return *std::move(bad);

@@ -1,4 +1,4 @@
-// One operation on keys, checked and encoded, whichever way it is sent.
+// One operation on keys, validated and encoded, for either a unary call or a stream.
 //
 // Nodes of earlier releases ignore fields that they do not know. A write with expiry or further
 // conditions therefore travels as a KeyWrite, which they refuse. All other writes use the messages
@@ -21,7 +21,7 @@ namespace kvd::client {
 struct Op {
   using Request = v1::PipelineRequest::Operation;
 
-  // Each fails with kBadRequest, or with the refusal that every node would give.
+  // Invalid arguments fail with kBadRequest, or with the refusal that any node would return.
   static Result<Op> Get(std::string_view key, bool omit_value, const ReadOptions& options);
   static Result<Op> Put(std::string_view key, std::string_view value, const WriteOptions& options);
   static Result<Op> Delete(std::string_view key, const WriteOptions& options);

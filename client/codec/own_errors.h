@@ -15,7 +15,7 @@ namespace kvd::client {
   return {.kind = ErrorKind::kBadRequest, .message = std::move(message)};
 }
 
-// A node answered what contradicts itself: "a ring", "a job".
+// The error for an inconsistent response. `what` names its content, such as "a ring" or "a job".
 [[nodiscard]] inline Error Nonsense(std::string_view what, const std::string& endpoint) {
   return {.kind = ErrorKind::kFault,
           .message = endpoint + " answered " + std::string(what) + " that contradicts itself",

@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::string_view kDomain = "kvd";
 
-// What a node says to a client at the port for other nodes begins so.
+// The start of the error message that a client gets if it connects to a node's peer port.
 constexpr std::string_view kPortOfNodes = "this port is for the nodes of the cluster";
 
 constexpr std::string_view kUnimplemented =
@@ -32,7 +32,7 @@ Error TooOld(const std::string& endpoint) {
           .endpoint = endpoint};
 }
 
-// Earlier releases answer so to an unknown operation of a pipeline, or item of a batch.
+// Recognizes how earlier releases reject an unknown pipeline operation or batch item.
 bool IsUnknownToNode(const Error& error) {
   return error.reason == Reason::kBadRequest &&
          (error.message.ends_with("has no request that this node knows") ||
@@ -40,11 +40,11 @@ bool IsUnknownToNode(const Error& error) {
 }
 
 struct Details {
-  std::optional<google::rpc::ErrorInfo> info;  // Ours only.
+  std::optional<google::rpc::ErrorInfo> info;  // Only of the domain "kvd".
   std::optional<Duration> retry_after;
 };
 
-// Between nothing and an hour: nonsense must not overflow our arithmetic.
+// Clamps the delay to between zero and an hour, so that a bogus value cannot overflow.
 Duration DelayOf(const google::protobuf::Duration& in) {
   constexpr int64_t kMost = 3600;
   const Duration delay = std::chrono::seconds(std::clamp<int64_t>(in.seconds(), 0, kMost)) +
@@ -68,11 +68,11 @@ Details Unpack(const grpc::Status& status) {
   return details;
 }
 
-// A node spoke.
+// For a status that carries a kvd node's ErrorInfo.
 Error FromInfo(const grpc::Status& status, const Details& details) {
   Error error;
   error.kind = ErrorKind::kRefused;
-  // A reason of a newer node keeps the promise all reasons keep: nothing was applied.
+  // An unknown reason from a newer node also guarantees that nothing was applied.
   error.reason = ParseReason(details.info->reason()).value_or(Reason::kInternal);
   error.message = status.error_message();
   if (error.message.empty()) error.message = "refused: " + details.info->reason();
@@ -82,7 +82,7 @@ Error FromInfo(const grpc::Status& status, const Details& details) {
   return error;
 }
 
-// The transport, a proxy or a broken node spoke.
+// For a status without kvd's ErrorInfo, which comes from gRPC, a proxy or a broken node.
 Error FromTransport(const grpc::Status& status, const SentCall& call) {
   switch (status.error_code()) {
     case grpc::StatusCode::UNIMPLEMENTED:
@@ -128,7 +128,7 @@ Error Translate(const grpc::Status& status, const SentCall& call) {
   Error error = details.info ? FromInfo(status, details) : FromTransport(status, call);
   if (IsUnknownToNode(error)) return TooOld(call.endpoint);
   error.endpoint = call.endpoint;
-  // A read cannot have an unknown outcome: whatever a node says, nothing was changed.
+  // A read changes nothing, so an unknown outcome is reported as a timeout.
   if (!call.writes && error.kind == ErrorKind::kOutcomeUnknown) {
     error.kind = ErrorKind::kTimedOut;
     error.timed_out = true;
@@ -138,7 +138,7 @@ Error Translate(const grpc::Status& status, const SentCall& call) {
 
 Error TranslateRefusal(const google::rpc::Status& refusal, const SentCall& call) {
   const bool is_code = refusal.code() > grpc::StatusCode::OK &&
-                       refusal.code() <= grpc::StatusCode::UNAUTHENTICATED;  // The highest.
+                       refusal.code() <= grpc::StatusCode::UNAUTHENTICATED;  // The highest code.
   const auto code =
       is_code ? static_cast<grpc::StatusCode>(refusal.code()) : grpc::StatusCode::UNKNOWN;
   return Translate(grpc::Status(code, refusal.message(), refusal.SerializeAsString()), call);

@@ -1,6 +1,6 @@
-// From the status of a call that was sent to what the caller may conclude of it. The rule: our own
-// ErrorInfo is believed (every reason but OUTCOME_UNKNOWN promises that nothing was applied);
-// whatever else ends a write leaves its outcome unknown. retry.h decides what follows.
+// Translates the gRPC status of a failed call into an Error. kvd's own ErrorInfo is trusted: every
+// reason except OUTCOME_UNKNOWN guarantees that nothing was applied. Any other failure of a write
+// leaves its outcome unknown. retry.h decides whether to retry.
 //
 // Pure. Threading: values.
 #pragma once
@@ -18,7 +18,6 @@ class Status;
 
 namespace kvd::client {
 
-// The call that ended.
 struct SentCall {
   bool writes = false;
   std::string endpoint;
@@ -27,12 +26,11 @@ struct SentCall {
 // REQUIRES: `status` is not OK.
 [[nodiscard]] Error Translate(const grpc::Status& status, const SentCall& call);
 
-// Likewise, of an operation of a pipeline. One that is refused with OK, or with a code that is
-// none, has no answer.
+// As Translate(), for a pipeline operation. The code OK, or an invalid one, counts as UNKNOWN.
 [[nodiscard]] Error TranslateRefusal(const google::rpc::Status& refusal, const SentCall& call);
 
-// For the calls that earlier releases lack: an error that says that the endpoint does not know the
-// call becomes a refusal with NODE_TOO_OLD. Any other error stays as it is.
+// For calls that earlier releases lack: turns the error for UNIMPLEMENTED into a refusal with
+// NODE_TOO_OLD. Returns any other error unchanged.
 [[nodiscard]] Error ExplainUnimplemented(Error error);
 
 }  // namespace kvd::client

@@ -1,5 +1,5 @@
-// How far a walk over partitions has come, and that as text. Partitions are begun in order and
-// kAtOnce at a time, so the text is short however many partitions there are.
+// The progress of a scan that reads partition by partition, and its text form. Partitions start in
+// order and kAtOnce at a time, so the text is short however many partitions there are.
 //
 // Pure. Threading: values.
 #pragma once
@@ -23,11 +23,11 @@ class WalkPosition {
   // The beginning of a walk over `partitions` partitions, from `first` on.
   WalkPosition(const KeyRange& range, PartitionId first, uint32_t partitions);
 
-  // The position of this walk that `text` names; nullopt: it is damaged, or of another walk.
+  // Parses the result of ToString(). nullopt: `text` is corrupt or belongs to another scan.
   [[nodiscard]] std::optional<WalkPosition> Parse(std::string_view text) const;
   [[nodiscard]] std::string ToString() const;
 
-  // A page of `partition` was read. If it was the last, returns the partition to begin instead.
+  // Records that a page was read. After a partition's last page, returns the next one to start.
   std::optional<PartitionId> OnPage(PartitionId partition, const std::string& next);
 
   // The partitions in progress, each with the token for its next page.

@@ -1,6 +1,5 @@
-// The attempts of one operation: its deadline, its request id, the nodes that it has tried, and what
-// is known of it in the end. Unary calls and streams follow these same rules. Retry classifies the
-// errors.
+// Tracks the attempts of one operation: its deadline, its request id, the nodes already tried, and
+// its final error. Unary calls and streams share these rules. Retry classifies the errors.
 //
 // Pure: the time comes from the caller. Threading: confined to its owner.
 #pragma once
@@ -17,7 +16,7 @@
 
 namespace kvd::client {
 
-// What the writes of one sender need for their request ids. Thread-safe.
+// The state from which one sender builds the request ids of its writes. Thread-safe.
 struct WriteNames {
   WriteIds ids{DrawClientNumber};
   Bases bases;
@@ -33,7 +32,7 @@ class Attempts {
   [[nodiscard]] const RequestId& id() const { return id_; }
   [[nodiscard]] bool owns_id() const { return options_.writes && !options_.sent_before; }
 
-  // The nodes, by the sender's numbers, that are not to be tried again in this round.
+  // The nodes to skip until all others have been tried, as the sender numbers them.
   [[nodiscard]] std::set<size_t>& passed_over() { return passed_over_; }
 
   // How long the next attempt may take; zero: no limit.
@@ -47,11 +46,11 @@ class Attempts {
   // REQUIRES: owns_id(), and no attempt can have been applied.
   void ChooseBase(std::string_view key) { id_.base = names_.bases.Of(key); }
 
-  // An attempt at `node` failed. After kNewBase the id has the base that the refusal named, or 0.
+  // Records a failed attempt. After kNewBase, id().base is the base from the refusal, or 0.
   [[nodiscard]] Retry::Step OnError(const Error& error, size_t node, Deadline now);
 
-  // No node is left to try. Returns whether another round begins, after Retry::Pause().
-  // `may_connect`: some node has been reached before, or may still be.
+  // Call when no node is left to try. Returns whether to try all again after Retry::Pause().
+  // `may_connect`: a connection has succeeded before, or is still being opened.
   [[nodiscard]] bool OnUnreachable(const Error& error, bool may_connect);
 
   // Exactly one of these ends the operation. GiveUp() REQUIRES: an attempt has failed.

@@ -1,8 +1,9 @@
-// The base that a write tells the node when it is first sent (RequestId::base).
+// Chooses RequestId::base for a new write: a number that proves that the write was not sent before
+// some point, so that a node can tell it from the retry of a forgotten write.
 //
-// A cluster issues one that is good for every key, and that is renewed from time to time. Below
-// feature level 5 it does not, and neither does a base help that it has refused. A write then takes
-// the highest known index of its partition, from the ring and from answers.
+// The cluster issues a base that is valid for every key and is refreshed periodically. Below
+// feature level 5, or after that base was refused, a write uses the highest known log index of its
+// partition instead, learned from the ring and from responses.
 //
 // Threading: thread-safe, by one lock held for a few instructions.
 #pragma once
@@ -23,7 +24,7 @@
 
 namespace kvd::client {
 
-// The base that BASE_TOO_OLD gives for the refused write; 0: none.
+// Returns the base that a BASE_TOO_OLD refusal suggests for the retry; 0 if there is none.
 [[nodiscard]] Index BaseNamedBy(const Error& refusal);
 
 class Bases {
@@ -32,17 +33,17 @@ class Bases {
 
   static constexpr Duration kGoodFor = std::chrono::seconds(10);
 
-  // What a node has said when it was asked for a base; 0: it has none.
+  // Records the base that a node has issued; 0 if the node issues none.
   void LearnIssued(uint64_t base, Time now) ABSL_LOCKS_EXCLUDED(mu_);
   void ForgetIssued() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // The time since LearnIssued(); Duration::max() before.
+  // The time since the last LearnIssued(); Duration::max() if there was none.
   [[nodiscard]] Duration AgeAt(Time now) const ABSL_LOCKS_EXCLUDED(mu_);
 
-  // An index of `partition` that exists. Lower ones than known are ignored.
+  // Records that the log of `partition` has reached `index`. The highest index is kept.
   void Learn(PartitionId partition, Index index) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // All partitions, and how keys are placed.
+  // Records the log indexes of all partitions, and how keys map to partitions.
   void Learn(const Ring& ring) ABSL_LOCKS_EXCLUDED(mu_);
 
   // The base for a write of `key`; 0 if none is known.

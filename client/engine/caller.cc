@@ -21,7 +21,7 @@ using SteadyClock = std::chrono::steady_clock;
 
 }  // namespace
 
-// One operation from its first try to its end.
+// One operation with all its attempts.
 class Caller::Operation {
  public:
   Operation(Caller& caller, const Plan& plan, const Send& send)
@@ -53,14 +53,14 @@ class Caller::Operation {
            deadline_ - SteadyClock::now() > time;
   }
 
-  // False: the deadline comes first, or the operation is cancelled.
+  // Returns false, without sleeping, if the deadline is too near or the operation is cancelled.
   [[nodiscard]] bool Sleep(Duration pause) const {
     if (!HasTime(pause) || plan_.stop.stop_requested()) return false;
     std::this_thread::sleep_for(pause);
     return true;
   }
 
-  // Sends once. nullopt: once more.
+  // Makes one attempt. Returns the final result, or nullopt to retry.
   std::optional<Result<Answered>> Try(const std::shared_ptr<Connection>& at) {
     if (const auto silence = ChooseBase(*at)) return OnError(at, *silence);
 
@@ -75,7 +75,7 @@ class Caller::Operation {
       if (plan_.persistent && !plan_.scans) caller_.answer_time_.Note(took);
       Answered answered{.endpoint = at->name, .took = took};
       if (!plan_.is_unfounded || !plan_.is_unfounded(answered)) return answered;
-      // As after that refusal: every other endpoint is asked once.
+      // Treats the response as a NODE_JOINING refusal, so every other endpoint is tried once.
       (void)retry_.OnError({.kind = ErrorKind::kRefused, .reason = Reason::kNodeJoining});
       passed_over_.insert(at->endpoint);
       return std::nullopt;
@@ -83,8 +83,8 @@ class Caller::Operation {
     return OnError(at, Translate(status, {plan_.writes, at->name}));
   }
 
-  // The base may change for as long as no try can have been applied. Returns an error if the node
-  // had to be asked for one, and did not answer.
+  // Sets the base of the request id, which is safe only while no attempt can have been applied.
+  // Returns an error if the node was asked for a base and did not respond.
   std::optional<Error> ChooseBase(const Connection& at) {
     if (!attempts_.owns_id() || attempts_.id().base != 0 || retry_.is_unanswered())
       return std::nullopt;
@@ -99,7 +99,7 @@ class Caller::Operation {
     return std::nullopt;
   }
 
-  // A try has failed. nullopt: once more.
+  // Handles a failed attempt. Returns the final result, or nullopt to retry.
   std::optional<Result<Answered>> OnError(const std::shared_ptr<Connection>& at,
                                           const Error& error) {
     const Index old_base = attempts_.id().base;
@@ -117,7 +117,7 @@ class Caller::Operation {
     return std::nullopt;
   }
 
-  // The whole time, unless another endpoint could use what is left.
+  // An attempt gets all remaining time only if no further attempt could use it.
   [[nodiscard]] Deadline TryDeadline() const {
     const Duration limit = caller_.answer_time_.Extend(retry_.TryTimeout());
     const bool last = passed_over_.size() + 1 >= caller_.failover_.size();
@@ -125,7 +125,7 @@ class Caller::Operation {
     return std::min(deadline_, SteadyClock::now() + limit);
   }
 
-  // Without the ring every later write would be refused once, and could not outlive a failover.
+  // Also fetches the ring, or each later write would be refused once and not survive a failover.
   Index FindBase(const Connection& at) {
     const bool is_named = attempts_.id().base != 0;
     const bool needs_ring = !is_named || caller_.names_.bases.Of(plan_.key) == 0;
@@ -161,7 +161,7 @@ grpc::Status Caller::FetchIssuedBase(const Connection& at, Deadline deadline,
   const std::stop_callback cancel(stop, [&context] { context.TryCancel(); });
   v1::PingResponse response;
   grpc::Status status = at.cluster->Ping(&context, {}, &response);
-  // A node that waits for its cluster has none yet, and the next endpoint may have one.
+  // A node that has not joined its cluster yet has no base, but the next endpoint may have one.
   const bool waits =
       response.base() == 0 && Includes(response.feature_level(), Feature::kIssuedBase);
   if (status.ok() && !waits) names_.bases.LearnIssued(response.base(), SteadyClock::now());

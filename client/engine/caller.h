@@ -35,27 +35,25 @@ class Caller {
     Duration try_timeout{};
   };
 
-  // Where the answer came from.
   struct Answered {
     std::string endpoint;
-    Duration took{};  // Of the try that was answered.
+    Duration took{};  // Duration of the successful attempt.
   };
 
-  // One operation.
   struct Plan {
     bool writes = false;
     bool persistent = false;                // See Retry::Options.
     std::optional<Duration> timeout{};      // nullopt: Options::timeout. Zero: no limit.
-    std::string_view key{};                 // Of a write: where its base belongs.
-    std::optional<RequestId> request_id{};  // Of a write: the caller's own.
-    bool scans = false;                     // The answer takes longer than others.
-    std::stop_token stop{};  // Cancels the try in progress, and prevents further ones.
+    std::string_view key{};                 // For a write: selects the partition of its base.
+    std::optional<RequestId> request_id{};  // For a write: an id that the user supplied.
+    bool scans = false;                     // A scan gets a longer timeout per attempt.
+    std::stop_token stop{};  // Cancels the current attempt and prevents further ones.
 
-    // Of a read: true if the answer counts as a refusal of a node that has no cluster yet.
+    // For a read: returns true if the response came from a node that has no cluster yet.
     std::function<bool(const Answered&)> is_unfounded{};
   };
 
-  // One try, and what it needs: makes the call and says how it ended. The id is for writes only.
+  // Makes the gRPC call of one attempt and returns its status. Only writes use `id`.
   using Send = std::function<grpc::Status(const Connection& at, grpc::ClientContext& context,
                                           const RequestId& id)>;
 
@@ -63,7 +61,7 @@ class Caller {
 
   Result<Answered> Run(const Plan& plan, const Send& send);
 
-  // An index of the partition that an answer has shown to exist.
+  // Records log indexes seen in responses, from which later writes take their base.
   void Learn(PartitionId partition, Index index) { names_.bases.Learn(partition, index); }
   void Learn(const Ring& ring) { names_.bases.Learn(ring); }
 
@@ -73,7 +71,7 @@ class Caller {
   grpc::Status FetchIssuedBase(const Connection& at, Deadline deadline,
                                const std::stop_token& stop);
 
-  // Asks `at` for the ring, for the sake of its bases. True if it answered.
+  // Fetches the ring from `at` to learn the partitions' log indexes. Returns true on success.
   bool FetchBases(const Connection& at, Deadline deadline);
 
   const Duration timeout_;

@@ -61,7 +61,7 @@ class Core {
   template <typename Stub, typename Request, typename Message>
   using Method = grpc::Status (Stub::*)(grpc::ClientContext*, const Request&, Message*);
 
-  // A call that is no operation on keys, and may be repeated.
+  // Makes an RPC that is not an operation on keys. The RPC must be safe to retry.
   template <typename Stub, typename Request, typename Message>
   Result<Reply<Message>> Call(Method<Stub, Request, Message> method,
                               const std::type_identity_t<Request>& request,
@@ -72,8 +72,8 @@ class Core {
     return Reply<Message>{std::move(response), *std::move(answered)};
   }
 
-  // As Call(), for the calls that a node also answers while it waits for a cluster, such as a node
-  // with a new disk. That answer counts only if no endpoint has another.
+  // As Call(), for RPCs that a node also answers before it has joined a cluster, for example with a
+  // new disk. Such a response is returned only if no endpoint gives a better one.
   template <typename Stub, typename Request, typename Message, typename IsFounded>
   Result<Reply<Message>> Inquire(Method<Stub, Request, Message> method,
                                  std::optional<Duration> timeout, IsFounded is_founded) {
@@ -107,7 +107,7 @@ class Core {
   Result<Caller::Answered> Send(const Op& op, v1::PipelineResponse::Answer& message,
                                 const std::stop_token& stop);
 
-  // The first call starts their thread.
+  // The first call starts the thread of the streams.
   PipelineCore& streams();
 
   const PipelineCore::Settings settings_;

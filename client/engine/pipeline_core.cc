@@ -18,16 +18,16 @@ namespace {
 using SteadyClock = std::chrono::steady_clock;
 using Answer = v1::PipelineResponse::Answer;
 
-// How exact pauses and timeouts are.
+// The resolution of backoff pauses and timeouts.
 constexpr Duration kTick = std::chrono::milliseconds(20);
 
-// Ticks go on for so long when nothing is underway: whoever asks one thing after the other need not
-// wake the thread each time.
+// The thread keeps ticking this long after the last operation, so that a caller that submits
+// operations one by one does not have to wake it each time.
 constexpr Duration kStayAwake = std::chrono::seconds(1);
 
 constexpr Duration kRingAtMostEvery = std::chrono::seconds(1);
 
-// How long a write waits for a base, at most: without one it is only less likely to succeed.
+// The longest that a write waits for the base of its request id before it is sent without one.
 constexpr Duration kAwaitBase = std::chrono::milliseconds(200);
 
 uint32_t TimeoutMilliseconds(Duration time) {
@@ -100,7 +100,7 @@ void PipelineCore::Submit(Op op, Finish finish) {
     stream = Send(tag, added);
     if (asleep_) Wake();
   }
-  // What the core's thread submits it sends when it is through with what it is at.
+  // The core's own thread flushes all streams at the end of its loop iteration.
   if (!is_mine && stream != nullptr) stream->Flush();
 }
 
@@ -151,7 +151,7 @@ void PipelineCore::TickIfDue() {
 
 void PipelineCore::OnTick(uint64_t tag, Operation& operation) {
   PipelineStream* at = operation.at;
-  if (at == nullptr || !at->was_open()) {  // It was not sent.
+  if (at == nullptr || !at->was_open()) {  // The operation was never sent.
     if (at != nullptr) operation.attempts.passed_over().insert(at->number());
     Send(tag, operation);
     return;
@@ -179,14 +179,14 @@ void PipelineCore::TellFinished() {
   if (finished.empty()) return;
   for (Told& told : finished) {
     told.operation->finish(told.operation->op, told.result);
-    told.operation.reset();  // What the next callback submits reuses this memory.
+    told.operation.reset();  // Frees memory early, for reuse by the next callback.
   }
   absl::MutexLock lock(&mu_);
   unfinished_ -= finished.size();
   if (unfinished_ == 0) idle_since_ = SteadyClock::now();
 }
 
-// A stream may close at any time: then the next one is tried.
+// A stream may close at any time, in which case the next stream is tried.
 PipelineStream* PipelineCore::Send(uint64_t tag, Operation& operation) {
   operation.at = nullptr;
   const Deadline now = SteadyClock::now();
@@ -202,7 +202,7 @@ PipelineStream* PipelineCore::Send(uint64_t tag, Operation& operation) {
   return nullptr;
 }
 
-// The ring brings the base. It is fetched early, so that only a pipeline that was idle has to wait.
+// The base comes with the ring, which is refreshed early so that only an idle pipeline waits.
 bool PipelineCore::ChooseBase(Operation& operation, PipelineStream& stream, Deadline now) {
   if (!operation.lacks_base) return true;
   const Duration age = names_.bases.AgeAt(now);
@@ -213,7 +213,7 @@ bool PipelineCore::ChooseBase(Operation& operation, PipelineStream& stream, Dead
   return true;
 }
 
-// Until the stream is open, the write waits there like any other: OnOpen() and OnRing() go on.
+// Holds a write back until OnOpen() or OnRing() calls Send() again, or the wait times out.
 PipelineStream* PipelineCore::AwaitBase(uint64_t tag, Operation& operation, PipelineStream& stream,
                                         Deadline now) {
   if (!stream.was_open()) {
@@ -236,7 +236,7 @@ void PipelineCore::SendThoseWithoutBase() {
   for (const uint64_t tag : waiting) Send(tag, *operations_.at(tag));
 }
 
-// Everybody has been asked in this round, or cannot be reached.
+// Called when every node has been tried or is unreachable. Gives up or schedules a retry.
 void PipelineCore::OnNobody(uint64_t tag, Operation& operation, Deadline now) {
   const bool may_connect = streams_.has_connected() || streams_.IsAnyOpening();
   if (!operation.attempts.OnUnreachable(streams_.WhyNobody(), may_connect) ||
@@ -269,7 +269,7 @@ Deadline PipelineCore::OnAnswer(PipelineStream& stream, Answer& answer) {
   Operation& operation = *found->second;
   const Deadline sent_at = operation.at == &stream ? operation.sent_at : Deadline();
   if (answer.has_refusal()) {
-    if (operation.at != &stream) return sent_at;  // It speaks of an earlier try alone.
+    if (operation.at != &stream) return sent_at;  // The refusal is for an earlier attempt.
     const SentCall call{.writes = operation.op.writes(), .endpoint = stream.address()};
     OnError(answer.tag(), operation, TranslateRefusal(answer.refusal(), call));
     return sent_at;

@@ -29,8 +29,8 @@ namespace kvd::client {
 class PipelineCore final : public PipelineStreamListener {
  public:
   struct Settings {
-    Duration timeout{};      // Of an operation; zero: no limit.
-    Duration try_timeout{};  // Of its first try; zero: no limit.
+    Duration timeout{};      // Per operation; zero: no limit.
+    Duration try_timeout{};  // For an operation's first attempt; zero: no limit.
     size_t max_underway = 0;
   };
 
@@ -47,7 +47,7 @@ class PipelineCore final : public PipelineStreamListener {
   // Blocks while too many operations are in flight, unless it is called on the core's thread.
   void Submit(Op op, Finish finish) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Blocks until everything that was submitted is finished. Not on the core's thread.
+  // Blocks until all submitted operations are finished. Must not be called on the core's thread.
   void AwaitAll() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
@@ -90,7 +90,7 @@ class PipelineCore final : public PipelineStreamListener {
   void TellFinished() ABSL_LOCKS_EXCLUDED(mu_);
   void Wake() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
-  // The stream it was queued for, which may be flushed; nullptr: none.
+  // Returns the stream on which the operation was queued, for flushing; nullptr if none.
   PipelineStream* Send(uint64_t tag, Operation& operation) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // False: the operation has to wait for its base.
   [[nodiscard]] bool ChooseBase(Operation& operation, PipelineStream& stream, Deadline now)
@@ -100,7 +100,7 @@ class PipelineCore final : public PipelineStreamListener {
   void SendThoseWithoutBase() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnNobody(uint64_t tag, Operation& operation, Deadline now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  // When what it answers was sent.
+  // Returns when the answered attempt was sent, or Deadline() if that is unknown.
   Deadline OnAnswer(PipelineStream& stream, v1::PipelineResponse::Answer& answer)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnError(uint64_t tag, Operation& operation, const Error& error)
@@ -124,12 +124,12 @@ class PipelineCore final : public PipelineStreamListener {
   absl::flat_hash_map<uint64_t, std::unique_ptr<Operation>> operations_ ABSL_GUARDED_BY(mu_);
   std::vector<Told> finished_ ABSL_GUARDED_BY(mu_);
   uint64_t last_tag_ ABSL_GUARDED_BY(mu_) = 0;
-  size_t unfinished_ ABSL_GUARDED_BY(mu_) = 0;  // Submitted, and not told yet.
+  size_t unfinished_ ABSL_GUARDED_BY(mu_) = 0;  // Operations whose callback has yet to run.
   std::unique_ptr<RingCall> ring_call_ ABSL_GUARDED_BY(mu_);
   Deadline ring_asked_at_ ABSL_GUARDED_BY(mu_);
   Deadline tick_at_ ABSL_GUARDED_BY(mu_);
   Deadline idle_since_ ABSL_GUARDED_BY(mu_);
-  bool asleep_ ABSL_GUARDED_BY(mu_) = false;  // Until an event comes, or Wake().
+  bool asleep_ ABSL_GUARDED_BY(mu_) = false;  // The thread waits without a timeout.
   bool closing_ ABSL_GUARDED_BY(mu_) = false;
   bool shut_down_ ABSL_GUARDED_BY(mu_) = false;
   std::thread thread_;

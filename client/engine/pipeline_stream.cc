@@ -6,8 +6,8 @@
 namespace kvd::client {
 namespace {
 
-// Of one message: large enough for none to cost much. A node takes more operations, but what other
-// clients ask for then waits behind them.
+// Limits per message, large enough to amortize its overhead. A node accepts more operations, but
+// larger messages would delay other clients.
 constexpr size_t kMaxOperations = 256;
 constexpr size_t kMessageBytes = size_t{256} << 10U;
 
@@ -56,10 +56,10 @@ void PipelineStream::Flush() {
     absl::MutexLock lock(&mu_);
     if (state_ != State::kOpen || writing_ || queued_.empty()) return;
     writing_ = true;
-    using_ += 2;  // This thread, and the write.
+    using_ += 2;  // One for this thread, one for the pending write.
     operations = TakeMessage();
   }
-  // The message borrows them: Write() has turned it into bytes when it returns.
+  // The message only borrows the operations: Write() serializes them before it returns.
   v1::PipelineRequest request;
   for (const auto& each : operations) {
     request.mutable_operations()->UnsafeArenaAddAllocated(each.get());
@@ -131,7 +131,7 @@ void PipelineStream::Written() {
   Flush();
 }
 
-// Whoever is the last to use a stream that is closing ends it.
+// Drops one use of the call. The last user of a closing stream finishes the call.
 void PipelineStream::End() {
   {
     absl::MutexLock lock(&mu_);

@@ -25,7 +25,7 @@
 
 namespace kvd::client {
 
-// Stands for one step of a call in the completion queue, by its address.
+// A completion queue tag: runs a callback when one asynchronous step of a call completes.
 class CompletionTag {
  public:
   explicit CompletionTag(std::function<void(bool)> done) : done_(std::move(done)) {}
@@ -44,7 +44,7 @@ class PipelineStreamListener {
   virtual void OnOpen(PipelineStream& stream) = 0;
   virtual void OnAnswers(PipelineStream& stream, v1::PipelineResponse& response) = 0;
 
-  // Closed. What was sent and not answered may have reached the node if it `was_open`.
+  // If `was_open`, unanswered operations may have reached the node.
   virtual void OnClosed(PipelineStream& stream, bool was_open, const grpc::Status& status) = 0;
 };
 
@@ -52,33 +52,32 @@ class PipelineStream {
  public:
   using Operation = v1::PipelineRequest::Operation;
 
-  // Queue and listener outlive the stream, which outlives what it has in the queue.
+  // `queue` and `listener` must outlive the stream, and the stream its pending completions.
   PipelineStream(std::string address, size_t number, grpc::CompletionQueue& queue,
                  PipelineStreamListener& listener);
 
   [[nodiscard]] const std::string& address() const { return address_; }
   [[nodiscard]] size_t number() const { return number_; }
 
-  // Of where it was opened last. REQUIRES: it was opened, and is not being opened.
+  // A stub on the stream's latest channel. REQUIRES: Open() was called, and is not running.
   [[nodiscard]] v1::Cluster::Stub& cluster() { return *cluster_; }
 
   enum class State { kClosed, kOpening, kOpen, kClosing };
   [[nodiscard]] State state() const ABSL_LOCKS_EXCLUDED(mu_);
 
-  // The stream that is underway has been open: what was queued for it may have been sent.
+  // Whether the current call has ever been open, so that queued operations may have been sent.
   [[nodiscard]] bool was_open() const ABSL_LOCKS_EXCLUDED(mu_);
 
-  // On a channel to where the address leads now. No-op unless closed.
+  // Starts a new call on `channel`. A no-op unless the stream is closed.
   void Open(const std::shared_ptr<grpc::Channel>& channel) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Queues an operation, which nobody changes any more, for the stream that is open or opening.
-  // False: there is none.
+  // Queues an operation, which must not be modified afterwards. Returns false if the stream is
+  // neither open nor opening.
   [[nodiscard]] bool Send(std::shared_ptr<Operation> operation) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Sends what is queued, if no write is outstanding.
   void Flush() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Breaks the stream; the end is reported as ever.
+  // Cancels the call. The listener still gets OnClosed().
   void Cancel() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
@@ -86,10 +85,10 @@ class PipelineStream {
   struct Call {
     grpc::ClientContext context;
     std::unique_ptr<Stream> stream;
-    // Used in turns, so that a message stays until the next event of the stream.
+    // Used alternately, so that a response stays valid until the stream's next event.
     std::array<google::protobuf::Arena, 2> arenas;
     size_t reads = 0;
-    v1::PipelineResponse* response = nullptr;  // Of the read that is outstanding.
+    v1::PipelineResponse* response = nullptr;  // The target of the pending read.
     grpc::Status status;
   };
 
@@ -106,18 +105,18 @@ class PipelineStream {
   const size_t number_;
   grpc::CompletionQueue& queue_;
   PipelineStreamListener& listener_;
-  std::unique_ptr<v1::KV::Stub> kv_;            // Set by who opens.
-  std::unique_ptr<v1::Cluster::Stub> cluster_;  // Likewise.
+  std::unique_ptr<v1::KV::Stub> kv_;            // Set by Open().
+  std::unique_ptr<v1::Cluster::Stub> cluster_;  // Set by Open().
   CompletionTag started_{[this](bool ok) { Started(ok); }};
   CompletionTag read_{[this](bool ok) { Read(ok); }};
   CompletionTag written_{[this](bool) { Written(); }};
   CompletionTag finished_{[this](bool) { Finished(); }};
-  std::unique_ptr<Call> call_;  // Set and reset while closed, or with nothing underway.
+  std::unique_ptr<Call> call_;  // Changes only while the stream is closed or unused.
 
   mutable absl::Mutex mu_;
   State state_ ABSL_GUARDED_BY(mu_) = State::kClosed;
   bool was_open_ ABSL_GUARDED_BY(mu_) = false;
-  int using_ ABSL_GUARDED_BY(mu_) = 0;  // Writes underway, and threads that use the call.
+  int using_ ABSL_GUARDED_BY(mu_) = 0;  // Pending writes, plus threads that are using call_.
   bool writing_ ABSL_GUARDED_BY(mu_) = false;
   std::deque<std::shared_ptr<Operation>> queued_ ABSL_GUARDED_BY(mu_);
 };

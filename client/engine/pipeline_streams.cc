@@ -12,8 +12,8 @@
 namespace kvd::client {
 namespace {
 
-// gRPC's words for it name the address once more, and how it was looked up. Empty: somebody is
-// there, and does not agree with us.
+// Shortens gRPC's verbose connection error. Returns an empty string for any other cause than a
+// refused connection or a timeout, such as a failed handshake.
 std::string WhyNotConnected(const std::string& grpc_message) {
   if (grpc_message.find("onnection refused") != std::string::npos) return "connection refused";
   if (grpc_message.find("imed out") != std::string::npos ||
@@ -23,7 +23,7 @@ std::string WhyNotConnected(const std::string& grpc_message) {
   return {};
 }
 
-// Finds out by another handshake, on a thread of its own: nobody may block here.
+// Diagnoses a failed connection by repeating the handshake, on a new thread so as not to block.
 std::shared_future<Trouble> AskWhy(const std::string& address, const std::optional<Tls>& tls) {
   return std::async(
              std::launch::async,
@@ -87,7 +87,7 @@ PipelineStream* PipelineStreams::Take(const std::string& address,
   return Open(*place, now) ? place->stream.get() : nullptr;
 }
 
-// Looks the name up each time: a node may have moved. False: where it is is not known, or not yet.
+// Resolves the host each time, since a node may move. False: the lookup failed or is pending.
 bool PipelineStreams::Open(Place& place, Deadline now) {
   place.is_redialled = false;
   const auto found = place.host.Find(now);
@@ -97,7 +97,7 @@ bool PipelineStreams::Open(Place& place, Deadline now) {
     if (!place.is_sought) place.left_alone_until = now + kLeftAlone;
     return false;
   }
-  // A new channel: it has the present certificate, and a balancer gives it a new target.
+  // A new channel uses the current certificate, and lets a load balancer pick a new target.
   place.stream->Open(MakeChannel({.target = machine::GrpcTarget(*found),
                                   .authority = place.authority,
                                   .credentials = access_.credentials}));
@@ -111,7 +111,7 @@ void PipelineStreams::Redial(Place& place) {
   place.stream->Cancel();
 }
 
-// nullptr: it must not be dialled.
+// Returns nullptr if the address is invalid, or would need TLS that is not configured.
 PipelineStreams::Place* PipelineStreams::PlaceAt(const std::string& address) {
   const auto found = places_.find(address);
   if (found != places_.end()) return &found->second;

@@ -26,17 +26,17 @@ namespace kvd::client {
 
 class PipelineStreams {
  public:
-  // How long an address is left alone that could not be connected to.
+  // How long an address is skipped after a failed connection attempt.
   static constexpr Duration kLeftAlone = std::chrono::milliseconds(500);
 
   // How long a node may leave a stream without an answer before the stream is cancelled.
   static constexpr Duration kBrokenAfter = std::chrono::seconds(1);
 
-  // Queue and listener outlive this.
+  // `queue` and `listener` must outlive this object.
   PipelineStreams(Access access, grpc::CompletionQueue& queue, PipelineStreamListener& listener)
       : access_(std::move(access)), queue_(queue), listener_(listener) {}
 
-  // A stream that is open or opening, and not among `passed_over`. nullptr: there is none, now.
+  // Returns an open or opening stream that is not in `passed_over`; nullptr if there is none.
   [[nodiscard]] PipelineStream* Choose(std::string_view key, const std::set<size_t>& passed_over,
                                        Deadline now);
 
@@ -44,18 +44,18 @@ class PipelineStreams {
   void OnClosed(const PipelineStream& stream, bool was_open, const std::string& grpc_message,
                 Deadline now);
 
-  // Nothing is heard on the stream. It is then only used if there is no other, and cancelled after
+  // Marks the stream as unresponsive. It is then used only as a last resort, and is cancelled after
   // kBrokenAfter.
   void OnSilence(PipelineStream& stream, Deadline now);
-  // `sent_at`: the latest of what was answered.
+  // `sent_at`: when the newest of the answered operations was sent.
   void OnAnswers(const PipelineStream& stream, Deadline sent_at, Deadline now);
 
-  // What was heard on it.
+  // When the stream has delivered responses.
   [[nodiscard]] const Hearing& HearingOf(const PipelineStream& stream) {
     return Find(stream).hearing;
   }
 
-  // How long the node may be silent, if a near one may be for `limit`.
+  // Extends the timeout `limit` if the stream's node has been slow to respond.
   [[nodiscard]] Duration TimeoutOf(const PipelineStream& stream, Duration limit) {
     return Find(stream).answer_time.Extend(limit);
   }
@@ -63,14 +63,13 @@ class PipelineStreams {
   [[nodiscard]] Routes& routes() { return routes_; }
   [[nodiscard]] bool has_connected() const { return has_connected_; }
 
-  // Somebody may yet answer for the first time, or it is about to be known why nobody does.
+  // Whether a lookup, a connection attempt or the diagnosis of a failed one is in progress.
   [[nodiscard]] bool IsAnyOpening() const;
 
-  // Whom nobody could be connected to, and why, as a Client says it: "no endpoint answered:
-  // 127.0.0.1:7400 connection refused, ...".
+  // The error that lists why each address is unreachable, in the same form as Client: "no endpoint
+  // answered: 127.0.0.1:7400 connection refused, ...".
   [[nodiscard]] Error WhyNobody() const;
 
-  // Sends what is queued in any.
   void FlushAll();
 
   void CancelAll();
@@ -83,7 +82,7 @@ class PipelineStreams {
 
     const std::string authority;
     machine::Host host;
-    bool is_sought = false;  // Nobody has answered yet where the host is.
+    bool is_sought = false;  // The lookup of the host name is pending.
     std::unique_ptr<PipelineStream> stream;
     Deadline left_alone_until = Deadline::min();
     Duration open_timeout = kBrokenAfter;  // Grows while no stream opens.
@@ -92,7 +91,7 @@ class PipelineStreams {
     std::optional<Deadline> silent_since = {};
     Hearing hearing = {};
     AnswerTime answer_time = {};
-    std::string why_closed;  // Empty: that is for `trouble` to say.
+    std::string why_closed;  // Why connecting failed. If empty, see `trouble`.
     std::shared_future<Trouble> trouble = {};
   };
 
@@ -110,7 +109,7 @@ class PipelineStreams {
   const Access access_;
   grpc::CompletionQueue& queue_;
   PipelineStreamListener& listener_;
-  std::map<std::string, Place> places_;  // By address.
+  std::map<std::string, Place> places_;
   Routes routes_;
   bool has_connected_ = false;
 };

@@ -14,7 +14,7 @@ namespace {
 
 constexpr int kMostDoublings = 6;
 
-// What is left of a timeout is no round figure; people know the round one.
+// Rounds the timeout, which is often the remainder of a longer one, for the error message.
 std::string NoAnswer(Duration timeout) {
   const Duration unit =
       timeout < std::chrono::seconds(1) ? Duration(1'000'000) : Duration(100'000'000);
@@ -31,7 +31,7 @@ Retry::Step Retry::OnError(const Error& error) {
   asked_for_ = error.retry_after;
   if (error.kind == ErrorKind::kRefused) return OnRefusal(error);
   if (error.kind == ErrorKind::kFault) {
-    last_refusal_ = error;  // It answered, if not as it should.
+    last_refusal_ = error;  // The endpoint responded, though not as kvd would.
     return Step::kNeverHere;
   }
   if (error.kind == ErrorKind::kBadRequest) {
@@ -70,9 +70,9 @@ void Retry::OnUnreachable(const Error& error) {
 bool Retry::MayAskAgain(bool has_connected) const {
   if (!options_.persistent) return false;
   if (!last_) return has_connected;
-  // A cluster that is not founded yet will not be within a request's time.
+  // A cluster that is not founded yet is unlikely to be ready before the request times out.
   const bool joining = last_refusal_ && last_refusal_->reason == Reason::kNodeJoining;
-  // An endpoint that is not kvd will not become it.
+  // Retrying does not help if the endpoint is not a kvd node.
   const bool foreign = last_->kind == ErrorKind::kFault;
   return unanswered_ || !(joining || foreign);
 }
@@ -113,7 +113,7 @@ Error Retry::Unknown(const std::string& request_id) const {
   error.kind = ErrorKind::kOutcomeUnknown;
   error.retry_after.reset();
   const bool refused = last_->kind == ErrorKind::kRefused;
-  // The time is what a caller knows; what happened last explains it, if it is not just silence.
+  // The message names the timeout, plus the last error unless that was a timeout too.
   const std::string why = stopped_ ? last_->message
                           : last_->timed_out
                               ? NoAnswer(options_.timeout)
@@ -121,7 +121,7 @@ Error Retry::Unknown(const std::string& request_id) const {
   error.message = fmt::format("{}; {}the write may or may not be applied", why,
                               refused ? "but it was sent before: " : "");
   error.reason = Reason::kOutcomeUnknown;
-  // Once the record of it is gone, sending it again can tell nothing.
+  // After BASE_TOO_OLD the partition has forgotten the write, so a retry cannot reveal its outcome.
   const bool repeatable = !request_id.empty() && last_->reason != Reason::kBaseTooOld;
   if (repeatable) error.metadata["request_id"] = request_id;
   return error;

@@ -1,5 +1,5 @@
-// Decides, from how the attempts of one operation ended, whether there is another one, where and
-// when; and, if there is none, what is known of the operation as a whole.
+// Decides, from the errors of one operation's attempts, whether, where and when to retry. If there
+// is no retry, it builds the final error of the operation.
 //
 // The rule for writes: once an attempt has ended without a definite answer, the write may be
 // applied. Only a definite answer to an attempt under the same request id changes that. A refusal
@@ -23,58 +23,58 @@ class Retry {
   static constexpr Duration kLongestPause = std::chrono::milliseconds(50);
   static constexpr Duration kLeastTime = std::chrono::milliseconds(50);
 
-  // A try for a page of a scan may take so many times as long as another.
+  // An attempt to read a page of a scan gets this multiple of the normal timeout.
   static constexpr int kPageTimeFactor = 5;
 
   struct Options {
     bool writes = false;
 
-    // The request id is the caller's: it was probably sent before, nobody knows with what result.
+    // The user supplied the request id, so the write may have been sent and applied before.
     bool sent_before = false;
 
     // Try again until the deadline, not only once at each endpoint.
     bool persistent = false;
 
-    Duration timeout{};      // Of the whole operation; for people.
-    Duration try_timeout{};  // Of the first try; zero: no limit.
+    Duration timeout{};      // For the whole operation; used only in error messages.
+    Duration try_timeout{};  // For the first attempt; zero: no limit.
   };
 
   enum class Step {
-    kStop,       // Conclude().
+    kStop,       // Give up, and call Conclude().
     kElsewhere,  // Another endpoint may do better.
-    kNeverHere,  // This endpoint never will.
+    kNeverHere,  // Do not retry at this endpoint.
     kHere,       // After Pause(), at the same endpoint.
     kNewBase,    // Nothing was applied; the base is too old.
   };
 
   Retry(const Options& options, uint64_t seed);
 
-  // A try ended so.
+  // Records a failed attempt and returns what to do next.
   [[nodiscard]] Step OnError(const Error& error);
 
   // No endpoint could be connected to.
   void OnUnreachable(const Error& error);
 
-  // All endpoints that could be asked have been asked; may they be asked again?
-  // `has_connected`: somebody was reached at some time, if not by this operation.
+  // Whether to start over after all endpoints have been tried. `has_connected`: the client has
+  // reached an endpoint before, possibly for another operation.
   [[nodiscard]] bool MayAskAgain(bool has_connected) const;
 
-  // Whether a write was sent that may be applied.
+  // Whether an attempt of the write may have been applied.
   [[nodiscard]] bool is_unanswered() const { return unanswered_; }
 
-  // How long to wait before asking again: what the node asked for, or a little longer every time.
+  // The delay before the next attempt: the node's retry_after, or else exponential backoff.
   [[nodiscard]] Duration Pause();
 
-  // How long the next try may take: twice as long after every one that was too short; zero: no
+  // The timeout of the next attempt, which doubles after each attempt that timed out. Zero means no
   // limit.
   [[nodiscard]] Duration TryTimeout() const;
 
-  // The time without which another try does more harm than good: cut short, it would turn a write
-  // that is known to be refused into one that nobody knows about.
+  // The minimum remaining time for another attempt. An attempt that the deadline cuts short would
+  // turn a write that is known to be refused into one with an unknown outcome.
   [[nodiscard]] Duration LeastTime() const;
 
-  // What is known of an operation that ended without an answer. `request_id` is its name as text,
-  // empty if it has none. REQUIRES: OnError() or OnUnreachable() was called.
+  // Returns the final error of a failed operation. `request_id` is its id as text, or empty.
+  // REQUIRES: OnError() or OnUnreachable() was called.
   [[nodiscard]] Error Conclude(const std::string& request_id) const;
 
  private:
@@ -83,11 +83,11 @@ class Retry {
 
   const Options options_;
   Random random_;
-  std::optional<Error> last_;          // Of the last try that reached somebody.
-  std::optional<Error> last_refusal_;  // What a node said is worth more than silence.
+  std::optional<Error> last_;          // From the last attempt that reached an endpoint.
+  std::optional<Error> last_refusal_;  // Reported in preference to a later timeout.
   std::optional<Error> unreachable_;
   bool unanswered_ = false;
-  bool stopped_ = false;  // Not for want of time.
+  bool stopped_ = false;  // An error ruled out further attempts.
   int timeouts_ = 0;
   Duration pause_ = kFirstPause;
   std::optional<Duration> asked_for_;

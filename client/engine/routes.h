@@ -21,18 +21,16 @@ class Routes {
  public:
   void Learn(const Ring& ring);
 
-  // An answer named the owner of a partition. False: there is no such node in the ring that is
-  // known.
+  // Records the owner that a response named. False: the known ring has no such node.
   bool Learn(PartitionId partition, std::string_view owner);
 
-  // The address of the node that owns the key's partition; nullptr: not known. Good until the next
-  // Learn().
+  // The address of the node that owns the key's partition, or nullptr if unknown. Valid until the
+  // next Learn().
   [[nodiscard]] const std::string* AddressOf(std::string_view key) const;
 
   // No ring is known.
   [[nodiscard]] bool empty() const { return owners_.empty(); }
 
-  // Of every node.
   [[nodiscard]] std::vector<std::string> Addresses() const;
 
  private:

@@ -1,5 +1,5 @@
-// Names the writes of one client by a number of its own and a sequence. It keeps track of which are
-// finished, so that nodes may forget them.
+// Generates the request ids of one client: a random client number and a sequence number. It tracks
+// which writes are finished, so that nodes may forget them.
 //
 // Threading: thread-safe, by one lock held for a few instructions.
 #pragma once
@@ -14,22 +14,22 @@
 
 namespace kvd::client {
 
-// From the system's randomness.
+// Returns a random number from the operating system.
 [[nodiscard]] uint64_t DrawClientNumber();
 
 class WriteIds {
  public:
-  // `draw` makes the client's number; it must not repeat itself.
+  // `draw` generates client numbers, and must never return the same one twice.
   explicit WriteIds(std::function<uint64_t()> draw);
 
   // A new id, without a base. It counts as unfinished until Finish() or Abandon().
   [[nodiscard]] RequestId Begin() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // The caller knows what became of it: it will not be sent again.
+  // Marks a write whose outcome is known, and that will not be sent again.
   void Finish(const RequestId& id) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // What became of it is not known, and somebody may still send it again. From here on writes are
-  // named under a new number, so that no later write calls this one finished.
+  // Marks a write whose outcome is unknown, and that the user may still retry. Later writes get a
+  // new client number, so that they do not declare this write finished.
   void Abandon(const RequestId& id) ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
@@ -37,7 +37,7 @@ class WriteIds {
   absl::Mutex mu_;
   uint64_t client_ ABSL_GUARDED_BY(mu_);
 
-  // From the first sequence that is unfinished, or the next one, on.
+  // The lowest unfinished sequence number, or the next new one. is_finished_ starts here.
   uint64_t first_ ABSL_GUARDED_BY(mu_) = 1;
   std::deque<bool> is_finished_ ABSL_GUARDED_BY(mu_);
 };
