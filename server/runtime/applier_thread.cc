@@ -124,8 +124,8 @@ void ApplierThread::AfterRead(const node::ReadJob& job, driver::Reports& reports
   unhandled_bytes_ = 0;
 }
 
-// A second is enough to fill what is left of a small disk: the less is free, the less may be
-// written before it is measured again.
+// A small disk can fill up within a second, so the less space is free, the fewer bytes may be
+// written between measurements.
 void ApplierThread::MeasureIfDue() {
   if (clock_.Now() < measure_at_ && unmeasured_bytes_ < measure_after_) return;
   const DiskUsage space = callbacks_.measure_disk();

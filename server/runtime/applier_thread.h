@@ -26,7 +26,7 @@
 namespace kvd::runtime {
 
 struct DiskUsage {
-  uint64_t used_bytes = 0;   // By this node.
+  uint64_t used_bytes = 0;   // The size of this node's files.
   topology::Disk disk = {};  // The whole file system.
   node::Headroom headroom = {};
   Status damage = {};  // An error if the store has found damage.
@@ -55,10 +55,10 @@ class ApplierThread final : private driver::DiskWorker {
   // When the store is flushed and the log truncated: whichever comes first.
   struct FlushEvery {
     Duration interval = std::chrono::seconds(60);
-    uint64_t bytes = uint64_t{32} << 20U;  // Bytes of applied entries.
+    uint64_t bytes = uint64_t{32} << 20U;  // Counts the bytes of applied entries.
   };
 
-  // Everything referred to must outlive the thread.
+  // All reference arguments must outlive this object.
   ApplierThread(partition::StateMachines& machines, const storage::Log& log, const Clock& clock,
                 FlushEvery flush_every, Callbacks callbacks);
 
@@ -72,7 +72,7 @@ class ApplierThread final : private driver::DiskWorker {
   [[nodiscard]] std::optional<storage::KnownValue> Peek(const node::ReadJob& job) const;
 
  private:
-  // nullopt in the queue says that a flush has ended.
+  // nullopt in the queue signals that a flush has finished.
   using Queued = std::optional<node::DiskJobs>;
 
   StatusOr<std::vector<partition::Applied>> Apply(
@@ -96,15 +96,15 @@ class ApplierThread final : private driver::DiskWorker {
   ReadGate gate_;
   Queue<Queued> jobs_;
   Instant measure_at_;                  // When the disk is measured next.
-  uint64_t measure_after_ = 0;          // It is measured earlier after this many written bytes.
+  uint64_t measure_after_ = 0;          // Written bytes that trigger an earlier measurement.
   uint64_t unmeasured_bytes_ = 0;       // Written since the last measurement.
   uint64_t unflushed_bytes_ = 0;        // Applied since the last flush began.
   uint64_t unhandled_bytes_ = 0;        // Read since the last await_handled.
-  driver::Reports unflushed_;           // Wait for the next flush.
+  driver::Reports unflushed_;           // Reports that wait for the next flush.
   Instant report_at_ = Instant::max();  // When a flush is due for `unflushed_`.
   Instant truncate_at_;                 // When a flush is due that lets the log be truncated.
   std::future<Status> flushing_;        // Valid while a flush is in progress.
-  driver::Reports being_flushed_;       // Wait for the flush in progress.
+  driver::Reports being_flushed_;       // Reports that wait for the flush in progress.
   bool truncating_ = false;             // The flush in progress lets the log be truncated.
   std::thread thread_;
 };

@@ -7,7 +7,7 @@ namespace {
 
 using Done = absl::AnyInvocable<void(std::optional<CollectedView>)>;
 
-// An event that goes from shard to shard. If it is dropped unheard it still says that it is done.
+// An event that visits each shard in turn. If it is dropped, it calls `done` with nullopt.
 class Visit {
  public:
   Visit(Runtime& runtime, bool with_ring, Done done)

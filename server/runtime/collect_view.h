@@ -1,5 +1,5 @@
-// Asks all shards for what a node shows of the cluster, one after another, and merges their
-// answers. The first shard answers first.
+// Collects a node's view of the cluster from all its shards, starting with the first shard, and
+// merges the views.
 //
 // Threading: thread-safe.
 #pragma once
@@ -14,11 +14,11 @@ namespace kvd::runtime {
 
 struct CollectedView {
   node::ClusterView cluster;
-  std::optional<node::RingView> ring = {};  // If it was asked for, and the cluster is founded.
+  std::optional<node::RingView> ring = {};  // Set if requested and the cluster is founded.
 };
 
-// Calls `done` once, on any thread, this one included; with nullopt if a mailbox is full or the
-// node stops. `with_ring`: the ring is asked for, too.
+// Calls `done` once, on any thread, possibly the caller's. It gets nullopt if a mailbox is full or
+// the node is stopping. `with_ring`: also collect the ring.
 void CollectView(Runtime& runtime, bool with_ring,
                  absl::AnyInvocable<void(std::optional<CollectedView>)> done);
 

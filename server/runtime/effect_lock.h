@@ -34,7 +34,7 @@ class ABSL_SCOPED_LOCKABLE EffectLock {
   EffectLock(const EffectLock&) = delete;
   EffectLock& operator=(const EffectLock&) = delete;
 
-  // Aborts if the calling thread holds one.
+  // Aborts if the calling thread holds an EffectLock.
   static void CheckNoneHeld() {
     KVD_CHECK(held_ == 0, "no event is posted under a lock that effects may need");
   }

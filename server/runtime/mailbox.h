@@ -4,9 +4,9 @@
 // thread switch, which would cost more than most rounds, and under load events are handled in
 // batches. A thread that adds several events at once can gather them for one round.
 //
-// Work that is due at a certain time is done by the watch (watch.h), a thread that sleeps elsewhere
-// and wakes up in time. The shard's thread does it if there is no watch, or if the watch would wake
-// up too late.
+// Timers are run by the watch: the event loop's thread (round_runner.h), which sleeps outside the
+// mailbox and wakes up in time. The shard's thread runs them if there is no watch, or if the watch
+// would wake up too late.
 #pragma once
 
 #include <chrono>
@@ -21,9 +21,9 @@
 
 namespace kvd::runtime {
 
-// Threading: thread-safe. One thread at a time runs a round, and what it does happens before what
-// is done in the next round. Methods that are to be called in a round abort on any other thread.
-// With std::mutex for the reason that Queue gives.
+// Threading: thread-safe. One thread at a time runs a round, and each round happens before the
+// next. Methods that must be called in a round abort on any other thread. Uses std::mutex for the
+// reason given in queue.h.
 template <typename T>
 class Mailbox {
  public:
@@ -32,9 +32,9 @@ class Mailbox {
   // The shard's thread runs the first round.
   explicit Mailbox(size_t capacity) : capacity_(capacity) {}
 
-  // Refused if the mailbox is closed or full; not for want of room if `always`. With kRunRound the
-  // caller has to run a round: it calls Take(), handles the events, and calls Finish(). `work`: how
-  // much the item is, beside others.
+  // Returns kRefused if the mailbox is closed, or is full and `always` is false. After kRunRound
+  // the caller must run a round: call Take(), handle the events, and call Finish(). `work` is the
+  // item's weight for LeaveToShardThread().
   [[nodiscard]] Put Add(T item, bool always, size_t work = 1) {
     const std::lock_guard lock(mu_);
     if (closed_ || (!always && items_.size() >= capacity_)) return Put::kRefused;
@@ -45,7 +45,7 @@ class Mailbox {
     return Put::kRunRound;
   }
 
-  // How many items nobody has taken yet.
+  // The number of items that no round has taken yet.
   [[nodiscard]] size_t pending() {
     const std::lock_guard lock(mu_);
     return items_.size();
@@ -57,7 +57,7 @@ class Mailbox {
     return IsMineLocked();
   }
 
-  // In a round: everything that is pending, in order.
+  // Takes all pending items, in order. REQUIRES: the calling thread runs the round.
   std::vector<T> Take() {
     const std::lock_guard lock(mu_);
     CheckMine();
@@ -73,15 +73,15 @@ class Mailbox {
     EndRound();
   }
 
-  // The watch's, before it sleeps: when to be back, to call TakeIfDue(). Instant::max(): when it
-  // likes.
+  // Called by the event loop before it sleeps. Returns when it must call TakeIfDue(), or
+  // Instant::max() if it need not.
   [[nodiscard]] Instant Watch() {
     const std::lock_guard lock(mu_);
     watch_back_at_ = state_ == State::kFree ? wake_at_ : Instant::max();
     return watch_back_at_;
   }
 
-  // The watch's: whether time is due and no round runs; then it has to run one.
+  // Begins a round if a timer is due and no round is running. If true, the caller must run it.
   [[nodiscard]] bool TakeIfDue() {
     const std::lock_guard lock(mu_);
     if (closed_ || state_ != State::kFree || !IsTime()) return false;
@@ -89,8 +89,8 @@ class Mailbox {
     return true;
   }
 
-  // The watch's, before it adds what may be several events: begins a round, if none runs. What any
-  // thread adds waits until HasGathered().
+  // Begins a round, unless one is running, in order to collect several events. Items that any
+  // thread adds then wait until HasGathered().
   [[nodiscard]] bool Gather() {
     const std::lock_guard lock(mu_);
     if (closed_ || state_ != State::kFree) return false;
@@ -98,8 +98,8 @@ class Mailbox {
     return true;
   }
 
-  // In the round that Gather() began. True: there is work, and the round ends like any other.
-  // False: there is none, and the round is over.
+  // Call after Gather(). Returns true if there is work, and the caller must run the round.
+  // Otherwise ends the round.
   [[nodiscard]] bool HasGathered() {
     const std::lock_guard lock(mu_);
     CheckMine();
@@ -108,8 +108,8 @@ class Mailbox {
     return false;
   }
 
-  // In the round that Gather() began: leaves what is there to the shard's thread, if that is at
-  // least so much work, and ends this round.
+  // Call after Gather(). If the pending work is `at_least` or more, ends the round, leaves the
+  // items to the shard's thread, and returns true.
   [[nodiscard]] bool LeaveToShardThread(size_t at_least) {
     const std::lock_guard lock(mu_);
     CheckMine();
@@ -118,14 +118,14 @@ class Mailbox {
     return true;
   }
 
-  // There is no watch any more.
+  // The event loop has stopped running timers; the shard's thread takes them over.
   void Unwatch() {
     const std::lock_guard lock(mu_);
     watch_back_at_ = Instant::max();
     changed_.notify_all();
   }
 
-  // The shard thread's: waits until it has to run a round. False: closed.
+  // Blocks the shard's thread until it must run a round. Returns false once the mailbox is closed.
   [[nodiscard]] bool AwaitRound() {
     std::unique_lock lock(mu_);
     while (!closed_ && !IsShardThreadsRound()) {
@@ -142,8 +142,8 @@ class Mailbox {
     return true;
   }
 
-  // Nothing is accepted any more and no round begins. Waits for the end of the round that runs. Not
-  // in a round.
+  // Refuses further items and rounds, and waits for the running round to end. Must not be called in
+  // a round.
   void Close() {
     std::unique_lock lock(mu_);
     KVD_CHECK(!IsMineLocked(), "a round does not wait for its own end");
@@ -194,9 +194,9 @@ class Mailbox {
   std::mutex mu_;
   std::condition_variable changed_;
   std::vector<T> items_;
-  size_t work_ = 0;  // That of the items.
+  size_t work_ = 0;  // The total weight of items_.
   State state_ = State::kHanded;
-  std::thread::id runner_;  // Of the round, while one runs.
+  std::thread::id runner_;  // The thread that runs the current round.
   Instant wake_at_ = Instant::max();
   Instant asleep_until_ = Instant::min();  // Until when the shard's thread sleeps.
   Instant watch_back_at_ = Instant::max();

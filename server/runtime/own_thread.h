@@ -17,7 +17,7 @@ class OwnThread {
   }
 
  private:
-  std::thread::id owner_;  // Whoever called first.
+  std::thread::id owner_;  // The first thread that called Check().
 };
 
 }  // namespace kvd::runtime

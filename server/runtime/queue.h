@@ -12,23 +12,22 @@
 
 namespace kvd::runtime {
 
-// Threading: thread-safe; one consumer. With std::mutex, against the house rule: abseil of this age
-// waits by the wall clock, and a node must not sleep for an hour because somebody set the time.
+// Threading: thread-safe; one consumer. Uses std::mutex, because older versions of absl::Mutex time
+// their waits by the wall clock, and setting the clock must not stall a node.
 template <typename T>
 class Queue {
  public:
-  // False, and `item` is dropped, if the queue is closed. Whoever pushes bounds what is queued.
+  // Returns false, and drops `item`, if the queue is closed. Producers must bound the queue's size.
   bool Push(T item) {
     const std::lock_guard lock(mu_);
     if (closed_) return false;
     items_.push_back(std::move(item));
-    if (items_.size() == 1) changed_.notify_one();  // Else the consumer was told already.
+    if (items_.size() == 1) changed_.notify_one();  // Later items need no notification.
     return true;
   }
 
-  // Waits for an item, for Close() or until `deadline`, an instant of SteadyClock; takes
-  // everything. Instant::max() waits for as long as it takes, an instant that has passed not at
-  // all.
+  // Waits for an item, for Close() or until `deadline` on SteadyClock, and takes all items.
+  // Instant::max() waits without limit; a past deadline does not wait.
   std::vector<T> TakeAll(Instant deadline) {
     std::unique_lock lock(mu_);
     const auto ready = [this] { return !items_.empty() || closed_; };
@@ -41,7 +40,7 @@ class Queue {
     return std::exchange(items_, {});
   }
 
-  // What is queued stays to be taken; nothing more is accepted.
+  // Refuses further items. Those already queued can still be taken.
   void Close() {
     const std::lock_guard lock(mu_);
     closed_ = true;

@@ -1,4 +1,4 @@
-// Tells which partitions may be read by threads other than the applier, and in which generation.
+// Tracks which partitions may be read by threads other than the applier, and in which generation.
 // The applier shuts a partition before it replaces its data by a snapshot or deletes it.
 #pragma once
 
@@ -12,7 +12,7 @@
 
 namespace kvd::runtime {
 
-// Threading: thread-safe. With std::mutex for the reason that Queue gives.
+// Threading: thread-safe. Uses std::mutex for the reason given in queue.h.
 class ReadGate {
  public:
   // The partition may be read in this generation. A no-op if it is open already.
@@ -22,14 +22,14 @@ class ReadGate {
     if (fresh) at->second = {generation, ++openings_};
   }
 
-  // Before its data is taken away. What is being read meanwhile does not count.
+  // Call before the partition's data is replaced or deleted. Invalidates reads in progress.
   void Shut(PartitionId partition) {
     const std::lock_guard lock(mu_);
     open_.erase(partition);
   }
 
-  // What `read(generation)` answers, an optional; nullopt if the partition is shut, or was while it
-  // was read.
+  // Returns the result of `read(generation)`, an optional. Returns nullopt if the partition is
+  // shut, or was shut during the read.
   template <typename Read>
   auto Try(PartitionId partition, const Read& read) const -> decltype(read(storage::Generation{})) {
     const auto before = Find(partition);
@@ -43,7 +43,7 @@ class ReadGate {
  private:
   struct Opening {
     storage::Generation generation = 0;
-    uint64_t number = 0;  // Another partition of this id may get the same generation.
+    uint64_t number = 0;  // Unique per Open(); a new replica may reuse a generation.
   };
 
   [[nodiscard]] std::optional<Opening> Find(PartitionId partition) const {

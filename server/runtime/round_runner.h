@@ -15,7 +15,7 @@ class RoundRunner {
   // Call before the thread sleeps. Returns when it must wake up; Instant::max(): no timer is set.
   [[nodiscard]] virtual Instant SleepUntil() = 0;
 
-  // Call when that time has come.
+  // Call when the time that SleepUntil() returned has come.
   virtual void RoundIfDue() = 0;
 
   // Makes all events that are posted from now on wait for RoundOfGathered(). False: another thread
@@ -25,7 +25,7 @@ class RoundRunner {
   // REQUIRES: Gather() has just returned true.
   virtual void RoundOfGathered() = 0;
 
-  // The thread will not call again.
+  // Call when the event loop ends. The shards' own threads then handle the timers.
   virtual void StopWatching() = 0;
 };
 

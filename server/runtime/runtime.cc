@@ -19,8 +19,8 @@ UnixMillis WallClock() {
   return std::max<int64_t>(Milliseconds(std::chrono::system_clock::now().time_since_epoch()), 0);
 }
 
-// Where there are several shards: so many operations of one are worth waking its thread for, and
-// messages that only its answers are in.
+// With several shards, a round of this many operations is left to the shard's own thread. Smaller
+// rounds do not repay the thread switch and the separate messages.
 constexpr size_t kWorthAThread = 256;
 
 }  // namespace
@@ -58,7 +58,7 @@ void Runtime::Start(driver::Transport& transport) {
         Deliver(std::move(reports));
       });
   auto divided = node::Divide(std::move(options_.node), shards());
-  // All nodes before any thread: one shard posts to another.
+  // Create all nodes before starting any thread, because shards post to each other.
   for (uint32_t i = 0; i < shards(); ++i) {
     shards_[i]->node.emplace(std::move(divided[i]), clock_.Now());
   }
@@ -140,7 +140,7 @@ void Runtime::Deliver(driver::Reports reports) {
   PostEach(std::move(events));
 }
 
-// A round that ends with something left to do is followed by one of the shard's thread.
+// Ending the round with the event still queued hands it to the shard's own thread.
 void Runtime::Enqueue(uint32_t shard, Event event) {
   Mailbox<Event>& mailbox = shards_[shard]->mailbox;
   const auto put = mailbox.Add(std::move(event), /*always=*/true);
@@ -194,7 +194,7 @@ void Runtime::RoundOf(Shard& shard) {
   Round({&one, 1});
 }
 
-// One round for all of these.
+// Runs one round on each of `shards`, and carries out their effects together.
 void Runtime::Round(std::span<Shard* const> shards) {
   if (shards.empty()) return;
   Wanted wanted;
@@ -221,8 +221,8 @@ void Runtime::Run(Shard& shard, Wanted& wanted) {
   if (AnswerFromMemory(node, effects.reads, now)) wanted.push_back(node.TakeEffects());
 }
 
-// What it answers is taken out of `reads`. False: nothing. Not to find a value costs a third of
-// reading it: after some misses in a row the rest is not looked for.
+// Serves and removes the `reads` whose values are in memory; returns whether there were any. A miss
+// costs a third of a full read, so the search stops after several misses in a row.
 bool Runtime::AnswerFromMemory(node::Node& node, std::vector<node::ReadJob>& reads, Instant now) {
   constexpr int kEnoughMisses = 4;
   uint64_t value_bytes = 0;
@@ -282,8 +282,8 @@ ApplierThread::Callbacks Runtime::ApplierCallbacks() {
           .await_handled = [this] { AwaitPosted(); }};
 }
 
-// Nothing is applied any more. After damage the node still has the time to hand over and, if the
-// cluster can do without it, to be renewed.
+// If the applier stopped on corrupt data, the node gets time to hand over its leaderships and, if
+// the cluster can spare its data, to restart with an empty directory.
 void Runtime::OnApplierFailed(const Status& status) {
   if (status.code() == StatusCode::kDataLoss) {
     PostToFirst([status](node::Node& node, Instant now) { node.OnDamage(status, now); });
@@ -311,8 +311,8 @@ bool Runtime::WaitUntil(const std::function<bool(const node::Node&)>& predicate,
   return false;
 }
 
-// Not bounded by a deadline: the event refers to `predicate`. A stopped shard never answers, and
-// Stop() is called by the thread that waits here.
+// Waits without a deadline, because the event refers to `predicate`. The shard cannot stop in the
+// meantime, because only the waiting thread calls Stop().
 bool Runtime::HoldsFor(uint32_t shard, const std::function<bool(const node::Node&)>& predicate) {
   struct Probe {
     absl::Mutex mu;

@@ -1,5 +1,5 @@
-// Drives a node in real time, or several: the shards of one node (node/shard.h). Threads and time
-// live in this room, decisions do not. README.md explains how the threads work together.
+// Runs the shards of one node (node/shard.h) in real time. This module has the threads and clocks,
+// and makes no decisions. README.md explains how the threads work together.
 //
 //   event loop, shard thread  --Post--> round: Node --appends--> log writer --durable--> Post
 //                                          |  |--applies, reads--> applier --done--> Post
@@ -52,25 +52,25 @@ class Runtime final : public RoundRunner, private driver::Host {
     uint32_t shards;
     ApplierThread::FlushEvery flush_every;
     std::function<DiskUsage()> measure_disk;
-    std::function<void(Duration)> on_applied = {};  // As ApplierThread has it; may be empty.
+    std::function<void(Duration)> on_applied = {};  // See ApplierThread::Callbacks; may be empty.
 
-    // The node cannot go on (a failed write or fsync, an entry that cannot be read): the process
-    // must stop, without another word to anyone. Called once, on any thread.
+    // The node cannot continue (a failed write or fsync, an unreadable entry): the process must
+    // stop without sending any further message. Called once, on any thread.
     std::function<void(Status)> on_fatal;
 
-    // What is on the disk must not be used any more, for this reason: the process must stop as
-    // above, and refuse to start on it. Instead of on_fatal.
+    // Called instead of on_fatal if the data on disk must never be used again. The process must
+    // stop at once, and refuse to start on this data.
     std::function<void(const std::string&)> on_condemned;
 
-    // The node is no member of its cluster any more: the process should stop, in order. On any
-    // thread.
+    // The node was removed from its cluster, and the process should shut down cleanly. Called on
+    // any thread.
     std::function<void()> on_removed;
 
     // See node::Effects::renew. On any thread.
     std::function<void()> on_renew = {};
   };
 
-  // Everything referred to must outlive the runtime. `machines` has recovered.
+  // All reference arguments must outlive the runtime. REQUIRES: `machines` has recovered.
   Runtime(Options options, storage::Log& log, storage::DataDir& data_dir,
           partition::StateMachines& machines, const Clock& clock, Logger& logger);
   ~Runtime() override;
@@ -78,8 +78,8 @@ class Runtime final : public RoundRunner, private driver::Host {
   // Starts the threads. `transport` must outlive Stop().
   void Start(driver::Transport& transport);
 
-  // Ends the threads: what was queued for the disk is written and flushed, what was not handled is
-  // dropped. Nothing is posted to the transport afterwards. Repeating is a no-op.
+  // Ends the threads. Queued disk work is written and flushed; unhandled events are dropped. The
+  // transport is not called afterwards. Stopping twice is a no-op.
   void Stop();
 
   [[nodiscard]] uint32_t shards() const { return static_cast<uint32_t>(shards_.size()); }
@@ -87,21 +87,21 @@ class Runtime final : public RoundRunner, private driver::Host {
   // The shard that serves an operation.
   [[nodiscard]] uint32_t ShardFor(const node::Operation& operation) const;
 
-  // An event for a shard: runs on it, which may be the calling thread, with its node and the time.
-  // False, and the event is dropped, if the mailbox is full or closed. Aborts under an EffectLock.
-  // `work`: of how many operations or messages the event is.
+  // Runs `event` on the shard, possibly on the calling thread. Returns false, and drops the event,
+  // if the mailbox is full or closed. Aborts under an EffectLock. `work` is the number of
+  // operations or messages in the event.
   using Event = absl::AnyInvocable<void(node::Node&, Instant)>;
   bool TryPost(uint32_t shard, Event event, size_t work = 1) {
     return Post(shard, std::move(event), /*always=*/false, work);
   }
 
-  // For peers and disk: never refused for want of room.
+  // As TryPost(), but ignores the mailbox's capacity. For events from peers and the disk.
   void Post(uint32_t shard, Event event) {
     (void)Post(shard, std::move(event), /*always=*/true, /*work=*/1);
   }
 
-  // Events for shards: where these run on the calling thread, what the shards want done is done
-  // together, in as many messages as for one.
+  // PostEach() posts events to several shards. The shards that run on the calling thread have their
+  // effects merged, which saves messages.
   struct Addressed {
     uint32_t shard = 0;
     Event event;
@@ -109,25 +109,24 @@ class Runtime final : public RoundRunner, private driver::Host {
   };
   void PostEach(std::vector<Addressed> events);
 
-  // What the first shard does for all of them; and what each does.
+  // Post an event to the first shard, which holds the node-wide state, or to every shard.
   void PostToFirst(Event event) { Post(node::kFirstShard, std::move(event)); }
   void PostToAll(const std::function<void(node::Node&, Instant)>& event);
 
-  // As Post(), but never runs on the calling thread: for whoever must not be held up if the node
-  // is.
+  // As Post(), but never runs the event on the calling thread, so a stalled node cannot block it.
   void Enqueue(uint32_t shard, Event event);
 
-  // Calls `done`, on another thread, once everything that the log's writer was asked for before is
-  // on the disk. REQUIRES: started, and not stopped.
+  // Calls `done`, on another thread, once all jobs queued so far for the log writer are durable.
+  // REQUIRES: started, and not stopped.
   void AfterWrites(std::function<void()> done) { writer_->Write(std::move(done)); }
 
-  // How far the log reaches. What is read later is never less.
+  // The current extent of the log on disk. It never decreases.
   [[nodiscard]] storage::LogReach LogNow() const { return log_.reach(); }
 
   // Events that no round has taken yet.
   [[nodiscard]] size_t mailbox_depth(uint32_t shard) { return shards_[shard]->mailbox.pending(); }
 
-  // How long its rounds took, all in all.
+  // The total time that the shard has spent in rounds.
   [[nodiscard]] Duration busy(uint32_t shard) const {
     return Duration(shards_[shard]->busy.load(std::memory_order_relaxed));
   }
@@ -138,30 +137,30 @@ class Runtime final : public RoundRunner, private driver::Host {
   void RoundOfGathered() override;
   void StopWatching() override;
 
-  // Waits until `predicate` holds for every shard, asking every few milliseconds. False: `timeout`
-  // passed first. Not from a shard.
+  // Waits until `predicate` holds for every shard, polling every few milliseconds. Returns false
+  // after `timeout`. Must not be called from a shard.
   [[nodiscard]] bool WaitUntil(const std::function<bool(const node::Node&)>& predicate,
                                Duration timeout);
 
  private:
   struct Shard {
-    // Of clients' events; those of peers and the disk are bounded by what they answer to.
+    // Limits clients' events only. Events from peers and the disk are bounded by their requests.
     static constexpr size_t kMailboxCapacity = 1U << 16U;
 
     Mailbox<Event> mailbox{kMailboxCapacity};
-    std::optional<node::Node> node;  // Of the thread that runs a round.
+    std::optional<node::Node> node;  // Used only by the thread that runs a round.
     std::thread thread;
-    Instant began;  // The latest round.
+    Instant began;  // When the latest round began.
     std::atomic<Duration::rep> busy = 0;
-    bool gathered = false;  // The watch's.
+    bool gathered = false;  // Gather() began a round. Used only by the event loop.
 
-    // Of the current round. They live until its frames are sent, because a link reads on when the
-    // event of its last frame ends. If it has written nothing by then, gRPC sends an extra packet
-    // for flow control.
+    // The events of the current round. They are kept until its frames are sent, because destroying
+    // a frame's event resumes reading on its link. If the link has written nothing by then, gRPC
+    // sends an extra packet for flow control.
     std::vector<Event> events;
   };
 
-  // What shards want done that one thread runs, in order.
+  // The effects of the shards that one thread runs together, in order.
   using Wanted = absl::InlinedVector<node::Effects, 2>;
 
   bool Post(uint32_t shard, Event event, bool always, size_t work);
@@ -190,7 +189,7 @@ class Runtime final : public RoundRunner, private driver::Host {
 
   Options options_;
   const uint32_t partitions_;
-  std::atomic<bool> key_tags_;  // Of the topology. Set before any shard serves by it.
+  std::atomic<bool> key_tags_;  // From the topology; set before any shard uses it.
   storage::Log& log_;
   storage::DataDir& data_dir_;
   partition::StateMachines& machines_;
@@ -201,7 +200,7 @@ class Runtime final : public RoundRunner, private driver::Host {
   std::vector<std::unique_ptr<Shard>> shards_;
   std::atomic<bool> fatal_ = false;
   std::unique_ptr<LogWriter> writer_;
-  std::atomic<bool> disk_full_ = false;  // From the applier to the scan thread.
+  std::atomic<bool> disk_full_ = false;  // Written by the applier, read by the scan thread.
   std::unique_ptr<ApplierThread> applier_;
   std::unique_ptr<ScanThread> scanner_;
 };

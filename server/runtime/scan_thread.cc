@@ -31,7 +31,7 @@ void ScanThread::Run() {
   }
 }
 
-// A caller with little time gets a short page instead of none.
+// Limits the read to half the remaining time, so that a short timeout yields a short page.
 StatusOr<partition::ScanRead> ScanThread::Read(const node::ScanJob& job) {
   const Instant begun = clock_.Now();
   if (begun >= job.deadline) return partition::ScanRead();

@@ -22,13 +22,13 @@ namespace kvd::runtime {
 
 class ScanThread {
  public:
-  // After so long a read ends with a short page, see partition::ScanPace.
+  // A read that takes this long ends with a short page; see partition::ScanPace.
   static constexpr Duration kTimePerPage = std::chrono::milliseconds(50);
 
   // Called on this thread, once for each job.
   using OnDone = std::function<void(node::Ticket, StatusOr<partition::ScanRead>)>;
 
-  // Everything referred to must outlive the thread.
+  // All reference arguments must outlive this object.
   ScanThread(const storage::Store& store, const Clock& clock, const std::atomic<bool>& disk_full,
              OnDone on_done);
 

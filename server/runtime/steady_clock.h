@@ -1,4 +1,4 @@
-// The operating system's monotonic clock as a time line of instants.
+// The operating system's monotonic clock.
 #pragma once
 
 #include <chrono>

@@ -5,7 +5,7 @@
 
 namespace kvd::runtime {
 
-// Of the calling thread. REQUIRES: at most 15 characters.
+// Names the calling thread. REQUIRES: `name` has at most 15 characters.
 inline void NameThread(const char* name) {
   (void)pthread_setname_np(pthread_self(), name);
 }

@@ -21,7 +21,7 @@ class Yielder {
  public:
   static constexpr Duration kMinSlice = std::chrono::microseconds(50);
 
-  // On a busy machine the work gives away at most so many times the time that it uses.
+  // On a busy machine, the time yielded is at most this multiple of the time worked.
   static constexpr int kMaxGiven = 3;
 
   Yielder(const Clock& clock, Instant begun, std::function<void()> yield = std::this_thread::yield)
@@ -37,7 +37,7 @@ class Yielder {
     yield_at_ = after + std::max(kMinSlice, (after - before) / kMaxGiven);
   }
 
-  // How long other threads have run in its place.
+  // The total time yielded to other threads.
   [[nodiscard]] Duration given() const { return given_; }
 
  private:
