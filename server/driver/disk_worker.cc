@@ -40,7 +40,8 @@ StatusOr<DiskWorker::Done> DiskWorker::Work(const node::DiskJobs& jobs) {
   Done done;
   if (!jobs.applies.empty()) {
     KVD_ASSIGN_OR_RETURN(auto applied, Apply(jobs.applies));
-    done.now.assign(std::make_move_iterator(applied.begin()), std::make_move_iterator(applied.end()));
+    done.now.assign(std::make_move_iterator(applied.begin()),
+                    std::make_move_iterator(applied.end()));
   }
   for (const node::InstallJob& job : jobs.installs) KVD_RETURN_IF_ERROR(Install(job, done));
   for (const node::ReadJob& job : jobs.reads) {
@@ -66,7 +67,7 @@ ReadResult DiskWorker::Read(const node::ReadJob& job) const {
 Status DiskWorker::Install(const node::InstallJob& job, Done& done) {
   BeforeReplacing(job.partition);
   auto keys = transfers_.Install(job.partition, job.snapshot);
-  // If the snapshot is missing or outdated, the leader sends another. Other errors are the disk's.
+  // If the snapshot is missing or outdated, the leader sends another. Other errors are fatal.
   const StatusCode code = keys.status().code();
   if (!keys.ok() && code != StatusCode::kNotFound && code != StatusCode::kFailedPrecondition) {
     return Annotate(keys.status(), "install a snapshot");

@@ -29,7 +29,7 @@ class DiskWorker {
     Reports after_flush;  // Installs and drops, which may be reported only once they are durable.
   };
 
-  // Both outlive the worker.
+  // `machines` and `log` must outlive the worker.
   DiskWorker(partition::StateMachines& machines, const storage::Log& log)
       : machines_(machines), log_(log), transfers_(machines) {}
   virtual ~DiskWorker() = default;
@@ -50,7 +50,7 @@ class DiskWorker {
       std::span<const partition::ApplyJob> jobs) {
     return machines_.Apply(jobs);
   }
-  // The result of `job` is the last one in `reports`, which may be taken.
+  // The result of `job` is the last element of `reports`. An override may move reports out.
   virtual void AfterRead(const node::ReadJob& /*job*/, Reports& /*reports*/) {}
   // The data of the partition is about to be replaced by a snapshot, or deleted.
   virtual void BeforeReplacing(PartitionId /*partition*/) {}

@@ -1,5 +1,5 @@
-// Carries out the effects of a node, in the order that its promises need. The daemon's runtime, the
-// simulator and the unit tests each are a Host, and differ only in when the work is done.
+// Carries out the effects of a node in the order that correctness requires. The daemon's runtime,
+// the simulator and the unit tests each implement Host, and differ only in when the work is done.
 //
 // Pure. Threading: that of the host.
 #pragma once
@@ -37,8 +37,8 @@ class Host {
   virtual void OnStepAnswer(const node::StepAnswer& /*answer*/) {}
 };
 
-// Takes the effects of one or more shards, and merges their work into one batch per kind. If a
-// shard is condemned, nothing but its log lines leaves the node. REQUIRES: `all` is not empty.
+// Merges the effects of one or more shards into one batch per kind, and passes these on. If a shard
+// sets Effects::condemned, only log lines leave the node. REQUIRES: `all` is not empty.
 void CarryOut(std::span<node::Effects> all, Host& host, Transport& transport);
 
 }  // namespace kvd::driver

@@ -24,7 +24,6 @@
 
 namespace kvd::driver {
 
-// The record of other nodes' incarnations.
 struct IncarnationsRecord {
   std::string bytes;
 };
@@ -35,7 +34,7 @@ using LogTruncations = std::vector<storage::Log::Prefix>;
 using LogJob = std::variant<std::vector<raft::Write>, topology::Binding, topology::Topology,
                             IncarnationsRecord, LogTruncations, std::function<void()>>;
 
-// The log copies a batch before it writes it. From this size on, groups go into the next one.
+// The log copies a batch before writing it, so groups beyond this size go into the next batch.
 inline constexpr uint64_t kEnoughAppendBytes = uint64_t{8} << 20U;
 
 // One write per group, and the number of the last raft::Write that each includes.
@@ -50,7 +49,7 @@ using LogStep = std::variant<topology::Binding, IncarnationsRecord, LogAppend, t
 // Keeps only the last topology, and leaves out truncations of replicas that are removed.
 [[nodiscard]] std::vector<LogStep> StepsOf(std::vector<LogJob> jobs);
 
-// What the node is to be told once the step is on the disk.
+// The reports to deliver to the node once the step is durable.
 [[nodiscard]] Reports ReportsOf(const LogStep& step);
 
 }  // namespace kvd::driver

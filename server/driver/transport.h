@@ -19,9 +19,9 @@ class Transport {
   // Keeps a link with exactly these targets.
   virtual void SetLinks(node::LinkSet links) = 0;
 
-  // Queues each frame for its peer; the frames for one peer leave together. Forwards that cannot be
-  // queued are reported with Node::OnNotSent(). Heartbeats are then lost, and replies without a
-  // link.
+  // Queues each frame for its peer, and sends the frames for one peer together. Forwards that
+  // cannot be queued are reported with Node::OnNotSent(). Heartbeats, and replies without a link,
+  // are dropped.
   virtual void Send(std::vector<std::pair<NodeId, node::Frame>> frames) = 0;
 
   // Sends a Hello. An answer is reported with Node::OnHelloAnswer(); a failure is not.
