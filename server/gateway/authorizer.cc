@@ -39,7 +39,7 @@ AccessRequest AccessFor(std::string_view verb, const node::KeyWrite& write) {
   return {verb, kWrite, write.key};
 }
 
-// Asks `why_not` about everything that the operation does.
+// Calls `why_not` for each access that the operation needs, and returns the first refusal.
 template <typename WhyNot>
 std::optional<Refusal> CheckAccess(const node::Operation& operation, const WhyNot& why_not) {
   if (const auto* asked = std::get_if<node::Administer>(&operation)) {

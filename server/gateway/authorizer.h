@@ -35,11 +35,11 @@ class Authorizer {
   // Applies to all further requests, also on open connections and streams.
   void SetRules(std::vector<config::AuthRule> rules) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Why the caller may not do the operation. If it may, its identity is noted in the operation.
+  // Returns a refusal if the caller lacks a right. Otherwise records the caller in `operation`.
   [[nodiscard]] std::optional<Refusal> Authorize(const security::Identity& caller,
                                                  node::Operation& operation) const;
 
-  // The same for a request that is no operation, such as a look at the ring.
+  // Checks a request that is not a node::Operation, such as reading the ring.
   [[nodiscard]] std::optional<Refusal> Authorize(const security::Identity& caller,
                                                  const security::AccessRequest& access) const {
     return WhyNot(*rules(), caller, access);

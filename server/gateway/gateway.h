@@ -1,6 +1,6 @@
-// The way of clients' operations to the node and back, whatever protocol they came by. The gateway
+// Carries clients' operations to the node and the answers back, for any protocol. The gateway
 // validates an operation, checks the caller's rights, posts it to its shard, limits the memory of
-// unread answers, and counts it in the metrics. A protocol only parses requests and writes answers.
+// unread answers, and updates the metrics. A protocol only parses requests and writes answers.
 //
 // Threading: thread-safe. No method waits for a shard, except AwaitAnswered().
 #pragma once
@@ -60,10 +60,10 @@ class Gateway {
     std::optional<Duration> budget = {};  // nullopt: the caller set no timeout.
   };
 
-  // Why the operation is malformed or forbidden; such a refusal is counted. nullopt: post it.
+  // Returns, and counts, a refusal if the operation is malformed or forbidden; else nullopt.
   [[nodiscard]] std::optional<Refusal> Admit(const Caller& caller, node::Operation& operation);
 
-  // The same for a request that the protocol serves itself, such as a look at the ring.
+  // Checks the rights for a request that the protocol serves itself, such as reading the ring.
   [[nodiscard]] std::optional<Refusal> Admit(const Caller& caller,
                                              const security::AccessRequest& access);
 

@@ -22,9 +22,8 @@ namespace kvd::gateway {
 
 class RequestMetrics {
  public:
-  // The state that End() needs.
   struct Begun {
-    size_t kind = 0;  // The number of its node::Kind.
+    size_t kind = 0;
     uint64_t bytes = 0;
     Instant at{};
   };
