@@ -16,21 +16,21 @@
 namespace kvd::rpc {
 namespace {
 
-// One link for each pair of members, a Hello now and then; and whoever else finds the port.
+// Enough for one link per member, occasional Hello calls, and stray connections.
 constexpr uint32_t kMaxPeerConnections = 1024;
 
-// When nothing is underway any more, a client that is silent for so long is not waited for.
+// At shutdown, once no request is in flight, a client that is idle this long is not waited for.
 constexpr Duration kSilence = std::chrono::seconds(1);
 
 const runtime::SteadyClock kClock;
 
-// For the last frames to peers, of which one that does not read has no more need.
+// How long the shutdown waits for the last frames to be sent to peers.
 constexpr Duration kLastFrames = std::chrono::seconds(1);
 
 void Configure(grpc::ServerBuilder& builder) {
-  // Who connects and says nothing keeps a place from others no longer than this.
+  // Limits how long a connection that never completes its handshake occupies a slot.
   builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, 10000);
-  // Calls underway on one connection: further ones wait with the client, and cost the node nothing.
+  // Limits the calls in flight per connection. Further calls queue in the client.
   builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, 1024);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, 60000);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 10000);
@@ -38,7 +38,7 @@ void Configure(grpc::ServerBuilder& builder) {
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, 5000);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 2);
-  builder.AddChannelArgument(GRPC_ARG_ENABLE_CHANNELZ, 0);  // Counts every call, and is not served.
+  builder.AddChannelArgument(GRPC_ARG_ENABLE_CHANNELZ, 0);  // Costs time per call; unused.
   builder.SetMaxReceiveMessageSize(kMaxMessageBytes);
   builder.SetMaxSendMessageSize(kMaxMessageBytes);
 }
@@ -105,7 +105,7 @@ Status Server::Start() {
   return OkStatus();
 }
 
-// Nothing was announced and the loop does not run.
+// Cleans up after a failed Start(), when no call has been requested and the loop is not running.
 void Server::Abandon() {
   limiter_.Close();
   peer_limiter_.Close();
@@ -119,8 +119,8 @@ Status Server::StartClientServer() {
   if (options_.reflection) grpc::reflection::InitProtoReflectionServerBuilderPlugin();
   grpc::ServerBuilder builder;
   Configure(builder);
-  // What is a little larger is refused with a reason, see BytesService. gRPC refuses what is much
-  // larger, and unpacks no more of what is compressed.
+  // A slightly oversized message gets a helpful refusal from BytesService. gRPC rejects messages
+  // above this limit, and stops decompressing at it.
   builder.SetMaxReceiveMessageSize(4 * kMaxMessageBytes);
   if (!limiter_.Open(options_.listen, builder, credentials_.ForClients()).ok()) {
     return CannotListen(options_.listen, "listen");
@@ -150,7 +150,7 @@ void Server::SetServing(bool serving) {
   health_.SetServing(serving);
 }
 
-// Whoever connected just before the port was closed may be in a handshake, and is told later.
+// Sends GOAWAY repeatedly, because a client that connected last may still be in its handshake.
 void Server::SendClientsAway(Duration at_most) {
   health_.Stop();
   kv_.Stop();
@@ -171,7 +171,7 @@ void Server::Stop(Duration grace) {
   SendClientsAway(grace);
   limiter_.CloseConnections();
   client_server_->Shutdown(std::chrono::system_clock::now());
-  loop_.AwaitReported();  // What was matched before the shutdown is posted first.
+  loop_.AwaitReported();  // Posts the calls that arrived before the shutdown.
   gateway_.AwaitAnswered();
   links_.Drain(std::min(grace, kLastFrames));
   hello_client_.Stop();

@@ -38,12 +38,12 @@ namespace kvd::rpc {
 class Server final : public driver::Transport {
  public:
   struct Options {
-    std::string listen;       // host:port of clients; port 0 picks a free one.
-    std::string peer_listen;  // Likewise for peers.
+    std::string listen;       // host:port for clients; port 0 picks a free one.
+    std::string peer_listen;  // host:port for other nodes.
     Uuid self;
     Duration peer_connect;
-    uint32_t max_connections;        // Of clients.
-    uint64_t response_budget_bytes;  // Of values that clients have yet to read.
+    uint32_t max_connections;        // On the client port.
+    uint64_t response_budget_bytes;  // For values that clients have yet to read.
     bool reflection;
     std::vector<config::AuthRule> rules;  // See Authorizer.
     AdminService::Tuning tuning;
@@ -53,17 +53,17 @@ class Server final : public driver::Transport {
          Logger& logger);
   ~Server() override;
 
-  // Binds both ports and serves; before Runtime::Start(). UNAVAILABLE, naming the port, if one is
-  // taken.
+  // Binds both ports and starts serving. Call before Runtime::Start(). Fails with UNAVAILABLE if a
+  // port is in use.
   [[nodiscard]] Status Start();
 
-  // grpc.health.v1: whether to send clients here. Set by itself once the node has a topology.
+  // Sets the status of grpc.health.v1. It becomes true automatically once the node has a topology.
   void SetServing(bool serving);
 
-  // What clients may do from now on; on any thread.
+  // Replaces the authorization rules. Thread-safe.
   void SetRules(std::vector<config::AuthRule> rules) { authorizer_.SetRules(std::move(rules)); }
 
-  // Of what clients asked since the start, and of the certificate; on any thread.
+  // Adds the metrics of requests, refusals and the certificate. Thread-safe.
   void AddMetrics(observability::MetricsPage& page) {
     gateway_.metrics().AddTo(page);
     refusals_->AddTo(page);
@@ -74,13 +74,13 @@ class Server final : public driver::Transport {
   void SetMaxConnections(uint32_t most) { limiter_.SetMaxConnections(most); }
   void SetResponseBudget(uint64_t bytes) { gateway_.response_budget().SetCapacity(bytes); }
 
-  // Refuses new connections, sends clients elsewhere and waits until they have left, for up to
-  // `at_most`. What they still ask is answered. Clients that are silent though nothing is underway
-  // are not waited for.
+  // Refuses new connections, sends GOAWAY to clients, and waits up to `at_most` for them to
+  // disconnect. Their remaining requests are answered. Idle clients are not waited for once no
+  // request is in flight.
   void SendClientsAway(Duration at_most);
 
-  // Does the same, for up to `grace`, and breaks off whatever connections are left, of peers too.
-  // The runtime must still run: it answers what is underway.
+  // Calls SendClientsAway(grace), then closes all remaining connections of clients and peers. The
+  // runtime must still be running, to answer the requests in flight.
   void Stop(Duration grace);
 
   void SetLinks(node::LinkSet links) override;
@@ -113,8 +113,8 @@ class Server final : public driver::Transport {
   ConnectionLimiter peer_limiter_;
   std::unique_ptr<grpc::Server> client_server_;
   std::unique_ptr<grpc::Server> peer_server_;
-  std::optional<Instant> last_busy_at_;  // Since clients are sent away.
-  bool has_topology_ = false;            // Shard.
+  std::optional<Instant> last_busy_at_;  // When SendClientsAway() last saw a request in flight.
+  bool has_topology_ = false;            // Used only by the first shard.
 };
 
 }  // namespace kvd::rpc

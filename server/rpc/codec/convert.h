@@ -1,5 +1,5 @@
-// Between kvd's own messages and protocol buffers, both ways. What comes from the network is
-// checked here for shape (lengths, presence); what it means is judged by the node.
+// Converts between kvd's own types and protocol buffers. Messages from the network are checked here
+// for their shape (lengths, presence); the node checks their meaning.
 //
 // Pure. Threading: values.
 #pragma once
@@ -28,12 +28,12 @@ namespace kvd::rpc {
 namespace pb = ::kvd::v1;
 namespace peer_pb = ::kvd::peer::v1;
 
-// Whole ones; a negative time is none.
+// Truncates to whole milliseconds. A negative duration becomes 0.
 inline uint64_t ToMilliseconds(Duration duration) {
   return static_cast<uint64_t>(std::max<int64_t>(Milliseconds(duration), 0));
 }
 
-// Cut at a year: a peer's nonsense must not overflow our arithmetic.
+// Caps the value at a year, so that a bogus one from a peer cannot overflow.
 inline Duration FromMilliseconds(uint64_t ms) {
   constexpr uint64_t kYear = 365ULL * 24 * 3600 * 1000;
   return std::chrono::milliseconds(std::min(ms, kYear));
@@ -41,18 +41,18 @@ inline Duration FromMilliseconds(uint64_t ms) {
 
 using node::BadRequest;
 
-// A refusal as clients see it: a code for generic retry policies, and ErrorInfo (with RetryInfo if
-// it says when) as google.rpc.Status in the details.
+// Converts a refusal for clients: a status code for generic retry policies, and a google.rpc.Status
+// in the details, with ErrorInfo and, if retry_after is set, RetryInfo.
 [[nodiscard]] grpc::Status ToGrpc(const Refusal& refusal);
 [[nodiscard]] google::rpc::Status ToProto(const Refusal& refusal);
 
-// kInternal with the message if there is no ErrorInfo of ours.
+// The reason is kInternal if the status has no ErrorInfo of kvd.
 [[nodiscard]] Refusal FromProto(const google::rpc::Status& status);
 
 // nullopt: the message is malformed and must be dropped.
 [[nodiscard]] std::optional<topology::HelloRequest> FromProto(const peer_pb::HelloRequest& in);
 [[nodiscard]] std::optional<topology::HelloResponse> FromProto(const peer_pb::HelloResponse& in);
-// Takes the frame's bytes.
+// Converts a frame, moving its payloads out of `in`. nullopt: the frame is malformed.
 [[nodiscard]] std::optional<node::Frame> Take(peer_pb::Frame& in);
 
 [[nodiscard]] peer_pb::HelloRequest ToProto(const topology::HelloRequest& request);
@@ -77,7 +77,7 @@ using Asked = std::variant<node::Operation, Refusal>;
 [[nodiscard]] Asked PlanFromProto(pb::ChangeRequest& in);
 [[nodiscard]] Asked StartFromProto(pb::ChangeRequest& in);
 
-// REQUIRES: `answer` is no refusal, and fits the operation.
+// REQUIRES: `answer` is not a refusal, and matches the operation.
 void ToProto(node::Answer answer, pb::GetResponse& out);
 void ToProto(node::Answer answer, pb::ScanResponse& out);
 void ToProto(node::Answer answer, pb::ReadPartitionResponse& out);
@@ -91,7 +91,7 @@ void ToProto(node::Answer answer, pb::JobResponse& out);
 void ToProto(node::Answer answer, pb::ListJobsResponse& out);
 void ToProto(node::Answer answer, pb::ListGroupsResponse& out);
 
-// Of any kind, refusals included, as the result of what was `asked`.
+// Converts the result or refusal of a pipeline operation of the kind `asked`.
 void ToProto(node::Answer answer, pb::PipelineRequest::Operation::RequestCase asked,
              pb::PipelineResponse::Answer& out);
 

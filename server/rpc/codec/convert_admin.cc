@@ -1,4 +1,4 @@
-// What operators ask and are told, as protocol buffers: the same to clients and between nodes.
+// Converts admin requests and their results. Clients and peers use the same messages.
 
 #include <utility>
 
@@ -97,7 +97,7 @@ Asked NoChange() {
                  .metadata = {{"field", "change"}}};
 }
 
-// Kinds, stages: a number on the wire is the enumerator's. nullopt: it is none.
+// The wire values equal those of the C++ enum. Returns nullopt for an unknown value.
 std::optional<topology::JobKind> ReadKind(pb::JobKind in) {
   if (in < pb::JOB_KIND_JOIN || in > pb::JOB_KIND_REBALANCE) return std::nullopt;
   return static_cast<topology::JobKind>(in);

@@ -1,4 +1,4 @@
-// Operations on their way to the owner, and their results on the way back.
+// Converts forwarded operations and their replies.
 
 #include <utility>
 
@@ -22,7 +22,7 @@ std::optional<node::Operation> ReadOperation(peer_pb::Forward& in) {
   if (in.has_administer()) return ReadAdmin(in.administer());
   if (in.has_scan()) return ReadScan(in.scan());
   if (!in.has_request()) return ReadReleased(in);
-  if (in.request().has_scan()) return std::nullopt;  // Only its parts are forwarded.
+  if (in.request().has_scan()) return std::nullopt;  // Only ScanParts are forwarded.
   Asked asked = FromProto(*in.mutable_request());
   auto* operation = std::get_if<node::Operation>(&asked);
   if (operation == nullptr || node::Validate(*operation)) return std::nullopt;

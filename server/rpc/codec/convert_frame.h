@@ -1,4 +1,4 @@
-// The parts of a frame between nodes, as protocol buffers: what convert.h is made of.
+// Converts the parts of a frame between nodes. These functions implement convert.h.
 //
 // Pure. Threading: values.
 #pragma once
@@ -38,7 +38,7 @@ void Write(node::Forward in, peer_pb::Forward& out);
 void WriteScan(const node::ScanPart& in, peer_pb::ScanPart& out);
 void WriteScan(node::ScanPage in, peer_pb::ScanPage& out);
 
-// An operation as clients ask it, and as released nodes read it.
+// Write() encodes an operation as clients do; WriteReleased() as feature levels 1 and 2 need it.
 void Write(node::Get in, pb::PipelineRequest::Operation& out);
 void Write(node::Command in, pb::PipelineRequest::Operation& out);
 void WriteReleased(node::Get in, peer_pb::Forward& out);

@@ -1,4 +1,4 @@
-// How replicas come and go, as protocol buffers.
+// Converts the messages that create and remove replicas and change the membership.
 
 #include <algorithm>
 #include <utility>
@@ -83,7 +83,7 @@ void Write(const node::Step& in, peer_pb::Step& out) {
   for (const raft::ReplicaDescriptor& member : in.learners) Write(member, *out.add_learners());
 }
 
-// The wire counts from 1: 0 is no reason.
+// Wire values are the C++ values plus one, because 0 means unset.
 constexpr int kLastReason = static_cast<int>(node::StepRefused::kOldEpoch) + 1;
 static_assert(peer_pb::StepRefused_MAX == kLastReason);
 
@@ -109,7 +109,7 @@ void Write(const node::StepAnswer& in, peer_pb::StepAnswer& out) {
   out.set_refused(static_cast<peer_pb::StepRefused>(reason));
 }
 
-// Silences longer than a year are a peer's nonsense.
+// A year in nanoseconds. Caps the silence that a peer reports, so that it cannot overflow.
 constexpr uint64_t kLongest = 365ULL * 24 * 3600 * 1'000'000'000;
 
 node::LivenessReport Read(const peer_pb::Witness& in) {
@@ -135,7 +135,7 @@ void Write(const node::LivenessReport& in, peer_pb::Witness& out) {
   out.set_disk_capacity(in.disk.capacity_bytes);
 }
 
-// False: malformed.
+// Returns false if the message is malformed.
 bool ReadNews(const peer_pb::Membership& in, node::Membership& out) {
   if (in.has_poll()) {
     out.poll = in.poll();

@@ -1,4 +1,4 @@
-// What nodes say to one another, as protocol buffers.
+// Converts the messages between nodes: Hello, frames and heartbeats.
 
 #include <algorithm>
 #include <utility>
@@ -155,7 +155,7 @@ void Write(node::SnapshotChunk in, peer_pb::SnapshotChunk& out) {
   out.set_bytes(std::move(in.bytes));
 }
 
-// What is said of the addressee's log is for whoever deals with such words.
+// A report that the receiver has lost log writes goes into Frame::membership.
 void Read(const peer_pb::LogReach& in, node::Frame& out) {
   if (in.has_synced()) out.log = {.synced = in.synced(), .at_opening = in.at_opening()};
   if (!in.has_forgotten()) return;

@@ -1,5 +1,5 @@
-// Messages of consensus. The lines of heartbeats travel in arrays side by side: there is one per
-// group and heartbeat, and a message of its own each would cost more than all else that is sent.
+// Converts Raft messages. Raft heartbeats travel as parallel arrays, one element per group, because
+// a message for each group would cost more than all other traffic.
 
 #include <utility>
 
@@ -35,7 +35,7 @@ std::string Pack(const std::vector<storage::LogEntry>& entries) {
   return out.Take();
 }
 
-// They share the memory of `packed`. nullopt: it is not what Pack() makes.
+// The entries share the memory of `packed`. Returns nullopt if `packed` is malformed.
 std::optional<std::vector<storage::LogEntry>> Unpack(const SharedBytes& packed, Index index) {
   constexpr size_t kUsual = 8;
   std::vector<storage::LogEntry> entries;
@@ -95,7 +95,7 @@ struct WriteBody {
   void operator()(const raft::BeatReply&) const {}
 };
 
-// How many lines there are; nullopt: the arrays disagree.
+// Returns the common length of the parallel arrays; nullopt if their lengths differ.
 std::optional<int> CountLines(const peer_pb::Beats& in) {
   const int lines = in.group_size();
   const bool agree = in.from_size() == lines && in.to_size() == lines && in.term_size() == lines &&

@@ -1,7 +1,6 @@
-// Operations of clients between nodes, in the form that feature levels 1 and 2 read. It is written
-// while a cluster has members of these releases (see Feature::kForwardedRequests), and it has no
-// operations that came later. Once no release of these levels is supported, this file can go, and
-// with it what only it uses of kvd.peer.v1.Forward.
+// Converts forwarded operations in the format of feature levels 1 and 2, which lacks later
+// operations. It is written while a cluster has such members (see Feature::kForwardedRequests).
+// Once these levels are unsupported, this file and its fields of kvd.peer.v1.Forward can go.
 
 #include <utility>
 

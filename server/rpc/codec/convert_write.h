@@ -1,4 +1,4 @@
-// kvd.v1.KeyWrite, both ways.
+// Converts between kvd.v1.KeyWrite and partition::KeyWrite.
 //
 // Pure. Threading: values.
 #pragma once
@@ -11,7 +11,7 @@
 
 namespace kvd::rpc {
 
-// Both move the bytes out of `in`, and leave the key alone. A refusal is BAD_REQUEST.
+// Both move the values out of `in` and ignore the key. ReadKeyWrite() fails with BAD_REQUEST.
 [[nodiscard]] std::optional<Refusal> ReadKeyWrite(v1::KeyWrite& in, partition::KeyWrite& out);
 void WriteKeyWrite(partition::KeyWrite& in, v1::KeyWrite& out);
 

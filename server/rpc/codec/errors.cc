@@ -1,4 +1,4 @@
-// The one table between refusals, gRPC's codes and google.rpc.Status.
+// Converts between refusals, gRPC status codes and google.rpc.Status.
 
 #include <google/protobuf/any.pb.h>
 
@@ -54,7 +54,7 @@ grpc::StatusCode CodeOf(Reason reason) {
   KVD_CHECK(false, "every reason has a code");
 }
 
-// Cut to between nothing and a year: a peer's nonsense must not overflow our arithmetic.
+// Clamps to between zero and a year, so that a bogus value from a peer cannot overflow.
 Duration DurationOf(const google::protobuf::Duration& in) {
   constexpr int64_t kYear = int64_t{365} * 24 * 3600;
   if (in.seconds() < 0) return Duration::zero();

@@ -17,7 +17,7 @@ namespace kvd::rpc {
 
 class WireFrame {
  public:
-  // An empty one in the place of the last, of which nothing may be used any more.
+  // Returns a new, empty frame. Invalidates all references into the previous one.
   [[nodiscard]] ::kvd::peer::v1::Frame& Renew() {
     arena_.Reset();
     frame_ = compat::NewMessage<::kvd::peer::v1::Frame>(arena_);
@@ -28,7 +28,7 @@ class WireFrame {
   [[nodiscard]] ::kvd::peer::v1::Frame& frame() { return *frame_; }
 
  private:
-  // Of most frames; the arena asks for more where it is not enough.
+  // The size of the arena's first block, which is enough for most frames.
   static constexpr size_t kBytes = 16384;
 
   [[nodiscard]] static google::protobuf::ArenaOptions OptionsWith(char* block) {

@@ -17,7 +17,7 @@ namespace {
 template <typename Request, typename Response>
 using AdminCall = OperationCall<pb::Admin, Request, Response>;
 
-// A number on the wire is the enumerator's, and one more. nullopt: it is none.
+// The wire value is the C++ value plus one. Returns nullopt for an unknown level.
 std::optional<LogLevel> LevelOf(pb::LogLevel in) {
   if (in < pb::LOG_LEVEL_TRACE || in > pb::LOG_LEVEL_ERROR) return std::nullopt;
   return static_cast<LogLevel>(in - pb::LOG_LEVEL_TRACE);
@@ -28,7 +28,7 @@ pb::LogLevel LevelToProto(LogLevel level) {
 }
 static_assert(static_cast<int>(LogLevel::kError) + pb::LOG_LEVEL_TRACE == pb::LOG_LEVEL_ERROR);
 
-// The one call that is about the node asked, and not about the cluster.
+// The only admin call that concerns the called node rather than the cluster.
 class LogLevelCall final
     : public UnaryCall<pb::Admin, pb::SetLogLevelRequest, pb::SetLogLevelResponse> {
  public:

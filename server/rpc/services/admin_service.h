@@ -1,4 +1,4 @@
-// kvd.v1.Admin: changes of the cluster, and of the node that is asked.
+// Implements kvd.v1.Admin: changes to the cluster, and to the log level of this node.
 //
 // Threading: Start() is called by one thread.
 #pragma once
@@ -17,22 +17,21 @@ namespace kvd::rpc {
 
 class AdminService {
  public:
-  // The node itself, as far as operators may change it while it runs.
+  // The settings of this node that operators may change at run time.
   struct Tuning {
-    std::string node;  // Its name.
+    std::string node;  // The name of this node.
 
-    // From now on lines below `level` are not written. Returns the level before. Called on the
-    // event loop; `asked_by` is for the log.
+    // Sets the log level and returns the previous one. Called on the event loop. `asked_by` names
+    // the operator in the log.
     std::function<LogLevel(LogLevel level, const std::string& asked_by)> set_log_level;
   };
 
   AdminService(EventLoop& loop, ClientPort& port, Tuning tuning)
       : loop_(loop), port_(port), tuning_(std::move(tuning)) {}
 
-  // To be registered with the server.
   [[nodiscard]] BytesService<::kvd::v1::Admin>& service() { return service_; }
 
-  // After the server started.
+  // Starts accepting calls. REQUIRES: the gRPC server has started.
   void Start();
 
  private:

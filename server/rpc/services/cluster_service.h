@@ -1,5 +1,5 @@
-// kvd.v1.Cluster: what this node sees of the cluster. Each call posts a question to the node, and
-// the shard answers it.
+// Implements kvd.v1.Cluster: this node's view of the cluster. Each call collects the view from the
+// shards.
 //
 // Threading: Start() is called by one thread.
 #pragma once
@@ -17,10 +17,9 @@ class ClusterService {
   ClusterService(EventLoop& loop, runtime::Runtime& runtime, ClientPort& port)
       : loop_(loop), runtime_(runtime), port_(port) {}
 
-  // To be registered with the server.
   [[nodiscard]] BytesService<::kvd::v1::Cluster>& service() { return service_; }
 
-  // After the server started.
+  // Starts accepting calls. REQUIRES: the gRPC server has started.
   void Start();
 
  private:

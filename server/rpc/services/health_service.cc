@@ -35,7 +35,7 @@ class HealthService::CheckCall final : public UnaryCall<health_pb::Health, Reque
   HealthService& owner_;
 };
 
-// A stream of changes. Owns itself: deleted when the client is gone, or was told the end.
+// One Watch stream. Deletes itself when the client is gone or the stream is finished.
 class HealthService::Watch {
  public:
   static void New(HealthService& owner) {
@@ -46,7 +46,7 @@ class HealthService::Watch {
                                 &watch->matched_);
   }
 
-  // Sends what was not sent yet, or else the end if there is to be one.
+  // Sends the status if it has changed. Otherwise finishes the stream if the node is stopping.
   void Tell() {
     if (writing_ || finishing_ || over_) return;
     const auto status = owner_.StatusOf(request_.service());
@@ -66,7 +66,7 @@ class HealthService::Watch {
   explicit Watch(HealthService& owner) : owner_(owner) {}
 
   void OnMatched(bool ok) {
-    if (!ok) {  // The server shuts down: no other step will be reported.
+    if (!ok) {  // The server is shutting down, and no other tag will complete.
       delete this;
       return;
     }

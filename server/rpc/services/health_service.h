@@ -1,7 +1,7 @@
 // grpc.health.v1.Health: whether clients should be sent here. gRPC has one built in, which would
 // add threads that poll beside the event loop.
 //
-// Threading: everything happens on the event loop's thread; the methods hand it over.
+// Threading: all work runs on the event loop's thread; SetServing() and Stop() post to it.
 #pragma once
 
 #include <set>
@@ -17,17 +17,16 @@ class HealthService {
  public:
   explicit HealthService(EventLoop& loop) : loop_(loop) {}
 
-  // To be registered with the server.
   [[nodiscard]] BytesService<grpc::health::v1::Health>& service() { return service_; }
 
-  // After the server and the loop started.
+  // Starts accepting calls. REQUIRES: the gRPC server has started.
   void Start();
 
-  // Of the server as a whole and of every service for clients. False at first.
+  // Sets the status of the server and of every client service. Initially false.
   void SetServing(bool serving);
 
-  // Tells whoever watches that nothing is served any more, and ends the watches, those to come as
-  // well.
+  // Reports NOT_SERVING to all watchers and ends their streams, including streams that are opened
+  // later.
   void Stop();
 
  private:

@@ -6,7 +6,7 @@
 namespace kvd::rpc {
 namespace {
 
-// Calls announced to gRPC at any time, per method: what arrives beyond them waits in gRPC.
+// Calls requested from gRPC in advance, per method. Further incoming calls queue in gRPC.
 constexpr int kAnnouncedOperations = 64;
 constexpr int kStreamsAnnounced = 8;
 

@@ -15,13 +15,12 @@ class KvService {
  public:
   KvService(EventLoop& loop, ClientPort& port) : loop_(loop), port_(port) {}
 
-  // To be registered with the server.
   [[nodiscard]] BytesService<::kvd::v1::KV>& service() { return service_; }
 
-  // After the server started.
+  // Starts accepting calls. REQUIRES: the gRPC server has started.
   void Start();
 
-  // Ends the streams, when what is underway on them is answered.
+  // Ends each pipeline stream once its operations in flight are answered.
   void Stop();
 
  private:

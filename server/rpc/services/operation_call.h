@@ -21,7 +21,7 @@ class OperationCall final : public UnaryCall<Api, Request, Response>, public Gat
   using Base = UnaryCall<Api, Request, Response>;
   using Method = typename Base::Method;
 
-  // What a request asks for, or why it is none.
+  // Converts a request to an operation, or to a refusal if it is malformed.
   using Parse = Asked (*)(Request& request);
 
   static void New(const Method& method, Parse parse, ClientPort& port) {
@@ -83,8 +83,8 @@ class OperationCall final : public UnaryCall<Api, Request, Response>, public Gat
 
   const Parse parse_;
   ClientPort& port_;
-  std::optional<ResponseBudget::Reader> reader_;  // Of an answer with a value.
-  ResponseBudget::Share share_;  // Until the call is deleted: its answer is out then.
+  std::optional<ResponseBudget::Reader> reader_;  // Set if the answer contains values.
+  ResponseBudget::Share share_;  // Held until the answer is sent and the call is deleted.
 };
 
 }  // namespace kvd::rpc

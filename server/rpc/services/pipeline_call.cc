@@ -29,7 +29,7 @@ void AddRefusal(PipelineFlow& flow, uint64_t tag, const Refusal& refusal) {
 
 }  // namespace
 
-// What the node knows an operation of the stream by.
+// One operation of the stream, from posting to its answer.
 class PipelineCall::Operation final : public Gateway::Call {
  public:
   Operation(PipelineCall& stream, const Request::Operation& asked)
@@ -172,7 +172,7 @@ void PipelineCall::Written(bool ok) {
 void PipelineCall::Finished() {
   {
     runtime::EffectLock lock(&mu_);
-    if (!flow_.OnFinished()) return;  // The read is the last thing heard of the stream.
+    if (!flow_.OnFinished()) return;  // A read is pending; OnRead() deletes the call.
   }
   delete this;
 }

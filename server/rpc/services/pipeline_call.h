@@ -1,7 +1,6 @@
-// One stream of KV.Pipeline. It reads operations and posts them to the node a message at a time.
-// Whenever the last write is done, it sends all answers that there are. When it reads and writes is
-// decided by PipelineFlow. The call of a client that reads nothing at all is cancelled (see
-// ResponseTimeout).
+// One stream of KV.Pipeline. It reads operations and posts them to the node, a message at a time.
+// Whenever a write completes, it sends the answers that have accumulated. PipelineFlow decides when
+// to read and write. ResponseTimeout cancels the call if the client stops reading.
 //
 // Threading: Send() and answers on any thread, the rest on the loop's. Never calls gRPC with its
 // lock held.
@@ -27,7 +26,7 @@ namespace kvd::rpc {
 
 class PipelineCall;
 
-// What the streams of a service share. Threading: the loop's.
+// The state that all streams of a service share. Confined to the event loop's thread.
 struct Pipelines {
   EventLoop& loop;
   ClientPort& port;
@@ -35,18 +34,18 @@ struct Pipelines {
   bool stopping = false;
 };
 
-// Owns itself: deleted when the stream has ended and the node has answered all of it.
+// Deletes itself when the stream has ended and the node has answered all its operations.
 class PipelineCall final : public Gateway::Batch {
  public:
-  // Operations of one message.
+  // The limit per request message.
   static constexpr int kMaxOperations = 1000;
 
-  // Announces the next stream to gRPC.
+  // Requests the next incoming stream from gRPC.
   static void New(BytesService<::kvd::v1::KV>& service, Pipelines& pipelines);
 
   void Send(uint64_t answered) override ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Reads nothing more; ends the stream when what is underway is answered.
+  // Stops reading, and ends the stream once the operations in flight are answered.
   void Stop() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
@@ -69,8 +68,8 @@ class PipelineCall final : public Gateway::Batch {
   void Answered(absl::FunctionRef<void(Response::Answer&)> fill, ResponseBudget::Share share)
       ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Starts what is to be started. The caller has entered the flow: the call is not deleted before
-  // this, but may be when it returns.
+  // Starts the steps that flow_ asks for. REQUIRES: the caller has called flow_.Enter(), which
+  // keeps the call alive until here. The call may be deleted by the time this returns.
   void GoOn() ABSL_LOCKS_EXCLUDED(mu_);
   void Start(PipelineFlow::Step step);
 
@@ -83,10 +82,10 @@ class PipelineCall final : public Gateway::Batch {
   Tag written_{[this](bool ok) { Written(ok); }};
   Tag end_{[this](bool) { Finished(); }};
   Caller caller_;
-  std::optional<ResponseBudget::Reader> reader_;  // Once it began.
-  grpc::ByteBuffer bytes_;                        // Of the read that is outstanding.
-  PipelineFlow::Message writing_;                 // Of the write.
-  grpc::Status status_;                           // How the stream is to end.
+  std::optional<ResponseBudget::Reader> reader_;  // Set when the stream begins.
+  grpc::ByteBuffer bytes_;                        // The target of the pending read.
+  PipelineFlow::Message writing_;                 // The message of the pending write.
+  grpc::Status status_;                           // The final status of the stream.
   absl::Mutex mu_;
   PipelineFlow flow_ ABSL_GUARDED_BY(mu_);
 };
