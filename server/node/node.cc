@@ -13,7 +13,7 @@
 namespace kvd::node {
 namespace {
 
-// The client under whose name this node retries writes: another one with every start.
+// The client number in the request ids that this shard generates. It changes with every restart.
 uint64_t ClientId(const Context& context) {
   return (Hash64(context.card.uuid.ToBytes()) ^ context.incarnation.nonce) + context.shard.index;
 }
@@ -61,7 +61,7 @@ Node::Node(Options options, Instant now)
   requests_.SetExecutors({&gets_, &writes_, &admin_, &scan_gatherer_, &scan_executor_});
   if (founding_.topology() != nullptr) Adopt(now);
   membership_.TakeFoundingEffects();
-  effects_.shard_messages.clear();  // The other shards have it from the disk, too.
+  effects_.shard_messages.clear();  // The other shards load the topology from disk.
 }
 
 Node::~Node() = default;
@@ -102,7 +102,7 @@ Effects Node::TakeEffects() {
   Settle();
   outbox_.Send();
   for (const auto& [peer, frame] : effects_.frames) peers_->OnTraffic(peer, frame, context_.now);
-  // Half the work of std::exchange(), and done in every round.
+  // Resets effects_ with half the work of std::exchange(), which matters in every round.
   Effects taken = std::move(effects_);
   std::destroy_at(&effects_);
   std::construct_at(&effects_);
@@ -248,7 +248,7 @@ void Node::OnFrame(NodeId peer, Frame frame, Instant now) {
   peers_->OnTraffic(peer, frame, now);
   if (frame.reply_now) outbox_.AnswerSoon(peer);
   const uint64_t settled = frame.heartbeat ? frame.heartbeat->settled : 0;
-  // The stamp is one of this node: of the past, whatever the peer says.
+  // The peer echoes a timestamp of this node, so a value in the future is invalid.
   const bool is_stamp =
       settled != 0 && settled <= static_cast<uint64_t>(now.time_since_epoch().count());
   const Instant as_of = is_stamp ? Instant(Duration(settled)) : Instant::min();
@@ -307,7 +307,7 @@ void Node::OnDurable(GroupId group, uint64_t number, Instant now) {
 
 void Node::OnApplied(const partition::Applied& applied, Instant now) {
   context_.now = now;
-  if (replicas_->Find(applied.partition) == nullptr) return;  // It was removed meanwhile.
+  if (replicas_->Find(applied.partition) == nullptr) return;  // The replica was removed.
   replicas_->SetSize(applied.partition, {.keys = applied.keys, .bytes = applied.bytes});
   const bool has_caught_up = expiry_.OnApplied(applied);
   writes_.OnApplied(applied);
@@ -453,7 +453,7 @@ void Node::SettleReplicas() {
   }
   for (const raft::ReadId read : happened.lost_reads) gets_.OnReadLost(read);
   for (const PartitionId partition : happened.leader_changed) {
-    // If this node loses the leader, others may still hear it.
+    // Remember the leader: if this node loses contact, other nodes can still relay to it.
     const raft::Replica& replica = *replicas_->Find(partition);
     const auto leader = replica.leader();
     if (leader && leader->node != context_.self) {

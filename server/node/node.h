@@ -2,7 +2,7 @@
 // time at which they are handled; what is to be done goes out in TakeEffects(). A driver may report
 // many events before it takes the effects: everything for one disk or one peer is then one batch.
 //
-// Node hands each event to the parts that it concerns, in order, until nothing follows from it:
+// Node passes each event to the components that it concerns, until no more work results:
 //
 //   requests               Admission, RequestTable, RequestRouter, RoutingTable, RequestAnswers
 //   executing them         GetExecutor, WriteExecutor, AdminExecutor
@@ -14,8 +14,8 @@
 //   keys that expire       Clocks, Expiry
 //   this node's health     Leadership, DiskSpace, Damage
 //
-// The parts share the Context, and the questions that their headers answer. What they want done
-// they put into one Effects.
+// The components share one Context, query each other through their public methods, and add the I/O
+// that they need to one Effects.
 //
 // Pure: no thread, clock, socket, disk or hidden randomness, so that the simulator runs the same
 // code.
@@ -80,24 +80,24 @@ class Node {
     SystemGroup::Options system;
     RequestLimits limits;
 
-    // Between two tries of an operation for which nobody could be found.
+    // The retry interval for an operation that found no reachable owner.
     Duration retry_every = std::chrono::milliseconds(10);
 
     // How long an operation waits for a majority that is not reachable before it is refused.
     Duration majority_timeout = std::chrono::milliseconds(200);
 
-    // A write to the log that takes longer makes this node give its leadership away, and not take
-    // any for `stall_pause`.
+    // If a log write takes longer than `stalled_after`, the node hands over all its leaderships and
+    // accepts none for `stall_pause`.
     Duration stalled_after = std::chrono::milliseconds(500);
     Duration stall_pause = std::chrono::seconds(10);
 
-    // How often replicas that are out of touch with their groups ask for them.
+    // How often a replica that has lost contact with its group asks whether it is still a member.
     Duration inquire_every = std::chrono::seconds(1);
 
     // What start-up found on the disk; replicas and tombstones of this shard only.
     std::vector<RecoveredReplica> recovered;
     std::map<PartitionId, ReplicaId> tombstones;
-    std::optional<topology::IncarnationTable> incarnations;  // nullopt: none were kept.
+    std::optional<topology::IncarnationTable> incarnations;  // nullopt: no record on disk.
   };
 
   Node(Options options, Instant now);
@@ -105,29 +105,28 @@ class Node {
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
 
-  // Time passed: beats, suspects, campaigns, expires. Call at NextWakeAt(), early calls are
-  // harmless.
+  // Runs the timers for heartbeats, failure detection, elections and deadlines. Call at
+  // NextWakeAt(); earlier calls are harmless.
   void Advance(Instant now);
 
-  // What the machine's wall clock shows. Call before the first event, and with every Advance().
+  // Reports the machine's wall clock. Call before the first event, and with every Advance().
   void OnWallClock(UnixMillis wall, Instant now);
 
-  // A client asks. `budget`: the time it allows; nullopt: it gave none. `waited`: for this call.
+  // A client's request. `budget`: its timeout, if any. `waited`: the time that it was queued.
   void OnCall(CallId call, Operation operation, std::optional<Duration> budget, Instant now,
               Duration waited = {});
 
-  // A message from another shard of this node.
   void OnShardMessage(ShardMessage message, Instant now);
 
-  // Founding, of the first shard only.
+  // Events of founding or joining a cluster. Only the first shard gets these.
   void OnHello(topology::HelloId id, const topology::HelloRequest& request, Instant now);
   void OnHelloAnswer(const std::string& name, const topology::HelloResponse& response, Instant now);
   void OnBound(Instant now);
   void OnTopologyStored(Instant now);
   void OnIncarnationsStored(Instant now);
 
-  // Links, to all shards. A frame is dropped, and said so, if its envelope is not for this node or
-  // not from `peer`.
+  // Events of peer connections, which every shard gets. OnFrame() logs and drops a frame whose
+  // envelope is not addressed to this node or is not from `peer`.
   void OnLinkUp(NodeId peer, Instant now);
   void OnLinkDown(NodeId peer, Instant now);
   void OnRefused(NodeId peer, Instant now);
@@ -136,7 +135,7 @@ class Node {
   // These forwards were never sent: the queue to the peer was full.
   void OnNotSent(const std::vector<uint64_t>& forward_ids, Instant now);
 
-  // Disk. OnDurable: everything up to the group's write of this number.
+  // Results of disk work. OnDurable(): the group's writes up to `number` are on disk.
   void OnDurable(GroupId group, uint64_t number, Instant now);
   void OnApplied(const partition::Applied& applied, Instant now);
   void OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value, Instant now);
@@ -148,43 +147,42 @@ class Node {
                    Instant now);
   void OnChunkWritten(partition::StreamId stream, NodeId peer, bool ok, Instant now);
 
-  // `keys`: of the partition, as it is now; an error: what was to be installed is not there.
+  // `keys`: the partition's new key count, or an error if the snapshot is missing or outdated.
   void OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot,
                    StatusOr<uint64_t> keys, Instant now);
 
-  // `took`: of the applier's time.
+  // `took`: the time that the applier thread spent on the sweep.
   void OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took, Instant now);
 
-  // The data of a replica that was removed is gone, durably.
+  // The data of a removed replica is durably deleted.
   void OnDropped(PartitionId partition, Instant now);
 
-  // `used_bytes`: by kvd's own files; `disk`: the whole that they are on.
+  // `used_bytes`: the size of kvd's own files. `disk`: the file system that holds them.
   void OnDisk(uint64_t used_bytes, const topology::Disk& disk, const Headroom& headroom,
               Instant now);
 
-  // The store has found damage by itself, not in a read that the node asked for.
+  // The store has found corruption by itself, outside any read that the node requested.
   void OnDamage(const Status& status, Instant now);
 
-  // Membership of the groups led here. A step may hold anything; what is not possible now is
-  // refused with nothing changed, but for a leader that is to go, which hands its place over.
+  // Changes the members of a group that is led here. A step that is invalid or not possible now is
+  // refused and changes nothing, except that a leader that is to be removed hands over leadership.
   [[nodiscard]] StepResult OnStep(const Step& step, Instant now);
   [[nodiscard]] std::vector<GroupReport> Reports() const { return lifecycle_.Reports(); }
 
-  // Passes a step to the leader of its group: another node, or this one. The answer is an effect.
+  // Sends a step to its group's leader, which may be this node. See Effects::step_answers.
   void SendStep(NodeId leader, const Step& step, Instant now);
 
-  // Operator. Draining: leadership is handed over, and peers are told, at once; after
-  // StopAccepting() what comes is refused. GiveUp() answers what is underway as if its time were
-  // over.
+  // StartDraining() hands over all leaderships and notifies the peers at once. StopAccepting()
+  // refuses new requests. GiveUp() answers all requests in flight as if they had timed out.
   void SetLimits(const RequestLimits& limits) { admission_.SetLimits(limits); }
   void StartDraining(Instant now);
   void StopAccepting() { admission_.Close(); }
   void GiveUp(Instant now);
 
-  // True when nothing accepted is unanswered.
+  // True if no accepted request is still in flight.
   [[nodiscard]] bool IsIdle() const { return table_.empty(); }
 
-  // True when no partition that another node could lead is led here.
+  // True if this node leads no partition that another node could lead.
   [[nodiscard]] bool HasHandedOver() const { return leadership_.HasHandedOver(); }
 
   [[nodiscard]] Effects TakeEffects();
@@ -194,22 +192,21 @@ class Node {
   [[nodiscard]] const topology::Topology* topology() const { return context_.topology; }
   [[nodiscard]] const Replicas* replicas() const { return replicas_ ? &*replicas_ : nullptr; }
 
-  // How many batches of its log a member was heard to hold, since this node runs.
+  // The number of log batches that `member` last reported as durable; 0: no report in this run.
   [[nodiscard]] uint64_t HeardLogOf(const Uuid& member) const {
     return incarnations_.HeardLogOf(member);
   }
 
-  // As this shard sees it: see Merge().
+  // These three return this shard's view only; Merge() combines the views of all shards.
   [[nodiscard]] ClusterView ViewCluster(Instant now) const;
 
-  // Likewise; nullopt before founding.
+  // Returns nullopt before the cluster is founded.
   [[nodiscard]] std::optional<RingView> ViewRing(Instant now) const;
 
-  // Likewise.
   [[nodiscard]] Counts CountsAt(Instant now) const;
 
  private:
-  // A topology came into force: the first one, with which everything else begins, or a newer one.
+  // Called when a topology takes effect: the first one, which starts the node, or a newer one.
   void OnTopology(Instant now);
   void Adopt(Instant now);
   void AdoptNext(Instant now);
@@ -220,7 +217,7 @@ class Node {
   void OnHealth(const heartbeat::HealthChange& change, Instant now);
   void Beat(Instant now);
 
-  // Carries out what the parts want of one another, until nothing follows from anything.
+  // Passes pending work between the components until none is left.
   void Settle();
   void SettleReplicas();
   void SettleSystemGroup();
@@ -231,8 +228,8 @@ class Node {
   Effects effects_;
   PeerOutbox outbox_;
   topology::Founding founding_;
-  std::optional<Peers> peers_;        // From founding on.
-  std::optional<Replicas> replicas_;  // Likewise.
+  std::optional<Peers> peers_;        // nullopt before founding.
+  std::optional<Replicas> replicas_;  // nullopt before founding.
   Snapshots snapshots_;
   SystemGroup system_;
   PeerIncarnations incarnations_;
@@ -260,7 +257,7 @@ class Node {
   ScanExecutor scan_executor_{context_, effects_, peers_, replicas_, expiry_, requests_, scans_};
 };
 
-// The options of each of the `count` shards of a node, of those of the whole.
+// Splits the options of a whole node into those for each of its `count` shards.
 [[nodiscard]] std::vector<Node::Options> Divide(Node::Options options, uint32_t count);
 
 }  // namespace kvd::node

@@ -1,4 +1,4 @@
-// What Node shows of itself and of the cluster.
+// The methods by which Node reports its view of itself and of the cluster.
 
 #include "server/node/node.h"
 
@@ -10,7 +10,7 @@
 namespace kvd::node {
 namespace {
 
-// Before founding the cluster file is all there is to show.
+// Before founding, the only known nodes are those in the cluster file.
 std::vector<NodeView> ListedNodes(const topology::Founding::Options& options,
                                   const topology::Founding& founding) {
   std::vector<NodeView> nodes = {{.card = options.self}};
@@ -32,8 +32,8 @@ uint32_t PositionOf(const topology::Topology& topology, NodeId id) {
   return static_cast<uint32_t>(topology.Find(id) - topology.members.data());
 }
 
-// Of every node, how many replicas the ring wants there, and how many partitions of this shard it
-// owns.
+// Counts for every node the replicas that the ring assigns to it, and how many of this shard's
+// partitions it owns.
 void CountReplicas(const Context& context, const RoutingTable& routes,
                    std::vector<NodeView>& nodes) {
   const topology::Topology& topology = *context.topology;

@@ -1,5 +1,5 @@
-// What a node wants done. server/driver carries it out, and reports back
-// through the node's On...() methods.
+// The I/O that a node requests. server/driver performs it, and reports the results through the
+// node's On...() methods.
 //
 // Pure values.
 #pragma once
@@ -32,14 +32,14 @@ struct ReadJob {
   bool omit_value = false;  // Only the version is asked for.
 };
 
-// Read what a follower misses from the log, then call OnFetched().
+// Read the log entries that a follower lacks, then call OnFetched().
 struct FetchJob {
   PartitionId partition;
   raft::Fetch fetch;
 };
 
-// Snapshots, for partition::Transfers. Read the next chunk of a stream, then call OnChunkRead();
-// end a stream; write a chunk that arrived, then call OnChunkWritten().
+// Snapshot transfer jobs for partition::Transfers. ChunkRead reads the next chunk to send and ends
+// with OnChunkRead(). ChunkWrite stores a received chunk and ends with OnChunkWritten().
 struct ChunkRead {
   partition::StreamId stream;
   PartitionId partition;
@@ -52,20 +52,20 @@ struct ChunkWrite {
   std::string bytes;
 };
 
-// Let the partition be what was received, then call OnInstalled().
+// Replace the partition's data by the received snapshot, then call OnInstalled().
 struct InstallJob {
   PartitionId partition;
   raft::SnapshotPoint snapshot;
 };
 
-// A member to keep a link with. Of a pair, the one with the lower id dials.
+// A member to keep a connection with. Of two nodes, the one with the lower id dials.
 struct LinkTarget {
   NodeId id;
   Uuid uuid;
   std::string name;
   std::string peer_address;
   bool dial = false;
-  std::string other_address = {};  // Where it may be too; empty: nowhere else.
+  std::string other_address = {};  // An alternative peer address; empty if none.
 
   friend bool operator==(const LinkTarget&, const LinkTarget&) = default;
 };
@@ -73,15 +73,15 @@ struct LinkTarget {
 struct LinkSet {
   Uuid cluster_id;
   std::vector<LinkTarget> targets;
-  std::vector<topology::Removed> removed = {};  // Who is told so if it dials.
+  std::vector<topology::Removed> removed = {};  // Former members; refused if they dial.
 };
 
 // A message from one shard of a node to another.
 struct ShardMessage {
-  std::optional<topology::Topology> topology;              // On the disk, and in force from now on.
-  std::optional<topology::IncarnationTable> incarnations;  // Of the other nodes, on the disk.
+  std::optional<topology::Topology> topology;              // Already durable; takes effect now.
+  std::optional<topology::IncarnationTable> incarnations;  // Of the other nodes; durable.
   Membership membership;
-  bool damaged = false;  // See Damage.
+  bool damaged = false;  // The node's data is corrupt; see the class Damage.
   std::vector<ScanOrder> scan_orders = {};
   std::vector<ScanResult> scan_results = {};
 };
@@ -105,40 +105,40 @@ struct Effects : DiskJobs {
   // To be made durable in this order. OnDurable() reports the number of each group's last write.
   std::vector<raft::Write> appends;
 
-  // May be done in any order with all other work on the disk.
+  // Need no ordering with any other disk work.
   std::vector<ScanJob> scans;
 
-  // What leaders of groups answered to steps that this node sent.
+  // The group leaders' replies to membership steps that this node sent.
   std::vector<StepAnswer> step_answers;
 
-  // Entries the log may forget. The replicas know already.
+  // Log prefixes to delete. The local replicas have already been updated.
   std::vector<storage::Log::Prefix> truncations;
 
   std::vector<CallAnswer> answers;
   std::vector<std::pair<NodeId, Frame>> frames;
 
-  // Hello calls, answers to them, and what must be durable before OnBound() and OnStored().
+  // Hello requests and responses, and the records to store before OnBound() or OnTopologyStored().
   topology::FoundingEffects founding;
 
-  // A record to be made durable, then OnIncarnationsStored().
+  // The other nodes' incarnations. Make the record durable, then call OnIncarnationsStored().
   std::optional<std::string> incarnations;
 
-  // The disk of this node is older than what the node has said, for this reason: nothing on it may
-  // be used any more, and nothing else of this be carried out.
+  // Set, with the reason, if the disk has lost writes that the node acknowledged. The data must not
+  // be used again, and no other effect may be carried out.
   std::optional<std::string> condemned;
 
-  // This node is no member any more: everything it held is elsewhere. It has to stop.
+  // The node was removed from the cluster and its data has moved to other nodes. It must stop.
   bool removed = false;
 
-  // The data is damaged, and the cluster can do without it: the node should start anew with an
-  // empty data directory. Repeated for as long as that is so.
+  // The data is corrupt and the cluster can spare it, so the node should restart with an empty data
+  // directory. Set repeatedly while that holds.
   bool renew = false;
 
-  // The members changed: keep links with exactly these, once the messages between shards are
-  // delivered.
+  // Set if the members changed: keep links with exactly these nodes. Apply this after delivering
+  // `shard_messages`.
   std::optional<LinkSet> links;
 
-  // For the other shards of this node: OnShardMessage(), in this order.
+  // Messages for the other shards of this node, to be delivered in order to OnShardMessage().
   std::map<uint32_t, ShardMessage> shard_messages;
 
   std::vector<LogLine> log;

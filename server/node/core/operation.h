@@ -33,7 +33,7 @@ using partition::Written;
 struct Found {
   std::string value;
   Version version = 0;
-  UnixMillis expires_at = 0;  // 0: never.
+  UnixMillis expires_at = 0;  // 0: the key never expires.
   uint64_t expires_in_ms = 0;
 
   friend bool operator==(const Found&, const Found&) = default;
@@ -49,7 +49,7 @@ struct Get {
 
 using Operation = std::variant<Get, Command, Administer, Scan, ScanPart>;
 
-// How metrics and the slow log name an operation. The names are released.
+// How metrics and the slow log name an operation. The names are a stable interface.
 enum class Kind : uint8_t { kGet, kPut, kDelete, kIncrement, kBatch, kWrite, kScan, kAdmin };
 inline constexpr std::array<std::string_view, 8> kKindNames = {
     "get", "put", "delete", "increment", "batch", "write", "scan", "admin"};
@@ -93,9 +93,9 @@ using Result =
 struct Answer {
   Result result;
   PartitionId partition;
-  std::string owner = {};  // Its name; empty for a refusal.
+  std::string owner = {};  // The name of the serving node; empty for a refusal.
   uint32_t hops = 0;
-  std::optional<Duration> stale_by = {};  // How far a stale read may lag at most.
+  std::optional<Duration> stale_by = {};  // An upper bound on a stale read's lag.
 };
 
 }  // namespace kvd::node

@@ -1,5 +1,5 @@
-// Every operation a node has accepted and not yet answered: what it is, whose it is, where it
-// stands, when its time is up, and how many bytes all of them hold.
+// Holds every operation that a node has accepted and not yet answered, with its origin, stage and
+// deadline, and counts the memory of all of them.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -22,36 +22,36 @@
 
 namespace kvd::node {
 
-// An accepted operation.
+// Identifies an accepted operation.
 using Ticket = Id<struct TicketTag, uint64_t>;
 
-// A client call, named by whoever posted it.
+// Identifies a client's call. The caller of Node::OnCall() chooses the value.
 using CallId = Id<struct CallIdTag, uint64_t>;
 
-// A peer's forward.
+// The request was forwarded by a peer.
 struct ForwardOrigin {
   NodeId peer;
   uint64_t id = 0;
-  bool relay = false;  // This node is to find the owner, as for a client.
+  bool relay = false;  // This node may forward the request again, to the owner.
 };
 
-// The leader of the system group itself: served here, or not at all.
+// The request comes from the system group's leader on this node, and is never forwarded.
 struct SystemOrigin {
   uint64_t number = 0;
 };
 
-// A scan that this node gathers.
+// The request is part of a scan that this node gathers.
 struct ScanOrigin {
   Ticket scan;
 };
 
-// Where a request stands.
+// What a request is currently waiting for.
 enum class Stage : uint8_t {
-  kWaiting,     // Nobody who could serve it is known or reachable: tried again soon.
-  kForwarded,   // With the owner, as far as we know.
-  kLog,         // Proposed here.
-  kConfirming,  // That its owner, this node, still is it.
-  kReading,     // Its value is on the way.
+  kWaiting,     // No node that can serve the request is known and reachable; retried soon.
+  kForwarded,   // Sent to the presumed owner.
+  kLog,         // Proposed to the local Raft log.
+  kConfirming,  // A read waits for a majority to confirm this node's leadership.
+  kReading,     // The store is being read.
 };
 inline constexpr size_t kStages = static_cast<size_t>(Stage::kReading) + 1;
 
@@ -60,26 +60,26 @@ struct Request {
   Operation operation;
   PartitionId partition{};
   uint64_t bytes = 0;
-  Duration budget{};  // What the caller allowed, for messages.
-  Duration waited{};  // Until it was accepted.
+  Duration budget{};  // The caller's timeout, for error messages.
+  Duration waited{};  // Time spent queued before the request was accepted.
   Instant accepted;
   Instant deadline;
 
   Stage stage = Stage::kWaiting;
-  Instant since = {};                        // It stands there,
-  std::array<Duration, kStages> stood = {};  // and before that, at each.
-  Index entry = 0;                           // That was proposed for it last; 0: none was.
-  NodeId owner = {};                         // Who works on it, or did last; 0: nobody yet.
-  uint32_t tries = 0;                        // Forwards, so far.
-  bool maybe_applied = false;                // A try was lost: it may have been applied.
-  bool relayed = false;                      // The last forward went by way of another node.
-  bool own_id = false;                       // Its request id is the node's, not the client's.
-  bool met_damage = false;                   // The replica here cannot serve it.
-  bool answered = false;                     // Its time was up while the disk was at it.
+  Instant since = {};                        // When the current stage began.
+  std::array<Duration, kStages> stood = {};  // Time spent in each stage before `since`.
+  Index entry = 0;                           // The log index of the latest proposal; 0: none.
+  NodeId owner = {};                         // The node that serves or last served it; 0: none yet.
+  uint32_t tries = 0;                        // How often the request was forwarded.
+  bool maybe_applied = false;                // An earlier attempt may have been applied.
+  bool relayed = false;                      // The last forward went through a relay node.
+  bool own_id = false;                       // This node, not the client, chose the request id.
+  bool met_damage = false;                   // A read of the local replica hit corrupt data.
+  bool answered = false;                     // Timed out and answered; disk work is still pending.
   std::optional<Duration> stale_by = {};
 
-  // Of a read: the partition's time when it went to the store, and the end of a value that it has
-  // had to wait for; 0: none.
+  // For reads. `read_at` is the partition's time when the store was read. `awaited_expiry` is an
+  // expiry time that the read waited for the partition's time to reach; 0: none.
   UnixMillis read_at = 0;
   UnixMillis awaited_expiry = 0;
 
@@ -92,7 +92,7 @@ struct Request {
     return get != nullptr && get->stale;
   }
 
-  // What makes it safe to send a write again; nullptr: there is no such id.
+  // The request id, which makes a write safe to retry; nullptr if there is none.
   [[nodiscard]] const RequestId* id() const {
     const auto* command = std::get_if<Command>(&operation);
     return command != nullptr && command->id ? &*command->id : nullptr;
@@ -105,56 +105,55 @@ struct Request {
   }
   [[nodiscard]] bool is_system() const { return std::holds_alternative<SystemOrigin>(origin); }
 
-  // How long it has been at a stage, all in all.
+  // The total time that the request has spent in the stage `which`.
   [[nodiscard]] Duration TimeAt(Stage which, Instant now) const {
     const Duration before = stood.at(static_cast<size_t>(which));
     return which == stage ? before + (now - since) : before;
   }
 };
 
-// Whether a partition has decided: its record answers every copy of the request that is still on
-// its way in the same way. Anything else, while an earlier try may be applied, is no answer.
+// Whether `result` is final: the partition has recorded it, and gives it to every other attempt.
+// Any other result leaves the outcome unknown if an earlier attempt may have been applied.
 [[nodiscard]] bool IsDecision(const Request& request, const Result& result);
 
 class RequestTable {
  public:
-  // Tickets are numbers of `shard` and count up from above `last_ticket`: ids of forwards, which
-  // must not repeat across restarts, or a late reply to an earlier run would answer this one.
+  // Tickets encode `shard` and start above `last_ticket`. They serve as ids of forwards, and must
+  // not repeat across restarts, or a late reply could be matched to the wrong request.
   explicit RequestTable(Shard shard = {}, uint64_t last_ticket = 0)
       : shards_(shard.count), next_ticket_(shard.NumberAbove(last_ticket)) {}
 
-  // Accepts a request. It waits.
+  // Adds a request in the stage kWaiting.
   Ticket Add(Request request);
 
-  // nullptr: it was answered. The pointer is good until it is taken out.
+  // Returns nullptr if the request has been removed. The pointer is valid until then.
   [[nodiscard]] Request* Find(Ticket ticket);
 
-  // Moves a request to another stage.
   void Move(Ticket ticket, Stage stage, Instant now);
 
-  // The request holds so many bytes more, until it is taken out.
+  // Charges `bytes` of additional memory to the request until it is removed.
   void Reserve(Ticket ticket, uint64_t bytes);
 
-  // Expire() passes the request by. The caller answers it in time.
+  // Exempts the request from Expire(). The caller must answer it in time.
   void ClearDeadline(Ticket ticket) { deadlines_.erase({requests_.at(ticket).deadline, ticket}); }
 
-  // Gives a write the sequence under which this node may retry it until it is taken out. Sequences
-  // count up from 1 in the order in which they are used: what is said to be done was used before.
+  // Allocates a sequence number for a write whose request id this node chooses. Numbers count up
+  // from 1, and count as unfinished for DoneBelow() until the request is removed.
   [[nodiscard]] uint64_t UseOwnId(Ticket ticket);
 
-  // Nobody will send anything again under a sequence below.
+  // No write with a lower sequence number from UseOwnId() will be sent again.
   [[nodiscard]] uint64_t DoneBelow() const;
 
-  // Takes out what is done; nullopt if it is not there (any more). It is to be answered unless it
-  // says that it was.
+  // Removes and returns a request; nullopt if it is not in the table. The caller must answer it
+  // unless Request::answered is set.
   [[nodiscard]] std::optional<Request> Take(Ticket ticket);
 
-  // What is to be answered because its deadline is at or before `now`, in order of deadline. What
-  // the disk is at stays, answered, until that is done: it still holds memory, which must be
-  // counted. The rest is taken out. These are copies, so they come a few at a time.
+  // Returns the next few requests whose deadline is at or before `now`, earliest first, for the
+  // caller to answer. Waiting and forwarded requests are removed. The others stay, marked as
+  // answered, until their local work is done, because their memory must still be counted.
   [[nodiscard]] std::vector<Request> Expire(Instant now);
 
-  // Everything that waits, in order of ticket; or what waits for one partition.
+  // The requests in the stage kWaiting, in ticket order: all, or those for one partition.
   [[nodiscard]] std::vector<Ticket> Waiting() const;
   [[nodiscard]] std::vector<Ticket> WaitingFor(PartitionId partition) const;
 
@@ -163,7 +162,7 @@ class RequestTable {
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
   [[nodiscard]] bool empty() const { return requests_.empty(); }
 
-  // Instant::max() if there is none.
+  // Instant::max() if no request has a deadline.
   [[nodiscard]] Instant NextDeadline() const;
 
  private:
@@ -171,7 +170,7 @@ class RequestTable {
   absl::btree_set<std::pair<PartitionId, Ticket>> waiting_;
   absl::btree_set<std::pair<Instant, Ticket>> deadlines_;
   std::map<Ticket, uint64_t> own_ids_;
-  std::set<uint64_t> own_sequences_;  // The same.
+  std::set<uint64_t> own_sequences_;  // The values of own_ids_, sorted.
   uint64_t next_sequence_ = 1;
   uint64_t bytes_ = 0;
   const uint32_t shards_;

@@ -1,4 +1,4 @@
-// What the parts of a node, its shards and its driver hand each other to serve scans.
+// The messages and jobs by which a node's components, its shards and its driver serve scans.
 //
 // Pure values.
 #pragma once
@@ -13,18 +13,18 @@
 
 namespace kvd::node {
 
-// From the first shard to another: gather the page from your partitions.
+// Sent by the first shard to have another shard gather a page from its own partitions.
 struct ScanOrder {
   Ticket ticket;
   Scan scan;
   Instant deadline;
 };
 
-// The page or the refusal that came of a ScanPart, or of a ScanOrder.
+// The page or the refusal that resulted from a ScanPart or a ScanOrder.
 struct ScanResult {
-  Ticket ticket;  // Of the scan.
+  Ticket ticket;  // Identifies the client's scan.
   Result result;
-  std::vector<PartitionId> asked = {};  // By the part.
+  std::vector<PartitionId> asked = {};  // The partitions that the ScanPart covered.
 };
 
 // Work for ScanGatherer and ScanExecutor. It is queued, so that they are never re-entered.
@@ -36,7 +36,7 @@ struct ScanInbox {
   [[nodiscard]] bool empty() const { return scans.empty() && parts.empty() && results.empty(); }
 };
 
-// Call ScanSnapshots::Read(), then OnScanned(). After the deadline an empty ScanRead will do.
+// Call ScanSnapshots::Read(), then OnScanned(). After the deadline, an empty ScanRead suffices.
 struct ScanJob {
   Ticket ticket;
   ScanQuery query;

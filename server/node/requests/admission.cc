@@ -87,7 +87,7 @@ std::optional<Refusal> RefuseTooNew(const Operation& operation,
   return std::nullopt;
 }
 
-// Names end up in the topology, which every node keeps.
+// Limits the length of names, because they are stored in the topology on every node.
 std::optional<Refusal> RefuseName(std::string_view field, const std::string& text, size_t most) {
   if (text.size() <= most && IsUtf8(text)) return std::nullopt;
   return BadRequest(field, fmt::format("{} is not UTF-8 of at most {} bytes", field, most));
@@ -153,7 +153,7 @@ std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t in
   }
   if (auto refusal = RefuseSizes(operation)) return refusal;
   if (auto refusal = RefuseTooNew(operation, *context_.topology)) return refusal;
-  // A shard's part of the limit may be less than one operation, so an idle shard admits any.
+  // An idle shard admits any size, because its share of the limit may be below one operation.
   const uint64_t most = limits_.max_inflight_bytes / context_.shard.count;
   const bool is_alone = in_flight == 0;
   if (is_alone || in_flight + SizeOf(operation) <= most) return std::nullopt;

@@ -1,5 +1,5 @@
-// Decides which operations a node takes on: those that are well formed and within the limits, while
-// it serves and has memory for them.
+// Decides which operations a node accepts: those within the size limits, as long as the node is
+// serving and has memory for them.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -17,15 +17,15 @@
 
 namespace kvd::node {
 
-// What may change while the node runs.
+// The limits on requests. They can be changed at run time.
 struct RequestLimits {
   uint64_t max_key_bytes = 4096;
   uint64_t max_value_bytes = 1U << 20U;
-  uint64_t max_inflight_bytes = 256U << 20U;  // Dealt among shards; each lets one alone in.
+  uint64_t max_inflight_bytes = 256U << 20U;  // Split evenly among the shards.
   Duration request_default = std::chrono::seconds(2);
   Duration request_max = std::chrono::seconds(30);
 
-  // Operations that take at least this long are told in the log; 0: none is.
+  // Operations that take at least this long are logged; 0 disables the slow log.
   Duration slow = std::chrono::milliseconds(500);
 };
 
@@ -37,14 +37,14 @@ class Admission {
   void SetLimits(const RequestLimits& limits) { limits_ = limits; }
   [[nodiscard]] const RequestLimits& limits() const { return limits_; }
 
-  // From now on every operation is refused: the node stops, or is no member any more.
+  // Refuses all further operations, because the node is stopping or was removed.
   void Close() { is_open_ = false; }
 
-  // Why the operation is not taken on; nullopt: it is. `in_flight`: bytes of all accepted
+  // Returns a refusal, or nullopt to accept the operation. `in_flight`: the bytes of all accepted
   // operations.
   [[nodiscard]] std::optional<Refusal> Refuse(const Operation& operation, uint64_t in_flight) const;
 
-  // Likewise, of what a peer forwards.
+  // Checks an operation that `peer` has forwarded, including its partition.
   [[nodiscard]] std::optional<Refusal> Refuse(NodeId peer, const Forward& forward,
                                               uint64_t in_flight) const;
 

@@ -59,12 +59,12 @@ void GetExecutor::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredVa
   router_.Finish(ticket, Found{.value = std::move(found.value), .version = found.version});
 }
 
-// The clock may delay a read, but never decides it: if the clock has passed the expiry time and the
-// log has not, the owner has the log catch up, and reads again. It does so once, because a value
-// that is found then was written during this call.
+// The clock may delay a read, but never decides its result. If the clock has passed the expiry time
+// and the log has not, the owner advances the log's time and reads again. Once is enough, because a
+// value that the second read finds was written during this call.
 //
-// Only the time from before the read says that the value has expired. Under a later one, the key
-// may have been renewed in between.
+// Expiry is checked against the partition's time from before the read. By a later time, the key may
+// already have been renewed.
 void GetExecutor::OnReadExpiring(Ticket ticket, storage::StoredValue found) {
   Request& request = *requests_.Find(ticket);
   const UnixMillis end = found.expires_at;

@@ -6,12 +6,12 @@
 namespace kvd::node {
 namespace {
 
-// About what a round trip takes under load.
+// Roughly one round trip under load.
 constexpr Duration kGatherFor = std::chrono::milliseconds(2);
 
 }  // namespace
 
-// A round that takes long does not hold up the next one for more than kGatherFor.
+// A slow round delays the next one by at most kGatherFor.
 std::vector<Ticket> ReadConfirmations::Begin(Instant now) {
   begun_ = now;
   begin_at_ = now + kGatherFor;

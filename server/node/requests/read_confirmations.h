@@ -2,8 +2,8 @@
 // round of messages at a time confirms them, for all groups together: reads that arrive during a
 // round share the next one.
 //
-// Under load a round asks only as many voters as it needs, which halves the frames with three
-// replicas. If their answers are late, all voters are asked, and so are they for a while after.
+// Under load, a round is thrifty: it asks only a bare majority, which halves the frames with three
+// replicas. If those replies are late, all voters are asked, also for the next kAskAllFor.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -23,32 +23,31 @@ namespace kvd::node {
 
 class ReadConfirmations {
  public:
-  static constexpr size_t kManyReads = 4;  // Of one round.
+  static constexpr size_t kManyReads = 4;  // A round with this many reads may be thrifty.
   static constexpr Duration kLateAfter = std::chrono::milliseconds(10);
   static constexpr Duration kAskAllFor = std::chrono::milliseconds(100);
 
-  // The read is to be confirmed by the next round.
   void Add(Ticket read) { next_.push_back(read); }
 
-  // Whether there are reads for another round, and the last one is over or has taken long.
+  // Whether reads are waiting, and the previous round has finished or is taking too long.
   [[nodiscard]] bool MayBegin(Instant now) const {
     return !next_.empty() && (in_flight_.empty() || now >= begin_at_);
   }
 
-  // Begins a round, and answers its reads. Each is to be asked about under the id from Await().
+  // Begins a round and returns its reads. Pass each to Await() to get its Raft read id.
   [[nodiscard]] std::vector<Ticket> Begin(Instant now);
   [[nodiscard]] raft::ReadId Await(Ticket read);
 
   // Whether the latest round is to ask a bare majority.
   [[nodiscard]] bool is_thrifty() const { return is_thrifty_; }
 
-  // True once when the voters that were left out have to be asked after all.
+  // Returns true, once, when a thrifty round is late and the remaining voters must be asked.
   [[nodiscard]] bool TakeLate(Instant now);
 
-  // The read was confirmed, or cannot be. nullopt: it does not wait any more.
+  // Removes a read that was confirmed or has failed. nullopt: it was removed before.
   [[nodiscard]] std::optional<Ticket> End(raft::ReadId id);
 
-  // Takes out every read for which `is_over`.
+  // Removes every read for which `is_over` returns true.
   template <typename Predicate>
   void Remove(const Predicate& is_over) {
     absl::erase_if(in_flight_, [&](const auto& each) { return is_over(each.second.read); });
@@ -71,7 +70,7 @@ class ReadConfirmations {
   Instant begun_;
   Instant thrifty_from_ = Instant::min();
   bool is_thrifty_ = false;
-  bool has_left_out_ = false;  // Some read that is under way may be of a thrifty round.
+  bool has_left_out_ = false;  // A read in flight may belong to a thrifty round.
   uint64_t last_id_ = 0;
 };
 

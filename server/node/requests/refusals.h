@@ -1,5 +1,5 @@
-// What a node answers when it took a request on and cannot serve it. A write of which some try may
-// have been applied is never refused: its outcome is unknown.
+// The errors for requests that a node has accepted but cannot serve. If any attempt of a write may
+// have been applied, the error is always OUTCOME_UNKNOWN.
 //
 // Pure functions.
 #pragma once
@@ -20,17 +20,17 @@ namespace kvd::node {
 [[nodiscard]] Refusal RefusalOf(Reason reason, PartitionId partition, std::string message,
                                 std::map<std::string, std::string> metadata = {});
 
-// The caller does not wait for the answer any more: serving the request would only delay others.
+// The caller's timeout passed before the request was accepted.
 [[nodiscard]] Refusal TooLate(const Context& context);
 
-// A write may be applied or not. `what` happened.
+// The write may or may not be applied. `what` describes the cause.
 [[nodiscard]] Refusal OutcomeUnknown(const Context& context, const Request& request,
                                      std::string_view what);
 
-// `peer` sent a result that is none of such an operation.
+// `peer` sent a result of the wrong type for the operation.
 [[nodiscard]] Refusal DoesNotFit(const Context& context, const Request& request, NodeId peer);
 
-// The time of the request is up.
+// The request has reached its deadline.
 [[nodiscard]] Refusal GaveUp(const Context& context, const RoutingTable& routes,
                              const Request& request);
 

@@ -8,7 +8,7 @@
 namespace kvd::node {
 namespace {
 
-// The owner tells an index. The client needs the base that it can send.
+// Converts the log index in a BASE_TOO_OLD refusal into a base that the client can send.
 void ConvertBase(const Context& context, const Request& request, Refusal& refusal) {
   const auto told = refusal.metadata.find("base");
   if (refusal.reason != Reason::kBaseTooOld || told == refusal.metadata.end()) return;
@@ -48,7 +48,7 @@ void RequestAnswers::GiveSystemGroup(const Request& request, const Result& resul
   const uint64_t number = std::get<SystemOrigin>(request.origin).number;
   if (request.is_write()) return system_.OnWritten(number, result, context_.now);
   system_.OnRead(number, result, *context_.topology, context_.now);
-  system_.OnAnnounced(context_.card, context_.now);  // Nobody else announces this node to itself.
+  system_.OnAnnounced(context_.card, context_.now);  // No peer announces the leader's own node.
 }
 
 void RequestAnswers::Advance(Instant now) {

@@ -1,5 +1,5 @@
-// Gives each result to whoever asked: a client, the node that forwarded the request, a scan, or the
-// leader of the system group. Tells in the log which operations were slow.
+// Delivers each result to the origin of its request: a client, the node that forwarded it, a scan,
+// or the leader of the system group. Also logs slow operations.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -33,10 +33,10 @@ class RequestAnswers {
         system_(system),
         scans_(scans) {}
 
-  // Answers a request, unless it says that it was answered.
+  // Answers a request, unless Request::answered is set.
   void Give(const Request& request, Result result);
 
-  // Time passed: tells how many slow operations were only counted.
+  // Logs the number of slow operations whose lines were suppressed, if that is due.
   void Advance(Instant now);
 
  private:
@@ -46,7 +46,7 @@ class RequestAnswers {
   const Context& context_;
   Effects& effects_;
   PeerOutbox& outbox_;
-  const std::optional<Replicas>& replicas_;  // None before founding.
+  const std::optional<Replicas>& replicas_;  // nullopt before founding.
   const RoutingTable& routes_;
   const Admission& admission_;
   SystemGroup& system_;

@@ -10,7 +10,7 @@ namespace {
 constexpr uint64_t kBaseUnitMs = 128;
 constexpr uint64_t kBaseTimeMask = (uint64_t{1} << 38U) - 1;
 
-// Owners whose clocks are behind by less can propose at once.
+// Backdates a base, so that an owner whose clock is behind by less than this accepts it at once.
 constexpr uint64_t kBaseAgeMs = 500;
 
 uint64_t MarkOfCluster(const Uuid& cluster_id) {

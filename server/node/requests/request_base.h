@@ -1,14 +1,13 @@
-// The base that a client gets from Ping for its request ids. It is good for every partition.
+// The base that a client gets from Ping for its request ids. It is valid for every partition.
 //
 // The state machine needs a base to be an index that is below every entry of the request
 // (partition/sessions.h). Clients are given a time instead, a little in the past:
 //
 //   0 | 1 | 24 bits of the cluster id's hash | 38 bits of the time, in units of 128 ms
 //
-// An owner proposes such a request only with a time that is not before its base. All entries of an
-// earlier time are therefore below every entry of the request, and the owner writes the index of
-// one of them into the log (timeline.h). A wrong clock can thus make a base useless, and never
-// unsafe.
+// An owner proposes such a request only with a timestamp at or after the base. Every entry with an
+// earlier timestamp therefore precedes all entries of the request, and the owner logs the index of
+// one of them as the base (timeline.h). A wrong clock can get a write refused, but not repeated.
 //
 // Pure. Threading: values.
 
@@ -23,15 +22,15 @@
 
 namespace kvd::node {
 
-// 0: there is none yet. REQUIRES: founded.
+// Returns 0 if no base can be issued yet. REQUIRES: the cluster is founded.
 [[nodiscard]] uint64_t IssueBase(const Context& context, const Clocks& clocks);
 
-// Any other base is an index, see KeyPlacement::IndexFromBase().
+// Whether `base` holds a time. Any other base is a log index, see KeyPlacement::IndexFromBase().
 [[nodiscard]] inline bool IsIssuedBase(uint64_t base) {
   return base >> 62U == 1;
 }
 
-// 0: another cluster has issued it. REQUIRES: IsIssuedBase().
+// Returns 0 if another cluster issued the base. REQUIRES: IsIssuedBase().
 [[nodiscard]] UnixMillis TimeOfBase(uint64_t base, const Uuid& cluster_id);
 
 }  // namespace kvd::node

@@ -82,7 +82,7 @@ void RequestRouter::OnForward(NodeId peer, Forward forward, Instant now) {
 void RequestRouter::Route(Ticket ticket, Instant now) {
   Request& request = *requests_.Find(ticket);
   Executor& executor = *executors_[request.operation.index()];
-  // Any node gathers a scan.
+  // Any node can gather a scan, so a scan is never forwarded.
   if (request.is_scan()) return executor.Execute(ticket, request);
   const raft::Replica* replica = replicas_->Find(request.partition);
   if (replica != nullptr && replica->role() == raft::Role::kLeader) {
@@ -134,7 +134,7 @@ void RequestRouter::Wait(Ticket ticket, Instant now) {
   retry_at_ = std::min(retry_at_, now + options_.retry_every);
 }
 
-// Without a replica here that hears its group, the index known here may be far behind.
+// Prefers a time as base if no local replica is in contact with the group: its index may be stale.
 uint64_t RequestRouter::OwnBase(PartitionId partition) const {
   const uint64_t issued =
       replicas_->IsInTouch(partition, context_.now) ? 0 : IssueBase(context_, clocks_);
@@ -274,7 +274,7 @@ void RequestRouter::OnDamaged(Ticket ticket, const Status& status) {
                                        context_.card.name, Message(status))));
 }
 
-// In reverse, so that writes are routed again before reads.
+// Calls the executors in reverse order, so that writes are rerouted before reads.
 void RequestRouter::OnReplicaRemoved(PartitionId partition) {
   for (auto executor = executors_.rbegin(); executor != executors_.rend(); ++executor) {
     (*executor)->OnReplicaRemoved(partition);

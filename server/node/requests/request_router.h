@@ -35,7 +35,7 @@ namespace kvd::node {
 class RequestRouter {
  public:
   struct Options {
-    Duration retry_every{};  // For requests that found no reachable owner.
+    Duration retry_every{};  // The retry interval for requests without a reachable owner.
     uint64_t client_id = 0;  // For the request ids that this node gives to writes without one.
   };
 
@@ -60,18 +60,17 @@ class RequestRouter {
   // Call before any request. The executors outlive the router's use.
   void SetExecutors(const Executors& executors) { executors_ = executors; }
 
-  // See Node::OnCall().
   void OnCall(CallId call, Operation operation, std::optional<Duration> budget, Instant now,
               Duration waited);
 
-  // A request that a peer forwards, and its reply to a forward of this node. REQUIRES: founded.
+  // Handle a peer's forward, and a peer's reply to a forward of this node. REQUIRES: founded.
   void OnForward(NodeId peer, Forward forward, Instant now);
   void OnForwardReply(NodeId peer, ForwardReply reply, Instant now);
 
   // These forwards were never sent.
   void OnNotSent(const std::vector<uint64_t>& forward_ids, Instant now);
 
-  // Routes again what was forwarded to `peer`.
+  // Reroutes the requests that were forwarded to `peer`.
   void OnPeerLost(NodeId peer, Instant now);
 
   // A read or write of the system group by its leader, which is on this node. SystemGroup gets the

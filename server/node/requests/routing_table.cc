@@ -13,8 +13,8 @@
 namespace kvd::node {
 namespace {
 
-// Nodes that lost their replica of a partition may name one another as its owner: every fourth try
-// goes by no hint.
+// Nodes that lost their replica of a partition may name one another as its owner. To break such a
+// cycle, every fourth attempt ignores the hints.
 constexpr uint32_t kCircle = 4;
 
 bool IsInCircles(const Request& request) {
@@ -23,8 +23,8 @@ bool IsInCircles(const Request& request) {
 
 }  // namespace
 
-// The replica forgets a leader that it does not hear. Other nodes may still hear that leader, so it
-// is among the hints, too.
+// The local replica forgets a leader that it cannot reach. Other nodes may still reach that leader,
+// so it is kept in hints_ too.
 std::optional<OwnerHint> RoutingTable::OwnerOf(PartitionId partition) const {
   const auto told = hints_.find(partition);
   const raft::Replica* replica = replicas_->Find(partition);
@@ -43,7 +43,7 @@ void RoutingTable::Learn(PartitionId partition, const OwnerHint& hint) {
   if (hint.term >= known.term) known = hint;
 }
 
-// A hint that sent the request to `peer`, which is not the owner and repeats it, is forgotten.
+// Forgets a hint if the node that it names refuses with NOT_OWNER and returns the same hint.
 void RoutingTable::OnReply(PartitionId partition, NodeId peer, const ForwardReply& reply) {
   const auto* refusal = std::get_if<Refusal>(&reply.result);
   const bool not_owner = refusal != nullptr && refusal->reason == Reason::kNotOwner;
@@ -56,9 +56,9 @@ void RoutingTable::OnReply(PartitionId partition, NodeId peer, const ForwardRepl
   }
 }
 
-// Only the node that a client asked sends a request by way of another node, so requests never go in
-// circles. After a few tries in vain it asks any member to find the owner: the nodes that it asked
-// before may not hear those that know.
+// Only the node that the client called may use a relay, so requests cannot loop. After a few failed
+// attempts it asks any member to find the owner, because the nodes tried so far may be cut off from
+// those that know.
 std::optional<RoutingTable::Way> RoutingTable::FindWay(const Request& request) const {
   const bool may_relay = !request.is_forward();
   const auto any = [&]() -> std::optional<Way> {
@@ -76,7 +76,7 @@ std::optional<RoutingTable::Way> RoutingTable::FindWay(const Request& request) c
     const auto relay = may_relay ? FindRelay(owner->node, request.tries) : std::nullopt;
     if (relay) return Way{.to = {.id = {}, .node = *relay}, .relay = true};
   }
-  // A replica here hears of the next owner before any other node could be asked.
+  // A local replica in contact with its group learns the next owner first, so wait for that.
   return knows ? std::nullopt : any();
 }
 
@@ -95,7 +95,7 @@ RoutingTable::Server RoutingTable::GuessServer(PartitionId partition, bool stale
   return on(ring.front().node);
 }
 
-// Not NextLeader(): an owner that was just elected has heard no follower yet.
+// Does not use NextLeader(), because a newly elected owner has not heard from any follower yet.
 bool RoutingTable::HasSuccessor(PartitionId partition) const {
   const raft::Replica* replica = replicas_->Find(partition);
   const auto may_lead = [this](const raft::ReplicaDescriptor& voter) {
@@ -106,12 +106,12 @@ bool RoutingTable::HasSuccessor(PartitionId partition) const {
 
 bool RoutingTable::ServesStaleReads(PartitionId partition) const {
   const LocalReplica* here = replicas_->Get(partition);
-  // A node that has just started reaches nobody yet. It waits for its links instead.
+  // A node that has just started reaches no peer yet, so only peers known to be down count as dead.
   const auto may_be_alive = [this](NodeId node) { return !peers_->IsDown(node, context_.now); };
   return here != nullptr && here->ServesStaleReads(may_be_alive);
 }
 
-// A node that hears `owner` and is heard here; another one with every turn.
+// Returns a reachable node that can itself reach `owner`. `turn` rotates through the candidates.
 std::optional<NodeId> RoutingTable::FindRelay(NodeId owner, uint32_t turn) const {
   std::vector<NodeId> relays;
   for (const NodeId peer : peers_->ids()) {
@@ -121,8 +121,8 @@ std::optional<NodeId> RoutingTable::FindRelay(NodeId owner, uint32_t turn) const
   return relays[turn % relays.size()];
 }
 
-// Another one with every try: the nodes of the ring first, then all members, which may know where
-// the partition went.
+// Picks a different node for each attempt: first the partition's nodes in the ring, then all
+// members, which may know where the partition has moved.
 std::optional<raft::ReplicaDescriptor> RoutingTable::AnyReplica(const Request& request) const {
   const auto& ring = context_.DesiredReplicas(request.partition);
   const auto& members = context_.topology->members;
@@ -138,8 +138,8 @@ std::optional<raft::ReplicaDescriptor> RoutingTable::AnyReplica(const Request& r
   return std::nullopt;
 }
 
-// A replica here knows the voters of the group. Elsewhere the ring has to do, unless an owner is
-// known and reachable.
+// A local replica knows the voters of the group. Without one, the ring approximates them, unless an
+// owner is known and reachable.
 bool RoutingTable::IsHopeless(const Request& request, Instant now) const {
   if (request.maybe_applied || now - request.accepted < majority_timeout_) return false;
   const auto is_alive = [&](NodeId node) {
@@ -157,7 +157,7 @@ bool RoutingTable::IsHopeless(const Request& request, Instant now) const {
   return static_cast<size_t>(up) * 2 <= ring.size();
 }
 
-// An owner that only other nodes hear serves this node by way of them.
+// A partition is not leaderless if its owner can be reached through a relay.
 bool RoutingTable::IsLeaderless(PartitionId partition) const {
   const auto is_alive = [this](NodeId node) { return peers_->IsReachable(node); };
   const LocalReplica* replica = replicas_->Get(partition);

@@ -1,8 +1,8 @@
-// Which node owns a partition, and which way a request for it goes: to the owner, by way of a node
-// that hears the owner if this one does not, or to any member that may know more.
+// Tracks the owner of each partition, and decides where to forward a request: to the owner, to a
+// relay if only other nodes reach the owner, or to any member that may know more.
 //
-// The replica here knows its group's leader best, as long as it is in touch with the group. Beside
-// it counts what other nodes said; of two answers the one of the newer term is right.
+// The best source is the local replica, as long as it is in contact with its group. Other nodes
+// supply hints. If two sources disagree, the one with the newer term wins.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -28,7 +28,7 @@ class RoutingTable {
   // Where to forward a request.
   struct Way {
     raft::ReplicaDescriptor to;
-    bool relay = false;  // `to` is to find the owner, whom this node may not hear.
+    bool relay = false;  // `to` is to forward the request to the owner.
   };
 
   // `majority_timeout`: how long a request waits for a majority that is not reachable before it is
@@ -40,16 +40,16 @@ class RoutingTable {
         peers_(peers),
         replicas_(replicas) {}
 
-  // The owner as far as it is known here; nullopt: it is not.
+  // The last known owner; nullopt if none is known.
   [[nodiscard]] std::optional<OwnerHint> OwnerOf(PartitionId partition) const;
 
-  // Another node, or the replica that was here, names the owner.
+  // Records an owner named by another node or by the local replica.
   void Learn(PartitionId partition, const OwnerHint& hint);
 
-  // `peer` answered a forwarded request for the partition.
+  // Updates the hints from `peer`'s reply to a forwarded request.
   void OnReply(PartitionId partition, NodeId peer, const ForwardReply& reply);
 
-  // nullopt: nobody who could serve the request is known and reachable.
+  // Returns nullopt if no node that could serve the request is known and reachable.
   [[nodiscard]] std::optional<Way> FindWay(const Request& request) const;
 
   // The node, and its shard, that most likely serves a read of the partition.
@@ -68,11 +68,10 @@ class RoutingTable {
   // Whether a replica of the partition is here, and requests cannot get to its owner.
   [[nodiscard]] bool IsLeaderless(PartitionId partition) const;
 
-  // Likewise, and the reason is not a handover that has just begun.
+  // As IsLeaderless(), but false during a leadership transfer that has just begun.
   [[nodiscard]] bool IsUnserved(PartitionId partition, Instant now) const;
 
-  // Why a request for the partition is refused: this node does not own it, and names the owner; or
-  // it has no owner, and names the nodes that are missing.
+  // NotOwner() names the owner, if known. NoMajority() names the unreachable replicas.
   [[nodiscard]] Refusal NotOwner(PartitionId partition) const;
   [[nodiscard]] Refusal NoMajority(PartitionId partition, bool is_write) const;
 
@@ -82,9 +81,9 @@ class RoutingTable {
 
   const Duration majority_timeout_;
   const Context& context_;
-  const std::optional<Peers>& peers_;        // None before founding.
-  const std::optional<Replicas>& replicas_;  // Likewise.
-  std::map<PartitionId, OwnerHint> hints_;   // What others said.
+  const std::optional<Peers>& peers_;        // nullopt before founding.
+  const std::optional<Replicas>& replicas_;  // nullopt before founding.
+  std::map<PartitionId, OwnerHint> hints_;   // Filled by Learn().
 };
 
 }  // namespace kvd::node

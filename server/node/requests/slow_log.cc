@@ -9,15 +9,15 @@
 namespace kvd::node {
 namespace {
 
-// Where an operation was for a while.
+// The time that an operation spent in one stage.
 struct Stay {
   std::string_view field;
   std::string_view where;
   Duration took;
 };
 
-// Of a write whose entry is known the time in the log has parts. It may have been in the log
-// before, of which nothing but the time is left.
+// If the write's log entry is known, its time in the log is split into disk, replication and apply.
+// Time spent on earlier proposals remains as "log_ms".
 std::vector<Stay> StaysOf(const SlowLog::Answered& answered, Instant now) {
   const Request& request = answered.request;
   const auto at = [&](Stage stage) { return request.TimeAt(stage, now); };

@@ -1,7 +1,6 @@
-// Tells the operator which operations took long at this node, and where their time went: one line
-// for each, but only so many of them at a time, so that a disk that hangs does not fill another
-// one. One that was forwarded may be told twice, by the node that was asked and by the owner, with
-// the same key, and the same request id if it has one.
+// Logs the operations that were slow at this node, one line each, with the time per stage. The
+// lines are rate-limited, so that a stalled disk does not flood the log. A forwarded operation may
+// be logged by both the forwarding node and the owner, with the same key and request id.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -20,27 +19,26 @@ namespace kvd::node {
 
 class SlowLog {
  public:
-  // How many lines there are in a row, and how long it takes until there may be as many again.
+  // At most kLines lines are logged per period of kPause.
   static constexpr uint32_t kLines = 10;
   static constexpr Duration kPause = std::chrono::seconds(10);
 
-  // What is known of an operation that is answered now.
   struct Answered {
     const Request& request;
-    std::optional<Proposals::One> entry = {};  // Of a write that was proposed here.
+    std::optional<Proposals::One> entry = {};  // Set for a write that was proposed here.
     std::string_view outcome;                  // "OK", or why it was refused.
-    std::string owner = {};                    // Who works on it, or did; empty: nobody yet.
+    std::string owner = {};                    // The node that served it; empty if none.
     std::string asked_by = {};                 // The node that forwarded it; empty: a client.
   };
 
-  // nullopt: enough was said lately, it is only counted.
+  // Returns the line to log. nullopt: the rate limit is reached, and the operation is only counted.
   [[nodiscard]] std::optional<LogLine> Tell(const Answered& answered, Instant now);
 
-  // Says how many were only counted, once the pause is over; nullopt: none, or not yet.
+  // At the end of a period, returns a line with the number of suppressed lines, if there are any.
   [[nodiscard]] std::optional<LogLine> TellRest(Instant now);
 
  private:
-  Instant until_ = Instant::min();  // Of the pause.
+  Instant until_ = Instant::min();  // The end of the current period.
   uint32_t told_ = 0;
   uint64_t counted_ = 0;
   Duration slowest_{};

@@ -73,7 +73,7 @@ void WriteExecutor::Execute(Ticket ticket, Request& request) {
     return Refuse(ticket, request, *std::move(refusal));
   }
   command.now = expiry_.Now(partition);
-  // This node's own id may have got its base from a wrong clock, before the node was the owner.
+  // A base that this node chose before it became the owner may come from a wrong clock.
   if (request.own_id && !request.maybe_applied) command.id->base = router_.AppliedOf(partition);
   if (command.id && IsIssuedBase(command.id->base)) {
     if (replicas_->Get(partition)->timeline().empty()) return router_.Wait(ticket, now);
@@ -108,13 +108,13 @@ void WriteExecutor::Propose(Ticket ticket, Request& request) {
   Refuse(ticket, request, std::move(refusal));
 }
 
-// This attempt is refused, but an earlier one may have been applied.
+// Refuses the write, or reports an unknown outcome if an earlier attempt may have been applied.
 void WriteExecutor::Refuse(Ticket ticket, const Request& request, Refusal why) {
   if (request.maybe_applied) why = OutcomeUnknown(context_, request, kOwnerLost);
   router_.Finish(ticket, std::move(why));
 }
 
-// See request_base.h.
+// Refuses a request whose base is a time ahead of the partition's; see request_base.h.
 std::optional<Refusal> WriteExecutor::RefuseBase(const Request& request) const {
   const Command& command = std::get<Command>(request.operation);
   if (TimeOfBase(command.id->base, context_.topology->cluster_id) <= command.now) return {};
@@ -126,7 +126,7 @@ std::optional<Refusal> WriteExecutor::RefuseBase(const Request& request) const {
       {{"base", fmt::to_string(router_.AppliedOf(request.partition))}});
 }
 
-// The command keeps an issued base, because the next owner has to look it up for itself.
+// Logs a time-based base as an index. `command` keeps the time, for the next owner to convert.
 std::string WriteExecutor::EncodeForLog(Command& command, PartitionId partition) const {
   if (!command.id || !IsIssuedBase(command.id->base)) return partition::EncodeCommand(command);
   const UnixMillis time = TimeOfBase(command.id->base, context_.topology->cluster_id);
@@ -195,7 +195,7 @@ void WriteExecutor::OnReplicaRemoved(PartitionId partition) {
   pending_.erase(partition);
 }
 
-// This node will not learn whether the entries up to `through` were applied.
+// Retries or fails the writes up to `through`, whose outcome this node will never learn.
 void WriteExecutor::GiveUp(Pending& pending, Index through) {
   auto& writes = pending.writes;
   while (!writes.empty() && writes.begin()->first <= through) {

@@ -48,7 +48,7 @@ class WriteExecutor final : public Executor {
     };
 
     absl::btree_multimap<Index, Proposed> writes;  // By the index of their entry, one per term.
-    Term applied_term = 0;                         // Of the last entry applied since the start.
+    Term applied_term = 0;                         // The term of the last applied entry.
   };
 
   void Propose(Ticket ticket, Request& request);

@@ -69,7 +69,7 @@ std::optional<ScanExecutor::Source> ScanExecutor::Prepare(const ScanPart& asked,
     if (!asked.stale || !replica->ServesStaleReads(may_be_alive)) return std::nullopt;
     return Source{.partition = partition, .applied = router_.AppliedOf(partition)};
   }
-  // A refusal names the first partition, so another one without a majority is to be asked alone.
+  // A refusal names only the first partition, so others without a majority are retried separately.
   const auto is_alive = [this](NodeId node) { return peers_->IsReachable(node); };
   if (partition != asked.partitions.front() && !replica->HasMajority(is_alive)) return std::nullopt;
   if (!replicas_->Read(partition, id, /*thrifty=*/false)) return std::nullopt;
@@ -113,7 +113,7 @@ bool ScanExecutor::TryRead(Part& part) {
     if (part.was_read) CatchUp(part);
     return false;
   }
-  // As for a stale get, only the owner can tell whether a key is over.
+  // As for a stale get, only the owner can decide whether a key has expired.
   if (part.was_read && !IsReady(part.sources.front())) {
     request.awaited_expiry = part.sources.front().awaited;
     router_.RouteElsewhere(part.ticket, context_.now);
@@ -150,8 +150,8 @@ bool ScanExecutor::AwaitOverdue(Part& part, const partition::ScanRead& read) {
     return end != read.earliest_expiries.end() && end->second <= source.arrived;
   };
   if (std::ranges::none_of(part.sources, is_overdue)) return false;
-  // Each read may reach further, and meet such keys in other partitions. After the second read all
-  // owned partitions catch up, so that the third is the last.
+  // Each read may reach further and find expired keys in other partitions. After the second read,
+  // all owned partitions advance their time, so that the third read is the last.
   for (Source& source : part.sources) {
     if (is_overdue(source) || (part.was_read && source.term != 0)) source.awaited = source.arrived;
   }
@@ -161,7 +161,7 @@ bool ScanExecutor::AwaitOverdue(Part& part, const partition::ScanRead& read) {
   return true;
 }
 
-// Once per round: a proposal that is refused must not be repeated for ever.
+// Proposes at most once per round, so that a refused proposal does not cause an endless loop.
 void ScanExecutor::CatchUp(Part& part) {
   if (std::exchange(part.caught_up_at, context_.now) == context_.now) return;
   for (const Source& source : part.sources) {

@@ -1,9 +1,9 @@
-// Serves the parts of scans that were routed to this node. It has its ownership of their partitions
-// confirmed in one round, waits until enough is applied, and has the page read. A partition that
-// this node does not own, or loses before the read, is left out of the answer.
+// Serves the parts of scans that were routed to this node. It confirms the leadership of their
+// partitions in one round, waits until the read indexes are applied, and requests the page. A
+// partition that this node does not own, or loses before the read, is left out of the answer.
 //
-// A clock never hides a key. If the read meets a key that was over when the part arrived, the log
-// of its partition is brought up to that time, and the page is read again.
+// Only a partition's log time expires a key, never the clock. If the read finds a key that had
+// expired by the clock when the part arrived, the log time is advanced and the page is read again.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -43,34 +43,34 @@ class ScanExecutor final : public Executor {
 
   void OnPart(Ticket ticket);
 
-  // Whether a read that Raft has confirmed is one for OnConfirmed().
+  // Whether a Raft read id belongs to a scan rather than to a get.
   [[nodiscard]] static bool IsOfScan(raft::ReadId id) { return id.value >= kFirstReadId; }
   void OnConfirmed(const raft::ConfirmedRead& read);
 
-  // Has the parts read that wait for nothing any more. Call after anything happened to replicas.
+  // Starts the reads of all parts that are ready. Call after any change to the replicas.
   void ReadReady();
 
   void OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read);
 
-  // Looked at since the start.
+  // The number of records that scans have examined since the node started.
   [[nodiscard]] uint64_t records() const { return records_; }
 
  private:
-  static constexpr uint64_t kFirstReadId = uint64_t{1} << 63U;  // Above those of gets.
+  static constexpr uint64_t kFirstReadId = uint64_t{1} << 63U;  // Above the ids of gets.
 
   struct Source {
     PartitionId partition;
-    Term term = 0;                      // In which it is led here. 0: a stale read of a follower.
-    std::optional<Index> applied = {};  // What the read must see. nullopt: not confirmed yet.
+    Term term = 0;                      // The leader's term; 0 for a stale read on a follower.
+    std::optional<Index> applied = {};  // The index to wait for; nullopt until confirmed.
     UnixMillis arrived = 0;             // Expiry::NowForReads() when the part arrived.
-    UnixMillis awaited = 0;             // The time that the read must see.
+    UnixMillis awaited = 0;             // The partition time to wait for.
   };
   struct Part {
     Ticket ticket;
     std::vector<Source> sources = {};
-    size_t settled = 0;  // So many of the first sources are ready or lost.
+    size_t settled = 0;  // The number of leading sources that are ready or lost.
     bool was_read = false;
-    Instant caught_up_at = Instant::min();  // When CatchUp() was asked for last.
+    Instant caught_up_at = Instant::min();  // When CatchUp() last proposed.
   };
 
   [[nodiscard]] std::optional<Source> Prepare(const ScanPart& asked, PartitionId partition,
@@ -82,15 +82,15 @@ class ScanExecutor final : public Executor {
   // False: the part has to wait.
   [[nodiscard]] bool TryRead(Part& part);
 
-  // Whether the page has to be read again. Notes the times to wait for.
+  // Returns whether the page has expired keys and must be read again. If so, sets Source::awaited.
   [[nodiscard]] static bool AwaitOverdue(Part& part, const partition::ScanRead& read);
   void CatchUp(Part& part);
   void SetTimesLeft(ScanPage& page) const;
 
   const Context& context_;
   Effects& effects_;
-  const std::optional<Peers>& peers_;  // None before founding.
-  std::optional<Replicas>& replicas_;  // Likewise.
+  const std::optional<Peers>& peers_;  // nullopt before founding.
+  std::optional<Replicas>& replicas_;  // nullopt before founding.
   Expiry& expiry_;
   RequestRouter& router_;
   ScanInbox& inbox_;

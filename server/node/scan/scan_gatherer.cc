@@ -11,9 +11,9 @@
 namespace kvd::node {
 namespace {
 
-constexpr size_t kMaxPartsInFlight = 128;  // Of one scan and shard.
+constexpr size_t kMaxPartsInFlight = 128;  // Per scan and shard.
 
-// The partition of all keys of the range, if they share a prefix with a whole tag.
+// If all keys of the range share a prefix with a complete {tag}, returns their partition.
 std::optional<PartitionId> OnlyPartitionOf(const KeyRange& range, const KeyPlacement& placement) {
   const std::string_view start = range.start;
   const size_t close = start.find('}', start.find('{'));
@@ -23,8 +23,8 @@ std::optional<PartitionId> OnlyPartitionOf(const KeyRange& range, const KeyPlace
   return placement.PartitionOfPrefix(prefix);
 }
 
-// What `some` of `all` partitions are asked for: their mean share of the keys and three standard
-// deviations, so that few pages end early because one part was too short.
+// Scales the limits of a query down to `some` of `all` partitions: their mean share of the keys
+// plus three standard deviations, so that few pages end early because one part was too short.
 ScanQuery ShareOfQuery(ScanQuery query, uint64_t some, uint64_t all) {
   const uint64_t mean = query.limit * some / all;
   uint64_t deviation = 0;
@@ -32,7 +32,7 @@ ScanQuery ShareOfQuery(ScanQuery query, uint64_t some, uint64_t all) {
   query.limit = std::min(query.limit, static_cast<uint32_t>(mean + 3 * deviation + 8));
   query.max_bytes =
       std::min(query.max_bytes, static_cast<uint32_t>(2 * some * query.max_bytes / all));
-  // Parts end at different keys, and only keys can be cut at the smallest of these.
+  // The merged page ends where the shortest part ends, which takes keys and not just counts.
   if (query.want == ScanWant::kCount) query.want = ScanWant::kKeys;
   return query;
 }
@@ -43,7 +43,7 @@ void PrepareForClient(Scan scan, ScanPage& page) {
   if (scan.query.want == ScanWant::kCount) page.count += std::exchange(page.entries, {}).size();
 }
 
-// The page, and the parts that are on their way.
+// Estimates the memory for the merged page plus the parts in flight.
 uint64_t MemoryOfScan(const Scan& scan) {
   return uint64_t{2} * scan.query.max_bytes;
 }
@@ -61,7 +61,7 @@ void ScanGatherer::OnScan(Ticket ticket) {
   StartWaiting();
 }
 
-// Scans reserve at most half of the memory for requests, so that gets and puts find room.
+// Scans reserve at most half of the memory for requests, to leave space for gets and puts.
 void ScanGatherer::StartWaiting() {
   const uint64_t headroom = admission_.limits().max_inflight_bytes / context_.shard.count / 2;
   RequestTable& requests = router_.table();
@@ -78,7 +78,7 @@ void ScanGatherer::StartWaiting() {
     for (const auto& [other, gathering] : running_) reserved += MemoryOfScan(gathering.order.scan);
     if (running_.size() == kMaxRunning || reserved + bytes > headroom) return;
     requests.Reserve(ticket, bytes);
-    requests.ClearDeadline(ticket);  // Its parts keep it, and can name the partition that is late.
+    requests.ClearDeadline(ticket);  // The parts time out instead, naming the late partition.
     Start({ticket, scan, request.deadline});
   }
 }
@@ -128,10 +128,10 @@ std::vector<std::vector<PartitionId>> ScanGatherer::GroupByServer(const Scan& sc
 
 void ScanGatherer::OnResult(ScanResult result) {
   const auto found = running_.find(result.ticket);
-  if (found == running_.end()) return;  // Another part was refused.
+  if (found == running_.end()) return;  // The scan has already failed.
   Gathering& gathering = found->second;
   if (auto* page = std::get_if<ScanPage>(&result.result)) {
-    // A partition that is elsewhere is asked for alone. That finds its owner, for later pages too.
+    // Retry each omitted partition separately. That finds its owner, for later pages too.
     for (const PartitionId asked : result.asked) {
       if (!std::ranges::binary_search(page->partitions, asked))
         gathering.unasked.push_back({asked});

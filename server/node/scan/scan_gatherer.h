@@ -1,5 +1,5 @@
-// Gathers the pages of clients' scans from the owners of the partitions. A page leaves when every
-// partition has been read for it exactly once, or with the first refusal.
+// Gathers the pages of clients' scans from the owners of the partitions. A page is returned when
+// every partition has been read exactly once. The first refusal fails the whole page.
 //
 // The first shard accepts all scans, and lets a few run at a time. Each shard asks for its own
 // partitions, because only it knows their owners: one ScanPart for each owner. RequestRouter
@@ -52,8 +52,8 @@ class ScanGatherer final : public Executor {
   struct Gathering {
     ScanOrder order;
     partition::PageBuilder page;
-    std::vector<std::vector<PartitionId>> unasked = {};  // Each becomes a part.
-    size_t in_flight = 0;                                // Parts, and orders to other shards.
+    std::vector<std::vector<PartitionId>> unasked = {};  // Each group becomes one ScanPart.
+    size_t in_flight = 0;                                // Pending parts and ScanOrders.
   };
 
   void StartWaiting();
