@@ -14,7 +14,7 @@
 namespace kvd::partition {
 namespace {
 
-// Expands the decision that the entry at `index` made about `mutation`.
+// Sets `outcome` from the decision that the entry at `index` recorded for `mutation`.
 void Explain(Decision decision, Index index, const Mutation& mutation, Outcome& outcome) {
   if (decision.kind == Decision::Kind::kAbsent) {
     outcome.what = Absent{};

@@ -22,7 +22,7 @@ namespace kvd::partition {
 
 class Applier {
  public:
-  // A touch is a few bytes in the log, and may write megabytes.
+  // Apply() stops after touches, which are tiny in the log, have rewritten this many bytes.
   static constexpr uint64_t kEnoughTouchedBytes = uint64_t{4} << 20U;
 
   // `applied`: the partition's record in the store, or a default one if it was never applied.
@@ -41,7 +41,6 @@ class Applier {
                                                      storage::StoreBatch& batch,
                                                      const AfterExpiredKey& after_key = {});
 
-  // The state after the last Apply().
   [[nodiscard]] const storage::AppliedRecord& applied() const { return applied_; }
   [[nodiscard]] const Sessions& sessions() const { return sessions_; }
   [[nodiscard]] ExpiryIndex& expiry_index() { return index_; }

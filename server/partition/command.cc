@@ -200,7 +200,7 @@ class Decoder {
   bool canonical_ = true;
 };
 
-// A hash of a sequence of numbers, which depends on their order.
+// An order-dependent hash of a sequence of numbers.
 class MutationDigest {
  public:
   void Add(uint64_t value) {

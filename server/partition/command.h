@@ -19,10 +19,10 @@ namespace kvd::partition {
 
 // A write as a client requests it, a node forwards and proposes it, and a partition applies it.
 struct Command {
-  std::optional<RequestId> id = {};  // Unset: applied as often as it is in the log.
+  std::optional<RequestId> id = {};  // If unset, retries are not deduplicated.
   Mutation mutation;
 
-  // What `id` is used for. The owner sets Purpose::what, if Feature::kRequestPurpose is permitted.
+  // Detects reuse of `id`. The owner sets Purpose::what if Feature::kRequestPurpose is permitted.
   Purpose purpose = {};
 
   // The owner's time when it proposed the command; 0 until Feature::kExpiry is permitted.
@@ -31,8 +31,8 @@ struct Command {
   friend bool operator==(const Command&, const Command&) = default;
 };
 
-// The digest of a mutation with all its arguments, never 0. A contract with every log and store:
-// retries are compared with what an earlier release kept.
+// The digest of a mutation with all its arguments, never 0. It must never change, because retries
+// are compared with digests that earlier releases have stored.
 [[nodiscard]] uint32_t DigestOf(const Mutation& mutation);
 
 // A format byte, whether there is an id, a kind, the fields. The log's record around it carries the
@@ -41,8 +41,8 @@ struct Command {
 // REQUIRES: a command with a purpose has an id.
 [[nodiscard]] std::string EncodeCommand(const Command& command);
 
-// DATA_LOSS if the bytes are no command; FAILED_PRECONDITION if they are of a newer format or kind:
-// an entry that is not understood stops the replica, it is never skipped.
+// Fails with DATA_LOSS if the bytes are malformed, and with FAILED_PRECONDITION if the format or
+// kind is too new. Either stops the replica: an entry is never skipped.
 [[nodiscard]] StatusOr<Command> DecodeCommand(std::string_view payload);
 
 }  // namespace kvd::partition

@@ -120,7 +120,7 @@ Decision Perform(KeyWrite& write, Before& before, Index index, KeySpace& keys) {
   return {.kind = Decision::Kind::kWritten};
 }
 
-// A touch writes its value anew, so a small batch could otherwise write gigabytes at once.
+// Checks the conditions of a batch, and limits its touches, each of which rewrites a whole value.
 StatusOr<std::optional<Decision>> WhyNotWrite(const Mutation& batch, const KeySpace& keys) {
   uint64_t touched_bytes = 0;
   for (uint32_t item = 0; item < batch.writes.size(); ++item) {

@@ -26,7 +26,7 @@ struct Lifetime {
 
   // Logs store the numbers of this enum, and of those in KeyWrite.
   enum class Kind : uint8_t {
-    kUnset = 0,     // Never, unless the action keeps the key's expiry time.
+    kUnset = 0,     // The key never expires, unless the action keeps its expiry time.
     kTtl = 1,       // `ms` after the partition's time when the write is applied.
     kUntil = 2,     // At the Unix time `ms`.
     kKeep = 3,      // At the expiry time that the key had before the write.
@@ -43,11 +43,11 @@ struct Lifetime {
 struct ActionTraits {
   std::string_view name;
   bool has_value = false;  // The write carries KeyWrite::value.
-  bool may_grow = false;   // It is refused on a full disk.
+  bool may_grow = false;   // The write is refused on a full disk.
   // It computes from the stored value and returns a number. It therefore needs the right to read,
   // keeps the key's expiry time, and cannot be part of a batch.
   bool computes = false;
-  Feature feature = Feature::kExpiry;  // Needed unless the write is plain.
+  Feature feature = Feature::kExpiry;  // Required unless KeyWrite::is_plain.
 };
 
 // In the order of KeyWrite::Action.

@@ -62,13 +62,13 @@ struct Reused {
   friend bool operator==(const Reused&, const Reused&) = default;
 };
 
-// The entry is no command: it is a new leader's empty entry, or a configuration.
+// The entry holds no command: it is a new leader's empty entry, or a configuration.
 struct Nothing {
   friend bool operator==(const Nothing&, const Nothing&) = default;
 };
 
-// The result of a mutation as it is recorded for retries (sessions.h). It leaves out what a retry
-// brings along itself, such as the keys.
+// The result of a mutation as it is recorded for retries (sessions.h). It omits what a retry
+// contains anyway, such as the keys.
 struct Decision {
   static constexpr size_t kMaxBytes = size_t{64} << 10U;
 
@@ -87,10 +87,10 @@ struct Decision {
   Kind kind = Kind::kWritten;
   uint32_t item = 0;   // kMismatch: the index of the write whose condition failed.
   uint64_t value = 0;  // kMismatch: the version found. kComputed: the number.
-  // What a write returns besides, up to kMaxBytes. Nodes below feature level 5 cannot read it.
+  // Extra result data, up to kMaxBytes. Nodes below feature level 5 cannot read it.
   std::string bytes = {};
 
-  // The reason for a kind that refuses the write.
+  // If `kind` rejects the write, returns the reason; otherwise nullopt.
   [[nodiscard]] std::optional<Impossible> impossible() const {
     switch (kind) {
       case Kind::kNotANumber:

@@ -38,10 +38,9 @@ namespace kvd::partition {
 class Sessions {
  public:
   static constexpr Index kForgetAfter = 100'000;
-  static constexpr size_t kMaxRecords = 1024;  // Of one client.
+  static constexpr size_t kMaxRecords = 1024;  // Per client.
   static constexpr size_t kMaxClients = 4096;
-  static constexpr size_t kMaxResultBytes = size_t{4}
-                                            << 20U;  // Of Decision::bytes, in all records.
+  static constexpr size_t kMaxResultBytes = size_t{4} << 20U;  // Total of all Decision::bytes.
 
   explicit Sessions(Index floor = 0) : floor_(floor) {}
 
@@ -52,12 +51,12 @@ class Sessions {
   // Forgets the clients that have been silent too long at entry `now`. Call first, for every entry.
   void Expire(Index now);
 
-  // For the simulator, whose clusters have to grow old in seconds. All replicas need the same.
+  // Lets the simulator forget clients sooner. All replicas must use the same value.
   void set_forget_after(Index entries) { forget_after_ = entries; }
 
   // The request is new: execute it, then Record().
   struct Execute {};
-  // Decided before, by entry `index`.
+  // The request is a retry of the one that the entry at `index` decided.
   struct Known {
     Index index = 0;
     Decision decision;
@@ -77,7 +76,7 @@ class Sessions {
   // An estimate of the memory in use.
   [[nodiscard]] uint64_t bytes() const;
 
-  // Adds what changed since the last call.
+  // Adds the sessions that changed since the last call to `batch`.
   void AddChangesTo(storage::StoreBatch& batch, PartitionId partition,
                     storage::Generation generation);
 
@@ -92,7 +91,7 @@ class Sessions {
     uint64_t done_below = 0;
     Index touched = 0;
     bool changed = false;    // The client is listed in changed_.
-    std::vector<Past> past;  // By index.
+    std::vector<Past> past;  // Ordered by log index.
   };
 
   static std::string Encode(const Client& client);
@@ -109,7 +108,7 @@ class Sessions {
   std::map<uint64_t, Client> clients_;
   size_t records_ = 0;
   size_t result_bytes_ = 0;
-  std::map<Index, uint64_t> by_touched_;  // An entry touches one client at most.
+  std::map<Index, uint64_t> by_touched_;  // Client ids by Client::touched, which is unique.
   std::vector<uint64_t> changed_;         // Clients changed since AddChangesTo(); may repeat.
 };
 
