@@ -1,14 +1,14 @@
 #include "server/heartbeat/handback.h"
 
 #include <algorithm>
-
-#include "common/check.h"
+#include <chrono>
 
 namespace kvd::heartbeat {
 
 Handback::Handback(Options options) : options_(options) {
-  KVD_CHECK(options.first > Duration::zero(), "a returned node must wait at least a moment");
-  KVD_CHECK(options.longest >= options.first, "the longest wait is not below the first");
+  // The wait doubles with each suspicion, so it must begin above zero.
+  options_.first = std::max<Duration>(options.first, std::chrono::milliseconds(1));
+  options_.longest = std::max(options.longest, options_.first);
 }
 
 void Handback::Observe(const HealthChange& change, Instant now) {

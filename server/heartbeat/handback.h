@@ -40,7 +40,7 @@ class Handback {
     std::optional<Instant> healthy_since = std::nullopt;  // Unset while suspect.
   };
 
-  const Options options_;
+  Options options_;
   std::map<NodeId, Record> records_;  // Only peers that were ever suspected.
 };
 

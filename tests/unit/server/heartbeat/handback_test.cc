@@ -22,6 +22,16 @@ class HandbackTest : public ::testing::Test {
   Handback handback_{{}};
 };
 
+TEST(HandbackOptionsTest, EveryWaitThatTheClusterFileAllowsWorks) {
+  for (const int64_t wait : {0, 600}) {
+    Handback handback({.first = std::chrono::seconds(wait)});
+    handback.Observe({kPeer2, PeerHealth::kSuspect, Suspicion::kSilent}, AtSecond(1));
+    handback.Observe({kPeer2, PeerHealth::kAlive, std::nullopt}, AtSecond(2));
+    EXPECT_GE(handback.MayOwnAt(kPeer2), AtSecond(2 + wait));
+    EXPECT_LT(handback.MayOwnAt(kPeer2), AtSecond(3 + wait));
+  }
+}
+
 TEST_F(HandbackTest, PeerNeverSuspectedMayOwnAtOnce) {
   EXPECT_EQ(handback_.MayOwnAt(kPeer2), Instant::min());
   Return(5);
