@@ -53,7 +53,7 @@ defaults:                        # any key of nodes[] but name and address, for 
 # tls:
 #   mode: mutual                   # disabled, server or mutual
 #   allow_insecure: false          # true: plaintext also on addresses that other machines reach
-#   ca_file: /etc/kvd/tls/ca.pem
+#   ca_file: /etc/kvd/tls/ca.pem            # the authorities that sign nodes and clients
 #   cert_file: /etc/kvd/tls/${node}.pem     # a new file is used within 5 s, after it was validated
 #   key_file: /etc/kvd/tls/${node}.key      # must not be readable by others
 #   uri_prefix: "kvd://demo/"    # roles by the certificate's URI: kvd://demo/{node,admin,client}/NAME
@@ -81,8 +81,8 @@ timeouts:
   drain_grace: 20s               # then: time for calls in flight
 
 rebalance:                       # per node
-  max_bytes_per_second: 16MiB
-  max_concurrent: 2
+  max_bytes_per_second: 16MiB    # for copying replicas to other nodes
+  max_concurrent: 2              # transfers at a time, on average per receiving node
 
 storage:
   block_cache: 256MiB            # memory for reads: 3/4 for values, 1/4 for blocks and indexes

@@ -46,8 +46,7 @@ struct Swept {
   uint64_t visited = 0;                   // The number of index entries visited.
 };
 
-// The expiry time `expires_at`, rounded down for the index at partition time `time`. REQUIRES: time
-// < end.
+// `expires_at`, rounded down for the index at partition time `time`. REQUIRES: time < expires_at.
 [[nodiscard]] UnixMillis RoundedDue(UnixMillis expires_at, UnixMillis time);
 
 class ExpiryIndex {

@@ -22,12 +22,6 @@ bool IsAnswer(const Message& message) {
          std::holds_alternative<BeatReply>(message.body);
 }
 
-bool IsLeadersRequest(const Message& message) {
-  return std::holds_alternative<AppendRequest>(message.body) ||
-         std::holds_alternative<InstallRequest>(message.body) ||
-         std::holds_alternative<Beat>(message.body);
-}
-
 }  // namespace
 
 Replica::State::State(const Options& given, const Restored& restored, Instant start)
@@ -68,7 +62,7 @@ void Replica::State::StepHigherTerm(const Message& message, NodeId node) {
       reply != nullptr && reply->pre && reply->granted) {
     return Dispatch(message, node);  // A granted pre-vote carries the prospective term.
   }
-  if (IsLeadersRequest(message)) {
+  if (IsFromLeader(message)) {
     BecomeFollower(message.term, ReplicaDescriptor{message.from, node});
   } else {
     BecomeFollower(message.term, std::nullopt);
@@ -83,7 +77,7 @@ void Replica::State::AnswerLowerTerm(const Message& message, NodeId node) {
     Send(message.from, node, VoteReply{.pre = request->pre, .granted = false});
   } else if (const auto* beat = std::get_if<Beat>(&message.body)) {
     Send(message.from, node, BeatReply{.round = beat->round, .last = log.last()});
-  } else if (IsLeadersRequest(message)) {
+  } else if (IsFromLeader(message)) {
     Send(message.from, node, AppendReply{.accepted = false, .hint_index = log.commit()});
   }
 }

@@ -55,7 +55,8 @@ std::string DaemonPage(std::string_view date) {
       "TERM, INT",
       "Hand ownership over, finish what is underway, and end with 0. A second one ends at once, "
       "safely.");
-  page.Item("HUP", "Read the file again, and apply log level, limits and timeouts.");
+  page.Item("HUP",
+            "Read the file again, and apply log level, limits, timeouts, certificates and rules.");
   page.Item("USR1", "Open the log file again, after it was rotated.");
   page.Item("USR2", "Write the node's state to the log.");
   page.Section("FILES");
