@@ -1,11 +1,14 @@
 """The arrows between modules: who may include whom.
 
-Two rules. A module includes only what its kvd_module() call lists: DEPS from headers, DEPS and PRIVATE
-from sources. And whatever is listed, arrows go down the layers of ARCHITECTURE.md, never up and
-never sideways; a module within a module (server/storage/rocks) may use the one around it.
+A module includes only what its kvd_module() call lists: DEPS from headers, DEPS and PRIVATE from
+sources. Whatever is listed, arrows go down the layers of ARCHITECTURE.md, never up and never
+sideways; a module within a module (server/storage/rocks) may use the one around it. Between the
+folders of one module arrows go one way.
 """
 
+import graphlib
 import re
+from pathlib import PurePath
 from typing import NamedTuple
 
 from tree import PRODUCT, Finding, includes
@@ -90,7 +93,26 @@ def check(sources: dict[str, str], modules: dict[str, Module]) -> list[Finding]:
                     Finding(f"{name}/CMakeLists.txt", 1, f"links {target}, but {reason}"))
     for path, text in sources.items():
         findings += _check_file(path, text, product)
-    return findings
+    return findings + _check_folders(sources, product)
+
+
+def _check_folders(sources: dict[str, str], modules: dict[str, Module]) -> list[Finding]:
+    """Reports one cycle among the folders of a module, by an include that is part of it."""
+    arrows: dict[str, dict[str, Finding]] = {}
+    for path, text in sources.items():
+        here, module = str(PurePath(path).parent), module_of(path, modules)
+        for include in includes(text):
+            there = str(PurePath(include.target).parent)
+            if module and there != here and module_of(include.target, modules) == module:
+                arrows.setdefault(here, {})[there] = Finding(path, include.line, include.target)
+    try:
+        graphlib.TopologicalSorter(arrows).prepare()
+    except graphlib.CycleError as error:
+        cycle = error.args[1][::-1]
+        first = arrows[cycle[0]][cycle[1]]
+        return [first._replace(message=f"includes {first.message}, but folders must not include "
+                                       f"each other: {' -> '.join(cycle)}")]
+    return []
 
 
 def _check_file(path: str, text: str, modules: dict[str, Module]) -> list[Finding]:

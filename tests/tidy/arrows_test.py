@@ -71,6 +71,15 @@ class ArrowsTest(unittest.TestCase):
         self.assertIn("a test's header", breaches("server/ring/ring.cc", "tests/support/x.h")[0])
         self.assertIn("belongs to no module", breaches("server/attic/x.cc")[0])
 
+    def test_the_folders_of_a_module_include_each_other_one_way(self):
+        sources = {"server/node/node.h": '#include "server/node/scan/scan.h"\n',
+                   "server/node/scan/scan.h": '#include "server/node/core/core.h"\n',
+                   "server/node/core/core.h": '#include "server/node/core/more.h"\n'}
+        self.assertEqual(arrows.check(sources, MODULES), [])
+        sources["server/node/core/core.cc"] = '#include "server/node/node.h"\n'
+        (found,) = arrows.check(sources, MODULES)
+        self.assertIn("folders must not include each other", found.message)
+
     def test_a_module_without_a_layer_is_refused(self):
         modules = {**MODULES, "server/attic": arrows.Module(frozenset({"common"}), frozenset())}
         self.assertIn("has no layer", arrows.check({}, modules)[0].message)

@@ -19,7 +19,7 @@
   sizes     reports long files; never fails
   format    clang-format would change nothing
 
-With --since, alone and lint read only what has changed since the commit.
+With --since, alone and lint read only the files whose code has changed since the commit.
 Prints every breach as file:line: error: message; exit code 1 if there was one.
 """
 
@@ -54,7 +54,7 @@ class Options(NamedTuple):
     since: str | None
 
     def changed(self, texts: dict[str, str]) -> set[str]:
-        return set(texts) if self.since is None else tree.changed_since(ROOT, self.since)
+        return set(texts) if self.since is None else tree.changed_since(ROOT, self.since, texts)
 
 
 def all_cpp() -> dict[str, str]:

@@ -61,12 +61,26 @@ def cpp_sources(root: Path, folders: tuple[str, ...]) -> dict[str, str]:
     return texts
 
 
-def changed_since(root: Path, commit: str) -> set[str]:
-    """The files that differ from the commit, and those that git does not know yet."""
-    questions = (("diff", "--name-only", "-z", commit, "--"),
-                 ("ls-files", "--others", "--exclude-standard", "-z"))
-    answers = (subprocess.check_output(["git", *each], cwd=root, text=True) for each in questions)
-    return {path for answer in answers for path in answer.split("\0") if path}
+def changed_since(root: Path, commit: str, texts: dict[str, str]) -> set[str]:
+    """The files among `texts` whose code the commit has in no file."""
+    def git(*words: str) -> str:
+        return subprocess.check_output(["git", *words], cwd=root, text=True)
+
+    def differing(kinds: str) -> list[str]:
+        return git("diff", "--name-only", "--no-renames", f"--diff-filter={kinds}", "-z", commit,
+                   "--").split("\0")
+
+    before = {essence(git("show", f"{commit}:{path}")) for path in filter(is_cpp, differing("DM"))}
+    untracked = git("ls-files", "--others", "--exclude-standard", "-z").split("\0")
+    return {path for path in texts.keys() & {*differing("AM"), *untracked}
+            if essence(texts[path]) not in before}
+
+
+def essence(text: str) -> str:
+    """What is left of C++ without its comments, its layout, and the folders of its includes."""
+    included = sorted(each.target.rsplit("/", 1)[-1] for each in includes(text))
+    code = _INCLUDE.sub("", without_comments(text))
+    return " ".join([*included, *re.findall(r"NOLINT\S*", text), *re.findall(r"\w+|\S", code)])
 
 
 def with_their_sources(paths: set[str], texts: dict[str, str]) -> set[str]:

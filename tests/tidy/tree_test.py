@@ -1,8 +1,10 @@
 """C++ reduced to what the compiler reads: line numbers must survive, literals and comments not."""
 
+import subprocess
 import unittest
 
 import tree
+from sample_checkout import checkout_of
 
 
 class CodeOnlyTest(unittest.TestCase):
@@ -26,6 +28,25 @@ class CodeOnlyTest(unittest.TestCase):
         text = '// #include "a/b.h"\n#include "c/d.h"\n  # include <e>\n'
         self.assertEqual(tree.includes(text),
                          [tree.Include(2, "c/d.h", True), tree.Include(3, "e", False)])
+
+
+class ChangedSinceTest(unittest.TestCase):
+    def test_moves_comments_and_layout_change_no_code(self):
+        old = '#include "a/x.h"\nint f() { return 1; }  // One.\n'
+        with checkout_of({"a/f.cc": old, "a/g.cc": "int g();", "a/h.cc": "int h();"}) as root:
+            git = ["git", "-C", str(root), "-c", "user.name=t", "-c", "user.email=t@example.org"]
+            for words in (["init", "-q"], ["add", "."], ["commit", "-qm", "old"],
+                          ["mv", "a/f.cc", "a/moved.cc"]):
+                subprocess.run(git + words, check=True)
+            texts = {"a/moved.cc": '// Returns 1.\n#include "a/b/x.h"\nint f() {\n  return 1;\n}',
+                     "a/g.cc": "long g();", "a/h.cc": "int h();", "a/new.cc": "int n();"}
+            for path, text in texts.items():
+                (root / path).write_text(text, encoding="utf-8")
+            self.assertEqual(tree.changed_since(root, "HEAD", texts), {"a/g.cc", "a/new.cc"})
+
+    def test_an_include_or_a_silenced_check_is_code(self):
+        for other in ("#include <map>\nint f();", "int f();  // NOLINT"):
+            self.assertNotEqual(tree.essence(other), tree.essence("int f();"))
 
 
 if __name__ == "__main__":
