@@ -27,8 +27,10 @@ LAYERS = (
 )
 # Of the client's modules, each beside what all of them may use.
 CLIENT_MAY_USE = {"common", "common/machine", "common/version", "config", "client"}
-CLIENT_MODULES = {"client/kvctl": {"client/backup", "client/files", "client/formats", "client/load"},
-                "client/backup": {"client/files"}}
+CLIENT_MODULES = {
+    "client/kvctl": {"client/backup", "client/files", "client/formats", "client/load"},
+    "client/backup": {"client/files"},
+}
 
 
 class Module(NamedTuple):

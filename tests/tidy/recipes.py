@@ -8,14 +8,17 @@ from tree import PRODUCT, Finding, line_of, without_comments
 
 PAGE = "CONTRIBUTING.md"
 EXAMPLES = {
-    "A new operation on keys": r'Increment|\bIncr\b|"incr"',
+    "A new operation on keys": r"Action::kTouch|TouchAnswer|message Touch|kTouchesTooMuch"
+                               r"|\bkTouch = |\bkExpiry = |cluster\(\)\.Touch",
     "A new key of the cluster file": r"\bmax_concurrent\b",
     "A new command of kvctl": r'\bDoctor\b|"doctor"|commands_doctor',
     "A new metric": r"kvd_node_forwards_total|counts_\.forwards|uint64_t forwards\b",
 }
 _PATH = re.compile(r"`([\w./-]+/[\w.-]+\.\w+)`")
-# The form in which earlier releases forward operations gets no new ones.
-_NOT_NEEDED = ("client/example/", "config/examples/", "server/rpc/codec/convert_released_forward.cc")
+# Files that use the example, or know a rule that only the example has.
+_NOT_NEEDED = ("client/example/", "config/examples/", "client/api/lock_keeper.cc",
+               "client/codec/op.cc", "client/kvctl/keys/commands_batch.cc",
+               "server/node/core/validation.cc")
 
 
 def _mentions(path: str, text: str, example: str) -> bool:

@@ -1,7 +1,7 @@
 """The walls: which libraries and which facts of the machine stay in which modules.
 
-A wall is a pattern and the modules it is for. The pattern is matched against code only: comments and
-string literals may speak of anything.
+A wall is a pattern and the modules it is for. The pattern is matched against code only: comments
+and string literals may speak of anything.
 """
 
 import re
