@@ -27,8 +27,10 @@ struct Delete {
   std::optional<Version> if_version = {};
 
   operator KeyWrite() const {
-    return {
-        .key = key, .action = KeyWrite::Action::kDelete, .if_version = if_version, .is_plain = true};
+    return {.key = key,
+            .action = KeyWrite::Action::kDelete,
+            .if_version = if_version,
+            .is_plain = true};
   }
   operator Mutation() const { return operator KeyWrite(); }
 };

@@ -104,6 +104,25 @@ TEST(RequestBaseUpgradeTest, NoneIsIssuedBeforeEveryNodeCanReadIt) {
   EXPECT_EQ(world.at(kN1).ViewCluster(world.now()).base, 0U);
 }
 
+TEST(TimelineTest, ALandmarkIsOlderThanTheBasesInUseAlsoInAnIdlePartition) {
+  Timeline timeline;
+  for (const Index second : {1, 20, 30}) timeline.Add({second, second * 1000});
+  EXPECT_EQ(timeline.Landmark(/*now=*/30'000).index, 1U);
+  EXPECT_EQ(timeline.Landmark(/*now=*/40'000).index, 20U);
+  EXPECT_EQ(timeline.Landmark(/*now=*/90'000).index, 30U);
+}
+
+TEST(TimelineTest, ALandmarkExtendsItUnlessItContradictsIt) {
+  Timeline timeline;
+  timeline.Add({.index = 50, .time = 5000});
+  timeline.Insert({.index = 10, .time = 1000});
+  timeline.Insert({.index = 60, .time = 2000});
+  timeline.Insert({.index = 5, .time = 1500});
+  EXPECT_EQ(timeline.IndexBefore(1000), 0U);
+  EXPECT_EQ(timeline.IndexBefore(3000), 10U);
+  EXPECT_EQ(timeline.IndexBefore(9000), 50U);
+}
+
 // Entry t is written at time t.
 TEST(TimelineTest, AnIndexIsNeverTooHighAndCloseForRecentTimes) {
   Timeline timeline;
