@@ -30,11 +30,11 @@ struct Served {
 
 struct Entry {
   std::string value;
-  Version version = 0;  // Increases with every write of a partition.
+  Version version = 0;  // The key's version. Each write in a partition gets a higher one.
 };
 
-// With Consistency::kStale, `stale_by` bounds the staleness: the result reflects every write that
-// was acknowledged more than `stale_by` ago. nullopt if the node knows no bound.
+// The result of Get(). With Consistency::kStale, it reflects every write that was acknowledged more
+// than `stale_by` ago; `stale_by` is nullopt if the node knows no such bound.
 struct GetAnswer {
   std::optional<Entry> entry;  // nullopt: the key is absent.
   std::optional<Duration> stale_by;
@@ -49,8 +49,8 @@ struct ExistsAnswer {
   std::optional<Expires> expires{};
 };
 
-// A write whose condition failed has written nothing. `actual_version` is then the key's current
-// version, or 0 if the key is absent.
+// The result of Put(). A write whose condition failed has written nothing. `actual_version`, here
+// and in the structs below, is then the key's current version, or 0 if the key is absent.
 struct PutAnswer {
   Version version = 0;                    // The version this write created.
   std::optional<Version> actual_version;  // Set only if the condition failed.
@@ -110,14 +110,14 @@ struct ScanPage {
 
 enum class NodeState : uint8_t {
   kUp,
-  kSuspect,   // Silent for longer than its usual heartbeat gaps allow.
+  kSuspect,   // Has sent no heartbeat for longer than is usual for this node.
   kDown,      // Unreachable.
   kJoining,   // Listed in the cluster file, but the cluster is not founded yet.
   kDraining,  // Shutting down gracefully, and still serving.
   kUnknown,   // A state added by a newer release.
 };
 
-// "up", "suspect", ... as in kvctl's output.
+// Returns the name of the state as kvctl prints it: "up", "suspect", ...
 [[nodiscard]] std::string_view StateName(NodeState state);
 
 struct PingAnswer {
@@ -138,7 +138,7 @@ struct NodeLoad {
   Duration uptime{};
   std::string version;
 
-  // Both cover the entire disk, including other programs' files. 0: unknown.
+  // The free and total space of the node's entire disk, which other programs may share. 0: unknown.
   uint64_t disk_free_bytes = 0;
   uint64_t disk_capacity_bytes = 0;
   bool disk_full = false;     // Puts to the node's partitions are refused.
@@ -148,13 +148,13 @@ struct NodeLoad {
   uint32_t largest_partition = 0;
   uint64_t largest_partition_keys = 0;
 
-  uint32_t awaited_snapshots = 0;  // The node's replicas that need a snapshot.
+  uint32_t awaited_snapshots = 0;  // How many of the node's replicas need a Raft snapshot.
   bool damaged = false;            // The node has found corruption in its data.
 
   // How far the machine's wall clock is ahead of the clock that the node uses for expiry.
   std::chrono::milliseconds wall_clock_ahead = {};
 
-  // Rounded down. nullopt if the capacity is unknown.
+  // Returns the free share of the disk in percent, rounded down; nullopt: the capacity is unknown.
   [[nodiscard]] std::optional<uint64_t> disk_free_percent() const {
     if (disk_capacity_bytes == 0) return std::nullopt;
     return static_cast<uint64_t>(100.0 * static_cast<double>(disk_free_bytes) /
@@ -170,7 +170,7 @@ struct NodeStatus {
   std::string zone;
   NodeState state = NodeState::kUnknown;
   Duration silent{};          // How long the node has been in a state other than kUp.
-  std::string silent_reason;  // "connection refused", "silent".
+  std::string silent_reason;  // Why the node is not up, such as "connection refused" or "silent".
   uint32_t owned = 0;
   uint32_t replicas = 0;
   std::optional<NodeLoad> load;  // nullopt: the node has never been heard from.
@@ -192,7 +192,7 @@ struct Traffic {
 // The cluster as the responding node sees it.
 struct ClusterStatus {
   std::string cluster;
-  Epoch epoch;  // 0 until the cluster is founded.
+  Epoch epoch;  // The version number of the cluster's topology; 0 until the cluster is founded.
   uint32_t partitions = 0;
   uint32_t replication = 0;         // The current replication factor.
   uint32_t replication_wished = 0;  // The replication factor in the cluster file.
@@ -207,8 +207,8 @@ struct ClusterStatus {
   // group lacks a voter. One more failure may make such a group unavailable.
   uint32_t weakened_partitions = 0;
   bool weakened_system_group = false;
-
-  std::optional<Traffic> traffic;  // Served by the responding node; nullopt: not reported.
+  // Latencies of the operations that the responding node has served; nullopt: not reported.
+  std::optional<Traffic> traffic;
 
   // The cluster was just founded, and some partitions are still moving to their preferred owners.
   bool settling = false;
@@ -219,7 +219,7 @@ struct ClusterStatus {
   // The time on the clock that the responding node uses for expiry. 0: not reported.
   UnixMillis clock = 0;
 
-  // The limits of the responding node. 0: not reported.
+  // The largest key and the largest value that the responding node accepts. 0: not reported.
   uint64_t max_key_bytes = 0;
   uint64_t max_value_bytes = 0;
 
@@ -235,11 +235,11 @@ struct RingNode {
   Duration silent{};
 };
 
-// `replicas` and `owner` are valid indexes into Ring::nodes.
+// The placement of one partition. `replicas` and `owner` are valid indexes into Ring::nodes.
 struct RingPartition {
   std::vector<uint32_t> replicas;  // In ring order: the first is the preferred owner.
   uint32_t owner = 0;
-  Term term = 0;  // 0: unknown to the responding node.
+  Term term = 0;  // The owner's Raft term; 0: unknown to the responding node.
   Index base = 0;
   bool leaderless = false;  // The partition has no owner, and `owner` is the preferred one.
 };
@@ -249,7 +249,7 @@ struct Ring {
   Epoch epoch;
   uint32_t replication = 0;
   std::vector<RingNode> nodes;
-  std::vector<RingPartition> partitions;  // The size is a power of two.
+  std::vector<RingPartition> partitions;  // Indexed by partition id; the size is a power of two.
   std::string endpoint;
   bool key_tags = false;
 

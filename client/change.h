@@ -55,7 +55,7 @@ enum class JobKind : uint8_t {
   kUnknown,  // A kind added by a newer release.
 };
 
-// "join", "leave", ...: the names of kvctl's commands.
+// Returns the name of the kvctl command that starts such a job: "join", "leave", ...
 [[nodiscard]] std::string_view JobKindName(JobKind kind);
 
 [[nodiscard]] JobKind KindOf(const Change& change);
@@ -80,7 +80,7 @@ struct Group {
   };
 
   PartitionId partition;
-  std::string owner;         // Empty: no owner has reported.
+  std::string owner;         // The name of the group's Raft leader; empty: no leader has reported.
   std::vector<Copy> copies;  // The desired replicas in ring order, then any others.
   uint64_t bytes = 0;
   uint64_t keys = 0;
@@ -89,7 +89,7 @@ struct Group {
 
 struct Plan {
   struct Transfer {
-    std::string from;  // Empty: an additional replica is created, and no node gives one up.
+    std::string from;  // The node that gives up the replicas; empty: they are additional ones.
     std::string to;
     uint64_t copies = 0;
     uint64_t bytes = 0;
@@ -120,7 +120,7 @@ struct Plan {
   // The state of the cluster before or after the change.
   struct Side {
     std::vector<Share> shares;  // In order of name.
-    uint32_t fullest = 0;       // The fullest node relative to the mean; 1000 is even.
+    uint32_t fullest = 0;       // The highest replica count of a node, in thousandths of the mean.
     std::vector<Exposure> exposures;
     uint32_t replication = 0;  // The replication factor.
   };
@@ -143,18 +143,18 @@ enum class JobState : uint8_t {
   kUnknown,  // A state added by a newer release.
 };
 
-// "running", "waiting", ... as in kvctl's output.
+// Returns the name of the state as kvctl prints it: "running", "waiting", ...
 [[nodiscard]] std::string_view JobStateName(JobState state);
 
 struct Job {
-  uint64_t id = 0;  // Counts from 1. 0: the job starts once its node has contacted the cluster.
+  uint64_t id = 0;  // The job's number, from 1. 0: not started until its node contacts the cluster.
   JobKind kind = JobKind::kUnknown;
   JobState state = JobState::kUnknown;
   std::vector<std::string> nodes{};  // The joining or departing node. kReplace: old, then new.
   std::string asked_by{};
 
-  // Replicas to create when the job started, and those that remain. After an abort, replicas to
-  // undo. `copies_left` can exceed `copies`.
+  // How many replicas the job had to create when it started, and how many remain. After an abort,
+  // both count the replica changes to undo. `copies_left` can exceed `copies`.
   uint64_t copies = 0;
   uint64_t copies_left = 0;
 

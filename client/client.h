@@ -65,7 +65,7 @@ struct Options {
   // host:port, [v6]:port or name:port. Endpoints are tried in this order.
   std::vector<std::string> endpoints = {"127.0.0.1:7400"};
 
-  // The limit for one operation, including connecting and all retries. Zero: no limit.
+  // The time limit for one operation, including connecting and all retries. Zero: no limit.
   Duration timeout = std::chrono::seconds(5);
 
   // An attempt is abandoned if the node stays silent for this long beyond its usual response time.
@@ -73,7 +73,7 @@ struct Options {
   // `timeout` limits an attempt.
   Duration try_timeout = std::chrono::milliseconds(300);
 
-  // nullopt: plaintext.
+  // The files for connecting with TLS; nullopt: connect in plaintext.
   std::optional<Tls> tls{};
 
   // Allows plaintext to addresses other than loopback, which exposes keys and values in transit.
@@ -95,7 +95,7 @@ struct ReadOptions {
   Consistency consistency = Consistency::kLinearizable;
 };
 
-// All conditions that are set must hold.
+// The options of a write. The write is applied only if all `if_...` conditions that are set hold.
 struct WriteOptions {
   std::optional<Duration> timeout{};
 
@@ -111,8 +111,8 @@ struct WriteOptions {
   // True: write only if the key exists. False: only if it is absent.
   std::optional<bool> if_exists{};
 
-  Expiry expiry{};             // Not for Delete().
-  IfEnd if_end = IfEnd::kAny;  // Only for Touch().
+  Expiry expiry{};             // When the key expires. Not for Delete().
+  IfEnd if_end = IfEnd::kAny;  // A condition on the key's current expiry time. Only for Touch().
 };
 
 // The subset of WriteOptions for calls that take no conditions.
@@ -130,7 +130,7 @@ struct BatchItem {
   };
 
   std::string key;
-  std::optional<std::string> value{};  // nullopt: delete the key.
+  std::optional<std::string> value{};  // The value to put; nullopt: delete the key.
   std::optional<Version> if_version{};
   std::optional<std::string> if_value{};
   std::optional<bool> if_exists{};
@@ -155,7 +155,7 @@ enum class Want : uint8_t {
 };
 
 struct ScanOptions {
-  std::optional<Duration> timeout{};  // For one page.
+  std::optional<Duration> timeout{};  // The time limit for fetching one page.
   Consistency consistency = Consistency::kLinearizable;
   Want want = Want::kValues;
   uint32_t limit = 0;      // The maximum number of entries per page. 0: 1000.

@@ -1,5 +1,5 @@
-// Reads a consistent snapshot of one partition, page by page and in key order. The first page opens
-// the snapshot on the partition's owner. It contains every write acknowledged before then.
+// Reads a consistent snapshot of one partition, page by page in key order. The first request takes
+// the snapshot on the partition's owner (Raft leader), with every write acknowledged before then.
 //
 // The snapshot is lost if the owner changes, or if no page is requested for a minute. The caller
 // must then discard its pages and start over with a new reader. After any other error the next call
@@ -29,7 +29,7 @@ namespace kvd::client {
 struct PartitionEntry {
   std::string key;
   Version version = 0;
-  UnixMillis expires_at = 0;           // 0: never. The time may have just passed.
+  UnixMillis expires_at = 0;           // When the key expires (possibly just past); 0: never.
   std::optional<std::string> value{};  // nullopt if `version` <= PartitionReadOptions::known.
   uint64_t value_bytes = 0;
   uint64_t value_hash = 0;  // Hash64() of the value, even if `value` is omitted.
@@ -47,8 +47,8 @@ struct PartitionReadOptions {
   // before reusing old values, because a recovered or restored cluster may repeat versions.
   Index known = 0;
 
-  uint32_t max_bytes = 0;             // As in ScanOptions.
-  std::optional<Duration> timeout{};  // For one page.
+  uint32_t max_bytes = 0;             // Page size limit; see ScanOptions::max_bytes.
+  std::optional<Duration> timeout{};  // The timeout for fetching one page.
   std::stop_token stop{};             // Cancels the call in progress.
 };
 
@@ -57,7 +57,7 @@ struct PartitionReadOptions {
 
 class PartitionReader {
  public:
-  // Sends nothing yet.
+  // Creates a reader of `partition`. No request is sent before the first NextPage().
   PartitionReader(const Client& client, PartitionId partition, PartitionReadOptions options = {});
 
   // Returns the next page, or nullopt after the last one. Even an empty partition has one page.

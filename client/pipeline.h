@@ -32,15 +32,15 @@
 namespace kvd::client {
 
 struct PipelineOptions {
-  // Limits the operations in flight; further calls block. Over about 1000 per node gains nothing.
+  // The maximum of operations in flight; further calls block. Over ~1000 per node gains nothing.
   size_t max_underway = 1000;
 };
 
 // Threading: thread-safe.
 class Pipeline {
  public:
-  // Called once, on the pipeline's thread, or at once on the caller's if the arguments are invalid.
-  // Must not block. May submit further operations, which are exempt from `max_underway`.
+  // An operation's completion callback. Runs once, on the pipeline's thread (inline if arguments
+  // are invalid). Must not block. May submit operations, which are exempt from `max_underway`.
   template <typename T>
   using Done = absl::AnyInvocable<void(Result<T>)>;
 
@@ -50,7 +50,7 @@ class Pipeline {
   Pipeline(Pipeline&&) noexcept;
   Pipeline& operator=(Pipeline&&) noexcept;
 
-  // Waits until all operations have completed or timed out. Do not call it from a Done.
+  // Waits until all operations have completed or timed out. Must not run in a Done callback.
   ~Pipeline();
 
   // Asynchronous versions of Client's methods. They return once the operation is queued.
@@ -71,7 +71,7 @@ class Pipeline {
   void Touch(std::string_view key, Done<TouchAnswer> done, const WriteOptions& options);
   void Scan(const KeyRange& range, Done<ScanPage> done, const ScanOptions& options = {});
 
-  // Versions that return a future instead of calling a Done.
+  // Overloads that return a future instead of taking a callback.
   std::future<Result<GetAnswer>> Get(std::string_view key, const ReadOptions& options = {});
   std::future<Result<PutAnswer>> Put(std::string_view key, std::string_view value,
                                      const WriteOptions& options = {});
@@ -88,13 +88,13 @@ class Pipeline {
   std::future<Result<TouchAnswer>> Touch(std::string_view key, const WriteOptions& options);
   std::future<Result<ScanPage>> Scan(const KeyRange& range, const ScanOptions& options = {});
 
-  // Like Client's methods, these block until all results are in. Do not call them from a Done.
+  // Multi-key calls that block until all results are in. Do not call them from a Done callback.
   [[nodiscard]] std::vector<Result<GetAnswer>> GetMany(const std::vector<std::string>& keys,
                                                        const ReadOptions& options = {});
   [[nodiscard]] std::vector<Result<DeleteAnswer>> DeleteMany(const std::vector<std::string>& keys,
                                                              const CallOptions& options = {});
 
-  // Blocks until all operations and their callbacks have finished. Do not call it from a Done.
+  // Blocks until all operations and their callbacks have finished. Must not run in a callback.
   void AwaitAll();
 
  private:

@@ -14,10 +14,10 @@
 namespace kvd::client {
 
 struct RequestId {
-  uint64_t client = 0;    // Random, chosen once per client.
-  uint64_t sequence = 0;  // The client's counter, from 1.
+  uint64_t client = 0;    // The client's id, chosen once at random.
+  uint64_t sequence = 0;  // The number of this write among the client's writes, from 1.
 
-  // A log index of the key's partition that was known when the write was first sent; 0: none.
+  // A lower bound on when the write was first sent: a log index or a node-issued time; 0: unknown.
   Index base = 0;
 
   // The client has finished all its writes with a lower sequence. Not part of the text form.

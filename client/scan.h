@@ -33,10 +33,10 @@ namespace kvd::client {
 class PageFetcher;
 class WalkPosition;
 
-// Prefetches one page. Every page queries all partitions, unless the prefix contains a key tag.
+// Reads in key order, one page ahead. Each page queries all partitions unless the prefix has a tag.
 class ScanIterator {
  public:
-  // Sends nothing yet. ScanOptions::limit is the size of a page, not of the scan.
+  // Sends no request yet. ScanOptions::limit is the size of a page, not of the whole scan.
   ScanIterator(const Client& client, KeyRange range, ScanOptions options = {});
 
   ScanIterator(ScanIterator&&) noexcept;
@@ -58,8 +58,8 @@ class ScanIterator {
 // Reads partition by partition, four at a time. A prefix with a key tag needs only one partition.
 class PartitionWalk {
  public:
-  // Fetches the ring. Fails with kBadRequest unless ScanOptions::after is empty or the position()
-  // of a walk over the same range.
+  // Starts a walk by fetching the partition map. Fails with kBadRequest unless ScanOptions::after
+  // is empty or the position() of a walk over the same range.
   static Result<PartitionWalk> Open(const Client& client, KeyRange range, ScanOptions options = {});
 
   PartitionWalk(PartitionWalk&&) noexcept;
@@ -69,7 +69,7 @@ class PartitionWalk {
   // Returns the next page of any partition, which may be empty, or nullopt at the end.
   Result<std::optional<ScanPage>> NextPage();
 
-  // An ASCII token. A walk opened with it resumes after the pages returned so far.
+  // Returns an ASCII token. Passed as ScanOptions::after, it resumes after the pages read so far.
   [[nodiscard]] std::string position() const;
 
   [[nodiscard]] uint32_t partitions() const;

@@ -22,13 +22,13 @@ size_t Utf8SequenceLength(std::string_view bytes) {
   if (lead < 0xc2) return 0;
   if (lead < 0xe0) return continues(1) ? 2 : 0;
   if (lead < 0xf0) {
-    const uint8_t low = lead == 0xe0 ? 0xa0 : 0x80;   // Overlong forms.
-    const uint8_t high = lead == 0xed ? 0x9f : 0xbf;  // Surrogates.
+    const uint8_t low = lead == 0xe0 ? 0xa0 : 0x80;   // Excludes overlong forms.
+    const uint8_t high = lead == 0xed ? 0x9f : 0xbf;  // Excludes surrogates.
     return continues(1, low, high) && continues(2) ? 3 : 0;
   }
   if (lead > 0xf4) return 0;
   const uint8_t low = lead == 0xf0 ? 0x90 : 0x80;
-  const uint8_t high = lead == 0xf4 ? 0x8f : 0xbf;  // Beyond U+10FFFF.
+  const uint8_t high = lead == 0xf4 ? 0x8f : 0xbf;  // Excludes code points above U+10FFFF.
   return continues(1, low, high) && continues(2) && continues(3) ? 4 : 0;
 }
 

@@ -25,7 +25,7 @@ namespace kvd {
 // True if `bytes` is well-formed UTF-8 (Unicode 15, table 3-7: no surrogates, no overlong forms).
 [[nodiscard]] bool IsUtf8(std::string_view bytes);
 
-// "1 MiB", "6.0 MiB", "512 bytes". Exact multiples of a unit have no fraction.
+// Formats a size: "1 MiB", "6.0 MiB", "512 bytes". Exact multiples of a unit have no fraction.
 [[nodiscard]] std::string FormatBytes(uint64_t bytes);
 
 // Like FormatBytes(), but prints the exact count if rounding would make `bytes` look equal to
@@ -53,7 +53,7 @@ class ByteWriter {
     return Raw({bytes.data(), bytes.size()});
   }
 
-  // A u32 length, then the bytes. REQUIRES: fewer than 2^32 bytes.
+  // Appends a u32 length, then `bytes`. REQUIRES: fewer than 2^32 bytes.
   ByteWriter& String(std::string_view bytes);
 
   // Appends `bytes` without a length prefix.
@@ -97,7 +97,7 @@ class ByteReader {
   std::optional<uint32_t> U32() { return Integer<uint32_t>(); }
   std::optional<uint64_t> U64() { return Integer<uint64_t>(); }
 
-  // The view points into the bytes being read.
+  // Reads a u32 length and that many bytes. The result points into the reader's input.
   std::optional<std::string_view> String() {
     const auto size = U32();
     if (!size) return std::nullopt;

@@ -22,7 +22,7 @@
 #include "common/check.h"
 #include "common/log.h"
 
-#if __has_include(<grpcpp/version_info.h>)  // Absent if gRPC is older than all versions below.
+#if __has_include(<grpcpp/version_info.h>)  // Older gRPC versions lack this header.
 #include <grpcpp/version_info.h>
 #endif
 #define KVD_GRPC_LOGS_BY_ABSEIL (GRPC_CPP_VERSION_MINOR >= 65)
@@ -129,8 +129,8 @@ inline std::atomic<LibraryLineHandler> library_line_handler = nullptr;
 class AbseilSink final : public absl::LogSink {
  public:
   AbseilSink() {
-    // gRPC reads GRPC_VERBOSITY at startup. NONE would also silence protobuf, and the fatal
-    // messages of both libraries.
+    // Let gRPC apply GRPC_VERBOSITY first. NONE turns abseil's log off, which would also silence
+    // protobuf and all fatal messages. In that case, turn it on again and filter in Send().
     grpc_init();
     grpc_is_silent_ = absl::MinLogLevel() == absl::LogSeverityAtLeast::kInfinity;
     if (grpc_is_silent_) absl::SetMinLogLevel(absl::LogSeverityAtLeast::kError);

@@ -28,12 +28,12 @@ struct Durations {
       std::chrono::milliseconds(2500), std::chrono::seconds(5),
       std::chrono::seconds(10),        std::chrono::seconds(30)};
 
-  // A negative duration falls into the first bucket.
+  // Returns the index of the bucket for `took`. A negative duration falls into the first bucket.
   [[nodiscard]] static size_t BucketOf(Duration took) {
     return static_cast<size_t>(std::ranges::lower_bound(kBounds, took) - kBounds.begin());
   }
 
-  // A negative duration counts as zero.
+  // Records one duration. A negative duration counts as zero.
   void Add(Duration took) {
     ++counts[BucketOf(took)];
     sum += std::max(took, Duration::zero());
@@ -48,7 +48,7 @@ struct Durations {
     return std::accumulate(counts.begin(), counts.end(), uint64_t{0});
   }
 
-  std::array<uint64_t, kBounds.size() + 1> counts{};  // Not cumulative.
+  std::array<uint64_t, kBounds.size() + 1> counts{};  // Samples per bucket, not cumulative.
   Duration sum{};
 
   friend bool operator==(const Durations&, const Durations&) = default;

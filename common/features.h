@@ -29,15 +29,15 @@ inline constexpr uint32_t kFirstFeatureLevel = 1;
 // Each value is the feature level that enables the feature.
 enum class Feature : uint32_t {
   kLevelInCards = 2,       // Topology records include each member's feature level.
-  kRequestPurpose = 2,     // Entries and sessions record what a request id was used for.
+  kRequestPurpose = 2,     // Log entries and client sessions record a request id's operation.
   kForwardedRequests = 3,  // Nodes forward client requests in the client's format.
   kKeyTags = 3,            // The topology records whether keys are placed by their tags.
   kExpiry = 3,             // Entry timestamps, expiry times, and more write conditions.
   kScan = 3,               // Nodes read ranges of keys for each other.
-  kFirstIndex = 4,         // The logs of partitions may begin above 0.
+  kFirstIndex = 4,         // A partition's log may start above index 0 (cluster.first_index).
   kReadPartition = 4,      // Nodes keep a snapshot of a partition between the pages of a reader.
-  kHeartbeatPauses = 4,    // Nodes report overdue neighbours, so others may pause heartbeats.
-  kIssuedBase = 5,         // Nodes issue a timestamp as the base of request ids.
+  kHeartbeatPauses = 4,    // Heartbeats between idle nodes may be paused; see heartbeat/pacer.h.
+  kIssuedBase = 5,         // A request id's `base` may be a time from a node; see request_base.h.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

@@ -1,5 +1,5 @@
-// One start of a process on a data directory. A lower counter, or an equal one with another nonce,
-// shows that the directory was rolled back or copied.
+// Identifies one start of kvd on a data directory. A counter lower than one seen before, or an
+// equal counter with another nonce, shows that the directory was rolled back or copied.
 //
 // Pure. Threading: values.
 #pragma once

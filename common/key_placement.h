@@ -19,7 +19,7 @@ namespace kvd {
 [[nodiscard]] std::optional<std::string_view> KeyTagOf(std::string_view key);
 
 struct KeyPlacement {
-  uint32_t partitions = 1;  // A power of two.
+  uint32_t partitions = 1;  // The number of partitions, a power of two.
   bool tags = false;
 
   // The tag that determines the partition of `key`; nullopt if the entire key is hashed.
@@ -30,9 +30,9 @@ struct KeyPlacement {
   // The partition of all keys that begin with `prefix`, if the prefix contains a complete tag.
   [[nodiscard]] std::optional<PartitionId> PartitionOfPrefix(std::string_view prefix) const;
 
-  // Convert between a log index of the key's partition and the base of a request id. A client that
-  // does not know tags takes its base from the wrong partition, and too high a base lets a retry
-  // apply twice. The base for a tagged key is therefore valid only if its highest bit is set.
+  // Convert between a log index and RequestId::base, the index after which a write was first sent.
+  // A client unaware of tags takes it from the wrong partition, and too high a base lets a retry
+  // apply twice. So a tagged key's base counts only if its highest bit is set, and is otherwise 0.
   [[nodiscard]] Index BaseFromIndex(std::string_view key, Index index) const;
   [[nodiscard]] Index IndexFromBase(std::string_view key, Index base) const;
 

@@ -1,5 +1,5 @@
-// One line of the operator's log, as a value. Pure modules return lines among their effects, and
-// other modules write them to a Logger. server/observability formats and outputs the lines.
+// One line of the operator's log, as a value. Pure (I/O-free) modules return lines to their caller,
+// and other modules write them to a Logger. server/observability formats and outputs the lines.
 #pragma once
 
 #include <concepts>

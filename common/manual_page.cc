@@ -39,7 +39,7 @@ std::string Escaped(std::string_view text) {
   return out;
 }
 
-// roff would read a line that begins with a dot as a command.
+// Returns `text` as an escaped line. Protects a leading dot, which roff would read as a command.
 std::string Line(std::string_view text) {
   return fmt::format("{}{}\n", text.starts_with('.') ? "\\&" : "", Escaped(text));
 }
@@ -129,7 +129,7 @@ void ManualPage::Verbatim(std::string_view text) {
   text_ += ".fi\n";
 }
 
-// Emits no .PP after a heading, which already starts a paragraph.
+// Starts a paragraph. Emits no .PP after a heading, which already starts one.
 void ManualPage::Paragraph() {
   const size_t last = text_.rfind('\n', text_.size() - 2) + 1;
   if (text_.compare(last, 2, ".S") != 0) text_ += ".PP\n";

@@ -11,9 +11,9 @@ namespace kvd {
 class ManualPage {
  public:
   struct Title {
-    std::string_view name;     // "kvctl".
-    std::string_view section;  // "1".
-    std::string_view date;     // "2026-12-18".
+    std::string_view name;     // The name of the page, such as "kvctl".
+    std::string_view section;  // The section of the manual, such as "1".
+    std::string_view date;     // The date of the page, such as "2026-12-18".
     std::string_view text;     // A summary of a few words.
   };
   explicit ManualPage(const Title& title);

@@ -7,7 +7,7 @@
 
 namespace kvd {
 
-// 1 to 63 of a-z, 0-9 and '-', not beginning with '-': a label of DNS (RFC 1123), in lower case.
+// Whether `text` is a lower-case DNS label (RFC 1123): 1 to 63 of a-z, 0-9 and '-', no leading '-'.
 [[nodiscard]] bool IsNodeName(std::string_view text);
 
 }  // namespace kvd

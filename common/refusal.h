@@ -20,12 +20,12 @@ enum class Reason : uint8_t {
   kNoMajority,      // The partition cannot be served now.
   kNodeDraining,    // This node is stopping.
   kNodeJoining,     // This node has no topology yet.
-  kNotOwner,        // Already forwarded once. The metadata hints at the owner.
+  kNotOwner,        // A forwarded request reached a non-owner. The metadata hints at the owner.
   kOutcomeUnknown,  // The write may have been applied. No other reason allows this.
   kKeyTooLarge,
   kValueTooLarge,
   kBadRequest,
-  kOverloaded,  // Carries retry_after.
+  kOverloaded,  // The node is too busy. Refusal::retry_after says when to retry.
   kDiskFull,
   kWrongCluster,
   kWrongNode,
@@ -39,12 +39,12 @@ enum class Reason : uint8_t {
   kStaleRequest,     // The client has already declared this request id finished.
   kRequestIdReused,  // The request id belongs to another operation.
   kUnsafeChange,     // The cluster change could lose replicas or a majority.
-  kJobConflict,      // Conflicts with another job, which the metadata names.
+  kJobConflict,      // The cluster change conflicts with another job, which the metadata names.
   kNotFound,         // No such node or job. Not used for absent keys.
   kInternal,
 };
 
-// "NO_MAJORITY", as on the wire.
+// Returns the name of `reason` as it is sent to clients, such as "NO_MAJORITY".
 [[nodiscard]] std::string_view ReasonName(Reason reason);
 [[nodiscard]] std::optional<Reason> ParseReason(std::string_view name);
 
@@ -54,8 +54,8 @@ std::ostream& operator<<(std::ostream& out, Reason reason);
 // kOutcomeUnknown.
 struct Refusal {
   Reason reason = Reason::kInternal;
-  std::string message;                               // One sentence: what, why, what to do.
-  std::map<std::string, std::string> metadata = {};  // As documented per reason in kv.proto.
+  std::string message;                               // What failed, why, and what to do.
+  std::map<std::string, std::string> metadata = {};  // Details; kv.proto lists them by reason.
   std::optional<Duration> retry_after = {};
 
   friend bool operator==(const Refusal&, const Refusal&) = default;

@@ -3,7 +3,7 @@
 
 namespace kvd {
 
-// "0.3.0". A function, so that changing the version recompiles only this module.
+// Returns the version, such as "0.3.0". A function, so that a change recompiles only this module.
 [[nodiscard]] const char* ReleaseVersion();
 
 }  // namespace kvd

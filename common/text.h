@@ -14,7 +14,7 @@ namespace kvd {
 // The columns `text` takes on a terminal, one per code point. REQUIRES: UTF-8.
 [[nodiscard]] size_t DisplayWidth(std::string_view text);
 
-// "1 node", "2 nodes".
+// Formats a count with its noun in singular or plural: "1 node", "2 nodes".
 [[nodiscard]] std::string Plural(uint64_t count, std::string_view noun);
 
 // The line width for output that does not go to a terminal.

@@ -30,13 +30,13 @@ struct Id {
 // id is only meaningful within one cluster. A node's permanent identity is its Uuid.
 using NodeId = Id<struct NodeIdTag, uint32_t>;
 
-// One of P equal ranges of the 64-bit hash space, 0..P-1.
+// A partition: one of P equal ranges of the 64-bit hash space of keys, numbered 0..P-1.
 using PartitionId = Id<struct PartitionIdTag, uint32_t>;
 
 // A replica of a partition. The topology assigns ids from 1 and never reuses them; 0 means none.
 using ReplicaId = Id<struct ReplicaIdTag, uint64_t>;
 
-// A consensus group: 0 is the system group, partition p is group p + 1.
+// A Raft group: 0 is the system group, which stores the topology. Partition p is group p + 1.
 using GroupId = Id<struct GroupIdTag, uint32_t>;
 inline constexpr GroupId kSystemGroup{0};
 constexpr GroupId GroupOf(PartitionId partition) {

@@ -32,7 +32,7 @@ inline constexpr std::array kTlsModes = {NamedValue<TlsMode>{"disabled", TlsMode
                                          NamedValue<TlsMode>{"server", TlsMode::kServer},
                                          NamedValue<TlsMode>{"mutual", TlsMode::kMutual}};
 
-// The roles in an identity, PREFIX{node,admin,client}/NAME. kNone has no name.
+// The names of the roles in a certificate URI, PREFIX{node,admin,client}/NAME. kNone has no name.
 inline constexpr std::array kRoles = {NamedValue<IdentityRole>{"node", IdentityRole::kNode},
                                       NamedValue<IdentityRole>{"admin", IdentityRole::kAdmin},
                                       NamedValue<IdentityRole>{"client", IdentityRole::kClient}};

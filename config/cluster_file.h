@@ -29,26 +29,26 @@ inline constexpr uint32_t kMinPartitions = 16;
 inline constexpr uint32_t kMaxPartitions = 16384;
 inline constexpr size_t kMaxNodes = 1000;
 
-// Leaves 2^52 versions below 2^53, the limit up to which JSON parsers keep integers exact.
+// The largest cluster.first_index. Leaves 2^52 versions below 2^53, where JSON numbers are exact.
 inline constexpr uint64_t kMaxFirstIndex = uint64_t{1} << 52U;
 
-// `cluster:`, the same on all nodes, fixed when the cluster is founded.
+// The `cluster:` section. It is the same on all nodes, and fixed when the cluster is founded.
 struct ClusterSettings {
   std::string name;
-  std::optional<Uuid> id;  // If set, the node only joins and never founds a cluster.
+  std::optional<Uuid> id;  // The cluster's id. If set, the node joins and never founds a cluster.
   uint32_t partitions = 256;
-  std::optional<uint32_t> replication;  // Unset: kDefaultReplication, once enough nodes exist.
-  uint64_t first_index = 0;             // All versions are greater than this index.
+  std::optional<uint32_t> replication;  // Replicas per key. Unset: 3, once enough nodes exist.
+  uint64_t first_index = 0;             // The versions of all values are greater than this.
 
   [[nodiscard]] uint32_t copies() const { return replication.value_or(kDefaultReplication); }
 
   friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
 };
 
-// `topology:`. Each node uses the values in its own file.
+// The `topology:` section. Each node uses the values in its own copy of the file.
 struct TopologySettings {
   Duration heartbeat_interval = std::chrono::milliseconds(100);
-  Duration remove_after = std::chrono::minutes(5);  // Zero: never.
+  Duration remove_after = std::chrono::minutes(5);  // Downtime until node removal; 0: never.
   Duration handback_after = std::chrono::seconds(10);
 
   friend bool operator==(const TopologySettings&, const TopologySettings&) = default;
@@ -89,7 +89,7 @@ struct NodeEntry {
 struct TlsSettings {
   TlsMode mode = TlsMode::kDisabled;
   bool allow_insecure = false;  // Permits plaintext on non-loopback addresses.
-  std::string ca_file;          // Empty: not given. ${node} is left in place; see node_settings.h.
+  std::string ca_file;          // CA certificate path, ${node} not yet expanded. Empty: not given.
   std::string cert_file;
   std::string key_file;
   std::optional<std::string> uri_prefix;
@@ -97,11 +97,11 @@ struct TlsSettings {
   friend bool operator==(const TlsSettings&, const TlsSettings&) = default;
 };
 
-// The first rule whose identity (identity_pattern.h) and key prefix match decides.
+// An access rule. The first rule whose identity (identity_pattern.h) and key prefix match decides.
 struct AuthRule {
   std::string identity;
-  std::vector<Permission> allow;  // Empty: no permissions.
-  std::string prefix;             // Empty: every key.
+  std::vector<Permission> allow;  // The permissions granted; empty: none.
+  std::string prefix;             // The rule covers keys with this prefix; empty: every key.
 
   friend bool operator==(const AuthRule&, const AuthRule&) = default;
 };
@@ -122,7 +122,7 @@ struct LimitSettings {
 };
 
 struct TimeoutSettings {
-  Duration request = std::chrono::seconds(2);  // When a client sends no deadline.
+  Duration request = std::chrono::seconds(2);  // Applies to requests without a deadline.
   Duration request_max = std::chrono::seconds(30);
   Duration peer_connect = std::chrono::seconds(5);  // Covers TCP, TLS and the first reply.
   Duration drain_delay = std::chrono::seconds(5);
@@ -131,7 +131,7 @@ struct TimeoutSettings {
   friend bool operator==(const TimeoutSettings&, const TimeoutSettings&) = default;
 };
 
-// Per node.
+// The `rebalance:` section: limits on copying replicas between nodes. They apply to each node.
 struct RebalanceSettings {
   uint64_t max_bytes_per_second = 16 * kMiB;
   uint32_t max_concurrent = 2;
@@ -164,7 +164,7 @@ struct StorageSettings {
 struct LogSettings {
   LogLevel level = LogLevel::kInfo;
   LogFormat format = LogFormat::kAuto;
-  std::string file;  // Empty: stderr.
+  std::string file;  // The path of the log file; empty: stderr.
   LogKeys keys = LogKeys::kHashed;
   // Operations that take at least this long are logged. 0 disables this.
   Duration slow = std::chrono::milliseconds(500);
@@ -173,17 +173,17 @@ struct LogSettings {
 };
 
 struct DebugSettings {
-  Reflection reflection = Reflection::kAuto;  // kAuto: on loopback or with mutual TLS only.
+  Reflection reflection = Reflection::kAuto;  // kAuto: only on loopback or with mutual TLS.
 
   friend bool operator==(const DebugSettings&, const DebugSettings&) = default;
 };
 
-// Only a ClusterFile that Parse() returned is known to be valid.
+// The whole cluster file. Only a ClusterFile that Parse() returned is known to be valid.
 struct ClusterFile {
   uint32_t version = 1;  // The schema version.
   ClusterSettings cluster;
   TopologySettings topology;
-  std::vector<NodeEntry> nodes;  // At least one.
+  std::vector<NodeEntry> nodes;  // The `nodes:` list, which has at least one entry.
   NodeOptions defaults;
   TlsSettings tls;
   AuthSettings auth;

@@ -12,7 +12,7 @@
 
 namespace kvd::config {
 
-// Counted from 1; columns count bytes.
+// A position in a file. Lines and columns are counted from 1, and columns count bytes.
 struct Place {
   uint32_t line = 1;
   uint32_t column = 1;

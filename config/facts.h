@@ -14,7 +14,7 @@ namespace kvd::config {
 // One key and its value in the file's syntax. Names, paths and addresses are in double quotes. An
 // omitted key without a default has no Fact.
 struct Fact {
-  std::string key;  // "cluster.partitions"
+  std::string key;  // The full path of the key, such as "cluster.partitions".
   std::string value;
 
   friend bool operator==(const Fact&, const Fact&) = default;

@@ -12,7 +12,7 @@
 namespace kvd::config {
 namespace {
 
-// Rejects text that contains a NUL, at which inet_pton() would stop.
+// Parses an IP address into `bytes`. Rejects text with a NUL, at which inet_pton() would stop.
 bool IsAddress(int family, std::string_view text, void* bytes) {
   if (text.find('\0') != std::string_view::npos) return false;
   return inet_pton(family, std::string(text).c_str(), bytes) == 1;

@@ -20,17 +20,17 @@ struct HostPort {
   std::string host;
   uint16_t port = 0;
 
-  // Accepts port 0, "any free port" for a listener; callers that dial must reject it. An error
-  // message begins with the quoted text and shows the correct form.
+  // Parses "host:port". Accepts port 0, "any free port" for a listener; callers that dial must
+  // reject it. An error message begins with the quoted text and shows the correct form.
   [[nodiscard]] static StatusOr<HostPort> Parse(std::string_view text);
 
-  // Parses back to the same value.
+  // Returns "host:port", which Parse() converts back to the same value.
   [[nodiscard]] std::string ToString() const;
 
-  // 127.0.0.0/8, ::1 or localhost: unreachable from other machines.
+  // Whether the host is in 127.0.0.0/8, ::1 or localhost, which other machines cannot reach.
   [[nodiscard]] bool is_loopback() const;
 
-  // 0.0.0.0 or ::, every interface: can be bound, cannot be dialled.
+  // Whether the host is 0.0.0.0 or :: (every interface), which can be bound but not dialled.
   [[nodiscard]] bool is_wildcard() const;
 
   friend auto operator<=>(const HostPort&, const HostPort&) = default;

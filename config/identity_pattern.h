@@ -17,10 +17,10 @@ class IdentityPattern {
       : begin_(text.substr(0, text.size() - (text.ends_with('*') ? 1 : 0))),
         open_(text.ends_with('*')) {}
 
-  // `of_cluster`: the URI names a node, an admin or a client of this cluster.
+  // Whether `uri` matches. `of_cluster`: the URI names a node, admin or client of this cluster.
   [[nodiscard]] bool Fits(std::string_view uri, bool of_cluster) const;
 
-  // Whether this pattern matches every URI that `other` matches. `uri_prefix` is this cluster's.
+  // Whether this matches all URIs that `other` does. The cluster's URIs begin with `uri_prefix`.
   [[nodiscard]] bool Covers(const IdentityPattern& other, std::string_view uri_prefix) const;
 
   // Why the pattern can never match, worded to follow the pattern in a message; nullopt if it can.

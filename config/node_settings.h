@@ -18,7 +18,7 @@ namespace kvd::config {
 inline constexpr uint16_t kPeerPortOffset = 1;
 inline constexpr uint16_t kHttpPortOffset = 80;
 
-// Values from flags and environment variables. Flags have already taken precedence.
+// Settings from flags and environment variables. Where both were given, this holds the flag.
 struct Overrides {
   std::optional<std::string> data_dir = std::nullopt;
   std::optional<HostPort> listen = std::nullopt;
@@ -32,27 +32,27 @@ struct NodeSettings {
   std::string name;
   HostPort address;                     // The address that clients dial.
   HostPort peer_address;                // Dialled by other nodes. Default: address, port + 1.
-  HostPort listen;                      // Where to bind. Default: address.
-  HostPort peer_listen;                 // Default: peer_address.
-  std::optional<HostPort> http_listen;  // Off if not set. Default: 127.0.0.1, address' port + 80.
+  HostPort listen;                      // Bind address for clients. Default: address.
+  HostPort peer_listen;                 // Bind address for other nodes. Default: peer_address.
+  std::optional<HostPort> http_listen;  // Unset: no HTTP. Default: 127.0.0.1, client port + 80.
   std::string data_dir;                 // Default: /var/lib/kvd/NAME.
-  std::string zone;                     // Empty: the node is its own failure domain.
-  uint32_t shards = 0;                  // 0: derived from the number of usable CPUs.
+  std::string zone;                     // The failure domain, such as a rack. Empty: its own.
+  uint32_t shards = 0;                  // Threads that run partitions. 0: derived from the CPUs.
   std::string ca_file;                  // The TLS paths are empty if not given.
   std::string cert_file;
   std::string key_file;
-  std::string uri_prefix;  // Default: kvd://CLUSTER/.
+  std::string uri_prefix;  // The prefix of the cluster's certificate URIs. Default: kvd://CLUSTER/.
   LogLevel log_level = LogLevel::kInfo;
   LogFormat log_format = LogFormat::kAuto;
 
   friend bool operator==(const NodeSettings&, const NodeSettings&) = default;
 };
 
-// REQUIRES: `file` comes from Parse(), `node_index` is below its number of nodes.
+// Merges the settings of file.nodes[node_index]. REQUIRES: it exists; `file` comes from Parse().
 [[nodiscard]] NodeSettings Resolve(const ClusterFile& file, size_t node_index,
                                    const Overrides& overrides = {});
 
-// The prefix of this cluster's identities: tls.uri_prefix, or kvd://CLUSTER/.
+// The prefix of this cluster's certificate URIs: tls.uri_prefix, or by default kvd://CLUSTER/.
 [[nodiscard]] std::string UriPrefixOf(const ClusterFile& file);
 
 // Checks the rules that overrides can break: no plaintext on a non-loopback address, and no two

@@ -16,7 +16,7 @@ namespace kvd::config {
 
 struct ParseResult {
   std::optional<ClusterFile> file;  // Set if and only if there is no error; warnings do not count.
-  std::vector<Diagnostic> diagnostics;  // Sorted.
+  std::vector<Diagnostic> diagnostics;  // Errors, then warnings, each in order of position.
 };
 
 struct ParseOptions {
@@ -24,7 +24,7 @@ struct ParseOptions {
   bool joins = false;
 };
 
-// Accepts arbitrary bytes. Show the diagnostics with Render().
+// Parses and validates `text`, which may be arbitrary bytes. Show the diagnostics with Render().
 [[nodiscard]] ParseResult Parse(std::string_view text, ParseOptions options = {});
 
 }  // namespace kvd::config

@@ -18,7 +18,7 @@ std::string PathOf(size_t node, std::string_view key) {
   return fmt::format("nodes[{}].{}", node, key);
 }
 
-// "n1", "n1 and n2", "n1, n2 and n3", "n1, n2 and 7 more".
+// Joins names for a message: "n1", "n1 and n2", "n1, n2 and n3", "n1, n2 and 7 more".
 std::string InWords(const std::vector<std::string>& names) {
   constexpr size_t kMaxNamed = 4;
   if (names.size() == 1) return names.front();
@@ -60,7 +60,7 @@ void CheckPartitions(const ClusterFile& file, Reading& reading) {
                               partitions, std::bit_floor(partitions), std::bit_ceil(partitions)));
     return;
   }
-  // A hundred per node, rounded down to a power of two: the default of 256 is right for 3 nodes.
+  // Recommend 100 partitions per node, rounded down to a power of two: 256 for 3 nodes.
   const auto wanted = std::min<size_t>(kMaxPartitions, std::bit_floor(100 * file.nodes.size()));
   if (partitions >= wanted) return;
   reading.Warn(place, fmt::format("cluster.partitions is {}, too few to spread evenly over {}; "
@@ -243,7 +243,7 @@ void CheckAuth(const ClusterFile& file, Reading& reading) {
                 "auth.rules need tls.mode: mutual; without it nobody has an identity");
 }
 
-// The sample file of the first release set peer_connect to 500 ms, which is too short.
+// Warns if timeouts.peer_connect is too short, like the 500 ms in the first release's sample file.
 void CheckDistance(const ClusterFile& file, Reading& reading) {
   constexpr Duration kShort = std::chrono::seconds(1);
   if (file.nodes.size() < 2 || file.timeouts.peer_connect >= kShort) return;
@@ -272,7 +272,7 @@ void CheckIdleRules(const ClusterFile& file, Reading& reading) {
   const std::vector<AuthRule>& rules = file.auth.rules;
   for (size_t i = 0; i < rules.size(); ++i) {
     const std::string path = fmt::format("auth.rules[{}].identity", i);
-    if (rules[i].identity.empty()) continue;  // Reported already.
+    if (rules[i].identity.empty()) continue;  // The parser has reported this error.
     if (const auto why = IdentityPattern(rules[i].identity).WhyNobody(uri_prefix)) {
       reading.Warn(reading.PlaceOf(path), fmt::format("auth.rules[{}] fits nobody: {} {}", i,
                                                       InQuotes(rules[i].identity), *why));

@@ -15,18 +15,18 @@ enum class KeyKind : uint8_t {
   kList,        // A list of maps.
   kNumber,      // An integer.
   kBoolean,     // true or false.
-  kSize,        // 512, 4KiB.
-  kShare,       // 5%, or a size.
-  kDuration,    // 250ms.
+  kSize,        // A size in bytes, such as 512 or 4KiB.
+  kShare,       // A percentage such as 5%, or a size.
+  kDuration,    // A duration, such as 250ms.
   kText,        // Text, validated per key.
   kAddress,     // host:port.
-  kChoice,      // One of a few words.
-  kChoiceList,  // A list of such words.
+  kChoice,      // One word from KnownKey::choices.
+  kChoiceList,  // A list of words from KnownKey::choices.
   kIgnored,     // Any value, without effect. Accepted for files of earlier releases.
 };
 
 struct KnownKey {
-  std::string path;  // "nodes[].address"
+  std::string path;  // The full path of the key, such as "nodes[].address".
   KeyKind kind = KeyKind::kText;
   bool required = false;
   std::vector<std::string> choices;

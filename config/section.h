@@ -31,7 +31,7 @@ class Reading {
   // `describing`: there is no document; only collect the known keys.
   explicit Reading(bool describing = false) : describing_(describing) {}
 
-  // Underlines `length` bytes. With 0 the source line is not shown.
+  // Records an error at `place` that underlines `length` bytes. With 0 no source line is shown.
   void Error(Place place, std::string message, uint32_t length = 0);
   void Warn(Place place, std::string message);
 
@@ -79,8 +79,8 @@ enum class AddressUse : uint8_t { kDial, kBind };
 
 class Section {
  public:
-  // `node` is null if the section is omitted. Reports duplicate keys, and a `node` that is not a
-  // map; the required keys of such a node are not reported as missing.
+  // Reads the YAML map `node`, which is null if the section is omitted. Reports duplicate keys. If
+  // `node` is not a map, reports that, and does not report its required keys as missing.
   Section(Reading& reading, const YamlNode* node, std::string path);
 
   std::optional<uint32_t> Number(std::string_view key, NumberRange range);
@@ -137,8 +137,8 @@ class Section {
   void ReportDuplicates();
 
   Reading* reading_;
-  const YamlNode* map_ = nullptr;  // Null: not given.
-  bool broken_ = false;            // Given, but not a map.
+  const YamlNode* map_ = nullptr;  // The section's YAML map; null if it is omitted or broken.
+  bool broken_ = false;            // The section is in the file, but is not a map.
   std::string path_;
   std::vector<std::string> known_;
   std::vector<std::string> settled_;  // Keys passed to Refuse() or Ignore().

@@ -15,7 +15,7 @@ namespace kvd::config {
 [[nodiscard]] std::optional<std::string> Suggest(std::string_view word,
                                                  std::span<const std::string> known);
 
-// "; did you mean 'address'?", or nothing.
+// Formats Suggest() for the end of a message: "; did you mean 'address'?", or "" if it finds none.
 [[nodiscard]] std::string DidYouMean(std::string_view word, std::span<const std::string> known);
 
 }  // namespace kvd::config

@@ -25,16 +25,16 @@ inline constexpr uint64_t kTiB = 1024 * kGiB;
 // Accepts decimal digits only. Rejects what YAML would read as octal, hex or a fraction.
 [[nodiscard]] StatusOr<uint64_t> ParseNumber(std::string_view text);
 
-// Units: none or B, KiB MiB GiB TiB, KB MB GB TB.
+// Parses a size in bytes. Units: none or B, KiB MiB GiB TiB, KB MB GB TB.
 [[nodiscard]] StatusOr<uint64_t> ParseSize(std::string_view text);
 
-// Units: ns us ms s m h d. Only 0 may omit the unit.
+// Parses a duration. Units: ns us ms s m h d. Only 0 may omit the unit.
 [[nodiscard]] StatusOr<Duration> ParseDuration(std::string_view text);
 
-// "4KiB", "1MiB", "513": uses the largest binary unit that is exact.
+// Formats a size in the largest binary unit that is exact: "4KiB", "1MiB", "513".
 [[nodiscard]] std::string FormatSize(uint64_t bytes);
 
-// "250ms", "90s", "2h": uses the largest unit that is exact; "0s" for zero.
+// Formats a duration in the largest unit that is exact: "250ms", "90s", "2h"; "0s" for zero.
 [[nodiscard]] std::string FormatDuration(Duration duration);
 
 // Single-quotes `text` for a message. Escapes all but printable ASCII, and truncates at 64 bytes.

@@ -16,17 +16,17 @@
 namespace kvd::config {
 
 struct Whereabouts {
-  std::optional<std::string> node_flag = std::nullopt;  // --node
+  std::optional<std::string> node_flag = std::nullopt;  // The value of --node.
   std::optional<std::string> node_environment =
       std::nullopt;                               // KVD_NODE; empty counts as not given.
-  std::string short_host_name = {};               // "web7"
-  std::string full_host_name = {};                // "web7.example.net"
+  std::string short_host_name = {};               // This machine's name, such as "web7".
+  std::string full_host_name = {};                // With its domain: "web7.example.net".
   std::vector<std::string> local_addresses = {};  // Interface addresses: "10.0.0.1", "fe80::1".
 };
 
-// Returns the index of this node in `file.nodes`. Tries in order: the flag; the environment; the
-// only entry; the only entry with the short or full host name; the only entry with a local address.
-// An explicit name that is not listed is an error. `file_name` is used in error messages.
+// Returns the index of this node in `file.nodes`. Tries in order: --node; KVD_NODE; the only entry;
+// the only entry with the short or full host name; the only entry with a local address. An explicit
+// name that is not listed is an error. `file_name` is used in error messages.
 [[nodiscard]] StatusOr<size_t> WhichNode(const ClusterFile& file, std::string_view file_name,
                                          const Whereabouts& here);
 

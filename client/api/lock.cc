@@ -40,7 +40,7 @@ class Acquisition {
   Acquisition(const Client& client, const LockOptions& options, Lease& lease)
       : client_(client), options_(options), lease_(lease) {}
 
-  // Returns false if another client holds the lock.
+  // Acquires the lock. Returns false if another client still holds it when the wait time is over.
   Result<bool> Run() {
     while (true) {
       auto taken = TakeLease();
@@ -73,7 +73,7 @@ class Acquisition {
     return false;
   }
 
-  // Polls until the lock's key is absent, also during an outage. False: the wait ended first.
+  // Polls until the lock's key is absent, also during an outage. False: the caller's wait ended.
   Result<bool> AwaitAbsence() {
     Random random(DrawClientNumber());
     while (TimeLeft() > Duration::zero() && (!options_.keep_waiting || options_.keep_waiting())) {
@@ -87,7 +87,7 @@ class Acquisition {
     return false;
   }
 
-  // Checks with a read, because even a failed conditional put costs a log entry.
+  // Whether the lock's key is absent. Uses a read: even a failed conditional put costs a log entry.
   Result<bool> IsAbsent() {
     if (!may_be_own_) {
       const auto exists = client_.Exists(lease_.key, {.timeout = CallTimeout()});
@@ -108,7 +108,7 @@ class Acquisition {
 
   [[nodiscard]] Duration TimeLeft() const { return options_.wait - (TimeSinceBoot() - began_); }
 
-  // Keeps one call from running far beyond the lock's wait time. nullopt: the client's timeout.
+  // The timeout of one call, so it cannot run far past the lock's wait time. nullopt: the default.
   [[nodiscard]] std::optional<Duration> CallTimeout() const {
     constexpr Duration kShortest = std::chrono::seconds(1);
     if (options_.wait < kShortest) return std::nullopt;
@@ -121,7 +121,7 @@ class Acquisition {
   const Duration began_ = TimeSinceBoot();
   int late_answers_ = 0;
   std::optional<Error> outage_;  // Set if the latest call failed because of an outage.
-  bool may_be_own_ = false;      // A put that failed may have been applied.
+  bool may_be_own_ = false;      // Our failed put may have been applied, so the key may be ours.
 };
 
 }  // namespace

@@ -64,7 +64,7 @@ Result<bool> LockKeeper::Release() {
   thread_.join();
   if (!was_held) return false;
 
-  // A cancelled renewal may have changed the version, so the value is compared.
+  // Deletes the key if it has our value. A cancelled renewal may have changed its version.
   const Duration ttl = lease_.ttl;
   const Duration timeout =
       core_->timeout() == Duration::zero() ? ttl : std::min(core_->timeout(), ttl);
@@ -73,7 +73,7 @@ Result<bool> LockKeeper::Release() {
   WriteOptions options{.timeout = timeout, .if_value = lease_.value};
   auto deleted = core_->Execute<DeleteAnswer>(Op::Write(lease_.key, deletion, options));
   if (!deleted.ok() && deleted.error().reason == Reason::kPermissionDenied) {
-    options = {.timeout = timeout, .if_version = lease_.version};  // Needs no read right.
+    options = {.timeout = timeout, .if_version = lease_.version};  // Needs no read permission.
     deleted = core_->Execute<DeleteAnswer>(Op::Write(lease_.key, deletion, options));
   }
   if (!deleted.ok()) return deleted.error();
@@ -100,7 +100,7 @@ std::optional<std::string> LockKeeper::Renew() {
   for (Duration pause{}; !AwaitLoss(pause); pause = kRenewalPause) {
     const Duration now = TimeSinceBoot();
     if (!options.request_id) sent_at = now;
-    // A hanging renewal times out when the lease runs out. Zero would mean no limit.
+    // A hanging renewal times out when the lease runs out. At least 1 ns: zero means no timeout.
     options.timeout = std::max(lease_.valid_until() - now, Duration(1));
     const auto touched =
         core_->Execute<TouchAnswer>(Op::Touch(lease_.key, options), released_.get_token());

@@ -22,15 +22,15 @@
 
 namespace kvd::client {
 
-// A lock as it was last written.
+// The key that represents a held lock, in the state in which its holder last wrote it.
 struct Lease {
   std::string key;
-  std::string value;  // Unique to this holder.
+  std::string value;  // The value of the lock's key, which is unique to this holder.
   std::chrono::milliseconds ttl{};
   Version token = 0;
   Version version = 0;
 
-  // When the last write was first sent. The TTL counts from here, even if a retry was answered.
+  // When the latest write of the key was first sent. The TTL counts from then, not from a retry.
   Duration sent_at{};
 
   [[nodiscard]] Duration renew_at() const { return sent_at + Duration(ttl) / 3; }
@@ -55,10 +55,10 @@ class LockKeeper {
  private:
   void Run();
 
-  // Retries while the lock is held. Returns why the renewal failed, or nullopt on success.
+  // Renews the lease, retrying while the lock is held. Returns why it failed; nullopt on success.
   std::optional<std::string> Renew();
 
-  // Returns false if the lease has already run out.
+  // Moves the end of the lease to `valid_until`. Returns false if the lease has already run out.
   bool Extend(Duration valid_until) ABSL_LOCKS_EXCLUDED(mu_);
 
   const std::shared_ptr<Core> core_;
@@ -68,7 +68,7 @@ class LockKeeper {
 
   mutable absl::Mutex mu_;
   Duration valid_until_ ABSL_GUARDED_BY(mu_);
-  bool ended_ ABSL_GUARDED_BY(mu_) = false;  // Lost or released.
+  bool ended_ ABSL_GUARDED_BY(mu_) = false;  // The lock was lost or released.
   std::thread thread_;
 };
 

@@ -1,4 +1,4 @@
-// The operations on keys, of Client and of Pipeline. Each makes an Op for the engine.
+// The key operations (Get, Put, ...) of Client and Pipeline. Each builds an Op for Core to send.
 
 #include <future>
 #include <utility>
@@ -24,7 +24,7 @@ std::future<Result<Answer>> SubmitForFuture(Core& core, Result<Op> op) {
   return future;
 }
 
-// Submits the operations of all keys before it waits for the first.
+// Runs one operation per key and returns the results. Submits all before it waits for any.
 template <typename Answer, typename MakeOp>
 std::vector<Result<Answer>> SubmitForEach(Core& core, const std::vector<std::string>& keys,
                                           MakeOp make_op) {

@@ -8,12 +8,12 @@
 namespace kvd::backup {
 namespace {
 
-// Looks up keys in the base. The lookups must be in ascending key order.
+// Looks up keys in the earlier copy of a partition (Base). Lookups must be in ascending key order.
 class BaseCursor {
  public:
   explicit BaseCursor(const Base& base) : base_(base) {}
 
-  // Moves to the key. Fails unless the base has it with the same value.
+  // Moves to the key `wanted`. Fails unless the earlier copy has that key with the same value.
   Status Seek(const ListedKey& wanted) {
     while (list_.keys.empty() || list_.keys.back().key < wanted.key) {
       if (next_list_ == base_.partition.key_lists.size()) return Mismatch();
@@ -117,7 +117,7 @@ class PartitionWriter {
   KeyList list_;
   uint64_t list_bytes_ = 0;
   uint64_t listed_value_bytes_ = 0;
-  std::map<Digest, uint32_t> reused_;  // Positions in list_.pieces.
+  std::map<Digest, uint32_t> reused_;  // Maps each reused piece to its index in list_.pieces.
   std::vector<std::string> values_;    // The values of list_.pieces[open_piece_].
   uint32_t open_piece_ = 0;
 };

@@ -1,5 +1,5 @@
-// Turns the pages of one partition into pieces. It holds one key list and one piece of values at a
-// time, whatever the size of the partition.
+// Copies one partition, read page by page from the cluster, into backup pieces (see piece.h). Only
+// one key list and one piece of values are in memory at a time, whatever the partition's size.
 //
 // Threading: confined to one thread.
 #pragma once
@@ -15,21 +15,21 @@
 
 namespace kvd::backup {
 
-// The cluster, as a backup sees it. It waits, retries and limits the rate.
+// Reads partitions from the cluster for a backup. Implementations wait, retry and limit the rate.
 class Source {
  public:
   virtual ~Source() = default;
 
-  // Starts a new snapshot of the partition. Its pages omit values up to the version `known`.
+  // Starts to read a new snapshot of the partition. Pages omit values with a version <= `known`.
   virtual void Begin(uint32_t partition, Index known) = 0;
 
-  // Returns nullopt after the last page. kAborted: the snapshot is lost; call Begin() again.
+  // Returns the next page; nullopt at the end. kAborted: the snapshot is lost; call Begin() again.
   [[nodiscard]] virtual StatusOr<std::optional<client::PartitionPage>> NextPage() = 0;
 
   [[nodiscard]] virtual UnixMillis Now() const = 0;
 };
 
-// A piece ends with the entry that reaches one of these sizes.
+// Size thresholds in bytes. A piece is closed after the entry with which it reaches one of them.
 struct PieceSizes {
   uint64_t values = uint64_t{4} << 20U;
   uint64_t key_list = uint64_t{1} << 20U;
@@ -45,8 +45,8 @@ struct Base {
 // Receives each piece of values before the key list that refers to it.
 using PieceSink = std::function<Status(const Piece&)>;
 
-// Makes one attempt. Fails with kAborted if the snapshot is lost, and with kDataLoss if the base
-// lacks a value that the source omitted.
+// Copies the partition into `sink`, without retrying. Fails with kAborted if the node's snapshot is
+// lost, and with kDataLoss if `base` lacks a value that `source` omitted.
 [[nodiscard]] StatusOr<PartitionRecord> CopyPartition(Source& source, uint32_t partition,
                                                       const Base& base, const PieceSizes& sizes,
                                                       const PieceSink& sink);

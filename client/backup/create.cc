@@ -14,8 +14,8 @@ constexpr UnixMillis kCheckpointEveryMillis = 1000;
 // This many partitions are copied before the space for the others is estimated.
 constexpr uint32_t kSampledPartitions = 4;
 
-// Every backup adds small pieces. A partition with more than this many per key list is stored
-// anew. The limit differs between partitions, so that they do not all reach it in the same night.
+// Each backup adds small pieces. A partition with more pieces per key list than this is copied in
+// full again. The limit varies by partition, so that not all of them reach it in the same backup.
 size_t MaxPiecesPerKeyList(uint32_t partition) {
   return 48 + partition % 48;
 }
@@ -46,7 +46,7 @@ class Creation {
 
  private:
   Status FindBases() {
-    // The backup written last is the best base, even if the cluster has reused log indexes since.
+    // Reuse values from the backup written last, even if the cluster has reused log indexes since.
     std::vector<ManifestId> backups = folder_.backups();
     std::ranges::stable_sort(backups, {}, &ManifestId::number);
     for (const ManifestId& id : backups) KVD_RETURN_IF_ERROR(Consider(id, latest_));
@@ -115,7 +115,7 @@ class Creation {
     return record;
   }
 
-  // Counts the pieces of values. Fails unless all are intact.
+  // Counts the pieces that hold the partition's values. Fails unless all are intact.
   [[nodiscard]] StatusOr<size_t> CountIntactPieces(const PartitionRecord& record) const {
     std::set<Digest> seen;
     for (const Digest& digest : record.key_lists) {
@@ -127,7 +127,7 @@ class Creation {
     return seen.size();
   }
 
-  // If file locks do not work, a prune may have removed pieces that no manifest referred to yet.
+  // Removes the new manifest if it lacks a file, as after a concurrent prune without working locks.
   Status ConfirmOrWithdraw(const ManifestId& id) {
     Status whole = CheckFilesExist(id);
     if (whole.ok()) return whole;
@@ -150,7 +150,7 @@ class Creation {
     return OkStatus();
   }
 
-  // The checkpoint also keeps the partitions that only an earlier, interrupted run has finished.
+  // Saves the finished partitions for resuming, including those of an earlier, interrupted run.
   Status Checkpoint() {
     Manifest checkpoint = manifest_;
     for (size_t i = checkpoint.partitions.size(); i < interrupted_.size(); ++i) {

@@ -1,6 +1,6 @@
 // Adds a backup to a folder. Every run lists all keys anew, so its backup has every write that was
-// acknowledged before this run. It reuses the values of the series' latest backup and of an
-// interrupted run, after it has checked their pieces.
+// acknowledged before this run. Unchanged values are not stored again if an intact piece of the
+// latest backup of the same cluster and prefix, or of an interrupted run, already has them.
 //
 // Threading: confined to one thread.
 #pragma once
@@ -21,8 +21,8 @@ struct Created {
   Status damage{};                  // The error of the first unusable file; OK: none.
 };
 
-// `head` is the manifest without partitions. Succeeds only if every file of the backup is durable,
-// and is still there at the end. REQUIRES: the folder is open for kCreate.
+// Makes a backup; `head` is its manifest, still without partitions. Succeeds only if every file of
+// the backup is durable and still exists at the end. REQUIRES: the folder is open for kCreate.
 [[nodiscard]] StatusOr<Created> Create(Folder& folder, Source& source, const Manifest& head,
                                        const PieceSizes& sizes = {});
 

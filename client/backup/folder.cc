@@ -205,7 +205,7 @@ Status Folder::FindManifests(Access access) {
                   Quoted(names.front())));
 }
 
-// `all`: the names in the folder, sorted.
+// Records `name` if it is a regular backup or checkpoint name. `all`: the folder's names, sorted.
 bool Folder::AddIfWellNamed(const std::string& name, const std::vector<std::string>& all) {
   const std::string stem = name.substr(0, name.rfind('.'));
   if (name.ends_with(kCheckpointSuffix) && DigestFromHex(stem)) {
@@ -218,7 +218,7 @@ bool Folder::AddIfWellNamed(const std::string& name, const std::vector<std::stri
   return true;
 }
 
-// An unreadable file is an error only for a prune, which must know every manifest.
+// Whether file `name` is a renamed manifest. If it is unreadable, a prune fails: it must know all.
 StatusOr<bool> Folder::IsRenamedManifest(const std::string& name, Access access) const {
   std::error_code ignored;
   const std::string path = PathOfFile(name);
@@ -236,7 +236,7 @@ StatusOr<bool> Folder::IsRenamedManifest(const std::string& name, Access access)
     // In a folder with backups, any file with the manifest suffix counts, even if it is damaged.
     return head.starts_with(kMagic) || (name.ends_with(kBackupSuffix) && !backups_.empty());
   }
-  // Copying tools leave partial files under hidden names.
+  // A hidden file counts only if it is a complete manifest: copying tools hide their partial files.
   return head.starts_with(kMagic) && ReadManifest({.name = name, .has_suffix = false}).ok();
 }
 

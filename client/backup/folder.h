@@ -28,12 +28,12 @@
 
 namespace kvd::backup {
 
-// A manifest in a folder. A checkpoint has the partitions that an interrupted backup finished.
+// Identifies a manifest file: of a backup, or of a checkpoint (an unfinished backup's progress).
 struct ManifestId {
   std::string name{};
   bool is_checkpoint = false;
-  bool is_pinned = false;  // Prune keeps the backup: it has a pin, or was renamed.
-  bool has_suffix = true;  // False: `name` is the complete file name.
+  bool is_pinned = false;  // A prune keeps the backup: it has a pin file, or was renamed.
+  bool has_suffix = true;  // The file is `name` plus the usual suffix. False: just `name`.
 
   // Returns 7 for "000007-20300131T020000Z", and 0 for a renamed manifest.
   [[nodiscard]] uint64_t number() const;
@@ -50,21 +50,21 @@ struct Backup {
 class Folder {
  public:
   enum class Access : uint8_t {
-    kRead,    // Excludes kPrune.
-    kCreate,  // Excludes kCreate and kPrune. Makes the folder if it is absent or empty.
-    kPrune,   // Excludes all others.
+    kRead,    // For reading. Cannot run concurrently with kPrune.
+    kCreate,  // For adding a backup; sets up an absent or empty folder. Excludes kCreate, kPrune.
+    kPrune,   // For removing or pinning backups. Cannot run concurrently with any other access.
   };
 
   explicit Folder(std::string path) : path_(std::move(path)) {}
 
-  // Call it once, and first. Except for kCreate, the folder must have a complete backup.
+  // Locks the folder and lists it. Call once, first. Needs a complete backup, except for kCreate.
   [[nodiscard]] Status Open(Access access);
 
   [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] std::string PathOf(const ManifestId& id) const;
   [[nodiscard]] std::string PathOf(const Digest& digest) const;
 
-  // As found by Open(). Backups are in the order of order.h, the latest last.
+  // The manifests that Open() found. Backups are sorted as described in order.h, the latest last.
   [[nodiscard]] const std::vector<ManifestId>& backups() const { return backups_; }
   [[nodiscard]] const std::vector<ManifestId>& checkpoints() const { return checkpoints_; }
   [[nodiscard]] StatusOr<ManifestId> Find(std::string_view name) const;
@@ -79,11 +79,11 @@ class Folder {
   // REQUIRES: the folder is open for kPrune; the backup was not renamed.
   [[nodiscard]] Status SetPinned(const ManifestId& id, bool pinned);
 
-  // Fails with kUnavailable if a backup was added since Open(): the locks did not work.
+  // Fails with kUnavailable if a backup was added since Open(), which means that file locks fail.
   [[nodiscard]] Status CheckNoNewBackup() const;
 
   [[nodiscard]] StatusOr<std::vector<Digest>> ListPieces() const;
-  [[nodiscard]] StatusOr<Piece> ReadPiece(const Digest& digest) const;  // Does not verify.
+  [[nodiscard]] StatusOr<Piece> ReadPiece(const Digest& digest) const;  // No checksum test.
   [[nodiscard]] Status CheckPiece(const Digest& digest) const;
   [[nodiscard]] Status CheckPieceExists(const Digest& digest) const;
   [[nodiscard]] StatusOr<KeyList> ReadKeyList(const Digest& digest) const;

@@ -23,7 +23,7 @@ inline constexpr std::string_view kMagic = "KVDBACK\n";  // The first bytes of e
 inline constexpr uint32_t kFormat = 1;
 inline constexpr size_t kMaxManifestBytes = size_t{256} << 20U;
 
-// What is backed up. Only backups of one series build on each other, or replace each other.
+// Identifies backups of one cluster and key prefix. Only these share values or replace each other.
 struct Series {
   Uuid cluster_id{};
   std::string prefix{};
@@ -35,7 +35,7 @@ struct PartitionRecord {
   Index index = 0;  // The log index of the partition's snapshot.
   uint64_t keys = 0;
   uint64_t bytes = 0;               // The size of keys and values.
-  std::vector<Digest> key_lists{};  // In key order.
+  std::vector<Digest> key_lists{};  // The digests of the partition's KeyLists, in key order.
 
   friend bool operator==(const PartitionRecord&, const PartitionRecord&) = default;
 };
@@ -47,14 +47,14 @@ struct Manifest {
   UnixMillis finished_at = 0;
   uint64_t written_bytes = 0;  // The size of the pieces that this backup added.
   uint32_t partition_count = 0;
-  std::vector<PartitionRecord> partitions{};  // From partition 0 on.
+  std::vector<PartitionRecord> partitions{};  // Indexed by partition id.
 
   [[nodiscard]] bool is_complete() const { return partitions.size() == partition_count; }
   [[nodiscard]] uint64_t keys() const;
   [[nodiscard]] uint64_t bytes() const;
   [[nodiscard]] Index highest_index() const;
 
-  // The sum of the indexes. It orders the backups of a series, whatever names and clocks say.
+  // The sum of all partitions' log indexes. Orders a series' backups regardless of name and clock.
   [[nodiscard]] absl::uint128 progress() const;
 };
 
@@ -66,17 +66,17 @@ struct ValuePiece {
 struct ListedKey {
   std::string key{};
   Version version = 0;
-  UnixMillis expires_at = 0;  // 0: never.
-  uint64_t value_hash = 0;    // Hash64().
+  UnixMillis expires_at = 0;  // The key's expiry time; 0: the key never expires.
+  uint64_t value_hash = 0;    // Hash64() of the value.
   uint32_t value_bytes = 0;
-  uint32_t piece = 0;  // A position in KeyList::pieces.
-  uint32_t slot = 0;   // A position among the values of that piece.
+  uint32_t piece = 0;  // The piece that holds the value, as an index into KeyList::pieces.
+  uint32_t slot = 0;   // The index of the value within that piece.
 };
 
 // The encoded size of a ListedKey, excluding the key itself.
 inline constexpr size_t kListedKeyBytes = 40;
 
-// Consecutive keys of one partition, one at least.
+// A run of one or more consecutive keys of one partition, and the pieces that hold their values.
 struct KeyList {
   std::vector<ValuePiece> pieces{};
   std::vector<ListedKey> keys{};
@@ -85,7 +85,7 @@ struct KeyList {
 [[nodiscard]] std::string EncodeManifest(const Manifest& manifest);
 [[nodiscard]] StatusOr<Manifest> DecodeManifest(std::string_view bytes);
 
-// Adds a checksum, because streams carry partition records outside the manifest.
+// Encodes the record with its own checksum, because a backup stream carries it outside a manifest.
 [[nodiscard]] std::string EncodePartition(const PartitionRecord& partition);
 [[nodiscard]] StatusOr<PartitionRecord> DecodePartition(std::string_view bytes);
 

@@ -18,7 +18,7 @@ Status NameOne(const Folder& folder, std::string_view why) {
                                 folder.path(), why));
 }
 
-// Compares by the time in the names, which is all that is known of an unreadable manifest.
+// Whether `other` may be the later backup, going by name only: for a manifest that is unreadable.
 bool MayBeLaterByName(const ManifestId& other, const ManifestId& latest) {
   const auto time_in = [](const ManifestId& id) { return id.name.substr(id.name.find('-') + 1); };
   return other.is_renamed() || latest.is_renamed() || time_in(other) > time_in(latest);

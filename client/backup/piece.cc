@@ -44,7 +44,7 @@ std::string Compress(std::string_view content) {
   return bytes;
 }
 
-// Each step takes up to 1 ms per megabyte. Yielding in between lets a node on the same machine run.
+// Compressing and hashing each take up to 1 ms per MB. The yields let a node on this machine run.
 Piece Pack(std::string_view content) {
   std::this_thread::yield();
   Piece piece{.bytes = Compress(content)};

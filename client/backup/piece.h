@@ -1,4 +1,4 @@
-// A piece is one zstd frame, named by the SHA-256 of its compressed bytes.
+// A piece is a backup's storage unit: a zstd frame, named by the SHA-256 of its compressed bytes.
 //
 // Pure. Threading: values.
 #pragma once
@@ -12,7 +12,7 @@
 
 namespace kvd::backup {
 
-// No piece is larger, compressed or not.
+// The maximum size of a piece, both before and after compression.
 inline constexpr size_t kMaxPieceBytes = size_t{16} << 20U;
 
 // The raw bytes of a SHA-256 hash.
@@ -21,7 +21,7 @@ inline constexpr size_t kDigestBytes = 32;
 
 [[nodiscard]] Digest DigestOf(std::string_view bytes);
 
-// Hex digits are in lower case.
+// Convert a digest to and from lower-case hex digits.
 [[nodiscard]] std::string DigestToHex(const Digest& digest);
 [[nodiscard]] std::optional<Digest> DigestFromHex(const std::string& hex);
 

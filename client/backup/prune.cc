@@ -19,8 +19,8 @@ namespace {
 
 // A checkpoint that is this much older than the latest backup is removed.
 constexpr UnixMillis kCheckpointLifeMillis = UnixMillis{7} * 24 * 3600 * 1000;
-
-constexpr uint64_t kMinDeadBytes = 4096;  // A smaller gain frees no disk block.
+// A piece is rewritten only if that drops this many unused bytes. Less would free no disk block.
+constexpr uint64_t kMinDeadBytes = 4096;
 
 // If file locks do not work, a backup may finish during a prune. So a backup checks its pieces
 // after writing its manifest, and a prune checks for new manifests every this many removals.
@@ -62,7 +62,7 @@ class SeriesRetention {
   SeriesRetention(const Retention& keep, Backup latest) : keep_(keep), latest_(std::move(latest)) {}
 
   bool Keeps(const Backup& backup) {
-    if (backup.id.is_renamed()) return true;  // Renamed copies do not count toward `count`.
+    if (backup.id.is_renamed()) return true;  // Renamed backups do not use up keep_.count.
     uint64_t& counted = MayBeLater(backup, latest_) ? maybe_later_ : earlier_;
     return ++counted <= keep_.count || backup.id.is_pinned || IsYoung(backup.manifest);
   }
@@ -89,7 +89,7 @@ class Pruner {
     KVD_RETURN_IF_ERROR(VerifyKept());
     KVD_RETURN_IF_ERROR(ChooseCheckpoints());
     for (const ManifestId& id : obsolete_) KVD_RETURN_IF_ERROR(folder_.RemoveManifest(id));
-    KVD_RETURN_IF_ERROR(RemoveUnusedPieces());  // First, because rewriting needs space.
+    KVD_RETURN_IF_ERROR(RemoveUnusedPieces());  // Before Compact(), which needs free space.
     KVD_RETURN_IF_ERROR(Compact());
     if (result_.rewritten_pieces > 0) KVD_RETURN_IF_ERROR(RemoveUnusedPieces());
     result_.freed_bytes =
@@ -208,7 +208,7 @@ class Pruner {
     return OkStatus();
   }
 
-  // Dead values become empty, so the live ones keep their slots.
+  // Rewrites mostly unreferenced pieces. Unreferenced values become empty, so no slot number moves.
   StatusOr<std::map<Digest, ValuePiece>> RewriteValues(const std::set<Digest>& lists) {
     std::map<Digest, Liveness> pieces;
     for (const Digest& digest : lists) {
@@ -246,7 +246,7 @@ class Pruner {
 
   Folder& folder_;
   const Progress& progress_;
-  std::vector<Backup> kept_;  // The latest first, checkpoints last.
+  std::vector<Backup> kept_;  // The backups that stay, latest first, and then the checkpoints.
   std::vector<ManifestId> obsolete_;
   uint64_t keys_ = 0;
   Pruned result_;

@@ -26,7 +26,7 @@ struct Retention {
 
 struct Pruned {
   uint64_t kept = 0;
-  uint64_t pinned = 0;  // Included in `kept`.
+  uint64_t pinned = 0;  // How many of the `kept` backups are pinned.
   uint64_t removed = 0;
   uint64_t rewritten_pieces = 0;
   uint64_t freed_bytes = 0;

@@ -1,5 +1,5 @@
-// Reads the keys and values of a backup, one piece of values at a time. A visitor sees only what
-// has been checked.
+// Reads the keys and values of a backup, one piece of values at a time. Data is passed to the
+// caller's Visitor only after it has been checked for damage.
 //
 // Threading: confined to one thread.
 #pragma once
@@ -19,7 +19,7 @@ namespace kvd::backup {
 struct Record {
   std::string_view key{};
   std::string_view value{};
-  UnixMillis expires_at = 0;  // 0: never.
+  UnixMillis expires_at = 0;  // The key's expiry time; 0: the key never expires.
 };
 
 struct Position {
@@ -30,13 +30,13 @@ struct Position {
   std::string_view cluster{};  // The cluster's name.
 };
 
-// The records are valid during the call. An error ends the reading.
+// Receives records of a backup, valid only during the call. Returning an error stops the reading.
 using Visitor = std::function<Status(const Position&, const std::vector<Record>&)>;
 
 // Receives the progress of a long task. Returning an error ends the task.
 using Progress = std::function<Status(uint64_t keys, uint64_t done, uint64_t total)>;
 
-// Checks that the key lists of a partition are in order, and add up to its record.
+// Checks that a partition's key lists are in order, and match the totals in its PartitionRecord.
 class PartitionCheck {
  public:
   PartitionCheck(const Series& series, const PartitionRecord& record)

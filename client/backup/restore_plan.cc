@@ -20,19 +20,19 @@ constexpr Index kMaxClockIndex = Index{1} << 51U;
 constexpr uint64_t kLeastKeptFree = uint64_t{128} << 20U;
 constexpr size_t kBlockBytes = 4096;
 
-// The first blocks and all large blocks are compressed. The other blocks are sampled.
+// SizeSampler compresses the first kFirstBlocks blocks and all large ones, and samples the others.
 constexpr uint64_t kFirstBlocks = 256;
 constexpr size_t kLargeBlockBytes = 64 * kBlockBytes;
 constexpr uint64_t kBlocksPerSample = 17;
 
-// Nodes do not report how much space they keep free, so assume about the minimum of any settings.
+// The node's usable disk space. Its reserve is not reported, so about the smallest one is assumed.
 uint64_t FreeSpaceOf(const client::NodeLoad& load) {
   const uint64_t kept =
       std::clamp(load.disk_capacity_bytes / 16, kLeastKeptFree, 8 * kLeastKeptFree);
   return load.disk_full ? 0 : std::max(load.disk_free_bytes, kept) - kept;
 }
 
-// A node's existing keys may come from an interrupted restore, so they count as already restored.
+// Finds a node too small for the data. Its keys count as restored: a restore may have been cut off.
 std::optional<Misfit> FindSmallNode(uint64_t keys, uint64_t bytes,
                                     const client::ClusterStatus& target) {
   if (keys == 0 || target.partitions == 0) return std::nullopt;

@@ -19,7 +19,7 @@ namespace kvd::backup {
 // can gain far less than compressing an entire piece. So this compresses a sample of such blocks.
 class SizeSampler {
  public:
-  // Returns by how much the estimate grows.
+  // Adds a record, and returns the number of bytes by which the estimate grows.
   [[nodiscard]] uint64_t Add(const Record& record);
 
  private:
@@ -37,13 +37,13 @@ struct RestorePlan {
   uint64_t largest_value = 0;
   SizeSampler sampler{};
 
-  // Counts the records of the prefix, and returns those that have not expired.
+  // Adds the records whose keys begin with `prefix` to the totals; returns the unexpired ones.
   std::vector<Record> Add(const std::vector<Record>& records, std::string_view prefix,
                           UnixMillis now);
 };
 
-// Returns a cluster.first_index that is above all old versions, even those assigned after the
-// backup. It grows with time, so a second cluster restored from one backup starts above the first.
+// Returns a cluster.first_index setting above all versions of the backed-up cluster, even later
+// ones. It grows with time, so a second cluster restored from one backup starts above the first.
 [[nodiscard]] Index FirstIndexFor(const Manifest& manifest, UnixMillis now);
 
 struct Misfit {

@@ -22,7 +22,7 @@ class Spool {
 
   [[nodiscard]] Status Append(std::string_view bytes);
 
-  // Nothing can be appended afterwards.
+  // Passes all buffered bytes to `sink`. Nothing can be appended afterwards.
   [[nodiscard]] Status Drain(const ByteSink& sink);
 
  private:

@@ -1,5 +1,5 @@
-// One backup as a stream of bytes, for pipes. A reader needs one pass and no file. The writer holds
-// each partition back until it is complete, because a pipe cannot take back a lost snapshot.
+// A backup as a byte stream, for pipes. A reader needs one pass and no file. The writer buffers
+// each partition until it is complete: its snapshot may be lost, and piped bytes cannot be undone.
 //
 // Threading: confined to one thread.
 #pragma once
@@ -17,14 +17,14 @@
 
 namespace kvd::backup {
 
-// Takes the manifest without partitions, and returns it complete.
+// Writes a backup to `sink`. `manifest` has no partitions yet; the returned copy has them all.
 [[nodiscard]] StatusOr<Manifest> WriteStream(Source& source, Manifest manifest,
                                              const ByteSink& sink, PieceSizes sizes = {});
 
 // Returns the next bytes; empty at the end of the input.
 using ByteSource = std::function<StatusOr<std::string>()>;
 
-// Errors name the offset of the damaged frame.
+// Reads a backup that WriteStream() wrote. Errors name the byte offset of the damaged frame.
 class StreamReader {
  public:
   StreamReader(std::string name, ByteSource input)

@@ -22,10 +22,10 @@ struct Fault {
 
 struct Verified {
   uint64_t backups = 0;
-  uint64_t keys = 0;  // Summed over all backups.
+  uint64_t keys = 0;  // The number of keys, summed over all checked backups.
   uint64_t files = 0;
   uint64_t bytes = 0;                     // The total size of the files.
-  std::map<std::string, Fault> faults{};  // By path.
+  std::map<std::string, Fault> faults{};  // The files that failed the check, by path.
 };
 
 // Checks the files that these backups need. `ids` has the latest backup first.

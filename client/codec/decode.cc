@@ -9,7 +9,7 @@
 namespace kvd::client {
 namespace {
 
-// Capped at a year, so that arithmetic on it cannot overflow.
+// Returns the read's staleness bound, capped at a year so that arithmetic on it cannot overflow.
 std::optional<Duration> StaleBy(const v1::GetResponse& response) {
   if (!response.has_staleness_ms()) return std::nullopt;
   constexpr uint64_t kYear = 365ULL * 24 * 3600 * 1000;
@@ -56,7 +56,7 @@ Summary SummaryOf(const v1::PipelineResponse::Answer& message) {
   return summary;
 }
 
-// Each kind of request has the same field number as its response.
+// Compares oneof cases: each kind of request has the same protobuf field number as its response.
 std::optional<Error> Misfit(const Op& op, const Response& response) {
   if (static_cast<int>(response.message.result_case()) != op.request->request_case()) {
     return Error{.kind = ErrorKind::kFault,

@@ -14,14 +14,14 @@
 
 namespace kvd::client {
 
-// A node's response. It refers to memory of the engine, and is valid only until it is decoded.
+// A node's response. It refers to the sender's buffers, and is valid only until it is decoded.
 struct Response {
   v1::PipelineResponse::Answer& message;
   const std::string& endpoint;
   Duration took{};  // Duration of the last attempt.
 };
 
-// What the responses to gets and to all writes have in common. Empty for a page of a scan.
+// The fields shared by the responses to gets and writes. For a scan, all keep their defaults.
 struct Summary {
   const v1::Served* served = &v1::Served::default_instance();
   Version version = 0;

@@ -28,7 +28,7 @@ namespace kvd::client {
 [[nodiscard]] ClusterStatus FromProto(const v1::GetStatusResponse& response);
 [[nodiscard]] PingAnswer FromProto(const v1::PingResponse& response);
 
-// nullopt: the message contradicts itself.
+// These conversions return nullopt if the message contradicts itself.
 [[nodiscard]] std::optional<Ring> FromProto(const v1::GetRingResponse& response);
 [[nodiscard]] std::optional<Plan> FromProto(const v1::PlanResponse& response);
 [[nodiscard]] std::optional<Job> FromProto(const v1::JobResponse& response);

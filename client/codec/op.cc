@@ -77,7 +77,7 @@ v1::ScanRequest::Want WantToProto(Want want) {
   return v1::ScanRequest::WANT_VALUES;
 }
 
-// `Terms` is WriteOptions or BatchItem, which name conditions and expiry alike.
+// Whether a write (WriteOptions or BatchItem) has an expiry, or any condition besides if_version.
 template <typename Terms>
 bool HasFurtherTerms(const Terms& terms) {
   return terms.if_value.has_value() || terms.if_exists.has_value() ||
@@ -314,7 +314,7 @@ const std::string& Op::key() const {
   if (request->has_increment()) return request->increment().key();
   if (request->has_batch()) return request->batch().items(0).key();
   if (request->has_write()) return request->write().key();
-  // Any node serves a scan. This key spreads scans over the nodes, and finds the owner of a tag.
+  // Any node serves a scan. This key spreads scans, and sends one within a key tag to its owner.
   return request->scan().start().empty() ? request->scan().prefix() : request->scan().start();
 }
 

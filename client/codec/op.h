@@ -1,7 +1,7 @@
 // One operation on keys, validated and encoded, for either a unary call or a stream.
 //
-// Nodes of earlier releases ignore fields that they do not know. A write with expiry or further
-// conditions therefore travels as a KeyWrite, which they refuse. All other writes use the messages
+// Nodes of earlier releases ignore unknown fields. A write with expiry or a condition other than
+// if_version is therefore sent as a KeyWrite, which they refuse. All other writes use the messages
 // that every release understands. Only this file knows the difference.
 //
 // Pure. Threading: values.
@@ -30,7 +30,7 @@ struct Op {
   static Result<Op> Batch(const std::vector<BatchItem>& items, const RepeatOptions& options);
   static Result<Op> Scan(const KeyRange& range, const ScanOptions& options);
 
-  // Any write of one key. `write` has only its action set.
+  // Builds a write of one key in KeyWrite form. `write` has only its action (such as delete) set.
   static Result<Op> Write(std::string_view key, v1::KeyWrite write, const WriteOptions& options);
 
   [[nodiscard]] bool scans() const { return request->has_scan(); }
@@ -39,7 +39,7 @@ struct Op {
   // The key that decides where the operation is sent.
   [[nodiscard]] const std::string& key() const;
 
-  // REQUIRES: writes(), and no earlier attempt still uses `request`.
+  // Sets the request id of a write. REQUIRES: writes(), and no earlier attempt uses `request`.
   void SetId(const RequestId& id) const;
 
   RepeatOptions options;

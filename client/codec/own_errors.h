@@ -1,4 +1,4 @@
-// Errors that the library finds itself, not a node.
+// Errors that the client library detects itself, as opposed to errors that a node returns.
 //
 // Pure. Threading: values.
 #pragma once

@@ -40,7 +40,7 @@ bool IsUnknownToNode(const Error& error) {
 }
 
 struct Details {
-  std::optional<google::rpc::ErrorInfo> info;  // Only of the domain "kvd".
+  std::optional<google::rpc::ErrorInfo> info;  // Set only if its error domain is "kvd".
   std::optional<Duration> retry_after;
 };
 
@@ -68,7 +68,7 @@ Details Unpack(const grpc::Status& status) {
   return details;
 }
 
-// For a status that carries a kvd node's ErrorInfo.
+// Builds the Error for a gRPC status that carries a kvd node's ErrorInfo.
 Error FromInfo(const grpc::Status& status, const Details& details) {
   Error error;
   error.kind = ErrorKind::kRefused;
@@ -82,7 +82,7 @@ Error FromInfo(const grpc::Status& status, const Details& details) {
   return error;
 }
 
-// For a status without kvd's ErrorInfo, which comes from gRPC, a proxy or a broken node.
+// Builds the Error for a status without kvd's ErrorInfo: from gRPC, a proxy or a broken node.
 Error FromTransport(const grpc::Status& status, const SentCall& call) {
   switch (status.error_code()) {
     case grpc::StatusCode::UNIMPLEMENTED:

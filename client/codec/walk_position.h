@@ -20,14 +20,14 @@ class WalkPosition {
  public:
   static constexpr size_t kAtOnce = 4;
 
-  // The beginning of a walk over `partitions` partitions, from `first` on.
+  // The start of a scan of `range` over `partitions` consecutive partitions, beginning at `first`.
   WalkPosition(const KeyRange& range, PartitionId first, uint32_t partitions);
 
   // Parses the result of ToString(). nullopt: `text` is corrupt or belongs to another scan.
   [[nodiscard]] std::optional<WalkPosition> Parse(std::string_view text) const;
   [[nodiscard]] std::string ToString() const;
 
-  // Records that a page was read. After a partition's last page, returns the next one to start.
+  // Records a page's token `next`. If it ends the partition, returns the next partition to start.
   std::optional<PartitionId> OnPage(PartitionId partition, const std::string& next);
 
   // The partitions in progress, each with the token for its next page.
@@ -39,7 +39,7 @@ class WalkPosition {
  private:
   std::optional<PartitionId> Begin();
 
-  std::string identity_;  // The arguments of the constructor, which the checksum covers.
+  std::string identity_;  // The encoded constructor arguments; part of ToString()'s checksum.
   PartitionId first_;
   uint32_t partitions_;
   uint32_t begun_ = 0;

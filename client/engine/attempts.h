@@ -1,5 +1,5 @@
 // Tracks the attempts of one operation: its deadline, its request id, the nodes already tried, and
-// its final error. Unary calls and streams share these rules. Retry classifies the errors.
+// its final error. Unary calls and streams share these rules. The class Retry classifies errors.
 //
 // Pure: the time comes from the caller. Threading: confined to its owner.
 #pragma once
@@ -16,7 +16,7 @@
 
 namespace kvd::client {
 
-// The state from which one sender builds the request ids of its writes. Thread-safe.
+// The state from which a Caller or PipelineCore builds the request ids of its writes. Thread-safe.
 struct WriteNames {
   WriteIds ids{DrawClientNumber};
   Bases bases;
@@ -32,7 +32,7 @@ class Attempts {
   [[nodiscard]] const RequestId& id() const { return id_; }
   [[nodiscard]] bool owns_id() const { return options_.writes && !options_.sent_before; }
 
-  // The nodes to skip until all others have been tried, as the sender numbers them.
+  // The nodes to skip until all others have been tried, by the numbers passed to OnError().
   [[nodiscard]] std::set<size_t>& passed_over() { return passed_over_; }
 
   // How long the next attempt may take; zero: no limit.
@@ -40,20 +40,20 @@ class Attempts {
     return retry_ ? retry_->TryTimeout() : options_.try_timeout;
   }
 
-  // Created on first use, because most operations succeed at once.
+  // Returns the retry state, which is created on first use: most operations succeed at once.
   [[nodiscard]] Retry& retry();
 
-  // REQUIRES: owns_id(), and no attempt can have been applied.
+  // Sets id().base (see bases.h). REQUIRES: owns_id(), and no attempt can have been applied.
   void ChooseBase(std::string_view key) { id_.base = names_.bases.Of(key); }
 
-  // Records a failed attempt. After kNewBase, id().base is the base from the refusal, or 0.
+  // Records a failed attempt. If it returns kNewBase, id().base is what the node suggested, or 0.
   [[nodiscard]] Retry::Step OnError(const Error& error, size_t node, Deadline now);
 
   // Call when no node is left to try. Returns whether to try all again after Retry::Pause().
   // `may_connect`: a connection has succeeded before, or is still being opened.
   [[nodiscard]] bool OnUnreachable(const Error& error, bool may_connect);
 
-  // Exactly one of these ends the operation. GiveUp() REQUIRES: an attempt has failed.
+  // Call exactly one of these two to end the operation. GiveUp() REQUIRES: an attempt has failed.
   void OnAnswered();
   [[nodiscard]] Error GiveUp();
 

@@ -1,7 +1,7 @@
-// Chooses RequestId::base for a new write: a number that proves that the write was not sent before
-// some point, so that a node can tell it from the retry of a forgotten write.
+// Chooses RequestId::base for a new write: a timestamp or log index from before its first attempt.
+// With it, a node can tell a new write from the retry of one whose request id it has forgotten.
 //
-// The cluster issues a base that is valid for every key and is refreshed periodically. Below
+// Nodes issue a timestamp as a base that is valid for every key and refreshed periodically. Below
 // feature level 5, or after that base was refused, a write uses the highest known log index of its
 // partition instead, learned from the ring and from responses.
 //

@@ -53,7 +53,7 @@ class Caller::Operation {
            deadline_ - SteadyClock::now() > time;
   }
 
-  // Returns false, without sleeping, if the deadline is too near or the operation is cancelled.
+  // Sleeps for `pause`. Returns false at once if the deadline is too near or after a cancellation.
   [[nodiscard]] bool Sleep(Duration pause) const {
     if (!HasTime(pause) || plan_.stop.stop_requested()) return false;
     std::this_thread::sleep_for(pause);
@@ -83,7 +83,7 @@ class Caller::Operation {
     return OnError(at, Translate(status, {plan_.writes, at->name}));
   }
 
-  // Sets the base of the request id, which is safe only while no attempt can have been applied.
+  // Sets RequestId::base (see bases.h), which is safe only while no attempt can have been applied.
   // Returns an error if the node was asked for a base and did not respond.
   std::optional<Error> ChooseBase(const Connection& at) {
     if (!attempts_.owns_id() || attempts_.id().base != 0 || retry_.is_unanswered())
@@ -117,7 +117,7 @@ class Caller::Operation {
     return std::nullopt;
   }
 
-  // An attempt gets all remaining time only if no further attempt could use it.
+  // The next attempt's deadline. It gets all remaining time only if no later attempt could use it.
   [[nodiscard]] Deadline TryDeadline() const {
     const Duration limit = caller_.answer_time_.Extend(retry_.TryTimeout());
     const bool last = passed_over_.size() + 1 >= caller_.failover_.size();
@@ -125,7 +125,7 @@ class Caller::Operation {
     return std::min(deadline_, SteadyClock::now() + limit);
   }
 
-  // Also fetches the ring, or each later write would be refused once and not survive a failover.
+  // Replaces a refused base. Fetches the ring, or later writes get refused and fail on failover.
   Index FindBase(const Connection& at) {
     const bool is_named = attempts_.id().base != 0;
     const bool needs_ring = !is_named || caller_.names_.bases.Of(plan_.key) == 0;
@@ -161,7 +161,7 @@ grpc::Status Caller::FetchIssuedBase(const Connection& at, Deadline deadline,
   const std::stop_callback cancel(stop, [&context] { context.TryCancel(); });
   v1::PingResponse response;
   grpc::Status status = at.cluster->Ping(&context, {}, &response);
-  // A node that has not joined its cluster yet has no base, but the next endpoint may have one.
+  // A node that has not joined yet issues no RequestId::base, but the next endpoint may issue one.
   const bool waits =
       response.base() == 0 && Includes(response.feature_level(), Feature::kIssuedBase);
   if (status.ok() && !waits) names_.bases.LearnIssued(response.base(), SteadyClock::now());

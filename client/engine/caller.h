@@ -42,11 +42,11 @@ class Caller {
 
   struct Plan {
     bool writes = false;
-    bool persistent = false;                // See Retry::Options.
+    bool persistent = false;                // Retry until the deadline, not once per endpoint.
     std::optional<Duration> timeout{};      // nullopt: Options::timeout. Zero: no limit.
-    std::string_view key{};                 // For a write: selects the partition of its base.
+    std::string_view key{};                 // A write's key, for choosing its RequestId::base.
     std::optional<RequestId> request_id{};  // For a write: an id that the user supplied.
-    bool scans = false;                     // A scan gets a longer timeout per attempt.
+    bool scans = false;                     // True for a scan, whose attempts get more time.
     std::stop_token stop{};  // Cancels the current attempt and prevents further ones.
 
     // For a read: returns true if the response came from a node that has no cluster yet.
@@ -61,7 +61,7 @@ class Caller {
 
   Result<Answered> Run(const Plan& plan, const Send& send);
 
-  // Records log indexes seen in responses, from which later writes take their base.
+  // Records log indexes seen in responses, from which later writes take their RequestId::base.
   void Learn(PartitionId partition, Index index) { names_.bases.Learn(partition, index); }
   void Learn(const Ring& ring) { names_.bases.Learn(ring); }
 

@@ -36,7 +36,7 @@ class Core {
 
   Core(Access access, const Options& options, const PipelineOptions& pipeline);
 
-  // `stop` cancels the operation.
+  // Runs the operation and blocks until it has a result. `stop` cancels the operation.
   template <typename Answer>
   Result<Answer> Execute(const Result<Op>& op, const std::stop_token& stop = {}) {
     if (!op.ok()) return op.error();
@@ -46,7 +46,7 @@ class Core {
     return Decode<Answer>(*op, Response{message, answered->endpoint, answered->took});
   }
 
-  // Calls `done` on the thread of the streams; at once if `op` is an error.
+  // Starts `op`. `done` gets the result on PipelineCore's thread, or at once if `op` is an error.
   template <typename Answer>
   void Submit(Result<Op> op, Pipeline::Done<Answer> done) {
     if (!op.ok()) return done(op.error());
@@ -73,7 +73,7 @@ class Core {
   }
 
   // As Call(), for RPCs that a node also answers before it has joined a cluster, for example with a
-  // new disk. Such a response is returned only if no endpoint gives a better one.
+  // new disk. Such a node's response is returned only if no cluster member responds.
   template <typename Stub, typename Request, typename Message, typename IsFounded>
   Result<Reply<Message>> Inquire(Method<Stub, Request, Message> method,
                                  std::optional<Duration> timeout, IsFounded is_founded) {
@@ -107,7 +107,7 @@ class Core {
   Result<Caller::Answered> Send(const Op& op, v1::PipelineResponse::Answer& message,
                                 const std::stop_token& stop);
 
-  // The first call starts the thread of the streams.
+  // Returns the PipelineCore. The first call creates it and starts its thread.
   PipelineCore& streams();
 
   const PipelineCore::Settings settings_;

@@ -21,13 +21,13 @@ using Answer = v1::PipelineResponse::Answer;
 // The resolution of backoff pauses and timeouts.
 constexpr Duration kTick = std::chrono::milliseconds(20);
 
-// The thread keeps ticking this long after the last operation, so that a caller that submits
-// operations one by one does not have to wake it each time.
+// The background thread's timer keeps running this long after the last operation, so that a caller
+// that submits operations one by one does not have to wake it each time.
 constexpr Duration kStayAwake = std::chrono::seconds(1);
 
 constexpr Duration kRingAtMostEvery = std::chrono::seconds(1);
 
-// The longest that a write waits for the base of its request id before it is sent without one.
+// The longest that a write waits for a RequestId::base (see bases.h) before it is sent without one.
 constexpr Duration kAwaitBase = std::chrono::milliseconds(200);
 
 uint32_t TimeoutMilliseconds(Duration time) {
@@ -186,7 +186,7 @@ void PipelineCore::TellFinished() {
   if (unfinished_ == 0) idle_since_ = SteadyClock::now();
 }
 
-// A stream may close at any time, in which case the next stream is tried.
+// Queues the operation on a stream. If that stream has closed meanwhile, another one is tried.
 PipelineStream* PipelineCore::Send(uint64_t tag, Operation& operation) {
   operation.at = nullptr;
   const Deadline now = SteadyClock::now();
@@ -202,7 +202,7 @@ PipelineStream* PipelineCore::Send(uint64_t tag, Operation& operation) {
   return nullptr;
 }
 
-// The base comes with the ring, which is refreshed early so that only an idle pipeline waits.
+// RequestId::base is fetched with the ring, ahead of need, so that only an idle pipeline waits.
 bool PipelineCore::ChooseBase(Operation& operation, PipelineStream& stream, Deadline now) {
   if (!operation.lacks_base) return true;
   const Duration age = names_.bases.AgeAt(now);

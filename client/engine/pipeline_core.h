@@ -1,5 +1,5 @@
-// Sends operations on streams: it keeps all that are in flight, and has one thread that receives
-// responses, watches the time and retries by the rules of Attempts.
+// Sends operations on gRPC streams and tracks those in flight. One background thread receives
+// responses, detects timeouts, and retries by the rules of Attempts.
 //
 // An operation goes to the owner of its key if that is known, else to any node that answers. The
 // first definite answer counts, whichever attempt it belongs to.
@@ -29,25 +29,25 @@ namespace kvd::client {
 class PipelineCore final : public PipelineStreamListener {
  public:
   struct Settings {
-    Duration timeout{};      // Per operation; zero: no limit.
-    Duration try_timeout{};  // For an operation's first attempt; zero: no limit.
+    Duration timeout{};      // The time limit of one operation with all retries; zero: none.
+    Duration try_timeout{};  // The time limit of an operation's first attempt; zero: none.
     size_t max_underway = 0;
   };
 
   PipelineCore(Access access, const Settings& settings);
 
-  // Waits until everything is finished.
+  // Waits until all submitted operations are finished.
   ~PipelineCore() override;
   PipelineCore(const PipelineCore&) = delete;
   PipelineCore& operator=(const PipelineCore&) = delete;
 
-  // Called once, on the core's thread.
+  // Receives the result of an operation. Called once, on the background thread.
   using Finish = absl::AnyInvocable<void(const Op&, const Result<Response>&)>;
 
-  // Blocks while too many operations are in flight, unless it is called on the core's thread.
+  // Starts `op`. Blocks while too many are in flight, unless called on the background thread.
   void Submit(Op op, Finish finish) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Blocks until all submitted operations are finished. Must not be called on the core's thread.
+  // Blocks until all submitted operations are finished. Must not run on the background thread.
   void AwaitAll() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
@@ -92,7 +92,7 @@ class PipelineCore final : public PipelineStreamListener {
 
   // Returns the stream on which the operation was queued, for flushing; nullptr if none.
   PipelineStream* Send(uint64_t tag, Operation& operation) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  // False: the operation has to wait for its base.
+  // Sets a write's RequestId::base. Returns false if the write must wait until one is fetched.
   [[nodiscard]] bool ChooseBase(Operation& operation, PipelineStream& stream, Deadline now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   PipelineStream* AwaitBase(uint64_t tag, Operation& operation, PipelineStream& stream,
@@ -100,7 +100,7 @@ class PipelineCore final : public PipelineStreamListener {
   void SendThoseWithoutBase() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnNobody(uint64_t tag, Operation& operation, Deadline now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  // Returns when the answered attempt was sent, or Deadline() if that is unknown.
+  // Handles one answer. Returns when its attempt was sent, or Deadline() if that is unknown.
   Deadline OnAnswer(PipelineStream& stream, v1::PipelineResponse::Answer& answer)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnError(uint64_t tag, Operation& operation, const Error& error)
@@ -129,7 +129,7 @@ class PipelineCore final : public PipelineStreamListener {
   Deadline ring_asked_at_ ABSL_GUARDED_BY(mu_);
   Deadline tick_at_ ABSL_GUARDED_BY(mu_);
   Deadline idle_since_ ABSL_GUARDED_BY(mu_);
-  bool asleep_ ABSL_GUARDED_BY(mu_) = false;  // The thread waits without a timeout.
+  bool asleep_ ABSL_GUARDED_BY(mu_) = false;  // thread_ is idle, and waits without a timeout.
   bool closing_ ABSL_GUARDED_BY(mu_) = false;
   bool shut_down_ ABSL_GUARDED_BY(mu_) = false;
   std::thread thread_;

@@ -131,7 +131,7 @@ void PipelineStream::Written() {
   Flush();
 }
 
-// Drops one use of the call. The last user of a closing stream finishes the call.
+// Decrements using_. If that leaves a closing stream unused, finishes the gRPC call.
 void PipelineStream::End() {
   {
     absl::MutexLock lock(&mu_);

@@ -1,5 +1,5 @@
-// One stream of KV.Pipeline to one node. If it breaks, it is opened again. Operations that are sent
-// while a write is outstanding become the next message.
+// One gRPC stream of KV.Pipeline to one node. If it breaks, it can be opened again. Operations that
+// are queued while a gRPC write is outstanding are batched into the next message.
 //
 // Threading: thread-safe; completions are reported to the thread that polls the queue. Calls
 // neither gRPC nor its listener with its lock held.
@@ -37,14 +37,14 @@ class CompletionTag {
 
 class PipelineStream;
 
-// Called on the thread that polls the queue.
+// Receives the events of a PipelineStream, on the thread that polls the completion queue.
 class PipelineStreamListener {
  public:
   virtual ~PipelineStreamListener() = default;
   virtual void OnOpen(PipelineStream& stream) = 0;
   virtual void OnAnswers(PipelineStream& stream, v1::PipelineResponse& response) = 0;
 
-  // If `was_open`, unanswered operations may have reached the node.
+  // The stream has closed. If `was_open`, unanswered operations may have reached the node.
   virtual void OnClosed(PipelineStream& stream, bool was_open, const grpc::Status& status) = 0;
 };
 
@@ -52,7 +52,7 @@ class PipelineStream {
  public:
   using Operation = v1::PipelineRequest::Operation;
 
-  // `queue` and `listener` must outlive the stream, and the stream its pending completions.
+  // `queue` and `listener` must outlive the stream, which must outlive its pending completions.
   PipelineStream(std::string address, size_t number, grpc::CompletionQueue& queue,
                  PipelineStreamListener& listener);
 
@@ -85,7 +85,7 @@ class PipelineStream {
   struct Call {
     grpc::ClientContext context;
     std::unique_ptr<Stream> stream;
-    // Used alternately, so that a response stays valid until the stream's next event.
+    // Hold the responses, in turns, so that a response stays valid until the stream's next event.
     std::array<google::protobuf::Arena, 2> arenas;
     size_t reads = 0;
     v1::PipelineResponse* response = nullptr;  // The target of the pending read.
@@ -111,7 +111,7 @@ class PipelineStream {
   CompletionTag read_{[this](bool ok) { Read(ok); }};
   CompletionTag written_{[this](bool) { Written(); }};
   CompletionTag finished_{[this](bool) { Finished(); }};
-  std::unique_ptr<Call> call_;  // Changes only while the stream is closed or unused.
+  std::unique_ptr<Call> call_;  // The current gRPC call. Replaced only while closed or unused.
 
   mutable absl::Mutex mu_;
   State state_ ABSL_GUARDED_BY(mu_) = State::kClosed;

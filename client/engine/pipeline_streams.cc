@@ -87,7 +87,7 @@ PipelineStream* PipelineStreams::Take(const std::string& address,
   return Open(*place, now) ? place->stream.get() : nullptr;
 }
 
-// Resolves the host each time, since a node may move. False: the lookup failed or is pending.
+// Opens the stream, resolving the host anew as a node may move. False: lookup failed or is pending.
 bool PipelineStreams::Open(Place& place, Deadline now) {
   place.is_redialled = false;
   const auto found = place.host.Find(now);
@@ -111,7 +111,7 @@ void PipelineStreams::Redial(Place& place) {
   place.stream->Cancel();
 }
 
-// Returns nullptr if the address is invalid, or would need TLS that is not configured.
+// Finds or creates the state for `address`; nullptr if it is invalid or needs unconfigured TLS.
 PipelineStreams::Place* PipelineStreams::PlaceAt(const std::string& address) {
   const auto found = places_.find(address);
   if (found != places_.end()) return &found->second;

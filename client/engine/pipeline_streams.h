@@ -1,5 +1,5 @@
-// The streams of a pipeline, one per address, and the choice of one for each operation: the one to
-// the owner of its key, else one that is open, else one that can be opened.
+// Keeps a pipeline's gRPC streams, one per address, and chooses the stream for each operation: the
+// stream to the owner of its key, else any open stream, else a stream that can be opened.
 //
 // Threading: confined to its owner; the streams themselves are thread-safe.
 #pragma once
@@ -47,10 +47,10 @@ class PipelineStreams {
   // Marks the stream as unresponsive. It is then used only as a last resort, and is cancelled after
   // kBrokenAfter.
   void OnSilence(PipelineStream& stream, Deadline now);
-  // `sent_at`: when the newest of the answered operations was sent.
+  // Records that responses arrived. `sent_at`: when the newest answered operation was sent.
   void OnAnswers(const PipelineStream& stream, Deadline sent_at, Deadline now);
 
-  // When the stream has delivered responses.
+  // Returns the record of when the stream delivered responses, used to detect a silent node.
   [[nodiscard]] const Hearing& HearingOf(const PipelineStream& stream) {
     return Find(stream).hearing;
   }
@@ -85,7 +85,7 @@ class PipelineStreams {
     bool is_sought = false;  // The lookup of the host name is pending.
     std::unique_ptr<PipelineStream> stream;
     Deadline left_alone_until = Deadline::min();
-    Duration open_timeout = kBrokenAfter;  // Grows while no stream opens.
+    Duration open_timeout = kBrokenAfter;  // Time allowed for opening; grows after a timeout.
     Deadline open_by = {};
     bool is_redialled = false;  // The stream did not open in time, and was cancelled.
     std::optional<Deadline> silent_since = {};

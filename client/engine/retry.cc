@@ -14,7 +14,7 @@ namespace {
 
 constexpr int kMostDoublings = 6;
 
-// Rounds the timeout, which is often the remainder of a longer one, for the error message.
+// Returns "no answer after <timeout>", rounded, as the timeout is often the rest of a longer one.
 std::string NoAnswer(Duration timeout) {
   const Duration unit =
       timeout < std::chrono::seconds(1) ? Duration(1'000'000) : Duration(100'000'000);

@@ -5,7 +5,7 @@
 // applied. Only a definite answer to an attempt under the same request id changes that. A refusal
 // concerns only the refused attempt.
 //
-// Pure: time is the caller's. Threading: confined to its caller.
+// Pure: it reads no clock. Threading: confined to its caller.
 #pragma once
 
 #include <optional>
@@ -35,16 +35,16 @@ class Retry {
     // Try again until the deadline, not only once at each endpoint.
     bool persistent = false;
 
-    Duration timeout{};      // For the whole operation; used only in error messages.
-    Duration try_timeout{};  // For the first attempt; zero: no limit.
+    Duration timeout{};      // The whole operation's time limit; only for error messages.
+    Duration try_timeout{};  // The time limit of the first attempt; zero: no limit.
   };
 
   enum class Step {
     kStop,       // Give up, and call Conclude().
-    kElsewhere,  // Another endpoint may do better.
+    kElsewhere,  // Retry at another endpoint, which may do better.
     kNeverHere,  // Do not retry at this endpoint.
-    kHere,       // After Pause(), at the same endpoint.
-    kNewBase,    // Nothing was applied; the base is too old.
+    kHere,       // Retry at the same endpoint, after Pause().
+    kNewBase,    // Retry with a newer RequestId::base (see bases.h). Nothing was applied.
   };
 
   Retry(const Options& options, uint64_t seed);
@@ -52,7 +52,7 @@ class Retry {
   // Records a failed attempt and returns what to do next.
   [[nodiscard]] Step OnError(const Error& error);
 
-  // No endpoint could be connected to.
+  // Records that no endpoint could be connected to.
   void OnUnreachable(const Error& error);
 
   // Whether to start over after all endpoints have been tried. `has_connected`: the client has
@@ -83,8 +83,8 @@ class Retry {
 
   const Options options_;
   Random random_;
-  std::optional<Error> last_;          // From the last attempt that reached an endpoint.
-  std::optional<Error> last_refusal_;  // Reported in preference to a later timeout.
+  std::optional<Error> last_;          // The error of the last attempt that reached an endpoint.
+  std::optional<Error> last_refusal_;  // The latest refusal; reported rather than a later timeout.
   std::optional<Error> unreachable_;
   bool unanswered_ = false;
   bool stopped_ = false;  // An error ruled out further attempts.

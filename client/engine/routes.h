@@ -1,5 +1,5 @@
-// Which node to ask for a key, learned from rings and answers. If the guess is wrong, the node
-// forwards the operation.
+// Guesses which node owns a key, from the rings and responses seen so far. If the guess is wrong,
+// the contacted node forwards the operation.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -28,7 +28,7 @@ class Routes {
   // next Learn().
   [[nodiscard]] const std::string* AddressOf(std::string_view key) const;
 
-  // No ring is known.
+  // Whether no ring has been learned yet.
   [[nodiscard]] bool empty() const { return owners_.empty(); }
 
   [[nodiscard]] std::vector<std::string> Addresses() const;
@@ -41,7 +41,7 @@ class Routes {
 
   KeyPlacement placement_;
   std::vector<Node> nodes_;
-  std::vector<uint32_t> owners_;  // By partition; positions in `nodes_`.
+  std::vector<uint32_t> owners_;  // For each partition, the index of its owner in `nodes_`.
 };
 
 }  // namespace kvd::client

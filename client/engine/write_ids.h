@@ -22,7 +22,7 @@ class WriteIds {
   // `draw` generates client numbers, and must never return the same one twice.
   explicit WriteIds(std::function<uint64_t()> draw);
 
-  // A new id, without a base. It counts as unfinished until Finish() or Abandon().
+  // Returns a new id with RequestId::base unset. It is unfinished until Finish() or Abandon().
   [[nodiscard]] RequestId Begin() ABSL_LOCKS_EXCLUDED(mu_);
 
   // Marks a write whose outcome is known, and that will not be sent again.
@@ -37,7 +37,7 @@ class WriteIds {
   absl::Mutex mu_;
   uint64_t client_ ABSL_GUARDED_BY(mu_);
 
-  // The lowest unfinished sequence number, or the next new one. is_finished_ starts here.
+  // The lowest unfinished sequence number, else the next to assign. is_finished_[0] refers to it.
   uint64_t first_ ABSL_GUARDED_BY(mu_) = 1;
   std::deque<bool> is_finished_ ABSL_GUARDED_BY(mu_);
 };

@@ -28,14 +28,14 @@ StatusCode CodeOfErrno(int error) {
   return error == ENOENT ? StatusCode::kNotFound : StatusCode::kUnknown;
 }
 
-// Another program may have set O_NONBLOCK on a pipe or terminal. Returns true to retry the call.
+// After a failed read or write: whether to retry. Waits first if another program set O_NONBLOCK.
 bool AwaitIfBusy(int fd, int16_t event) {
   if (errno != EAGAIN) return errno == EINTR;
   pollfd ready{.fd = fd, .events = event, .revents = 0};
   return poll(&ready, 1, /*timeout=*/-1) >= 0 || errno == EINTR;
 }
 
-// A file that is a mount point can be written, but not replaced.
+// Moves `from` to `to` by copying, because a file that is a mount point cannot be renamed over.
 Status MoveIntoMount(const std::string& from, const std::string& to) {
   File source;
   File target;
@@ -73,7 +73,7 @@ Status FinishWriting(int fd, const std::string& name) {
   KVD_RETURN_IF_ERROR(StatusOfCall(fstat(fd, &info), "write", name));
   if (!S_ISREG(info.st_mode)) return OkStatus();
   KVD_RETURN_IF_ERROR(StatusOfCall(fdatasync(fd) == 0 || errno == EINVAL ? 0 : -1, "write", name));
-  // Any close() reports deferred errors. Closing a duplicate keeps the file's lock.
+  // Any close() reports deferred write errors. Closing a duplicate of `fd` keeps the file locked.
   const int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
   return StatusOfCall(copy < 0 ? copy : close(copy), "write", name);
 }
@@ -109,7 +109,7 @@ Status File::OpenTemporary() {
 
 Status File::Lock(LockMode mode) {
   const int operation = mode == LockMode::kShared ? LOCK_SH : LOCK_EX;
-  // Some file systems have no locks.
+  // Only a conflict counts as an error, because some file systems do not support locks.
   if (flock(fd_, operation | LOCK_NB) == 0 || errno != EWOULDBLOCK) return OkStatus();
   return MakeStatus(StatusCode::kUnavailable,
                     "another process writes " + name_ + "; wait for it, or name another file");
@@ -145,7 +145,7 @@ Status File::CommitAs(const std::string& name) {
 Status SyncFolder(const std::string& name) {
   const int fd = open(name.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   KVD_RETURN_IF_ERROR(StatusOfCall(fd, "sync", name));
-  // Some file systems cannot sync a folder.
+  // EINVAL is ignored, because some file systems cannot sync a folder.
   Status synced = StatusOfCall(fsync(fd) == 0 || errno == EINVAL ? 0 : -1, "sync", name);
   close(fd);
   return synced;

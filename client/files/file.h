@@ -24,7 +24,7 @@ namespace kvd::files {
 // Reads up to 64 KiB; empty at the end of the file. `name` is used in errors.
 [[nodiscard]] StatusOr<std::string> ReadChunk(int fd, const std::string& name);
 
-// Errors name the file.
+// Owns the descriptor of an open file. Error messages include the file's name.
 class File {
  public:
   File() = default;
@@ -39,8 +39,8 @@ class File {
   // Opens a new file without a name in $TMPDIR, for writing and reading.
   [[nodiscard]] Status OpenTemporary();
 
-  // Fails with kUnavailable if another process has a lock that conflicts. The lock ends with this
-  // object.
+  // Locks the file until this object is destroyed. Fails with kUnavailable if another process holds
+  // a conflicting lock.
   enum class LockMode : uint8_t { kExclusive, kShared };
   [[nodiscard]] Status Lock(LockMode mode = LockMode::kExclusive);
 

@@ -21,10 +21,10 @@ using Source = std::function<StatusOr<std::string>()>;
 
 [[nodiscard]] Source SourceOf(std::string bytes);
 
-// Enough for the largest value, even if each of its bytes is escaped as six characters.
+// The longest input line: fits the largest value even if each byte is escaped as six characters.
 inline constexpr size_t kMaxLineBytes = size_t{25} << 20U;
 
-// Both count from 1. Columns count characters, not bytes.
+// A position in the text. Lines and columns count from 1; columns count characters, not bytes.
 struct Place {
   uint64_t line = 1;
   uint64_t column = 1;
@@ -36,7 +36,7 @@ struct Flaw {
   std::string why{};
   bool is_final = false;  // The rest of the text cannot be read.
 
-  // "line 7, column 3: ..."
+  // Returns the error as text, such as "line 7, column 3: ...".
   [[nodiscard]] std::string ToString() const;
 };
 
@@ -56,13 +56,13 @@ class Cursor {
   // Returns the buffered bytes, valid until the next call. Empty only at the end of the input.
   [[nodiscard]] std::string_view Buffered();
 
-  // REQUIRES: the bytes are buffered, for example by Peek().
+  // Advances by `bytes`. REQUIRES: that many bytes are buffered, for example by Peek().
   void Skip(size_t bytes = 1);
 
   int Take();
   bool TakeIf(std::string_view text);
 
-  // Takes LF, CRLF or CR.
+  // Consumes a line end (LF, CRLF or CR). Returns false if none follows.
   bool TakeLineEnd();
 
   void SkipBlanks();
@@ -86,7 +86,7 @@ class Cursor {
 
   Source source_;
   std::string buffer_;
-  size_t at_ = 0;  // The position in `buffer_`.
+  size_t at_ = 0;  // The index in `buffer_` of the next unread byte.
   uint64_t offset_ = 0;
   Place place_;
   bool has_ended_ = false;

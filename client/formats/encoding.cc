@@ -15,7 +15,7 @@ Status NotEncoded(std::string_view text, std::string_view what, std::string_view
                     fmt::format("{} is not {}: {}", Quoted(text), what, why));
 }
 
-// Abseil's decoders skip or misread some other characters, and do not say where one is.
+// Rejects non-digits, because Abseil's decoders skip or misread some and report no position.
 Status CheckDigits(std::string_view text, size_t count, std::string_view what,
                    bool (*is_digit)(unsigned char)) {
   for (size_t i = 0; i < count; ++i) {
@@ -52,7 +52,7 @@ StatusOr<std::string> FromBase64(std::string_view text) {
   }
   if (digits.size() % 4 == 1) return NotEncoded(text, "base64", "it is cut short");
   KVD_RETURN_IF_ERROR(CheckDigits(text, digits.size(), "base64", IsBase64Digit));
-  // Abseil ignores the unused bits of the last digit. They are 0 if encoding gives the same digits.
+  // The last digit's unused bits must be 0. Abseil ignores them, so check by encoding again.
   std::string bytes;
   if (absl::Base64Unescape({digits.data(), digits.size()}, &bytes) &&
       ToBase64(bytes).starts_with(digits)) {

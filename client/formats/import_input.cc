@@ -27,7 +27,7 @@ constexpr auto kFileFormats = std::to_array<std::pair<std::string_view, FileForm
     {"consul", FileFormat::kConsul},
 });
 
-// These formats resemble .env files or tables, but have other rules for comments and escapes.
+// Formats that import refuses. They resemble .env files or tables, but comments and escapes differ.
 constexpr auto kUnreadFormats =
     std::to_array<std::string_view>({"ini", "properties", "toml", "xml", "yaml", "yml"});
 
@@ -174,7 +174,7 @@ std::variant<FileFormat, std::string> ImportInput::GuessFormat() {
   const auto named = FileFormatNamed(extension);
   const JsonLook look = LookForJson(in_);
   if (look == JsonLook::kSure) return named == FileFormat::kJsonLines ? *named : FileFormat::kJson;
-  if (named) return named == FileFormat::kTsv ? FileFormat::kCsv : *named;  // Detect the delimiter.
+  if (named) return named == FileFormat::kTsv ? FileFormat::kCsv : *named;  // kCsv detects tabs.
   if (look != JsonLook::kBlank && std::ranges::count(kUnreadFormats, extension) > 0) {
     return "import reads no ." + extension +
            " files; convert it to JSON, or name one of its formats with --format";

@@ -26,7 +26,7 @@ enum class FileFormat : uint8_t { kJsonLines, kJson, kObject, kCsv, kTsv, kEnv, 
 [[nodiscard]] std::optional<FileFormat> FileFormatNamed(std::string_view name);
 
 struct NameOfFile {
-  std::string extension;  // Before any .gz, in lower case: "csv". Empty: none.
+  std::string extension;  // The lower-case extension before any .gz, such as "csv"; may be empty.
   bool is_gzip = false;
 };
 [[nodiscard]] NameOfFile ReadNameOfFile(std::string_view path);
@@ -45,10 +45,10 @@ class ImportInput {
   ImportInput(const ImportInput&) = delete;
   ImportInput& operator=(const ImportInput&) = delete;
 
-  // Returns End after a final flaw. Fails only if the source fails.
+  // Returns the next record or parse error; End after a final error. Fails only if reading fails.
   [[nodiscard]] StatusOr<Item> Next();
 
-  // See RecordReader. Both are empty until the format is known.
+  // The format's description and warnings, as in RecordReader. Empty until the format is known.
   [[nodiscard]] std::string description() const;
   [[nodiscard]] std::vector<std::string> caveats() const;
 

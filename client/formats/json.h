@@ -1,7 +1,7 @@
 // Reads JSON (RFC 8259) token by token. Unlike nlohmann's parser it bounds its memory for any
 // input, keeps numbers as they are written, and knows the position of every value.
 //
-// After a flaw every call fails, until Reset().
+// After a parse error (a Flaw), every call fails until Reset().
 //
 // Pure. Threading: confined to its owner.
 #pragma once

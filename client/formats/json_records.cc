@@ -42,7 +42,7 @@ bool IsEtcdResponse(Cursor& in) {
   JsonReader json(ahead);
   if (!json.Enter('{') || !json.HasNext()) return false;
   auto name = json.ReadName();
-  if (name && name->text == "count") {  // jq --sort-keys puts it first.
+  if (name && name->text == "count") {  // jq --sort-keys puts "count" before the other members.
     json.SkipValue();
     name = json.HasNext() ? json.ReadName() : std::nullopt;
   }
@@ -225,7 +225,7 @@ class JsonRecords final : public RecordReader {
     return next == '\n' || next == '\r' || next == Cursor::kEnd;
   }
 
-  // A syntax error is final except in JSON lines, where the next record begins on the next line.
+  // Returns the syntax error. It ends the input, except that JSON lines resume at the next line.
   Flaw FlawOfSyntax() {
     Flaw flaw = *json_.flaw();
     const bool has_left_line = flaw.place.line > begun_.line;
@@ -247,14 +247,14 @@ class JsonRecords final : public RecordReader {
 
   Place begun_;                // Where the latest record began.
   bool is_alone_ = false;      // The latest record is not inside a container.
-  bool is_at_record_ = false;  // After a flaw, the cursor is already at the next record.
+  bool is_at_record_ = false;  // After a parse error, the cursor is at the next record.
   bool is_in_response_ = false;
   bool has_array_ = false;
 
   bool has_more_ = false;
   uint64_t records_ = 0;
-  uint64_t values_ = 0;           // Non-empty values.
-  uint64_t encoded_texts_ = 0;    // Values that are base64 text; counted only while relevant.
+  uint64_t values_ = 0;           // The number of non-empty values read so far.
+  uint64_t encoded_texts_ = 0;    // Values that are base64 text; counted while a warning needs it.
   bool has_long_base64_ = false;  // Some value is too long to be base64 by coincidence.
   uint64_t leases_ = 0;
   uint64_t flags_ = 0;
@@ -281,7 +281,7 @@ JsonShape GuessJsonShape(Cursor& in) {
     json.SkipValue();
   }
   if (is_record) return has_key ? shape : JsonShape::kRecords;
-  // A sequence of objects is taken for records with unknown field names.
+  // Several objects in a row are treated as records, even though their field names are unknown.
   return json.Peek() == Cursor::kEnd ? JsonShape::kObject : JsonShape::kRecords;
 }
 

@@ -1,4 +1,4 @@
-// The records of JSON, in the shapes that kvctl, jq, etcdctl and consul write.
+// Reads key-value records from JSON, in the shapes that kvctl, jq, etcdctl and consul write.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -15,11 +15,11 @@ namespace kvd::formats {
 enum class JsonShape : uint8_t {
   kRecords,  // {"key":...,"value":...}, one after the other or in arrays.
   kObject,   // {"KEY":"VALUE",...}
-  kEtcd,     // Records with base64, also in the member "kvs" of an object.
+  kEtcd,     // Records with base64 keys and values, possibly inside an object's member "kvs".
   kConsul,   // Records whose values are base64.
 };
 
-// Guesses from the field names of the first object. Does not advance `in`.
+// Guesses the shape from the field names of the first object. Does not advance `in`.
 [[nodiscard]] JsonShape GuessJsonShape(Cursor& in);
 
 // Whether the first record looks like an etcd record without its etcd-specific fields: its key and

@@ -15,7 +15,7 @@
 namespace kvd::formats {
 namespace {
 
-// Catches seconds given as milliseconds: this is 1973 in milliseconds, but 5138 in seconds.
+// A lower expiry time is taken for seconds given by mistake: this is 1973 in ms, 5138 in seconds.
 constexpr int64_t kEarliestExpiry = 100'000'000'000;
 
 constexpr auto kFields = std::to_array<std::pair<std::string_view, Field>>({

@@ -30,10 +30,10 @@ struct Record {
 // No cluster accepts a longer key.
 inline constexpr size_t kMaxKeyBytes = 4096;
 
-// Enough for the largest value in base64.
+// The size limit of one field of a record: enough for the largest value in base64.
 inline constexpr size_t kMaxCellBytes = size_t{6} << 20U;
 
-// The content of one field.
+// The content of one field of a record: a table cell, a JSON value, or a .env name or value.
 struct Cell {
   std::string text{};
   Place place{};
@@ -43,15 +43,15 @@ struct Cell {
 struct Fields {
   Place place{};
   std::optional<Cell> key{}, value{}, encoding{}, expires_at_ms{}, ttl_ms{}, expires_in_ms{};
-  std::optional<Cell> ignored{};  // Other fields that kvctl prints, such as "version".
+  std::optional<Cell> ignored{};  // Receives fields that import ignores, such as "version".
   bool has_plain_key = false;     // `encoding` applies only to the value.
 };
 using Field = std::optional<Cell> Fields::*;
 
-// Returns nullptr for an unknown name.
+// Returns the member of Fields for a column or JSON field name; nullptr for an unknown name.
 [[nodiscard]] Field FieldNamed(std::string_view name);
 
-// "... is not one of key, value, ..."
+// Returns the error message for an unknown field name: "... is not one of key, value, ...".
 [[nodiscard]] std::string NoSuchField(std::string_view name);
 
 // Returns the error message for a cell or line that exceeds the size limit.
@@ -70,10 +70,10 @@ class RecordReader {
  public:
   virtual ~RecordReader() = default;
 
-  // REQUIRES: no earlier call returned End or a final flaw.
+  // Reads the next record. REQUIRES: no earlier call returned End or a Flaw with `is_final`.
   [[nodiscard]] virtual Item Next() = 0;
 
-  // "CSV with semicolons and a header"
+  // Describes the detected format for the user, such as "CSV with semicolons and a header".
   [[nodiscard]] virtual std::string description() const = 0;
 
   // Warnings about the records so far, a sentence each: data that was dropped or is ambiguous.

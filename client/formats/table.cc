@@ -71,7 +71,7 @@ class RowReader {
   size_t bytes_ = 0;
 };
 
-// Ignores leading apostrophes, so that adding one is always reversible.
+// Whether a spreadsheet may run `text` as a formula. Skips apostrophes, so adding one is undoable.
 bool NeedsFormulaGuard(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of("' \n"), text.size()));
   if (text.empty() || std::string_view("=+-@\t\r").find(text[0]) == std::string_view::npos) {

@@ -22,7 +22,7 @@ struct Dialect {
 
 struct Row {
   std::vector<Cell> cells{};   // Never empty.
-  std::optional<Flaw> flaw{};  // If set, the rest of the input cannot be read.
+  std::optional<Flaw> flaw{};  // A parse error, after which the input cannot be read further.
 
   // The number of cells, excluding trailing empty ones.
   [[nodiscard]] size_t width() const;

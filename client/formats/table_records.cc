@@ -36,7 +36,7 @@ bool IsHeader(const Row& row) {
   return has("key") && has("value");
 }
 
-// The first rows, as one delimiter splits them.
+// The first rows of the input, split at one candidate delimiter.
 struct Sample {
   char delimiter = 0;
   std::vector<Row> rows{};
@@ -72,7 +72,7 @@ Sample TakeSample(Cursor& in, char delimiter) {
   return sample;
 }
 
-// Prefers a delimiter that yields a header, and otherwise the one that yields the most pairs.
+// Prefers a delimiter that yields a header, and otherwise the one with the most two-column rows.
 std::variant<Sample, Flaw> ChooseDelimiter(Cursor& in) {
   std::vector<Sample> samples;
   for (const char delimiter : {'\t', ',', ';'}) {
@@ -113,7 +113,7 @@ bool MayBeHeader(const std::vector<Row>& rows) {
   return IsTextAboveNumbers(rows, 0) || IsTextAboveNumbers(rows, 1);
 }
 
-// Ignoring a misspelt expiry or encoding column would silently drop TTLs or leave values encoded.
+// Whether an unknown column may mean expiry or encoding. Ignoring it would lose TTLs or decoding.
 bool MayBeMisspelt(const std::string& column) {
   constexpr auto kParts =
       std::to_array<std::string_view>({"ttl", "expir", "encod", "_ms", "base64"});
@@ -190,7 +190,7 @@ class TableRecords final : public RecordReader {
   }
 
   std::optional<std::string> AddColumn(const std::string& name) {
-    // Data frames save their row numbers in a first column without a name.
+    // Data-frame libraries such as pandas save row numbers in a first column without a name.
     Field field = name.empty() && columns_.empty() ? &Fields::ignored : FieldNamed(name);
     if (field == nullptr && !name.empty() && !MayBeMisspelt(name)) {
       field = &Fields::ignored;

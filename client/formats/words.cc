@@ -11,7 +11,7 @@
 namespace kvd::formats {
 namespace {
 
-// Twice the largest value, so that an oversized value gets its own, more specific error.
+// A command's size limit: twice the largest value, so an oversized value gets a more precise error.
 constexpr size_t kMaxCommandBytes = 2 * client::kMaxValueBytes;
 
 bool IsOneOf(int byte, std::string_view bytes) {
@@ -40,7 +40,7 @@ class Splitter {
   }
 
  private:
-  // Returns kEnd after a final flaw.
+  // Returns the next byte, or kEnd at the end of the input or after an unrecoverable parse error.
   int Peek() {
     if (in_.Peek() == 0) GiveUp("has a NUL character; save the file as UTF-8");
     if (in_.offset() > limit_ || bytes_ > kMaxCommandBytes) {
@@ -59,7 +59,7 @@ class Splitter {
     command_.is_no_line = is_no_line;
   }
 
-  // Returns false at the end of the input.
+  // Skips blanks and line continuations. Returns false at the end of the input.
   bool SkipSpace() {
     while (Peek() != Cursor::kEnd && (in_.TakeIf(" ") || in_.TakeIf("\t") || TakeContinuation())) {
     }
@@ -152,7 +152,7 @@ class Splitter {
     in_.Skip();
     while (Peek() != quote) {
       if (Peek() == Cursor::kEnd) {
-        if (!has_given_up_) command_.flaw.reset();  // The open quote caused any earlier flaw.
+        if (!has_given_up_) command_.flaw.reset();  // The open quote caused any earlier error.
         return Refuse(opened, "a quote is open; close it, or write \\ before it");
       }
       if (quote == '"' && Peek() == '\\' && IsOneOf(in_.Peek(1), "$`\"\\\n")) {
@@ -198,7 +198,7 @@ class Splitter {
   size_t bytes_ = 0;  // The total size of all words.
   bool has_given_up_ = false;
   std::string word_;
-  Operators operators_ = Operators::kRefused;  // The rule for `word_`.
+  Operators operators_ = Operators::kRefused;  // How shell operators in `word_` are treated.
 };
 
 }  // namespace

@@ -18,7 +18,7 @@ namespace kvd::formats {
 
 using Words = std::vector<std::string>;
 
-// How to treat a word such as #f00. A # before whitespace always begins a comment.
+// How to treat a word that begins with #, such as #f00. A # before whitespace is always a comment.
 enum class Hash : uint8_t { kComment, kWord, kAmbiguous };
 
 // Where shell operators such as ; and | count as ordinary characters.
@@ -30,10 +30,10 @@ enum class Operators : uint8_t {
 
 struct WordRules {
   size_t max_words = 0;
-  std::string home{};  // Replaces ~. Empty: ~ stays.
+  std::string home{};  // The home directory, which replaces a leading ~. Empty: ~ is kept.
 
-  // Both callbacks receive the preceding words of the command. `classify_hash` receives at least
-  // one.
+  // These callbacks choose how to treat operators, and a leading #, in the next word. They receive
+  // the preceding words of the command; `classify_hash` receives at least one.
   std::function<Operators(const Words&)> operators = [](const Words&) { return Operators::kPlain; };
   std::function<Hash(const Words&)> classify_hash = [](const Words&) { return Hash::kWord; };
 };
@@ -42,9 +42,9 @@ struct Command {
   Words words{};  // Empty for a blank line.
   uint64_t line = 0;
 
-  // The first parse error. Unless it is final, the entire command was still consumed.
+  // The first parse error. Unless Flaw::is_final is set, the entire command was still consumed.
   std::optional<Flaw> flaw{};
-  bool is_no_line = false;  // The flaw concerns the file: a NUL, a stray CR, or an overlong line.
+  bool is_no_line = false;  // `flaw` concerns the file: a NUL, a stray CR, or an overlong line.
 };
 
 // Reads the next line with its continuation lines; nullopt at the end. Check in.status() before

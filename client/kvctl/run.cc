@@ -51,10 +51,10 @@ Result<Settings> SettingsOf(const CommandLine& line, const Environment& environm
                              .input_file = FileOfStandardInput});
 }
 
-// The incomplete line may already have options that say where the cluster is.
+// Prints completions for a partly typed line, using any options in it that locate the cluster.
 ExitCode CompleteLine(std::span<const std::string> words, const Environment& environment,
                       Console& console) {
-  std::vector<std::string> so_far = {"--help"};  // Allows missing arguments.
+  std::vector<std::string> so_far = {"--help"};  // With --help, arguments may be missing.
   if (!words.empty()) so_far.insert(so_far.end(), words.begin(), words.end() - 1);
   const auto line = ParseCommandLine(so_far);
   auto settings = SettingsOf(line.ok() ? *line : CommandLine{}, environment, console);
@@ -70,7 +70,7 @@ Result<> Dispatch(Session& session, const CommandLine& line) {
   return line.Has("version") ? ShowVersion(session, line) : line.command->run(session, line);
 }
 
-// `shell`: the shell that the words were typed in; null if there is none.
+// Runs one command line. `shell` is the `kvctl shell` that read it, or null outside a shell.
 ExitCode RunIn(ShellState* shell, const std::vector<std::string>& words, const Work& work,
                const Environment& environment, Console& console) {
   // Hidden commands, for completion scripts and for the build.

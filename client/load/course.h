@@ -1,4 +1,4 @@
-// The duration of one load and the results of its operations. The callers of the load share it with
+// The clock and the results of one benchmark load. The threads that issue operations share it with
 // the thread that displays the figures.
 //
 // Threading: thread-safe, by one lock held for a few instructions.
@@ -21,7 +21,7 @@ class Course {
 
   [[nodiscard]] Pace& pace() { return pace_; }
 
-  // Records an operation that was due at `due` and has just finished. Sets its latency itself.
+  // Records an operation that was due at `due` and has just finished. Computes `ended.latency`.
   void End(Kind kind, Duration due, OperationResult ended) ABSL_LOCKS_EXCLUDED(mu_) {
     const Timing timing{.due = due, .answered = pace_.Now()};
     ended.latency = timing.latency();

@@ -16,7 +16,7 @@ namespace kvd::load {
 
 class Mix {
  public:
-  // By kind, in the order of kKinds. REQUIRES: they sum to 100.
+  // The percentage of each kind of operation, in the order of kKinds. REQUIRES: they sum to 100.
   using Shares = std::array<uint32_t, kKinds.size()>;
   explicit Mix(Shares shares);
 
@@ -26,7 +26,7 @@ class Mix {
 
   [[nodiscard]] Kind Pick(Random& random) const;
 
-  // In percent.
+  // The percentage of operations that are of this kind.
   [[nodiscard]] uint32_t share(Kind kind) const { return shares_[static_cast<size_t>(kind)]; }
   [[nodiscard]] bool Has(Kind kind) const { return share(kind) > 0; }
 

@@ -157,7 +157,7 @@ class Pipelined final : public Run {
 
 client::Result<std::unique_ptr<Run>> StartPipelined(const client::Options& client, Target target,
                                                     const RunOptions& options) {
-  // The slots limit concurrency, so the pipeline's own limit must not be lower.
+  // slots_ limits concurrency to `callers`, so the pipeline's own limit must not be lower.
   const size_t most = std::max(options.callers, kEnoughForEveryNode);
   auto pipeline = client::Pipeline::Open(client, {.max_underway = most});
   if (!pipeline.ok()) return pipeline.error();

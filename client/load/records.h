@@ -17,7 +17,7 @@
 
 namespace kvd::load {
 
-// Pure. Threading: immutable.
+// Builds the keys and values of records. Pure. Threading: immutable.
 class RecordFormat {
  public:
   // The minimum number of digits in a key, enough for 10^12 records.
@@ -29,12 +29,12 @@ class RecordFormat {
 
   struct Options {
     std::string prefix = std::string(kRoot);
-    size_t key_bytes = 24;  // At least the size of the prefix plus kMinDigits.
+    size_t key_bytes = 24;  // The size of each key; at least the prefix's size plus kMinDigits.
     size_t value_bytes = 1024;
   };
   explicit RecordFormat(Options options);
 
-  // "bench/000000000000000042".
+  // The key of a record, such as "bench/000000000000000042".
   [[nodiscard]] std::string Key(uint64_t record) const;
 
   // Returns one of several thousand values. The view is valid as long as this object.
@@ -55,7 +55,7 @@ class RecordCount {
   // Records 0 to `count` - 1 already exist.
   explicit RecordCount(uint64_t count) : count_(count), next_(count) {}
 
-  // All records with a lower number exist.
+  // The number of records without a gap: records 0 to count() - 1 all exist.
   [[nodiscard]] uint64_t count() const { return count_.load(); }
 
   // Reserves the number of a record to insert. REQUIRES: EndInsert() follows.

@@ -20,10 +20,10 @@ namespace kvd::load {
 struct RunOptions {
   Workload workload;
   size_t callers = 1;                    // The number of concurrent operations, 1 to kMaxCallers.
-  std::optional<uint64_t> per_second{};  // The rate of an open loop; nullopt: closed loop.
+  std::optional<uint64_t> per_second{};  // Operations per second; nullopt: as fast as possible.
   Duration length = std::chrono::seconds(10);
   uint64_t seed = 1;
-  client::Expiry expiry{};  // Applies to every write.
+  client::Expiry expiry{};  // The expiry that every write sets.
 };
 
 inline constexpr size_t kMaxCallers = 4096;

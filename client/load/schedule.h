@@ -21,7 +21,7 @@ class Schedule {
   // The highest rate: one operation per nanosecond.
   static constexpr uint64_t kMaxPerSecond = 1'000'000'000;
 
-  // nullopt: a closed loop. REQUIRES: 1 to kMaxPerSecond.
+  // `per_second` is the rate of an open loop; nullopt: closed loop. REQUIRES: 1 to kMaxPerSecond.
   explicit Schedule(std::optional<uint64_t> per_second);
 
   [[nodiscard]] bool is_open() const { return per_second_.has_value(); }

@@ -27,7 +27,7 @@ class Source {
   // For an insert this calls RecordCount::BeginInsert(). The caller must then call EndInsert().
   [[nodiscard]] LoadOperation Next();
 
-  // For drawing the value of an operation.
+  // The source's random generator, for choosing the value that an operation writes.
   [[nodiscard]] Random& random() { return random_; }
 
  private:

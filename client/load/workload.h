@@ -26,7 +26,7 @@ enum class KeyDistribution : uint8_t {
 // "uniform", "zipf", "latest".
 [[nodiscard]] std::string_view DistributionName(KeyDistribution distribution);
 
-// The error for a misspelt name suggests a correction.
+// Parses a name from DistributionName(). The error for a misspelt name suggests a correction.
 [[nodiscard]] StatusOr<KeyDistribution> ParseDistribution(std::string_view name);
 
 struct Workload {
@@ -35,7 +35,7 @@ struct Workload {
   KeyDistribution distribution = KeyDistribution::kZipf;
 };
 
-// Takes a letter from "a" to "f", in either case.
+// Returns the YCSB workload named by a letter from "a" to "f", in either case.
 [[nodiscard]] StatusOr<Workload> ParseWorkload(std::string_view name);
 
 }  // namespace kvd::load

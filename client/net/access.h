@@ -14,7 +14,7 @@ namespace kvd::client {
 struct Access {
   std::vector<Endpoint> endpoints;
   std::shared_ptr<Credentials> credentials;
-  bool insecure = false;  // Plaintext beyond loopback is allowed.
+  bool insecure = false;  // Whether plaintext connections to non-loopback addresses are allowed.
 };
 
 }  // namespace kvd::client

@@ -25,7 +25,7 @@ class AnswerTime {
   }
 
  private:
-  // The initial estimate allows for another continent. The handshake already detects a frozen node.
+  // The initial estimate; fits another continent. A frozen node is caught by the handshake anyway.
   static constexpr Duration kUnknown = std::chrono::milliseconds(500);
 
   std::atomic<Duration> time_{kUnknown};

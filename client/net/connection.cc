@@ -15,7 +15,7 @@
 namespace kvd::client {
 namespace {
 
-// Fits the largest value with its key. gRPC's default of 4 MiB does not.
+// The message size limit. It fits the largest value and its key; gRPC's default of 4 MiB does not.
 constexpr int kMaxMessageBytes = 5 * 1024 * 1024;
 
 grpc::ChannelArguments Arguments(const ConnectionOptions& options) {
@@ -40,7 +40,7 @@ std::string HostOf(const std::string& authority) {
   return at.ok() ? at->host : authority;
 }
 
-// Returns nullopt if the handshakes are still in progress at `until`.
+// Waits until the channel is ready or has failed; nullopt if it is still connecting at `until`.
 std::optional<OpenedChannel> AwaitHandshakes(const std::shared_ptr<grpc::Channel>& channel,
                                              const ConnectionOptions& options, Deadline until,
                                              Deadline deadline) {
@@ -64,8 +64,8 @@ Deadline FromNow(Duration time) {
   return std::chrono::steady_clock::now() + time;
 }
 
-// Like AwaitHandshakes(), but also tries a fresh channel. A failure of the fresh channel is
-// ignored, because nodes limit the connections per address.
+// Like AwaitHandshakes(), but races `first` against a new channel. A failure of the new channel is
+// ignored, because it may only have hit a node's limit of connections per address.
 std::optional<OpenedChannel> RaceAFreshChannel(const std::shared_ptr<grpc::Channel>& first,
                                                const ConnectionOptions& options, Deadline until,
                                                Deadline deadline) {

@@ -1,4 +1,4 @@
-// One HTTP/2 connection to one endpoint. It has been open, so a call on it counts as sent.
+// One HTTP/2 connection to one endpoint. Its handshake succeeded, so a call on it counts as sent.
 //
 // Threading: thread-safe.
 #pragma once
@@ -46,7 +46,7 @@ struct ConnectionOptions {
 struct OpenedChannel {
   std::shared_ptr<grpc::Channel> channel{};  // nullptr if the handshakes failed.
   std::string why{};                         // Why the handshakes failed.
-  bool timed_out = false;                    // The only failure was the deadline.
+  bool timed_out = false;                    // The handshakes failed only by timing out.
   bool not_authenticated = false;            // The node could not authenticate this client.
 };
 

@@ -23,8 +23,8 @@ class Credentials {
  public:
   using Grpc = std::shared_ptr<grpc::ChannelCredentials>;
 
-  // Plaintext if `tls` is nullopt. Fails with kBadRequest if a file is unreadable or not PEM, or if
-  // only one of certificate and key is given.
+  // Reads the files in `tls`; nullopt means plaintext. Fails with kBadRequest if a file is
+  // unreadable or not PEM, or if only one of certificate and key is given.
   static Result<std::shared_ptr<Credentials>> Open(const std::optional<Tls>& tls);
 
   Credentials(std::optional<Tls> tls, Grpc first) : tls_(std::move(tls)), last_(std::move(first)) {}
@@ -32,7 +32,7 @@ class Credentials {
   // Reads the files again. Returns the previous credentials if a file is unreadable or is a pipe.
   [[nodiscard]] Grpc Current() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // nullopt: plaintext.
+  // The TLS settings given to Open(); nullopt if the client uses plaintext.
   [[nodiscard]] const std::optional<Tls>& tls() const { return tls_; }
 
  private:

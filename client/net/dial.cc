@@ -60,7 +60,7 @@ class Dialling {
     machine::SocketAddress address;
     int fd = -1;
     SteadyClock::time_point began{};
-    bool is_repeated = false;  // A redial, parallel to the first attempt at the address.
+    bool is_repeated = false;  // This attempt is a redial, parallel to the address's first attempt.
   };
   struct Start {
     size_t endpoint = 0;
@@ -83,7 +83,7 @@ class Dialling {
     Connect(start, /*is_repeated=*/false);
   }
 
-  // Replaces earlier redials. First attempts stay open, because the network may just be slow.
+  // Redials unanswered addresses. Closes old redials but not first attempts, which may be slow.
   void RedialTheSilent() {
     if (outcome_.connected || SteadyClock::now() < next_redial_) return;
     next_redial_ = SteadyClock::now() + kRedialAfter;
@@ -174,7 +174,7 @@ class Dialling {
     }
   }
 
-  std::deque<DialCandidate> waiting_;  // Not resolved yet.
+  std::deque<DialCandidate> waiting_;  // Endpoints whose names are not resolved yet.
   std::deque<Start> addresses_;        // Untried addresses of the current endpoint.
   std::vector<Attempt> attempts_;      // Connection attempts in progress.
   Deadline next_start_{};

@@ -43,7 +43,7 @@ struct DialOutcome {
 
   std::optional<Connected> connected;
 
-  // The reason for each endpoint that failed: "connection refused", "no answer".
+  // Why each failed endpoint failed, by endpoint index: "connection refused", "no answer".
   std::map<size_t, std::string> failures;
 };
 

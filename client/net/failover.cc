@@ -145,8 +145,8 @@ Failover::Found Failover::Search(std::vector<DialCandidate> candidates, bool is_
   return {nullptr, std::move(failures), not_authenticated};
 }
 
-// A node that has just died closes the connection like a node that requires TLS. Dialling again
-// distinguishes the two.
+// Returns why a node closed the connection: `why`, unless dialling again fails. A node that has
+// just died closes the connection like a node that requires TLS, but accepts no new one.
 std::string Failover::WhyClosed(size_t endpoint, std::string why, Deadline deadline) const {
   DialOutcome again = DialFirst({{endpoint, endpoints_[endpoint].at}}, deadline);
   return again.connected ? std::move(why) : std::move(again.failures[endpoint]);

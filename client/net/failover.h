@@ -22,7 +22,7 @@
 namespace kvd::client {
 
 struct Endpoint {
-  std::string name;  // As written in the options.
+  std::string name;  // The endpoint as written in Options::endpoints.
   config::HostPort at;
 };
 
@@ -31,8 +31,8 @@ class Failover {
   // The handshake timeout while other endpoints remain to be tried. Round-trip time is added.
   static constexpr Duration kHandshakeLimit = std::chrono::milliseconds(500);
 
-  // These apply while another endpoint is connected: the timeout for dialling a further endpoint,
-  // the timeout for its handshake, and how long an unreachable endpoint is skipped.
+  // Limits for finding a second endpoint while one is connected: the timeout for dialling, the
+  // timeout for the handshake, and how long an endpoint is skipped after it failed to connect.
   static constexpr Duration kSpareSearchLimit = std::chrono::milliseconds(400);
   static constexpr Duration kSpareHandshakeLimit = std::chrono::milliseconds(200);
   static constexpr Duration kLeftAlone = std::chrono::milliseconds(500);
@@ -66,7 +66,7 @@ class Failover {
       ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] std::vector<DialCandidate> CandidatesLocked(
       const std::set<size_t>& passed_over) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
-  // `is_spare`: another endpoint is connected.
+  // Connects to one of `candidates`. `is_spare`: another endpoint is already connected.
   [[nodiscard]] Found Search(std::vector<DialCandidate> candidates, bool is_spare,
                              Deadline deadline) const;
   [[nodiscard]] OpenedChannel Open(const DialOutcome::Connected& at, Deadline deadline) const;
@@ -82,8 +82,8 @@ class Failover {
   mutable absl::Mutex mu_;
   bool connecting_ ABSL_GUARDED_BY(mu_) = false;  // A thread is in Search().
   bool has_connected_ ABSL_GUARDED_BY(mu_) = false;
-  std::vector<std::shared_ptr<Connection>> open_ ABSL_GUARDED_BY(mu_);  // Current one first.
-  std::map<size_t, Deadline> left_alone_until_ ABSL_GUARDED_BY(mu_);    // By endpoint.
+  std::vector<std::shared_ptr<Connection>> open_ ABSL_GUARDED_BY(mu_);  // The one in use is first.
+  std::map<size_t, Deadline> left_alone_until_ ABSL_GUARDED_BY(mu_);    // When to redial endpoints.
 };
 
 }  // namespace kvd::client

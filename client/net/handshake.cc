@@ -84,7 +84,7 @@ class Trial {
            reason > SSL_AD_REASON_OFFSET;
   }
 
-  // A web server may still be waiting for the end of the request, so this sends one.
+  // Whether the peer is a web server. If it has sent nothing yet, first ends the HTTP request.
   [[nodiscard]] bool SpeaksHttp() {
     constexpr std::string_view kEndOfRequest = "\r\n\r\n";
     if (heard_.empty()) {

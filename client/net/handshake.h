@@ -14,17 +14,17 @@
 namespace kvd::client {
 
 struct Trouble {
-  std::string why;  // The explanation. The caller prefixes it with the node's address.
+  std::string why;  // Why the handshake failed. The caller prefixes the node's address.
   bool not_authenticated = false;  // The node requires a valid client certificate and got none.
 };
 
-// `target` is the gRPC target that accepted the connection. `host` is the name that the node's
-// certificate must contain. `tls` names readable files; nullopt: the client uses plaintext.
+// Finds out why the handshake with the gRPC target `target` failed. `host` is the name that the
+// node's certificate must contain. `tls` names readable files; nullopt: the client uses plaintext.
 [[nodiscard]] Trouble WhyNoHandshake(const std::string& target, const std::string& host,
                                      const std::optional<Tls>& tls, Deadline deadline);
 
-// Returns the error for a call that reached no endpoint. `whys` is like "127.0.0.1:7400 connection
-// refused, ...", or empty after a timeout. `not_authenticated`: Trouble has it for some endpoint.
+// Returns the error for a call that reached no endpoint. `whys`: "127.0.0.1:7400 connection
+// refused, ...", or empty after a timeout. `not_authenticated`: a node could not authenticate us.
 [[nodiscard]] Error NobodyAnswered(std::string whys, bool not_authenticated);
 
 }  // namespace kvd::client

@@ -20,9 +20,9 @@ class Hearing {
     answered_ = std::max(answered_, sent_at);
   }
 
-  // Returns when an operation sent at `sent_at` counts as lost: after `limit` of silence, or once
-  // an operation sent `limit` later has its response. If the result is after `now`, call again at
-  // that time. A zero `limit` means never.
+  // Returns the time at which an operation sent at `sent_at` counts as lost: after the node has
+  // been silent for `limit`, or once it has answered an operation sent at least `limit` later. If
+  // the result is after `now`, call again at that time. With a zero `limit`, nothing is ever lost.
   [[nodiscard]] Deadline TooLongAt(Deadline sent_at, Duration limit, Deadline now) const {
     if (limit == Duration::zero()) return Deadline::max();
     if (answered_ - limit >= sent_at) return now;

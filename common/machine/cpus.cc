@@ -79,7 +79,7 @@ std::vector<std::filesystem::path> FoldersOfCpuGroups(const std::string& groups,
   std::vector<std::filesystem::path> folders;
   std::istringstream lines(mounts);
   for (std::string line; std::getline(lines, line);) {
-    // "31 22 0:28 ROOT POINT OPTIONS [MORE..] - TYPE SOURCE OPTIONS"
+    // A mountinfo line is "31 22 0:28 ROOT POINT OPTIONS [MORE..] - TYPE SOURCE OPTIONS".
     const size_t end = line.find(" - ");
     if (end == std::string::npos) continue;
     std::istringstream where(line);

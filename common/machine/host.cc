@@ -125,7 +125,7 @@ Addresses Host::Find(Deadline deadline) {
   return found_;
 }
 
-// The detached thread may outlive this Host, so it captures only copies.
+// Starts a lookup on a detached thread, which may outlive this Host and so captures only copies.
 void Host::Ask() {
   auto promise = std::make_shared<std::promise<Addresses>>();
   asked_ = promise->get_future();

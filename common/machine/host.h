@@ -17,17 +17,17 @@
 
 namespace kvd::machine {
 
-// max() means no deadline.
+// The time at which to stop waiting. Deadline::max() means no deadline.
 using Deadline = std::chrono::steady_clock::time_point;
 
 struct SocketAddress {
   sockaddr_storage storage{};
   socklen_t length = 0;
 
-  // "10.0.0.1", "::1"
+  // Formats the IP address without the port: "10.0.0.1", "::1".
   [[nodiscard]] std::string ToString() const;
 
-  // 127.0.0.0/8 or ::1.
+  // Whether the address is in 127.0.0.0/8 or is ::1.
   [[nodiscard]] bool is_loopback() const;
 };
 

@@ -16,8 +16,8 @@ namespace {
 
 constexpr uid_t kRoot = 0;
 
-// Works relative to the folder's descriptor and never follows a symlink. The folder's owner could
-// add a link or move the folder, and must not gain ownership of a file outside it.
+// Gives root's file `name` to the owner of `folder`. Uses the descriptor and follows no symlink:
+// that owner could add a link or move the folder, and must not gain ownership of an outside file.
 void Leave(int folder, const char* name) {
   struct stat around {};
   struct stat made {};
@@ -30,7 +30,7 @@ void Leave(int folder, const char* name) {
   (void)!fchownat(folder, name, made.st_uid, made.st_gid, AT_SYMLINK_NOFOLLOW);
 }
 
-// Closes the descriptor `folder`.
+// Applies Leave() recursively to the entries of `folder`, and closes that descriptor.
 void LeaveAll(int folder) {
   DIR* const entries = fdopendir(folder);
   if (entries == nullptr) return (void)close(folder);
@@ -61,7 +61,7 @@ bool IsIgnoredEntry(std::string_view name) {
 void LeaveToOwner(const std::string& path) {
   if (geteuid() != kRoot) return;
   std::filesystem::path made(path);
-  if (!made.has_filename()) made = made.parent_path();  // "/var/lib/kvd/n1/"
+  if (!made.has_filename()) made = made.parent_path();  // The path ends with a slash.
   const std::string parent = made.parent_path().string();
   const int folder =
       open(parent.empty() ? "." : parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -23,7 +23,7 @@ void LeaveToOwner(const std::string& path);
 // Applies LeaveToOwner() recursively to everything in `folder`, except ignored entries.
 void LeaveAllToOwner(const std::string& folder);
 
-// "kvd", or "1000" for a user without a name.
+// Returns the name of user `uid`, such as "kvd", or the number ("1000") if the user has no name.
 [[nodiscard]] std::string UserName(unsigned int uid);
 
 }  // namespace kvd::machine

@@ -7,10 +7,10 @@
 
 namespace kvd::version {
 
-// "78b7dc5", or "78b7dc5-dirty" with uncommitted changes. "unknown" if the commit is not available.
+// Returns the commit hash: "78b7dc5", "78b7dc5-dirty" with uncommitted changes, or "unknown".
 [[nodiscard]] std::string_view Commit();
 
-// As --version prints it: "0.2.0 (commit 78b7dc5)".
+// Returns the version and commit as --version prints them: "0.2.0 (commit 78b7dc5)".
 [[nodiscard]] std::string VersionAndCommit();
 
 }  // namespace kvd::version

@@ -30,7 +30,7 @@ namespace kvd::daemon {
 namespace {
 
 struct Service {
-  std::string title{};    // "node n1", "3 nodes"
+  std::string title{};    // What the process runs, for messages: "node n1", "3 nodes".
   std::string address{};  // The address for clients.
   bool has_tls = false;
   std::string data{};

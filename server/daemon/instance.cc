@@ -30,10 +30,10 @@ bool IsOfAccess(std::string_view key) {
 // How long a stopping node waits to hand over its partitions. An election takes milliseconds.
 constexpr Duration kHandOverTime = std::chrono::seconds(2);
 
-// The minimum time for clients to read the last responses, even after the grace period.
+// The minimum time that a stopping node gives clients to read responses, even past drain_grace.
 constexpr Duration kLastAnswers = std::chrono::seconds(1);
 
-// A generous bound for the final flush of in-memory data.
+// A generous estimate of how long the final flush of in-memory data takes at shutdown.
 constexpr Duration kFlushTime = std::chrono::minutes(1);
 
 // Whether an operator made the node leave. False for a node removed as lost, which may rejoin.
@@ -151,7 +151,7 @@ void Instance::ExamineFiles() const {
 
 std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
                                          const MaybeCertificates& certificates) {
-  // Empty unless other machines are known to be unable to reach this node.
+  // A warning if other machines are known to be unable to reach this node, and otherwise empty.
   const std::string unreached = WhyNobodyGetsHere(setup_).value_or("");
   if (!unreached.empty()) logger_.Write({LogLevel::kWarn, "daemon", unreached, {}});
   ExamineFiles();
@@ -285,8 +285,8 @@ Status Instance::Stop(Duration grace) {
                             std::min(left(), kHandOverTime));
   server_->SendClientsAway(left());
   runtime_->PostToAll([](node::Node& node, Instant) { node.StopAccepting(); });
-  // Operations forwarded by peers may be in flight too, and no client call waits for them. The
-  // second wait ensures that the effects of the round that became idle have been dispatched.
+  // Wait for operations forwarded by peers too, which no client call covers. The second wait
+  // ensures that the output of the event batch that left the node idle has been dispatched.
   if (runtime_->WaitUntil(idle, left())) {
     (void)runtime_->WaitUntil(idle, left());
   } else {
@@ -366,7 +366,7 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
   main_.Check();
   const auto changes = config::Compare(setup_.file, setup.file);
   std::vector<std::string> need_restart;
-  // A file with another TLS mode may have no rules, and applying it would drop the current ones.
+  // Keep the access rules if tls.mode changed: the new file may have none, which would drop them.
   const bool access_applies = setup.file.tls.mode == setup_.file.tls.mode;
   for (const config::SettingChange& change : changes) {
     const auto starts_with = [&](std::string_view prefix) {

@@ -85,7 +85,7 @@ class Instance {
   std::unique_ptr<runtime::Runtime> runtime_;
   std::unique_ptr<rpc::Credentials> credentials_;
   std::unique_ptr<rpc::Server> server_;
-  std::unique_ptr<CertificateWatch> certificate_watch_;  // nullptr: plaintext.
+  std::unique_ptr<CertificateWatch> certificate_watch_;  // nullptr if the node uses no TLS.
   std::unique_ptr<Observation> observation_;             // nullptr: http_listen is off.
   std::optional<Watchdog> watchdog_;                     // nullopt: there is no service manager.
 };

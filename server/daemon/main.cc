@@ -52,7 +52,7 @@ int Report(const Ended& ended) {
   return printed ? ended.code : kIoError;
 }
 
-// Signals are blocked by now, so a stderr that is not being read must not block the exit.
+// Prints `failure` and returns its exit code. Must not block on stderr, since signals are blocked.
 int Report(const ExitError& failure) {
   const bool several_lines = failure.message.ends_with('\n');
   observability::Tell(STDERR_FILENO, several_lines
@@ -65,7 +65,7 @@ int Report(const OrFailure<Ended>& outcome) {
   return std::visit([](const auto& one) { return Report(one); }, outcome);
 }
 
-// Terminals in a systemd session inherit JOURNAL_STREAM too, so compare it with the actual stderr.
+// Whether stderr is the systemd journal. Terminals inherit JOURNAL_STREAM too, so check the inode.
 bool IsJournal() {
   const char* stream = std::getenv("JOURNAL_STREAM");
   struct stat file {};
@@ -185,7 +185,7 @@ class StopsWhileStarting {
   }
 
  private:
-  static constexpr int kWakes = SIGUSR2;  // Blocked in all threads, and unused during the start.
+  static constexpr int kWakes = SIGUSR2;  // Wakes `thread_`. Blocked, and unused during the start.
 
   std::atomic<bool> started_ = false;
   std::thread thread_;
@@ -209,7 +209,7 @@ class StopsWhileStarting {
   while (true) pause();
 }
 
-// The wait is short if other nodes are missing, so that a script can start nodes one by one.
+// How long to wait for the node to serve. Short if it needs others, so they can start one by one.
 Duration StartTimeoutFor(const NodeCommandLine& line, const Setup& setup) {
   const bool is_alone = setup.file.nodes.size() == 1 && setup.join.empty();
   return std::chrono::seconds(line.starts_with_all || is_alone ? 30 : 2);

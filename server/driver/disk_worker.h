@@ -19,14 +19,14 @@ namespace kvd::driver {
 
 [[nodiscard]] bool IsEmpty(const node::DiskJobs& jobs);
 
-// Moves all jobs of `from` behind those of `to`.
+// Moves all jobs of `from` to the end of the corresponding lists in `to`.
 void MoveJobs(node::DiskJobs& from, node::DiskJobs& to);
 
 class DiskWorker {
  public:
   struct Done {
     Reports now;
-    Reports after_flush;  // Installs and drops, which may be reported only once they are durable.
+    Reports after_flush;  // Results of installs and drops, to deliver once the store is flushed.
   };
 
   // `machines` and `log` must outlive the worker.
@@ -34,7 +34,7 @@ class DiskWorker {
       : machines_(machines), log_(log), transfers_(machines) {}
   virtual ~DiskWorker() = default;
 
-  // Does all jobs but the sweeps, which no client waits for. After an error the node must stop.
+  // Runs all jobs except expiry sweeps, which no client waits for. On error the node must stop.
   [[nodiscard]] StatusOr<Done> Work(const node::DiskJobs& jobs);
 
   [[nodiscard]] SweepResult Sweep(const partition::SweepJob& job,
@@ -45,14 +45,14 @@ class DiskWorker {
   [[nodiscard]] ReadResult Read(const node::ReadJob& job) const;
 
  protected:
-  // A subclass may measure, pace or observe the work with these.
+  // Hooks that a subclass may override to measure, pace or observe the work.
   [[nodiscard]] virtual StatusOr<std::vector<partition::Applied>> Apply(
       std::span<const partition::ApplyJob> jobs) {
     return machines_.Apply(jobs);
   }
-  // The result of `job` is the last element of `reports`. An override may move reports out.
+  // Called after each read, whose result is last in `reports`. An override may move reports out.
   virtual void AfterRead(const node::ReadJob& /*job*/, Reports& /*reports*/) {}
-  // The data of the partition is about to be replaced by a snapshot, or deleted.
+  // Called before the partition's data is replaced by a snapshot, or deleted.
   virtual void BeforeReplacing(PartitionId /*partition*/) {}
 
   [[nodiscard]] partition::StateMachines& machines() const { return machines_; }

@@ -30,7 +30,7 @@ class Host {
   // Queues a call of Node::OnShardMessage().
   virtual void SendToShard(uint32_t shard, node::ShardMessage message) = 0;
 
-  // See the fields of node::Effects with these names.
+  // Called when the matching field of node::Effects is set; see there for the meaning of each.
   virtual void OnCondemned(const std::string& why) = 0;
   virtual void OnRemoved() = 0;
   virtual void OnRenew() = 0;

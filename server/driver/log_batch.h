@@ -30,14 +30,14 @@ struct IncarnationsRecord {
 
 using LogTruncations = std::vector<storage::Log::Prefix>;
 
-// A function among the jobs is called when all earlier jobs are on the disk.
+// A job for the log writer. A std::function job is called once all earlier jobs are durable.
 using LogJob = std::variant<std::vector<raft::Write>, topology::Binding, topology::Topology,
                             IncarnationsRecord, LogTruncations, std::function<void()>>;
 
-// The log copies a batch before writing it, so groups beyond this size go into the next batch.
+// The size at which a LogAppend takes no further groups, because the log copies it before writing.
 inline constexpr uint64_t kEnoughAppendBytes = uint64_t{8} << 20U;
 
-// One write per group, and the number of the last raft::Write that each includes.
+// One log batch: a merged write per group, and the number of the last raft::Write merged into each.
 struct LogAppend {
   std::vector<storage::GroupWrite> writes;
   std::vector<std::pair<GroupId, uint64_t>> durable;
@@ -46,7 +46,7 @@ struct LogAppend {
 using LogStep = std::variant<topology::Binding, IncarnationsRecord, LogAppend, topology::Topology,
                              LogTruncations, std::function<void()>>;
 
-// Keeps only the last topology, and leaves out truncations of replicas that are removed.
+// Merges `jobs` into steps. Keeps only the last topology; skips truncations of removed replicas.
 [[nodiscard]] std::vector<LogStep> StepsOf(std::vector<LogJob> jobs);
 
 // The reports to deliver to the node once the step is durable.

@@ -18,13 +18,13 @@ class Node;
 
 namespace kvd::driver {
 
-// The group's writes up to `number` are on the disk.
+// Reports that the group's log writes, up to the raft::Write with this `number`, are durable.
 struct Durable {
   GroupId group;
   uint64_t number = 0;
 };
 
-// A record of the whole node is on the disk.
+// Reports which node-wide record has become durable.
 enum class Stored : uint8_t { kBinding, kTopology, kIncarnations };
 
 struct ReadResult {

@@ -10,13 +10,13 @@
 
 namespace kvd::driver {
 
-// Called by the thread that runs a round of a shard, and never blocks it. Only the first shard
+// Sends a node's messages. The methods are called on a shard's thread and never block. Only shard 0
 // calls SetLinks() and SendHello().
 class Transport {
  public:
   virtual ~Transport() = default;
 
-  // Keeps a link with exactly these targets.
+  // Keeps connections to exactly the nodes in `links.targets`.
   virtual void SetLinks(node::LinkSet links) = 0;
 
   // Queues each frame for its peer, and sends the frames for one peer together. Forwards that
@@ -24,7 +24,7 @@ class Transport {
   // are dropped.
   virtual void Send(std::vector<std::pair<NodeId, node::Frame>> frames) = 0;
 
-  // Sends a Hello. An answer is reported with Node::OnHelloAnswer(); a failure is not.
+  // Sends the handshake RPC Hello. A response goes to Node::OnHelloAnswer(); failures are ignored.
   virtual void SendHello(topology::FoundingEffects::Hello hello) = 0;
 
   virtual void AnswerHello(topology::HelloId id, topology::HelloResponse response) = 0;

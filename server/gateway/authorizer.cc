@@ -16,7 +16,7 @@ constexpr std::array kWrite = {Permission::kWrite};
 constexpr std::array kReadAndWrite = {Permission::kRead, Permission::kWrite};
 constexpr std::array kAdmin = {Permission::kAdmin};
 
-// The texts complete the sentence "may not ...".
+// Maps an admin request to the permissions it needs, and a phrase that completes "may not ...".
 struct AccessRequestOf {
   AccessRequest operator()(const node::ListJobs&) const { return {"list jobs", {}}; }
   AccessRequest operator()(const node::ListGroups&) const { return {"look at replicas", {}}; }

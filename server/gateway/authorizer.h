@@ -27,12 +27,12 @@ using Caller = std::optional<security::Identity>;
 
 class Authorizer {
  public:
-  // Equal refusals have the same `key`, so that the log can leave out repetitions.
+  // A callback that logs a refusal. Equal refusals have the same `key`, so repeats can be omitted.
   using LogRefusal = std::function<void(const std::string& key, LogLine line)>;
 
   Authorizer(std::vector<config::AuthRule> rules, std::string uri_prefix, LogRefusal log);
 
-  // Applies to all further requests, also on open connections and streams.
+  // Replaces the access rules for all further requests, also on open connections and streams.
   void SetRules(std::vector<config::AuthRule> rules) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Returns a refusal if the caller lacks a right. Otherwise records the caller in `operation`.

@@ -72,7 +72,7 @@ std::vector<Gateway::Call*> Gateway::Post(std::vector<Asking> asking) {
   return refused;
 }
 
-// The time in the mailbox counts against the caller's timeout.
+// Passes an operation to the node. Time spent in the shard's queue counts against its timeout.
 void Gateway::HandOver(Asking& asking, node::Node& node, Instant now) {
   const Duration waited = now - asking.call->begun_.at;
   if (asking.budget) asking.budget = std::max(Duration::zero(), *asking.budget - waited);

@@ -23,16 +23,16 @@ namespace kvd::gateway {
 
 class Gateway {
  public:
-  // `response_budget_bytes`: for values that clients have yet to read.
+  // `response_budget_bytes` limits the total size of the values that clients have yet to read.
   Gateway(runtime::Runtime& runtime, const Authorizer& authorizer, uint64_t response_budget_bytes)
       : runtime_(runtime), authorizer_(authorizer), response_budget_(response_budget_bytes) {}
 
-  // Collects the answers of one round of a shard, to send them together.
+  // Collects the answers from one iteration of a shard's event loop, to send them together.
   class Batch {
    public:
     virtual ~Batch() = default;
 
-    // The round added `answered` answers. The batch may be destroyed after its last answer.
+    // Sends the `answered` answers just added. The batch may be destroyed after its last answer.
     virtual void Send(uint64_t answered) = 0;
   };
 
@@ -41,11 +41,11 @@ class Gateway {
    public:
     virtual ~Call() = default;
 
-    // May destroy the call. `share` is to be kept until the answer is sent. Returns the batch that
-    // the answer was added to; nullptr if it was sent alone.
+    // Delivers `answer` to the client, and may destroy this Call. Keep `share` until the answer is
+    // sent. Returns the batch that the answer was added to; nullptr if it was sent alone.
     virtual Batch* Answer(node::Answer answer, ResponseBudget::Share share) = 0;
 
-    // The client whose budget the values in the answer count against.
+    // The account in the ResponseBudget that the values in the answer are charged to.
     [[nodiscard]] virtual ResponseBudget::Reader& Reader() = 0;
 
    private:
@@ -57,7 +57,7 @@ class Gateway {
   struct Asking {
     Call* call = nullptr;
     node::Operation operation;
-    std::optional<Duration> budget = {};  // nullopt: the caller set no timeout.
+    std::optional<Duration> budget = {};  // The caller's timeout; nullopt: it set none.
   };
 
   // Returns, and counts, a refusal if the operation is malformed or forbidden; else nullopt.
@@ -67,7 +67,7 @@ class Gateway {
   [[nodiscard]] std::optional<Refusal> Admit(const Caller& caller,
                                              const security::AccessRequest& access);
 
-  // Posts an admitted operation. False: the mailbox is full, and the answer is Overloaded().
+  // Queues an admitted operation for its shard. False if the queue is full: answer Overloaded().
   [[nodiscard]] bool Post(Asking asking) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Posts several operations at once. Returns the calls of those that were not posted.
@@ -91,7 +91,7 @@ class Gateway {
   static void HandOver(Asking& asking, node::Node& node, Instant now);
   void Answered(uint64_t operations) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Turns the answer into a refusal if the budget has no space for its values.
+  // Reserves response budget for the values in `answer`, or makes it a refusal if they do not fit.
   [[nodiscard]] ResponseBudget::Share TakeShare(Call& call, node::Answer& answer);
 
   runtime::Runtime& runtime_;

@@ -30,7 +30,7 @@ class RequestMetrics {
 
   [[nodiscard]] Begun Begin(const node::Operation& operation, Instant now);
 
-  // `refused`: nullopt if the operation succeeded. REQUIRES: once per Begin().
+  // Records an operation's end. `refused`: nullopt on success. REQUIRES: one call per Begin().
   void End(const Begun& begun, std::optional<Reason> refused, Instant now);
 
   // Counts a request that was refused before Begin(). `kind` is nullopt if it was malformed.
@@ -46,13 +46,13 @@ class RequestMetrics {
 
  private:
   static constexpr size_t kKinds = node::kKindNames.size();
-  static constexpr size_t kMalformed = kKinds;  // Counted like a further kind.
+  static constexpr size_t kMalformed = kKinds;  // The kind index for malformed requests.
   static constexpr size_t kReasons = static_cast<size_t>(Reason::kInternal) + 1;
 
   void Count(size_t kind, std::optional<Reason> refused);
   [[nodiscard]] Durations TookOf(bool writes) const;
 
-  // By kind and reason. The last reason counts successes.
+  // Finished operations, indexed by kind and refusal reason. Reason index kReasons means success.
   std::array<std::array<observability::Counter, kReasons + 1>, kKinds + 1> ended_;
   std::array<observability::Histogram, kKinds> took_;
   observability::Gauge in_flight_;

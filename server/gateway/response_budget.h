@@ -24,10 +24,10 @@ class ResponseBudget {
   using Bytes = std::atomic<uint64_t>;
 
  public:
-  // One call whose answers hold values. Must outlive its shares.
+  // The account of one RPC whose responses hold values. Must outlive the Shares taken for it.
   class Reader {
    public:
-    // `connection` names the connection, and up to its last colon the machine: "ipv4:10.0.0.1:47".
+    // `connection`: the client's address, e.g. "ipv4:10.0.0.1:47". Minus the port, its machine.
     Reader(ResponseBudget& budget, std::string_view connection)
         : all_(budget.bytes_),
           machine_(Of(budget.machines_, connection.substr(0, connection.rfind(':')))),
@@ -56,7 +56,7 @@ class ResponseBudget {
     }
     ~Share() { GiveBack(); }
 
-    // REQUIRES: `other` has the same reader.
+    // Merges `other` into this share. REQUIRES: both belong to the same Reader.
     void Add(Share other) {
       if (other.bytes_ > 0) of_ = other.of_;
       bytes_ += std::exchange(other.bytes_, uint64_t{0});
@@ -82,13 +82,13 @@ class ResponseBudget {
 
   explicit ResponseBudget(uint64_t capacity) : capacity_(capacity) {}
 
-  // Existing shares stay valid.
+  // Changes the size of the budget. Existing shares stay valid.
   void SetCapacity(uint64_t bytes) { capacity_.store(bytes, std::memory_order_relaxed); }
   [[nodiscard]] uint64_t capacity() const { return capacity_.load(std::memory_order_relaxed); }
 
   [[nodiscard]] uint64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
 
-  // nullopt: the budget is exhausted. An empty budget admits a value of any size.
+  // Reserves `bytes` for `reader`; nullopt if over budget. An unused budget admits any size.
   [[nodiscard]] std::optional<Share> Take(Reader& reader, uint64_t bytes) {
     const uint64_t all = reader.all_.fetch_add(bytes, std::memory_order_relaxed);
     const uint64_t machine = reader.machine_.fetch_add(bytes, std::memory_order_relaxed);
@@ -103,7 +103,7 @@ class ResponseBudget {
  private:
   std::atomic<uint64_t> capacity_;
   Bytes bytes_ = 0;
-  // Indexed by a hash. A rare collision costs less than tracking every connection.
+  // Bytes held per machine or connection, by hash. Rare collisions cost less than exact tracking.
   using Table = std::array<Bytes, 4096>;
 
   static Bytes& Of(Table& table, std::string_view name) {

@@ -51,7 +51,7 @@ void FailureDetector::Heard(NodeId peer, Instant now) {
   std::optional<Instant>& heard_at = it->second.state.heard_at;
   if (heard_at) {
     KVD_CHECK(now >= *heard_at, "the frames of a peer come in the order of time");
-    // Capped, so that an outage does not make the timeout longer.
+    // Cap the gap between frames, so that an outage does not lengthen the peer's timeout.
     const Duration gap = std::min(now - *heard_at, options_.ceiling);
     Duration& average = it->second.state.average_gap;
     if (it->second.state.excused == Duration::zero()) average = (4 * average + gap) / 5;

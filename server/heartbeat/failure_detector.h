@@ -43,12 +43,12 @@ struct HealthChange {
   std::optional<Suspicion> why;  // Set if `to` is kSuspect.
 };
 
-// What is known of a peer, as last reported.
+// The failure detector's state for one peer. `health` is as Advance() last reported it.
 struct PeerState {
   PeerHealth health = PeerHealth::kAlive;
   std::optional<Suspicion> why;     // Set if suspect: what started the suspicion.
   Instant since;                    // When `health` was reported, or the peer added.
-  std::optional<Instant> heard_at;  // The last frame of any kind; "silent 4m12s" counts from here.
+  std::optional<Instant> heard_at;  // When the last frame arrived; silence counts from here.
   Duration average_gap{};           // The average time between the peer's frames.
   Duration round_trip{};
   Duration excused{};  // The granted pause after `heard_at`, which does not count as silence.
@@ -63,7 +63,7 @@ class FailureDetector {
     Duration floor = std::chrono::milliseconds(300);
     Duration ceiling = std::chrono::milliseconds(600);    // Must exceed floor.
     Duration on_time = std::chrono::milliseconds(50);     // Tolerated lateness of the local loop.
-    Duration max_doubt = std::chrono::milliseconds(500);  // 0 switches self-doubt off.
+    Duration max_doubt = std::chrono::milliseconds(500);  // Max delay of a suspicion; 0: none.
 
     // The time allowed for connecting, which is added to the timeout for a peer's first frame.
     Duration connecting{};
@@ -90,11 +90,11 @@ class FailureDetector {
   // in progress ends within `pause`. Ignores peers not being watched.
   void SetPause(NodeId peer, Duration pause, Instant now);
 
-  // Records that `peer` is overdue at another node. If `peer` is pausing, only half of its timeout
-  // remains. The caller must ask it for a frame. Ignores peers not being watched.
+  // Records that another node has not heard `peer` for half its timeout. If `peer` is pausing, only
+  // half its timeout remains. The caller must ask it for a frame. Ignores peers not being watched.
   void Missed(NodeId peer, Instant now);
 
-  // When half of the timeout of `peer` is over; Instant::max() if it was never heard.
+  // When `peer` will have been silent for half its timeout; Instant::max() if it was never heard.
   [[nodiscard]] Instant OverdueAt(NodeId peer) const;
 
   // Records that `peer` last heard this node `ago` before sending its frame; nullopt: never since
@@ -106,8 +106,8 @@ class FailureDetector {
   // suspected without waiting for silence, until it is next heard.
   void Refused(NodeId peer, Instant now);
 
-  // Records that another node does not hear `peer` either. Until `peer` is heard again, self-doubt
-  // does not delay its suspicion. Ignores peers not being watched.
+  // Records that another node does not hear `peer` either. Until `peer` is heard again, signs of a
+  // local fault do not delay suspecting it. Ignores peers not being watched.
   void Confirm(NodeId peer, Instant now);
 
   // Records that this node's loop ran `by` late. Suspicions are then delayed for twice that time,
@@ -124,10 +124,10 @@ class FailureDetector {
   // The health last reported for `peer`; kSuspect for a peer not being watched.
   [[nodiscard]] PeerHealth Of(NodeId peer) const;
 
-  // Whether `peer` is alive with no evidence against it, not even evidence that self-doubt delays.
+  // Whether `peer` is alive and shows no sign of failure, not even one whose suspicion is delayed.
   [[nodiscard]] bool IsHeard(NodeId peer, Instant now) const;
 
-  // Nullopt for a peer not being watched.
+  // Returns the state of `peer`; nullopt if it is not being watched.
   [[nodiscard]] std::optional<PeerState> Describe(NodeId peer) const;
 
   // The earliest instant at which Advance() could report something; Instant::max() if never.
@@ -144,7 +144,7 @@ class FailureDetector {
     bool confirmed = false;  // Another node does not hear the peer either.
     Instant wake_at;         // The time of the next evaluation; the key in agenda_.
   };
-  using Peers = std::map<NodeId, Peer>;  // Ordered: reports must not depend on hashing.
+  using Peers = std::map<NodeId, Peer>;  // Ordered, so that results are deterministic.
 
   [[nodiscard]] Duration TimeoutOf(const Peer& peer) const;
   [[nodiscard]] Duration Ceiling(const Peer& peer) const {
@@ -161,12 +161,12 @@ class FailureDetector {
 
   const Options options_;
   Peers peers_;
-  std::set<std::pair<Instant, NodeId>> agenda_;  // Every peer once, by wake_at.
+  std::set<std::pair<Instant, NodeId>> agenda_;  // All peers, ordered by Peer::wake_at.
 
   std::map<NodeId, Instant> doubted_;       // Peers whose suspicion is delayed, and since when.
-  Instant late_until_ = Instant::min();     // The local loop was late: no suspicion before this.
+  Instant late_until_ = Instant::min();     // No suspicion before this, as the local loop was late.
   bool most_silent_ = false;                // MostFellSilentTogether() at the last evaluation.
-  Instant reconsider_at_ = Instant::max();  // Set when a frame may have ended most_silent_.
+  Instant reconsider_at_ = Instant::max();  // When to recompute most_silent_; max(): no need.
 };
 
 }  // namespace kvd::heartbeat

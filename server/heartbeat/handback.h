@@ -19,7 +19,7 @@ class Handback {
   // up to `longest`. The wait is reset once the node has stayed healthy for `longest`.
   struct Options {
     Duration first = std::chrono::seconds(10);
-    Duration longest = std::chrono::minutes(10);  // Not below first.
+    Duration longest = std::chrono::minutes(10);  // The longest wait; at least `first`.
   };
 
   explicit Handback(Options options);
@@ -37,11 +37,11 @@ class Handback {
  private:
   struct Record {
     Duration wait{};
-    std::optional<Instant> healthy_since = std::nullopt;  // Unset while suspect.
+    std::optional<Instant> healthy_since = std::nullopt;  // nullopt while the peer is suspected.
   };
 
   Options options_;
-  std::map<NodeId, Record> records_;  // Only peers that were ever suspected.
+  std::map<NodeId, Record> records_;  // One record per peer that was ever suspected.
 };
 
 }  // namespace kvd::heartbeat

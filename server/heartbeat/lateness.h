@@ -13,7 +13,7 @@ namespace kvd::heartbeat {
 
 class Lateness {
  public:
-  // A maximum is remembered for between one and two times this duration.
+  // The window length. The worst lateness is remembered for between one and two windows.
   static constexpr Duration kRemembered = std::chrono::minutes(1);
 
   // Records that a timer fired `by` late. REQUIRES: `now` never decreases.
@@ -33,8 +33,8 @@ class Lateness {
 
  private:
   Instant since_{};
-  Duration worst_{};   // The maximum in the window that began at since_.
-  Duration before_{};  // The maximum in the previous window.
+  Duration worst_{};   // The worst lateness in the window that began at since_.
+  Duration before_{};  // The worst lateness in the previous window.
 };
 
 }  // namespace kvd::heartbeat

@@ -7,7 +7,7 @@
 namespace kvd::heartbeat {
 namespace {
 
-// Both are longer than the time between two beats of an idle group.
+// How long Watch() and OnSharedGroup() take effect. Both exceed an idle group's heartbeat interval.
 constexpr Duration kWatchedFor = std::chrono::seconds(1);
 constexpr Duration kSharedFor = std::chrono::seconds(5);
 
@@ -66,8 +66,8 @@ void Pacer::OnGrant(NodeId peer, Duration pause, Instant now) {
   if (found == nullptr) return;
   if (pause < std::exchange(found->allowed, pause)) Hurry(*found, now);
   found->has_spoken = true;
-  // Heartbeats carry the replies to Raft beats. If the two nodes have swapped their sending order,
-  // the peer would get no replies for two pauses, so send at the next interval.
+  // Replies to Raft heartbeats travel with node heartbeats. If this node has sent two in a row, the
+  // peer would get no replies for two pauses, so send again at the next interval.
   if (found->spoke_twice) found->is_wanted = true;
 }
 
@@ -86,7 +86,7 @@ std::vector<Pacer::Due> Pacer::TakeDue(bool is_beat, Instant now) {
   urgent_at_ = Instant::max();
   std::vector<Due> due;
   for (Peer& peer : peers_) {
-    // A little early, because the peer's clock may run faster.
+    // End the pause a little early, because the peer's clock may run faster.
     const bool has_paused = now - peer.sent_at >= peer.pause - peer.pause / 16;
     const bool is_due = peer.is_urgent || (is_beat && (has_paused || peer.is_wanted));
     if (is_due) due.push_back(Send(peer, now));
@@ -94,8 +94,8 @@ std::vector<Pacer::Due> Pacer::TakeDue(bool is_beat, Instant now) {
   return due;
 }
 
-// After a local stall the neighbour's frames may still be unread. Waits kTimeToRead for them, once,
-// before the neighbour is reported as missed.
+// Whether to delay reporting a silent neighbour, because after a local stall its frames may still
+// be unread. The delay is kTimeToRead, and applies once.
 bool Pacer::MayBeUnread(Instant overdue_at, Instant now) {
   if (now > overdue_at + kTimeToRead && reads_until_ < overdue_at) reads_until_ = now + kTimeToRead;
   return now < reads_until_;
@@ -135,7 +135,7 @@ void Pacer::WatchNeighbours(Instant now) {
 Duration Pacer::GrantFor(const Peer& peer, Instant now) const {
   if (!enabled_ || now < peer.watched_until || !detector_.IsHeard(peer.id, now)) return {};
   if (now < peer.shares_until) return kGroupPause;
-  // The pauses differ from pair to pair, so that they do not all end at the same beat.
+  // Vary the pause by pair of nodes, so that the pauses do not all end in the same interval.
   const auto members = static_cast<int64_t>(peers_.size() + 1);
   const int64_t spread = (int64_t{self_.value} + peer.id.value) % members;
   return std::max(kGroupPause, (members + spread) * kPausePerMember);

@@ -33,7 +33,7 @@ namespace kvd::heartbeat {
 // Clusters of up to this many members do not pause heartbeats.
 inline constexpr size_t kFewMembers = 9;
 
-// With a longer interval, a punctual neighbour would be overdue before its next heartbeat.
+// The longest heartbeat interval that allows pauses. Beyond it, healthy peers would seem late.
 inline constexpr Duration kMaxPacedInterval = std::chrono::milliseconds(100);
 
 class Pacer {
@@ -47,7 +47,7 @@ class Pacer {
   void SetPeers(NodeId self, const std::vector<NodeId>& peers, bool enabled);
   [[nodiscard]] bool is_enabled() const { return enabled_; }
 
-  // The link to `peer` opened or closed, which ends the grants of both sides.
+  // Call when the link to `peer` opens or closes. Cancels the pauses granted in both directions.
   void OnLinkChanged(NodeId peer, Instant now);
 
   // Grants `peer` no pause for the next second. Call when work depends on that peer.
@@ -56,10 +56,10 @@ class Pacer {
   // Records that a Raft group's heartbeat was sent to `peer` or received from it.
   void OnSharedGroup(NodeId peer, Instant now);
 
-  // A heartbeat of `peer` grants this node a pause.
+  // Records that `peer` allows this node to wait for `pause` between heartbeats.
   void OnGrant(NodeId peer, Duration pause, Instant now);
 
-  // Records that another node reported `peer` as overdue.
+  // Records that another node has not heard `peer` for half its failure timeout.
   void OnMissed(NodeId peer, Instant now);
 
   // Makes every peer due at the next heartbeat interval, to spread a change of this node's state.
@@ -69,23 +69,23 @@ class Pacer {
   struct Due {
     NodeId peer;
     Duration grant{};
-    bool is_sparse = false;  // A pause precedes or follows it.
+    bool is_sparse = false;  // This node pauses its heartbeats before or after this one.
   };
 
-  // `is_beat`: a heartbeat interval is over. Otherwise only urgent heartbeats are due.
+  // Returns the heartbeats to send now: only urgent ones, unless an interval has ended (`is_beat`).
   [[nodiscard]] std::vector<Due> TakeDue(bool is_beat, Instant now);
 
-  // The neighbours that were overdue at the last TakeDue(), to be reported in heartbeats.
+  // The peers adjacent to this node by id that the last TakeDue() found silent for half a timeout.
   [[nodiscard]] const std::vector<NodeId>& missed() const { return missed_; }
 
-  // When a heartbeat becomes urgent; Instant::max() if none does.
+  // When a heartbeat must next be sent outside the regular interval; Instant::max() if never.
   [[nodiscard]] Instant NextUrgentAt() const;
 
  private:
   struct Peer {
     NodeId id;
     bool is_urgent = false;
-    bool is_wanted = false;    // Due at the next interval, regardless of the pause.
+    bool is_wanted = false;    // Send a heartbeat at the next interval, even during a pause.
     bool has_spoken = false;   // The peer sent a heartbeat since this node's last one.
     bool spoke_twice = false;  // This node sent two heartbeats with none from the peer in between.
     Instant sent_at = {};

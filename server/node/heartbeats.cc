@@ -61,7 +61,7 @@ void Heartbeats::Refresh(Instant now) {
              .hears = peers_->Heard(now)};
   clocks_.AddTo(common_);
   if (!peers_->pacer().is_enabled()) return;
-  // A member that merely pauses its heartbeats reports its own clock.
+  // Send no clock estimate for a reachable member: it only pauses, and reports its own clock.
   std::erase_if(common_.silent_clocks,
                 [this](const auto& clock) { return peers_->IsReachable(clock.first); });
   if (NewsIn(common_) != told) peers_->pacer().TellAll();

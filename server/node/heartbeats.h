@@ -45,7 +45,7 @@ class Heartbeats {
   // Sends a heartbeat over a new link, so that `peer` knows at once that the link works.
   void SendTo(NodeId peer, Instant now);
 
-  // The load of this shard. Only shard 0 reports the lag.
+  // The state that this shard reports in heartbeats. Only shard 0 fills in Load::lag.
   [[nodiscard]] Load LoadAt(Instant now) const;
 
   // The under-replicated groups of the whole cluster, as far as their leaders have reported them.
@@ -61,8 +61,8 @@ class Heartbeats {
   const Instant started_at_;
   const Context& context_;
   PeerOutbox& outbox_;
-  std::optional<Peers>& peers_;        // None before founding.
-  std::optional<Replicas>& replicas_;  // None before founding.
+  std::optional<Peers>& peers_;        // nullopt until the node has a topology.
+  std::optional<Replicas>& replicas_;  // nullopt until the node has a topology.
   const DiskSpace& disk_;
   const Damage& damage_;
   const Leadership& leadership_;

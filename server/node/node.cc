@@ -18,7 +18,7 @@ uint64_t ClientId(const Context& context) {
   return (Hash64(context.card.uuid.ToBytes()) ^ context.incarnation.nonce) + context.shard.index;
 }
 
-// No earlier run of this node gave a higher number to a request or to the stream of a snapshot.
+// An upper bound on the request tickets and snapshot stream ids of all earlier runs of this node.
 uint64_t LastNumber(const Context& context) {
   return context.incarnation.counter << 40U;
 }

@@ -97,7 +97,7 @@ class Node {
     // What start-up found on the disk; replicas and tombstones of this shard only.
     std::vector<RecoveredReplica> recovered;
     std::map<PartitionId, ReplicaId> tombstones;
-    std::optional<topology::IncarnationTable> incarnations;  // nullopt: no record on disk.
+    std::optional<topology::IncarnationTable> incarnations;  // As stored; nullopt: none is on disk.
   };
 
   Node(Options options, Instant now);
@@ -132,7 +132,7 @@ class Node {
   void OnRefused(NodeId peer, Instant now);
   void OnFrame(NodeId peer, Frame frame, Instant now);
 
-  // These forwards were never sent: the queue to the peer was full.
+  // Reports forwarded requests that were never sent, because the queue to the peer was full.
   void OnNotSent(const std::vector<uint64_t>& forward_ids, Instant now);
 
   // Results of disk work. OnDurable(): the group's writes up to `number` are on disk.
@@ -147,17 +147,17 @@ class Node {
                    Instant now);
   void OnChunkWritten(partition::StreamId stream, NodeId peer, bool ok, Instant now);
 
-  // `keys`: the partition's new key count, or an error if the snapshot is missing or outdated.
+  // A snapshot install ended. `keys`: the new key count, or an error if it is missing or outdated.
   void OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot,
                    StatusOr<uint64_t> keys, Instant now);
 
-  // `took`: the time that the applier thread spent on the sweep.
+  // A sweep for expired keys ended. `took`: the time that the applier thread spent on it.
   void OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took, Instant now);
 
   // The data of a removed replica is durably deleted.
   void OnDropped(PartitionId partition, Instant now);
 
-  // `used_bytes`: the size of kvd's own files. `disk`: the file system that holds them.
+  // Reports disk usage. `used_bytes`: of kvd's own files. `disk`: the file system that holds them.
   void OnDisk(uint64_t used_bytes, const topology::Disk& disk, const Headroom& headroom,
               Instant now);
 
@@ -169,7 +169,7 @@ class Node {
   [[nodiscard]] StepResult OnStep(const Step& step, Instant now);
   [[nodiscard]] std::vector<GroupReport> Reports() const { return lifecycle_.Reports(); }
 
-  // Sends a step to its group's leader, which may be this node. See Effects::step_answers.
+  // Sends a membership change to `leader`, possibly this node. Replies: Effects::step_answers.
   void SendStep(NodeId leader, const Step& step, Instant now);
 
   // StartDraining() hands over all leaderships and notifies the peers at once. StopAccepting()
@@ -197,10 +197,10 @@ class Node {
     return incarnations_.HeardLogOf(member);
   }
 
-  // These three return this shard's view only; Merge() combines the views of all shards.
+  // ViewCluster(), ViewRing() and CountsAt() cover this shard only; Merge() combines the shards.
   [[nodiscard]] ClusterView ViewCluster(Instant now) const;
 
-  // Returns nullopt before the cluster is founded.
+  // Returns the replicas and owner of each partition; nullopt until the node has a topology.
   [[nodiscard]] std::optional<RingView> ViewRing(Instant now) const;
 
   [[nodiscard]] Counts CountsAt(Instant now) const;
@@ -228,8 +228,8 @@ class Node {
   Effects effects_;
   PeerOutbox outbox_;
   topology::Founding founding_;
-  std::optional<Peers> peers_;        // nullopt before founding.
-  std::optional<Replicas> replicas_;  // nullopt before founding.
+  std::optional<Peers> peers_;        // nullopt until the node has a topology.
+  std::optional<Replicas> replicas_;  // nullopt until the node has a topology.
   Snapshots snapshots_;
   SystemGroup system_;
   PeerIncarnations incarnations_;

@@ -34,7 +34,7 @@ std::vector<Check> CheckReadiness(const ClusterView& view) {
   const Load load = self != view.nodes.end() ? self->load.value_or(Load{}) : Load{};
   const std::string member =
       view.joining ? "joining, not all of its replicas have come" : view.waiting_for;
-  // Even a small lag counts if the entries are not in flight: the next owner may have dropped them.
+  // Any lag of a probed follower fails `caught_up`: the next leader may lack the entries it needs.
   return {
       {"member", member},
       {"serving", WrongIf(drains, "draining, the node is about to stop")},

@@ -85,8 +85,8 @@ void ReplicaLifecycle::StartReplica(RecoveredReplica found, Instant now) {
   replicas_->Add(found, context_.DesiredNodes(found.partition), now);
 }
 
-// Reports the missing replica, so that a leader can create it and others need not wait for it.
-// Replies to messages that a former replica sent are ignored.
+// Tells the sender that the addressed replica is missing, so that a leader can create it and other
+// members need not wait for it. Raft replies, which are meant for a former replica, are ignored.
 void ReplicaLifecycle::OnAbsent(NodeId peer, const GroupMessage& message) {
   if (!context_.HasGroup(message.group) || !IsRequest(message.message)) return;
   const auto answer = registry_.AnswerFor(message.group, message.message.to);
@@ -116,8 +116,8 @@ void ReplicaLifecycle::OnMembership(NodeId peer, const Membership& membership, I
   for (const Removal& removal : membership.removals) OnRemoval(removal, now);
 }
 
-// A system group leader with an older topology may have been deposed without knowing it. Its steps
-// are refused, because they could bring back a removed node.
+// A system group leader with an older topology may have been deposed without knowing it. The
+// membership changes (steps) that it requests are refused: they could bring back a removed node.
 void ReplicaLifecycle::OnSteps(NodeId peer, Epoch epoch, const Membership& membership,
                                Instant now) {
   const bool is_old = epoch < context_.topology->epoch;
@@ -155,12 +155,12 @@ void ReplicaLifecycle::Inquire(Instant now) {
   }
 }
 
-// A replica that the topology still assigns here is kept. Its addition may have been lost with the
-// log of a deposed leader, and will then be retried under the same id, which a tombstone would
-// block forever. If the local topology is merely stale, the replica inquires again after the newer
-// one arrives.
+// Whether the topology still assigns the removed replica to this node, which then keeps it. Its
+// addition may have been lost with a deposed leader's log, and will then be retried under the same
+// id, which a tombstone would block forever. If the local topology is merely stale, the replica
+// sends another Inquiry after the newer topology arrives.
 bool ReplicaLifecycle::IsDesired(const Removal& removal) const {
-  if (!options_.reconciles) return false;  // The addition would not be retried.
+  if (!options_.reconciles) return false;  // Nobody would add the replica again.
   const auto& desired = context_.DesiredReplicas(PartitionOf(removal.group));
   return std::ranges::find(desired, raft::ReplicaDescriptor{removal.replica, context_.self}) !=
          desired.end();

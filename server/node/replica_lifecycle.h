@@ -62,8 +62,8 @@ class ReplicaLifecycle {
   // Handles the NotHere, Create, Inquiry and Removal messages from `peer`.
   void OnMembership(NodeId peer, const Membership& membership, Instant now);
 
-  // Handles the steps that `peer` requests from local leaders, and its answers to steps. `epoch`:
-  // the epoch of the peer's topology.
+  // Handles the membership changes (steps) that `peer` requests from leaders on this node, and the
+  // peer's answers to this node's steps. `epoch`: the epoch of the peer's topology.
   void OnSteps(NodeId peer, Epoch epoch, const Membership& membership, Instant now);
 
   // Periodically asks all peers about the replicas that have lost contact with their groups.
@@ -72,7 +72,7 @@ class ReplicaLifecycle {
   void OnDurable(GroupId group, uint64_t number, Instant now);
   void OnDropped(PartitionId partition) { registry_.OnDropped(partition); }
 
-  // Node documents these methods.
+  // Node's methods of the same names delegate to these three; see node.h for their contracts.
   [[nodiscard]] StepResult OnStep(const Step& step, Instant now);
   [[nodiscard]] std::vector<GroupReport> Reports() const;
   void SendStep(NodeId leader, const Step& step, Instant now);
@@ -87,8 +87,8 @@ class ReplicaLifecycle {
   const Context& context_;
   Effects& effects_;
   PeerOutbox& outbox_;
-  const std::optional<Peers>& peers_;  // None before founding.
-  std::optional<Replicas>& replicas_;  // None before founding.
+  const std::optional<Peers>& peers_;  // nullopt until the cluster is founded.
+  std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
   Snapshots& snapshots_;
   RoutingTable& routes_;
   Expiry& expiry_;

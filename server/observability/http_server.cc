@@ -25,7 +25,7 @@ constexpr int kBacklog = 64;
 // How long to stop accepting after the process has run out of descriptors or memory.
 constexpr Duration kAcceptPause = std::chrono::milliseconds(100);
 
-// How long to wait for the client to close after the response. Closing first could lose it.
+// How long to wait for the client to close. If the server closed first, the response could be lost.
 constexpr Duration kDrainTimeout = std::chrono::seconds(1);
 
 Instant Now() {
@@ -101,7 +101,7 @@ int BindAndListen(int fd, const addrinfo& at) {
 }
 
 uint16_t PortOf(int fd) {
-  sockaddr_in6 address{};  // The port is in the same place in both families.
+  sockaddr_in6 address{};  // Also fits IPv4: sin_port has the same offset as sin6_port.
   socklen_t size = sizeof(address);
   getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size);
   return ntohs(address.sin6_port);
@@ -189,7 +189,7 @@ void HttpServer::Await() {
 }
 
 void HttpServer::Accept(const Socket& listener) {
-  // Accepts at most `max_connections` at a time, so that a burst is polled before it is evicted.
+  // Accept at most `max_connections` per call, so that a burst is polled before any is evicted.
   for (size_t i = 0; i < options_.max_connections; ++i) {
     Socket socket(accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
     if (!socket.ok()) {

@@ -72,7 +72,7 @@ class HttpServer {
   uint16_t port_ = 0;
   std::vector<Socket> listeners_;
   std::unique_ptr<Socket> stop_;       // An eventfd that the destructor signals to end `thread_`.
-  bool stopping_ = false;              // Used only by `thread_`.
+  bool stopping_ = false;              // Whether `stop_` was signalled. Used only by `thread_`.
   std::list<Connection> connections_;  // Oldest first. Used only by `thread_`.
   Instant accept_at_{};                // No accept() before this time. Used only by `thread_`.
   std::thread thread_;

@@ -34,18 +34,18 @@ class LineLogger final : public Logger {
     std::string node;
     LineFormat format = LineFormat::kText;
     LogLevel level = LogLevel::kInfo;
-    std::string file;  // Empty: stderr.
+    std::string file;  // The path of the log file; empty: log to stderr.
     StoredKeys keys = StoredKeys::kHashed;
   };
 
-  // Fails if the file cannot be opened for appending. If opening blocks for 5 s, as on a pipe
-  // without a reader or a hung disk, succeeds and goes on opening in the background.
+  // Creates a logger. Fails if the file cannot be opened for appending. If opening blocks for 5 s
+  // (a pipe without a reader, a hung disk), succeeds and goes on opening in the background.
   [[nodiscard]] static StatusOr<std::unique_ptr<LineLogger>> Open(const Options& options);
 
-  // Never blocks on I/O: see line_writer.h.
+  // Queues `line` for the writer thread (line_writer.h), and so never blocks on I/O.
   void Write(const LogLine& line) override;
 
-  // Returns the previous level.
+  // Sets the lowest level that is logged, and returns the previous one.
   LogLevel SetLevel(LogLevel level) { return level_.exchange(level); }
 
   // Reopens the file after log rotation. On failure, keeps the old file and logs the error there.

@@ -214,7 +214,7 @@ void Tell(int descriptor, std::string text) {
   try {
     std::thread(say).detach();
   } catch (const std::system_error&) {
-    say();  // The text may be the very report that no more threads can be started.
+    say();  // Write on this thread: `text` may be the report that no thread can be started.
   }
   AwaitLines();
 }

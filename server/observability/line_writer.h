@@ -24,7 +24,7 @@ class LineWriter {
  public:
   struct Options {
     std::string file = {};           // Created or appended to. Empty: write to `descriptor`.
-    int descriptor = STDERR_FILENO;  // Also used until `file` has been opened.
+    int descriptor = STDERR_FILENO;  // The output if `file` is empty or not yet open.
 
     // Format the writer's own notices: how many lines were dropped, and why Reopen() failed.
     std::function<std::string(uint64_t lines)> say_dropped;

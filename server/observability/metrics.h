@@ -15,7 +15,7 @@
 
 namespace kvd::observability {
 
-// Only grows, from 0 at the start of the process.
+// A count that starts at 0 with the process and only grows.
 class Counter {
  public:
   void Add(uint64_t count = 1) { value_.fetch_add(count, std::memory_order_relaxed); }
@@ -41,7 +41,7 @@ class Gauge {
 // The distribution of durations since the start of the process.
 class Histogram {
  public:
-  // A negative duration counts as zero.
+  // Adds one duration to the distribution. A negative duration counts as zero.
   void Observe(Duration took);
 
   [[nodiscard]] Durations value() const;

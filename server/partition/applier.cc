@@ -19,7 +19,7 @@ void Explain(Decision decision, Index index, const Mutation& mutation, Outcome& 
   if (decision.kind == Decision::Kind::kAbsent) {
     outcome.what = Absent{};
   } else if (decision.kind == Decision::Kind::kMismatch) {
-    // At feature level 1 a reused request id may name a write that this mutation lacks.
+    // Feature level 1 does not detect reused request ids, so `item` may refer to another mutation.
     const bool exists = decision.item < mutation.writes.size();
     outcome.what = Mismatch{exists ? mutation.writes[decision.item].key : "", decision.value};
   } else if (const auto impossible = decision.impossible()) {
@@ -34,7 +34,7 @@ void Explain(Decision decision, Index index, const Mutation& mutation, Outcome& 
   }
 }
 
-// One call of Apply(): the state as the entries so far have left it, on top of the store.
+// The state of one Apply() call: the store, overlaid with the changes of the entries so far.
 class Run {
  public:
   Run(PartitionId partition, storage::AppliedRecord applied, Sessions& sessions, ExpiryIndex& index,
@@ -73,7 +73,7 @@ class Run {
   [[nodiscard]] const RunCounts& counts() const { return keys_.counts(); }
 
  private:
-  // Moves the keys and values out of `command`.
+  // Executes `command` and sets `outcome`. Moves the keys and values out of `command`.
   Status Execute(Command& command, Outcome& outcome) {
     if (command.id && !Admit(command, outcome)) return OkStatus();
     KVD_ASSIGN_OR_RETURN(Decision decision, Mutate(command.mutation, outcome.index, keys_));

@@ -22,18 +22,18 @@ namespace kvd::partition {
 
 class Applier {
  public:
-  // Apply() stops after touches, which are tiny in the log, have rewritten this many bytes.
+  // Apply() stops once touches (expiry changes: tiny in the log) have rewritten this many bytes.
   static constexpr uint64_t kEnoughTouchedBytes = uint64_t{4} << 20U;
 
   // `applied`: the partition's record in the store, or a default one if it was never applied.
   // `sessions`: the sessions stored with that record.
   Applier(PartitionId partition, storage::AppliedRecord applied, Sessions sessions = Sessions());
 
-  // Adds the effects of `entries`, and the new applied record, to `batch`. The caller
-  // writes `batch` before it calls again and before anyone hears of the outcomes, one per entry. An
-  // entry that cannot be read stops the replica: DATA_LOSS or FAILED_PRECONDITION, nothing added,
-  // and the applier must not be used again. REQUIRES: entries follow the last one applied without a
-  // gap.
+  // Adds the effects of `entries` and the new applied record to `batch`, and returns one outcome
+  // per entry. The caller writes `batch` before the next call and before it reveals an outcome. An
+  // undecodable entry stops the replica: the call fails with DATA_LOSS or FAILED_PRECONDITION and
+  // adds nothing, and the applier must not be used again. REQUIRES: `entries` follow the last
+  // applied entry without a gap.
   //
   // Stops early, with fewer outcomes, once it has touched kEnoughTouchedBytes.
   [[nodiscard]] StatusOr<std::vector<Outcome>> Apply(std::span<const storage::LogEntry> entries,
@@ -45,7 +45,7 @@ class Applier {
   [[nodiscard]] const Sessions& sessions() const { return sessions_; }
   [[nodiscard]] ExpiryIndex& expiry_index() { return index_; }
 
-  // What the last Apply() did.
+  // Counters of the side effects of the last Apply(), such as expired keys that it deleted.
   [[nodiscard]] const RunCounts& counts() const { return counts_; }
 
  private:

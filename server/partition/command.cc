@@ -15,7 +15,7 @@ namespace {
 constexpr uint8_t kFormatWithoutPurpose = 1;
 constexpr uint8_t kFormatWithPurpose = 2;
 constexpr uint8_t kFormatWithTime = 3;
-// The first three are plain writes.
+// The type tag of an encoded mutation. The first three encode writes with KeyWrite::is_plain.
 enum Kind : uint8_t { kPut = 1, kDelete = 2, kIncrement = 3, kBatch = 4, kKeyWrite = 5 };
 
 using Action = KeyWrite::Action;
@@ -124,8 +124,8 @@ class Decoder {
     return id;
   }
 
-  // Reads in place, because every replica does this for every write. The count of a batch is not
-  // trusted: memory grows only with the writes that are there.
+  // Decodes directly into `mutation`, because every replica does this for every write. A batch's
+  // encoded count is not trusted: memory is allocated only for writes that are really present.
   Status Read(Mutation& mutation) {
     const uint8_t kind = in_.U8().value_or(0);
     mutation.is_batch = kind == kBatch;
@@ -211,7 +211,7 @@ class MutationDigest {
   void Add(const KeyWrite& write) {
     Add(KindOf(write));
     Add(Hash64(write.key));
-    Add(write.if_version.value_or(~Version{0}));  // No entry has that index.
+    Add(write.if_version.value_or(~Version{0}));  // ~0 is never a real version.
     if (write.is_plain) {
       if (write.action == Action::kPut) Add(Hash64(write.value));
       if (write.action == Action::kIncrement) Add(static_cast<uint64_t>(write.by));

@@ -22,7 +22,7 @@ struct Command {
   std::optional<RequestId> id = {};  // If unset, retries are not deduplicated.
   Mutation mutation;
 
-  // Detects reuse of `id`. The owner sets Purpose::what if Feature::kRequestPurpose is permitted.
+  // Digests that detect reuse of `id`. The owner sets `what` if Feature::kRequestPurpose is on.
   Purpose purpose = {};
 
   // The owner's time when it proposed the command; 0 until Feature::kExpiry is permitted.
@@ -35,10 +35,10 @@ struct Command {
 // are compared with digests that earlier releases have stored.
 [[nodiscard]] uint32_t DigestOf(const Mutation& mutation);
 
-// A format byte, whether there is an id, a kind, the fields. The log's record around it carries the
-// checksum. Exactly one encoding for each command. Format 2 has a purpose behind the id; without
-// one, format 1 is written. Format 3 is a time, followed by the command in format 1 or 2.
-// REQUIRES: a command with a purpose has an id.
+// Encodes a command as: format byte, has-id flag, kind, fields. Each command has exactly one
+// encoding. The enclosing log record has the checksum. Format 1 has no purpose, format 2 has one
+// after the id, and format 3 is a timestamp followed by the command in format 1 or 2. REQUIRES: a
+// command with a purpose has an id.
 [[nodiscard]] std::string EncodeCommand(const Command& command);
 
 // Fails with DATA_LOSS if the bytes are malformed, and with FAILED_PRECONDITION if the format or

@@ -35,14 +35,14 @@ struct SweepJob {
   PartitionId partition;
   UnixMillis now = 0;
 
-  // Only the owner can propose deletions. Other replicas stop at the first expired key.
+  // Whether this replica leads and so can propose deletions. If not, stop at the first expired key.
   bool is_owner = false;
 };
 
 struct Swept {
   std::vector<std::string> expired = {};  // Expired keys, few enough for one log entry.
-  bool has_more = false;                  // The sweep stopped at a limit.
-  UnixMillis next_due = kNothingDue;      // See ExpiryIndex::next_due().
+  bool has_more = false;                  // The sweep hit its work limit; more may be due.
+  UnixMillis next_due = kNothingDue;      // No remaining index entry is due before this time.
   uint64_t visited = 0;                   // The number of index entries visited.
 };
 
@@ -68,8 +68,8 @@ class ExpiryIndex {
   PartitionId partition_;
   storage::Generation generation_;
 
-  // A lower bound on all entries. Sweeps begin here, because a sweep from the front would have to
-  // step over the store's tombstones of all removed entries.
+  // A position at or before the first index entry. Sweeps begin here, because a sweep from the
+  // front would have to step over the store's tombstones of all removed entries.
   storage::DueKey first_;
 };
 

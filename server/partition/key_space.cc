@@ -42,8 +42,8 @@ void KeySpace::Expire(const std::string& key, const Before& before) {
   if (after_key_) after_key_();
 }
 
-// A first, short TTL is indexed at its exact expiry time, so the sweeper visits the key once. Other
-// TTLs are rounded down, so that repeated renewals share one index entry.
+// If the key had no TTL and gets a short one, its exact expiry time is indexed, so that it is swept
+// only once. Other expiry times are rounded down, so that repeated renewals share one index entry.
 void KeySpace::UpdateExpiryIndex(const std::string& key, const Before& before, UnixMillis end) {
   constexpr uint64_t kShortTtlMs = 3'600'000;
   const UnixMillis old_expiry = before.stored ? before.stored->expires_at : 0;

@@ -31,9 +31,9 @@ class KeySpace {
   // The state of a key before a write.
   struct Before {
     bool is_known = false;                           // False if the key was not looked up.
-    std::optional<storage::StoredHead> stored = {};  // Set even if the value has expired.
-    bool exists = false;                             // Stored, and not expired.
-    std::string value = {};                          // Set only for Need::kValue.
+    std::optional<storage::StoredHead> stored = {};  // Stored metadata, even of an expired value.
+    bool exists = false;                             // The key is stored and has not expired.
+    std::string value = {};                          // The old value; set only for Need::kValue.
 
     [[nodiscard]] Version version() const { return exists ? stored->version : 0; }
     [[nodiscard]] UnixMillis end() const { return exists ? stored->expires_at : 0; }

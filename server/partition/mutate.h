@@ -11,8 +11,8 @@
 
 namespace kvd::partition {
 
-// Executes the mutation of the entry at `index`. Takes the keys and values that it writes out of
-// `mutation`; if a condition fails, the keys stay.
+// Executes `mutation`, from the log entry at `index`, on `keys`. Moves the written keys and values
+// out of `mutation`; if a condition fails, `mutation` keeps its keys.
 [[nodiscard]] StatusOr<Decision> Mutate(Mutation& mutation, Index index, KeySpace& keys);
 
 }  // namespace kvd::partition

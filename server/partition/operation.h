@@ -17,14 +17,14 @@
 
 namespace kvd::partition {
 
-// No clock and no request can name a later time, so sums of times do not overflow.
+// The upper bound on all times from clocks and requests, so that sums of times do not overflow.
 inline constexpr UnixMillis kLatestTime = UnixMillis{1} << 48U;
 
 // When the key of a write expires.
 struct Lifetime {
   static constexpr uint64_t kMaxMs = uint64_t{36'525} * 24 * 3600 * 1000;  // 100 years.
 
-  // Logs store the numbers of this enum, and of those in KeyWrite.
+  // How the expiry time is set. Log entries store these numbers, and those of KeyWrite's enums.
   enum class Kind : uint8_t {
     kUnset = 0,     // The key never expires, unless the action keeps its expiry time.
     kTtl = 1,       // `ms` after the partition's time when the write is applied.
@@ -39,18 +39,18 @@ struct Lifetime {
   friend bool operator==(const Lifetime&, const Lifetime&) = default;
 };
 
-// What codecs, rights and limits need to know of an action. mutate.cc has what the action does.
+// The properties of a KeyWrite::Action that codecs, access checks and limits need. See mutate.cc.
 struct ActionTraits {
   std::string_view name;
   bool has_value = false;  // The write carries KeyWrite::value.
   bool may_grow = false;   // The write is refused on a full disk.
-  // It computes from the stored value and returns a number. It therefore needs the right to read,
-  // keeps the key's expiry time, and cannot be part of a batch.
+  // Whether the action computes a number from the stored value and returns it. Such an action needs
+  // read permission, keeps the key's expiry time, and cannot be part of a batch.
   bool computes = false;
-  Feature feature = Feature::kExpiry;  // Required unless KeyWrite::is_plain.
+  Feature feature = Feature::kExpiry;  // Cluster feature needed, unless KeyWrite::is_plain.
 };
 
-// In the order of KeyWrite::Action.
+// The traits of each action, indexed by KeyWrite::Action.
 inline constexpr std::array kActions = {
     ActionTraits{.name = "put", .has_value = true, .may_grow = true},
     ActionTraits{.name = "delete"},
@@ -77,13 +77,13 @@ struct KeyWrite {
   std::string value = {};
   int64_t by = 0;  // What an increment adds.
   Lifetime lifetime = {};
-  std::optional<Version> if_version = {};  // 0: only if the key is absent.
+  std::optional<Version> if_version = {};  // The version the key must have; 0: it must be absent.
   std::optional<std::string> if_value = {};
   std::optional<bool> if_exists = {};
   IfExpiry if_expiry = IfExpiry::kAny;  // A touch's condition on the key's expiry time.
 
-  // The client sent a Put, Delete or Increment message, which every release understands. This
-  // decides the encodings, the digest and the label in metrics, but not what the write does.
+  // Whether the client sent a Put, Delete or Increment message, which every release understands.
+  // This decides the encodings, the digest and the label in metrics, but not what the write does.
   bool is_plain = false;
 
   [[nodiscard]] const ActionTraits& traits() const { return kActions[static_cast<size_t>(action)]; }
@@ -100,7 +100,7 @@ struct KeyWrite {
 // Writes of distinct keys of one partition: all or nothing, under one version. All conditions are
 // checked before anything is written, and the first that fails is the outcome.
 struct Mutation {
-  // Limits the keys and values of a batch, and separately the stored values that it touches.
+  // Size limit on a batch's keys and values, and separately on the stored values that it touches.
   static constexpr uint64_t kMaxBytes = uint64_t{4} << 20U;
 
   // An empty batch, which an owner proposes to advance the partition's time.
@@ -109,7 +109,7 @@ struct Mutation {
   Mutation(KeyWrite write) : is_batch(false) { writes.push_back(std::move(write)); }
 
   std::vector<KeyWrite> writes;
-  bool is_batch = true;  // Otherwise there is exactly one write, and its result is the outcome.
+  bool is_batch = true;  // If false, `writes` has one element, whose result is the outcome.
 
   friend bool operator==(const Mutation&, const Mutation&) = default;
 };

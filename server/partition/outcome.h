@@ -16,8 +16,8 @@ namespace kvd::partition {
 // The write took effect. Its version is the index of its entry.
 struct Written {
   Version version = 0;
-  std::optional<int64_t> number = {};  // Set if the action computes one, such as a sum.
-  std::string bytes = {};              // See Decision::bytes.
+  std::optional<int64_t> number = {};  // The computed result, such as an increment's sum.
+  std::string bytes = {};              // Extra result data; see Decision::bytes.
 
   friend bool operator==(const Written&, const Written&) = default;
 };
@@ -30,7 +30,7 @@ struct Absent {
 // A condition on `key` failed, and nothing was written.
 struct Mismatch {
   std::string key;
-  Version actual = 0;  // 0: the key is absent.
+  Version actual = 0;  // The key's current version; 0: the key is absent.
 
   friend bool operator==(const Mismatch&, const Mismatch&) = default;
 };
@@ -72,7 +72,7 @@ struct Nothing {
 struct Decision {
   static constexpr size_t kMaxBytes = size_t{64} << 10U;
 
-  // Stores and snapshots hold these numbers.
+  // What the mutation did. These numbers are persisted in stores and snapshots.
   enum class Kind : uint8_t {
     kWritten = 1,
     kAbsent = 2,
@@ -85,8 +85,8 @@ struct Decision {
   };
 
   Kind kind = Kind::kWritten;
-  uint32_t item = 0;   // kMismatch: the index of the write whose condition failed.
-  uint64_t value = 0;  // kMismatch: the version found. kComputed: the number.
+  uint32_t item = 0;   // For kMismatch: the position in the batch of the write that failed.
+  uint64_t value = 0;  // For kMismatch: the key's version. For kComputed: the computed number.
   // Extra result data, up to kMaxBytes. Nodes below feature level 5 cannot read it.
   std::string bytes = {};
 
@@ -108,7 +108,7 @@ struct Decision {
 };
 
 struct Outcome {
-  Index index = 0;  // The index and the term of the entry.
+  Index index = 0;  // The log index of the applied entry; `term` is its term.
   Term term = 0;
   bool duplicate = false;  // An earlier entry with the same request id decided `what`.
   std::variant<Nothing, Written, Absent, Mismatch, Impossible, Stale, BaseTooOld, Reused> what =

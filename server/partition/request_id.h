@@ -12,14 +12,14 @@
 namespace kvd::partition {
 
 struct RequestId {
-  uint64_t client = 0;    // Drawn at random, once per client.
-  uint64_t sequence = 0;  // From 1, counted up by the client.
+  uint64_t client = 0;    // The client's id, which it draws at random once.
+  uint64_t sequence = 0;  // The number of the request among the client's, counted from 1.
 
   // The client has finished all requests with lower sequences, so their records may be dropped.
   uint64_t done_below = 0;
 
-  // The partition's log index that the client knew at its first attempt. If records that old have
-  // been dropped, a retry cannot be recognized, so the request is refused.
+  // A log index of the partition that the client knew before its first attempt. If the partition
+  // has forgotten requests after that index, it cannot recognize a retry, and refuses the request.
   Index base = 0;
 
   friend auto operator<=>(const RequestId&, const RequestId&) = default;

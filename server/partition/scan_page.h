@@ -31,7 +31,7 @@ struct ScanQuery {
   uint32_t limit = 0;      // The most entries in a page; at least 1.
   uint32_t max_bytes = 0;  // Limit on keys plus values. The first entry may exceed it.
   ScanWant want = ScanWant::kValues;
-  std::optional<ScanSnapshot> snapshot = {};  // Only with kValues.
+  std::optional<ScanSnapshot> snapshot = {};  // The snapshot to read; only with kValues.
 
   friend bool operator==(const ScanQuery&, const ScanQuery&) = default;
 };
@@ -42,8 +42,8 @@ struct ScanEntry {
   std::string value = {};
   Version version = 0;
   uint64_t value_bytes = 0;
-  UnixMillis expires_at = 0;   // 0: never.
-  uint64_t expires_in_ms = 0;  // At least 1 if the key expires, but always 0 in a snapshot scan.
+  UnixMillis expires_at = 0;   // When the key expires; 0: never.
+  uint64_t expires_in_ms = 0;  // Time left; at least 1 if the key expires. 0 in a snapshot scan.
   std::optional<uint64_t> value_hash = {};
 
   friend bool operator==(const ScanEntry&, const ScanEntry&) = default;
@@ -51,10 +51,10 @@ struct ScanEntry {
 
 // All keys that `partitions` have from the start of the range up to `next`.
 struct ScanPage {
-  std::vector<ScanEntry> entries = {};       // In order of key.
+  std::vector<ScanEntry> entries = {};       // The keys found, in ascending order.
   uint64_t count = 0;                        // The number of keys, for ScanWant::kCount.
-  std::string next = {};                     // Exclusive. Empty: the end of the range.
-  std::vector<PartitionId> partitions = {};  // Ascending.
+  std::string next = {};                     // The page's exclusive end; empty: the range's end.
+  std::vector<PartitionId> partitions = {};  // The partitions covered, in ascending order.
   Index index = 0;                           // The applied index of the snapshot, if one was read.
 
   // Approximate size in memory or in a message.

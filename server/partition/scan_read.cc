@@ -13,8 +13,8 @@ namespace {
 
 constexpr uint64_t kValueBytesPerStep = 16U << 10U;
 
-// A page ends once it has hashed values of this many times its size limit. A client that paces its
-// calls thereby also limits the reads from disk.
+// A page ends once the values hashed for it total this multiple of ScanQuery::max_bytes. A client
+// that paces its calls thereby also limits the reads from disk.
 constexpr uint64_t kHashedPerPageByte = 16;
 
 ScanEntry ScanEntryOf(const storage::RangeRecord& record, ScanWant want, UnixMillis time) {

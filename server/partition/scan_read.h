@@ -24,7 +24,7 @@ namespace kvd::partition {
 struct ScanSource {
   PartitionId partition;
 
-  // If the store's applied index is lower, the replica was deleted, and the partition is skipped.
+  // The applied index expected. If the store's is lower, the replica was deleted and is skipped.
   Index applied = 0;
 };
 
@@ -44,7 +44,7 @@ struct ScanRead {
   // For each partition, the earliest expiry time among the unexpired keys that were read.
   std::map<PartitionId, UnixMillis> earliest_expiries = {};
   uint64_t records = 0;                 // The number of records visited.
-  Obstacle obstacle = Obstacle::kNone;  // Why nothing was read, if so.
+  Obstacle obstacle = Obstacle::kNone;  // What prevented the read; kNone if nothing did.
 
   // Only for a snapshot scan: the stored keys in the page's range, including expired keys.
   storage::KeyCount stored = {};

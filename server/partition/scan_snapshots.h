@@ -52,14 +52,14 @@ class ScanSnapshots {
   // The readers whose next page begins at one key.
   struct Place {
     uint32_t readers = 0;
-    std::optional<storage::KeyCount> before = {};  // Count of the keys below; nullopt: unknown.
+    std::optional<storage::KeyCount> before = {};  // Count of the earlier keys; nullopt: unknown.
   };
 
   struct Held {
     std::unique_ptr<storage::PartitionSnapshot> snapshot;
     Instant opened;
     Instant until = {};
-    std::map<uint64_t, Place> places = {};  // By the hash of the next page's first key.
+    std::map<uint64_t, Place> places = {};  // Readers, by hash of their next page's first key.
 
     // Whether all readers have received their last page. That response may get lost, so the
     // snapshot is kept until it times out or its slot is needed.

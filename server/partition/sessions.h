@@ -38,9 +38,9 @@ namespace kvd::partition {
 class Sessions {
  public:
   static constexpr Index kForgetAfter = 100'000;
-  static constexpr size_t kMaxRecords = 1024;  // Per client.
+  static constexpr size_t kMaxRecords = 1024;  // The most recorded decisions per client.
   static constexpr size_t kMaxClients = 4096;
-  static constexpr size_t kMaxResultBytes = size_t{4} << 20U;  // Total of all Decision::bytes.
+  static constexpr size_t kMaxResultBytes = size_t{4} << 20U;  // Limit on all Decision::bytes.
 
   explicit Sessions(Index floor = 0) : floor_(floor) {}
 
@@ -91,7 +91,7 @@ class Sessions {
     uint64_t done_below = 0;
     Index touched = 0;
     bool changed = false;    // The client is listed in changed_.
-    std::vector<Past> past;  // Ordered by log index.
+    std::vector<Past> past;  // The client's decided requests, ordered by log index.
   };
 
   static std::string Encode(const Client& client);
@@ -108,11 +108,11 @@ class Sessions {
   std::map<uint64_t, Client> clients_;
   size_t records_ = 0;
   size_t result_bytes_ = 0;
-  std::map<Index, uint64_t> by_touched_;  // Client ids by Client::touched, which is unique.
+  std::map<Index, uint64_t> by_touched_;  // Client ids by their latest entry's (unique) index.
   std::vector<uint64_t> changed_;         // Clients changed since AddChangesTo(); may repeat.
 };
 
-// All sessions of a partition as it stands in `store`. `applied` is its record.
+// Loads all client sessions of a partition from `store`. `applied`: the partition's applied record.
 [[nodiscard]] StatusOr<Sessions> LoadSessions(const storage::Store& store, PartitionId partition,
                                               const storage::AppliedRecord& applied);
 

@@ -33,7 +33,7 @@
 
 namespace kvd::partition {
 
-// DATA_LOSS if a read of the whole partition has found fewer keys than its record has counted.
+// Returns DATA_LOSS if `found`, from a read of the whole partition, has fewer keys than `applied`.
 [[nodiscard]] Status CheckComplete(PartitionId partition, const storage::AppliedRecord& applied,
                                    const storage::KeyCount& found);
 
@@ -135,13 +135,13 @@ class SnapshotWriter {
   PartitionId partition_;
   storage::Generation generation_;
 
-  // What has arrived so far.
+  // The snapshot's log position, and the progress and totals of the chunks received so far.
   Index index_ = 0;
   Term term_ = 0;
   uint32_t next_sequence_ = 0;
   ChunkContents::End sums_;
   storage::SizeEstimate size_estimate_;
-  Sessions sessions_;  // Only to validate the received sessions.
+  Sessions sessions_;  // The received sessions, loaded only to validate them.
   std::optional<uint64_t> last_client_;
   std::optional<std::string> last_key_;
   std::optional<ChunkContents::End> end_;

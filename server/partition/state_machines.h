@@ -26,7 +26,7 @@ namespace kvd::partition {
 struct ApplyJob {
   PartitionId partition;
   std::vector<storage::LogEntry> entries;
-  Index first_index = 0;  // The initial applied index and floor of a new partition.
+  Index first_index = 0;  // The initial applied index and Sessions floor of a new partition.
 };
 
 // The result of applying a partition's ApplyJobs.
@@ -36,8 +36,8 @@ struct Applied {
   uint64_t keys = 0;   // Keys in the partition afterwards; see storage::SizeEstimate.
   uint64_t bytes = 0;  // The size of these keys and their values.
   UnixMillis time = 0;
-  UnixMillis next_due = kNothingDue;  // See ExpiryIndex.
-  uint64_t expired = 0;               // See RunCounts.
+  UnixMillis next_due = kNothingDue;  // No key's expiry index entry is due before this time.
+  uint64_t expired = 0;               // This and the next two are the counters of RunCounts.
   uint64_t touched_bytes = 0;
   uint64_t filed = 0;
 };
@@ -63,7 +63,7 @@ class StateMachines {
   [[nodiscard]] StatusOr<std::vector<Applied>> Apply(std::span<const ApplyJob> jobs,
                                                      const AfterExpiredKey& after_key = {});
 
-  // See ExpiryIndex::Sweep(). Changes nothing but the index.
+  // Finds expired keys (ExpiryIndex::Sweep()). Changes nothing but the expiry index.
   [[nodiscard]] StatusOr<Swept> Sweep(const SweepJob& job, const AfterExpiredKey& after_key = {});
 
   // The value of `key` as applied so far, expired or not; nullopt if none is stored.
@@ -79,7 +79,7 @@ class StateMachines {
     return store_.Peek(partition, generation, key);
   }
 
-  // For ReadPage() (scan_read.h). Threading: thread-safe.
+  // The underlying store, for scans by ReadPage() (scan_read.h). Threading: thread-safe.
   [[nodiscard]] const storage::Store& store() const { return store_; }
 
   // The partition's applied record; a default record if the partition was never applied.
@@ -106,7 +106,7 @@ class StateMachines {
   // created after a later FlushData(). No-op for a partition that was never applied.
   [[nodiscard]] Status Drop(PartitionId partition);
 
-  // See DigestOf() (snapshot.h).
+  // A hash of the partition's state, for comparing replicas; see DigestOf() in snapshot.h.
   [[nodiscard]] StatusOr<uint64_t> Digest(PartitionId partition) const;
 
   // Makes everything applied before the call durable. Slow; applying may continue meanwhile.

@@ -27,7 +27,7 @@ struct ReplicaDescriptor {
 };
 
 struct Configuration {
-  // Each list is sorted by id.
+  // The current voters. This list and the two below are each sorted by replica id.
   std::vector<ReplicaDescriptor> voters;
   std::vector<ReplicaDescriptor> outgoing;  // The previous voters. Empty unless joint.
   std::vector<ReplicaDescriptor> learners;  // Disjoint from `voters` and `outgoing`.
@@ -36,7 +36,7 @@ struct Configuration {
   [[nodiscard]] bool IsVoter(ReplicaId id) const;  // In `voters` or `outgoing`.
   [[nodiscard]] bool Contains(ReplicaId id) const;
 
-  // nullptr: no such member.
+  // Returns the member with this id, or nullptr if there is none.
   [[nodiscard]] const ReplicaDescriptor* Find(ReplicaId id) const;
 
   // All members, without duplicates, sorted by id.

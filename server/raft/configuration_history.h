@@ -17,7 +17,7 @@ class ConfigurationHistory {
   // `configuration` is the one in effect after entry `index`.
   ConfigurationHistory(Index index, Configuration configuration);
 
-  // REQUIRES: `index` > index().
+  // Adds the configuration of the log entry at `index`. REQUIRES: `index` > index().
   void Append(Index index, Configuration configuration);
 
   // Drops the configurations of entries at or after `from`. REQUIRES: at least one remains.
@@ -29,7 +29,7 @@ class ConfigurationHistory {
   // Whether `id` is a voter in the current configuration, or in one that the group may revert to.
   [[nodiscard]] bool MayBeVoter(ReplicaId id) const;
 
-  // The reference is valid until the history changes.
+  // The newest configuration, and its log index. The reference is valid until the history changes.
   [[nodiscard]] const Configuration& current() const { return by_index_.rbegin()->second; }
   [[nodiscard]] Index index() const { return by_index_.rbegin()->first; }
 

@@ -22,7 +22,7 @@ class Durability {
   struct Plan {
     uint64_t number = 0;
     bool hard_state = false;
-    Index from = 0;  // Entries [from, to]; none if to < from.
+    Index from = 0;  // The write holds the entries [from, to]; none if to < from.
     Index to = 0;
     std::optional<storage::GroupWrite::Reset> reset;
   };

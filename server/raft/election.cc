@@ -115,7 +115,7 @@ void Replica::State::OnVoteRequest(const VoteRequest& request, const Message& me
   if (GoesBefore(request, message)) {
     timer.OnWentBefore();
     Send(message.from, node, VoteReply{.pre = true, .granted = false});
-    // Ask the rival again: it ignored the first request if it still heard the leader then.
+    // Ask the rival for its pre-vote again: it ignored the first request if it heard a leader then.
     return AskVoter({message.from, node}, {.pre = true}, term + 1);
   }
   if (!covered || !MayVoteFor(request, message)) {
@@ -145,9 +145,9 @@ bool Replica::State::MayVoteFor(const VoteRequest& request, const Message& messa
   return vote == ReplicaId{} && !leader.has_value();
 }
 
-// If two replicas campaign at the same time, each votes for itself and neither wins. The replica
-// with the smaller id therefore refuses the other's pre-vote, but only during one campaign between
-// two elections: it may hear too few voters to win.
+// Whether to refuse `rival`'s pre-vote to break a tie. If two replicas campaign at once, each votes
+// for itself and neither wins, so the one with the smaller id refuses the other. It does so in only
+// one campaign between two elections, because it may itself reach too few voters to win.
 bool Replica::State::GoesBefore(const VoteRequest& rival, const Message& message) const {
   const bool equal = rival.last_index == log.last() && rival.last_term == log.entries().last_term();
   return rival.pre && equal && message.term == term + 1 && role == Role::kPreCandidate &&

@@ -53,8 +53,8 @@ class ElectionTimer {
   void OnVote();
   void OnElected();
 
-  // Whether this replica may refuse a rival's pre-vote to break a tie: in one campaign per
-  // election.
+  // Whether this replica may refuse another candidate's pre-vote to break a tie. It may do so
+  // during only one of its own campaigns per election.
   [[nodiscard]] bool MayGoBefore() const { return went_before_.value_or(campaigns_) == campaigns_; }
   void OnWentBefore() { went_before_ = campaigns_; }
 
@@ -72,7 +72,7 @@ class ElectionTimer {
   bool suspected_ = false;
   uint32_t elections_ = 0;               // Votes cast since a leader was last heard.
   uint32_t campaigns_ = 0;               // Pre-votes started since a leader was last heard.
-  std::optional<uint32_t> went_before_;  // The campaign in which a rival was refused.
+  std::optional<uint32_t> went_before_;  // `campaigns_` when a pre-vote was refused in a tie.
 };
 
 }  // namespace kvd::raft

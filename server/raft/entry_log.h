@@ -40,7 +40,7 @@ class EntryLog {
   [[nodiscard]] Index last() const { return last_; }
   [[nodiscard]] Term last_term() const { return runs_.back().term; }
 
-  // nullopt: outside [first - 1, last].
+  // The term of entry `index`; nullopt if `index` is outside [first() - 1, last()].
   [[nodiscard]] std::optional<Term> TermAt(Index index) const;
 
   // The last entry with index <= limit.index and term <= limit.term: the furthest point at which a
@@ -61,10 +61,10 @@ class EntryLog {
   // Returns the entries [from, to]. REQUIRES: IsCached(from), unless the range is empty.
   [[nodiscard]] std::vector<storage::LogEntry> Range(Index from, Index to) const;
 
-  // REQUIRES: the entry is cached.
+  // Returns the entry at `index`. REQUIRES: that entry is cached.
   [[nodiscard]] const storage::LogEntry& At(Index index) const;
 
-  // REQUIRES: `entry` follows the last one, in its term or a later one.
+  // Adds `entry` to the log. REQUIRES: it follows the last entry, in the same or a later term.
   void Append(storage::LogEntry entry);
 
   // Drops the entries from `from` on. REQUIRES: first <= from <= last.
@@ -89,10 +89,10 @@ class EntryLog {
   Index last_ = 0;
   Index applied_ = 0;
 
-  // Where each term begins, ascending; the first covers first - 1.
+  // The first index of each term in the log, ascending. The first element covers entry first() - 1.
   absl::InlinedVector<Restored::TermStart, 2> runs_;
 
-  std::deque<storage::LogEntry> cache_;  // [cached_from_, last_].
+  std::deque<storage::LogEntry> cache_;  // The entries in memory: [cached_from_, last_].
   Index cached_from_ = 1;
   uint64_t applied_bytes_ = 0;  // The size of the cached entries up to applied_.
 };

@@ -39,8 +39,8 @@ void Replica::State::AcceptUpTo(Index index, ReplicaId to, NodeId node) {
   Send(to, node, AppendReply{.accepted = true, .index = index}, number);
 }
 
-// If beat.commit is beyond this log, entries were lost here. The follower then commits nothing, and
-// the leader sees the loss from `last` in the reply.
+// Handles a heartbeat. If beat.commit is beyond the end of this log, this replica has lost entries.
+// It then commits nothing, and the leader sees the loss from `last` in the reply.
 void Replica::State::OnBeat(const Beat& beat, const Message& message, NodeId node) {
   if (!HeardLeader(message, node)) return;
   if (!log.IsInstalling() && beat.commit <= log.last()) log.CommitTo(beat.commit);

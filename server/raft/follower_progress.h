@@ -117,7 +117,7 @@ class Progress {
   std::deque<InFlight> in_flight_;
   uint64_t in_flight_bytes_ = 0;
   std::optional<SnapshotPoint> snapshot_;
-  uint64_t sent_round_ = 0;  // The last beat sent before the latest request.
+  uint64_t sent_round_ = 0;  // The number of the last heartbeat before the latest request.
   uint64_t beat_round_ = 0;
   Index beat_commit_ = 0;
   uint64_t answered_round_ = 0;

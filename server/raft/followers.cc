@@ -44,7 +44,7 @@ void Followers::SendTo(Follower& one) {
   }
 }
 
-// Returns whether more can be sent. A follower that is held back only gets empty probes.
+// Sends a follower its next append; returns whether more may follow. If held, it gets only probes.
 bool Followers::SendNext(Follower& one) {
   const EntryLog& log = log_.entries();
   Progress& progress = one.progress;

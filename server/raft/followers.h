@@ -32,11 +32,11 @@ class Followers {
   // Adds and drops followers to match the current configuration.
   void Follow(Instant now);
 
-  // nullptr: not a member, or the leader itself.
+  // Returns a follower's replication progress; nullptr for a non-member, or for the leader itself.
   [[nodiscard]] const Progress* Find(ReplicaId member) const;
   [[nodiscard]] const Progress* FindOn(NodeId node) const;
 
-  // See Replica::HoldBack(). REQUIRES: Find(member) != nullptr.
+  // Whether sending to `member` is paused by HoldBack(). REQUIRES: Find(member) != nullptr.
   [[nodiscard]] bool IsHeld(ReplicaId member) const { return followers_.at(member).held; }
 
   // Whether `holds(id, progress)` is true for any follower, or for all.
@@ -51,15 +51,15 @@ class Followers {
         [&](ReplicaId member, const Progress& progress) { return !holds(member, progress); });
   }
 
-  // Marks that there may be something to send. The next SendAll() sends it in one batch.
+  // Notes that followers may need messages. The next SendAll() sends them in one batch.
   void WantToSend() { wants_to_send_ = true; }
   void SendAll();
 
   // Sends a message without waiting for the disk, because a leader's term is already durable.
   void Send(const ReplicaDescriptor& to, decltype(Message::body) body);
 
-  // Returns the next beat for the member on `node`; nullopt if there is none. `is_current`: an
-  // entry of this term is committed.
+  // Returns the next heartbeat for the member on `node`; nullopt if no member is on that node.
+  // `is_current`: the leader has committed an entry of its term.
   [[nodiscard]] std::optional<Message> BeatFor(NodeId node, bool is_current);
   [[nodiscard]] uint64_t round() const { return round_; }
 
@@ -85,9 +85,9 @@ class Followers {
   struct Follower {
     ReplicaDescriptor member;
     Progress progress;
-    bool confirm = false;  // Send an empty append to get a lost acknowledgement again.
+    bool confirm = false;  // An empty append is due, to replace a lost acknowledgement.
     bool install = false;  // Send an InstallRequest for the transferred snapshot.
-    bool held = false;     // See HoldBack().
+    bool held = false;     // Gets no entries or snapshots; see Replica::HoldBack().
   };
 
   void SendTo(Follower& follower);

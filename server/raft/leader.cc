@@ -29,7 +29,7 @@ void Leader::Leave() {
   std::ranges::copy(reads_.TakeAll(), std::back_inserter(outcomes_.lost));
 }
 
-// Check-quorum. Recomputed only when the replies known at the previous check have timed out.
+// Check-quorum: false if no majority replied in time. Recounts only when the last count expires.
 bool Leader::Advance() {
   const Instant now = timer_.now();
   if (transfer_.has_value() && now >= transfer_->until) transfer_.reset();
@@ -160,7 +160,7 @@ Lag Leader::LagOn(NodeId node) const {
   if (progress == nullptr) return {};
   const Index forgotten = log_.entries().first() - 1;
   const bool is_probed = progress->mode() == Progress::Mode::kProbe;
-  // Count only entries still in the log: after a recovery it begins far above a new member's match.
+  // Count only entries still in the log, which after a recovery begins far above a new member's.
   return {.entries = log_.last() - std::clamp(progress->match(), forgotten, log_.last()),
           .snapshots = progress->match() < forgotten ? 1U : 0U,
           .probed = is_probed && progress->match() < log_.commit() ? 1U : 0U};

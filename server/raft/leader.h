@@ -27,8 +27,8 @@ namespace kvd::raft {
 
 class Leader {
  public:
-  // Appends an empty entry, because entries of earlier terms only commit with one of this term. All
-  // references must outlive this object. For `round` see Followers.
+  // Appends an empty entry, because older entries commit only with an entry of this term. All
+  // references must outlive this object. `round`: the last heartbeat number of earlier terms.
   Leader(const Replica::Options& options, const ElectionTimer& timer, Term term, uint64_t round,
          LocalLog& log, Outbox& outbox, ReadOutcomes& outcomes);
 
@@ -79,7 +79,7 @@ class Leader {
   [[nodiscard]] bool MayBeActive(ReplicaId member) const;
   [[nodiscard]] bool IsActive(ReplicaId member) const;
 
-  // Configurations (change.cc).
+  // Membership changes, implemented in change.cc.
   [[nodiscard]] std::optional<Replica::ChangeRefused> WhyNot(const Replica::Change& change,
                                                              const Configuration& next) const;
   [[nodiscard]] bool IsCaughtUp(const Configuration& next) const;

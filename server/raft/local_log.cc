@@ -9,8 +9,8 @@
 namespace kvd::raft {
 namespace {
 
-// Followers apply entries of this size without delay, because batching would gain little. An
-// example is an entry that deletes many short keys.
+// The payload size in bytes from which followers apply an entry without delay, because batching
+// would gain little. An example is an entry that deletes many short keys.
 constexpr size_t kLargePayload = 512;
 
 Configuration DecodeOwn(const storage::LogEntry& entry) {

@@ -44,7 +44,7 @@ class LocalLog {
   // Raises the commit index to `index`, if it is lower. REQUIRES: index <= last().
   void CommitTo(Index index);
 
-  // Releases the entries committed so far, without waiting for a full batch.
+  // Lets a follower apply the entries committed so far, without waiting for a full batch.
   void ApplySoon();
 
   // Whether there are entries to apply. Followers batch small ones (Options::applied_together).
@@ -52,7 +52,7 @@ class LocalLog {
   // REQUIRES: HasCommitted().
   [[nodiscard]] std::vector<storage::LogEntry> TakeCommitted(bool is_follower);
 
-  // Returns the next write, with all changes since the last one. REQUIRES: durability().IsDirty().
+  // Returns a disk write with all changes since the previous one. REQUIRES: durability().IsDirty().
   [[nodiscard]] Write TakeWrite(const storage::HardState& hard_state);
 
   // See the methods of the same names in Replica.

@@ -78,13 +78,13 @@ struct TimeoutNow {
 };
 
 // A leader's heartbeat for one group. It is sent with the node's heartbeat frame, or at once if a
-// read is waiting. `round` counts up. Replies of a majority to round n confirm every read that
-// joined round n or an earlier one.
+// read is waiting. `round` is its sequence number. Replies of a majority to round n confirm every
+// ReadIndex read that waits for round n or an earlier one.
 struct Beat {
-  Index commit = 0;  // Capped at the receiver's match index.
+  Index commit = 0;  // The leader's commit index, capped at the receiver's match index.
   uint64_t round = 0;
 
-  // `commit` is up to date: it covers every write that was acknowledged before this beat.
+  // True if `commit` covers every write that was acknowledged before this heartbeat.
   bool current = false;
 
   friend bool operator==(const Beat&, const Beat&) = default;

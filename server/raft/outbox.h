@@ -18,7 +18,7 @@ class Outbox {
   // Queues a message that can be sent at once.
   void Put(Outgoing message) { ready_.push_back(std::move(message)); }
 
-  // Holds a message until write `number` is durable.
+  // Holds a message until the log write with the sequence number `number` is durable.
   void Hold(uint64_t number, Outgoing message) { held_.emplace(number, std::move(message)); }
 
   // Releases the messages that wait for write `number` or an earlier one, in order. Drops those of

@@ -30,13 +30,13 @@ class Reads {
   // Call once an entry of this term is committed. Reads without a read index get `commit`.
   void OnReadable(Index commit);
 
-  // Removes and returns the reads that a majority's replies to `round` confirm, oldest first.
+  // Removes and returns, oldest first, the reads confirmed by a majority of replies to `round`.
   [[nodiscard]] std::vector<ConfirmedRead> TakeConfirmed(uint64_t round);
 
   // Removes and returns all pending reads.
   [[nodiscard]] std::vector<ReadId> TakeAll();
 
-  // The round that the newest read waits for; nullopt if no read is pending.
+  // The heartbeat round that the newest read waits for; nullopt if no read is pending.
   [[nodiscard]] std::optional<uint64_t> newest_round() const;
 
  private:

@@ -10,7 +10,7 @@
 namespace kvd::raft {
 namespace {
 
-// Replicas of one group, and groups of one node, must not draw the same timeouts.
+// The seed for election timeouts. It differs between replicas of a group, and groups of a node.
 uint64_t SeedOf(const Replica::Options& options) {
   Random mixed(options.seed + options.group.value);
   return mixed.Next() ^ options.self.id.value;
@@ -159,7 +159,7 @@ bool Replica::State::HasEffects() const {
          (leadership && leadership->followers().HasEffects());
 }
 
-// Most effects are usually empty, so each one is checked before it is moved.
+// Most fields of the result are usually empty, so each is checked before it is moved.
 ReplicaEffects Replica::State::TakeEffects() {
   ReplicaEffects effects;
   if (leadership && leadership->followers().HasEffects()) {

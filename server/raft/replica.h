@@ -116,7 +116,7 @@ struct Lag {
 };
 
 enum class ElectionCause : uint8_t {
-  kSuspicion,  // The leader's node was suspected.
+  kSuspicion,  // The leader's node was suspected to have failed.
   kSilence,    // No leader was heard for the election timeout.
   kTransfer,   // The leader transferred leadership to this replica.
 };
@@ -139,23 +139,23 @@ class Replica {
     GroupId group;
     ReplicaDescriptor self;
 
-    // A follower campaigns after a random time in [t, 2t) without a leader. A leader steps down if
-    // it does not hear a majority for t.
+    // With t = election_timeout: a follower campaigns after a random time in [t, 2t) without a
+    // leader, and a leader steps down if it does not hear a majority for t.
     Duration election_timeout;
 
-    // The approximate initial pause between campaigns while the leader is suspected.
+    // The approximate initial pause between campaigns while the leader is suspected to be down.
     Duration campaign_interval = std::chrono::milliseconds(100);
 
     // A leadership transfer that takes longer is abandoned, and the leader resumes.
     Duration transfer_timeout = std::chrono::milliseconds(500);
 
-    uint64_t max_append_bytes;       // Per message, which always has at least one entry.
-    uint64_t max_inflight_bytes;     // Unacknowledged entries per follower.
-    uint64_t max_uncommitted_bytes;  // Proposals beyond this limit are refused.
-    uint64_t cache_bytes;            // Applied entries kept in memory for followers.
+    uint64_t max_append_bytes;       // Size limit of an append; one entry is always allowed.
+    uint64_t max_inflight_bytes;     // Limit on unacknowledged entries per follower.
+    uint64_t max_uncommitted_bytes;  // Limit on uncommitted entries; then Propose() refuses.
+    uint64_t cache_bytes;            // Memory for applied entries that followers may need.
 
-    // A follower applies small entries in batches of this many, or when the next beat arrives. No
-    // client waits for a follower, and a batch costs little more than one entry.
+    // A follower applies small entries in batches of this many, or at the next heartbeat. No client
+    // waits for a follower, and a batch costs little more than one entry.
     Index applied_together;
 
     uint64_t seed = 0;  // Seeds the election timeouts.
@@ -182,9 +182,9 @@ class Replica {
   // dissertation, 4.1).
   void Step(const Message& message, NodeId from, Instant now);
 
-  // Reports that the leader's node is suspected. Until a leader is heard, this replica no longer
-  // ignores vote requests, and campaigns after `delay`, or at once if it refuses a pre-vote because
-  // its own log is longer. No-op on a leader.
+  // Reports that the leader's node seems to be down. Until a leader is heard, this replica no
+  // longer ignores vote requests, and campaigns after `delay`, or at once if it refuses a pre-vote
+  // because its own log is longer. No-op on a leader.
   void OnLeaderSuspected(Duration delay, Instant now);
 
   // Reports that the connection to `node` broke, losing the messages in flight. If the leader is on
@@ -192,8 +192,8 @@ class Replica {
   void OnLinkDown(NodeId node);
 
   // Stops or resumes sending entries and snapshots to the member on `node`, which lacks disk space.
-  // The member still gets beats and counts as before. Returns whether the setting changed. No-op
-  // unless this replica leads.
+  // The member still gets heartbeats and counts toward majorities. Returns whether the setting
+  // changed. No-op unless this replica leads.
   bool HoldBack(NodeId node, bool held);
 
   enum class Refused : uint8_t { kNotLeader, kTransferring, kTooMuchUncommitted };
@@ -215,7 +215,7 @@ class Replica {
   [[nodiscard]] std::optional<Message> BeatFor(NodeId node);
   [[nodiscard]] bool WantsBeat() const;
 
-  // Whether a beat to the member on `node`, or to every member, would only prove the leader alive.
+  // Whether a heartbeat to the member on `node`, or to every member, would carry nothing new.
   [[nodiscard]] bool IsQuietWith(NodeId node) const;
   [[nodiscard]] bool IsQuiet() const;
 
@@ -271,7 +271,7 @@ class Replica {
   [[nodiscard]] Role role() const;
   [[nodiscard]] Term term() const;
 
-  // nullopt if no leader is known in this term.
+  // The leader of the current term; nullopt if none is known.
   [[nodiscard]] std::optional<ReplicaDescriptor> leader() const;
 
   // True if the leader is on `node` or, if none is known, this replica voted for a member there.

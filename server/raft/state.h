@@ -77,10 +77,10 @@ struct Replica::State {
   Outbox outbox;
 
   Ballot ballot;
-  std::optional<uint64_t> own_vote;  // The write that must be durable before the own vote counts.
+  std::optional<uint64_t> own_vote;  // The log write that makes the vote for itself count.
 
   std::optional<Leader> leadership;  // Set while this replica is the leader.
-  uint64_t round = 0;                // The last beat sent in earlier terms.
+  uint64_t round = 0;                // The number of the last heartbeat of earlier terms.
 
   // Pending output for TakeEffects().
   std::optional<ElectionCause> election_begun;

@@ -14,8 +14,8 @@ namespace kvd::ring {
 
 class Assignment {
  public:
-  // Starts with `kept`, one list per partition.
-  // REQUIRES: each list satisfies `rule`. `table` and `rule` outlive the assignment.
+  // `kept` lists, for each partition, the members that hold it initially. REQUIRES: each list
+  // satisfies `rule`. `table` and `rule` outlive the assignment.
   Assignment(const MemberTable& table, const ZoneRule& rule,
              std::span<const std::vector<MemberIndex>> kept);
 
@@ -39,13 +39,13 @@ class Assignment {
   // True if `member` may be added as another holder of `partition`.
   [[nodiscard]] bool Admits(uint32_t partition, MemberIndex member) const;
 
-  // True if a replica in `zone` may be added without another one leaving.
+  // True if `partition` may get a replica in `zone` without giving up another replica.
   [[nodiscard]] bool AdmitsZone(uint32_t partition, ZoneIndex zone) const;
 
   // True if `to` may take over the replica that `from` holds.
   [[nodiscard]] bool Exchangeable(uint32_t partition, MemberIndex from, MemberIndex to) const;
 
-  // True if the rule lets a replica of `partition` move out of `zone`, or into it.
+  // True if the zone rule lets a replica of `partition` move out of `zone`, or into it.
   [[nodiscard]] bool CanLeaveZone(uint32_t partition, ZoneIndex zone) const;
   [[nodiscard]] bool CanEnterZone(uint32_t partition, ZoneIndex zone) const;
 
@@ -61,9 +61,9 @@ class Assignment {
 
   const MemberTable& members_;
   const ZoneRule& rule_;
-  std::vector<std::vector<MemberIndex>> holders_;  // By partition.
-  std::vector<std::vector<uint32_t>> held_;        // By member.
-  std::vector<uint32_t> shared_;                   // By pair of members: partitions held by both.
+  std::vector<std::vector<MemberIndex>> holders_;  // For each partition, the members that hold it.
+  std::vector<std::vector<uint32_t>> held_;        // For each member, the partitions that it holds.
+  std::vector<uint32_t> shared_;                   // For each member pair, how many both hold.
 };
 
 }  // namespace kvd::ring

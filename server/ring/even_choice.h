@@ -1,6 +1,6 @@
-// Assigns each item to one of its allowed members, so that the members' loads are even. Used to
-// choose each partition's owner among its replicas, and then the next owners of each owner's
-// partitions.
+// Assigns each item (a partition) to one of its allowed members, so that the members' loads (item
+// counts) are even. Used to choose each partition's owner among its replicas, and then the replica
+// that takes over if the owner fails.
 //
 // The result is an optimal semi-matching (Harvey, Ladner, Lovasz, Tamir, WADS 2003): no chain of
 // reassignments can bring two loads closer. The largest load is thus the smallest possible, and the
@@ -18,13 +18,13 @@
 namespace kvd::ring {
 
 struct EvenChoice {
-  std::vector<std::vector<MemberIndex>> options;   // By item, at least one each.
-  std::vector<std::optional<MemberIndex>> chosen;  // By item: the current choice, if any.
-  std::vector<uint32_t> load;                      // By member: load besides these items.
+  std::vector<std::vector<MemberIndex>> options;   // For each item, its allowed members (>= 1).
+  std::vector<std::optional<MemberIndex>> chosen;  // For each item, its member so far, or nullopt.
+  std::vector<uint32_t> load;                      // For each member, its load without these items.
 };
 
-// Returns one option per item. An existing choice changes only to improve the balance. An item
-// without a choice gets the first of its least loaded options.
+// Returns the member assigned to each item. An item's existing member changes only to improve the
+// balance. An unassigned item gets the first of its least loaded allowed members.
 [[nodiscard]] std::vector<MemberIndex> ChooseEvenly(EvenChoice problem);
 
 }  // namespace kvd::ring

@@ -18,7 +18,7 @@ using ZoneIndex = uint32_t;
 
 class MemberTable {
  public:
-  // REQUIRES: there is a member; ids are distinct and none is 0.
+  // REQUIRES: `members` is not empty; ids are distinct and none is 0.
   explicit MemberTable(std::span<const RingMember> members);
 
   [[nodiscard]] uint32_t size() const { return static_cast<uint32_t>(ids_.size()); }

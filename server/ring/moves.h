@@ -20,11 +20,11 @@ struct OwnerChange {
   friend bool operator==(const OwnerChange&, const OwnerChange&) = default;
 };
 
-// The changes of one partition, of which there is at least one. Reordering the replicas after the
-// owner is not a change.
+// How one partition differs between two rings. Unchanged partitions have no Move. Reordering the
+// replicas after the owner is not a change.
 struct Move {
   PartitionId partition;
-  std::vector<NodeId> added;  // In NodeId order, as is `removed`.
+  std::vector<NodeId> added;  // Nodes that gain a replica. Sorted by id, as is `removed`.
   std::vector<NodeId> removed;
   std::optional<OwnerChange> owner;
 
@@ -35,7 +35,7 @@ struct Move {
 // nothing to do. REQUIRES: both have the same number of partitions.
 [[nodiscard]] std::vector<Move> Moves(const Ring& from, const Ring& to);
 
-// A sum over moves. Each added replica is one copy of a partition's data over the network.
+// Totals of a list of moves. Each added replica means copying a partition's data over the network.
 struct MoveCount {
   uint64_t added = 0;
   uint64_t removed = 0;

@@ -33,7 +33,7 @@ void BringForward(std::vector<MemberIndex>& replicas, size_t place, MemberIndex 
               std::find(first, replicas.end(), chosen) + 1);
 }
 
-// Keeps each partition's owner from `before` if it still holds a replica and the balance permits.
+// Returns each partition's owner. The one in `before` stays if it has a replica and balance allows.
 std::vector<MemberIndex> ChooseOwners(const MemberTable& table, const Lists& replicas,
                                       const std::vector<std::optional<MemberIndex>>& before) {
   EvenChoice choice{.options = replicas,

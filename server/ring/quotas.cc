@@ -7,7 +7,7 @@
 namespace kvd::ring {
 namespace {
 
-// Water-filling over zones: each zone takes `level` replicas per node, clamped by the zone rule.
+// Water-filling: at a given level, a zone holds that many replicas per node, within the zone rule.
 class Vessels {
  public:
   Vessels(const MemberTable& table, const ZoneRule& rule, uint32_t partitions)
@@ -52,7 +52,7 @@ uint64_t Holders(const MemberTable& table, ZoneIndex zone, uint64_t share,
       members.begin(), members.end(), [&](MemberIndex member) { return held[member] > share; }));
 }
 
-// Splits a zone's total evenly. The remainder goes to the members that already hold the most.
+// Splits a zone's `total` replicas into even quotas. Members that hold the most get the remainder.
 void Split(std::span<const MemberIndex> members, uint64_t total, std::span<const uint32_t> held,
            std::vector<uint32_t>& quotas) {
   std::vector<MemberIndex> order(members.begin(), members.end());
@@ -81,7 +81,7 @@ Quotas::Quotas(const MemberTable& table, const ZoneRule& rule, uint32_t partitio
   }
   uint64_t left = vessels.total() - vessels.Content(level);
 
-  // Give the remainder first to zones whose members already hold extra replicas, then to any zone.
+  // Give leftover replicas first to zones whose members already hold more, then to any zone.
   for (ZoneIndex zone = 0; zone < table.zones(); ++zone) {
     Zone& z = zones_[zone];
     const uint64_t size = table.MembersOf(zone).size();

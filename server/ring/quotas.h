@@ -30,15 +30,15 @@ class Quotas {
 
  private:
   struct Zone {
-    uint64_t least;  // `least` and `most` bound `total`.
+    uint64_t least;  // The lowest value that `total` may have; `most` is the highest.
     uint64_t most;
     uint64_t total;  // The sum of the quotas of the zone's members.
-    uint64_t small;  // Each member's quota is this or one more.
+    uint64_t small;  // The quota of each member of the zone is `small` or `small` + 1.
   };
 
   const MemberTable& members_;
   std::vector<Zone> zones_;
-  std::vector<uint32_t> quotas_;  // By member.
+  std::vector<uint32_t> quotas_;  // For each member, the number of replicas it is to hold.
 };
 
 }  // namespace kvd::ring

@@ -27,7 +27,7 @@ Lists Keep(const MemberTable& table, const ZoneRule& rule,
       for (auto it = list.begin(); it != list.end(); ++it) {
         std::vector<MemberIndex> rest = list;
         rest.erase(rest.begin() + (it - list.begin()));
-        if (rule.Keepable(rest) < rule.Keepable(list)) continue;  // Dropping it does not help.
+        if (rule.Keepable(rest) < rule.Keepable(list)) continue;  // Dropping `*it` fixes nothing.
         const auto excess = [&](MemberIndex m) { return int64_t{held[m]} - int64_t{quotas.Of(m)}; };
         if (worst == list.end() || excess(*it) >= excess(*worst)) worst = it;
       }
@@ -127,8 +127,8 @@ class ReplicaChoice {
     }
   }
 
-  // The order in which `from` gives up its partitions. Those it does not own come first, so that
-  // owners stay. Then come those with its most frequent Companion(), so that pairings stay mixed.
+  // The order in which `from` gives up its partitions: first those it does not own, so that owners
+  // stay; among them, first those with its most frequent Companion(), so that node pairs vary.
   [[nodiscard]] std::vector<uint32_t> OrderToGive(MemberIndex from) const {
     std::vector<std::tuple<uint64_t, uint32_t>> scattered;
     for (const uint32_t partition : assignment_.HeldBy(from)) {
@@ -149,7 +149,7 @@ class ReplicaChoice {
     return partitions;
   }
 
-  // The first other holder in ring order; the member itself if there is none.
+  // The first holder of `partition` in the previous ring other than `member`; else `member` itself.
   [[nodiscard]] MemberIndex Companion(uint32_t partition, MemberIndex member) const {
     for (const MemberIndex other : before_[partition]) {
       if (other != member) return other;
@@ -166,8 +166,8 @@ class ReplicaChoice {
     }
   }
 
-  // Picks from the zone furthest below its quota. This greedy order never gets stuck when filling a
-  // 0/1 matrix with given row and column sums (Gale and Ryser, 1957).
+  // Picks a new holder of `partition` from the zone furthest below its quota. This greedy order
+  // always fills a 0/1 matrix with given row and column sums (Gale and Ryser, 1957).
   [[nodiscard]] std::optional<MemberIndex> BestInBestZone(uint32_t partition) const {
     std::optional<MemberIndex> best;
     uint64_t best_spare = 1;
@@ -206,13 +206,13 @@ class ReplicaChoice {
     return best;
   }
 
-  // Smaller is better: the member held the partition before, or shares few with its other holders.
+  // A member's rank, lowest best: (is new to the partition, partitions shared with its holders).
   using Suitability = std::pair<bool, uint64_t>;
   [[nodiscard]] Suitability SuitabilityOf(uint32_t partition, MemberIndex member) const {
     return {!HadBefore(partition, member), assignment_.Acquaintance(partition, member)};
   }
 
-  // Breaks ties differently for every partition.
+  // Whether `a` precedes `b` in a pseudo-random order that differs for every partition.
   [[nodiscard]] bool ScattersBefore(uint32_t partition, MemberIndex a, MemberIndex b) const {
     return members_.Scatter(partition, a) < members_.Scatter(partition, b);
   }
@@ -229,7 +229,7 @@ class ReplicaChoice {
   Quotas quotas_;
   Assignment assignment_;
   Reroute reroute_;
-  std::vector<uint64_t> zone_spare_;  // By zone: the unfilled quota of its members.
+  std::vector<uint64_t> zone_spare_;  // For each zone, the unfilled quota of its members.
 };
 
 }  // namespace

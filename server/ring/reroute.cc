@@ -60,7 +60,7 @@ bool Reroute::BorrowQuota(MemberIndex member) {
   return false;
 }
 
-// Keeps the cheapest step. On a tie the first step wins, which keeps paths free of loops.
+// Records `step` if it is the cheapest way to `member`. The first wins a tie, which avoids loops.
 void Reroute::Reach(MemberIndex member, const Step& step) {
   auto& reached = reached_[member];
   if (reached && reached->cost <= step.cost) return;

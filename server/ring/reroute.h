@@ -28,16 +28,16 @@ class Reroute {
   Reroute(const MemberTable& table, std::span<const std::vector<MemberIndex>> before,
           Quotas& quotas, Assignment& assignment);
 
-  // Takes one replica from `member`, or raises its quota if another member can cede a unit. The
-  // last member of the path gains a replica, and those in between keep their count. REQUIRES:
-  // `member` holds more than its quota.
+  // Moves one replica off `member` along an alternating path, or raises its quota if another member
+  // can cede a unit. The last member of the path gains a replica, and those in between keep their
+  // count. REQUIRES: `member` holds more than its quota.
   void Relieve(MemberIndex member);
 
-  // Adds one holder to `partition` along such a path. REQUIRES: `partition` is incomplete.
+  // Adds one holder to `partition` along an alternating path. REQUIRES: `partition` lacks a holder.
   void Complete(uint32_t partition);
 
  private:
-  // How a member was reached: it takes over `partition`, from `from` or as an additional holder.
+  // A step of a path: a member takes over `partition` from `from`, or as a new holder if nullopt.
   struct Step {
     uint32_t cost;
     uint32_t partition = 0;
@@ -64,7 +64,7 @@ class Reroute {
   std::optional<MemberIndex> root_;
   std::vector<std::optional<Step>> reached_;
   std::vector<std::optional<uint32_t>> freed_;
-  // Ordered by cost, and then members below their quota first.
+  // The members still to explore, cheapest first. At equal cost, those below their quota are first.
   using Entry = std::tuple<uint32_t, bool, MemberIndex>;
   std::priority_queue<Entry, std::vector<Entry>, std::greater<>> frontier_;
 };

@@ -30,8 +30,8 @@ struct RingMember {
 
 // The load that a ring assigns to one node.
 struct RingLoad {
-  uint32_t owned = 0;     // Partitions it is the preferred owner of.
-  uint32_t replicas = 0;  // Partitions it holds a replica of, the owned ones included.
+  uint32_t owned = 0;     // The number of partitions whose preferred owner is the node.
+  uint32_t replicas = 0;  // The number of partitions with a replica on the node, owned or not.
 
   friend bool operator==(const RingLoad&, const RingLoad&) = default;
 };
@@ -68,10 +68,10 @@ class Ring {
 
   [[nodiscard]] bool Holds(PartitionId partition, NodeId node) const;
 
-  // Zero for a node without a replica.
+  // The load that the ring assigns to `node`; zero for a node without a replica.
   [[nodiscard]] RingLoad LoadOf(NodeId node) const;
 
-  // Every node that holds a replica.
+  // The load of every node that holds a replica.
   [[nodiscard]] const std::map<NodeId, RingLoad>& loads() const { return loads_; }
 
   // The load of the fullest node divided by the mean over `members` nodes; 1 is perfect. The caller
@@ -86,7 +86,7 @@ class Ring {
 
   uint32_t partitions_ = 0;
   uint32_t replication_ = 0;
-  std::vector<NodeId> replicas_;  // Partition by partition, `replication_` each.
+  std::vector<NodeId> replicas_;  // The replica lists of all partitions, `replication_` nodes each.
   std::map<NodeId, RingLoad> loads_;
 };
 

@@ -22,16 +22,16 @@ class ZoneRule {
   [[nodiscard]] uint32_t Low(ZoneIndex zone) const { return low_[zone]; }
   [[nodiscard]] uint32_t High(ZoneIndex zone) const { return high_[zone]; }
 
-  // The replicas of a partition beyond the Low() of every zone. They go to different zones.
+  // How many replicas a partition has beyond the sum of all Low(). They go to different zones.
   [[nodiscard]] uint32_t extras() const { return extras_; }
 
-  // How many extras() the holders `placed` of a partition use.
+  // How many of the extras() are used up if a partition is on the members `placed`.
   [[nodiscard]] uint32_t ExtrasUsed(std::span<const MemberIndex> placed) const;
 
-  // The replicas among `placed` that are in `zone`.
+  // How many of the members `placed` are in `zone`.
   [[nodiscard]] uint32_t ReplicasIn(ZoneIndex zone, std::span<const MemberIndex> placed) const;
 
-  // How many of the holders `placed` can stay without violating the rule.
+  // How many of a partition's holders, `placed`, can stay without violating the zone rule.
   [[nodiscard]] uint32_t Keepable(std::span<const MemberIndex> placed) const;
 
  private:

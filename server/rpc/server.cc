@@ -16,7 +16,7 @@
 namespace kvd::rpc {
 namespace {
 
-// Enough for one link per member, occasional Hello calls, and stray connections.
+// The peer port's connection limit: enough for one link per member, Hello calls, and strays.
 constexpr uint32_t kMaxPeerConnections = 1024;
 
 // At shutdown, once no request is in flight, a client that is idle this long is not waited for.
@@ -38,7 +38,7 @@ void Configure(grpc::ServerBuilder& builder) {
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, 5000);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 2);
-  builder.AddChannelArgument(GRPC_ARG_ENABLE_CHANNELZ, 0);  // Costs time per call; unused.
+  builder.AddChannelArgument(GRPC_ARG_ENABLE_CHANNELZ, 0);  // Channelz is unused and slows calls.
   builder.SetMaxReceiveMessageSize(kMaxMessageBytes);
   builder.SetMaxSendMessageSize(kMaxMessageBytes);
 }

@@ -42,10 +42,10 @@ class Server final : public driver::Transport {
     std::string peer_listen;  // host:port for other nodes.
     Uuid self;
     Duration peer_connect;
-    uint32_t max_connections;        // On the client port.
-    uint64_t response_budget_bytes;  // For values that clients have yet to read.
+    uint32_t max_connections;        // The connection limit of the client port.
+    uint64_t response_budget_bytes;  // Memory limit for values that clients have yet to read.
     bool reflection;
-    std::vector<config::AuthRule> rules;  // See Authorizer.
+    std::vector<config::AuthRule> rules;  // The authorization rules; see Authorizer.
     AdminService::Tuning tuning;
   };
 
@@ -114,7 +114,7 @@ class Server final : public driver::Transport {
   std::unique_ptr<grpc::Server> client_server_;
   std::unique_ptr<grpc::Server> peer_server_;
   std::optional<Instant> last_busy_at_;  // When SendClientsAway() last saw a request in flight.
-  bool has_topology_ = false;            // Used only by the first shard.
+  bool has_topology_ = false;            // The node has a topology. Used only by the first shard.
 };
 
 }  // namespace kvd::rpc

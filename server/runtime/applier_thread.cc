@@ -11,10 +11,10 @@ namespace {
 constexpr Duration kMeasureEvery = std::chrono::seconds(1);
 constexpr uint64_t kMeasureStep = uint64_t{1} << 20U;
 
-// On a full disk, deletions free space only once they are flushed.
+// The longest delay of a flush on a full disk, where deletions free space only once flushed.
 constexpr Duration kFlushWhenFull = std::chrono::seconds(5);
 
-// Only the next replica of its partition waits for a drop, so several drops share a flush.
+// How long dropped replicas may wait to share a flush. Only their partition's next replica waits.
 constexpr Duration kDropsWait = std::chrono::seconds(1);
 
 uint64_t BytesOf(std::span<const partition::ApplyJob> jobs) {
@@ -76,7 +76,7 @@ Status ApplierThread::WorkOff(std::vector<Queued> queued) {
   return OkStatus();
 }
 
-// Does not yield while further jobs are queued, because clients may wait for them.
+// Returns a callback that yields the CPU, unless jobs are queued, for which clients may be waiting.
 partition::AfterExpiredKey ApplierThread::YieldWhileIdle(Yielder& yielder) {
   return [this, &yielder] {
     if (jobs_.IsEmpty()) yielder.YieldIfDue();
@@ -124,8 +124,8 @@ void ApplierThread::AfterRead(const node::ReadJob& job, driver::Reports& reports
   unhandled_bytes_ = 0;
 }
 
-// A small disk can fill up within a second, so the less space is free, the fewer bytes may be
-// written between measurements.
+// Measures the free disk space, periodically and after enough writes. A small disk can fill up
+// within a second, so the less space is free, the fewer bytes may be written between measurements.
 void ApplierThread::MeasureIfDue() {
   if (clock_.Now() < measure_at_ && unmeasured_bytes_ < measure_after_) return;
   const DiskUsage space = callbacks_.measure_disk();

@@ -27,17 +27,17 @@ namespace kvd::runtime {
 
 struct DiskUsage {
   uint64_t used_bytes = 0;   // The size of this node's files.
-  topology::Disk disk = {};  // The whole file system.
+  topology::Disk disk = {};  // The capacity and usage of the whole file system.
   node::Headroom headroom = {};
   Status damage = {};  // An error if the store has found damage.
 };
 
-// After reading about this many bytes of values, a reader waits until they are handled.
+// After reading about this many bytes of values, a thread reads no more until the node has them.
 inline constexpr uint64_t kEnoughValueBytes = uint64_t{32} << 20U;
 
 class ApplierThread final : private driver::DiskWorker {
  public:
-  // Called on this thread. After on_fatal nothing more is applied.
+  // Called on the applier thread. After on_fatal nothing more is applied.
   struct Callbacks {
     std::function<void(driver::Reports)> on_done;
     std::function<void(std::vector<driver::Flushed>)> on_flushed;
@@ -52,7 +52,7 @@ class ApplierThread final : private driver::DiskWorker {
     std::function<void()> await_handled = [] {};
   };
 
-  // When the store is flushed and the log truncated: whichever comes first.
+  // The store is flushed and the log truncated after `interval` or `bytes`, whichever comes first.
   struct FlushEvery {
     Duration interval = std::chrono::seconds(60);
     uint64_t bytes = uint64_t{32} << 20U;  // Counts the bytes of applied entries.
@@ -67,12 +67,12 @@ class ApplierThread final : private driver::DiskWorker {
 
   void Do(node::DiskJobs jobs) { jobs_.Push(std::move(jobs)); }
 
-  // The result of the job if the value is in memory; never blocks. It includes at least all entries
-  // that were reported as applied. nullopt: use Do(), which also opens the partition for Peek().
+  // Reads a key from memory without blocking. The result reflects all entries reported as applied.
+  // nullopt: the caller must read with Do(), which also enables Peek() for the partition.
   [[nodiscard]] std::optional<storage::KnownValue> Peek(const node::ReadJob& job) const;
 
  private:
-  // nullopt in the queue signals that a flush has finished.
+  // An element of the job queue. nullopt signals that a flush has finished.
   using Queued = std::optional<node::DiskJobs>;
 
   StatusOr<std::vector<partition::Applied>> Apply(
@@ -97,14 +97,14 @@ class ApplierThread final : private driver::DiskWorker {
   Queue<Queued> jobs_;
   Instant measure_at_;                  // When the disk is measured next.
   uint64_t measure_after_ = 0;          // Written bytes that trigger an earlier measurement.
-  uint64_t unmeasured_bytes_ = 0;       // Written since the last measurement.
-  uint64_t unflushed_bytes_ = 0;        // Applied since the last flush began.
-  uint64_t unhandled_bytes_ = 0;        // Read since the last await_handled.
-  driver::Reports unflushed_;           // Reports that wait for the next flush.
-  Instant report_at_ = Instant::max();  // When a flush is due for `unflushed_`.
+  uint64_t unmeasured_bytes_ = 0;       // Bytes written since the disk was last measured.
+  uint64_t unflushed_bytes_ = 0;        // Bytes applied since the last flush began.
+  uint64_t unhandled_bytes_ = 0;        // Bytes of values read since the last await_handled().
+  driver::Reports unflushed_;           // Job results that are reported after the next flush.
+  Instant report_at_ = Instant::max();  // When to flush so that `unflushed_` can be reported.
   Instant truncate_at_;                 // When a flush is due that lets the log be truncated.
-  std::future<Status> flushing_;        // Valid while a flush is in progress.
-  driver::Reports being_flushed_;       // Reports that wait for the flush in progress.
+  std::future<Status> flushing_;        // The result of the flush in progress; invalid if none.
+  driver::Reports being_flushed_;       // Job results that wait for the flush in progress.
   bool truncating_ = false;             // The flush in progress lets the log be truncated.
   std::thread thread_;
 };

@@ -1,6 +1,6 @@
-// A lock on something that the effects of a node need: connections, calls, pending answers. A
-// thread that holds one must not post events to a Runtime. It could run the node at once, carry out
-// the effects, and wait there for the lock that it holds itself. Runtime therefore checks every
+// A lock on something that a node's outputs (effects) need: connections, calls, pending answers. A
+// thread that holds such a lock must not post events to a Runtime, because the post may run the
+// node on that thread, whose effects would deadlock on the lock. Runtime therefore checks every
 // post, also when another thread runs the node.
 #pragma once
 
@@ -19,7 +19,7 @@ class ABSL_SCOPED_LOCKABLE EffectLock {
     ++held_;
   }
 
-  // Waits until `condition` holds, too.
+  // Acquires `mu` once `condition` holds.
   EffectLock(absl::Mutex* mu, const absl::Condition& condition)
       ABSL_EXCLUSIVE_LOCK_FUNCTION(mu) ABSL_NO_THREAD_SAFETY_ANALYSIS : mu_(*mu) {
     mu_.LockWhen(condition);

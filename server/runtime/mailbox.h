@@ -1,12 +1,12 @@
-// The mailbox of a shard, and the right to run a round, which handles its events. A thread that
+// The event queue of a shard. A round is one pass that handles all queued events. A thread that
 // adds an event while no other thread runs a round runs one itself. Events that arrive during a
 // round are handled in the next one, by the shard's own thread. A single event therefore causes no
 // thread switch, which would cost more than most rounds, and under load events are handled in
 // batches. A thread that adds several events at once can gather them for one round.
 //
-// Timers are run by the watch: the event loop's thread (round_runner.h), which sleeps outside the
-// mailbox and wakes up in time. The shard's thread runs them if there is no watch, or if the watch
-// would wake up too late.
+// Timers are run by the event loop's thread (round_runner.h), which learns from Watch() when to
+// wake up. The shard's thread runs them if there is no event loop, or if the event loop would wake
+// up too late.
 #pragma once
 
 #include <chrono>
@@ -65,7 +65,7 @@ class Mailbox {
     return std::exchange(items_, {});
   }
 
-  // Ends a round. The next one begins at `wake_at`, an instant of SteadyClock, at the latest.
+  // Ends a round. The next round begins no later than `wake_at`, a time of SteadyClock.
   void Finish(Instant wake_at) {
     const std::lock_guard lock(mu_);
     CheckMine();
@@ -73,8 +73,8 @@ class Mailbox {
     EndRound();
   }
 
-  // Called by the event loop before it sleeps. Returns when it must call TakeIfDue(), or
-  // Instant::max() if it need not.
+  // Called by the event loop before it sleeps. Returns the time at which it must call TakeIfDue(),
+  // or Instant::max() if it need not.
   [[nodiscard]] Instant Watch() {
     const std::lock_guard lock(mu_);
     watch_back_at_ = state_ == State::kFree ? wake_at_ : Instant::max();
@@ -194,7 +194,7 @@ class Mailbox {
   std::mutex mu_;
   std::condition_variable changed_;
   std::vector<T> items_;
-  size_t work_ = 0;  // The total weight of items_.
+  size_t work_ = 0;  // The sum of the `work` arguments of Add() for all of `items_`.
   State state_ = State::kHanded;
   std::thread::id runner_;  // The thread that runs the current round.
   Instant wake_at_ = Instant::max();

@@ -1,5 +1,5 @@
-// Tracks which partitions may be read by threads other than the applier, and in which generation.
-// The applier shuts a partition before it replaces its data by a snapshot or deletes it.
+// Tracks which partitions threads other than the applier may read, and which copy (generation) of
+// their data. The applier shuts a partition before it deletes its data or installs a snapshot.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@ namespace kvd::runtime {
 // Threading: thread-safe. Uses std::mutex for the reason given in queue.h.
 class ReadGate {
  public:
-  // The partition may be read in this generation. A no-op if it is open already.
+  // Allows reads of `partition`, from the data of `generation`. A no-op if it is open already.
   void Open(PartitionId partition, storage::Generation generation) {
     const std::lock_guard lock(mu_);
     const auto [at, fresh] = open_.try_emplace(partition);
@@ -43,7 +43,7 @@ class ReadGate {
  private:
   struct Opening {
     storage::Generation generation = 0;
-    uint64_t number = 0;  // Unique per Open(); a new replica may reuse a generation.
+    uint64_t number = 0;  // Identifies the Open() call, since a new replica may reuse a generation.
   };
 
   [[nodiscard]] std::optional<Opening> Find(PartitionId partition) const {

@@ -1,6 +1,6 @@
-// Lets the event loop run the rounds of the node while it is awake anyway. The loop then handles
-// the node's timers, so that no other thread has to wake up, and gathers all ready events into one
-// round.
+// Lets the event loop run the node's rounds (passes over its queued events) while it is awake
+// anyway. The loop then handles the node's timers, so that no other thread has to wake up, and
+// gathers all ready events into one round.
 #pragma once
 
 #include "common/clock.h"
@@ -12,7 +12,7 @@ class RoundRunner {
  public:
   virtual ~RoundRunner() = default;
 
-  // Call before the thread sleeps. Returns when it must wake up; Instant::max(): no timer is set.
+  // Call before sleeping. Returns the time of the next timer; Instant::max() if none is set.
   [[nodiscard]] virtual Instant SleepUntil() = 0;
 
   // Call when the time that SleepUntil() returned has come.
@@ -22,7 +22,7 @@ class RoundRunner {
   // is running the node, and events do not wait.
   [[nodiscard]] virtual bool Gather() = 0;
 
-  // REQUIRES: Gather() has just returned true.
+  // Handles the events posted since Gather(). REQUIRES: Gather() has just returned true.
   virtual void RoundOfGathered() = 0;
 
   // Call when the event loop ends. The shards' own threads then handle the timers.

@@ -110,7 +110,7 @@ void Runtime::PostToAll(const std::function<void(node::Node&, Instant)>& event) 
   PostEach(std::move(events));
 }
 
-// The promise is broken with the last copy of the event: after its round, or when the shards stop.
+// Waits until all shards have handled earlier events or stopped, which destroys the promise.
 void Runtime::AwaitPosted() {
   auto posted = std::make_shared<std::promise<void>>();
   const std::future<void> handled = posted->get_future();
@@ -118,7 +118,7 @@ void Runtime::AwaitPosted() {
   handled.wait();
 }
 
-// Posts one event to each shard that has reports.
+// Passes the results of disk jobs to their shards, in one event per shard.
 void Runtime::Deliver(driver::Reports reports) {
   std::vector<driver::Reports> dealt(shards());
   if (shards() == 1) {
@@ -140,7 +140,7 @@ void Runtime::Deliver(driver::Reports reports) {
   PostEach(std::move(events));
 }
 
-// Ending the round with the event still queued hands it to the shard's own thread.
+// If Add() begins a round, it is ended at once, which leaves the event to the shard's own thread.
 void Runtime::Enqueue(uint32_t shard, Event event) {
   Mailbox<Event>& mailbox = shards_[shard]->mailbox;
   const auto put = mailbox.Add(std::move(event), /*always=*/true);
@@ -221,8 +221,8 @@ void Runtime::Run(Shard& shard, Wanted& wanted) {
   if (AnswerFromMemory(node, effects.reads, now)) wanted.push_back(node.TakeEffects());
 }
 
-// Serves and removes the `reads` whose values are in memory; returns whether there were any. A miss
-// costs a third of a full read, so the search stops after several misses in a row.
+// Serves and removes the `reads` whose values are in memory; returns whether there were any. A
+// cache miss costs a third of a full read, so the lookups stop after several misses in a row.
 bool Runtime::AnswerFromMemory(node::Node& node, std::vector<node::ReadJob>& reads, Instant now) {
   constexpr int kEnoughMisses = 4;
   uint64_t value_bytes = 0;

@@ -52,7 +52,7 @@ class Runtime final : public RoundRunner, private driver::Host {
     uint32_t shards;
     ApplierThread::FlushEvery flush_every;
     std::function<DiskUsage()> measure_disk;
-    std::function<void(Duration)> on_applied = {};  // See ApplierThread::Callbacks; may be empty.
+    std::function<void(Duration)> on_applied = {};  // Optional; gets each apply batch's duration.
 
     // The node cannot continue (a failed write or fsync, an unreadable entry): the process must
     // stop without sending any further message. Called once, on any thread.
@@ -66,7 +66,7 @@ class Runtime final : public RoundRunner, private driver::Host {
     // any thread.
     std::function<void()> on_removed;
 
-    // See node::Effects::renew. On any thread.
+    // Called on any thread if the data is corrupt and the node should restart empty.
     std::function<void()> on_renew = {};
   };
 
@@ -100,8 +100,8 @@ class Runtime final : public RoundRunner, private driver::Host {
     (void)Post(shard, std::move(event), /*always=*/true, /*work=*/1);
   }
 
-  // PostEach() posts events to several shards. The shards that run on the calling thread have their
-  // effects merged, which saves messages.
+  // An event and its shard, for PostEach(). The outputs of the shards that PostEach() runs on the
+  // calling thread are merged, which saves messages.
   struct Addressed {
     uint32_t shard = 0;
     Event event;
@@ -120,10 +120,10 @@ class Runtime final : public RoundRunner, private driver::Host {
   // REQUIRES: started, and not stopped.
   void AfterWrites(std::function<void()> done) { writer_->Write(std::move(done)); }
 
-  // The current extent of the log on disk. It never decreases.
+  // How many batches the log has made durable in its lifetime. The count never decreases.
   [[nodiscard]] storage::LogReach LogNow() const { return log_.reach(); }
 
-  // Events that no round has taken yet.
+  // The number of events that wait in the shard's mailbox.
   [[nodiscard]] size_t mailbox_depth(uint32_t shard) { return shards_[shard]->mailbox.pending(); }
 
   // The total time that the shard has spent in rounds.
@@ -144,11 +144,11 @@ class Runtime final : public RoundRunner, private driver::Host {
 
  private:
   struct Shard {
-    // Limits clients' events only. Events from peers and the disk are bounded by their requests.
+    // The most queued events before TryPost() fails. Peer and disk events are bounded by requests.
     static constexpr size_t kMailboxCapacity = 1U << 16U;
 
     Mailbox<Event> mailbox{kMailboxCapacity};
-    std::optional<node::Node> node;  // Used only by the thread that runs a round.
+    std::optional<node::Node> node;  // The shard's state. Used only by the thread running a round.
     std::thread thread;
     Instant began;  // When the latest round began.
     std::atomic<Duration::rep> busy = 0;
@@ -189,7 +189,7 @@ class Runtime final : public RoundRunner, private driver::Host {
 
   Options options_;
   const uint32_t partitions_;
-  std::atomic<bool> key_tags_;  // From the topology; set before any shard uses it.
+  std::atomic<bool> key_tags_;  // Topology::key_tags (keys are placed by tag); set before use.
   storage::Log& log_;
   storage::DataDir& data_dir_;
   partition::StateMachines& machines_;
@@ -200,7 +200,7 @@ class Runtime final : public RoundRunner, private driver::Host {
   std::vector<std::unique_ptr<Shard>> shards_;
   std::atomic<bool> fatal_ = false;
   std::unique_ptr<LogWriter> writer_;
-  std::atomic<bool> disk_full_ = false;  // Written by the applier, read by the scan thread.
+  std::atomic<bool> disk_full_ = false;  // Set by the applier on a full disk, for the scan thread.
   std::unique_ptr<ApplierThread> applier_;
   std::unique_ptr<ScanThread> scanner_;
 };

@@ -22,10 +22,10 @@ namespace kvd::runtime {
 
 class ScanThread {
  public:
-  // A read that takes this long ends with a short page; see partition::ScanPace.
+  // The time limit for reading one page of a scan, which then ends early; see partition::ScanPace.
   static constexpr Duration kTimePerPage = std::chrono::milliseconds(50);
 
-  // Called on this thread, once for each job.
+  // Receives the result of each job, once, on the scan thread.
   using OnDone = std::function<void(node::Ticket, StatusOr<partition::ScanRead>)>;
 
   // All reference arguments must outlive this object.
@@ -41,7 +41,7 @@ class ScanThread {
   void Run();
   [[nodiscard]] StatusOr<partition::ScanRead> Read(const node::ScanJob& job);
 
-  partition::ScanSnapshots snapshots_;  // Confined to the thread.
+  partition::ScanSnapshots snapshots_;  // Used only by the scan thread.
   const Clock& clock_;
   const std::atomic<bool>& disk_full_;
   const OnDone on_done_;

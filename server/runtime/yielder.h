@@ -4,7 +4,7 @@
 // ends, which takes milliseconds. A request passes several threads, and would wait that long for
 // each. A lower priority does not shorten the slice, and SCHED_IDLE would starve the work.
 //
-// Threading: confined to the thread that works.
+// Threading: confined to the thread that does the background work.
 #pragma once
 
 #include <algorithm>
@@ -27,7 +27,7 @@ class Yielder {
   Yielder(const Clock& clock, Instant begun, std::function<void()> yield = std::this_thread::yield)
       : clock_(clock), yield_(std::move(yield)), yield_at_(begun + kMinSlice) {}
 
-  // Call it between small steps, with no lock held.
+  // Yields the CPU if enough work was done since the last yield. Call often, with no lock held.
   void YieldIfDue() {
     const Instant before = clock_.Now();
     if (before < yield_at_) return;

@@ -44,7 +44,7 @@ struct FreeStack {
 };
 using Stack = std::unique_ptr<STACK_OF(X509), FreeStack>;
 
-// A file and the key of the cluster file that names it.
+// A PEM file: its `path`, and the setting (`key`) in the cluster file that names it.
 struct Source {
   std::string_view key;
   const std::string& path;
@@ -143,7 +143,7 @@ Status CheckTimes(const Source& source, const Chain& chain, sys_seconds now) {
     if (now < begins) {
       return source.Bad(fmt::format("valid only from {}; is the clock of this machine right?",
                                     FormatTime(begins)),
-                        StatusCode::kUnavailable);  // Resolves itself with time.
+                        StatusCode::kUnavailable);  // Transient: it will become valid.
     }
   }
   return OkStatus();

@@ -12,9 +12,9 @@
 namespace kvd::security {
 
 struct CertificateFiles {
-  std::string authorities;  // tls.ca_file
-  std::string certificate;  // tls.cert_file: the node's certificate, then the intermediate ones.
-  std::string key;          // tls.key_file
+  std::string authorities;  // The path of the trusted CA certificates (tls.ca_file).
+  std::string certificate;  // The path of the node's certificate and intermediates (tls.cert_file).
+  std::string key;          // The path of the node's private key (tls.key_file).
 
   friend bool operator==(const CertificateFiles&, const CertificateFiles&) = default;
 };
@@ -41,7 +41,7 @@ struct Certificates {
 // Whether the certificate covers `host`, a DNS name or an IP address.
 [[nodiscard]] bool IsValidFor(const Certificates& certificates, const std::string& host);
 
-// "2027-03-01 12:00 UTC"
+// Formats `time` like "2027-03-01 12:00 UTC".
 [[nodiscard]] std::string FormatTime(std::chrono::sys_seconds time);
 
 }  // namespace kvd::security

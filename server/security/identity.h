@@ -22,7 +22,7 @@ using config::IdentityRole;
 struct Identity {
   IdentityRole role = IdentityRole::kNone;  // kNone: not an identity of this cluster.
   std::string name = {};
-  std::string uri = {};  // Empty: the certificate has no URI.
+  std::string uri = {};  // The URI from the certificate; empty if it has none.
 
   friend bool operator==(const Identity&, const Identity&) = default;
 };
@@ -31,7 +31,7 @@ struct Identity {
 // the first URI with the role kNone.
 [[nodiscard]] Identity IdentityOf(const std::vector<std::string>& uris, std::string_view prefix);
 
-// "client 'alice'"; the URI between quotes if there is no role.
+// Names `identity` for messages, such as "client 'alice'". Without a role, quotes its URI.
 [[nodiscard]] std::string Describe(const Identity& identity);
 
 // A nonzero hash of the URI, stored with request ids (partition/request_id.h).
@@ -41,7 +41,7 @@ struct Identity {
 [[nodiscard]] std::vector<std::string> NodesOf(const std::vector<std::string>& uris,
                                                std::string_view prefix);
 
-// kvd://demo/node/n1
+// Returns the URI that identifies the node `name`, such as kvd://demo/node/n1.
 [[nodiscard]] std::string NodeUri(std::string_view prefix, std::string_view name);
 
 }  // namespace kvd::security

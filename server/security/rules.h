@@ -44,15 +44,15 @@ class Rules {
   // `uri_prefix` is the prefix of the cluster's identities, used in messages.
   Rules(std::vector<config::AuthRule> rules, std::string uri_prefix);
 
-  // The result refers to this object, and must not outlive it.
+  // Returns the permissions of `who` for `request`. The result must not outlive this object.
   [[nodiscard]] Rights RightsFor(const Identity& who, const AccessRequest& request) const;
 
   // Returns nullopt if the request is allowed. Otherwise UNAUTHENTICATED if `who` has no role in
-  // this cluster and no rule matches, or else PERMISSION_DENIED, naming `who` and the needs.
+  // this cluster and no rule matches, or else PERMISSION_DENIED with the required permissions.
   [[nodiscard]] std::optional<Refusal> WhyNot(const Identity& who,
                                               const AccessRequest& request) const;
 
-  // "auth.rules[2]"; "no rule fits" or "there are no rules" if none decided.
+  // Names the deciding rule, like "auth.rules[2]"; else "no rule fits" or "there are no rules".
   [[nodiscard]] std::string Name(const Rights& rights) const;
 
  private:

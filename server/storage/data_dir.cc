@@ -66,7 +66,7 @@ Status CreateFolder(const std::string& path) {
   return SyncFolder(parent.empty() ? "." : parent);
 }
 
-// The first entry that makes the folder non-blank: kvd's data, or a foreign file.
+// The name of the first directory entry that is kvd's data or a foreign file; nullopt if none is.
 StatusOr<std::optional<std::string>> FirstData(const std::string& path) {
   KVD_ASSIGN_OR_RETURN(const std::vector<std::string> names, ListFolder(path));
   for (const std::string& name : names) {
@@ -153,7 +153,7 @@ std::string WrittenAt(int fd) {
   return {text.data(), size};
 }
 
-// Writes pid, host and time into the lock file. They serve error messages only; flock() locks.
+// Writes pid, host and time into the lock file, for error messages only. flock() does the locking.
 Status SignLock(int fd, const std::string& path) {
   if (ftruncate(fd, 0) != 0) return ErrnoStatus("write " + path);
   KVD_RETURN_IF_ERROR(WriteAll(fd, fmt::format("pid {} on {}", getpid(), HostName()), path));
@@ -191,7 +191,7 @@ StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path, Condem
   if (const Status created = CreateFolder(path); !created.ok()) {
     return AsDataDirError(created, path);
   }
-  // Checked before LOCK is created too, so that kvd leaves no file in a foreign folder.
+  // Also check the identity before creating LOCK, so that kvd leaves no file in a foreign folder.
   if (const auto identity = ReadIdentity(path, condemned); !identity.ok()) {
     return identity.status();
   }

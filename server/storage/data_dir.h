@@ -1,4 +1,4 @@
-// A node's data directory: which node it belongs to, and that only one process uses it.
+// A node's data directory. It records which node owns it, and is locked against other processes.
 //
 //   LOCK      held (flock) by the running process: pid, host, when it started
 //   IDENTITY  cluster id, node UUID, names, format, incarnation; replaced atomically, fsynced
@@ -35,7 +35,7 @@ struct NodeIdentity {
   std::string node_name;
   std::string cluster_name;
 
-  // Nil until the node is bound to a cluster, as its founder or by confirming to the founder.
+  // The node's cluster and that cluster's founder. Nil until the node is bound (see founding.h).
   Uuid cluster_id;
   Uuid founder_uuid;
 
@@ -49,7 +49,7 @@ struct NodeIdentity {
 [[nodiscard]] std::string EncodeIdentity(const NodeIdentity& identity);
 [[nodiscard]] StatusOr<NodeIdentity> DecodeIdentity(std::string_view bytes);
 
-// FAILED_PRECONDITION, naming both values, unless `identity` has these names.
+// Checks the node and cluster name in `identity`. A mismatch is FAILED_PRECONDITION, naming both.
 [[nodiscard]] Status CheckBelongsTo(const NodeIdentity& identity, std::string_view node_name,
                                     std::string_view cluster_name);
 
@@ -74,7 +74,7 @@ class DataDir {
   DataDir(const DataDir&) = delete;
   DataDir& operator=(const DataDir&) = delete;
 
-  // nullopt if the directory is blank.
+  // The content of the IDENTITY file; nullopt if the directory is blank (has no kvd data).
   [[nodiscard]] const std::optional<NodeIdentity>& identity() const;
 
   // Replaces the identity, durable on return.
@@ -84,7 +84,7 @@ class DataDir {
   // or PERMISSION_DENIED, as Open() does.
   [[nodiscard]] StatusOr<std::optional<std::string>> Read(KeptRecord which) const;
 
-  // Replaces the record, durable on return.
+  // Stores `record` in the file for `which`, replacing its content. Durable on return.
   [[nodiscard]] Status Keep(KeptRecord which, std::string_view record);
 
   // Makes Open() refuse the directory with the message `why`. Durable on return. Thread-safe.
@@ -92,8 +92,8 @@ class DataDir {
   [[nodiscard]] bool is_condemned() const;
   [[nodiscard]] Status Absolve();  // Undoes Condemn(). Durable on return.
 
-  // The next Open() moves everything into the folder DAMAGED, and finds the directory blank.
-  // Durable on return. Thread-safe, as are the next two. REQUIRES: nothing is set aside yet.
+  // Makes the next Open() move all data into the folder DAMAGED, leaving the directory blank.
+  // Durable on return. Thread-safe, like the next two methods. REQUIRES: nothing is set aside yet.
   [[nodiscard]] Status BeginSetAside() const;
 
   // The topology record in the folder DAMAGED; nullopt if there is no such folder.

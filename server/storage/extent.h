@@ -8,7 +8,7 @@
 
 namespace kvd::storage {
 
-// The extent after `write`. REQUIRES: what Log::Append() requires of one write.
+// Returns `extent` after `write`. REQUIRES: `write` meets the preconditions of Log::Append().
 [[nodiscard]] GroupExtent Extended(GroupExtent extent, const GroupWrite& write);
 
 // The extent after replica `removed` is removed: only the tombstone remains. REQUIRES: removed >=

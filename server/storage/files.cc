@@ -164,7 +164,7 @@ uint64_t FolderBytes(const std::string& path) {
   std::filesystem::directory_iterator it(path, error);
   uint64_t bytes = 0;
   for (; !error && it != std::filesystem::directory_iterator(); it.increment(error)) {
-    std::error_code gone;  // A running database may delete the file at any time.
+    std::error_code gone;  // Ignored: a running database may delete the file at any time.
     const auto size = it->file_size(gone);
     if (!gone) bytes += size;
   }

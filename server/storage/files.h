@@ -37,7 +37,7 @@ class FileHandle {
 // The mode of every file that this module creates: only the daemon's user has access.
 inline constexpr mode_t kFileMode = 0600;
 
-// NOT_FOUND if there is no such file.
+// Returns the whole content of the file at `path`; NOT_FOUND if there is no such file.
 [[nodiscard]] StatusOr<std::string> ReadFile(const std::string& path);
 
 [[nodiscard]] Status WriteAll(int fd, std::string_view bytes, const std::string& path);
@@ -59,7 +59,7 @@ inline constexpr mode_t kFileMode = 0600;
 // The names in a folder, sorted, without "." and "..". NOT_FOUND if there is no such folder.
 [[nodiscard]] StatusOr<std::vector<std::string>> ListFolder(const std::string& path);
 
-// The file system that contains a path.
+// The size and free space of a file system.
 struct Volume {
   uint64_t free_bytes = 0;  // Available to this process, without the blocks reserved for root.
   uint64_t capacity_bytes = 0;

@@ -1,7 +1,7 @@
 // Remembers the first error that leaves the content of the disk in doubt. The error is permanent,
 // and is reported once.
 //
-// Threading: thread-safe. The callback runs without the lock.
+// Threading: thread-safe. The `on_fatal` callback is called without this object's mutex held.
 #pragma once
 
 #include <atomic>

@@ -20,7 +20,7 @@
 
 namespace kvd::storage {
 
-// REQUIRES: 1 <= generation < 2^64 - 1, here and below.
+// These functions build database keys. REQUIRES, in this whole file: 1 <= generation < 2^64 - 1.
 [[nodiscard]] std::string DataKey(PartitionId partition, Generation generation,
                                   std::string_view key);
 [[nodiscard]] std::string SessionKey(PartitionId partition, Generation generation, uint64_t client);
@@ -28,7 +28,7 @@ namespace kvd::storage {
                                    const DueKey& entry);
 [[nodiscard]] std::string AppliedKey(PartitionId partition);
 
-// Above every key of the partition, and below every key of the next one.
+// Returns a key above every key of `partition`, and below every key of the next partition.
 [[nodiscard]] std::string EndOfPartition(PartitionId partition);
 
 // Bounds within a generation. BeginOfGeneration() is inclusive; the EndOf...() keys are exclusive.
@@ -37,13 +37,13 @@ namespace kvd::storage {
 [[nodiscard]] std::string EndOfValues(PartitionId partition, Generation generation);
 [[nodiscard]] std::string EndOfGeneration(PartitionId partition, Generation generation);
 
-// The user's key within a data key. REQUIRES: made by DataKey().
+// Extracts the client's key from a database key. REQUIRES: `data_key` was made by DataKey().
 [[nodiscard]] std::string_view UserKey(std::string_view data_key);
 
 // The client id in a key made by SessionKey(); nullopt for any other key.
 [[nodiscard]] std::optional<uint64_t> ClientOfSessionKey(std::string_view session_key);
 
-// The entry in a key made by IndexKey(); nullopt for any other key.
+// The expiry index entry encoded in a key made by IndexKey(); nullopt for any other key.
 [[nodiscard]] std::optional<DueKey> EntryOfIndexKey(std::string_view index_key);
 
 // The partition that a database key belongs to; nullopt if the key is too short.

@@ -26,7 +26,7 @@ namespace kvd::storage {
 // Raft's persistent term and vote (Ongaro & Ousterhout 2014, figure 2). The term never decreases.
 struct HardState {
   Term term = 0;
-  ReplicaId voted_for;  // 0: no vote in this term.
+  ReplicaId voted_for;  // The replica that this one voted for in `term`; 0 if it has not voted.
 
   friend bool operator==(const HardState&, const HardState&) = default;
 };
@@ -75,17 +75,17 @@ struct GroupWrite {
   std::optional<Create> create = {};
 };
 
-// The extent of one group's log. An empty log has last == first - 1.
+// A summary of one group's log: its index range, term and vote. An empty log has last == first - 1.
 struct GroupExtent {
   GroupId group;
   HardState hard_state = {};
   Index first = 1;
   Index last = 0;
-  Term last_term = 0;      // 0 if the log never held an entry.
+  Term last_term = 0;      // The term of entry `last`; 0 if the log never held an entry.
   Term previous_term = 0;  // The term of entry first - 1; 0 if the log begins at 1.
 
-  // This node's replica, and the group's first configuration. `replica` is 0 if there is none. If
-  // `removed` is 0 too, there may be a replica from the founding whose id was never written.
+  // This node's replica id (0 if none), and the group's first Raft configuration. If `replica` and
+  // `removed` are both 0, a replica created with the cluster may exist without a stored id.
   ReplicaId replica = {};
   SharedBytes initial = {};
   ReplicaId removed = {};  // The tombstone: the highest removed replica id; 0 if none.
@@ -114,7 +114,7 @@ class Log {
   // the current replica's.
   [[nodiscard]] virtual Status Append(std::span<const GroupWrite> writes) = 0;
 
-  // Every group that has a record, in order of GroupId.
+  // The extent of every group for which the log stores anything, in order of GroupId.
   [[nodiscard]] virtual StatusOr<std::vector<GroupExtent>> Groups() const = 0;
 
   // Returns the entries of `group` in [from, to]: at least one, then as many as fit `max_bytes` of
@@ -127,7 +127,7 @@ class Log {
   // term of entry `through` stays known. REQUIRES: through <= the group's last index.
   [[nodiscard]] virtual Status TruncatePrefix(GroupId group, Index through) = 0;
 
-  // TruncatePrefixes() truncates several groups. A log on disk uses one batch and one fsync.
+  // A log prefix to drop. TruncatePrefixes() drops several, on disk with one batch and one fsync.
   struct Prefix {
     GroupId group;
     Index through = 0;
@@ -139,7 +139,7 @@ class Log {
     return OkStatus();
   }
 
-  // Thread-safe, even during a write.
+  // Returns how many batches this log has made durable. Thread-safe, even during a write.
   [[nodiscard]] virtual LogReach reach() const = 0;
 
   // Approximate size on disk.

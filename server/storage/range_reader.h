@@ -15,12 +15,12 @@
 
 namespace kvd::storage {
 
-// The views are valid only during the call of the visitor.
+// One key and its value, as passed to a RangeReader::Visitor. The views last only for that call.
 struct RangeRecord {
   std::string_view key;
 
-  // nullopt: this record is only a progress marker within a run of deleted keys. All keys below
-  // `key` have been visited, and `key` is above the start of the range.
+  // The value's metadata. nullopt if this record only marks progress through a run of deleted keys:
+  // all keys below `key` have been visited, and `key` is above the start of the range.
   std::optional<StoredHead> head = {};
   std::string_view value = {};
 };
@@ -33,7 +33,7 @@ class RangeReader {
  public:
   virtual ~RangeReader() = default;
 
-  // A default record if the partition was never applied. May block on the disk.
+  // How far the partition's log was applied; a default record if not at all. May block on the disk.
   [[nodiscard]] virtual StatusOr<AppliedRecord> Applied() const = 0;
 
   // Visits the records in order, expired ones too, until `visit` returns false. May block on the

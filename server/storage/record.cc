@@ -10,7 +10,7 @@ namespace kvd::storage {
 namespace {
 
 constexpr uint8_t kEntryFormat = 1;
-constexpr uint8_t kFormatWithTime = 2;  // For values and applied records.
+constexpr uint8_t kFormatWithTime = 2;  // Values with an expiry time; applied records with a time.
 constexpr uint8_t kPlainBytes = 0;      // The only kind of value so far.
 constexpr size_t kChecksumBytes = 4;
 constexpr size_t kLeastBytes = 2 + kChecksumBytes;
@@ -224,7 +224,7 @@ DataSize ReadDataSize(ByteReader& fields) {
   return data_size;
 }
 
-// Records written by older releases end before the sample.
+// Decodes a SizeEstimate. Records of older releases have no sample, so it is derived from `total`.
 SizeEstimate ReadSizeEstimate(const DataSize& total, ByteReader& fields) {
   if (fields.exhausted()) return SizeEstimate::Of(total);
   SizeEstimate size_estimate{.all = total, .sample = ReadDataSize(fields)};

@@ -62,7 +62,7 @@ Status Reserve::Take(uint64_t keep_free) {
                     FormatBytes(bytes_), path_, FormatBytes(free), FormatBytes(keep_free)));
   }
   if (const Status allocated = Allocate(path_, bytes_); !allocated.ok()) {
-    // A partial reserve would only take space that other files need now.
+    // Allocation failed. Free the partial reserve: other files need that space now.
     const Status released = Release();
     return released.ok() ? allocated : released;
   }

@@ -10,7 +10,7 @@ namespace {
 constexpr uint64_t kStandsFor = 16;
 constexpr uint64_t kManyKeys = 10'000;
 
-// Uses the low bits of the hash, because the high bits select the partition.
+// Whether `key` is sampled. Uses the low bits of its hash: the high bits select the partition.
 bool IsInSample(std::string_view key) {
   return Hash64(key) % kStandsFor == 0;
 }
@@ -20,7 +20,7 @@ void Join(DataSize& data_size, uint64_t bytes) {
   data_size.bytes += bytes;
 }
 
-// Stops at 0, because a sample guessed by SizeEstimate::Of() may be too small.
+// Subtracts one key of `bytes`. Stops at 0: a sample from SizeEstimate::Of() may be too small.
 void Leave(DataSize& data_size, uint64_t bytes) {
   data_size.keys -= std::min<uint64_t>(data_size.keys, 1);
   data_size.bytes -= std::min(data_size.bytes, bytes);

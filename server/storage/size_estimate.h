@@ -14,12 +14,12 @@ namespace kvd::storage {
 
 struct DataSize {
   uint64_t keys = 0;
-  uint64_t bytes = 0;  // Keys plus values.
+  uint64_t bytes = 0;  // The total size of the keys and their values.
 
   friend bool operator==(const DataSize&, const DataSize&) = default;
 };
 
-// The keys that a read of a whole partition has found so far.
+// Counts the keys seen so far by a scan of a whole partition: all of them, and the sampled ones.
 struct KeyCount {
   uint64_t all = 0;
   uint64_t sample = 0;
@@ -41,8 +41,8 @@ struct SizeEstimate {
   // Builds an estimate from an exact size that has no sample. The sample is set to 1/16 of `all`.
   [[nodiscard]] static SizeEstimate Of(const DataSize& all);
 
-  // Whether `found` has fewer keys than were counted. In a large partition the loss of 200 keys
-  // goes unnoticed with a probability of three in a million.
+  // Whether a full scan `found` fewer keys than this estimate has counted, which means data loss.
+  // In a large partition the loss of 200 keys goes unnoticed with a probability of 3 in a million.
   [[nodiscard]] bool IsMoreThan(const KeyCount& found) const {
     return all ? found.all < all->keys : found.sample < sample.keys;
   }

@@ -9,7 +9,7 @@
 
 namespace kvd::storage {
 
-// The defaults are for a large disk.
+// Size settings for RocksDB and the Raft log. The defaults are for a large disk.
 struct Sizing {
   // The size of a memtable.
   uint64_t write_buffer_bytes = uint64_t{32} << 20U;
@@ -25,7 +25,7 @@ struct Sizing {
 
   uint64_t kept_log_bytes = uint64_t{2} << 30U;  // Limit on the log kept for lagging replicas.
 
-  // The space that flushes and the log still need after puts have stopped, and after a crash.
+  // The disk space that flushes and the Raft log need once puts are refused, and after a crash.
   [[nodiscard]] uint64_t flush_bytes() const;
 
   // The free space that a node needs to keep working: flush_bytes() plus the largest compaction.
@@ -36,7 +36,7 @@ struct Sizing {
   [[nodiscard]] uint64_t TakesUpTo(uint64_t partition_bytes, uint64_t free_bytes) const;
 };
 
-// `write_buffer_bytes` is the configured size, which is reduced on a small disk.
+// Computes the Sizing for a disk. The configured `write_buffer_bytes` is reduced on a small disk.
 [[nodiscard]] Sizing SizeFor(uint64_t disk_bytes, uint64_t write_buffer_bytes,
                              uint64_t max_value_bytes);
 

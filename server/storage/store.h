@@ -5,7 +5,7 @@
 // partition become durable in order. A batch is atomic per partition: after a crash all of its
 // changes to that partition are present, or none.
 //
-// Threading: thread-safe. All calls but Peek() may block on the disk, so a shard must not use them.
+// Threading: thread-safe. All calls but Peek() may block on the disk: keep them off shard threads.
 #pragma once
 
 #include <compare>
@@ -31,7 +31,7 @@ using Generation = uint64_t;
 struct StoredValue {
   Version version = 0;
   std::string value;
-  UnixMillis expires_at = 0;  // 0: never.
+  UnixMillis expires_at = 0;  // When the value expires; 0 means never.
 
   friend bool operator==(const StoredValue&, const StoredValue&) = default;
 };
@@ -63,22 +63,22 @@ constexpr bool HasExpired(UnixMillis expires_at, UnixMillis time) {
   return expires_at != 0 && expires_at <= time;
 }
 
-// How far a partition has been applied; written in the same batch as the entries' effects.
+// How far a partition's Raft log has been applied. Written atomically with the entries' effects.
 struct AppliedRecord {
   Index index = 0;
   Term term = 0;
   Generation generation = 1;
-  SizeEstimate size_estimate = {};  // Covers the keys of this generation.
+  SizeEstimate size_estimate = {};  // The number and size of this generation's keys.
   std::string configuration = {};   // Encoded Raft configuration; empty for the initial one.
 
-  // Sessions touched at or below this index may have been forgotten (partition/sessions.h).
+  // Client sessions last used at or below this log index may be gone (partition/sessions.h).
   Index floor = 0;
 
   // The index of the snapshot that installed this generation; 0 if none did. The data may be ahead
   // of the log only at this index, because the log is reset after the snapshot is installed.
   Index snapshot_index = 0;
 
-  // The latest time in any applied entry. Only this time decides which keys have expired.
+  // The partition's time: the latest timestamp in any applied entry. It alone decides key expiry.
   UnixMillis time = 0;
 
   friend bool operator==(const AppliedRecord&, const AppliedRecord&) = default;
@@ -107,7 +107,7 @@ struct DueKey {
   friend auto operator<=>(const DueKey&, const DueKey&) = default;
 };
 
-// Changes, atomic for each partition. Later changes to a key win over earlier ones.
+// A list of changes for Store::Write(), atomic per partition. Later changes to a key win.
 class StoreBatch {
  public:
   struct Put {
@@ -185,7 +185,7 @@ class PartitionSnapshot {
   [[nodiscard]] virtual StatusOr<std::vector<StoredSession>> ScanSessions(
       uint64_t from, size_t max_sessions) const = 0;
 
-  // The reader must not outlive the snapshot.
+  // Opens a reader of `range` in this snapshot. The reader must not outlive the snapshot.
   [[nodiscard]] virtual std::unique_ptr<RangeReader> OpenRange(const KeyRange& range) const = 0;
 };
 
@@ -197,7 +197,7 @@ class Store {
   // is unusable and the process must stop.
   [[nodiscard]] virtual Status Write(StoreBatch batch) = 0;
 
-  // nullopt: the key is absent. A damaged record is a DATA_LOSS error, never an absence.
+  // Reads the value of `key`; nullopt if absent. A damaged record is DATA_LOSS, never an absence.
   [[nodiscard]] virtual StatusOr<std::optional<StoredValue>> Get(PartitionId partition,
                                                                  Generation generation,
                                                                  std::string_view key) const = 0;
@@ -243,8 +243,8 @@ class Store {
 
   enum class Tier { kLatest, kFlushed };
 
-  // The applied record as last written, or as a crash right now would leave it (kFlushed: the log
-  // may be truncated up to its index, never beyond). nullopt: the partition was never applied.
+  // The partition's applied record: as last written (kLatest), or as a crash now would leave it
+  // (kFlushed; the log may be truncated up to that index, never beyond). nullopt if there is none.
   [[nodiscard]] virtual StatusOr<std::optional<AppliedRecord>> Applied(PartitionId partition,
                                                                        Tier tier) const = 0;
 

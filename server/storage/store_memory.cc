@@ -12,10 +12,10 @@ namespace {
 constexpr uint64_t kOverhead = 128;
 
 // A partition is written back after this many removals from its expiry index. Expired keys are
-// rarely written again, so buffering their deletions saves nothing and only lengthens the pause.
+// rarely rewritten, so buffering their deletions saves nothing and makes write-back block longer.
 constexpr uint64_t kMaxRemovedDue = 64;
 
-// Bounds the time for which readers are blocked while a partition's changes are copied.
+// Limit on one partition's dirty bytes. It bounds how long readers wait while these are copied out.
 constexpr uint64_t kMaxDirtyOfPartition = uint64_t{2} << 20U;
 
 void AddDirtyValues(PartitionId partition, Generation generation, ValueTable& table,
@@ -104,7 +104,7 @@ std::optional<AppliedRecord> StoreMemory::Applied(PartitionId partition) const {
   return handing_on_ == partition ? handed_record_ : std::nullopt;
 }
 
-// Never hides a newer write: its row is still in the table, or its write-back changed the epoch.
+// Cannot hide a newer write: either that write's row is still in memory, or `epoch_` has changed.
 void StoreMemory::Remember(PartitionId partition, Generation generation, std::string_view key,
                            const std::optional<StoredValue>& value, uint64_t as_of) {
   if (as_of != epoch_ || handing_on_) return;
@@ -185,7 +185,7 @@ bool StoreMemory::IsOverfull(const Partition& kept) const {
          kept.removed_due >= kMaxRemovedDue;
 }
 
-// REQUIRES: the backing store has every clean row.
+// Evicts clean rows until the cache is within its limits. REQUIRES: the backing store has them all.
 void StoreMemory::Evict(PartitionId grown) {
   for (auto& [generation, table] : Of(grown).values) table.EvictDownTo(ValueTable::kMaxCleanRows);
   const auto evicts = [](auto& table) { return table.second.EvictNext(); };

@@ -29,10 +29,10 @@ class StoreMemory {
   StoreMemory(const StoreMemory&) = delete;
   StoreMemory& operator=(const StoreMemory&) = delete;
 
-  // REQUIRES: `batch` has no DropGeneration and no DropPartition.
+  // Buffers `batch` as dirty changes. REQUIRES: it has no DropGeneration and no DropPartition.
   void Write(StoreBatch& batch);
 
-  // nullptr or nullopt: not in memory; ask the backing store.
+  // Look up a key's row or an applied record. nullptr or nullopt: ask the backing store instead.
   [[nodiscard]] const TableRow* Find(PartitionId partition, Generation generation,
                                      std::string_view key) const;
   [[nodiscard]] std::optional<AppliedRecord> Applied(PartitionId partition) const;
@@ -62,7 +62,7 @@ class StoreMemory {
   struct Partition {
     std::map<Generation, ValueTable> values;
     std::map<std::pair<Generation, uint64_t>, std::optional<std::string>> sessions;
-    std::map<std::pair<Generation, DueKey>, bool> due;  // Whether the entry is present.
+    std::map<std::pair<Generation, DueKey>, bool> due;  // Expiry index: true adds, false removes.
     std::optional<AppliedRecord> applied;
     uint64_t other_bytes = 0;  // Memory used by `sessions` and `due`.
     uint64_t removed_due = 0;
@@ -91,7 +91,7 @@ class StoreMemory {
   size_t evict_turn_ = 0;
   std::vector<PartitionId> overfull_;
   std::optional<PartitionId> handing_on_;
-  std::optional<AppliedRecord> handed_record_;  // The applied record of `handing_on_`.
+  std::optional<AppliedRecord> handed_record_;  // The applied record being written back.
   uint64_t epoch_ = 0;                          // Counts changes to the backing store.
 };
 

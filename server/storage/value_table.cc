@@ -10,7 +10,7 @@ namespace {
 // Average bytes per row used by the hash index, the row vector and the allocator.
 constexpr uint64_t kRowBookkeeping = 32;
 
-// Bounds the time of an eviction when all rows are being read.
+// One eviction skips at most this many recently read rows, which bounds its time.
 constexpr int kMaxSparedRows = 16;
 
 uint32_t ValueBytes(const StoredValue* value) {
@@ -61,7 +61,7 @@ std::span<const ValueTable::OwnedRow> ValueTable::TakeDirty() {
   return std::span(rows_).subspan(std::exchange(clean_, rows_.size()));
 }
 
-// The newest clean row takes the place of the evicted one, behind the hand.
+// The last clean row moves into the evicted row's position, which the CLOCK hand has just passed.
 bool ValueTable::EvictNext() {
   for (int spared = 0; hand_ < clean_; ++spared) {
     TableRow& row = *rows_[hand_++];

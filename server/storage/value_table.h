@@ -27,7 +27,7 @@ class TableRow {
  public:
   [[nodiscard]] std::string_view key() const { return {bytes(), key_bytes_}; }
 
-  // nullopt: the key is absent.
+  // The metadata and the value stored in this row; nullopt if the row records an absent key.
   [[nodiscard]] std::optional<StoredHead> head() const;
   [[nodiscard]] std::optional<StoredValue> value() const;
 
@@ -69,16 +69,16 @@ class ValueTable {
   };
   using OwnedRow = std::unique_ptr<TableRow, FreeRow>;
 
-  // Resizing or emptying a table blocks all reads, so the size of a table is bounded.
+  // Limit on a table's clean rows, because resizing or emptying a table blocks all reads.
   static constexpr size_t kMaxCleanRows = 50'000;
 
   // The table accounts for the memory of its rows in `total`.
   explicit ValueTable(TableBytes& total) : total_(total) {}
 
-  // nullptr: nothing is known of the key. The row is valid until the table changes.
+  // The row of `key`, valid until the table changes; nullptr if the key is not in the table.
   [[nodiscard]] const TableRow* Find(std::string_view key) const;
 
-  // `value`, here and below, is nullptr for an absent key.
+  // Stores `value` as a dirty row. Here and in Remember(), a null `value` records an absent key.
   void Write(std::string_view key, const StoredValue* value);
 
   // Adds a clean row, unless the key has a row.

@@ -64,7 +64,7 @@ Status WriteBackStore::HandOn(PartitionId partition) const {
     const absl::ReaderMutexLock lock(&mu_);
     if (memory_.IsHandedOn(partition)) return OkStatus();
   }
-  // The turnstile lets a waiting thread in between two partitions of a flush.
+  // `turnstile_` keeps a flush from retaking `behind_mu_` while another thread is waiting for it.
   turnstile_.Lock();
   const absl::MutexLock in_order(&behind_mu_);
   turnstile_.Unlock();
@@ -101,7 +101,7 @@ std::optional<KnownValue> WriteBackStore::FromMemory(PartitionId partition, Gene
   return KnownValue{row->value()};
 }
 
-// Caching is best effort: it never waits for the lock, and skips values that would evict many rows.
+// Counts a cache miss and caches `value`, unless `mu_` is busy or the value would evict many rows.
 void WriteBackStore::OnMiss(PartitionId partition, Generation generation, std::string_view key,
                             const std::optional<StoredValue>& value, uint64_t epoch) const {
   misses_.fetch_add(1, std::memory_order_relaxed);

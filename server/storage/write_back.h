@@ -83,9 +83,9 @@ class WriteBackStore final : public Store {
   mutable std::atomic<uint64_t> misses_ = 0;
   mutable absl::Mutex turnstile_;
   mutable absl::Mutex behind_mu_;  // Serializes the slow writes to the backing store.
-  mutable absl::Mutex mu_ ABSL_ACQUIRED_AFTER(behind_mu_);  // Never held during disk I/O.
+  mutable absl::Mutex mu_ ABSL_ACQUIRED_AFTER(behind_mu_);  // Guards `memory_`; no disk I/O inside.
   mutable StoreMemory memory_ ABSL_GUARDED_BY(mu_);
-  mutable Status handed_on_ ABSL_GUARDED_BY(behind_mu_);  // First write error; blocks later writes.
+  mutable Status handed_on_ ABSL_GUARDED_BY(behind_mu_);  // First write error; fails later writes.
 };
 
 }  // namespace kvd::storage

@@ -20,8 +20,8 @@ struct Peer {
   friend bool operator==(const Peer&, const Peer&) = default;
 };
 
-// A target of Hello calls. `label` is the peer's name, or its address if the name is unknown or is
-// used by an earlier addressee.
+// A node to which Hello (the discovery RPC) is sent. `label` is the peer's name, or its address if
+// the name is unknown or is used by an earlier addressee.
 struct Addressee {
   std::string label;
   Peer peer;

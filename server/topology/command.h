@@ -20,7 +20,7 @@ struct AddMembers {
   friend bool operator==(const AddMembers&, const AddMembers&) = default;
 };
 
-// Starts a member's leave. `accept_fewer_copies` permits fewer remaining nodes than replicas.
+// Starts to drain and remove a live member. `accept_fewer_copies` allows fewer nodes than replicas.
 struct StartLeave {
   NodeId node;
   bool accept_fewer_copies = false;
@@ -47,8 +47,8 @@ struct StartReplace {
   friend bool operator==(const StartReplace&, const StartReplace&) = default;
 };
 
-// A member came back with an empty disk, hence with a new UUID, and takes the place and name of its
-// former entry. The caller has checked that the former entry is silent (silence.h).
+// Replaces the member `old` by the same node, which came back with an empty disk and hence a new
+// UUID. The name stays. The caller has checked that `old` is no longer heard (silence.h).
 struct ReplaceWiped {
   NodeId old;
   NodeCard card;
@@ -56,7 +56,7 @@ struct ReplaceWiped {
   friend bool operator==(const ReplaceWiped&, const ReplaceWiped&) = default;
 };
 
-// Makes the ring as even as the zones permit.
+// Starts a job that spreads the replicas over the members as evenly as their zones permit.
 struct StartRebalance {
   std::string asked_by;
 
@@ -73,7 +73,7 @@ struct NoteCard {
 
 // Sets the voters of the system group.
 struct SetVoters {
-  std::vector<NodeId> voters;  // Ascending.
+  std::vector<NodeId> voters;  // The new voters, in ascending order.
 
   friend bool operator==(const SetVoters&, const SetVoters&) = default;
 };

@@ -18,7 +18,7 @@ Topology NextOf(const Topology& now) {
   return next;
 }
 
-// REQUIRES: `node` is a member.
+// Returns the member with the id `node`. REQUIRES: there is such a member.
 Member& MemberOf(Topology& topology, NodeId node) {
   return *std::ranges::lower_bound(topology.members, node, {}, &Member::id);
 }
@@ -149,10 +149,10 @@ void Inherit(Topology& next, std::vector<raft::ReplicaDescriptor>& list, NodeId 
   ++next.next_replica.value;
 }
 
-// The new node takes exactly the replicas of the old one. A new placement might give some of them
-// to other nodes of equal load: one more replica would move, and the job would never end if such a
-// node is down as well. The new node also takes the vote in the system group, so that the job does
-// not end while that group lacks a voter.
+// Admits `card` as the successor of `old`, with exactly its replicas, and returns the new id. A new
+// placement might give some replicas to other nodes of equal load: one more would move, and the job
+// would never end if such a node is down too. The successor also inherits any vote in the system
+// group, so that the job does not end while that group lacks a voter.
 NodeId TakePlace(Topology& next, NodeId old, const NodeCard& card) {
   MemberOf(next, old).state = MemberState::kLeaving;
   const NodeId successor = Admit(next, card);
@@ -184,7 +184,7 @@ Decision Apply(const Topology& now, Index at, const StartReplace& command) {
   return Substitute(now, command.old, command.card, {.asked_by = command.asked_by, .asked_at = at});
 }
 
-// For a node that was wiped while receiving replicas: `job` continues with the node's successor.
+// Replaces `old`, which was wiped while receiving replicas in `job`. The job continues with `card`.
 Decision SubstituteAgain(const Topology& now, JobId job, NodeId old, const NodeCard& card) {
   Topology next = NextOf(now);
   JobOf(next, job).nodes.push_back(TakePlace(next, old, card));

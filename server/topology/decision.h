@@ -25,10 +25,10 @@ namespace kvd::topology {
 // Why a command was rejected.
 struct Rejection {
   enum class Why : uint8_t {
-    kBadCard,            // A card lacks a name, UUID or peer address, or conflicts with another.
+    kBadCard,            // A NodeCard lacks a name, UUID or peer address, or has a conflict.
     kNoMembers,          // The list of nodes is empty or not in ascending order.
-    kNameInUse,          // `node` has this name.
-    kUuidInUse,          // `node` has this UUID.
+    kNameInUse,          // The requested name belongs to the member `node`.
+    kUuidInUse,          // The requested UUID belongs to the member `node`.
     kIsMember,           // `node` cannot replace another node: it is a member already.
     kRemovedBefore,      // The UUID belonged to `node`, which was removed.
     kNoSuchNode,         // `node` is not a member.
@@ -38,12 +38,12 @@ struct Rejection {
     kNoNodeLeft,         // No node would be left to hold replicas.
     kStillDesired,       // The desired placement still has a replica on `node`.
     kWrongState,         // The member state of `node` does not permit the command.
-    kNotDone,            // `node` of `job` is still joining or leaving.
+    kNotDone,            // `job` cannot finish: `node` is still joining or leaving.
     kNoSuchJob,          // `job` is unknown.
     kJobEnded,           // `job` has already ended.
     kNoWayBack,          // `job` cannot be undone.
     kTooOld,             // The node's release does not know the cluster's feature level.
-    kCountedOn,          // The abort would leave too few nodes once `job` has taken out `node`.
+    kCountedOn,          // Aborting would leave too few nodes, as another `job` removes `node`.
     kNothingToDo,        // The command would change nothing.
   };
   Why why = Why::kNothingToDo;

@@ -10,7 +10,7 @@
 namespace kvd::topology {
 namespace {
 
-// One replica per node. A node that is in `before` keeps its id; the others get ids from `next`.
+// Returns a replica for each of `nodes`: the one in `before`, or a new one with an id from `next`.
 std::vector<raft::ReplicaDescriptor> AssignReplicaIds(
     std::span<const NodeId> nodes, const std::vector<raft::ReplicaDescriptor>& before,
     ReplicaId& next) {

@@ -11,9 +11,9 @@
 
 namespace kvd::topology {
 
-// Returns `topology` with its ring spread over the members that take replicas, moving as few as
-// server/ring/placement.h promises. An empty ring is placed from scratch. Idempotent.
-// REQUIRES: some member takes replicas.
+// Returns `topology` with its replicas spread over the members that are not leaving, with few moves
+// (server/ring/placement.h has the bound). An empty ring is placed from scratch. Idempotent.
+// REQUIRES: some member is not leaving.
 [[nodiscard]] Topology WithDesiredPlacement(Topology topology);
 
 // Returns `topology` with these voters of the system group. Existing voters keep their replica ids.

@@ -20,8 +20,8 @@ struct Zone {
 
 struct Exposure {
   std::variant<NodeId, Zone> failure;
-  uint32_t lost = 0;     // Partitions that would lose all replicas.
-  uint32_t stopped = 0;  // Partitions that would have no majority, the lost ones included.
+  uint32_t lost = 0;     // How many partitions would lose all replicas by `failure`.
+  uint32_t stopped = 0;  // How many would lose their majority, including the `lost` ones.
 
   friend bool operator==(const Exposure&, const Exposure&) = default;
 };

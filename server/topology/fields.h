@@ -15,7 +15,7 @@
 
 namespace kvd::topology {
 
-// Without `with_level` (the first release's format), a card is read with kFirstFeatureLevel.
+// `with_level`: whether the card's feature level is encoded. If not, it reads kFirstFeatureLevel.
 void WriteCard(ByteWriter& out, const NodeCard& card, bool with_level);
 [[nodiscard]] std::optional<NodeCard> ReadCard(ByteReader& in, bool with_level);
 

@@ -12,7 +12,7 @@
 namespace kvd::topology {
 namespace {
 
-// A binding without a founder means that the node joins an existing cluster.
+// Whether `binding` is that of a node that joins an existing cluster: a cluster id, but no founder.
 bool IsToJoin(const Binding& binding) {
   return !binding.cluster_id.is_nil() && binding.founder.is_nil();
 }
@@ -61,7 +61,7 @@ std::vector<Addressee> Founding::Addressees() const {
   return AddresseesOf(known_, seen_ ? &*seen_ : nullptr, options_.self.uuid);
 }
 
-// `join` is set only after this node has abandoned any founding of its own.
+// Builds a Hello request. It asks to join only once this node has given up founding a cluster.
 HelloRequest Founding::MakeHello(const Addressee& to) const {
   const auto known = bound_.find(to.label);
   return {.envelope = MakeEnvelope(known == bound_.end() ? Uuid{} : known->second.uuid),
@@ -105,7 +105,7 @@ Instant Founding::NextWakeAt() const {
 void Founding::OnHelloAnswer(const std::string& name, const HelloResponse& response) {
   heard_.insert(name);
   if (topology_) return OnAnswerToMember(name, response);
-  // Use a topology even from a refusal: this is how a wiped founder learns of its old cluster.
+  // Use the topology even if the call was refused: thus a wiped founder learns of its old cluster.
   if (!response.topology.empty()) {
     return ConsiderTopology(response.topology, name, response.refused);
   }
@@ -146,7 +146,7 @@ void Founding::OnBound() {
                                      binding_.cluster_id.ToString(), binding_.founder.ToString()));
   }
   if (joining_) Store(*std::exchange(joining_, std::nullopt));
-  // Handle the Hello calls that arrived during the write. Those of another founder are now refused.
+  // Handle the Hello calls that waited for the binding to be stored. Other founders are refused.
   for (auto& [id, request] : std::exchange(waiting_for_bind_, {})) OnHello(id, request);
   FoundIfComplete();
 }
@@ -195,7 +195,7 @@ void Founding::OnStored() {
                   Plural(topology_->partitions(), "partition")));
 }
 
-// Announces this node again if the topology has a wrong card for it, as from a copy of its disk.
+// Announces this node again if the topology has wrong details for it, as a clone of it may cause.
 void Founding::AnnounceIfMisplaced() {
   const Member* self = topology_->Find(options_.self.uuid);
   if (self == nullptr || self->card == topology_->AsKept(options_.self)) return;

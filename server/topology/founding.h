@@ -14,8 +14,8 @@
 // it, and binds itself to that cluster. On a member, Founding reports join requests in its effects,
 // and gets the cluster's answer through SetJoinAnswer().
 //
-// A member that starts again announces itself too, until a member that knows its card has answered.
-// The others thus learn its new address, and it learns whether it was removed.
+// A member that restarts calls its peers too, until one answers with this node's current NodeCard.
+// The peers thus learn its new address, and it learns whether it was removed.
 //
 // Pure: disk writes are requested as effects and confirmed by OnBound() and OnStored(). Founding
 // sends no message that depends on a write before that write is confirmed.
@@ -56,12 +56,12 @@ struct FoundingEffects {
 
   std::vector<Hello> hellos;
   std::vector<Answer> answers;
-  std::optional<Binding> bind;    // Make durable, then call OnBound().
-  std::optional<Topology> store;  // Make durable, then call OnStored().
+  std::optional<Binding> bind;    // A binding to store durably; then call OnBound().
+  std::optional<Topology> store;  // A topology to store durably; then call OnStored().
   std::vector<LogLine> log;
 
-  // Only on a member: the callers that asked to join, and members whose card differs from the
-  // topology's, in order of arrival. A repeated call is reported again.
+  // The nodes whose Hello asked to join, or had a NodeCard that differs from the topology's, in
+  // order of arrival. Set only if this node is a member. A repeated call is reported again.
   std::vector<NodeCard> announced;
 
   // Only on a member: a newer topology received from a peer, in which this node is a member or was
@@ -77,16 +77,16 @@ class Founding {
     NodeCard self;
     Incarnation incarnation;
     ClusterTerms terms;
-    std::vector<Peer> peers;           // The other nodes listed in the file.
+    std::vector<Peer> peers;           // The other nodes listed in the cluster file.
     std::vector<std::string> join;     // Peer addresses from --join. If set, never found a cluster.
     std::optional<Uuid> cluster_id;    // From the cluster file. If set, only join this cluster.
-    Binding binding;                   // As read from the data directory.
-    std::optional<Topology> topology;  // As read from the data directory. If set, founding is over.
+    Binding binding;                   // The cluster that this node is bound to, as on disk.
+    std::optional<Topology> topology;  // The stored topology, if any. If set, founding is over.
     Uuid fresh_cluster_id;             // Random; used if this node founds the cluster.
     std::string unreached = {};        // Why peers may be unable to reach this node, or empty.
-    Duration hello_every = std::chrono::milliseconds(100);     // To all peers, during founding.
-    Duration ask_every = std::chrono::milliseconds(200);       // To one member, while joining.
-    Duration announce_every = std::chrono::milliseconds(500);  // To all peers, after a restart.
+    Duration hello_every = std::chrono::milliseconds(100);     // Founding: pace of calls to peers.
+    Duration ask_every = std::chrono::milliseconds(200);       // Joining: pace of single calls.
+    Duration announce_every = std::chrono::milliseconds(500);  // Restarted: pace of calls to peers.
   };
 
   explicit Founding(Options options);
@@ -107,15 +107,15 @@ class Founding {
   // highest so far. REQUIRES: topology() != nullptr.
   void Supersede(const Topology& newer);
 
-  // Adopts a topology at once. For a topology that another Founding of this node has already
-  // stored.
+  // Adopts `topology` at once, without a disk write. For a topology that another Founding object of
+  // this node has already stored.
   void TakeOver(Topology topology) { topology_ = std::move(topology); }
 
   // Sends a Hello to a silent member, which may have missed this node's new address and all later
   // topologies. REQUIRES: topology() != nullptr.
   void Seek(const Member& member);
 
-  // Sets the refusal that join requests of `node` get for the next minute. nullopt clears it.
+  // Sets the answer to join requests of `node` for the next minute to `refusal`. nullopt clears it.
   void SetJoinAnswer(const Uuid& node, std::optional<Refusal> refusal);
 
   // Returns the pending effects and clears them.
@@ -128,7 +128,7 @@ class Founding {
   // Describes for the operator what this node is waiting for; empty once it has a topology.
   [[nodiscard]] std::string WaitingFor() const;
 
-  // Whether a listed node has answered a Hello of this process.
+  // Whether the peer `name` has answered a Hello since this process started.
   [[nodiscard]] bool HasHeard(const std::string& name) const { return heard_.contains(name); }
 
   // When to call Advance() next; Instant::max() if no call is pending.
@@ -151,13 +151,13 @@ class Founding {
   [[nodiscard]] std::optional<Refusal> RefuseRemoved(const HelloRequest& request) const;
   void Announce(const HelloRequest& request);
 
-  // Founding.
+  // Steps of founding a new cluster.
   void Bind(const Binding& binding);
   void FoundIfComplete();
   void Store(Topology topology);
   void AnnounceIfMisplaced();
 
-  // Joining.
+  // Steps of joining an existing cluster.
   void ConsiderTopology(const std::string& record, const std::string& from,
                         const std::optional<Refusal>& refused);
   void AskToJoin(Topology topology, const std::string& from, const std::optional<Refusal>& refused);
@@ -173,24 +173,24 @@ class Founding {
   void SetObstacle(const std::string& peer, std::string obstacle);
 
   const Options options_;
-  std::vector<Peer> known_;  // From the cluster file and --join.
+  std::vector<Peer> known_;  // Peers to call, from the cluster file and --join.
   Binding binding_;
   std::optional<Binding> binding_in_flight_;
-  std::optional<Topology> joining_;  // To be stored once the binding to its cluster is durable.
+  std::optional<Topology> joining_;  // A topology to store once the binding to it is durable.
   std::optional<Topology> storing_;
-  std::optional<Topology> to_store_;  // To be stored after `storing_`.
+  std::optional<Topology> to_store_;  // A newer topology to store once `storing_` is durable.
   std::optional<Topology> topology_;
 
-  std::map<std::string, NodeCard> bound_;  // On the founder: the peers that have bound to it.
+  std::map<std::string, NodeCard> bound_;  // On the founder: peers bound to its cluster, by name.
   std::map<std::string, std::string> obstacles_;  // The last logged problem with each peer.
   std::vector<std::pair<HelloId, HelloRequest>> waiting_for_bind_;
-  std::set<std::string> informed_;  // Peers that hold the topology.
+  std::set<std::string> informed_;  // Peers known to have this node's topology or a newer one.
 
   bool asks_ = false;             // This node asks to join an existing cluster.
-  std::optional<Topology> seen_;  // That cluster's newest topology, which lacks this node.
+  std::optional<Topology> seen_;  // Newest topology of the cluster to join; lacks this node.
   std::set<std::string> heard_;   // Peers that have answered a Hello.
   size_t next_ = 0;               // Round-robin counter for the next peer to ask.
-  bool announcing_ = false;       // True until another member confirms this node's card.
+  bool announcing_ = false;       // Calling peers until one has this node's current NodeCard.
   JoinRefusals join_refusals_;
 
   Instant now_{};

@@ -17,7 +17,7 @@ const raft::ReplicaDescriptor* FindOn(const Members& members, NodeId node) {
 
 // A group's replicas, classified by comparing the desired and the current configuration by node.
 struct Comparison {
-  Members voting;     // Desired voters.
+  Members voting;     // Desired replicas that are voters already.
   Members ready;      // Desired learners that have caught up.
   Members behind;     // Desired learners that have not caught up.
   Members missing;    // Desired replicas that are not in the group yet.
@@ -92,8 +92,8 @@ std::optional<NodeId> FindSilent(const Comparison& compared, const std::set<Node
   return std::nullopt;
 }
 
-// The step in which caught-up learners replace undesired voters early: the silent voters, or any if
-// a desired replica is silent. nullopt if there is no such pair, or no majority for the change.
+// A step that promotes caught-up learners early, replacing undesired voters that are silent (or any
+// undesired voters, if a desired node is silent). nullopt if none qualify or a majority is lacking.
 std::optional<Step> TakeOver(const Comparison& compared, const GroupReport& report,
                              const std::set<NodeId>& silent) {
   Members leaving = compared.surplus;

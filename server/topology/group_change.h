@@ -34,13 +34,13 @@ namespace kvd::topology {
 struct Obstacle {
   enum class Why : uint8_t {
     kNoReport,          // No leader has reported in this term of the system group.
-    kChangeInProgress,  // The last change is uncommitted or joint.
+    kChangeInProgress,  // The group's Raft configuration is uncommitted or joint.
     kCatchingUp,        // The learner on `node` has not caught up yet.
     kNodeSilent,        // `node` should hold a replica, and is silent.
     kNoMajority,        // Too many of the old or of the new voters are silent.
     kTurn,              // The limit on concurrent steps or transfers is reached.
-    kRate,              // The budget of bytes is spent.
-    kAsked,             // The step was requested in this pass.
+    kRate,              // The byte budget for new transfers is spent.
+    kAsked,             // This call of Reconcile() has requested the group's next step.
   };
   Why why = Why::kAsked;
   std::optional<NodeId> node = std::nullopt;
@@ -50,12 +50,12 @@ struct Obstacle {
 
 struct GroupChange {
   bool as_desired = false;
-  std::optional<Step> step = std::nullopt;  // Moves no data, so it may be taken at once.
-  uint32_t transfers = 0;                   // Learners that are receiving data now.
+  std::optional<Step> step = std::nullopt;  // A step to take at once, as it moves no data.
+  uint32_t transfers = 0;                   // The number of learners that are receiving data now.
 
   // Replicas that may be added as learners. Each needs a transfer of the whole partition.
   std::vector<raft::ReplicaDescriptor> newcomers = {};
-  std::optional<Obstacle> obstacle = std::nullopt;  // Why there is no step and no newcomer.
+  std::optional<Obstacle> obstacle = std::nullopt;  // Why `step` and `newcomers` are empty.
 };
 
 // The next change of a group, given its leader's report and its `desired` replicas. `silent` lists

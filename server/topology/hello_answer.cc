@@ -77,10 +77,10 @@ std::optional<Refusal> Founding::Refuse(const HelloRequest& request) const {
                    .metadata = {{"expected", options_.self.name}, {"actual", request.to_name}}};
   }
   if (auto refusal = RefuseFounder(request)) return refusal;
-  // Compare cluster files before ids: differing node lists cause two founders, and thus two ids.
+  // Compare cluster files before cluster ids: differing node lists cause two founders, so two ids.
   if (auto refusal = RefuseTerms(request)) return refusal;
   const Uuid& ours = topology_ ? topology_->cluster_id : binding_.cluster_id;
-  // Before the id check, because a cluster that was recovered without the caller has a new id.
+  // Check for removal before the cluster id: a cluster recovered without the caller has a new id.
   if (auto refusal = RefuseRemoved(request)) return refusal;
   if (auto refusal = CheckEnvelope(request.envelope, ours, options_.self)) return refusal;
   if (!topology_ || request.envelope.feature_level >= topology_->feature_level) return std::nullopt;
@@ -139,7 +139,7 @@ std::optional<Refusal> Founding::RefuseTerms(const HelloRequest& request) const 
                   fmt::to_string(theirs.first_index));
 }
 
-// An older release ignores `first_index` in a Hello, and would agree to any value.
+// Refuses a node too old for a configured `first_index`: it would ignore it and agree to any value.
 std::optional<Refusal> Founding::RefuseOldFounder(const NodeCard& card) const {
   if (options_.terms.first_index == 0 || Includes(card.feature_level, Feature::kFirstIndex)) {
     return std::nullopt;

@@ -1,6 +1,6 @@
-// Remembers on disk the incarnation under which every other member was last heard. A member that
-// returns with a lower counter, or the same counter and another nonce, has a disk that was rolled
-// back or copied. It has forgotten votes and writes, so its messages are ignored.
+// Remembers on disk the incarnation (start counter and random nonce) last heard from each member. A
+// member that returns with a lower counter, or the same counter and another nonce, has a disk that
+// was rolled back or copied. It has forgotten votes and writes, so its messages are ignored.
 //
 // Two cases look like a restart: a disk that was rolled back to an earlier moment of the remembered
 // incarnation, and an old disk that was started often enough while no member heard it.

@@ -19,13 +19,13 @@ namespace kvd::topology {
 // - FinishJoin: the node is a voter in every group that should have a replica on it;
 // - FinishRemoval: nothing is desired on the node, and no group's committed configuration names it;
 // - FinishJob: the job's nodes have joined or left; for a rebalance, every group is as desired.
-// No removal is due until every group has reported in this term. A delayed step may add a removed
-// node as a learner again after its group's last report. That is harmless, and the next pass drops
-// the learner. The commands go through Decide(), which rejects any that have become stale.
+// No removal is due until every group has reported to the current leader of the system group. A
+// delayed step may add a removed node as a learner again after its group's last report. That is
+// harmless: Reconcile() drops the learner. Decide() rejects any commands that have become stale.
 [[nodiscard]] std::vector<Command> CommandsDue(const Topology& topology, const Reports& reports);
 
 // Returns a RaiseLevel if all members support a higher feature level than the topology has. `told`
-// has the levels that members reported in this term. For other members, their cards count.
+// has the levels reported to the current system group leader; other members' NodeCards are used.
 [[nodiscard]] std::optional<RaiseLevel> RiseDue(const Topology& topology,
                                                 const std::map<NodeId, uint32_t>& told);
 
@@ -36,8 +36,8 @@ struct JobProgress {
                              // `copies` if other jobs move these partitions too.
   uint64_t bytes_left = 0;   // The reported size of the missing replicas.
 
-  // A partition that the job waits for, and why. Partitions that are stuck take precedence over
-  // those that only need time. nullopt: only the finishing commands remain.
+  // A partition that the job waits for, and why. A stuck partition is preferred to one that only
+  // needs time. `waiting` is nullopt if only the commands of CommandsDue() remain to be applied.
   struct Waiting {
     PartitionId partition;
     Obstacle obstacle;

@@ -18,7 +18,7 @@ class JoinRefusals {
   // Replaces the refusal of `node`; nullopt clears it. A full cache evicts its oldest entry.
   void Set(const Uuid& node, std::optional<Refusal> refusal, Instant now);
 
-  // nullopt if `node` has no refusal, or if the refusal has expired.
+  // The cached refusal of the join request of `node`; nullopt if there is none or it has expired.
   [[nodiscard]] std::optional<Refusal> Find(const Uuid& node, Instant now) const;
 
  private:
@@ -28,7 +28,7 @@ class JoinRefusals {
     Instant since;
   };
 
-  std::deque<Entry> entries_;  // The oldest first.
+  std::deque<Entry> entries_;  // The cached refusals, oldest first.
 };
 
 }  // namespace kvd::topology

@@ -10,8 +10,8 @@
 namespace kvd::topology {
 namespace {
 
-// Whether the refusal says more than the topology that came with it. A mismatch of cluster ids does
-// not; a difference between cluster files does.
+// Whether a peer's `refusal` is worth reporting in addition to the topology in the same answer. A
+// mismatch of cluster ids is not; a difference between cluster files is.
 bool SaysMore(const Refusal& refusal) {
   return refusal.reason != Reason::kWrongCluster || refusal.metadata.contains("field");
 }
@@ -48,8 +48,8 @@ void Founding::ConsiderTopology(const std::string& record, const std::string& fr
   Bind({.cluster_id = joining_->cluster_id, .founder = {}});
 }
 
-// Whether this node must stay bound to another cluster, because its founder may rely on that. The
-// binding is void if the founder is this node, or has become a member of `topology`.
+// Whether this node must stay bound to a cluster other than that of `topology`, because the founder
+// may rely on it. The binding is void if its founder is this node, or is a member of `topology`.
 bool Founding::IsBoundElsewhere(const Topology& topology) const {
   if (binding_.cluster_id.is_nil() || binding_.cluster_id == topology.cluster_id) return false;
   return binding_.founder != options_.self.uuid && topology.Find(binding_.founder) == nullptr;
@@ -87,7 +87,7 @@ std::string Founding::WhatIsInTheWay(const Topology& topology,
   return Explain({.why = Rejection::Why::kNameInUse, .node = namesake->id}, topology).message;
 }
 
-// Detects that the cluster was recovered under a new id, and lists this node's UUID as removed.
+// Reports the topology in `response` if it is of a recovered cluster that has removed this node.
 void Founding::ConsiderSuccessor(const HelloResponse& response) {
   auto topology = DecodeTopology(response.topology);
   if (!topology.ok() || topology->FindRemoved(options_.self.uuid) == nullptr) return;

@@ -1,5 +1,5 @@
 // Messages between nodes that share no topology yet, and the envelope of all messages between
-// nodes. rpc converts them to Protocol Buffers and back.
+// nodes. The rpc module converts them to Protocol Buffers and back.
 //
 // Pure values.
 #pragma once
@@ -23,7 +23,7 @@ struct Envelope {
   Incarnation from_incarnation;
   Uuid to;
   Epoch epoch;
-  uint32_t feature_level = kFeatureLevel;  // The level that the sender's release supports.
+  uint32_t feature_level = kFeatureLevel;  // The sender's highest supported feature level.
 
   friend bool operator==(const Envelope&, const Envelope&) = default;
 };
@@ -36,11 +36,11 @@ struct Envelope {
 struct HelloRequest {
   Envelope envelope;
   NodeCard from;
-  std::string to_name;  // Empty: any node at this address.
+  std::string to_name;  // The recipient's expected name; empty accepts any node at the address.
   ClusterTerms terms;
   bool found = false;    // Asks the recipient to bind to the sender's new cluster.
-  std::string topology;  // A topology record; empty: none.
-  bool join = false;     // Asks to join the recipient's cluster. Excludes `found`.
+  std::string topology;  // The sender's encoded topology; empty if it has none.
+  bool join = false;     // Asks to join the recipient's cluster. Never set with `found`.
 
   friend bool operator==(const HelloRequest&, const HelloRequest&) = default;
 };

@@ -17,7 +17,7 @@ namespace kvd::topology {
 
 // Replicas that one node takes over from another.
 struct Transfer {
-  std::optional<NodeId> from;  // nullopt: additional replicas, which no node gives up.
+  std::optional<NodeId> from;  // The node that gives the replicas up; nullopt for additional ones.
   NodeId to;
   uint64_t copies = 0;
   uint64_t bytes = 0;
@@ -31,12 +31,12 @@ struct Balance {
 };
 
 struct Plan {
-  std::vector<Transfer> transfers;                // In order of `from` and `to`.
-  uint64_t copies = 0;                            // The sum over `transfers`.
-  uint64_t bytes = 0;                             // The sum over `transfers`; unknown sizes are 0.
+  std::vector<Transfer> transfers;                // The replica moves, sorted by `from`, `to`.
+  uint64_t copies = 0;                            // Replicas to copy, over all `transfers`.
+  uint64_t bytes = 0;                             // Bytes to copy; unknown sizes count as 0.
   uint64_t minimum_copies = 0;                    // Lower bound on `copies` for any balanced ring.
   std::map<NodeId, uint64_t> bytes_to_take;       // The bytes that each node receives.
-  std::map<NodeId, ring::RingLoad> loads_before;  // Only nodes that hold a replica.
+  std::map<NodeId, ring::RingLoad> loads_before;  // Load of each node that holds a replica.
   std::map<NodeId, ring::RingLoad> loads_after;
   Balance balance_before;
   Balance balance_after;

@@ -7,7 +7,7 @@
 namespace kvd::topology {
 namespace {
 
-// A group that could begin transfers.
+// A group that is ready to add learners, each of which needs a copy of the group's data.
 struct Candidate {
   const GroupReport* report;
   GroupChange change;
@@ -39,7 +39,7 @@ class Pass {
     candidates_.push_back({report, std::move(change), static_cast<size_t>(live)});
   }
 
-  // Groups with the fewest live voters go first. The stable sort keeps successive passes alike.
+  // Starts transfers, first for the groups with the fewest live voters; ties keep a stable order.
   Reconciliation Finish() {
     std::ranges::stable_sort(candidates_, {}, &Candidate::live_voters);
     for (const Candidate& candidate : candidates_) Begin(candidate);

@@ -31,13 +31,13 @@ inline constexpr uint64_t kLeastOfAPlace = kBytesPerPlace / 64;
 struct ReconcilerLimits {
   size_t steps = 64;        // The most steps to request.
   uint32_t transfers = 4;   // Slots for concurrent transfers; see kBytesPerPlace.
-  uint64_t bytes = 0;       // Byte budget for new transfers. The last one may overdraw it.
-  uint64_t caught_up = 64;  // A learner may become a voter at this many entries behind.
+  uint64_t bytes = 0;       // Byte budget for new transfers; the last transfer may exceed it.
+  uint64_t caught_up = 64;  // A learner may become a voter if at most this many entries behind.
 };
 
 struct Reconciliation {
-  std::vector<Step> steps;                    // At most one per group.
-  std::map<PartitionId, Obstacle> obstacles;  // For every group that is not as desired.
+  std::vector<Step> steps;                    // The steps to request, at most one per group.
+  std::map<PartitionId, Obstacle> obstacles;  // Why each unfinished group is not as desired.
   uint64_t bytes = 0;                         // The size of the transfers that `steps` start.
   uint64_t places = 0;  // Slots used by running and new transfers, in units of bytes.
 

@@ -22,9 +22,9 @@ static_assert(GroupOf(kSystemPartition) == kSystemGroup);
 // A leader's view of another member of its group.
 struct MemberProgress {
   ReplicaId id;
-  uint64_t behind = 0;    // In log entries.
-  bool active = false;    // Heard within the last election timeout.
-  bool snapshot = false;  // Waits for a snapshot, or receives one.
+  uint64_t behind = 0;    // How many log entries the member lags behind the leader.
+  bool active = false;    // The leader heard the member within the last election timeout.
+  bool snapshot = false;  // The member is waiting for a snapshot, or receiving one.
 
   friend bool operator==(const MemberProgress&, const MemberProgress&) = default;
 };
@@ -40,7 +40,7 @@ struct GroupReport {
   uint64_t bytes = 0;
   uint64_t keys = 0;
 
-  // nullptr if the report has no progress for this replica.
+  // The progress of replica `id`; nullptr if the report has none for it.
   [[nodiscard]] const MemberProgress* Find(ReplicaId id) const;
 
   // Whether the leader hears this member. True for the leader itself.
@@ -78,7 +78,7 @@ class Reports {
   // the same configuration replaces the stored one.
   bool Take(Term asked_in, GroupReport report);
 
-  // nullptr if the group has not reported yet.
+  // The newest report of the group of `partition`; nullptr if the group has not reported yet.
   [[nodiscard]] const GroupReport* Of(PartitionId partition) const;
 
   // The size in bytes of each reported partition. `partitions` is the number of partitions.

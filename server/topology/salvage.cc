@@ -15,7 +15,7 @@ namespace {
 using Loss = GroupSalvage::Loss;
 using FoundReplicas = std::vector<FoundReplica>;
 
-// A recovery advances epoch and indexes by more than the lost nodes can have been ahead.
+// What a recovery adds to the epoch and to log indexes: more than lost nodes can have been ahead.
 constexpr uint64_t kEpochsBeyond = uint64_t{1} << 20U;
 constexpr Index kIndexesBeyond = Index{1} << 40U;
 
@@ -60,7 +60,7 @@ GroupSalvage SalvageOf(GroupId group, const FoundReplicas& replicas, Index index
   return salvage;
 }
 
-// Above every replica id that a survivor knows, because ids are never reused.
+// Returns an id above every replica id that a surviving node knows, because ids are never reused.
 ReplicaId FirstFreeId(const Topology& newest, const FoundReplicas& replicas) {
   ReplicaId free = newest.next_replica;
   const auto see = [&free](ReplicaId id) { free = std::max(free, ReplicaId{id.value + 1}); };

@@ -35,17 +35,17 @@ struct FoundReplica {
   Term term = 0;       // The replica's current term.
   Term last_term = 0;  // The term of its last entry; 0 if it has none.
   Index last_index = 0;
-  raft::Configuration configuration;  // The last one in its log, committed or not.
+  raft::Configuration configuration;  // The last configuration in its log, committed or not.
 
-  // The node ran on after this state of its disk, so acknowledged writes may be missing. The
-  // replica may still be chosen as the best, but does not count towards a majority.
+  // True if this disk is an old copy: the node ran on afterwards, so acknowledged writes may be
+  // missing. The group may still continue from this replica, but it counts towards no majority.
   bool outdated = false;
 };
 
 struct GroupSalvage {
-  // kNone: the surviving voters, without outdated ones, are a majority, so they have every
-  // acknowledged write. kLastWrites: they are a minority, so the latest acknowledged writes may be
-  // missing. kEverything: no replica survived.
+  // What a group loses. kNone: the surviving voters, without outdated ones, are a majority, so they
+  // have every acknowledged write. kLastWrites: they are a minority, so the latest acknowledged
+  // writes may be missing. kEverything: no replica survived.
   enum class Loss : uint8_t { kNone, kLastWrites, kEverything };
 
   GroupId group;
@@ -65,16 +65,16 @@ struct Salvage {
 
   [[nodiscard]] size_t Count(GroupSalvage::Loss loss) const;
 
-  // If true, no recovery is needed: starting the survivors is enough.
+  // Whether every group still has a majority. If so, just starting the surviving nodes is enough.
   [[nodiscard]] bool LosesNothing() const {
     return Count(GroupSalvage::Loss::kNone) == groups.size();
   }
 };
 
-// `newest` is the newest topology on any survivor. Members that are not in `survivors` are removed.
-// Running jobs are aborted, and joining or leaving survivors become active. `cluster_id` must be a
-// new, unique id. REQUIRES: `survivors` is a non-empty set of members of `newest`; `replicas` are
-// theirs, at most one per group and node.
+// Plans the recovery. `newest` is the newest topology on any survivor. Members not in `survivors`
+// are removed. Running jobs are aborted, and joining or leaving survivors become active.
+// `cluster_id` must be a new, unique id. REQUIRES: `survivors` is a non-empty set of members of
+// `newest`; `replicas` were found on them, at most one per group and node.
 [[nodiscard]] Salvage PlanSalvage(const Topology& newest, const std::set<NodeId>& survivors,
                                   const std::vector<FoundReplica>& replicas,
                                   const Uuid& cluster_id);

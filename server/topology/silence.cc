@@ -25,7 +25,7 @@ const Member* FindLost(const Topology& topology, const Silences& silences, Durat
   return lost;
 }
 
-// Halts the removal if another member or the whole zone is down. Leaving members do not count.
+// Blocks the removal of `lost` if its whole zone or another non-leaving member is down.
 std::optional<RemovalHalted> CheckOthers(const Topology& topology, const std::set<NodeId>& down,
                                          const Member& lost) {
   bool zone_is_down = !lost.card.zone.empty();

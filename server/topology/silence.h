@@ -36,15 +36,15 @@ struct Disk {
 };
 
 struct RemovalRules {
-  Duration remove_after = std::chrono::minutes(5);  // Zero: never.
-  uint64_t fullest_percent = 80;  // How full a disk may get by taking over replicas.
+  Duration remove_after = std::chrono::minutes(5);  // Silence until removal; zero means never.
+  uint64_t fullest_percent = 80;  // How full (in %) a disk may get by taking over replicas.
 };
 
 // A node has been down long enough to be removed automatically, but a safety rule prevents that.
 struct RemovalHalted {
   enum class Why : uint8_t {
     kOthersDown,   // `other` is down too, so the cause may be a network partition.
-    kZoneDown,     // All nodes of its zone are down: they may come back together.
+    kZoneDown,     // All nodes in the zone of `node` are down: they may come back together.
     kNoTarget,     // There would be fewer nodes than replicas.
     kDiskFull,     // The disk of `other` would be too full.
     kDiskUnknown,  // The disk usage of `other` is unknown.
@@ -72,14 +72,14 @@ using RemovalDecision = std::variant<NoRemoval, StartRemove, RemovalHalted>;
                                             const std::map<PartitionId, uint64_t>& sizes,
                                             const RemovalRules& rules);
 
-// The announcing node is a member, and its card is unchanged.
+// A result of DecideReturn(): the node is a member, and the topology has its current NodeCard.
 struct Known {
   NodeId node;
 
   friend bool operator==(const Known&, const Known&) = default;
 };
 
-// The announcing node was never a member and its name is free, so it may ask to join.
+// A result of DecideReturn(): the node was never a member and its name is free, so it may join.
 struct Stranger {
   friend bool operator==(const Stranger&, const Stranger&) = default;
 };

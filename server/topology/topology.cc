@@ -27,7 +27,7 @@ const Member* Topology::Find(const Uuid& uuid) const {
 
 const Member* Topology::FindName(std::string_view name) const {
   const auto is_named = [&](const Member& member) { return member.card.name == name; };
-  const auto it = std::find_if(members.rbegin(), members.rend(), is_named);  // The latest first.
+  const auto it = std::find_if(members.rbegin(), members.rend(), is_named);  // Newest member first.
   return it != members.rend() ? &*it : nullptr;
 }
 

@@ -28,8 +28,8 @@ namespace kvd::topology {
 struct ClusterTerms {
   std::string name;
   uint32_t partitions = 0;
-  uint32_t replication = 0;             // As configured; see Topology::replication.
-  std::vector<std::string> node_names;  // All nodes listed, in order of name.
+  uint32_t replication = 0;             // Configured replicas per partition.
+  std::vector<std::string> node_names;  // All nodes in the cluster file, sorted by name.
   Index first_index = 0;
 
   friend bool operator==(const ClusterTerms&, const ClusterTerms&) = default;
@@ -42,7 +42,7 @@ struct NodeCard {
   std::string address;
   std::string peer_address;
   std::string zone;
-  uint32_t feature_level = kFeatureLevel;  // Supported by the node's release (common/features.h).
+  uint32_t feature_level = kFeatureLevel;  // Its release's feature level (common/features.h).
 
   friend bool operator==(const NodeCard&, const NodeCard&) = default;
 };
@@ -71,7 +71,7 @@ struct Removed {
   friend bool operator==(const Removed&, const Removed&) = default;
 };
 
-// Numbered from 1, never reused.
+// Identifies a Job. Ids start at 1 and are never reused.
 using JobId = Id<struct JobIdTag, uint64_t>;
 
 enum class JobKind : uint8_t {
@@ -82,7 +82,7 @@ enum class JobKind : uint8_t {
   kRebalance = 5,
 };
 
-// There is no "blocked" state: why a job does not advance is derived from the groups' reports.
+// A job's state. There is no "blocked": why a job is stuck is derived from the groups' reports.
 enum class JobState : uint8_t { kRunning = 1, kAborting = 2, kDone = 3, kAborted = 4 };
 
 // A long-running change of the cluster.
@@ -119,25 +119,25 @@ struct Topology {
   uint32_t desired_replication = 0;
   uint32_t replication = 0;
 
-  // Whether keys are placed by their tags. Fixed at founding: true if all founders supported tags.
+  // Whether a key's tag picks its partition. Fixed at founding: true if all founders support tags.
   bool key_tags = false;
 
-  // A blank replica of a partition starts at this index, in term 0, and refuses request ids with a
-  // lower base. So no version or request id of an earlier cluster is valid here. Fixed at founding.
+  // Where a partition's blank replica starts its log, in term 0; fixed at founding. Request ids
+  // with a lower base index are refused, so an earlier cluster's versions and ids are invalid.
   Index first_index = 0;
 
-  std::vector<Member> members;  // In order of id.
+  std::vector<Member> members;  // The current members, in order of id.
 
-  // The desired replicas of each partition, the preferred owner first. The id is for a replica that
-  // has to be created, and is never reused. A replica that is already on the node, from an earlier
-  // placement, keeps its own id.
+  // The desired replicas of each partition, the preferred owner first. Each replica id is used only
+  // if the replica has to be created, and is never reused. A replica that is already on the node,
+  // from an earlier placement, keeps its own id.
   std::vector<std::vector<raft::ReplicaDescriptor>> ring;
 
   // The desired voters of the system group, in order of node id.
   std::vector<raft::ReplicaDescriptor> system_voters;
 
-  std::vector<Removed> removed;  // In order of removal.
-  std::vector<Job> jobs;         // In order of id. Only the latest ended jobs are kept.
+  std::vector<Removed> removed;  // Former members, in order of removal.
+  std::vector<Job> jobs;         // Unfinished jobs and the latest ended ones, in order of id.
 
   // The next ids to allocate. All ids in use are lower.
   NodeId next_node{1};
@@ -157,19 +157,19 @@ struct Topology {
   // is permitted. Use this form to compare a card with a member's.
   [[nodiscard]] NodeCard AsKept(NodeCard card) const;
 
-  // REQUIRES: partition < partitions().
+  // The replica that should lead `partition`. REQUIRES: partition < partitions().
   [[nodiscard]] const raft::ReplicaDescriptor& PreferredOwner(PartitionId partition) const;
 
-  // nullptr if there is no such member. While a wiped node's former entry is leaving, two members
-  // have the same name, and FindName() returns the newer.
+  // Look up a member; nullptr if there is none. While a wiped node is being replaced, its old and
+  // new identity are both members with the same name, and FindName() returns the new one.
   [[nodiscard]] const Member* Find(NodeId id) const;
   [[nodiscard]] const Member* Find(const Uuid& uuid) const;
   [[nodiscard]] const Member* FindName(std::string_view name) const;
 
-  // nullptr if no removed node had this UUID.
+  // The former member with this UUID; nullptr if there is none.
   [[nodiscard]] const Removed* FindRemoved(const Uuid& uuid) const;
 
-  // nullptr: no such job, or ended so long ago that it is forgotten.
+  // The job with this id; nullptr if there is none, or it ended so long ago that it was dropped.
   [[nodiscard]] const Job* FindJob(JobId id) const;
 
   // The unfinished job that includes `node`; nullptr if there is none.

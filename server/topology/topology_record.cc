@@ -18,7 +18,7 @@ namespace {
 constexpr uint8_t kTopologyFormat = 5;
 constexpr uint8_t kFormatWithoutFirstIndex = 4;
 constexpr uint8_t kFormatWithoutTags = 3;
-constexpr uint8_t kFormatWithoutLevels = 2;  // No feature levels in cards; the first release's.
+constexpr uint8_t kFormatWithoutLevels = 2;  // The first release's: NodeCards lack feature levels.
 
 void WriteReplica(ByteWriter& out, const raft::ReplicaDescriptor& replica) {
   out.U64(replica.id.value).U32(replica.node.value);

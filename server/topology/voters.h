@@ -1,9 +1,9 @@
-// Chooses the voters of the system group, spread over zones: all nodes of up to 3, 3 of up to 6,
-// and 5 of 7 or more. That tolerates the loss of one or two voters. More would be costly, because
-// each votes on every change of the topology and receives all reports of silent nodes.
+// Chooses the voters of the system group, spread over zones: every node in a cluster of up to 3, 3
+// voters for 4 to 6 nodes, and 5 for more. That tolerates losing one or two voters. More would be
+// costly: each votes on every topology change and receives all reports of silent nodes.
 //
-// A joining node can be a voter at once. The group's single value is copied quickly, while the
-// node's partitions may take hours, during which the group would lack a voter.
+// A joining node can be a voter at once. The system group holds only the topology, which is copied
+// quickly. Waiting for the node's partitions could leave the group short of a voter for hours.
 //
 // Pure. Threading: values.
 #pragma once

@@ -41,7 +41,7 @@ class PlanMaker {
     if (!failure_) failure_ = UsageFailure(std::move(message));
   }
 
-  // The value of `result`; nullopt, and a failure, if it is an error.
+  // Returns the value of `result`. If it is an error, records a usage failure and returns nullopt.
   template <typename T>
   std::optional<T> Check(std::string_view option, StatusOr<T> result) {
     if (result.ok()) return *std::move(result);
@@ -74,7 +74,7 @@ class PlanMaker {
     }
   }
 
-  // A whole number from `min` to `max`.
+  // Parses `option` as a whole number from `min` to `max`; nullopt if it is absent or invalid.
   std::optional<uint64_t> TakeNumber(std::string_view option, uint64_t min, uint64_t max) {
     const std::string* text = line_.Value(option);
     return text == nullptr ? std::nullopt : NumberIn(option, *text, min, max);

@@ -21,14 +21,14 @@ struct BenchPlan {
   load::Workload workload;
   load::RecordFormat::Options format{};
   uint64_t records = 100'000;
-  std::vector<size_t> callers = {16};  // A run each, in this order.
+  std::vector<size_t> callers = {16};  // The number of concurrent callers for each run, in order.
   bool pipelined = false;
-  std::optional<uint64_t> per_second{};  // nullopt: a closed loop.
+  std::optional<uint64_t> per_second{};  // The target rate; nullopt: as fast as answers come.
   Duration length = std::chrono::seconds(10);
   uint64_t seed = 1;
-  std::optional<std::chrono::milliseconds> ttl{};  // For the records that the runs write.
+  std::optional<std::chrono::milliseconds> ttl{};  // The TTL of the records that the runs write.
 
-  // The phases to run, in this order.
+  // Which phases to execute, in this order: write the records, measure, delete the records.
   bool loads = true;
   bool runs = true;
   bool cleans = false;

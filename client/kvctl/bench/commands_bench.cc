@@ -79,7 +79,7 @@ class Bencher {
     return plan_.cleans && !interruption_.asked() ? Clean() : Ok();
   }
 
-  // Adds all nodes to the endpoints, because the given one may be killed during the run.
+  // Connects, and adds all nodes as endpoints: the user's endpoint may be killed during the run.
   Result<> Connect() {
     KVD_RETURN_IF_ERROR(session_.Connect());
     const auto status = session_.cluster().GetStatus();
@@ -177,7 +177,7 @@ class Bencher {
                         .figures = run_->Look(),
                         .interrupted = interrupted,
                         .records_left = interrupted && plan_.cleans ? records_.count() : 0});
-    // After an interrupt, hanging operations are left to the exit of the process.
+    // After an interrupt, do not wait for hanging operations: they end when the process exits.
     if (!interrupted) run_.reset();
     return Ok();
   }
@@ -202,7 +202,7 @@ class Bencher {
   const Interruption interruption_;
   std::unique_ptr<load::Run> run_;
   std::vector<BenchResult> results_;
-  Duration took_{};  // Of the latest load or clean phase.
+  Duration took_{};  // The duration of the latest load or clean phase.
   bool cleaned_ = false;
 };
 

@@ -35,12 +35,12 @@ double Rate(uint64_t count, Duration elapsed) {
   return seconds > 0 ? static_cast<double>(count) / seconds : 0;
 }
 
-// Rounded to microseconds.
+// Converts `duration` to milliseconds, rounded to three decimal places.
 double FractionalMilliseconds(Duration duration) {
   return std::round(static_cast<double>(duration.count()) / 1000) / 1000;
 }
 
-// Without answers the latency is null, not 0.
+// Returns `latency` in milliseconds as JSON; null rather than 0 if no operation was answered.
 ordered_json Latency(const Outcomes& outcomes, Duration latency) {
   if (outcomes.answered() == 0) return nullptr;
   return FractionalMilliseconds(latency);

@@ -68,10 +68,10 @@ Result<T> FromOption(std::string_view option, StatusOr<T> parsed) {
   return UsageFailure("--" + std::string(option) + ": " + Message(parsed.status()));
 }
 
-// Passes every FILE and DIR of the line through machine::ResolveUserPath().
+// Passes every FILE and DIR value of the command line through machine::ResolveUserPath().
 Result<> ResolvePaths(CommandLine& line, std::string_view home);
 
-// Whether the line is a put that has no value yet.
+// Whether the command line is a put command that has no value yet.
 [[nodiscard]] bool LacksValue(const CommandLine& line);
 
 // The bytes of a KEY argument, decoded as --key-encoding says.

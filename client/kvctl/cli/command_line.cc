@@ -14,7 +14,7 @@
 namespace kvd::kvctl {
 namespace {
 
-// A command or option of another store, and the hint at its equivalent in kvctl.
+// A command or option name from another key-value store, and a hint at its equivalent in kvctl.
 struct Word {
   std::string_view word;
   std::string_view hint;
@@ -111,7 +111,7 @@ constexpr auto kOptionsElsewhere = std::to_array<Word>({
     {"--ex", kExpiryHint},
 });
 
-// "; did you mean ...", or nothing.
+// Returns "; " plus the hint that `elsewhere` has for `word`, or "" if it has none.
 std::string HintFor(std::string_view word, std::span<const Word> elsewhere) {
   const auto it = std::ranges::find(elsewhere, word, &Word::word);
   return it == elsewhere.end() ? "" : fmt::format("; {}", it->hint);
@@ -219,7 +219,7 @@ class Parser {
     return it == global_.end() ? nullptr : &*it;
   }
 
-  // Without "--", kvctl would take the options of the user's command for its own.
+  // A program to run must follow "--". Otherwise kvctl would take the program's options as its own.
   void CheckDashes() {
     if (line_.command == nullptr || !line_.command->runs_command) return;
     if (line_.arguments_before_dashes.value_or(line_.arguments.size()) <= 1) return;
@@ -263,7 +263,7 @@ class Parser {
   }
 
   const std::vector<std::string>& words_;
-  const std::span<const OptionSpec> global_{};  // Empty in an item of a batch.
+  const std::span<const OptionSpec> global_{};  // The global options; none for a batch item.
   size_t at_ = 0;
   CommandLine line_;
   std::optional<Failure> failure_;

@@ -18,18 +18,18 @@
 namespace kvd::kvctl {
 
 struct CommandLine {
-  const CommandSpec* command = nullptr;  // Null: none was named.
-  std::vector<std::string> arguments;    // After the command.
+  const CommandSpec* command = nullptr;  // The kvctl command; null if none was named.
+  std::vector<std::string> arguments;    // The non-option words after the command's name.
 
-  // By name; a flag's value is empty. Global options and the command's own.
+  // The values of the given options, global and command-specific, by name. A flag's value is empty.
   std::map<std::string, std::string, std::less<>> options;
-
-  std::optional<size_t> arguments_before_dashes{};  // nullopt: there was no "--".
-  bool resumes_shell = false;  // The process was restarted after Ctrl-C in a shell.
+  // The number of arguments that preceded "--"; nullopt: there was no "--".
+  std::optional<size_t> arguments_before_dashes{};
+  bool resumes_shell = false;  // The process was restarted after Ctrl-C in kvctl shell.
 
   [[nodiscard]] bool Has(std::string_view option) const { return options.contains(option); }
 
-  // Null if it was not given.
+  // Returns the value of `option`, or null if the option was not given.
   [[nodiscard]] const std::string* Value(std::string_view option) const;
 
   [[nodiscard]] bool WantsHelp() const { return Has("help"); }
@@ -43,7 +43,7 @@ Result<CommandLine> ParseCommandLine(const std::vector<std::string>& words);
 // As ParseCommandLine(), for an item of a batch. An item has no global options.
 Result<CommandLine> ParseItemLine(const std::vector<std::string>& words, const CommandSpec& item);
 
-// Suggests a command. `next` is the following word: other stores have commands of two words.
+// The error for unknown command `word`, with a suggestion. `next`: the word after it, if any.
 [[nodiscard]] Failure UnknownCommand(const std::string& word, const std::string& next = {});
 
 // Whether the words ask for JSON output. Works also for words that do not parse.

@@ -39,7 +39,7 @@ std::optional<Contexts> Parse(const std::string& text) {
   return contexts;
 }
 
-// Follows the XDG Base Directory Specification.
+// The path of kvctl's `file` by the XDG Base Directory Specification; empty if no folder is set.
 std::string FileAt(const Variables& environment, std::string_view variable,
                    std::string_view in_home, std::string_view file) {
   const std::string folder = environment(variable).value_or("");

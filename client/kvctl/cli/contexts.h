@@ -20,19 +20,19 @@ inline constexpr std::array<std::string_view, 6> kContextOptions = {
     "endpoints", "cluster-file", "cacert", "cert", "key", "insecure"};
 
 struct Contexts {
-  // By name, without dashes; the value of insecure is empty.
+  // The options of one context: value by option name (no dashes). "insecure" has an empty value.
   using Options = std::map<std::string, std::string, std::less<>>;
 
-  std::string current;  // The default context; empty: none.
+  std::string current;  // The name of the default context; empty if there is no default.
   std::map<std::string, Options, std::less<>> saved;
 };
 
-// The paths of the contexts and of the shell's history; empty if the environment names no home.
+// Variables looks up environment variables. The two paths below are empty if no home folder is set.
 using Variables = std::function<std::optional<std::string>(std::string_view name)>;
 [[nodiscard]] std::string ContextsFile(const Variables& environment);
 [[nodiscard]] std::string HistoryFile(const Variables& environment);
 
-// A missing file means no contexts. Errors name the file and say what to do.
+// Reads the saved contexts; a missing file means none. Errors name the file and say what to do.
 [[nodiscard]] StatusOr<Contexts> LoadContexts(const std::string& file);
 
 // Replaces the file atomically, and creates missing folders.

@@ -12,21 +12,21 @@ namespace kvd::kvctl {
 
 enum class ExitCode : int {
   kDone = 0,
-  kError = 1,           // A server's fault, a local file.
+  kError = 1,           // Any other error, such as a server fault or a local I/O error.
   kUsage = 2,           //
   kNotFound = 3,        // The key, node, job or backup does not exist.
-  kNotWritten = 4,      // A condition failed.
+  kNotWritten = 4,      // Nothing was written: a condition failed, or a lock is held.
   kUnreachable = 5,     // No node was reached; nothing was sent.
   kRefused = 6,         // Refused for now; nothing was applied.
-  kOutcomeUnknown = 7,  // Writes only.
+  kOutcomeUnknown = 7,  // A write may or may not have been applied.
   kNotPermitted = 8,    //
-  kLimit = 9,           // Size, overload, disk full.
-  kUnsafe = 10,         // A change refused because it is unsafe.
+  kLimit = 9,           // A size limit was exceeded, a node is overloaded, or a disk is full.
+  kUnsafe = 10,         // A change of the cluster was refused as unsafe.
   kDamaged = 11,        //
-  kDegraded = 12,       // The cluster is not healthy; a job was aborted.
+  kDegraded = 12,       // Unhealthy cluster, aborted job, lost lock, or not done in time.
 };
 
-// For help pages, in order of code.
+// An exit code and its description in the help. ExitCodeMeanings() lists them by ascending code.
 struct ExitCodeMeaning {
   ExitCode code = ExitCode::kDone;
   std::string_view text;

@@ -35,7 +35,7 @@ std::string ReasonOf(const client::Error& error) {
   return "INTERNAL";
 }
 
-// The metadata that the protocol defines as numbers; an owner called "7" stays a string.
+// Whether the protocol defines this metadata field as a number. A node named "7" stays a string.
 bool IsNumeric(const std::string& field) {
   constexpr std::array kFields = {
       "actual_version", "base",      "column",    "done_below",   "epoch",   "job",         "limit",

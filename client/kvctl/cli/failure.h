@@ -16,8 +16,8 @@ namespace kvd::kvctl {
 
 struct Failure {
   ExitCode exit_code = ExitCode::kError;
-  std::string reason{};   // "VALUE_TOO_LARGE", "NOT_FOUND"; stable. Empty: nothing is printed.
-  std::string message{};  // One sentence.
+  std::string reason{};   // A stable error name, such as "NOT_FOUND". Empty: print nothing.
+  std::string message{};  // What went wrong, in one sentence.
   std::map<std::string, std::string> metadata{};
 };
 
@@ -28,22 +28,22 @@ struct Failure {
 
 [[nodiscard]] Failure WithSuffix(Failure failure, std::string_view suffix);
 
-// Adds the script's line number to message and metadata. Line 0 means that there is no script.
+// Adds to the failure the line of the `kvctl shell` script that caused it. Line 0: no script.
 [[nodiscard]] Failure InScript(Failure failure, uint64_t line);
 
-// --timeout ended a command that has no time limit by default.
+// The failure of a command that has no time limit by default, but was ended by --timeout.
 [[nodiscard]] Failure NotDoneInTime();
 
-// Says which condition of `wanted` does not hold for a key at version `actual`; 0 is "absent".
-// `done` is what did not happen: "written".
+// The failure of a conditional write: which condition of `wanted` does not hold for the key at
+// version `actual` (0: absent). `done` is the verb for "not ...", such as "written" or "deleted".
 [[nodiscard]] Failure NotWritten(std::string_view done, std::string_view key,
                                  const client::WriteOptions& wanted, Version actual);
 
-// "kvctl: ..." and a newline, control characters escaped; the prefix red if `colour`.
+// Formats a failure as the line "kvctl: MESSAGE", control characters escaped. `colour`: red prefix.
 [[nodiscard]] std::string FailureText(const Failure& failure, bool colour);
 
-// {"error":{"reason":...,"message":...,"exit_code":...}} and a newline; metadata become fields,
-// numbers where they are numbers.
+// Formats a failure as a line {"error":{"reason":...,"message":...,"exit_code":...}}. Metadata
+// entries become further fields, as JSON numbers if the protocol defines them as numeric.
 [[nodiscard]] std::string FailureJson(const Failure& failure);
 
 // {"warning":{"reason":...,"message":...}} and a newline.

@@ -17,13 +17,13 @@ class Session;
 struct CommandLine;
 
 struct OptionSpec {
-  std::string_view name;     // Without the dashes.
-  char letter = 0;           // 0: none.
-  std::string_view value{};  // The name of its value; empty: it takes none.
+  std::string_view name;     // The long name, without the dashes.
+  char letter = 0;           // The short name, such as 'o' for -o; 0 if the option has none.
+  std::string_view value{};  // The placeholder for its value, such as FORMAT; empty: no value.
   std::string_view environment{};
-  std::string_view text{};     // For the help, one line.
+  std::string_view text{};     // The one-line description in the help.
   bool appends = false;        // Repeated values are joined by commas.
-  std::string_view choices{};  // As CommandSpec::choices; empty: `value` is used.
+  std::string_view choices{};  // Completions, as in CommandSpec::choices; empty: use `value`.
   bool once = false;           // Repeating the option is an error.
 };
 
@@ -31,16 +31,16 @@ struct CommandSpec {
   static constexpr size_t kAnyNumber = 1'000'000;
 
   std::string_view name;
-  Result<> (*run)(Session&, const CommandLine&) = nullptr;  // Null for an item of a batch.
-  std::string_view alias{};                                 // Hidden; empty: none.
-  std::string_view usage{};                                 // After the name.
-  std::string_view text{};                                  // One line, for the list of commands.
-  std::string_view more{};                                  // Further lines, for its own help.
+  Result<> (*run)(Session&, const CommandLine&) = nullptr;  // Runs it; null for a batch item.
+  std::string_view alias{};                                 // A second, hidden name; may be empty.
+  std::string_view usage{};                                 // The usage line, after the name.
+  std::string_view text{};                                  // A one-line summary for the help.
+  std::string_view more{};                                  // Details for the command's help page.
   std::vector<std::string_view> examples{};
   size_t min_arguments = 0;
   size_t max_arguments = 0;
-  std::string_view instead_of_arguments{};  // An option with which no argument is needed.
-  bool takes_numbers = false;               // After the first argument, -5 is an argument too.
+  std::string_view instead_of_arguments{};  // An option that makes the arguments optional.
+  bool takes_numbers = false;               // A later argument may be a negative number: -5.
   bool runs_command = false;                // The arguments after the first must follow "--".
   bool prints_bytes = false;  // The command has the output formats raw, hex and base64.
 
@@ -50,16 +50,16 @@ struct CommandSpec {
   std::string_view choices{};
   std::vector<OptionSpec> options{};
 
-  std::string_view group{};  // Its heading in the help.
+  std::string_view group{};  // The heading under which the help lists the command.
 };
 
 // The options that every command takes, anywhere on the command line.
 [[nodiscard]] std::span<const OptionSpec> GlobalOptions();
 
-// In the order of the help. Defined in run.cc, which may include every sub-folder.
+// All commands, in the order of the help. Defined in run.cc, which may include every sub-folder.
 [[nodiscard]] std::span<const CommandSpec> Commands();
 
-// By name or alias; null if there is none.
+// Finds a command by its name or alias; null if there is no such command.
 [[nodiscard]] const CommandSpec* FindCommand(std::string_view name);
 
 }  // namespace kvd::kvctl

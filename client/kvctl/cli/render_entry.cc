@@ -20,7 +20,7 @@ int64_t MillisecondsRoundedUp(Duration duration) {
   return std::chrono::ceil<std::chrono::milliseconds>(duration).count();
 }
 
-// Further lines of a value are indented, so that none looks like a field.
+// Formats a value for RenderMeta(). Later lines are indented, so that none looks like a field.
 std::string ShowValue(std::string_view value, Format format) {
   if (format == Format::kHex) return formats::ToHex(value);
   if (format == Format::kBase64) return formats::ToBase64(value);

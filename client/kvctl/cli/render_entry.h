@@ -13,15 +13,15 @@
 
 namespace kvd::kvctl {
 
-// Text and raw are the bytes themselves; text gets a newline if `as_line`. Hex and base64 always
-// end in a newline.
+// Formats a value for output. The formats text and raw give the unchanged bytes, and text adds a
+// newline if `as_line`. Hex and base64 always end in a newline.
 [[nodiscard]] std::string RenderValue(std::string_view value, Format format, bool as_line);
 
-// The fields of an entry, a line each. The value is left out if it is nullopt.
+// A key with its value and metadata. RenderMeta() prints a line per field, but no missing value.
 struct EntryView {
   std::string_view key;
   std::optional<std::string_view> value;
-  std::optional<Version> version;  // nullopt: the key is absent, the value a default.
+  std::optional<Version> version;  // nullopt: the key is absent, and `value` is a default.
   std::optional<Duration> stale_by;
   const client::Served& served;
   std::optional<client::Expires> expires{};
@@ -31,13 +31,13 @@ struct EntryView {
 // {"key":...,"value":...,"encoding":...,"version":...,"partition":...,"owner":...}
 [[nodiscard]] std::string EntryJson(const EntryView& entry);
 
-// The answer of an operation on one key, as a line: the key and its encoding, `fields`, the expiry
-// time, the partition and its owner.
+// The result of an operation on one key as a line of JSON: the key and its encoding, `fields`, the
+// expiry time, the partition and its owner node.
 [[nodiscard]] std::string KeyJson(std::string_view key, const nlohmann::ordered_json& fields,
                                   const client::Served& served,
                                   const std::optional<client::Expires>& expires = {});
 
-// {FLAG:true,"version":...}, or {FLAG:false} without a version.
+// Returns {`flag`:true,"version":...}, or {`flag`:false} if `version` is nullopt.
 [[nodiscard]] nlohmann::ordered_json FlagAndVersion(std::string_view flag,
                                                     std::optional<Version> version);
 
@@ -47,7 +47,7 @@ struct EntryView {
 void AddExpires(nlohmann::ordered_json& object, const std::optional<client::Expires>& expires);
 void AddServed(nlohmann::ordered_json& object, const client::Served& served);
 
-// A key for a labelled field: unchanged if it is printable, else quoted and escaped.
+// Formats a key for a line such as "key  NAME": unchanged if printable, else quoted and escaped.
 [[nodiscard]] std::string KeyInField(std::string_view key);
 
 // A key for a message: always quoted, and escaped if it is not printable.

@@ -16,11 +16,11 @@
 
 namespace kvd::kvctl {
 
-// Result<> has no value.
+// Either a T or a Failure. Result<> is for functions that return nothing on success.
 template <typename T = std::monostate>
 class [[nodiscard]] Result {
  public:
-  // All implicit, so that a function can return any of them.
+  // The constructors are implicit, so that a function can return a value or an error directly.
   Result(T value) : held_(std::in_place_index<0>, std::move(value)) {}
   Result(Failure failure) : held_(std::in_place_index<1>, std::move(failure)) {}
   Result(const client::Error& error) : Result(FromError(error)) {}
@@ -30,7 +30,7 @@ class [[nodiscard]] Result {
   [[nodiscard]] bool ok() const { return held_.index() == 0; }
   [[nodiscard]] ExitCode exit_code() const { return ok() ? ExitCode::kDone : status().exit_code; }
 
-  // Named as in StatusOr, for KVD_ASSIGN_OR_RETURN. REQUIRES: !ok().
+  // The failure. Named as in StatusOr, so that KVD_ASSIGN_OR_RETURN works. REQUIRES: !ok().
   [[nodiscard]] const Failure& status() const { return std::get<1>(held_); }
 
   // REQUIRES: ok().

@@ -25,8 +25,8 @@ bool IsLoopback(const std::string& address) {
   return at.ok() && at->is_loopback();
 }
 
-// Whether an endpoint leads to a node's own loopback port. Behind a tunnel, the loopback addresses
-// of a cluster would name other servers on this machine.
+// Whether the cluster runs on this machine: a loopback endpoint has the port of one of its nodes.
+// Through a tunnel, the loopback addresses that nodes advertise would lead to unrelated servers.
 bool IsOnThisMachine(const client::ClusterStatus& status, const client::Options& options) {
   const auto port_of = [](const std::string& at) { return at.substr(at.rfind(':') + 1); };
   return std::ranges::any_of(status.nodes, [&](const client::NodeStatus& node) {
@@ -97,7 +97,7 @@ std::optional<Duration> Session::TimeLeft() const {
   const Duration timeout = settings_.client.timeout;
   if (!limited_ || timeout == Duration::zero()) return std::nullopt;
   const Duration spent = std::chrono::steady_clock::now() - started_at_;
-  // Zero would mean "no limit".
+  // At least 1 ms, because callers pass this on as a timeout, where zero means "no limit".
   return std::max<Duration>(timeout - spent, std::chrono::milliseconds(1));
 }
 
@@ -109,7 +109,7 @@ bool Session::IsOutOfTime() const {
 
 Result<> Session::Print(std::string_view result, std::string_view done) {
   if (shell_ != nullptr && std::exchange(shell_->is_after_value, false)) {
-    (void)console_.WriteOut("\n").ok();  // Else the next write fails too.
+    (void)console_.WriteOut("\n").ok();  // An error recurs, and is reported, below.
   }
   const bool escapes = json() && console_.out_is_terminal();
   const Status written = console_.WriteOut(escapes ? JsonOnTerminal(result) : result);

@@ -24,7 +24,7 @@ namespace kvd::kvctl {
 // Whether both options connect to the same endpoints in the same way.
 [[nodiscard]] bool AreSame(const client::Options& a, const client::Options& b);
 
-// A client::Client or client::Pipeline that is opened anew only if the options have changed.
+// Caches a client::Client or client::Pipeline, and reopens it only if the options have changed.
 template <typename Connection>
 class Kept {
  public:
@@ -41,18 +41,18 @@ class Kept {
   std::shared_ptr<Connection> connection_;
 };
 
-// What the commands of one shell share.
+// The state that all commands run by one `kvctl shell` share.
 struct ShellState {
   Kept<client::Client> client;
   Kept<client::Pipeline> pipeline;
 
-  // The last output was the value of a key, without a newline. The next output starts with one.
+  // Whether the last output was a value without a final newline. The next output then adds one.
   bool is_after_value = false;
 
-  // A command took the rest of standard input as its value. No commands follow in it.
+  // Whether a command claimed the rest of standard input as data, so no more commands are read.
   bool input_is_taken = false;
 
-  uint64_t script_line = 0;  // Where the running command begins; 0: no script.
+  uint64_t script_line = 0;  // The script line on which the running command begins; 0: no script.
 };
 
 struct FailureStyle {
@@ -60,12 +60,12 @@ struct FailureStyle {
   bool colour = false;
 };
 
-// Prints on standard error. Session::Report() calls it; run.cc does before there is a session.
+// Prints a failure on standard error. Used by Session::Report(), and before a session exists.
 void ReportFailure(Console& console, const Failure& failure, FailureStyle style);
 
 class Session;
 
-// Runs instead of the command that a command line names.
+// A function to run with a command line's settings, in place of the command that the line names.
 using Work = std::function<Result<>(Session&)>;
 
 // Runs one command line of a shell in this process and prints its failure. `work` may be empty.
@@ -74,8 +74,8 @@ using Launcher = std::function<ExitCode(ShellState& shell, const std::vector<std
 
 class Session {
  public:
-  // The command's timeout starts now. `shell`: the shell that runs the command; null if there is
-  // none.
+  // Starts the command's timeout. `shell` is the state of the `kvctl shell` that runs the command,
+  // or null outside a shell.
   Session(Settings settings, Console& console, ShellState* shell = nullptr, Launcher launcher = {});
 
   [[nodiscard]] const Settings& settings() const { return settings_; }
@@ -89,7 +89,7 @@ class Session {
   // REQUIRES: Connect() has succeeded.
   [[nodiscard]] const client::Client& cluster() const { return *client_; }
 
-  // For operations that are sent together. The session, or its shell, owns the pipeline.
+  // Opens a pipeline, for sending many operations at once. The session or its shell owns it.
   Result<client::Pipeline*> OpenPipeline();
 
   // Adds the nodes in `status` to the endpoints of cluster(), because the current endpoint may
@@ -102,7 +102,7 @@ class Session {
   // Restarts the command's timeout, so that waiting for input does not count.
   void StartClock() { started_at_ = std::chrono::steady_clock::now(); }
 
-  // Removes the command's time limit unless a timeout was given. Each call keeps the default one.
+  // Removes the overall time limit unless the user set one. Each RPC keeps the default timeout.
   void LiftDefaultTimeout() { limited_ = settings_.timeout_given; }
 
   // Removes the command's time limit even if a timeout was given.
@@ -112,8 +112,8 @@ class Session {
   [[nodiscard]] std::optional<Duration> TimeLeft() const;
   [[nodiscard]] bool IsOutOfTime() const;
 
-  // Writes to standard output. If that fails, the message ends in `done`, which says what has been
-  // done nevertheless ("the value was written"). A closed pipe is a failure without a message.
+  // Writes to standard output. On failure the error message ends in `done`, which says what took
+  // effect anyway ("the value was written"). A closed pipe is a failure without a message.
   Result<> Print(std::string_view result, std::string_view done = {});
   Result<> PrintUnlessQuiet(std::string_view result, std::string_view done = {}) {
     return settings_.quiet ? Ok() : Print(result, done);
@@ -161,7 +161,7 @@ class Session {
   ShellState* const shell_;
   const Launcher launcher_;
   std::shared_ptr<const client::Client> client_;
-  Kept<client::Pipeline> pipeline_;  // Outside a shell.
+  Kept<client::Pipeline> pipeline_;  // Used only outside a shell; a shell has its own pipeline.
 };
 
 }  // namespace kvd::kvctl

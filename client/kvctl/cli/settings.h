@@ -21,8 +21,8 @@ namespace kvd::kvctl {
 enum class Format : uint8_t { kText, kJson, kTable, kRaw, kHex, kBase64 };
 
 struct Settings {
-  client::Options client;      // Its timeout is that of the whole command.
-  bool timeout_given = false;  // Only a given timeout limits long-running commands.
+  client::Options client;      // Connection options. The timeout covers the whole command.
+  bool timeout_given = false;  // The user set a timeout; only then does it limit long commands.
   Format output = Format::kText;
   bool out_colour = false;
   bool err_colour = false;
@@ -30,29 +30,29 @@ struct Settings {
   bool verbose = false;
   bool yes = false;           // --yes: no confirmation is needed.
   bool on_terminal = false;   // Standard input and output are terminals.
-  bool may_ask = false;       // Questions are allowed.
+  bool may_ask = false;       // kvctl may prompt the user for confirmation.
   bool animated = false;      // Lines on standard error may be redrawn.
-  std::string asked_by;       // USER@HOST, as jobs show it: at most 128 bytes.
-  std::string home;           // Empty: HOME is not set.
-  std::string contexts_file;  // Empty: the environment names no home.
-  std::string history_file;   // Of `kvctl shell`; empty as above.
+  std::string asked_by;       // USER@HOST, shown as the requester of jobs; at most 128 bytes.
+  std::string home;           // The value of $HOME; empty if it is not set.
+  std::string contexts_file;  // The path of the saved contexts; empty if no home folder is set.
+  std::string history_file;   // The path of the shell's history; empty if no home folder is set.
 };
 
 // The facts about the process that settings depend on.
 struct Surroundings {
-  // An environment variable; nullopt if it is not set.
+  // Looks up an environment variable; returns nullopt if it is not set.
   std::function<std::optional<std::string>(std::string_view name)> environment;
   bool in_is_terminal = false;
   bool out_is_terminal = false;
   bool err_is_terminal = false;
   std::string host{};  // The host name.
 
-  // Returns the path to use for the file name -; see FileOfStandardInput().
+  // Returns a path to use when a file option is "-" (standard input); see FileOfStandardInput().
   std::function<StatusOr<std::string>()> input_file{};
 };
 
-// Fails with a usage error that names the flag or variable. A format from the environment that the
-// command does not have is ignored, one from a flag is an error.
+// Builds the settings, or fails with a usage error naming the flag or variable. An output format
+// that the command lacks is ignored if it comes from the environment, and an error if from a flag.
 Result<Settings> MakeSettings(const CommandLine& line, const Surroundings& around);
 
 }  // namespace kvd::kvctl

@@ -20,7 +20,7 @@ struct TtlUnit {
   std::chrono::milliseconds length;
 };
 
-// "ms" stands before "m", with which it begins.
+// The units of a TTL. "ms" must precede "m", because units are matched by prefix.
 constexpr auto kTtlUnits = std::to_array<TtlUnit>({
     {"ms", std::chrono::milliseconds(1)},
     {"s", std::chrono::seconds(1)},

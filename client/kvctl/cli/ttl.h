@@ -12,11 +12,11 @@
 
 namespace kvd::kvctl {
 
-// Numbers with the units ms, s, m, h, d, w and y (365.25 days): "30s", "1.5h", "3d 4h". The sum is
-// 1 ms to 100 years.
+// Parses a sum of numbers with the units ms, s, m, h, d, w and y (365.25 days): "30s", "1.5h",
+// "3d 4h". The total must be between 1 ms and 100 years.
 [[nodiscard]] StatusOr<std::chrono::milliseconds> ParseTtl(std::string_view text);
 
-// "2030-01-31T12:00:00Z", or with an offset such as +01:00. After 1970.
+// Parses "2030-01-31T12:00:00Z", or the same with an offset such as +01:00. Must be after 1970.
 [[nodiscard]] StatusOr<UnixMillis> ParseTimestamp(const std::string& text);
 
 // "2030-01-31T12:00:00Z".

@@ -43,10 +43,10 @@ using client::Job;
 
 constexpr Duration kAskAgainEvery = std::chrono::milliseconds(500);
 
-// A new node gets several addresses for --join, in case one node stops.
+// How many addresses the suggested --join option lists: several, in case one node stops.
 constexpr size_t kNodesToJoin = 3;
 
-// Empty if it was not given.
+// The value of `option`; empty if the option was not given.
 std::string TextOf(const CommandLine& line, std::string_view option) {
   const std::string* value = line.Value(option);
   return value == nullptr ? "" : *value;
@@ -105,7 +105,7 @@ class Changer {
  private:
   [[nodiscard]] client::Admin admin() { return client::Admin(session_.cluster()); }
 
-  // remove needs no --yes: it is confirmed by the name of the node.
+  // Whether no prompt is needed: --yes was given, or this is remove, confirmed by the node's name.
   [[nodiscard]] bool consented() const {
     return session_.settings().yes || std::holds_alternative<client::Remove>(change_);
   }
@@ -187,7 +187,7 @@ class Changer {
                                {.timeout = timeout, .asked_by = session_.settings().asked_by});
   }
 
-  // Repeats the request until the new node has contacted the cluster.
+  // Repeats the request for the change until the new node has contacted the cluster.
   Result<> AwaitCallIn(Job job, const std::string& how) {
     const LastWords words(fmt::format("{}kvctl: interrupted; it has not begun\n",
                                       session_.settings().animated ? "\n" : ""));

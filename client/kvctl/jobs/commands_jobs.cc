@@ -87,7 +87,7 @@ Result<> Abort(Session& session, uint64_t number, bool watch) {
   return ShowAborted(session, job, watch);
 }
 
-// Finds jobs by the name of a node. A job has no id until its new node has contacted the cluster.
+// Runs `jobs --node`. A job has no id to select it by until its new node has contacted the cluster.
 Result<> OfNode(Session& session, const std::string& node, bool watch, bool abort) {
   const Admin admin(session.cluster());
   auto jobs = admin.ListJobs(std::nullopt, {.timeout = session.TimeLeft()});

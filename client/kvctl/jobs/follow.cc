@@ -20,7 +20,7 @@ using client::Job;
 using client::JobState;
 
 std::string DetachedText(const Session& session, const Job& job) {
-  // The cursor is at the end of a line that is redrawn.
+  // On a terminal the cursor is at the end of the progress line, so begin a new line.
   return fmt::format("{}kvctl: detached; the job goes on: kvctl jobs {}\n",
                      session.settings().animated ? "\n" : "", job.id);
 }

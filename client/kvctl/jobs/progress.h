@@ -14,11 +14,11 @@ namespace kvd::kvctl {
 
 class Milestones {
  public:
-  // A new line is due after this much time or progress since the last line.
+  // A new progress line is due after this much time, or this much progress, since the last one.
   static constexpr Duration kEvery = std::chrono::seconds(5);
   static constexpr uint64_t kStepPercent = 10;
 
-  // Returns whether a line is due. The first poll always prints one.
+  // Returns whether a progress line should be printed now. Always true for the first poll.
   [[nodiscard]] bool OnPoll(uint64_t percent, Duration now);
 
   // Makes a line due at the next poll.
@@ -51,22 +51,22 @@ class Speedometer {
 // Remembers the polls of one job.
 class JobTracker {
  public:
-  // Returns whether a line is due: after a change of state, or as Milestones decides.
+  // Returns whether to print a progress line: if the job's state changed, or if Milestones says so.
   [[nodiscard]] bool OnPoll(const client::Job& job, Duration now);
 
   // The age of the job at the last poll. A node reports the age only since it became leader, and
   // none for an ended job, so this is the largest age that any poll implies.
   [[nodiscard]] Duration age() const { return age_; }
 
-  // The last poll in which the job was running or waiting, if any. After an abort, the counts of a
-  // job describe the undo instead.
+  // The job as last seen running or waiting, if ever. It is kept because after an abort the job's
+  // counters describe the rollback instead.
   [[nodiscard]] const std::optional<client::Job>& forward() const { return forward_; }
 
  private:
   Milestones milestones_;
-  std::optional<client::JobState> state_;  // At the last poll.
+  std::optional<client::JobState> state_;  // The job's state at the last poll.
   std::optional<client::Job> forward_;
-  std::optional<Duration> born_at_;  // Negative if the job began before the first poll.
+  std::optional<Duration> born_at_;  // When the job began; negative if before the first poll.
   Duration age_{};
 };
 

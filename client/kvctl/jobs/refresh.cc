@@ -10,7 +10,7 @@
 namespace kvd::kvctl {
 namespace {
 
-// Each line replaces the one that was there, so that nothing flickers.
+// Adds escape codes so that `page` overwrites the screen line by line, which avoids flicker.
 std::string InPlace(const std::string& page, bool first) {
   std::string out = first ? "\x1b[H\x1b[2J" : "\x1b[H";
   for (const char c : page) {
@@ -55,7 +55,7 @@ Frame Described(const Session& session, const client::Error& error) {
           .result = ExitWith(failure.exit_code)};
 }
 
-// Returns false if the user pressed q.
+// Waits for `interval`, or until the command times out. Returns false if the user pressed q.
 bool AwaitNextPoll(Session& session, Duration interval) {
   if (!session.settings().on_terminal) {
     Rest(session, interval);

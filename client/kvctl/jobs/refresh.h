@@ -15,9 +15,9 @@
 namespace kvd::kvctl {
 
 struct Frame {
-  std::string page{};      // Empty: there is nothing to show this time.
-  std::string state{};     // Changes when more than the figures of the page changes.
-  Result<> result = Ok();  // Of the command, if it ends after this page.
+  std::string page{};      // The text to show; empty if there is nothing to show this time.
+  std::string state{};     // A summary of `page`; if it changes, the page is printed at once.
+  Result<> result = Ok();  // The command's result if it ends after this page.
   bool is_last = false;
   std::optional<client::Error> error{};  // Set instead of `page` if the poll failed.
 };

@@ -53,8 +53,8 @@ std::string LeftOf(const Job& job) {
   return job.has_ended() || !job.left ? std::string() : FormatClock(*job.left);
 }
 
-// The text after the title: figures while the job runs, else also its state and reason. An aborted
-// job has no figures, because its counts describe the undo.
+// The text after a job's title: its progress, plus its state and reason unless it is running. An
+// aborted job shows no progress, because its counters describe the rollback.
 std::string Figures(const Job& job) {
   if (job.state == JobState::kAborted) return " aborted";
   std::string out = fmt::format("{:>3}%  {} replicas", PercentDone(job), CopiesOf(job));
@@ -83,7 +83,7 @@ Tint JobTint(JobState state) {
 }
 
 std::vector<Table::Cell> RowOf(const Job& job) {
-  // The counts of an aborted job describe the undo, so they are not shown.
+  // The counters of an aborted job describe its rollback, so they are not shown.
   const bool counts = job.id != 0 && job.state != JobState::kAborted;
   return {{job.id == 0 ? "" : std::to_string(job.id)},
           {std::string(client::JobKindName(job.kind))},

@@ -22,7 +22,7 @@ using nlohmann::ordered_json;
 using Exposure = Plan::Exposure;
 using Side = Plan::Side;
 
-// A list names this many items and counts the others.
+// List() names at most this many items, and abbreviates the rest as "and N more".
 constexpr size_t kMostNamed = 6;
 
 std::string List(const std::vector<std::string>& items, std::string_view separator) {
@@ -36,7 +36,7 @@ std::string InZone(const std::string& zone) {
   return zone.empty() ? "" : fmt::format(" (zone {})", Visible(zone));
 }
 
-// "add n4 (zone rack-d) to cluster demo".
+// Describes a change in words, such as "add n4 (zone rack-d) to cluster demo".
 struct ToSentence {
   std::string cluster;
 
@@ -69,7 +69,7 @@ std::string Head(const client::Change& change, const Plan& plan, std::string_vie
 
 using Counts = std::map<std::string, uint64_t>;
 
-// "64 from each of n1, n2, n3"; "64 from n1, 62 from n2".
+// Formats replica counts by node: "64 from each of n1, n2, n3", or "64 from n1, 62 from n2".
 std::string Spread(const Counts& counts, std::string_view word) {
   std::vector<std::string> names;
   std::vector<std::string> each;
@@ -107,7 +107,7 @@ std::string Moves(const Plan& plan) {
                      plan.minimum_copies);
 }
 
-// "192", or "190 to 193".
+// The lowest and highest value of `member` among the nodes: "190 to 193", or "192" if equal.
 std::string Range(const Side& side, uint32_t Plan::Share::*member) {
   const auto [least, most] = std::ranges::minmax_element(side.shares, {}, member);
   const uint32_t low = (*least).*member;

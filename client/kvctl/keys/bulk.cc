@@ -18,7 +18,7 @@ constexpr Duration kBulkTimeout = std::chrono::seconds(30);
 constexpr Duration kPageTimeout = std::chrono::seconds(5);
 constexpr Duration kBulkInterval = std::chrono::milliseconds(100);
 
-// A walk uses the same short timeout for every page, so transient errors are retried here.
+// Fetches the next page. `walk` uses a short timeout per page, so this retries transient errors.
 client::Result<std::optional<client::ScanPage>> AwaitPage(const Session& session,
                                                           client::PartitionWalk& walk) {
   const auto asked_at = std::chrono::steady_clock::now();

@@ -1,5 +1,5 @@
-// What the commands over many keys share: their timeouts, their progress, and the walk over all
-// partitions.
+// What the commands that process many keys share: timeouts, the progress display, and the scan of
+// all partitions.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -20,12 +20,12 @@
 
 namespace kvd::kvctl {
 
-// For one page or one write: what is left of --timeout, or else time for several failovers.
+// The timeout of one scan page or write: the rest of --timeout, or else time for several failovers.
 [[nodiscard]] std::optional<Duration> BulkTimeout(const Session& session);
 
 [[nodiscard]] UnixMillis WallClockNow();
 
-// kDeadlineExceeded once --timeout is over.
+// Returns kDeadlineExceeded if the command's --timeout has passed, else OK.
 [[nodiscard]] Status CheckTimeLeft(const Session& session);
 
 // Prints what a command has done. --quiet leaves out text, but not JSON.
@@ -37,17 +37,17 @@ Result<> PrintSummary(Session& session, std::string_view summary);
 // Shows progress on standard error after the first second. The destructor erases the line.
 class BulkProgress {
  public:
-  // An empty title shows nothing.
+  // With an empty `title`, no progress is shown.
   BulkProgress(Session& session, std::string_view title);
   ~BulkProgress() { line_.Erase(); }
   BulkProgress(const BulkProgress&) = delete;
   BulkProgress& operator=(const BulkProgress&) = delete;
 
-  // `done` of `total` is in any unit. A total of 0 is unknown. With `bytes`, it shows their rate
-  // and the time left.
+  // Shows that `keys` keys, and `done` of `total` (in any unit; total 0: unknown), are processed.
+  // If `bytes` is given, shows bytes per second and the remaining time.
   void Show(uint64_t keys, uint64_t done, uint64_t total, std::optional<uint64_t> bytes = {});
 
-  // Call it before printing another line.
+  // Erases the progress line. Call this before printing anything else.
   void Erase() { line_.Erase(); }
 
  private:
@@ -60,13 +60,13 @@ class BulkProgress {
   Speedometer speedometer_;
 };
 
-// For LastWords: "kvctl: interrupted; `advice`", in place of a line of progress.
+// The text "kvctl: interrupted; `advice`" for LastWords. It overwrites any progress line.
 [[nodiscard]] std::string InterruptedText(const Session& session, std::string_view advice);
 
-// After no key was found: a hint if the prefix looks like a pattern.
+// Prints a hint if the prefix ends in *, like a glob. Call this when a scan has found no key.
 void NoteIfPattern(Session& session, const client::KeyRange& range);
 
-// A failure ends the walk. The walk's position is already past the page.
+// Handles one page of WalkRange(); a failure ends the scan. `walk` is already past the page.
 using PageVisitor =
     std::function<Result<>(const client::ScanPage& page, const client::PartitionWalk& walk)>;
 
@@ -78,9 +78,9 @@ Result<> WalkRange(Session& session, RangeQuery query, std::string_view title,
 // REQUIRES: the session is connected.
 Result<uint64_t> CountRange(Session& session, RangeQuery query);
 
-// Demands --confirm with the name of the cluster before a command destroys all keys. An empty
-// prefix is often an unset variable, so --yes is not enough. `danger`: "an empty prefix deletes all
-// keys". REQUIRES: the session is connected.
+// Demands --confirm with the cluster's name before a command destroys all keys. An empty prefix is
+// often an unset variable, so --yes is not enough. `danger` is the reason to show, such as
+// "an empty prefix deletes all keys". REQUIRES: the session is connected.
 Result<> ConfirmCluster(Session& session, const CommandLine& line, std::string_view danger);
 
 }  // namespace kvd::kvctl

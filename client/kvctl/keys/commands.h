@@ -27,8 +27,8 @@ Result<> DeletePrefix(Session& session, const CommandLine& line);
 // Parses the options of a write, and connects the session.
 Result<client::WriteOptions> PrepareWrite(Session& session, const CommandLine& line);
 
-// Returns send(). If a signal ends the process meanwhile, the user learns that the outcome is
-// unknown.
+// Calls `send`, which performs a write, and returns its result. If a signal ends the process
+// meanwhile, kvctl prints that the write may or may not be applied.
 template <typename Send>
 auto SendWrite(const Send& send) {
   const LastWords words(
@@ -40,7 +40,7 @@ auto SendWrite(const Send& send) {
 Result<> ReportPut(Session& session, const std::string& key,
                    const client::Result<client::PutAnswer>& put, bool prints_version = false);
 
-// Stops at the first failure, except that a missing key is reported and the other keys follow.
+// Calls `run` for each key until one fails. A missing key is reported, but does not end the loop.
 Result<> ForEachKey(Session& session, const std::vector<std::string>& keys,
                     const std::function<Result<>(const std::string& key)>& run);
 

@@ -61,7 +61,7 @@ Result<CommandLine> ParseItem(const std::vector<std::string>& words) {
   return ParseItemLine(words, *command);
 }
 
-// An item has no shell operators or variables. # begins a comment only after a complete item.
+// Reads one batch item, without shell operators or variables. # after a complete item is a comment.
 std::optional<formats::Command> ReadItem(formats::Cursor& in) {
   constexpr size_t kMaxItemWords = 32;
   const auto classify_hash = [](const formats::Words& words) {
@@ -88,7 +88,7 @@ Result<> TakeItemValue(const CommandLine& line, client::BatchItem& item) {
   return Ok();
 }
 
-// REQUIRES: the item has its conditions.
+// Sets the action of `item` from `line`. REQUIRES: the conditions of `item` are already set.
 Result<> TakeItemAction(const CommandLine& line, client::BatchItem& item) {
   const std::string_view name = line.command->name;
   if (name == "put") return TakeItemValue(line, item);

@@ -39,7 +39,7 @@ Failure TooLarge(const std::string& size) {
           .metadata = {{"field", "value"}, {"limit", std::to_string(client::kMaxValueBytes)}}};
 }
 
-// Refuses a value that is too large. `bytes` was read up to one byte beyond the limit.
+// Returns `bytes`, or fails if they exceed kMaxValueBytes. Callers read at most one byte more.
 Result<std::string> Bounded(StatusOr<std::string> bytes, const std::string& file) {
   if (!bytes.ok()) return LocalFailure(bytes.status());
   if (bytes->size() <= client::kMaxValueBytes) return *std::move(bytes);
@@ -55,7 +55,7 @@ bool TakesInput(const CommandLine& line) {
   return file != nullptr ? *file == "-" : line.arguments.size() == 2 && line.arguments[1] == "-";
 }
 
-// The value comes from exactly one place.
+// The value for put, from exactly one of: the argument, standard input, --file, --empty.
 Result<std::string> ValueOf(Session& session, const CommandLine& line) {
   const std::string* file = line.Value("file");
   const bool argument = line.arguments.size() == 2;

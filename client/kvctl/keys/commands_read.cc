@@ -27,8 +27,8 @@ Result<> WriteToFile(Session& session, const std::string& file, const EntryView&
   return with_meta ? session.Print(RenderMeta(meta, format)) : Ok();
 }
 
-// The values of several keys are a line each. The value of one key is written as it is stored, and
-// on a terminal as a line, unless --out names where it goes.
+// Outputs one result of get. With several keys, each value gets a line. A single value is written
+// exactly as stored, plus a newline if it goes to a terminal and --out is not given.
 Result<> WriteEntry(Session& session, const CommandLine& line, const EntryView& entry) {
   const std::string* out = line.Value("out");
   const Format format = session.settings().output;

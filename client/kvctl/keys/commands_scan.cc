@@ -69,7 +69,7 @@ void NoteToken(Session& session, const std::string& token) {
   session.Note("more keys may follow; to continue: --after " + formats::ToBase64(token));
 }
 
-// Adds how to continue. `token` is the position after the last printed key; empty: none yet.
+// Adds advice on how to resume at `token`, the position after the last printed key (empty: none).
 Failure WithToken(Failure failure, const std::string& token) {
   if (!token.empty()) {
     failure.metadata["next"] = formats::ToBase64(token);
@@ -104,7 +104,7 @@ Result<> PrintEntries(Session& session, const client::ScanPage& page, const Scan
   return session.Print(out);
 }
 
-// No page is larger than what is left of `limit`, so that the last token skips no key.
+// Prints up to `limit` keys. Pages never extend beyond `limit`, so the resume token skips no key.
 Result<> PrintRange(Session& session, RangeQuery query, uint64_t limit, const ScanStyle& style) {
   std::string token;
   for (uint64_t keys = 0; keys < limit;) {

@@ -19,7 +19,7 @@
 namespace kvd::kvctl {
 namespace {
 
-// Gets the user's consent. The value is false if the prefix has no keys.
+// Gets the user's consent to the deletion, or fails. Returns false if it counted no keys to delete.
 Result<bool> MayDelete(Session& session, const CommandLine& line, const RangeQuery& query) {
   if (query.range.prefix.empty() || line.Has("confirm")) {
     KVD_RETURN_IF_ERROR(ConfirmCluster(session, line, "an empty prefix deletes all keys"));

@@ -27,7 +27,7 @@ namespace {
 struct LockRequest {
   std::string key{};
   client::LockOptions options{};
-  std::string_view limit{};  // The option that ends the wait; empty: it does not wait.
+  std::string_view limit{};  // The flag that bounds the wait for the lock; empty: do not wait.
   ExitCode if_held = ExitCode::kNotWritten;
 };
 
@@ -79,7 +79,7 @@ Result<LockRequest> LockRequestOf(const Session& session, const CommandLine& lin
 }
 
 struct Holder {
-  std::string text;  // 'lock "job" is held by ...'
+  std::string text;  // A message such as 'lock "job" is held by ...'.
   bool is_plain_key = false;
 };
 
@@ -118,7 +118,7 @@ class WaitReporter {
   Session& session_;
   const std::string& key_;
   Stopwatch waited_;
-  std::optional<bool> is_outage_;  // The reason that was printed last.
+  std::optional<bool> is_outage_;  // Whether the last note was about an outage; nullopt: none yet.
 };
 
 // Uses the exit codes of shells: 127 if the program is not found, else 126.
@@ -128,8 +128,8 @@ Failure CannotRun(const std::string& program, int error) {
           .message = fmt::format("run {}: {}", program, Message(files::ErrnoStatus(error)))};
 }
 
-// A lock counts as lost with a tenth of its TTL left. That leaves time to end the command before
-// the next holder begins.
+// Describes the user's command for the supervisor. A lock counts as lost with a tenth of its TTL
+// left, so a grace period of half that ends the command before the next holder begins.
 SupervisedCommand LockedCommand(const Session& session, const CommandLine& line, Version token,
                                 Duration ttl) {
   return {.words = {line.arguments.begin() + 1, line.arguments.end()},
@@ -154,7 +154,7 @@ Failure NotAcquired(const client::Error& error) {
   return failure;
 }
 
-// `lost` is read only after the lock and its thread are gone.
+// `lost` is the message for a lost lock. The renewal thread writes it; it is read once that ends.
 Result<> RunAndRelease(Session& session, const CommandLine& line, std::optional<client::Lock>& lock,
                        Duration ttl, const std::string& lost) {
   const auto time_to_run = [&] {
@@ -185,7 +185,7 @@ Result<> AcquireAndRun(Session& session, const CommandLine& line, const LockRequ
   const Stopwatch discovery;
   DiscoverNodes(session);
   if (options.wait > Duration::zero()) {
-    // A wait of less than a second would leave the first call its whole timeout.
+    // Do not cut the wait below one second: Acquire() would then give each RPC the default timeout.
     const Duration least = std::min<Duration>(options.wait, std::chrono::seconds(1));
     options.wait = std::min(std::max(options.wait - discovery.Elapsed(), least),
                             session.TimeLeft().value_or(Duration::max()));
@@ -199,7 +199,7 @@ Result<> AcquireAndRun(Session& session, const CommandLine& line, const LockRequ
 }
 
 Result<> RunLocked(Session& session, const CommandLine& line) {
-  // The timeout of the environment or a context is meant for requests, not for the user's command.
+  // A timeout from an environment variable or a context is for RPCs, not for the user's command.
   if (!line.Has("timeout")) session.LiftTimeout();
   KVD_ASSIGN_OR_RETURN(const LockRequest request, LockRequestOf(session, line));
   KVD_RETURN_IF_ERROR(session.Connect());

@@ -66,7 +66,7 @@ void Descendants::End(Duration grace) const {
   }
 }
 
-// Every descendant is below a child, and a child is listed until it is reaped here.
+// Zombie children count until they are reaped here, so no descendant is missed: each is below one.
 bool Descendants::Signal(int signal) const {
   auto children = ProcessTree();
   std::vector<pid_t> parents = {getpid()};

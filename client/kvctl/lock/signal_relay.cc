@@ -23,7 +23,7 @@ bool HasGotToo(int signal) {
 }
 
 [[noreturn]] void Relay(int orders, pid_t command) {
-  // timeout(1) sends one signal to kvctl, and then one to the group.
+  // timeout(1) signals kvctl and then its process group. Repeats within this time are dropped.
   constexpr Duration kEcho = std::chrono::milliseconds(250);
   std::map<int, Duration> echoes_until;
   for (unsigned char signal = 0; read(orders, &signal, 1) == 1;) {
@@ -60,7 +60,7 @@ SignalRelay::~SignalRelay() {
   waitpid(process_, nullptr, 0);
 }
 
-// If the relay is gone, signals directly: a duplicate signal is better than a lost one.
+// If the relay process is gone, signals the command directly: a duplicate is better than a loss.
 void SignalRelay::Forward(int signal) const {
   const auto order = static_cast<unsigned char>(signal);
   if (write(orders_, &order, 1) != 1) kill(command_, signal);

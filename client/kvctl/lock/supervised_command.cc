@@ -28,7 +28,7 @@ constexpr std::array kForwardedSignals = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGU
 
 std::atomic<int> supervisor_socket = -1;
 std::atomic<bool> has_got_sigint = false;
-std::atomic<Duration::rep> ctrl_c_at = 0;  // As client::TimeSinceBoot(); 0: never.
+std::atomic<Duration::rep> ctrl_c_at = 0;  // Last Ctrl-C, as TimeSinceBoot(); 0: never.
 
 void SendOrder(int socket, SupervisorOrder order) {
   send(socket, &order, sizeof(order), MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -71,7 +71,7 @@ class SignalForwarding {
   std::array<struct sigaction, kForwardedSignals.size()> before_{};
 };
 
-// Not from `environ`, in which kvctl has set variables for gRPC.
+// kvctl's initial environment plus `variable`. Not from `environ`, which has kvctl's gRPC settings.
 std::vector<std::string> EnvironmentWith(const std::string& variable) {
   const std::string name = variable.substr(0, variable.find('=') + 1);
   std::vector<std::string> variables = {variable};
@@ -82,7 +82,7 @@ std::vector<std::string> EnvironmentWith(const std::string& variable) {
   return variables;
 }
 
-// Returns an errno, or 0.
+// Starts the supervisor process and stores its pid in `supervisor`. Returns an errno, or 0.
 int SpawnSupervisor(const SupervisedCommand& command, int socket, pid_t& supervisor) {
   std::vector<std::string> words = {
       "lock-supervisor", std::string(kSuperviseWord), std::to_string(socket),
@@ -116,7 +116,7 @@ int SpawnSupervisor(const SupervisedCommand& command, int socket, pid_t& supervi
 
 // Extends the command's deadline at the supervisor. Returns false if no time is left.
 bool GrantTime(int socket, const TimeToRun& time_to_run) {
-  const Duration now = client::TimeSinceBoot();  // First, so that a pause shortens the grant.
+  const Duration now = client::TimeSinceBoot();  // First, so a stall shortens the deadline.
   const Duration time = time_to_run();
   SendOrder(socket, {.run_until = now + time});
   return time > Duration::zero();
@@ -130,13 +130,13 @@ void GrantTimeUntilReport(int socket, Duration grace, const TimeToRun& time_to_r
   }
 }
 
-// nullopt: the supervisor was killed.
+// Waits for the supervisor to report how the command ended; nullopt if the supervisor was killed.
 std::optional<CommandEnd> AwaitReport(int socket) {
   while (true) {
     CommandEnd end;
     const ssize_t got = recv(socket, &end, sizeof(end), 0);
     if (got > 0) return end;
-    // ECONNRESET precedes the report if the supervisor has left an order unread.
+    // ECONNRESET precedes the report if the supervisor exited with a SupervisorOrder unread.
     if (got < 0 && (errno == EINTR || errno == ECONNRESET)) continue;
     return std::nullopt;
   }
@@ -150,7 +150,7 @@ bool IsInterrupted(const CommandEnd& end) {
   return end.kind != CommandEnd::Kind::kExited || end.number != 0 || !has_gone_on;
 }
 
-// Closes `theirs`.
+// Runs the command. `ours` and `theirs` (closed here) are kvctl's and the supervisor's socket ends.
 CommandEnd RunOverSockets(const SupervisedCommand& command, int ours, int theirs,
                           const TimeToRun& time_to_run) {
   const SignalForwarding forwarding(ours);

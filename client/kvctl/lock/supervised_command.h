@@ -14,10 +14,10 @@ namespace kvd::kvctl {
 
 struct SupervisedCommand {
   std::vector<std::string> words{};
-  std::string variable{};        // NAME=VALUE, beside the environment that kvctl was started with.
-  bool reads_input = true;       // False: its standard input is empty.
-  Duration grace{};              // Between SIGTERM and SIGKILL.
-  bool awaits_children = false;  // Also wait for all its descendants.
+  std::string variable{};        // NAME=VALUE to add to kvctl's initial environment.
+  bool reads_input = true;       // Whether it inherits standard input; else it gets /dev/null.
+  Duration grace{};              // The time between SIGTERM and SIGKILL when it must be ended.
+  bool awaits_children = false;  // Whether to also wait for all descendants of the command.
 };
 
 struct SupervisedEnd {
@@ -31,8 +31,8 @@ struct SupervisedEnd {
 // Returns how long the command may continue, even if kvctl is suspended meanwhile.
 using TimeToRun = std::function<Duration()>;
 
-// Returns when the command has ended. `time_to_run` is asked several times within `grace`. When
-// that time is over, the command and its descendants are ended. REQUIRES: this program is kvctl.
+// Runs the command to its end. Calls `time_to_run` several times per `grace`; when the time that it
+// returned runs out, ends the command and its descendants. REQUIRES: this program is kvctl.
 [[nodiscard]] SupervisedEnd RunSupervised(const SupervisedCommand& command,
                                           const TimeToRun& time_to_run);
 

@@ -37,7 +37,7 @@ class Supervisor {
     const auto is_broken_off = [&] { return interrupted_by_ != 0 || WIFSIGNALED(*status_); };
     const bool awaits_children = is_in_time && awaits_children_ && !is_broken_off();
     if (awaits_children) is_in_time = AwaitWhile([&] { return !is_broken_off() && Reap(); });
-    // A command that ends by itself may leave a daemon behind. An interrupted command may not.
+    // A command that exits normally may leave a daemon running. Otherwise end its descendants.
     if (!is_in_time || is_broken_off()) descendants_.End(grace_);
     if (!is_in_time) return Report({CommandEnd::Kind::kEnded, 0});
     if (awaits_children && is_broken_off())
@@ -83,7 +83,7 @@ class Supervisor {
     _exit(1);
   }
 
-  // Returns false if the deadline passes first, or if kvctl is gone.
+  // Waits while `goes_on()`. Returns false if run_until_ passes first, or if kvctl is gone.
   template <typename Predicate>
   bool AwaitWhile(const Predicate& goes_on) {
     // poll() does not count the time for which the machine is suspended.
@@ -93,11 +93,11 @@ class Supervisor {
       AwaitEvent(std::min(run_until_ - Now(), kLongestWait));
       Reap();
     }
-    TakeOrders();  // The signal that ended the command may have come meanwhile.
+    TakeOrders();  // kvctl may meanwhile have sent the signal that ended the command.
     return true;
   }
 
-  // Returns false if kvctl has closed the socket.
+  // Handles all pending messages from kvctl. Returns false if kvctl has closed the socket.
   bool TakeOrders() {
     while (true) {
       SupervisorOrder order;
@@ -113,7 +113,7 @@ class Supervisor {
     }
   }
 
-  // Waits for the end of a child, or for an order. May return early.
+  // Waits until a child exits or kvctl sends a message, at most for `timeout`. May return early.
   void AwaitEvent(Duration timeout) const {
     std::array<pollfd, 2> watched = {{{signals_, POLLIN, 0}, {socket_, POLLIN, 0}}};
     const int64_t ms = std::chrono::ceil<std::chrono::milliseconds>(timeout).count();
@@ -122,7 +122,7 @@ class Supervisor {
     [[maybe_unused]] const auto taken = read(signals_, &info, sizeof(info));
   }
 
-  // Returns false if no child is left.
+  // Reaps exited children and records the command's status. Returns false if no child is left.
   bool Reap() {
     while (true) {
       int status = 0;
@@ -138,11 +138,11 @@ class Supervisor {
   const Duration grace_;
   const bool awaits_children_;
   const Descendants descendants_;
-  std::optional<SignalRelay> relay_;  // While the command runs.
+  std::optional<SignalRelay> relay_;  // Set only while the command runs.
   int signals_ = -1;
   pid_t command_ = -1;
   std::optional<int> status_;  // The command's status from waitpid().
-  int interrupted_by_ = 0;     // A signal; 0: none.
+  int interrupted_by_ = 0;     // The last forwarded signal other than SIGUSR1/2; 0: none yet.
   Duration run_until_{};
 };
 

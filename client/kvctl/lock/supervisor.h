@@ -18,17 +18,17 @@
 
 namespace kvd::kvctl {
 
-// kvctl __supervise SOCKET GRACE children|command COMMAND [ARGUMENT...]
+// The supervisor is started as: kvctl __supervise SOCKET GRACE children|command COMMAND [ARG...]
 inline constexpr std::string_view kSuperviseWord = "__supervise";
 inline constexpr std::string_view kAwaitChildrenWord = "children";
 
-// From kvctl to the supervisor.
+// A message from kvctl to the supervisor: a new deadline for the command, or a signal to forward.
 struct SupervisorOrder {
-  Duration run_until{};  // As client::TimeSinceBoot(). Counts only without a signal.
+  Duration run_until{};  // The deadline, as client::TimeSinceBoot(). Ignored if `signal` is set.
   int64_t signal = 0;
 };
 
-// From the supervisor to kvctl. Only the first report counts.
+// The supervisor's report to kvctl of how the command ended. Only the first report counts.
 struct CommandEnd {
   enum class Kind : int {
     kExited,      // `number` is the exit code.
@@ -42,10 +42,10 @@ struct CommandEnd {
 };
 
 // The main function of the supervisor. `words` follow kSuperviseWord.
-// REQUIRES: all signals are blocked; the first order has been sent.
+// REQUIRES: all signals are blocked; kvctl has sent the first SupervisorOrder.
 [[nodiscard]] int Supervise(std::span<const std::string> words);
 
-// For exec: pointers into `strings`, and a null pointer.
+// Builds an argv or envp array for exec: pointers into `strings`, followed by a null pointer.
 [[nodiscard]] std::vector<char*> ExecArray(std::vector<std::string>& strings);
 
 }  // namespace kvd::kvctl

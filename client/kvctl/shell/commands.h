@@ -25,11 +25,11 @@ inline constexpr std::string_view kResumeShellWord = "__shell";
 
 Result<> ShowVersion(Session& session, const CommandLine& line);
 
-// The candidates for the last of `words`. Keys, nodes and jobs come from the cluster, and are left
-// out if it does not answer quickly. The caller lists files itself.
+// Finds completions for the last of `words`. Keys, nodes and jobs come from the cluster, and are
+// left out if it does not answer quickly. The caller lists files itself.
 [[nodiscard]] ShellCompletion FindCompletion(Session& session, std::span<const std::string> words);
 
-// Prints a line per candidate (the word, a tab, its description), or ":file".
+// Prints a line per completion (word, tab, description), or ":file" to have file names completed.
 Result<> PrintCompletion(Session& session, std::span<const std::string> words);
 
 }  // namespace kvd::kvctl

@@ -22,7 +22,7 @@
 namespace kvd::kvctl {
 namespace {
 
-// Short, because the user is waiting after pressing Tab.
+// The timeout of RPCs for completion. Short, because the user is waiting after pressing Tab.
 constexpr Duration kTimeout = std::chrono::milliseconds(500);
 constexpr Duration kKeysTimeout = std::chrono::seconds(2);  // For all scans together.
 
@@ -81,13 +81,13 @@ std::vector<Candidate> KnownKeys(const client::Client& cluster, const std::strin
     found.back().text = "and more";
     range.start = SharedBeginning(found);
     if (range.start.size() <= prefix.size()) return found;
-    range.start += '\xff';  // No text has this byte.
+    range.start += '\xff';  // Skips all text keys with that prefix: UTF-8 has no byte 0xFF.
     options.after.clear();
     options.limit = 1;
   }
 }
 
-// Bash inserts a candidate as it is, and would run a key such as $(reboot).
+// Whether `word` has shell syntax. Bash inserts completions as is, and would run a key $(reboot).
 bool NeedsQuotes(std::string_view word) {
   return word.find_first_of(" !\"#$&'()*,;<>?[\\]^`|~") != std::string_view::npos ||
          word.find("..") != std::string_view::npos;

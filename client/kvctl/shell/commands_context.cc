@@ -17,7 +17,7 @@
 namespace kvd::kvctl {
 namespace {
 
-// Paths are made absolute, so that the context works in any folder.
+// The options of `line` to save in a context. Paths are made absolute, to work from any folder.
 Contexts::Options OptionsOf(const CommandLine& line) {
   Contexts::Options options;
   for (const std::string_view name : kContextOptions) {

@@ -50,14 +50,14 @@ class Interpreter {
   Interpreter(Session& session, const CommandLine& line, const Launcher& launch, ShellState& state)
       : session_(session), options_(OptionsFor(line)), launch_(launch), state_(state) {}
 
-  // Returns false if the command ends the shell.
+  // Runs one command. Returns false if it ends the shell.
   bool Run(const formats::Words& words) {
     if (words.empty()) return true;
     if (words.front() == "exit" || words.front() == "quit") {
       if (words.size() > 1) code_ = session_.Report(ExitAs(words));
       return false;
     }
-    // gRPC has read GRPC_VERBOSITY already, if an earlier command used it.
+    // Setting GRPC_VERBOSITY would be too late if an earlier command has used gRPC.
     if (std::ranges::find(words, "--debug") != words.end()) {
       compat::EnableGrpcDebugLog();
     }
@@ -65,7 +65,7 @@ class Interpreter {
     return true;
   }
 
-  // REQUIRES: the group is not empty.
+  // Sends a group of puts as one command. REQUIRES: the group is not empty.
   void Run(GroupedPuts& group) {
     code_ = launch_(state_, Joined(options_, {"put", "key", "value"}),
                     [&](Session& session) { return group.Send(session, state_); });
@@ -80,14 +80,14 @@ class Interpreter {
   const std::vector<std::string> options_;
   const Launcher& launch_;
   ShellState& state_;
-  ExitCode code_ = ExitCode::kDone;  // Of the last command.
+  ExitCode code_ = ExitCode::kDone;  // The exit code of the last command.
 };
 
-// After this many consecutive puts without options, a script counts as a bulk load.
+// After this many consecutive puts without options, a script's further puts are sent in groups.
 constexpr size_t kOrderedPuts = 100;
 
-// Runs a script command by command, and bulk loads in groups. A syntax error ends the script,
-// because the next lines may belong to the faulty command. An interrupted script prints its line.
+// Runs a script command by command, but long runs of puts in groups. A syntax error ends it, as the
+// next lines may belong to the faulty command. On an interrupt it prints the current line number.
 class ScriptRunner {
  public:
   ScriptRunner(Session& session, Interpreter& interpreter, ShellState& state,
@@ -129,7 +129,7 @@ class ScriptRunner {
     return ReadShellCommand(script_, session_.settings().home);
   }
 
-  // Returns false if the script ends here.
+  // Runs a command, or adds it to the group of puts. Returns false if the script ends here.
   bool RunCommand(formats::Command command) {
     const bool may_join = !stops_on_error_ && GroupedPuts::Takes(command.words);
     puts_in_a_row_ = may_join ? puts_in_a_row_ + 1 : 0;
@@ -165,7 +165,7 @@ class ScriptRunner {
   size_t puts_in_a_row_ = 0;
 };
 
-// Returns false if the shell ends.
+// Reads one command from the terminal and runs it. Returns false if the shell ends.
 bool RunTypedCommand(Session& session, Interpreter& interpreter, LineReader& reader) {
   bool is_first = true;
   formats::Cursor typed([&] {
@@ -179,7 +179,7 @@ bool RunTypedCommand(Session& session, Interpreter& interpreter, LineReader& rea
   return true;
 }
 
-// Ctrl-C ends only the running command: the process restarts and resumes the shell.
+// Runs the interactive shell. Ctrl-C ends only the current command: kvctl re-executes and resumes.
 ExitCode RunTyped(Session& session, Interpreter& interpreter, bool resumes) {
   const Settings& settings = session.settings();
   LineReader reader({.history_file = settings.on_terminal ? settings.history_file : "",

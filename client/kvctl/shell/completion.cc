@@ -7,7 +7,7 @@
 namespace kvd::kvctl {
 namespace {
 
-// Parses leniently, because a line that is being typed need not be valid yet.
+// Finds completions. It parses leniently, because a line that is being typed need not be valid yet.
 class Completer {
  public:
   ShellCompletion Run(std::span<const std::string> words) {
@@ -81,7 +81,7 @@ class Completer {
     return {command_->options, GlobalOptions()};
   }
 
-  // "--output=js" has its value in the same word.
+  // Completes an option's name, or its value if that is in the same word, as in "--output=js".
   void CompleteOption(const std::string& word) {
     const size_t equals = word.find('=');
     if (equals == std::string::npos) return AddOptions(word);
@@ -96,7 +96,7 @@ class Completer {
     if (!is_named_) return AddCommands(word);
     if (command_ == nullptr) return;
     if (arguments_ < command_->max_arguments) return AddChoices(ChoicesOfArgument(), word);
-    if (word.empty()) AddOptions(word);  // Nothing else can follow.
+    if (word.empty()) AddOptions(word);  // The command takes no more arguments, only options.
   }
 
   void AddChoices(std::string_view choices, const std::string& begun) {

@@ -17,17 +17,17 @@ struct Candidate {
 };
 
 struct ShellCompletion {
-  // The words that begin with the last word, in the order of the help.
+  // The possible completions of the last word of the command line, in the order of the help.
   std::vector<Candidate> candidates;
 
-  // What the caller must list itself: "KEY", "NODE", "JOB", "CONTEXT", "FILE", or empty. The last
-  // word is `typed`, such as "--node=", followed by `begun`, the beginning of such a name.
+  // The kind of names the caller must add: "KEY", "NODE", "JOB", "CONTEXT", "FILE", or empty. The
+  // last word consists of `typed`, such as "--node=", and `begun`, the start of such a name.
   std::string_view wanted{};
   std::string typed{};
   std::string begun{};
 };
 
-// `words` follow the program's name; the last one is what is being typed, and may be empty.
+// Completes the last of `words`, which may be empty. `words` excludes the program's name.
 [[nodiscard]] ShellCompletion Complete(std::span<const std::string> words);
 
 // The longest common prefix of the candidates. REQUIRES: there is at least one.

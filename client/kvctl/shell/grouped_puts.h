@@ -22,7 +22,7 @@ class GroupedPuts {
   // Whether the command is `put KEY VALUE` without options.
   [[nodiscard]] static bool Takes(const Words& words);
 
-  // If false, the group must be sent before `put` is added.
+  // Whether `put` can join this group. If not, the group must be sent first.
   [[nodiscard]] bool HasCapacityFor(const Words& put) const;
 
   // REQUIRES: Takes(put) and HasCapacityFor(put).
@@ -41,7 +41,7 @@ class GroupedPuts {
  private:
   std::vector<formats::Command> puts_;
   std::set<std::string> keys_;
-  size_t bytes_ = 0;  // Of the values.
+  size_t bytes_ = 0;  // The total size of the values in puts_.
 };
 
 }  // namespace kvd::kvctl

@@ -44,7 +44,7 @@ std::string ListOf(const std::vector<Candidate>& candidates) {
 
 std::string TextToInsert(const std::vector<Candidate>& candidates, const std::string& typed) {
   std::string shared = SharedBeginning(candidates).substr(typed.size());
-  while (!IsUtf8(shared)) shared.pop_back();  // The candidates differ within a character.
+  while (!IsUtf8(shared)) shared.pop_back();  // The common prefix may end in mid-character.
   const std::string text = formats::EscapeWord(shared);
   return candidates.size() == 1 ? text + ' ' : text;
 }
@@ -82,7 +82,7 @@ class LineReader::Editor {
 
   StatusOr<std::string> Read(std::string prompt) {
     prompt_ = std::move(prompt);
-    // Instead of libedit's signal handlers, which crash on the threads of gRPC.
+    // Restores the terminal on a signal. libedit's own handlers would crash on gRPC's threads.
     const KeptTerminal kept;
     el_resize(editor_.get());
     int length = 0;
@@ -134,7 +134,7 @@ class LineReader::Editor {
   static unsigned char OnTab(EditLine* editor, int key) {
     constexpr size_t kMostWords = 1000;
     const LineInfo* line = el_line(editor);
-    // One more character ends the last word, or begins a new one after a blank.
+    // Append a dummy character, so that the cursor is always in a word, even after a blank.
     formats::Cursor typed(formats::SourceOf(std::string(line->buffer, line->cursor) + "x"));
     auto command =
         formats::ReadCommand(typed, {.max_words = kMostWords}).value_or(formats::Command{});

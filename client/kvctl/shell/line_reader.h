@@ -1,7 +1,7 @@
 // Lines that are typed on a terminal, with editing, history and completion, by libedit. What is
 // typed is echoed on standard error: standard output is for results.
 //
-// Threading: confined to the main thread, and there is one at a time.
+// Threading: confined to the main thread. Only one LineReader may exist at a time.
 #pragma once
 
 #include <functional>
@@ -20,7 +20,7 @@ namespace kvd::kvctl {
 [[nodiscard]] std::string TextToInsert(const std::vector<Candidate>& candidates,
                                        const std::string& typed);
 
-// For a line that continues a command. Tab completes nothing in it.
+// The prompt for the continuation lines of a command. Tab completes nothing in such lines.
 inline constexpr std::string_view kNextLinePrompt = "> ";
 
 class LineReader {
@@ -29,7 +29,7 @@ class LineReader {
   using Completer = std::function<ShellCompletion(const std::vector<std::string>& words)>;
 
   struct Options {
-    std::string history_file;  // Only its owner may read it. Empty: none.
+    std::string history_file;  // The history's path; only its owner may read it. Empty: not saved.
     Completer complete;
   };
 

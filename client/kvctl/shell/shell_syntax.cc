@@ -24,7 +24,7 @@ formats::Operators OperatorsAfter(const formats::Words& words) {
 }
 
 formats::Hash ClassifyHashAfter(const formats::Words& words) {
-  constexpr size_t kMostParsed = 64;  // Each # has the line parsed anew.
+  constexpr size_t kMostParsed = 64;  // In words. Bounds the cost: each # reparses the line.
   if (words.size() > kMostParsed) return formats::Hash::kAmbiguous;
   const auto line = ParseCommandLine({AfterProgram(words), words.end()});
   if (!line.ok()) return formats::Hash::kWord;
@@ -39,7 +39,7 @@ formats::Hash ClassifyHashAfter(const formats::Words& words) {
   return lacks_key ? formats::Hash::kWord : formats::Hash::kAmbiguous;
 }
 
-// `hash_at`: the first word that begins with an unquoted #; 0: none.
+// Why the shell refuses a command, if so. `hash_at`: index of the first unquoted #-word; 0: none.
 std::optional<std::string> WhyRefused(const formats::Words& words, size_t hash_at) {
   // Compound commands of sh. Their bodies must not run as plain commands.
   constexpr auto kCompounds =

@@ -9,7 +9,7 @@
 
 namespace kvd::kvctl {
 
-// All of them, including the three below.
+// All commands that show the cluster's state, including top, ping and log-level below.
 [[nodiscard]] std::vector<CommandSpec> StatusCommands();
 [[nodiscard]] CommandSpec TopCommand();
 [[nodiscard]] CommandSpec PingCommand();

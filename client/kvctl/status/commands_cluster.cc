@@ -74,7 +74,7 @@ Frame PollStatus(Session& session) {
   return status.ok() ? Describe(session, *status) : Frame{.error = status.error()};
 }
 
-// The actual members of the groups; empty if the leader of the system group does not answer.
+// The Raft groups with their actual members; empty if the system group's leader does not answer.
 std::vector<client::Group> GroupsOf(Session& session, std::optional<PartitionId> partition) {
   const Duration limit = std::min(session.TimeLeft().value_or(kExtraLimit), kExtraLimit);
   auto groups = client::Admin(session.cluster()).ListGroups(partition, {.timeout = limit});

@@ -24,8 +24,8 @@ constexpr Duration kShortest = std::chrono::milliseconds(100);
 // Rates need two samples. The second one comes early, so that the first page appears soon.
 constexpr Duration kFirstPage = std::chrono::milliseconds(300);
 
-// The timeout for one node, plus two round trips. A node that does not answer is skipped for
-// kSkipped.
+// The timeout for polling one node, to which two round trips are added. A node that does not answer
+// is not polled again for kSkipped.
 constexpr Duration kAskLimit = std::chrono::seconds(1);
 constexpr Duration kSkipped = std::chrono::seconds(10);
 
@@ -56,9 +56,9 @@ class Sampler {
 
  private:
   struct NodeReport {
-    std::optional<client::ClusterStatus> status;  // nullopt: no answer.
+    std::optional<client::ClusterStatus> status;  // nullopt if the node did not answer.
     Duration at{};
-    std::optional<client::Ring> ring{};  // Only if it was asked for.
+    std::optional<client::Ring> ring{};  // The node's view of the ring, if it was requested.
   };
 
   static bool IsComplete(const client::Ring& ring) {
@@ -106,7 +106,7 @@ class Sampler {
     }
   }
 
-  // Each partition is scanned only once, so that top adds no load to it.
+  // The key tag that fills a crowded partition. Cached, so that top scans each partition only once.
   std::optional<std::string> TagOf(const Crowding& crowding) {
     const auto [known, is_new] = tags_.try_emplace(crowding.partition);
     if (is_new) known->second = SampleTag(session_.cluster(), crowding, PollTimeout(session_));
@@ -125,7 +125,7 @@ class Sampler {
 
   Session& session_;
   std::map<std::string, client::Client> clients_;
-  std::map<std::string, Duration> silent_since_;  // By the stopwatch.
+  std::map<std::string, Duration> silent_since_;  // By node: when it last failed to answer.
   std::map<PartitionId, std::optional<std::string>> tags_;
   Stopwatch stopwatch_;
 };

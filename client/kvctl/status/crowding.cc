@@ -41,8 +41,8 @@ std::optional<std::string> DominantTag(const std::vector<std::string>& keys) {
   return std::nullopt;
 }
 
-// Keys come in order, so ordinary keys may precede the tagged ones. A sample of three times the
-// mean partition size outweighs them.
+// A scan returns keys in order, so untagged keys may come first. Sampling three times the mean
+// number of keys per partition lets the tagged keys outnumber them.
 std::optional<std::string> SampleTag(const client::Client& cluster, const Crowding& crowding,
                                      Duration timeout) {
   constexpr int kMostPages = 16;

@@ -17,8 +17,8 @@ namespace kvd::kvctl {
 struct Crowding {
   PartitionId partition = {};
   uint64_t keys = 0;
-  uint64_t mean_keys = 0;               // Per partition; at least 1.
-  std::optional<std::string> tag = {};  // nullopt: not known.
+  uint64_t mean_keys = 0;               // The mean number of keys per partition; at least 1.
+  std::optional<std::string> tag = {};  // The tag that most of its keys share; nullopt: not known.
 };
 
 // The largest partition, if it has at least 1000 keys and more than five times the mean.
@@ -27,12 +27,12 @@ struct Crowding {
 // The tag that more than half of `keys` have.
 [[nodiscard]] std::optional<std::string> DominantTag(const std::vector<std::string>& keys);
 
-// The dominant tag among the first keys of the partition. nullopt also if they cannot be scanned.
-// The timeout is that of each page.
+// The DominantTag() of the crowded partition's first keys; nullopt if there is none or the scan
+// fails. `timeout` applies to each page of the scan.
 [[nodiscard]] std::optional<std::string> SampleTag(const client::Client& cluster,
                                                    const Crowding& crowding, Duration timeout);
 
-// One line, without a trailing newline.
+// Describes the crowded partition in one line, without a trailing newline.
 [[nodiscard]] std::string DescribeCrowding(const Crowding& crowding);
 
 }  // namespace kvd::kvctl

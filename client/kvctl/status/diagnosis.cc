@@ -36,7 +36,7 @@ class Examiner {
   std::vector<Finding> Run() {
     ExamineEndpoints();
     ExamineHealth();
-    if (!found_.status.waiting_for.empty()) return std::move(findings_);  // Not founded yet.
+    if (!found_.status.waiting_for.empty()) return std::move(findings_);  // No cluster yet.
     ExamineReach();
     ExamineDisks();
     ExamineVersions();
@@ -102,7 +102,7 @@ class Examiner {
          .next = fmt::format("{}", fmt::join(health.next, "; "))});
   }
 
-  // Nodes may reach each other even if this client cannot reach them.
+  // Reports nodes that are up but that this client cannot reach, even if other nodes can.
   void ExamineReach() {
     std::vector<std::string> unreachable;
     for (const Probe& probe : found_.nodes) {
@@ -165,7 +165,7 @@ class Examiner {
          .next = "finish the upgrade, one node after the other: kvctl wait --ready in between"});
   }
 
-  // Clocks are compared with their median, because the answering node may have the wrong one.
+  // Compares the nodes' clocks with their median, since the answering node's clock may be wrong.
   void ExamineClocks() {
     std::vector<std::pair<double, std::string>> clocks;  // Seconds ahead, and the node.
     for (const auto& node : found_.status.nodes) {
@@ -192,7 +192,7 @@ class Examiner {
          .next = "correct the clock of that machine (NTP), then restart its node"});
   }
 
-  // After a suspend of their machine all nodes may agree on a wrong time. True if one is off.
+  // Compares each node's time with its machine's clock, as a suspend may shift all. True if off.
   bool ExamineWallClocks() {
     std::vector<std::string> off;
     for (const auto& node : found_.status.nodes) {
@@ -277,7 +277,7 @@ class Examiner {
     if (zones == std::set<std::string>{""}) {
       return AddFine("zones", "none are named: each node counts as one of its own");
     }
-    std::map<std::string, uint32_t> stopped;  // Partitions that the loss of each zone stops.
+    std::map<std::string, uint32_t> stopped;  // By zone: partitions that lose quorum without it.
     for (const auto& partition : ring.partitions) {
       std::map<std::string, size_t> copies;
       for (const uint32_t node : partition.replicas) ++copies[ring.nodes[node].zone];

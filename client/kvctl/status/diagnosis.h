@@ -19,8 +19,8 @@ namespace kvd::kvctl {
 // The result of a ping to one address.
 struct Probe {
   std::string address;
-  std::string node{};                          // The expected node; empty: any.
-  std::optional<client::PingAnswer> answer{};  // nullopt: see `error`.
+  std::string node{};                          // The name of the node expected there; empty: any.
+  std::optional<client::PingAnswer> answer{};  // nullopt if the ping failed; see `error`.
   std::string error{};
 };
 
@@ -28,9 +28,9 @@ struct Examination {
   std::vector<Probe> endpoints;  // The endpoints that were given to kvctl.
   std::vector<Probe> nodes;      // The nodes that are up, at their listed addresses.
   client::ClusterStatus status;
-  std::optional<client::Ring> ring{};                  // nullopt: the call failed.
-  std::optional<std::vector<client::Job>> jobs{};      // nullopt: the call failed.
-  std::optional<std::vector<client::Group>> moving{};  // Groups that differ from the ring.
+  std::optional<client::Ring> ring{};                  // nullopt if it could not be fetched.
+  std::optional<std::vector<client::Job>> jobs{};      // nullopt if they could not be fetched.
+  std::optional<std::vector<client::Group>> moving{};  // Raft groups not placed as in the ring.
   std::optional<Crowding> crowding{};
 };
 
@@ -38,10 +38,10 @@ struct Finding {
   enum class Grade : uint8_t { kFine, kAdvice, kWrong };
 
   Grade grade = Grade::kFine;
-  std::string_view subject;  // "zones".
+  std::string_view subject;  // The topic, such as "zones".
   std::string what{};
-  std::string meaning{};  // Empty if it is fine.
-  std::string next{};     // Empty if it is fine.
+  std::string meaning{};  // The consequence; empty if the grade is kFine.
+  std::string next{};     // What the operator should do; empty if the grade is kFine.
 };
 
 [[nodiscard]] std::vector<Finding> Diagnose(const Examination& found);

@@ -77,8 +77,8 @@ class HealthCheck {
   }
 
  private:
-  // The waiting node is new or has lost its disk. In both cases it continues by itself as soon as
-  // it reaches the others.
+  // Reports that the answering node is waiting for other nodes. It is new or has lost its disk, and
+  // in both cases continues by itself as soon as it reaches them.
   void CheckFounding() {
     health_.state = Health::State::kFounding;
     Add({}, status_.waiting_for);
@@ -170,7 +170,7 @@ class HealthCheck {
     }
   }
 
-  // A node may be waiting for snapshots before their owners know how far it lags.
+  // Reports nodes that await snapshots, which may be before the leaders know how far they lag.
   void CheckSnapshots() {
     for (const NodeStatus& node : status_.nodes) {
       if (!node.load || node.load->awaited_snapshots == 0) continue;
@@ -344,7 +344,7 @@ class HealthCheck {
   const ClusterStatus& status_;
   const Ring* const ring_;
   const std::span<const Job> jobs_;
-  std::vector<std::string> full_disks_;  // Names of nodes.
+  std::vector<std::string> full_disks_;  // The names of the nodes whose disk is full.
   uint64_t unwritable_ = 0;              // Partitions whose owner's disk is full.
   bool makes_copies_ = false;            // All nodes are up, but replicas are missing.
   Health health_;

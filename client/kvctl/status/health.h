@@ -24,7 +24,7 @@ struct Health {
 
   State state = State::kHealthy;
   size_t nodes_up = 0;
-  uint64_t partitions_unavailable = 0;  // Without an owner.
+  uint64_t partitions_unavailable = 0;  // The number of partitions without an owner (leader).
   std::vector<Problem> problems;
   std::vector<std::string> meaning;  // Consequences for keys, now or after a further failure.
   std::vector<std::string> next;

@@ -18,17 +18,17 @@ namespace kvd::kvctl {
 
 struct Outlook {
   uint32_t partitions = 0;
-  uint32_t served = 0;  // With a majority of their replicas up.
+  uint32_t served = 0;  // The number of partitions with a majority of their replicas up.
 
   // The node whose failure would stop the most served partitions; empty: any one node may fail.
   std::string weakest{};
   uint32_t stopped_with_it = 0;
-  bool any_stops_as_much = false;  // Every other node that is up is as critical.
+  bool any_stops_as_much = false;  // Whether losing any other live node would stop as many.
 };
 
 [[nodiscard]] Outlook LookAhead(const client::Ring& ring);
 
-// How many partitions prefer a node as owner, and the nodes that own them instead, in ring order.
+// How many partitions have a given node as preferred owner, and which nodes own them instead.
 struct Takeover {
   uint32_t partitions = 0;
   std::vector<std::string> successors;

@@ -144,7 +144,7 @@ std::vector<std::string> LearnersOf(const Group& group) {
                      [](const Group::Copy& copy) { return copy.role == Group::Role::kLearner; });
 }
 
-// "  12  n1 n2 n3 -> n1 n2 n4   n4 is silent", "   7  no owner -> ..."
+// A group's partition, actual and desired members, and why: "12  n1 n2 n3 -> n1 n2 n4  REASON".
 std::string MovingLine(const Group& group) {
   const std::vector<std::string> desired =
       CopiesWhere(group, [](const Group::Copy& copy) { return copy.wished; });
@@ -167,7 +167,7 @@ std::string MovingLines(const std::vector<Group>& moving, size_t partitions) {
   return out;
 }
 
-// `copy` is null if the owner has not reported the replica.
+// The label for a replica's role. `copy` is null if the owner has not reported the replica.
 std::string RoleOf(const Group::Copy* copy) {
   if (copy == nullptr || copy->role == Group::Role::kVoter) {
     return copy != nullptr && !copy->wished ? "leaving" : "replica";

@@ -1,4 +1,4 @@
-// The ring, drawn: one letter per partition, in order; the letter is the owner.
+// Draws the ring as one letter per partition, in order. The letter names the partition's owner.
 //
 // Pure. Threading: values.
 #pragma once
@@ -14,11 +14,11 @@
 
 namespace kvd::kvctl {
 
-// A to Z and a to z name up to 52 nodes, beyond that AA, AB, ...: as many letters as it takes.
+// The label of node `position` of `nodes`: A-Z and a-z for up to 52 nodes, otherwise AA, AB, ...
 [[nodiscard]] std::string NodeLetters(size_t position, size_t nodes);
 
-// The table of members, fitted to `columns`, the map of partitions, and the first of the `moving`
-// groups, which differ from the ring. With `colour`, partitions without a live owner are red.
+// Draws the node table (fitted to `columns`), the partition map, and the first few `moving` groups,
+// whose members differ from the ring. With `colour`, partitions without a live owner are red.
 [[nodiscard]] std::string RingPicture(const client::Ring& ring, bool colour,
                                       const std::vector<client::Group>& moving = {},
                                       size_t columns = kAnyWidth);

@@ -18,7 +18,7 @@ namespace kvd::kvctl {
 // The number of jobs in progress; nullopt if it is not known.
 using JobCount = std::optional<uint64_t>;
 
-// The summary, the problems with what they mean and what to do next, the nodes as NodesTable().
+// The page of kvctl status: a summary, the problems with consequences and advice, and NodesTable().
 [[nodiscard]] std::string RenderStatus(const client::ClusterStatus& status, const Health& health,
                                        JobCount jobs, bool colour, size_t columns = kAnyWidth);
 [[nodiscard]] std::string StatusJson(const client::ClusterStatus& status, const Health& health,

@@ -58,7 +58,7 @@ class Rates {
     return it == nodes.end() ? 0 : by_owner_[static_cast<size_t>(it - nodes.begin())];
   }
 
-  // How fast a figure of the node's load grows; nullopt if it was not known both times.
+  // The growth per second of one NodeLoad field; nullopt unless both samples have the node's load.
   [[nodiscard]] std::optional<double> GrowthOf(const NodeStatus& node,
                                                uint64_t client::NodeLoad::*figure) const {
     const auto& nodes = before_.status.nodes;
@@ -70,7 +70,7 @@ class Rates {
   }
 
  private:
-  // May be negative if the two samples come from replicas with different lag.
+  // A partition's writes per second. May be negative if the samples are from different replicas.
   [[nodiscard]] double WritesOf(size_t partition) const {
     const auto& earlier = before_.ring.partitions;
     if (partition >= earlier.size() || earlier[partition].base == 0) return 0;
@@ -99,7 +99,7 @@ struct Asked {
   }
 };
 
-// A node that restarted counts from 0 again.
+// The histogram of the requests between two samples. A node that restarted counts from 0 again.
 Durations Grown(const std::vector<uint64_t>& before, const std::vector<uint64_t>& now) {
   Durations grown;
   const auto count = [](const auto& counts) {
@@ -113,7 +113,7 @@ Durations Grown(const std::vector<uint64_t>& before, const std::vector<uint64_t>
   return grown;
 }
 
-// By node, for the nodes that are in both samples.
+// The requests that each node received between the samples, for the nodes that are in both.
 std::map<std::string, Asked> AskedSince(const Sample& before, const Sample& now) {
   std::map<std::string, Asked> asked;
   for (const auto& [node, reported] : now.traffic) {

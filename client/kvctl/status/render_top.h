@@ -14,7 +14,7 @@
 
 namespace kvd::kvctl {
 
-// Times are those of one stopwatch.
+// The state and counters of the cluster at one poll. All times come from the same stopwatch.
 struct Sample {
   struct TrafficAt {
     client::Traffic traffic;
@@ -24,11 +24,11 @@ struct Sample {
   client::ClusterStatus status;
   client::Ring ring;                           // A partition's base is its log index; 0: unknown.
   Duration at{};                               // When status and ring were fetched.
-  std::map<std::string, TrafficAt> traffic{};  // By node, for those that answered.
+  std::map<std::string, TrafficAt> traffic{};  // Request counters of each node that answered.
   std::optional<Crowding> crowding{};
 };
 
-// The cluster, its nodes and the partitions that are written most. Rates are those between the two.
+// Renders the cluster, its nodes and the most written partitions, with rates between the samples.
 // REQUIRES: `now` is later than `before`.
 [[nodiscard]] std::string RenderTop(const Sample& before, const Sample& now, bool colour,
                                     size_t columns = kAnyWidth);

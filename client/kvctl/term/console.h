@@ -20,13 +20,13 @@ class Console {
   // Writes all of `bytes` or fails. kCancelled means that the reader has closed the pipe.
   [[nodiscard]] virtual Status WriteOut(std::string_view bytes) = 0;
 
-  // After the last WriteOut() of data that is to be kept: see files::FinishWriting().
+  // Call after the last WriteOut() of data that must be durable; see files::FinishWriting().
   [[nodiscard]] virtual Status FinishOut() = 0;
 
-  // Ignores errors, because there is no stream left to report them on.
+  // Writes to standard error. Ignores errors, because there is no stream left to report them on.
   virtual void WriteErr(std::string_view text) = 0;
 
-  // Standard input to its end, but no more than `limit` + 1 bytes.
+  // Reads standard input to its end, but no more than `limit` + 1 bytes.
   [[nodiscard]] virtual StatusOr<std::string> ReadIn(size_t limit) = 0;
 
   // As ReadSome(), but stops after a newline.
@@ -50,7 +50,7 @@ class Console {
   [[nodiscard]] virtual size_t err_columns() const = 0;
 };
 
-// File descriptors 0, 1 and 2.
+// The Console on the process's file descriptors 0, 1 and 2.
 class StandardConsole final : public Console {
  public:
   [[nodiscard]] Status WriteOut(std::string_view bytes) override;
@@ -78,17 +78,17 @@ class StandardConsole final : public Console {
 // The bytes of a file, or of standard input if `name` is -. Errors name the file.
 [[nodiscard]] formats::Source OpenInput(Console& console, const std::string& name);
 
-// The file, or "standard input".
+// The name of an input for messages: `name` itself, or "standard input" for -.
 [[nodiscard]] std::string NameOfInput(const std::string& name);
 
 // Copies all of standard input to a file in memory and returns its path, for code that needs a
 // path. Later reads of standard input fail.
 [[nodiscard]] StatusOr<std::string> FileOfStandardInput();
 
-// Empty if it is not known.
+// The host name of this machine; empty if it is not known.
 [[nodiscard]] std::string HostName();
 
-// The file to its end, but no more than `limit` + 1 bytes. Errors name the file.
+// Reads the file to its end, but no more than `limit` + 1 bytes. Errors name the file.
 [[nodiscard]] StatusOr<std::string> ReadFile(const std::string& file, size_t limit);
 
 // Replaces the file's content; on failure the file holds nothing of use. Errors name the file.

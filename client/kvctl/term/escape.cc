@@ -74,7 +74,7 @@ bool ChangesTerminal(const Character& c) {
          (c.code >= 0x2066 && c.code <= 0x2069);
 }
 
-// Other spaces, combining accents, joiners, marks of direction, variation selectors and tags.
+// Whether `c` is invisible: non-ASCII spaces, combining accents, joiners, bidi marks and the like.
 bool HasNoShape(const Character& c) {
   constexpr auto kRanges = std::to_array<std::pair<char32_t, char32_t>>({{0x00A0, 0x00A0},
                                                                          {0x00AD, 0x00AD},

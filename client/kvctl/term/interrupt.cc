@@ -19,7 +19,7 @@ namespace {
 std::atomic<const std::string*> last_words = nullptr;
 static_assert(std::atomic<const std::string*>::is_always_lock_free, "a signal handler reads it");
 
-std::atomic<uint64_t> last_number = 0;  // 0: none.
+std::atomic<uint64_t> last_number = 0;  // The value of the current LastNumber; 0: there is none.
 
 std::atomic<char* const*> restart_arguments = nullptr;
 static_assert(std::atomic<char* const*>::is_always_lock_free, "a signal handler reads it");
@@ -28,8 +28,8 @@ static_assert(std::atomic<char* const*>::is_always_lock_free, "a signal handler 
 constexpr Duration kOneSignal = std::chrono::milliseconds(100);
 
 std::atomic<bool> is_noting = false;
-std::atomic<int> noted = 0;                // The first signal; 0: none.
-std::atomic<Duration::rep> latest_at = 0;  // By the steady clock; 0: none.
+std::atomic<int> noted = 0;                // The first signal recorded; 0: none yet.
+std::atomic<Duration::rep> latest_at = 0;  // Steady-clock time of the last signal; 0: none yet.
 static_assert(std::atomic<Duration::rep>::is_always_lock_free, "a signal handler writes it");
 
 // Returns true if the signal is only recorded, and must not end the process.
@@ -46,7 +46,7 @@ bool ignores_broken_pipe = false;
 termios terminal_before{};
 std::atomic<bool> is_terminal_kept = false;
 
-// A background process must not set the modes: it would be stopped by SIGTTOU.
+// Restores the saved terminal modes, except in the background, where SIGTTOU would stop kvctl.
 void RestoreTerminal() {
   if (is_terminal_kept.exchange(false) && tcgetpgrp(STDIN_FILENO) == getpgrp()) {
     tcsetattr(STDIN_FILENO, TCSANOW, &terminal_before);
@@ -58,7 +58,7 @@ bool IsIgnored(int signal) {
   return sigaction(signal, nullptr, &action) == 0 && action.sa_handler == SIG_IGN;
 }
 
-// Everything here may be called from a signal handler.
+// The handler of SIGINT and SIGTERM. Everything that it calls must be async-signal-safe.
 void OnSignal(int signal) {
   if (Note(signal)) return;
   if (const std::string* words = last_words.load(); words != nullptr) {

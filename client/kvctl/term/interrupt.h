@@ -47,7 +47,7 @@ class LastWords {
   const std::string text_;
 };
 
-// As LastWords, with a number at the end of the line that is cheap to change. Numbers are above 0.
+// As LastWords, but the line ends in a number that Set() changes cheaply. It must be above 0.
 // REQUIRES: `text` ends in a newline; no LastWords are made while this exists.
 class LastNumber {
  public:
@@ -66,7 +66,7 @@ class LastNumber {
 // newest object counts. Objects must be destroyed in reverse order.
 class RestartOnInterrupt {
  public:
-  // `is_restarted`: this process was itself started that way.
+  // `is_restarted`: whether this process was itself started by such a restart.
   RestartOnInterrupt(std::vector<std::string> words, bool is_restarted);
   ~RestartOnInterrupt();
   RestartOnInterrupt(const RestartOnInterrupt&) = delete;
@@ -88,7 +88,7 @@ class Interruption {
   Interruption& operator=(const Interruption&) = delete;
 
   [[nodiscard]] bool asked() const { return signal() != 0; }
-  [[nodiscard]] int signal() const;  // 0: none.
+  [[nodiscard]] int signal() const;  // The recorded signal; 0 if none has arrived.
 
   // EndBySignal() with the recorded signal. REQUIRES: asked().
   [[noreturn]] void EndProcess() const;

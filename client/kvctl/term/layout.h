@@ -37,7 +37,7 @@ enum class Tint : uint8_t { kNone, kBold, kGreen, kYellow, kRed };
 [[nodiscard]] std::string BarLine(const std::string& title, uint64_t percent,
                                   const std::string& figures, size_t columns);
 
-// Columns as wide as their widest cell, two spaces between them, numbers to the right.
+// A text table. Columns are as wide as their widest cell, two spaces apart; numbers align right.
 class Table {
  public:
   enum class Align : uint8_t { kLeft, kRight };
@@ -48,7 +48,7 @@ class Table {
     std::string text;
     Tint tint = Tint::kNone;
   };
-  // Cells of `row` that are empty show as "-". REQUIRES: as many as there are columns.
+  // Adds a row; empty cells show as "-". REQUIRES: `row` has one cell per column.
   void AddRow(std::vector<Cell> row);
 
   // Drops columns until the table is at most `columns` wide: first empty ones, then those named in

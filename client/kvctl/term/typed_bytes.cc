@@ -15,7 +15,7 @@
 namespace kvd::kvctl {
 namespace {
 
-// A stand-in is this plus the byte (0x80 or more). Its UTF-8 is F4 8F, BE or BF, and six bits.
+// An invalid byte B (0x80 or more) becomes character kStandIn + B, in UTF-8 F4 8F BE|BF xx.
 constexpr wchar_t kStandIn = 0x10FF00;
 
 bool StartsWithStandIn(std::string_view text) {

@@ -19,15 +19,15 @@ constexpr uint64_t kBackupPagesPerSecond = 256;
 constexpr uint64_t kMinBackupPage = 16 * config::kKiB;
 constexpr uint64_t kMaxBackupPage = config::kMiB;
 
-// The rate limits the work of the nodes, which also read the values that they do not send.
+// What keys and unsent values count towards --rate, in bytes: the nodes must read those values too.
 constexpr uint64_t kCostOfKey = 64;
 constexpr uint64_t kUnsentValueDivisor = 16;
 
 constexpr Duration kBackupPageTimeout = std::chrono::seconds(10);
 constexpr Duration kBackupTick = std::chrono::milliseconds(100);
-constexpr Duration kMaxSnapshotIdle = std::chrono::seconds(20);  // Nodes allow a minute.
+constexpr Duration kMaxSnapshotIdle = std::chrono::seconds(20);  // Nodes drop one after a minute.
 
-// Without --timeout, a backup gives up on a partition after this.
+// Without --timeout, a backup gives up on a partition after so long an outage or so many restarts.
 constexpr Duration kMaxOutage = std::chrono::minutes(5);
 constexpr uint32_t kMaxLostSnapshots = 50;
 
@@ -88,7 +88,7 @@ void BackupSource::Count(const client::PartitionPage& page, Time asked_at) {
   }
   keys_ += page.entries.size();
   if (rate_ == 0) return;
-  // Lost time is not made up for, because that would be a burst.
+  // Do not catch up after a delay, because that would send a burst of requests.
   next_page_at_ = std::max(next_page_at_, asked_at) + Duration(cost * std::nano::den / rate_);
 }
 

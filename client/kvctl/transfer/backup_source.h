@@ -43,9 +43,9 @@ class BackupSource final : public backup::Source {
   BulkProgress progress_;
   std::optional<client::PartitionReader> reader_;
   uint32_t partition_ = 0;
-  uint32_t lost_snapshots_ = 0;  // Of this partition.
+  uint32_t lost_snapshots_ = 0;  // How often the current partition's snapshot was lost.
   Time next_page_at_{};
-  Duration held_back_{};  // The total delay that the rate has caused.
+  Duration held_back_{};  // The total delay that the rate limit has caused.
   uint64_t keys_ = 0;
   uint64_t bytes_ = 0;
   std::optional<Failure> failure_;

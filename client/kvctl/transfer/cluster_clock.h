@@ -12,7 +12,7 @@
 
 namespace kvd::kvctl {
 
-// Uses the slowest known clock if too few are known. nullopt: the node does not report its clock.
+// The cluster's time, or the slowest known clock if too few are known. nullopt: `status` has none.
 [[nodiscard]] std::optional<UnixMillis> TimeOfCluster(const client::ClusterStatus& status);
 
 class ClusterClock {

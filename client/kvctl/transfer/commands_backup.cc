@@ -34,7 +34,7 @@ namespace {
 
 using FolderAccess = backup::Folder::Access;
 
-// Per second. tests/bench/README.md shows what it costs other clients.
+// The default of --rate, per second. tests/bench/README.md shows the effect on other clients.
 constexpr std::string_view kDefaultBackupRate = "4MiB";
 constexpr uint64_t kMinBackupRate = config::kKiB;
 constexpr Duration kReachTimeout = std::chrono::seconds(5);
@@ -65,7 +65,7 @@ Result<> CheckBackupOutputs(Session& session, const CommandLine& line) {
                   config::InQuotes(*metrics)));
 }
 
-// The metrics collector runs as another user, and must never see a partial file.
+// Writes the metrics file atomically and world-readable: its collector runs as another user.
 Status WriteBackupMetrics(const std::string& name, const backup::Manifest& manifest) {
   const std::string temporary = name + ".tmp";
   std::error_code ignored;
@@ -96,7 +96,7 @@ Result<backup::Created> BackUpCluster(Session& session, const std::string& place
   const LastWords words(InterruptedText(session, advice));
   KVD_ASSIGN_OR_RETURN(const ReachedCluster reached, ReachAllNodes(session));
   const auto& [cluster, feature_level] = reached;
-  // The nodes would refuse too, but only after the folder is made.
+  // Check here, because the nodes would refuse only after the backup folder has been created.
   if (!Includes(feature_level, Feature::kReadPartition)) {
     return Failure{
         ExitCode::kRefused, "NODE_TOO_OLD",
@@ -243,7 +243,7 @@ Result<> PruneBackups(Session& session, const CommandLine& line) {
   return PrintSummary(session, RenderPruned(*pruned, session.json()));
 }
 
-// Returns the name of the backup.
+// Pins or unpins the backup that `line` selects, and returns the backup's name.
 StatusOr<std::string> SetPin(const CommandLine& line, bool pinned) {
   backup::Folder folder(line.arguments[1]);
   KVD_RETURN_IF_ERROR(folder.Open(FolderAccess::kPrune));

@@ -40,7 +40,7 @@ std::optional<std::string> FileToReplace(const std::string& name) {
   }
   const auto status = fs::symlink_status(path, ignored);
   if (!fs::exists(status)) return path.string();
-  // In a container, a mounted file may be all that can be written.
+  // In a container, a mounted file may be writable although its folder is not.
   const bool can_create_beside =
       access(fs::absolute(path, ignored).parent_path().c_str(), W_OK) == 0;
   if (!fs::is_regular_file(status) || !can_create_beside) return std::nullopt;

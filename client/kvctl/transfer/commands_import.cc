@@ -74,7 +74,7 @@ class ImportClock {
   ImportClock(Session& session, bool needs_cluster)
       : session_(session), needs_cluster_(needs_cluster) {}
 
-  // For a pipe: its first expiring record may arrive during an outage, which only the puts survive.
+  // Fetches the time now. A pipe may first need it during an outage, which only puts can wait out.
   void AskEarly() {
     if (clock_) return;
     const auto status = session_.cluster().GetStatus({.timeout = PollTimeout(session_)});
@@ -107,7 +107,7 @@ class ImportPass {
         max_failures_(max_failures),
         input_(Counted(OpenInput(session.console(), options.name)), options) {}
 
-  // Ends early if `take` returns false.
+  // Passes each unexpired record to `take`, and stops early if that returns false.
   void ReadAll(std::string_view title, const std::function<bool(formats::Record)>& take) {
     BulkProgress progress(session_, title);
     while (auto record = NextRecord()) {
@@ -230,7 +230,7 @@ Result<> CheckRecords(Session& session, ImportPass& reader) {
 }
 
 Result<> WriteRecords(Session& session, ImportPass& reader, ImportWriter& writer) {
-  // A signal ends the process even while it waits for input, so the advice must be ready before.
+  // A signal may end the process while it waits for input, so keep the resume hint up to date.
   LastNumber advice(InterruptedText(session, "to continue: --from-line"), writer.next_line());
   reader.ReadAll("importing", [&](formats::Record record) {
     writer.Put(std::move(record));

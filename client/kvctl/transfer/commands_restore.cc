@@ -29,7 +29,7 @@ constexpr std::string_view kVersionWarning =
     "cluster.first_index is not above the backup's versions, so an old version may match by "
     "accident; restart clients that hold versions or locks, or see restore --plan";
 
-// Two clusters may have one name.
+// Names a cluster for messages, with the start of its id, because two clusters may share a name.
 std::string ClusterName(std::string_view name, const Uuid& id) {
   return fmt::format("{} ({})", Visible(name), id.ToString().substr(0, 8));
 }
@@ -154,7 +154,7 @@ class Restoration {
 
   void WarnOf(const backup::RestorePlan& plan, const backup::Series& series, Index index) {
     if (plan.keys == 0) return;
-    // In the cluster that the backup came from, new versions are higher anyway.
+    // Restoring into the backup's own cluster is safe: new versions there are higher anyway.
     if (target_.first_index <= index && !std::exchange(versions_may_repeat_, true) &&
         target_.cluster_id != series.cluster_id) {
       session_.Warn("VERSIONS_MAY_REPEAT", kVersionWarning);
@@ -184,7 +184,7 @@ class Restoration {
     }
     if (!refusal_.ok()) return FailAfter(writer.written(), refusal_.status());
     if (!read.ok()) return FailAfter(writer.written(), FaultFailure({read}));
-    // The highest index of a piped backup is known only at its end.
+    // Warn only now, because a piped backup's highest log index is known only at its end.
     WarnOf(sent_, backup_.manifest.series, backup_.manifest.highest_index());
     NoteWhatIsAbsent();
     const RestoreTotals totals{backup_.id.name, writer.written(), writer.existing(), sent_.expired,
@@ -229,14 +229,14 @@ class Restoration {
   Session& session_;
   const CommandLine& line_;
   const std::string prefix_;
-  std::optional<backup::Folder> folder_;  // nullopt: a pipe.
+  std::optional<backup::Folder> folder_;  // The backup's folder; nullopt if it is piped in.
   backup::Backup backup_{.id = {"-"}};
   client::ClusterStatus target_;
   uint32_t feature_level_ = 0;
   ClusterClock clock_;
   backup::RestorePlan sent_;
   Result<> refusal_ = Ok();    // Why a piped backup was refused.
-  bool knows_origin_ = false;  // A pipe's origin was checked.
+  bool knows_origin_ = false;  // Whether a piped backup's source cluster was checked.
   bool versions_may_repeat_ = false;
   bool is_tight_ = false;
 };

@@ -1,8 +1,8 @@
 // The file of an export, which appears under its name only when it is complete.
 //
 // Lines go to NAME.partial. About once a second that file is synced, and NAME.resume gets a
-// checkpoint: the cluster's id, the size of the file, the position of the walk and the format. A
-// resumed export cuts the file to that size, so every key is in it once, however the earlier run
+// Lines go to NAME.partial. About once a second that file is synced, and NAME.resume gets a
+// checkpoint: the cluster's id, the size of the file, the position of the scan and the format. A
 // ended.
 //
 // Threading: confined to the main thread.
@@ -21,7 +21,7 @@ namespace kvd::kvctl {
 
 class ExportFile {
  public:
-  // `format` is one word, or empty.
+  // `format` is the format's name for the checkpoint: one word such as "csv.gz", or empty.
   ExportFile(std::string name, std::string cluster_id, std::string format = {})
       : name_(std::move(name)), cluster_id_(std::move(cluster_id)), format_(std::move(format)) {}
 
@@ -29,7 +29,7 @@ class ExportFile {
   // anew.
   [[nodiscard]] Status Resume();
 
-  // `position` is the walk's position after these lines. No file changes before the first call.
+  // Appends `lines`; `position` is where the scan resumes after them. No file is touched earlier.
   [[nodiscard]] Status Append(std::string_view lines, uint64_t keys, std::string position);
 
   // Saves a checkpoint after the last successful Append(). REQUIRES: is_begun().
@@ -43,7 +43,7 @@ class ExportFile {
   // Whether this run has saved a checkpoint.
   [[nodiscard]] bool is_begun() const { return is_begun_; }
 
-  // Includes the keys of earlier runs.
+  // The number of keys exported so far, including those of earlier runs.
   [[nodiscard]] uint64_t keys() const { return keys_; }
   [[nodiscard]] const std::string& position() const { return position_; }
 

@@ -15,13 +15,13 @@
 namespace kvd::kvctl {
 
 struct ExportFormat {
-  std::optional<char> delimiter{};  // nullopt: JSON lines.
+  std::optional<char> delimiter{};  // The field separator of CSV or TSV; nullopt: JSON lines.
   bool is_gzip = false;
 
   // Encodes the next part of the file. The file is valid if it is truncated after any part.
   [[nodiscard]] std::string Encode(std::span<const client::ScanEntry> entries, bool is_first) const;
 
-  // "csv.gz"; empty for plain JSON lines.
+  // The name of the format, such as "csv.gz"; empty for uncompressed JSON lines.
   [[nodiscard]] std::string name() const;
 };
 

@@ -10,12 +10,12 @@
 namespace kvd::kvctl {
 namespace {
 
-// More than a pipeline has in flight, so that one slow partition does not hold up the others.
+// Limits on unanswered puts. Above a pipeline's own, so one slow partition does not block the rest.
 constexpr size_t kMaxPendingPuts = 4000;
 constexpr size_t kMaxPendingBytes = size_t{16} << 20U;
 
-// The request ids of a pipeline's first puts may be too old for the cluster to remember. A retry of
-// such a put has an unknown outcome. It can no longer be applied, so it is sent as a new put.
+// Whether a retried put's outcome is unknown because the cluster has forgotten its request id, as
+// may happen to a pipeline's first puts. It can no longer be applied, so it is sent as a new put.
 bool HasForgottenId(const client::Error& error) {
   return error.kind == client::ErrorKind::kOutcomeUnknown && error.metadata.contains("base");
 }

@@ -30,11 +30,11 @@ class ImportWriter {
   // The failure of the first line whose put failed.
   [[nodiscard]] const std::optional<Failure>& failure() const { return failure_; }
 
-  // All lines before this one are done.
+  // The input line at which to resume: all earlier lines are done.
   [[nodiscard]] uint64_t next_line() const { return next_line_; }
 
   [[nodiscard]] uint64_t written() const { return written_; }
-  [[nodiscard]] uint64_t existing() const { return existing_; }  // With `if_absent`.
+  [[nodiscard]] uint64_t existing() const { return existing_; }  // Keys that `if_absent` skipped.
 
  private:
   struct Pending {

@@ -25,7 +25,7 @@ namespace kvd::kvctl {
 [[nodiscard]] std::string BackupJson(const backup::Backup& backup);
 [[nodiscard]] Table BackupTable(const std::vector<backup::Backup>& backups);
 
-// In the text format of Prometheus.
+// The metrics of a finished backup, in the text format of Prometheus.
 [[nodiscard]] std::string BackupMetrics(const backup::Manifest& manifest);
 
 [[nodiscard]] std::string RenderCreated(const backup::Created& created, bool json);
@@ -33,7 +33,7 @@ namespace kvd::kvctl {
 [[nodiscard]] std::string RenderPruned(const backup::Pruned& pruned, bool json);
 [[nodiscard]] std::string RenderPin(const std::string& name, bool pinned, bool json);
 
-// `target` says whether the cluster can take the backup, or why that is not known.
+// The data of restore --plan. `target` says if the cluster can take the backup, or why not known.
 struct RestorePlanView {
   const backup::Backup& source;
   const backup::RestorePlan& plan;

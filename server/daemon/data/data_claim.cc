@@ -28,8 +28,8 @@ Status CheckIsOurs(const storage::NodeIdentity& found, const Setup& setup) {
                   expected->ToString(), setup.node.name));
 }
 
-// Whether this node was removed, so that other nodes hold all its data: removal is a job's last
-// step. False after `kvd recover`, which gives no such guarantee and changes the cluster id.
+// Whether this node was removed from its cluster, which happens only once other nodes hold all its
+// data. False after `kvd recover`, which gives no such guarantee and changes the cluster id.
 StatusOr<bool> WasRemoved(const storage::DataDir& dir, const Setup& setup) {
   KVD_ASSIGN_OR_RETURN(const auto kept, dir.Read(storage::KeptRecord::kTopology));
   if (!kept || !dir.identity()) return false;
@@ -111,7 +111,7 @@ StatusOr<storage::NodeIdentity> Claim(storage::DataDir& dir, const Setup& setup)
   return identity;
 }
 
-// A directory that kvd did not create can have any mode.
+// Needed because a data directory that kvd did not create can have any permissions.
 void CloseToOthers(const storage::DataDir& dir, Logger& logger) {
   struct stat info {};
   const std::string& path = dir.path();

@@ -10,7 +10,7 @@
 namespace kvd::daemon {
 namespace {
 
-// Adds a margin to the working space, because replicated puts and puts in flight still arrive.
+// The free space to keep: at least `needed` plus 25%, as replicated and in-flight puts still come.
 uint64_t KeptBytes(uint64_t needed, uint64_t min_free) {
   return std::max(needed + needed / 4, min_free);
 }
@@ -66,7 +66,7 @@ node::Headroom DiskMonitor::HeadroomFor(uint64_t partition_bytes) const {
   return headroom;
 }
 
-// The reserve lets the node write votes and deletions even if another program has filled the disk.
+// Frees the reserved space if the disk is full, so votes and deletions fit, and retakes it later.
 void DiskMonitor::KeepReserve() {
   if (reserve_.held_bytes() > 0 && volume_.free_bytes < reserve_.bytes() / 2) {
     const Status released = reserve_.Release();

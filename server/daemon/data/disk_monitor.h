@@ -1,6 +1,6 @@
 // Keeps enough disk space free for the node to keep running, to restart, and to be emptied. Decides
-// when this node must refuse puts, and when other nodes must send it less. Also holds a reserve in
-// case another program fills the disk.
+// when this node must refuse puts, and when other nodes must send it less. Also holds a reserve of
+// disk space, which it releases if another program fills the disk.
 //
 // Threading: confined to one thread at a time.
 #pragma once
@@ -56,8 +56,8 @@ class DiskMonitor {
   storage::Sizing sizing_;
   uint64_t kept_bytes_;      // Space kept free: storage.min_free, or more if the node needs it.
   bool is_full_ = false;     // Less than `kept_bytes_` is free.
-  bool is_cramped_ = false;  // Less than the node's working space is free.
-  uint64_t free_bytes_ = 0;  // Includes space that is about to be freed.
+  bool is_cramped_ = false;  // Less is free than a flush and the largest compaction need.
+  uint64_t free_bytes_ = 0;  // Free disk space, including space that is about to be freed.
   storage::Reserve reserve_;
   Logger* logger_;
 };

@@ -17,8 +17,8 @@ namespace kvd::daemon {
 // Measures the clock and calls CheckClock(). Takes about 10 microseconds with a fast clock.
 [[nodiscard]] std::optional<LogLine> ExamineClock(const Clock& clock);
 
-// `look` is the cost of reading the clock, which every round does. `today` is the wall clock time,
-// which log lines and certificate checks use.
+// Warns if reading the clock is slow or the date is in the past. `look` is the time of one reading,
+// which every event batch pays. `today` is the wall clock time, used by logs and certificates.
 [[nodiscard]] std::optional<LogLine> CheckClock(Duration look,
                                                 std::chrono::system_clock::time_point today);
 

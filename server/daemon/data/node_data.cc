@@ -29,7 +29,7 @@ OrFailure<NodeData::Recovered> NodeData::Open() {
   return recovered;
 }
 
-// Explains files left by a start as another user, which would only give "permission denied".
+// Converts `status` to an exit error. Points out files that a start as another user left behind.
 ExitError NodeData::FailureOf(const Status& status) const {
   if (auto why = WhatIsAnothers(setup_.node.data_dir)) return {kCannotCreate, *std::move(why)};
   ExitError failure = StorageFailure(status);
@@ -37,7 +37,7 @@ ExitError NodeData::FailureOf(const Status& status) const {
   return failure;
 }
 
-// Adds a remedy to the error. Restoring an old copy is none: peers that saw a later run reject it.
+// Adds a remedy to the error. Never suggests a backup: peers that saw a later run would reject it.
 Status NodeData::Explain(const Status& status) const {
   if (status.code() != StatusCode::kDataLoss) return disk_ ? disk_->Explain(status) : status;
   const std::string anew = fmt::format(
@@ -95,7 +95,7 @@ Status NodeData::OpenDatabases(bool was_clean) {
                                                                   .clock = &clock_}));
   if (opened.cut) logger_.Write({LogLevel::kWarn, "storage", *opened.cut, {}});
   log_ = std::move(opened.log);
-  const uint64_t block_bytes = setup_.file.storage.block_cache / 4;  // The rest caches values.
+  const uint64_t block_bytes = setup_.file.storage.block_cache / 4;  // 3/4 go to the value cache.
   KVD_ASSIGN_OR_RETURN(
       on_disk_,
       storage::OpenRocksStore(dir_->data_path(), {.must_exist = bound,
@@ -149,7 +149,7 @@ Status NodeData::CheckTopology(const topology::Topology& topology) const {
   return OkStatus();
 }
 
-// A node can do without this record. The decoder's errors already include that advice.
+// Reads BOOTS, the peers' last incarnations. Decoding errors already say that the file is optional.
 StatusOr<std::optional<topology::IncarnationTable>> NodeData::ReadIncarnations(
     const topology::Topology& topology) const {
   KVD_ASSIGN_OR_RETURN(const auto incarnations, dir_->Read(storage::KeptRecord::kIncarnations));
@@ -200,8 +200,8 @@ void NodeData::Fail(const Status& status) const {
   _exit(StorageFailure(status).code);
 }
 
-// The directory itself must refuse the next start. That start would have a new incarnation, which
-// other nodes might take for an ordinary restart.
+// The mark is stored in the directory, because peers might not detect the problem again: the next
+// start would have a new incarnation, which they might take for an ordinary restart.
 void NodeData::Condemn(const std::string& why) const {
   if (const Status written = dir_->Condemn(why); !written.ok()) {
     logger_.Write({LogLevel::kError,

@@ -43,7 +43,7 @@ class NodeData {
 
   struct Recovered {
     node::Recovery node;
-    std::optional<topology::IncarnationTable> incarnations;  // Those seen of other members.
+    std::optional<topology::IncarnationTable> incarnations;  // Last seen of each other member.
   };
 
   // Opens the directory, which must belong to this node, and recovers it. Call it once, and first.
@@ -106,7 +106,7 @@ class NodeData {
 
   std::atomic<bool> has_space_for_copy_ = false;
   runtime::OwnThread measuring_;
-  bool disk_checked_ = false;  // Only Measure() uses it.
+  bool disk_checked_ = false;  // CheckDiskSpeed() has run. Only Measure() uses this flag.
 };
 
 }  // namespace kvd::daemon

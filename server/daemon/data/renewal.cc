@@ -102,7 +102,7 @@ Status Renewal::SetAsideAndRestart(bool has_space) const {
   _exit(kIoError);
 }
 
-// The node's job ends when its former identity has left every Raft group.
+// The topology has a job for this node until its former identity has left every Raft group.
 void Renewal::Tend(const topology::Topology& now, const Uuid& self) {
   if (now.cluster_id != before_->cluster_id) {
     is_in_progress_ = false;

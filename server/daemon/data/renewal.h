@@ -2,7 +2,7 @@
 // re-executes itself, and rejoins its cluster like a node whose disk was replaced. The old data is
 // deleted only after the cluster has rebuilt all the node's replicas.
 //
-// Threading: Open() first, Tend() on one thread, Try() in rounds of the first shard.
+// Threading: Open() first, Tend() on one thread, Try() only while handling events of shard 0.
 
 #pragma once
 
@@ -35,8 +35,8 @@ class Renewal {
   // once. `has_space`: the disk has space for a second copy of the data.
   void Try(bool has_space);
 
-  // Deletes the old data in the background if `self` is an active member without a job in `now`.
-  // REQUIRES: is_in_progress().
+  // Deletes the old data in the background if topology `now` has node `self` as an active member
+  // with no membership change in progress. REQUIRES: is_in_progress().
   void Tend(const topology::Topology& now, const Uuid& self);
 
  private:

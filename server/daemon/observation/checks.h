@@ -17,8 +17,8 @@ namespace kvd::daemon {
 
 using node::Check;
 
-// The check "node": whether the shards responded. It does not depend on other nodes. `facts` is
-// nullopt if the probe got no response within `timeout`.
+// Returns one check, named "node": whether the shards responded. It does not depend on other nodes.
+// `facts` is nullopt if the shards did not respond within `timeout`.
 [[nodiscard]] std::vector<Check> CheckLife(const std::optional<NodeFacts>& facts, Duration timeout);
 
 // Whether a rolling restart may stop the next node: CheckLife() and, if that passes,
@@ -26,8 +26,8 @@ using node::Check;
 [[nodiscard]] std::vector<Check> CheckReadiness(const std::optional<NodeFacts>& facts,
                                                 Duration timeout);
 
-// Whether clients should be sent here: "node", "member", "serving" and "disk", and "owners" if no
-// owner is reachable. A node that lags or lacks replicas passes, because it forwards requests.
+// Whether clients should be sent here: the checks "node", "member", "serving", "disk" and, if no
+// partition owner is reachable, "owners". A node that lags or lacks replicas passes: it forwards.
 [[nodiscard]] std::vector<Check> CheckService(const std::optional<NodeFacts>& facts,
                                               Duration timeout);
 

@@ -61,7 +61,7 @@ void AddPeers(MetricsPage& page, const node::ClusterView& view) {
 }
 
 void AddGroups(MetricsPage& page, const node::Counts& counts) {
-  // In the order of ElectionCause.
+  // The label values for the causes of elections, in the order of ElectionCause.
   constexpr std::array<std::string_view, 3> kCauses = {"suspicion", "silence", "transfer"};
   static_assert(kCauses.size() == decltype(counts.groups.elections)().size());
   for (size_t i = 0; i < kCauses.size(); ++i) {

@@ -32,14 +32,14 @@ class StorageMetrics {
   struct Disk {
     uint64_t log_bytes = 0;
     uint64_t data_bytes = 0;
-    uint64_t free_bytes = 0;  // Available to kvd, excluding space reserved for others.
+    uint64_t free_bytes = 0;  // Free disk space, without blocks that the file system reserves.
     uint64_t capacity_bytes = 0;
-    bool full = false;     // See node::Room.
-    bool renewed = false;  // See Renewal.
+    bool full = false;     // The node refuses puts for lack of space; see node::Headroom.
+    bool renewed = false;  // The process started afresh because of damaged data; see Renewal.
   };
   void NoteDisk(const Disk& disk);
 
-  // `put_bytes` comes from WriteBackStore. Disk metrics are omitted until the first NoteDisk().
+  // Exports the metrics (disk ones only after NoteDisk()). `put_bytes`: see WriteBackStore.
   void AddTo(observability::MetricsPage& page, const storage::RocksFigures& rocks,
              const storage::CacheFigures& cache, uint64_t put_bytes) const;
 
@@ -57,7 +57,7 @@ class StorageMetrics {
   std::atomic<bool> disk_known_ = false;
 };
 
-// `shards` has each shard's response. If one is missing, only the shards' liveness is exported.
+// Exports the node's metrics from each shard's facts, or only their liveness if any is nullopt.
 void AddNodeMetrics(observability::MetricsPage& page,
                     const std::vector<std::optional<NodeFacts>>& shards);
 

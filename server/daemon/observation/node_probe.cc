@@ -49,7 +49,7 @@ std::optional<NodeFacts> Together(const std::vector<std::optional<NodeFacts>>& s
   return all;
 }
 
-// Uses std::mutex, because abseil's timed waits use the wall clock (see runtime/queue.h).
+// A query to one shard. Uses std::mutex: abseil's timed waits use the wall clock (runtime/queue.h).
 struct NodeProbe::Question {
   explicit Question(std::chrono::steady_clock::time_point until) : due(until) {}
 

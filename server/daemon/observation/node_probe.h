@@ -23,7 +23,7 @@ namespace kvd::daemon {
 struct NodeFacts {
   node::ClusterView view;
 
-  // Partitions with a desired replica on a node that this node considers down.
+  // The number of partitions that should have a replica on a node that this node considers down.
   uint32_t under_replicated = 0;
   node::Counts counts = {};
   std::map<std::pair<topology::JobKind, topology::JobState>, uint32_t> jobs = {};  // Active jobs.
@@ -41,7 +41,7 @@ class NodeProbe {
  public:
   using Answer = std::function<void(NodeFacts)>;
 
-  // Sends the query to a shard, which calls the Answer at most once: immediately, later, or never.
+  // Asks `shard` for its facts. It calls the Answer at most once: immediately, later, or never.
   using Ask = std::function<void(uint32_t shard, Answer)>;
 
   NodeProbe(uint32_t shards, Ask ask, Duration timeout = std::chrono::seconds(1))

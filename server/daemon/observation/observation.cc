@@ -27,7 +27,7 @@ StatusOr<std::unique_ptr<Observation>> Observation::Serve(const config::HostPort
   return observation;
 }
 
-// The probe uses Enqueue(), because the HTTP thread must not run the node itself.
+// Queries reach a shard by Enqueue(), so that the HTTP thread never runs the shard's code itself.
 Observation::Observation(const Sources& sources)
     : sources_(sources),
       probe_(sources.runtime.shards(),

@@ -13,7 +13,7 @@ class App;
 namespace kvd::daemon {
 
 struct OptionText {
-  std::string typed;  // "-c, --config FILE"
+  std::string typed;  // The option's syntax, such as "-c, --config FILE".
   std::string text;
 };
 [[nodiscard]] std::vector<OptionText> OptionsOf(const CLI::App& app);

@@ -17,7 +17,7 @@ class HugePageAllocator final : public SysAllocator {
  public:
   explicit HugePageAllocator(SysAllocator& system) : system_(system) {}
 
-  // Huge-page alignment rounds the size up, which only a caller with `actual_size` can use.
+  // Allocates huge pages only if `actual_size` is given, since their alignment rounds the size up.
   void* Alloc(size_t size, size_t* actual_size, size_t alignment) override {
     if (actual_size == nullptr) return system_.Alloc(size, actual_size, alignment);
     void* memory = system_.Alloc(size, actual_size, std::max(alignment, kHugePageBytes));

@@ -182,7 +182,7 @@ std::optional<std::string> ChooseInto(std::optional<T>& out, const Typed& typed,
   return fmt::format("{}: '{}' is none of {}", typed.source, typed.text, fmt::join(names, ", "));
 }
 
-// Returns the first error, if any.
+// Parses the options that override the cluster file into `out`. Returns the first error, if any.
 std::optional<std::string> ReadOverrides(const Texts& texts, config::Overrides& out) {
   for (const Typed* path : {&texts.config, &texts.data_dir}) {
     if (path->given() && path->text.empty()) return fmt::format("{}: names no path", path->source);

@@ -23,7 +23,7 @@ struct NodeCommandLine {
   enum class Action { kRun, kCheckConfig, kCheckAccess, kPrintEffective, kPrintSample, kDev };
 
   Action action = Action::kRun;
-  std::optional<std::string> config_path;  // nullopt: search the default paths.
+  std::optional<std::string> config_path;  // The cluster file; nullopt: try the default paths.
   std::optional<std::string> node_flag;
   std::optional<std::string> node_environment;  // KVD_NODE; nullopt if --node is given.
   config::Overrides overrides;
@@ -36,7 +36,7 @@ struct NodeCommandLine {
   std::optional<std::string> pid_file;
   std::optional<std::string> log_file;    // Overrides log.file.
   std::string access_of;                  // With kCheckAccess: the identity to check.
-  std::optional<std::string> access_key;  // With kCheckAccess; nullopt: check all keys.
+  std::optional<std::string> access_key;  // With kCheckAccess: the key to check; nullopt: all.
 };
 
 // The output and exit code of a command that runs no node, such as --help or a usage error.

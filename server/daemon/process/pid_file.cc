@@ -19,7 +19,7 @@ struct ClaimedPidFile {
 };
 
 ClaimedPidFile& Claimed() {
-  static auto* const claimed = new ClaimedPidFile;  // Never destroyed: any thread may exit.
+  static auto* const claimed = new ClaimedPidFile;  // Leaked: any thread may use it at exit.
   return *claimed;
 }
 

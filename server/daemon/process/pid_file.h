@@ -19,7 +19,7 @@ namespace kvd::daemon {
 // Removes the file, if this process has claimed one.
 void RemovePidFile();
 
-// Returns nullopt if no process has locked the file.
+// Returns the pid of the process that has locked the file, or nullopt if there is none.
 [[nodiscard]] OrFailure<std::optional<pid_t>> FindHolderOfPidFile(const std::string& path);
 
 }  // namespace kvd::daemon

@@ -45,7 +45,7 @@ std::string TextOf(const ServiceManager::Message& message) {
 
 }  // namespace
 
-// The variables may have been inherited from a service that started this process.
+// Ignores WATCHDOG_USEC if WATCHDOG_PID names another process, from which it was then inherited.
 ServiceManager ServiceManager::FromEnvironment() {
   std::string socket(Variable("NOTIFY_SOCKET"));
   const auto watchdog = NumberIn(Variable("WATCHDOG_USEC"));

@@ -18,7 +18,7 @@ namespace kvd::daemon {
 
 class ServiceManager {
  public:
-  // {"READY", "1"}, {"STATUS", "serving"}; sd_notify(3) lists them.
+  // The fields of one notification, such as {"READY", "1"}. sd_notify(3) lists them.
   using Message = std::vector<std::pair<std::string_view, std::string>>;
 
   // Reads NOTIFY_SOCKET, WATCHDOG_USEC and WATCHDOG_PID.

@@ -13,7 +13,7 @@ namespace kvd::daemon {
 TimeoutExtender::TimeoutExtender(const ServiceManager& manager, std::string status, Work work,
                                  Duration every) {
   if (!manager.listens()) return;
-  // Ask for four intervals, because messages may be lost, or late on a busy machine.
+  // Extend the timeout by 4 * `every`, because messages may be lost, or late on a busy machine.
   const std::string time = Microseconds(4 * every);
   (void)manager.Say({{"STATUS", std::move(status)}, {"EXTEND_TIMEOUT_USEC", time}});
   thread_ =

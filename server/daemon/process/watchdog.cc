@@ -14,8 +14,8 @@
 
 namespace kvd::daemon {
 
-// Shared with the callbacks, because a response may arrive after the watchdog is destroyed. Uses
-// std::mutex, because abseil's timed waits use the wall clock (see runtime/queue.h).
+// One query to all parts. Shared with their callbacks, which may run after the watchdog is gone.
+// Uses std::mutex, because abseil's timed waits use the wall clock (see runtime/queue.h).
 struct Watchdog::Question {
   std::mutex mu = {};
   std::set<std::string> silent = {};

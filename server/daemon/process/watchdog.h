@@ -17,7 +17,7 @@ namespace kvd::daemon {
 
 class Watchdog {
  public:
-  // A part's response, with what the node waits for, if known: "waiting for n2 to found ...".
+  // The callback by which a Part responds. It passes what the node is waiting for, if it knows.
   using Answer = std::function<void(std::string waiting_for)>;
 
   // A component without which the node does not work. `ask` makes the component call the Answer
@@ -27,11 +27,11 @@ class Watchdog {
     std::function<void(Answer)> ask;
   };
 
-  // Sends the first query to all parts.
+  // Sends each of `parts` its first liveness query.
   explicit Watchdog(std::vector<Part> parts);
 
-  // If all parts have responded, returns a watchdog notification and queries them again. The
-  // message also has the status if it has changed, which names any unresponsive parts.
+  // Returns the next message for the service manager: a keep-alive if all parts have responded
+  // (they are then queried again), and the status, naming unresponsive parts, if it has changed.
   [[nodiscard]] ServiceManager::Message Next();
 
   // Sends notifications from now on, three times as often as the manager requires, and every second

@@ -77,11 +77,11 @@ struct Gathered {
   std::set<NodeId> outdated = {};
   std::set<NodeId> forgetful = {};  // Nodes whose BOOTS file (peers' incarnations) is damaged.
 
-  // An interrupted run had reached its last step, and `newest` is the topology that it was writing.
+  // An interrupted recovery had reached its last step, and was writing the topology `newest`.
   bool is_decided = false;
 };
 
-// A directory that an interrupted run had only bound to the new cluster also belongs to it.
+// Whether `survivor` is in the cluster of `newest`, or an interrupted recovery bound it to that.
 bool BelongTogether(const Survivor& survivor, const topology::Topology& newest) {
   return survivor.topology().cluster_id == newest.cluster_id ||
          survivor.successor() == newest.cluster_id;
@@ -144,8 +144,8 @@ topology::Salvage Plan(const Gathered& gathered) {
       replicas.push_back(std::move(replica));
     }
   }
-  // The new id is random, so that two recoveries of one copy give different clusters. An
-  // interrupted run may also be repeated with fewer directories.
+  // The new cluster id is random, so that two recoveries from the same backup give different
+  // clusters. An interrupted recovery may also be repeated with fewer directories.
   Random random = SystemRandom();
   return topology::PlanSalvage(*gathered.newest, nodes, replicas, Uuid::Draw(random));
 }
@@ -268,7 +268,7 @@ Ended Recover(const RecoverLine& line) {
             .out = std::move(report),
             .error = "kvd recover: nothing was changed; to do this, add --accept-data-loss\n"};
   }
-  // If the process dies after this, the next run draws another id and writes it again.
+  // Write the new cluster id to the cluster file. After a crash here, a rerun writes another one.
   if (auto failure = Overwrite(line.config, std::get<std::string>(file))) return Refused(*failure);
   const Status carried =
       gathered.is_decided ? Finish(gathered, salvage.topology) : CarryOut(gathered, salvage);

@@ -7,9 +7,9 @@
 //   2. In every data store and log, each replica is deleted or becomes its group's only voter.
 //   3. TOPOLOGY of every directory is replaced by the new topology. kvd now starts on it.
 //
-// Each step is durable everywhere before the next one begins. If the process dies in between, kvd
+// Each step is durable everywhere before the next begins. If the process dies in between, kvd
 // refuses the directories and names this command. A second run with the same directories completes
-// the work. Repeating a step does no harm, because the best replica remains the best.
+// the work. Repeating a step does no harm, because each group continues from the same replica.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -28,11 +28,11 @@ struct RecoverLine {
   bool accepts_data_loss = false;
 };
 
-// `argv` begins with the word "recover".
+// Parses the command line of `kvd recover`. `argv` begins with the word "recover".
 [[nodiscard]] std::variant<RecoverLine, Ended> ParseRecoverLine(int argc, const char* const* argv);
 
 // Reports what would be lost, and recovers if the loss of data was accepted. Otherwise exits with
-// kNotConfirmed. No refusal changes anything.
+// kNotConfirmed. If it refuses to recover, for whatever reason, it has changed nothing.
 [[nodiscard]] Ended Recover(const RecoverLine& line);
 
 }  // namespace kvd::daemon

@@ -57,7 +57,7 @@ std::string Listed(const std::vector<GroupId>& groups) {
   return out;
 }
 
-// Lists the groups that may lose writes, one line per combination of best copy and voter counts.
+// Lists the groups that may lose writes. Those with equal source node and voter counts share a row.
 std::string AtRisk(const topology::Salvage& salvage, const topology::Topology& newest) {
   std::map<std::tuple<NodeId, size_t, size_t>, std::vector<GroupId>> alike;
   for (const GroupSalvage& group : salvage.groups) {

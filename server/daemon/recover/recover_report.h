@@ -19,15 +19,15 @@ struct Given {
   std::set<NodeId> forgetful = {};  // Nodes whose BOOTS file (peers' incarnations) is damaged.
 };
 
-// `newest` is the topology that `salvage` was planned from.
+// Describes the recovery plan `salvage` and its losses. It was planned from the topology `newest`.
 [[nodiscard]] std::string DescribeSalvage(const topology::Salvage& salvage,
                                           const topology::Topology& newest, const Given& given);
 
 // The report if nothing needs recovering: which nodes to start, and how.
 [[nodiscard]] std::string DescribeNoLoss(const topology::Topology& newest, const Given& given);
 
-// The operator's next steps to start the recovered cluster. `file` is the cluster file that already
-// has the new id; empty: none.
+// Describes how to start the recovered cluster. `file` is the cluster file into which the new
+// cluster id has been written; empty if there is no such file.
 [[nodiscard]] std::string DescribeWhatNext(const topology::Topology& recovered,
                                            const std::map<NodeId, std::string>& paths,
                                            const std::string& file);

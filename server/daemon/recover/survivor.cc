@@ -22,14 +22,14 @@ namespace {
 
 using topology::GroupSalvage;
 
-// The checks that need no write to the directory.
+// Returns why the directory at `path` cannot be recovered, if that shows without writing to it.
 std::optional<ExitError> WhatIsInTheWay(const std::string& path) {
   struct stat info {};
   const std::string identity = (std::filesystem::path(path) / "IDENTITY").string();
   if (access(path.c_str(), F_OK) != 0 || stat(path.c_str(), &info) != 0) {
     return ExitError{kConfiguration, fmt::format("{}: there is no such directory", path)};
   }
-  // Root hands its new files to the directory's owner. kvd could not open another user's files.
+  // Only the owner or root (which chowns new files) may run this, or kvd could not open the files.
   if (info.st_uid != geteuid() && geteuid() != 0) {
     return ExitError{
         kNoPermission,
@@ -219,7 +219,7 @@ const node::RecoveredReplica* Survivor::Find(GroupId group) const {
   return found == recovery_.replicas.end() ? nullptr : &*found;
 }
 
-// Applies the replica's entire log as if committed. The system group then also applies `record`.
+// Applies the replica's whole log as if committed. The system group also stores topology `record`.
 Status Survivor::Apply(const GroupSalvage& group, const std::string& record) {
   const PartitionId partition = PartitionOf(group.group);
   partition::ApplyJob job{

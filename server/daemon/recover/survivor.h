@@ -39,8 +39,8 @@ class Survivor {
   [[nodiscard]] const storage::NodeIdentity& identity() const { return *dir_->identity(); }
   [[nodiscard]] const topology::Topology& topology() const { return *recovery_.topology; }
 
-  // Whether this node has seen a later incarnation of the node of `other` than the one stored in
-  // `other`. The directory of `other` is then an old copy, which kvd would refuse.
+  // Whether this node has seen a later start (incarnation) of the other node than the directory
+  // `other` records. `other` is then an old copy, which kvd would refuse.
   [[nodiscard]] bool HeardLater(const Survivor& other) const;
 
   // Whether the record of other nodes' incarnations is damaged. HeardLater() is then always false.

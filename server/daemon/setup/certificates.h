@@ -18,14 +18,14 @@
 
 namespace kvd::daemon {
 
-// nullopt: the node uses plaintext.
+// The node's TLS certificates; nullopt if the node uses plaintext.
 using MaybeCertificates = std::optional<security::Certificates>;
 
 // The paths of the node's TLS files, and the URI that its certificate must contain.
 [[nodiscard]] security::CertificateFiles FilesOf(const config::NodeSettings& node);
 [[nodiscard]] std::string UriOf(const config::NodeSettings& node);
 
-// Reads and validates the files. Fails with kNoPermission, kNotYet or kConfiguration.
+// Reads and validates the node's TLS files. Fails with kNoPermission, kNotYet or kConfiguration.
 [[nodiscard]] OrFailure<MaybeCertificates> CertificatesOf(const Setup& setup);
 
 // Returns a warning if the host that clients dial is not in the certificate, else nullopt.
@@ -74,7 +74,7 @@ class CertificateWatch {
   mutable absl::Mutex mu_;
   security::CertificateFiles files_ ABSL_GUARDED_BY(mu_);
 
-  // Used only by Look().
+  // The certificates in use. This member and the four below are used only by Look().
   security::Certificates in_effect_;
   Stamps seen_ = {};
   std::optional<Stamps> checked_;

@@ -77,7 +77,7 @@ std::optional<Node> Spawn(const NodeCommandLine& line, RunNode run) {
   if (pipe2(ends.data(), O_CLOEXEC) != 0) return std::nullopt;
   const pid_t pid = fork();
   if (pid == 0) {
-    prctl(PR_SET_PDEATHSIG, SIGTERM);  // No orphans, however the parent ends.
+    prctl(PR_SET_PDEATHSIG, SIGTERM);  // The child terminates when its parent dies.
     setpgid(0, 0);                     // Ctrl-C reaches only the parent, which stops the nodes.
     close(ends[0]);
     _exit(run(line, [fd = ends[1]](const std::string&) { (void)!write(fd, "", 1); }));
@@ -88,7 +88,7 @@ std::optional<Node> Spawn(const NodeCommandLine& line, RunNode run) {
   return std::nullopt;
 }
 
-// Returns the nodes that could be started.
+// Starts one child process per node, until one fails to start. Returns those that started.
 std::vector<Node> SpawnAll(const NodeCommandLine& line, const std::string& dir, RunNode run) {
   std::vector<Node> nodes;
   for (int i = 0; i < line.dev_nodes; ++i) {

@@ -50,7 +50,7 @@ node::RequestLimits LimitsOf(const config::ClusterFile& file) {
           .slow = file.log.slow};
 }
 
-// One shard per four cores, because the event loop, the log writer and the applier need cores too.
+// Default: one shard per four cores, as the event loop, log writer and applier need cores too.
 uint32_t CountShards(uint32_t requested) {
   constexpr uint32_t kCoresEach = 4;
   if (requested == 0) requested = (machine::UsableCpus() + kCoresEach - 1) / kCoresEach;

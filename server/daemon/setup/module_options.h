@@ -15,17 +15,17 @@
 
 namespace kvd::daemon {
 
-// What all nodes must agree on to found a cluster.
+// Returns the settings that all nodes must agree on to found a cluster.
 [[nodiscard]] topology::ClusterTerms TermsOf(const config::ClusterFile& file);
 
-// The other nodes of the file, and the addresses of --join.
+// PeersOf() returns the other nodes in the cluster file, JoinOf() the addresses given with --join.
 [[nodiscard]] std::vector<topology::Founding::Peer> PeersOf(const Setup& setup);
 [[nodiscard]] std::vector<std::string> JoinOf(const Setup& setup);
 
 [[nodiscard]] node::SystemGroup::Options SystemOf(const config::ClusterFile& file);
 [[nodiscard]] node::RequestLimits LimitsOf(const config::ClusterFile& file);
 
-// If `requested` is 0, derives the number from the CPUs that this process may use.
+// Returns the number of shards to run. If `requested` is 0, derives it from the usable CPUs.
 [[nodiscard]] uint32_t CountShards(uint32_t requested);
 
 [[nodiscard]] bool ServesReflection(const Setup& setup);

@@ -95,7 +95,7 @@ std::string HolderOf(const std::string& address, uint16_t port) {
   return "another process";
 }
 
-// Returns 0 or an errno.
+// Tests whether a socket can be bound to `at`. Returns 0 if so, or else an errno.
 int TryToBind(const addrinfo& at) {
   const int fd = socket(at.ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (fd < 0) return errno;

@@ -17,7 +17,7 @@ machine::Addresses Find(const config::HostPort& at) {
   return machine::Host(at.host, at.port).Find(std::chrono::steady_clock::now() + kTimeout);
 }
 
-// A name that does not resolve counts as remote.
+// Whether all addresses of a host name are on loopback. False if the name did not resolve.
 bool AreOnLoopback(const machine::Addresses& found) {
   return found.ok() && std::ranges::all_of(*found, &machine::SocketAddress::is_loopback);
 }

@@ -13,7 +13,7 @@
 namespace kvd::daemon {
 namespace {
 
-// Checks with the effective user id, which may have changed since the process started.
+// Whether the effective user, which may have changed since startup, has `mode` access to `path`.
 bool MayUse(const std::filesystem::path& path, int mode) {
   return faccessat(AT_FDCWD, path.c_str(), mode, AT_EACCESS) == 0;
 }
@@ -31,7 +31,7 @@ std::string Whoever() {
   return "user " + machine::UserName(geteuid());
 }
 
-// Returns why the directory `path` cannot be created or written to, if so.
+// Returns why the directory `path` cannot be created or written to; nullopt if it can.
 std::optional<std::string> WhyNoFolder(const std::string& path) {
   const std::filesystem::path there = NearestThere(path);
   std::error_code ignored;

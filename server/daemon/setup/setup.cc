@@ -58,7 +58,7 @@ std::string FullHostName() {
 
 std::vector<std::string> LocalAddresses() {
   ifaddrs* list = nullptr;
-  if (getifaddrs(&list) != 0) return {};  // A hardened systemd unit must pass --node.
+  if (getifaddrs(&list) != 0) return {};  // E.g. under systemd hardening; --node is then needed.
   const std::unique_ptr<ifaddrs, decltype(&freeifaddrs)> owned(list, freeifaddrs);
   std::vector<std::string> addresses;
   for (const ifaddrs* at = list; at != nullptr; at = at->ifa_next) {

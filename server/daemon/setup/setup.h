@@ -17,12 +17,12 @@ struct Setup {
   config::ClusterFile file;
   config::NodeSettings node;
   std::string path;                         // The path of the cluster file.
-  std::vector<config::HostPort> join = {};  // From --join.
-  bool stays = false;                       // From --stay.
-  std::string warnings;                     // The file's warnings, formatted; empty: none.
+  std::vector<config::HostPort> join = {};  // The addresses given with --join.
+  bool stays = false;                       // --stay: keep running after leaving the cluster.
+  std::string warnings;                     // Formatted cluster file warnings; may be empty.
 };
 
-// Fails with kConfiguration. The message lists all errors in the cluster file at once.
+// Loads the cluster file and selects this node. Fails with kConfiguration, listing all its errors.
 [[nodiscard]] OrFailure<Setup> MakeSetup(const NodeCommandLine& line);
 
 // Implements --check-config: validates the cluster file and reports errors like a compiler. If a

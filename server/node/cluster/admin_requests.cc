@@ -40,7 +40,7 @@ Refusal NoSuchPartition(PartitionId partition) {
                   fmt::format("there is no partition {}", partition.value));
 }
 
-// A placeholder card for a node that has not contacted the cluster. Never written to a topology.
+// Makes up a NodeCard for a node that has not contacted the cluster. Never written to a topology.
 topology::NodeCard PlaceholderCard(const std::string& name, const std::string& zone) {
   std::string bytes;
   for (const uint64_t part : {Hash64(name), Hash64(name + "'")}) {
@@ -53,8 +53,8 @@ topology::NodeCard PlaceholderCard(const std::string& name, const std::string& z
           .zone = zone};
 }
 
-// Returns the running join or replace job that already makes `change`, if any. topology::Decide()
-// detects repeated departures.
+// Returns the running join or replace job that already makes `change`, or nullptr. Repeated leave
+// and remove requests are detected by topology::Decide() instead.
 const topology::Job* FindArrival(const Change& change, const Topology& topology) {
   const std::string* name = NewcomerOf(change);
   const topology::Member* member = name != nullptr ? topology.FindName(*name) : nullptr;

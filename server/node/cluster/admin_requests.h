@@ -28,20 +28,20 @@ namespace kvd::node {
 
 class AdminRequests {
  public:
-  // The state of the system group's leader.
+  // The cluster state known to the system group's leader, from which requests are answered.
   struct Known {
     const topology::Topology& topology;
     const topology::Reports& reports;
-    const topology::Reconciliation& pass;  // The latest reconciliation.
+    const topology::Reconciliation& pass;  // The result of the reconciler's latest run.
   };
 
-  // A result of nullopt means that this node no longer leads, and the request must be retried.
+  // The result of each request. nullopt: this node no longer leads, so the request must be retried.
   using Answers = std::vector<std::pair<Ticket, std::optional<Result>>>;
 
   // `bytes_per_second`: the transfer rate per receiving node, for the time estimates of plans.
   explicit AdminRequests(uint64_t bytes_per_second) : bytes_per_second_(bytes_per_second) {}
 
-  // Queues a request. Returns true if it waits briefly for group reports, which the caller polls.
+  // Queues a request. Returns true if the request needs fresh group reports: the caller must poll.
   [[nodiscard]] bool Add(Ticket ticket, Administer asked, Instant now);
 
   // Answers the requests that are due. `silent`: the members that this node cannot reach.

@@ -11,7 +11,7 @@ namespace {
 
 using topology::Topology;
 
-// Also finds the names of removed nodes.
+// Returns the name of `node`, which may be a current or a removed member.
 std::string NameIn(const Topology& topology, NodeId node) {
   if (const topology::Member* member = topology.Find(node)) return member->card.name;
   const auto removed = std::ranges::find(topology.removed, node, &topology::Removed::id);
@@ -66,7 +66,7 @@ Duration TimeFor(const topology::Plan& plan, uint64_t bytes_per_second) {
 
 using Copy = GroupView::Copy;
 
-// Keyed by node id, because a wiped node and its replacement have the same name.
+// The replicas in `report`, by node id, because a wiped node and its replacement share a name.
 std::map<NodeId, Copy> CopiesIn(const topology::GroupReport& report, const Topology& topology) {
   const auto& learners = report.configuration.learners;
   std::map<NodeId, Copy> copies;

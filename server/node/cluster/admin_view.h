@@ -11,16 +11,16 @@
 
 namespace kvd::node {
 
-// The plan for changing `before` to `after`. `bytes_per_second`: the rate per receiving node.
+// Describes the plan from `before` to `after`. `bytes_per_second`: transfer rate per receiver.
 [[nodiscard]] PlanView ViewOf(const topology::Plan& plan, const topology::Topology& before,
                               const topology::Topology& after, uint64_t bytes_per_second);
 
-// `progress` is nullopt unless the job is running and its progress is known.
+// Describes a job. `progress` is nullopt unless the job is running and its progress is known.
 [[nodiscard]] JobView ViewOf(const topology::Job& job, const topology::Topology& topology,
                              const std::optional<topology::JobProgress>& progress,
                              const JobWatch::Pace& pace);
 
-// `report`: nullptr if no leader has reported. `obstacle`: what blocks the reconciler, if anything.
+// Describes a group. `report`: its leader's, or nullptr. `obstacle`: what blocks the reconciler.
 [[nodiscard]] GroupView ViewOf(PartitionId partition, const topology::Topology& topology,
                                const topology::GroupReport* report,
                                const std::optional<topology::Obstacle>& obstacle);

@@ -16,7 +16,7 @@
 
 namespace kvd::node {
 
-// The node that must contact the cluster before `change` can start; nullptr: none.
+// The name of the node that must contact the cluster before `change` can start; nullptr: none.
 [[nodiscard]] const std::string* NewcomerOf(const Change& change);
 
 class AwaitedChanges {

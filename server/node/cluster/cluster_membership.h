@@ -41,7 +41,7 @@ class ClusterMembership {
         system_(system),
         seek_at_(now) {}
 
-  // Carries out the effects of Founding. Call it after every event passed to Founding.
+  // Moves the I/O that topology::Founding requests to Effects. Call after every event passed to it.
   void TakeFoundingEffects();
 
   // Puts the first topology into effect by setting it in Context.
@@ -77,10 +77,10 @@ class ClusterMembership {
   Context& context_;
   Effects& effects_;
   PeerOutbox& outbox_;
-  const std::optional<Peers>& peers_;  // None before founding.
+  const std::optional<Peers>& peers_;  // nullopt until the node has a topology.
   topology::Founding& founding_;
   SystemGroupClient& system_;
-  std::vector<topology::Member> members_;  // From the topology that was adopted last.
+  std::vector<topology::Member> members_;  // The members in the last adopted topology.
 
   // New addresses that members have announced. The system group may need a link to the new address
   // before it can commit the change.

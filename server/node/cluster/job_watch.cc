@@ -10,10 +10,10 @@ using std::chrono::milliseconds;
 constexpr Duration kBetweenSamples = std::chrono::seconds(1);
 constexpr size_t kSamples = 11;
 
-// In smaller jobs the per-replica steps dominate the time, so the byte rate predicts nothing.
+// Smaller jobs get no time estimate: per-replica overhead dominates, not the byte rate.
 constexpr uint64_t kMinBytesForEstimate = uint64_t{16} << 20U;
 
-// Caps the estimate, so that implausible reports cause no overflow.
+// Caps the estimate of a job's remaining time, so that implausible reports cause no overflow.
 constexpr uint64_t kLongestMs = uint64_t{365} * 24 * 3600 * 1000;
 
 }  // namespace
@@ -22,7 +22,7 @@ void JobWatch::Look(topology::JobId job, uint64_t bytes_left, Instant now) {
   Watched& watched = watched_.try_emplace(job, Watched{.since = now, .samples = {}}).first->second;
   watched.most_left = std::max(watched.most_left, bytes_left);
   auto& samples = watched.samples;
-  // An increase means that more sizes became known, which invalidates the earlier samples.
+  // More bytes left means that more partition sizes became known, so earlier samples are invalid.
   if (!samples.empty() && bytes_left > samples.back().bytes_left) samples.clear();
   if (!samples.empty() && now < samples.back().at + kBetweenSamples) return;
   samples.push_back({now, bytes_left});

@@ -16,16 +16,16 @@ namespace kvd::node {
 class JobWatch {
  public:
   struct Pace {
-    uint64_t bytes_total = 0;       // The highest `bytes_left` seen.
-    uint64_t bytes_per_second = 0;  // Over the last 10 s or so.
+    uint64_t bytes_total = 0;       // The job's size: the highest `bytes_left` sampled.
+    uint64_t bytes_per_second = 0;  // The transfer rate over about the last 10 s.
     Duration age{};                 // Time since the first sample.
     std::optional<Duration> left;   // Estimated remaining time; nullopt: no estimate.
   };
 
-  // Records a sample.
+  // Records a sample: `job` still has `bytes_left` bytes to transfer.
   void Look(topology::JobId job, uint64_t bytes_left, Instant now);
 
-  // Returns zeros for a job without samples.
+  // Returns the size, speed and remaining time of `job`; zeros if it has no samples.
   [[nodiscard]] Pace PaceOf(topology::JobId job, Instant now) const;
 
   // Forgets jobs that are not running any more in `topology`.

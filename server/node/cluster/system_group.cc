@@ -103,13 +103,13 @@ void SystemGroup::OnAnnounced(const topology::NodeCard& card, Instant now) {
   }
 }
 
-// Returns why an announcement cannot be decided yet. The announcement stays queued.
+// Returns why a node's join or address change, which stays queued, must wait; else nullopt.
 std::optional<Refusal> SystemGroup::WhyNotYet() const {
   if (version_ != 0 || halted_.empty()) return std::nullopt;
   return Refusal{.reason = Reason::kUnsafeChange, .message = halted_};
 }
 
-// Nodes repeat their announcements, so duplicate commands are dropped.
+// Queues `command` unless it is already queued, because nodes repeat their announcements.
 void SystemGroup::Follow(topology::Command command) {
   if (std::ranges::find(commands_, command) != commands_.end()) return;
   commands_.push_back(std::move(command));
@@ -159,11 +159,11 @@ void SystemGroup::Advance(const std::set<NodeId>& silent, Instant now) {
   if (now >= pass_at_) Pass(silent, now);
 }
 
-// Whether all founders hold the first topology. One that received a later topology first would
-// never start its replicas of the founding, and its groups would be one replica short. Nothing is
-// therefore decided before. A node that sent a liveness report holds the topology. Two kinds of
-// nodes are not waited for: those that return with an empty disk and are about to be replaced, and
-// those that have been silent for so long that they may be removed.
+// Whether all founding nodes have stored the first topology; no change is decided until then. A
+// founder that received a later topology first would never start its initial replicas, and its
+// groups would be one replica short. A liveness report proves that its sender has the topology. Two
+// kinds of nodes are not waited for: those that return with an empty disk and are about to be
+// replaced, and those that have been silent for so long that they may be removed.
 bool SystemGroup::IsFoundingHeld(Instant now) const {
   const topology::Silences silences = AgreedSilences(now);
   return std::ranges::all_of(topology_->members, [&](const topology::Member& member) {
@@ -178,7 +178,7 @@ Duration SystemGroup::LostAfter() const {
   return remove_after > Duration::zero() ? remove_after : topology::RemovalRules{}.remove_after;
 }
 
-// Returns an empty string if no awaited node is silent, because the reports will arrive soon.
+// Explains which silent nodes may lack the first topology. Empty if none: reports will arrive soon.
 std::string SystemGroup::WhyNothingIsDecided(const std::set<NodeId>& silent) const {
   std::string names;
   for (const NodeId node : silent) {
@@ -206,8 +206,8 @@ void SystemGroup::Propose(Topology next) {
   writing_ = std::move(next);
 }
 
-// Proposes the resulting topology; returns false if `command` changes nothing. The log index is not
-// known yet, so the next epoch stands in for it: it is equally unique if the write succeeds.
+// Proposes the topology that `command` produces; false if it changes nothing. The next epoch stands
+// in for the entry's log index, which is not known yet: it is equally unique if the write succeeds.
 bool SystemGroup::Decide(const topology::Command& command) {
   auto decision = topology::Decide(*topology_, topology_->epoch.value + 1, command);
   auto* next = std::get_if<Topology>(&decision);
@@ -263,8 +263,8 @@ bool SystemGroup::DecideWhatIsDue(Instant now) {
   return remove != nullptr && Decide(*remove);
 }
 
-// Uses the current voters, not the desired ones. Too many of the desired voters may have died
-// before their promotion, and would never form a majority.
+// How long each member has been silent to a majority of the system group's current voters. The
+// desired voters are not used: too many may have died before their promotion to form a majority.
 topology::Silences SystemGroup::AgreedSilences(Instant now) const {
   std::vector<NodeId> voters;
   if (const GroupReport* report = reports_->Of(topology::kSystemPartition)) {
@@ -304,7 +304,7 @@ void SystemGroup::Pass(const std::set<NodeId>& silent, Instant now) {
   if (pass_.IsDone() && !has_jobs) pass_at_ = now + options_.idle_every;
 }
 
-// Reports lag behind steps, so the same step is repeated only after `repeat_after`.
+// Sends `step` to its group's leader. Reports lag, so repeats are sent only after `repeat_after`.
 void SystemGroup::AskFor(const Step& step, Instant now) {
   Asked& asked = asked_[step.partition];
   const bool is_same = asked.term == step.term && asked.if_index == step.if_index;

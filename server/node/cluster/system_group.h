@@ -52,7 +52,7 @@ class SystemGroup {
     // Nodes that ask to join within this time of one another join in one step.
     Duration join_window = std::chrono::milliseconds(500);
 
-    // A step that has had no visible effect for this long is requested again.
+    // A membership change that no group report reflects after this long is requested again.
     Duration repeat_after = std::chrono::milliseconds(500);
 
     // Limits per receiving node: the transfer rate, and the number of concurrent transfers.
@@ -67,16 +67,16 @@ class SystemGroup {
 
   struct Write {
     std::string record;
-    Version if_version = 0;  // 0: the key must not exist yet.
+    Version if_version = 0;  // The expected version of kTopologyKey; 0: it must not exist.
     uint64_t number = 0;     // Identifies the request. Reads and writes share one sequence.
   };
 
   struct Effects {
-    std::optional<uint64_t> read;  // Read the topology under this number, then call OnRead().
-    std::optional<Write> write;    // Then call OnWritten().
+    std::optional<uint64_t> read;  // A request number: read kTopologyKey, then call OnRead().
+    std::optional<Write> write;    // Write this topology record, then call OnWritten().
     std::optional<topology::Topology> decided;   // The topology that is in effect from now on.
     std::optional<Term> poll;                    // Ask every member for a liveness report.
-    std::vector<std::pair<NodeId, Step>> steps;  // For the leaders of groups.
+    std::vector<std::pair<NodeId, Step>> steps;  // Membership changes, each for a group's leader.
     std::vector<std::pair<Uuid, std::optional<Refusal>>> join_answers;  // To joining nodes.
     AdminRequests::Answers told;                                        // Responses to operators.
     std::vector<LogLine> log;
@@ -109,7 +109,7 @@ class SystemGroup {
   // Queues an operator's request, which is answered once in Effects::told. REQUIRES: term().
   void OnAsked(Ticket ticket, Administer asked, Instant now);
 
-  // `silent`: the members that this node cannot reach.
+  // Decides pending changes and runs the reconciler. `silent`: the members this node cannot reach.
   void Advance(const std::set<NodeId>& silent, Instant now);
   [[nodiscard]] Instant NextWakeAt() const;
 
@@ -149,13 +149,13 @@ class SystemGroup {
   const Options options_;
   std::optional<Term> term_;
   std::optional<topology::Topology> topology_;
-  Version version_ = 0;  // The stored topology's version; 0: some founder may still lack it.
+  Version version_ = 0;  // The version of kTopologyKey; 0: not written, founding is incomplete.
   uint64_t number_ = 0;  // The number of the newest read or write.
   std::optional<topology::Topology> writing_;  // The next topology, while it is being written.
 
   std::optional<topology::Reports> reports_;
   LivenessReports liveness_reports_;
-  topology::Reconciliation pass_;  // The latest reconciliation.
+  topology::Reconciliation pass_;  // The result of the reconciler's latest run.
   struct Asked {
     Term term = 0;
     Index if_index = 0;
@@ -163,7 +163,7 @@ class SystemGroup {
   };
   std::map<PartitionId, Asked> asked_;
   std::deque<Joiner> joiners_;
-  std::deque<topology::Command> commands_;  // Caused by announcements; not decided yet.
+  std::deque<topology::Command> commands_;  // Undecided commands from node announcements.
   AdminRequests admin_;
   std::string halted_;
   TransferBudget budget_;

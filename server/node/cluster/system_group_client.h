@@ -40,14 +40,14 @@ class SystemGroupClient {
   // Call when the local replica of the system group may have gained or lost leadership.
   void OnLeaderChanged();
 
-  // Handles the messages from `peer`, whether it is the leader or reports to this node as leader.
+  // Handles system group messages from `peer`, which is the leader or takes this node to be it.
   void OnMembership(NodeId peer, const topology::Envelope& envelope, const Membership& membership);
 
-  // Tells the leader about a node that asks to join or has moved. The message may be lost, because
-  // the node repeats its introduction.
+  // Tells the leader about a node that asks to join or has a new address. Losing the message is
+  // harmless, because that node repeats its request.
   void Announce(const topology::NodeCard& card);
 
-  // The latest SystemGroup::halted() that the leader has sent.
+  // Why the system group's leader holds back a change, as it last reported; empty if it does not.
   [[nodiscard]] const std::string& halted() const { return halted_; }
 
   // For the leader only. Poll() asks every member for its liveness report. SendJoinAnswer()
@@ -61,13 +61,13 @@ class SystemGroupClient {
 
   const Context& context_;
   PeerOutbox& outbox_;
-  const std::optional<Peers>& peers_;        // None before founding.
-  const std::optional<Replicas>& replicas_;  // None before founding.
+  const std::optional<Peers>& peers_;        // nullopt until the node has a topology.
+  const std::optional<Replicas>& replicas_;  // nullopt until the node has a topology.
   const DiskSpace& disk_;
   topology::Founding& founding_;
   SystemGroup& system_;
   std::string halted_;
-  OwnerHint leader_;  // From the latest poll. Used if no local replica is in touch with the group.
+  OwnerHint leader_;  // The leader that last polled; used if no local replica is in touch.
   std::map<Uuid, NodeId> announcers_;  // On the leader: the member that announced each node.
 };
 

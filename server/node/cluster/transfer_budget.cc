@@ -8,7 +8,7 @@ namespace {
 
 constexpr Duration kSavedUp = std::chrono::seconds(1);
 
-// Higher rates are effectively unlimited, and are capped to avoid overflow.
+// The cap on the transfer rate, which avoids overflow. Higher rates are effectively unlimited.
 constexpr uint64_t kMostBytesPerSecond = 1ULL << 40U;
 
 }  // namespace

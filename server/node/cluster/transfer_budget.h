@@ -14,7 +14,7 @@ class TransferBudget {
  public:
   explicit TransferBudget(uint64_t bytes_per_second) : bytes_per_second_(bytes_per_second) {}
 
-  // The bytes that may start to move now, to all receiving nodes. REQUIRES: receivers > 0.
+  // How many bytes may start to be transferred now, to all nodes together. REQUIRES: receivers > 0.
   [[nodiscard]] uint64_t At(Instant now, uint32_t receivers);
 
   void Spend(uint64_t bytes) { left_ -= static_cast<int64_t>(bytes); }

@@ -25,7 +25,7 @@ struct JoinNode {
   friend bool operator==(const JoinNode&, const JoinNode&) = default;
 };
 
-// A live member hands over all replicas. `accept_fewer_copies`: even if too few nodes remain.
+// Drains and removes a live member. `accept_fewer_copies`: even if too few nodes would remain.
 struct LeaveNode {
   std::string node;
   bool accept_fewer_copies = false;
@@ -62,7 +62,7 @@ struct PlanChange {
   friend bool operator==(const PlanChange&, const PlanChange&) = default;
 };
 
-// The response is the job that makes the change, even if that job was already running.
+// Starts a change. The response is the job that makes it, even if that job was already running.
 struct StartChange {
   Change change;
   std::string asked_by = {};
@@ -72,25 +72,25 @@ struct StartChange {
 
 struct AbortJob {
   topology::JobId job;
-  std::string node = {};  // With job 0: withdraws the change that awaits this node.
+  std::string node = {};  // If `job` is 0: the new node whose pending change to withdraw.
 
   friend bool operator==(const AbortJob&, const AbortJob&) = default;
 };
 
 struct ListJobs {
-  std::optional<topology::JobId> job = {};  // nullopt: all jobs.
+  std::optional<topology::JobId> job = {};  // The job to list; nullopt: all jobs.
 
   friend bool operator==(const ListJobs&, const ListJobs&) = default;
 };
 
-// Lists the members of one partition's group, or of all groups that differ from the ring.
+// Lists the members of one partition's group, or else of all groups not yet placed as desired.
 struct ListGroups {
   std::optional<PartitionId> partition = {};
 
   friend bool operator==(const ListGroups&, const ListGroups&) = default;
 };
 
-// Idempotent: a change that is finished or in progress is not started again.
+// An operator's request. Idempotent: a change that is finished or in progress is not started again.
 struct Administer {
   std::variant<ListJobs, PlanChange, StartChange, AbortJob, ListGroups> request;
 
@@ -100,7 +100,7 @@ struct Administer {
 // A plan (topology/plan.h) with node names in place of ids.
 struct PlanView {
   struct Transfer {
-    std::string from;  // Empty: an additional replica.
+    std::string from;  // The node that gives up the replicas; empty if they are additional.
     std::string to;
     uint64_t copies = 0;
     uint64_t bytes = 0;
@@ -117,7 +117,7 @@ struct PlanView {
   };
   struct Failure {
     std::string name;
-    bool is_zone = false;  // False: `name` is a node.
+    bool is_zone = false;  // Whether `name` is a zone rather than a node.
     uint32_t lost = 0;
     uint32_t stopped = 0;
 
@@ -136,7 +136,7 @@ struct PlanView {
   uint64_t copies = 0;
   uint64_t minimum_copies = 0;
   uint64_t bytes = 0;
-  Duration time{};  // Estimated from the allowed transfer rate.
+  Duration time{};  // The plan's duration, estimated from the allowed transfer rate.
   Side before = {};
   Side after = {};
 
@@ -167,7 +167,7 @@ struct JobView {
   friend bool operator==(const JobView&, const JobView&) = default;
 };
 
-// kMissing: the ring assigns the replica, but the group does not have it.
+// A replica's role in its group. kMissing: the topology assigns it, but the group lacks it.
 enum class ReplicaRole : uint8_t { kVoter = 1, kLearner, kMissing };
 
 // A group's members as its leader reported them, compared with the desired placement.
@@ -176,14 +176,14 @@ struct GroupView {
     std::string node;
     ReplicaRole role = ReplicaRole::kVoter;
     bool desired = false;
-    bool active = false;  // The owner is in contact with this replica.
+    bool active = false;  // Whether the group's leader is in contact with this replica.
     uint64_t behind = 0;  // Lag in log entries.
 
     friend bool operator==(const Copy&, const Copy&) = default;
   };
 
   PartitionId partition;
-  std::string owner = {};         // Empty: no leader has reported.
+  std::string owner = {};         // The name of the leader's node; empty if none has reported.
   std::vector<Copy> copies = {};  // Desired replicas in ring order, then the others.
   uint64_t bytes = 0;
   uint64_t keys = 0;

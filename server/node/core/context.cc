@@ -24,7 +24,7 @@ std::vector<NodeId> Context::DesiredNodes(PartitionId partition) const {
 
 PartitionId Context::PartitionFor(const Operation& operation) const {
   if (std::holds_alternative<Administer>(operation)) return topology::kSystemPartition;
-  if (std::holds_alternative<Scan>(operation)) return PartitionId{0};  // Belongs to shard 0.
+  if (std::holds_alternative<Scan>(operation)) return PartitionId{0};  // Runs on shard 0.
   if (const auto* part = std::get_if<ScanPart>(&operation)) return part->partitions.front();
   return topology->key_placement().PartitionOf(KeyOf(operation));
 }

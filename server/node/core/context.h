@@ -26,20 +26,20 @@ struct Context {
   const topology::NodeCard card = {};  // Describes this node.
   const Incarnation incarnation = {};
   Instant now = {};                              // The time of the latest event.
-  NodeId self = {};                              // 0 before founding.
-  const topology::Topology* topology = nullptr;  // Currently in effect; nullptr before founding.
+  NodeId self = {};                              // This node's id; 0 while `topology` is null.
+  const topology::Topology* topology = nullptr;  // The current one; null until founded or joined.
   std::map<NodeId, Departed> departed = {};
 
   // The replicas that the topology assigns to a partition or to the system group, in order of
-  // preference for leadership. REQUIRES: founded.
+  // preference for leadership. REQUIRES: `topology` is set.
   [[nodiscard]] const std::vector<raft::ReplicaDescriptor>& DesiredReplicas(
       PartitionId partition) const;
   [[nodiscard]] std::vector<NodeId> DesiredNodes(PartitionId partition) const;
 
-  // REQUIRES: founded.
+  // The partition that `operation` is routed to. REQUIRES: `topology` is set.
   [[nodiscard]] PartitionId PartitionFor(const Operation& operation) const;
 
-  // Whether `group` exists; peers may send any group id. REQUIRES: founded.
+  // Whether `group` exists; peers may send any group id. REQUIRES: `topology` is set.
   [[nodiscard]] bool HasGroup(GroupId group) const;
 
   // A node's name, for messages.

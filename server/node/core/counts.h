@@ -31,10 +31,10 @@ struct Counts {
   uint64_t duplicates = 0;  // Applied entries that repeated an already decided request.
   GroupCounts groups;
   uint32_t led = 0;  // Groups that this node leads now, including the system group.
-  Duration late{};   // See Peers::Late().
+  Duration late{};   // The worst recent delay of this node's heartbeats; see Peers::Late().
 
   uint64_t expired = 0;            // Expired keys that local replicas deleted.
-  uint64_t expiry_backlog_ms = 0;  // The largest sweep delay among the partitions owned here.
+  uint64_t expiry_backlog_ms = 0;  // How long key deletion is overdue, at worst, in led partitions.
 
   uint64_t scan_records = 0;   // Records that scans examined.
   uint64_t scans_waiting = 0;  // Scans that are queued now.
@@ -56,17 +56,17 @@ inline void Merge(Counts& first, const Counts& other) {
   first.expiry_backlog_ms = std::max(first.expiry_backlog_ms, other.expiry_backlog_ms);
 }
 
-// Tracks when each entry of a leader was proposed, durable and committed, until it is applied.
+// Tracks when a leader's unapplied entries were proposed, became durable and were committed.
 class Proposals {
  public:
   struct One {
     Index index = 0;
     Instant proposed;
-    Instant durable = Instant::max();  // On the local disk. max(): not yet.
+    Instant durable = Instant::max();  // When it became locally durable; max(): not yet.
     Instant committed = Instant::max();
   };
 
-  // REQUIRES: indexes ascend until Forget().
+  // Records that entry `index` was proposed at `at`. REQUIRES: indexes ascend until Forget().
   void Add(Index index, Instant at) { in_flight_.push_back({index, at}); }
 
   // Marks the entries up to `through` as locally durable.
@@ -95,7 +95,7 @@ class Proposals {
     durable_ -= std::min(durable_, applied);
   }
 
-  // nullopt: the entry was not proposed here, or is no longer tracked.
+  // Returns the times of entry `index`; nullopt if it was not proposed here or is not tracked now.
   [[nodiscard]] std::optional<One> Find(Index index) const {
     const auto it = std::ranges::lower_bound(in_flight_, index, {}, &One::index);
     if (it == in_flight_.end() || it->index != index) return std::nullopt;
@@ -110,7 +110,7 @@ class Proposals {
 
  private:
   std::vector<One> in_flight_;
-  size_t durable_ = 0;  // The number of leading entries that are durable.
+  size_t durable_ = 0;  // How many entries at the front of in_flight_ are durable.
   size_t committed_ = 0;
 };
 

@@ -65,7 +65,7 @@ struct LinkTarget {
   std::string name;
   std::string peer_address;
   bool dial = false;
-  std::string other_address = {};  // An alternative peer address; empty if none.
+  std::string other_address = {};  // A second peer address to try; empty if there is none.
 
   friend bool operator==(const LinkTarget&, const LinkTarget&) = default;
 };
@@ -78,8 +78,8 @@ struct LinkSet {
 
 // A message from one shard of a node to another.
 struct ShardMessage {
-  std::optional<topology::Topology> topology;              // Already durable; takes effect now.
-  std::optional<topology::IncarnationTable> incarnations;  // Of the other nodes; durable.
+  std::optional<topology::Topology> topology;              // A new, already durable topology.
+  std::optional<topology::IncarnationTable> incarnations;  // The peers' stored incarnations.
   Membership membership;
   bool damaged = false;  // The node's data is corrupt; see the class Damage.
   std::vector<ScanOrder> scan_orders = {};
@@ -98,17 +98,17 @@ struct DiskJobs {
   std::vector<partition::StreamId> chunk_closes;
   std::vector<ChunkWrite> chunk_writes;
   std::vector<PartitionId> drops;  // The data of removed replicas; reported with OnDropped().
-  std::vector<partition::SweepJob> sweeps;  // Reported with OnSwept().
+  std::vector<partition::SweepJob> sweeps;  // Searches for expired keys; see OnSwept().
 };
 
 struct Effects : DiskJobs {
-  // To be made durable in this order. OnDurable() reports the number of each group's last write.
+  // Raft log writes, to be made durable in order. OnDurable() reports each group's last one.
   std::vector<raft::Write> appends;
 
-  // Need no ordering with any other disk work.
+  // Range reads for scans. They need no ordering with any other disk work.
   std::vector<ScanJob> scans;
 
-  // The group leaders' replies to membership steps that this node sent.
+  // The group leaders' replies to the membership changes that this node requested.
   std::vector<StepAnswer> step_answers;
 
   // Log prefixes to delete. The local replicas have already been updated.
@@ -120,7 +120,7 @@ struct Effects : DiskJobs {
   // Hello requests and responses, and the records to store before OnBound() or OnTopologyStored().
   topology::FoundingEffects founding;
 
-  // The other nodes' incarnations. Make the record durable, then call OnIncarnationsStored().
+  // The encoded table of the peers' incarnations. Make it durable, then OnIncarnationsStored().
   std::optional<std::string> incarnations;
 
   // Set, with the reason, if the disk has lost writes that the node acknowledged. The data must not
@@ -130,8 +130,8 @@ struct Effects : DiskJobs {
   // The node was removed from the cluster and its data has moved to other nodes. It must stop.
   bool removed = false;
 
-  // The data is corrupt and the cluster can spare it, so the node should restart with an empty data
-  // directory. Set repeatedly while that holds.
+  // Set if the node should restart with an empty data directory, because its data is corrupt and
+  // the cluster can do without this copy. Set repeatedly while that holds.
   bool renew = false;
 
   // Set if the members changed: keep links with exactly these nodes. Apply this after delivering

@@ -18,8 +18,8 @@ namespace kvd::node {
 struct LivenessReport {
   Term asked_in = 0;                       // The term of the leader that polled.
   std::map<NodeId, Duration> silent;       // The nodes that the sender suspects, and for how long.
-  topology::Disk disk;                     // The sender's disk.
-  uint32_t feature_level = kFeatureLevel;  // The sender's level, from the envelope of its frame.
+  topology::Disk disk;                     // The capacity and usage of the sender's disk.
+  uint32_t feature_level = kFeatureLevel;  // The feature level that the sender supports.
 
   friend bool operator==(const LivenessReport&, const LivenessReport&) = default;
 };
@@ -36,7 +36,7 @@ class LivenessReports {
   [[nodiscard]] topology::Silences Agreed(const topology::Topology& topology,
                                           const std::vector<NodeId>& voters, Instant now) const;
 
-  // From each member's latest report.
+  // Each member's disk usage and feature level, from its latest report.
   [[nodiscard]] std::map<NodeId, topology::Disk> disks() const;
   [[nodiscard]] std::map<NodeId, uint32_t> feature_levels() const;
 

@@ -52,9 +52,9 @@ struct Inquiry {
   friend bool operator==(const Inquiry&, const Inquiry&) = default;
 };
 
-// Sent by a leader: no configuration from the committed entry (`term`, `index`) on contains the
-// replica. This is proof only for a replica whose log goes no further, because a stale leader could
-// be unaware of a later addition.
+// A leader's notice that `replica` is in no configuration since the committed entry (`term`,
+// `index`). It proves the removal only if the replica's log goes no further, because a stale leader
+// could be unaware of a later addition.
 struct Removal {
   GroupId group;
   ReplicaId replica;
@@ -70,23 +70,23 @@ using topology::Step;
 
 enum class StepRefused : uint8_t {
   kNotLeader,           // The node does not lead the group in the step's term.
-  kOtherConfiguration,  // if_index is not the index of the current configuration.
+  kOtherConfiguration,  // Step::if_index is not the index of the current configuration.
   kChangeInProgress,
   kTransferring,
-  kHandingOver,  // The step removes the leader, which transfers leadership first. Retry there.
+  kHandingOver,  // The leader is to be removed and transfers leadership. Retry at the new one.
   kNotReady,     // The leader has committed no entry of its term yet.
   kNotCaughtUp,  // A future voter lags, or the live voters are not a majority.
   kMalformed,    // No voters, a replica or node listed twice, or a voter listed as a learner.
   kOldEpoch,     // The requester has an older topology than the leader.
 };
 struct StepTaken {
-  Index index = 0;  // The configuration entry, which is not committed yet.
+  Index index = 0;  // The log index of the new configuration, which is not committed yet.
 
   friend bool operator==(const StepTaken&, const StepTaken&) = default;
 };
 using StepResult = std::variant<StepTaken, StepRefused>;
 
-// The result of the step identified by (term, if_index).
+// A leader's reply to the membership change (Step) identified by `term` and `if_index`.
 struct StepAnswer {
   PartitionId partition;
   Term term = 0;
@@ -108,7 +108,7 @@ struct JoinAnswer {
 // Tells the receiver that its log under `incarnation` is shorter than it reported earlier.
 struct ForgottenLog {
   Incarnation incarnation;
-  uint64_t held = 0;  // In batches, as in storage::LogReach.
+  uint64_t held = 0;  // The log's length in batches; `heard` is the length reported earlier.
   uint64_t heard = 0;
 
   friend bool operator==(const ForgottenLog&, const ForgottenLog&) = default;
@@ -124,8 +124,8 @@ struct Membership {
   std::vector<Step> steps = {};
   std::vector<StepAnswer> step_answers = {};
 
-  // The leader of the system group, in this term, requests a liveness report and the reports of the
-  // groups that the receiver leads.
+  // If set, the system group's leader requests a liveness report and the reports of the groups that
+  // the receiver leads. The value is that leader's term.
   std::optional<Term> poll = {};
   std::string halted = {};  // With `poll`: why the leader holds back a change, for operators.
   std::optional<LivenessReport> liveness_report = {};
@@ -134,11 +134,11 @@ struct Membership {
   bool topology_wanted = false;
   std::string topology = {};
 
-  // Introductions of nodes, relayed to the leader of the system group, and its responses.
+  // Nodes that ask to join or have moved, relayed to the system group's leader, and its responses.
   std::vector<topology::NodeCard> announced = {};
   std::vector<JoinAnswer> join_answers = {};
 
-  // The receiver was seen with this incarnation, which supersedes its current one.
+  // An incarnation of the receiver that the sender has seen, and that supersedes its current one.
   std::optional<Incarnation> superseded_by = {};
   std::optional<ForgottenLog> forgotten = {};
 

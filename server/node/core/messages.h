@@ -23,14 +23,14 @@ namespace kvd::node {
 // An operation forwarded to the owner of its partition. The receiver does not forward it again,
 // unless `relay` is set.
 struct Forward {
-  uint64_t id = 0;  // Chosen by the sender.
+  uint64_t id = 0;  // Chosen by the sender, and echoed in the ForwardReply.
   Duration remaining{};
   PartitionId partition;
   ReplicaId replica;
   Operation operation;
 
-  // The sender cannot reach the owner. The receiver finds the owner and forwards the operation as
-  // if it came from a client.
+  // Set if the sender cannot reach the owner. The receiver then finds the owner and forwards the
+  // operation as if it came from a client.
   bool relay = false;
 
   // Use the encoding of earlier releases, which some members need. See Feature::kForwardedRequests.
@@ -41,7 +41,7 @@ struct Forward {
 struct OwnerHint {
   Term term = 0;
   NodeId node;
-  ReplicaId replica;  // 0: not known.
+  ReplicaId replica;  // The owner's replica id; 0: not known.
 
   friend bool operator==(const OwnerHint&, const OwnerHint&) = default;
 };
@@ -49,20 +49,20 @@ struct OwnerHint {
 struct ForwardReply {
   uint64_t id = 0;
   Result result;
-  std::optional<OwnerHint> owner = {};    // Accompanies NOT_OWNER.
-  std::optional<Duration> stale_by = {};  // See Answer::stale_by.
+  std::optional<OwnerHint> owner = {};    // The presumed owner, if the result is NOT_OWNER.
+  std::optional<Duration> stale_by = {};  // An upper bound on a stale read's lag.
 };
 
 // Which writes the free space on a node's disk allows.
 struct Headroom {
-  bool full = false;  // Free space is below the reserve, so the node refuses puts.
+  bool full = false;  // Free space is below the reserved minimum, so the node refuses puts.
 
   // Set if free space is below what the node needs to work. The node then accepts replicated puts
   // only for partitions of at most this many bytes. nullopt: no limit.
   std::optional<uint64_t> takes_up_to = {};
 };
 
-// The keys of one partition. The partition with more keys compares greater.
+// The key count of one partition. The partition with more keys compares greater.
 struct PartitionKeys {
   uint64_t keys = 0;
   PartitionId partition = {};
@@ -79,15 +79,15 @@ struct Load {
   Duration uptime{};
   std::string version;
 
-  // For the whole disk, including other programs' files. 0: not measured yet.
+  // Free and total disk space, counting other programs' files too. 0: not measured yet.
   uint64_t disk_free_bytes = 0;
   uint64_t disk_capacity_bytes = 0;
-  bool disk_full = false;  // See Headroom.
+  bool disk_full = false;  // The node refuses puts for lack of space; see Headroom::full.
 
   PartitionKeys largest = {};  // The node's partition with the most keys.
-
-  bool damaged = false;                             // See Damage.
-  std::chrono::milliseconds wall_clock_ahead = {};  // See Clocks::WallClockLead().
+  // The node has found corruption in its data; see the class Damage.
+  bool damaged = false;
+  std::chrono::milliseconds wall_clock_ahead = {};  // Wall clock minus the node's clock (Clocks).
 };
 
 // One of the `count` shards of a node, see shard.h. REQUIRES: index < count.
@@ -123,16 +123,16 @@ struct Weakened {
 };
 
 struct Heartbeat {
-  Shard shard = {};  // The sending shard. The beats in the same frame are for its groups only.
+  Shard shard = {};  // The sending shard. Raft heartbeats in the frame cover only its groups.
   std::optional<Duration> heard_ago;  // Time since the sender heard the receiver; nullopt: never.
-  Load load;                          // Its key counts cover the sending shard only.
+  Load load;                          // The sender's state; key counts cover its shard only.
 
   // The receiver's lag in the groups that the sender leads.
   raft::Lag lag = {};
 
-  // Monotonic timestamps; 0: none. `sent` is the sender's time. `seen` echoes the receiver's newest
-  // `sent`. `settled` echoes the newest one that arrived while the sender was certainly the leader
-  // of all groups it leads now, so the beats in this frame are at least that fresh.
+  // Monotonic timestamps; 0: none. `sent`: the sender's time. `seen`: the newest `sent` from the
+  // receiver. `settled`: the newest such `sent` that arrived while the sender certainly led all
+  // groups it leads now, so the Raft heartbeats in this frame are at least that fresh.
   uint64_t sent = 0;
   uint64_t seen = 0;
   uint64_t settled = 0;
@@ -143,25 +143,25 @@ struct Heartbeat {
   // The sender must not get leadership: it is stopping, or its disk is full, stalled or damaged.
   bool draining = false;
   bool unfit = false;
+  // If set, the sender is short of disk and accepts puts only for partitions up to this many bytes.
+  std::optional<uint64_t> takes_up_to = {};
 
-  std::optional<uint64_t> takes_up_to = {};  // See Headroom.
-
-  // Counts only the groups that the sender leads.
+  // The under-replicated groups among those that the sender leads.
   Weakened weakened = {};
 
-  // Members to which the sender can forward.
+  // The members that the sender can reach, and so can forward requests to.
   std::vector<NodeId> hears = {};
 
   // The sender's clock (0: not reported) and its estimates for silent members. See Clocks.
   UnixMillis clock = 0;
   std::vector<std::pair<NodeId, UnixMillis>> silent_clocks = {};
 
-  // How long the receiver may pause its heartbeats, and overdue members. See heartbeat::Pacer.
+  // How long the receiver may pause heartbeats, and members silent for half their timeout (Pacer).
   Duration grant{};
   std::vector<NodeId> missed = {};
 };
 
-// After the entry at `index`, the time of its partition was `time`.
+// A point in a partition's log: after the entry at `index`, the partition's time was `time`.
 struct LogTime {
   Index index = 0;
   UnixMillis time = 0;
@@ -172,7 +172,7 @@ struct LogTime {
 struct GroupMessage {
   GroupId group;
   raft::Message message;
-  LogTime landmark = {};  // For the Timeline of a new leader; index 0: none.
+  LogTime landmark = {};  // An older log point, to seed a new leader's Timeline; index 0: none.
 
   friend bool operator==(const GroupMessage&, const GroupMessage&) = default;
 };
@@ -199,7 +199,7 @@ struct SnapshotAck {
   friend bool operator==(const SnapshotAck&, const SnapshotAck&) = default;
 };
 
-// Everything pending for one peer.
+// The unit of transfer between nodes: all messages that were pending for one peer.
 struct Frame {
   topology::Envelope envelope;
 
@@ -209,7 +209,7 @@ struct Frame {
   std::optional<storage::LogReach> log = {};
   std::optional<Heartbeat> heartbeat;
   std::vector<GroupMessage> raft;
-  bool reply_now = false;  // Reads are waiting for the replies to the beats in `raft`.
+  bool reply_now = false;  // Reply at once to the Raft heartbeats in `raft`: reads are waiting.
   std::vector<Forward> forwards;
   std::vector<ForwardReply> replies;
   std::vector<SnapshotAck> chunk_acks;

@@ -72,7 +72,7 @@ std::string_view KeyOf(const Operation& operation) {
 }
 
 uint64_t SizeOf(const Operation& operation) {
-  constexpr uint64_t kOverhead = 512;  // Per key.
+  constexpr uint64_t kOverhead = 512;  // Estimated bookkeeping bytes per key.
   const auto of_query = [](const ScanQuery& query) {
     return kOverhead + query.range.start.size() + query.range.end.size();
   };

@@ -33,7 +33,7 @@ using partition::Written;
 struct Found {
   std::string value;
   Version version = 0;
-  UnixMillis expires_at = 0;  // 0: the key never expires.
+  UnixMillis expires_at = 0;  // When the key expires; 0: never.
   uint64_t expires_in_ms = 0;
 
   friend bool operator==(const Found&, const Found&) = default;
@@ -42,7 +42,7 @@ struct Found {
 struct Get {
   std::string key;
   bool omit_value = false;
-  bool stale = false;  // Any replica may answer, with what it has applied.
+  bool stale = false;  // Allows any replica to answer from its possibly outdated state.
 
   friend bool operator==(const Get&, const Get&) = default;
 };
@@ -59,7 +59,7 @@ inline constexpr std::array<std::string_view, 8> kKindNames = {
   return kKindNames.at(static_cast<size_t>(kind));
 }
 
-// Empty unless the operation is a Command.
+// The writes of `operation`; empty unless it is a Command.
 [[nodiscard]] std::span<const KeyWrite> WritesOf(const Operation& operation);
 
 // The first key, which decides the partition. Empty for scans and admin requests.
@@ -82,7 +82,7 @@ using Result =
 // Whether `operation` can have `result`. The replies of peers are checked with this.
 [[nodiscard]] bool Fits(const Operation& operation, const Result& result);
 
-// BAD_REQUEST, for the named field of a request.
+// Returns a BAD_REQUEST refusal that names the invalid `field` of a request.
 [[nodiscard]] inline Refusal BadRequest(std::string_view field, std::string message) {
   return {.reason = Reason::kBadRequest,
           .message = std::move(message),

@@ -36,7 +36,7 @@ void RequestTable::Move(Ticket ticket, Stage stage, Instant now) {
   request->since = now;
   if (request->stage == Stage::kWaiting) waiting_.erase({request->partition, ticket});
   request->stage = stage;
-  if (stage != Stage::kLog) request->entry = 0;  // Another write may reuse the index.
+  if (stage != Stage::kLog) request->entry = 0;  // Another write may reuse the log index.
   if (stage == Stage::kWaiting) waiting_.emplace(request->partition, ticket);
 }
 

@@ -69,7 +69,7 @@ struct Request {
   Instant since = {};                        // When the current stage began.
   std::array<Duration, kStages> stood = {};  // Time spent in each stage before `since`.
   Index entry = 0;                           // The log index of the latest proposal; 0: none.
-  NodeId owner = {};                         // The node that serves or last served it; 0: none yet.
+  NodeId owner = {};                         // The latest node to serve the request; 0: none yet.
   uint32_t tries = 0;                        // How often the request was forwarded.
   bool maybe_applied = false;                // An earlier attempt may have been applied.
   bool relayed = false;                      // The last forward went through a relay node.
@@ -126,7 +126,7 @@ class RequestTable {
   // Adds a request in the stage kWaiting.
   Ticket Add(Request request);
 
-  // Returns nullptr if the request has been removed. The pointer is valid until then.
+  // Returns the request, which stays valid until it is removed; nullptr if it has been removed.
   [[nodiscard]] Request* Find(Ticket ticket);
 
   void Move(Ticket ticket, Stage stage, Instant now);
@@ -141,7 +141,7 @@ class RequestTable {
   // from 1, and count as unfinished for DoneBelow() until the request is removed.
   [[nodiscard]] uint64_t UseOwnId(Ticket ticket);
 
-  // No write with a lower sequence number from UseOwnId() will be sent again.
+  // The lowest unfinished number from UseOwnId(). No write with a lower one will be sent again.
   [[nodiscard]] uint64_t DoneBelow() const;
 
   // Removes and returns a request; nullopt if it is not in the table. The caller must answer it
@@ -162,7 +162,7 @@ class RequestTable {
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
   [[nodiscard]] bool empty() const { return requests_.empty(); }
 
-  // Instant::max() if no request has a deadline.
+  // The earliest deadline of any request; Instant::max() if no request has one.
   [[nodiscard]] Instant NextDeadline() const;
 
  private:

@@ -16,10 +16,10 @@ namespace {
 constexpr uint32_t kDefaultScanLimit = 1000;
 constexpr uint32_t kDefaultScanBytes = 1U << 20U;
 
-// The longest key of any cluster, plus one byte for a bound just after that key.
+// The longest range bound: the longest key of any cluster, plus one byte to point just after it.
 constexpr size_t kMaxBoundBytes = 4096 + 1;
 
-// Token layout: format u8 | checksum u64 | key. A snapshot token has an index u64 before the key.
+// Resume token layout: format u8 | checksum u64 | log index u64 (snapshot scans only) | key.
 constexpr uint8_t kTokenFormat = 1;
 constexpr uint8_t kSnapshotTokenFormat = 2;
 constexpr size_t kTokenHeaderBytes = 9;

@@ -27,7 +27,7 @@ using partition::ScanWant;
 inline constexpr uint32_t kMaxScanLimit = 10'000;
 inline constexpr uint32_t kMaxScanBytes = 3U << 20U;
 
-// Metadata key of OVERLOADED: the number of snapshots that the owner holds, which is its limit.
+// Metadata key in an OVERLOADED refusal: how many scan snapshots the owner holds (its maximum).
 inline constexpr const char* kHeldSnapshots = "snapshots";
 
 // The fields of kvd.v1.ScanRequest or ReadPartitionRequest, not validated yet.
@@ -41,12 +41,12 @@ struct ScanRequest {
   ScanWant want = ScanWant::kValues;
   bool stale = false;
   std::optional<PartitionId> partition = {};
-  std::optional<ScanSnapshot> snapshot = {};  // Needs `partition`. The index is in `after`.
+  std::optional<ScanSnapshot> snapshot = {};  // Needs `partition`; `after` has its log index.
 };
 
 // A client's request for one page. In the response, `next` is a token, see ScanToken().
 struct Scan {
-  ScanQuery query;  // Its range excludes the earlier pages.
+  ScanQuery query;  // What to read. The key range excludes the pages already returned.
   bool stale = false;
   std::optional<PartitionId> partition = {};
   uint64_t fingerprint = 0;  // A hash of the original range and `partition`.
@@ -54,17 +54,17 @@ struct Scan {
   friend bool operator==(const Scan&, const Scan&) = default;
 };
 
-// Requests a page from some partitions, and is routed like a get for the first of them. The serving
-// node also reads the others that it can, and the response lists the partitions read.
+// A node's request for one page from `partitions`, routed like a get for the first of them. The
+// serving node also reads those of the others that it can; the response lists the partitions read.
 struct ScanPart {
   ScanQuery query;
   bool stale = false;
-  std::vector<PartitionId> partitions = {};  // Ascending, not empty.
+  std::vector<PartitionId> partitions = {};  // The partitions to read; ascending, not empty.
 
   friend bool operator==(const ScanPart&, const ScanPart&) = default;
 };
 
-// Returns BAD_REQUEST if the request is invalid for any cluster.
+// Builds a Scan from `request`. Returns BAD_REQUEST if no cluster could accept the request.
 [[nodiscard]] std::variant<Scan, Refusal> MakeScan(const ScanRequest& request);
 
 // Returns the `after` token that resumes the scan at `key`. A checksum distinguishes it from the

@@ -29,14 +29,14 @@ struct ScanResult {
 
 // Work for ScanGatherer and ScanExecutor. It is queued, so that they are never re-entered.
 struct ScanInbox {
-  std::vector<Ticket> scans;  // Accepted from clients.
-  std::vector<Ticket> parts;  // To be read on this node.
+  std::vector<Ticket> scans;  // Scans accepted from clients.
+  std::vector<Ticket> parts;  // ScanPart requests to be read on this node.
   std::vector<ScanResult> results;
 
   [[nodiscard]] bool empty() const { return scans.empty() && parts.empty() && results.empty(); }
 };
 
-// Call ScanSnapshots::Read(), then OnScanned(). After the deadline, an empty ScanRead suffices.
+// A disk job: call ScanSnapshots::Read(), then OnScanned(). Past `deadline` it may read nothing.
 struct ScanJob {
   Ticket ticket;
   ScanQuery query;

@@ -22,12 +22,12 @@ void Deal(std::vector<T>& from, const ShardFor& shard_for, std::vector<T> Member
   from.clear();
 }
 
-// If the sender has another number of shards, its timestamps only measure the round trip.
+// Copies `heartbeat` into the frames of the shards that need it, as described at Split().
 void SplitHeartbeat(const Heartbeat& heartbeat, uint32_t count, Parts& parts) {
   const bool is_divided_as_here = heartbeat.shard.count == count;
   Heartbeat unstamped = heartbeat;
   unstamped.settled = 0;
-  if (is_divided_as_here) unstamped.sent = unstamped.seen = 0;  // Only for the matching shard.
+  if (is_divided_as_here) unstamped.sent = unstamped.seen = 0;  // For the same-index shard only.
   for (uint32_t shard = 0; shard < count; ++shard) {
     if (is_divided_as_here && shard == heartbeat.shard.index) {
       parts[shard].heartbeat = heartbeat;
@@ -46,7 +46,7 @@ void SplitMembership(Membership& from, uint32_t count, Parts& parts) {
   Deal(from.removals, of_group, &Membership::removals, parts);
   Deal(from.steps, of_step, &Membership::steps, parts);
   if (from.empty()) return;
-  // Every shard leads groups, so every shard gets the poll. The rest goes to shard 0.
+  // Every shard leads groups, so each gets a request for reports. Other messages go to shard 0.
   for (uint32_t shard = 1; from.poll && shard < count; ++shard) {
     parts[shard].membership.poll = from.poll;
   }

@@ -12,7 +12,7 @@
 
 namespace kvd::node {
 
-// BAD_REQUEST, which names the field as kv.proto does. nullopt: the operation is well-formed.
+// Returns nullopt if `operation` is well-formed, else BAD_REQUEST with the kv.proto field name.
 [[nodiscard]] std::optional<Refusal> Validate(const Operation& operation);
 
 }  // namespace kvd::node

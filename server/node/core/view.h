@@ -28,31 +28,31 @@ struct NodeView {
   topology::NodeCard card;
   NodeState state = NodeState::kJoining;
   Duration silent{};               // How long the node has been silent, if it is not up.
-  std::string silent_reason = {};  // "connection refused", "silent"; empty when up.
+  std::string silent_reason = {};  // Why it is not up, e.g. "connection refused"; else empty.
   uint32_t owned = 0;
   uint32_t replicas = 0;
   std::optional<Load> load = {};
   Duration average_gap{};   // The average time between the node's frames; 0 for this node.
-  uint64_t suspicions = 0;  // How often this node has suspected it since starting.
-
-  std::optional<std::chrono::milliseconds> clock_ahead = {};  // See Clocks::LeadOf().
+  uint64_t suspicions = 0;  // How often the local node has suspected this member since starting.
+  // How far this member's clock is ahead of the local node's; nullopt: unknown.
+  std::optional<std::chrono::milliseconds> clock_ahead = {};
 };
 
-// Two nodes that are up and cannot reach each other, by their names in order. See CutLinks.
+// The sorted names of two nodes that are up but cannot reach each other. See CutLinks.
 using CutLink = std::pair<std::string, std::string>;
 
 struct ClusterView {
   std::string cluster;
   Uuid cluster_id;
   Epoch epoch{};
-  uint32_t feature_level = kFeatureLevel;  // Of the cluster; before founding, of this node.
+  uint32_t feature_level = kFeatureLevel;  // The cluster's level, or this node's until founded.
   uint32_t partitions = 0;
   uint32_t replication = 0;          // Replicas per key in the current ring.
   uint32_t desired_replication = 0;  // Replicas per key that the cluster file asks for.
   topology::NodeCard self;
   std::vector<NodeView> nodes;  // Sorted by id, or by name before founding.
   uint32_t leaderless = 0;  // Partitions with a local replica and no owner, except in a handover.
-  std::string waiting_for;  // Empty when founded.
+  std::string waiting_for;  // What the node awaits to found or join a cluster; empty once it has.
   std::string halted = {};  // Why the system group holds back a change; empty: it does not.
   bool settling = false;    // Just founded: partitions still move to their preferred owners.
 
@@ -63,13 +63,13 @@ struct ClusterView {
   // voters yet.
   uint32_t missing = 0;
 
-  // For the whole cluster, as far as peers have reported.
+  // The under-replicated groups of the whole cluster, as far as peers have reported them.
   Weakened weakened = {};
-  std::vector<CutLink> cut_links = {};  // Sorted.
+  std::vector<CutLink> cut_links = {};  // Node pairs that cannot reach each other; sorted.
+  // The recent time that clients put in request ids, encoded as in request_base.h; 0: none yet.
+  uint64_t base = 0;
 
-  uint64_t base = 0;  // For request ids, see request_base.h; 0: there is none.
-
-  // A restore needs these facts about its target cluster. 0 before founding.
+  // For restores: the index at which logs start, this node's clock, size limits. 0 until founded.
   Index first_index = 0;
   UnixMillis clock = 0;
   uint64_t max_key_bytes = 0;
@@ -77,9 +77,9 @@ struct ClusterView {
 };
 
 struct PartitionView {
-  std::vector<uint32_t> replicas;  // Positions in ClusterView::nodes.
-  uint32_t owner = 0;              // The known owner, or else the preferred one.
-  Term term = 0;                   // 0: not known here.
+  std::vector<uint32_t> replicas;  // The replicas' nodes, as indexes into ClusterView::nodes.
+  uint32_t owner = 0;              // The node index of the known, or else the preferred, owner.
+  Term term = 0;                   // The owner's Raft term; 0: the owner is not known here.
   Index base = 0;
   bool leaderless = false;  // The partition has a local replica and no owner.
 };

@@ -17,17 +17,17 @@ using partition::kLatestTime;
 using partition::kNothingDue;
 using partition::Lifetime;
 
-// Keys that expire within this interval share a log entry.
+// The interval between sweeps for expired keys. Keys that expire within it share a log entry.
 constexpr Duration kSweepEvery = std::chrono::milliseconds(500);
 constexpr Duration kSweepAfterError = std::chrono::minutes(1);
 
-// A partition with a backlog gets this many sweeps in a row, because its blocks are then cached.
+// How many sweeps in a row a partition with a backlog gets, to profit from the block cache.
 constexpr int kSweepsPerTurn = 64;
 
-// Followers sweep this much later, when the owner has already deleted most expired keys.
+// Followers sweep this much later than the owner, which by then has deleted most expired keys.
 constexpr uint64_t kFollowerLagMs = 2000;
 
-// Entries that wait longer than this for their sweep are a backlog.
+// Expired keys that wait longer than this for a sweep count as a backlog.
 constexpr uint64_t kBacklogMs = 1000;
 
 // The clock skew that is tolerated for a TTL. The lower bound allows for the delay of a heartbeat.
@@ -47,7 +47,7 @@ std::string FormatApart(uint64_t ms) {
   return ms < 10'000 ? fmt::format("{} ms", ms) : fmt::format("{} s", ms / 1000);
 }
 
-// `apart`: nullopt if too few clocks are known to compare them.
+// The refusal when replicas cannot agree on the time. `apart`: skew in ms; nullopt: too few clocks.
 Refusal TimeUnknown(PartitionId partition, std::optional<uint64_t> apart) {
   const std::string why =
       apart ? fmt::format(
@@ -134,7 +134,7 @@ bool Expiry::IsInFlight(PartitionId partition, const Proposal& proposal) const {
   return proposal.term != 0 && proposal.term == replicas_->Find(partition)->term();
 }
 
-// The entry is accepted on a full disk, like any deletion.
+// Proposes an entry with Now() that deletes `expired`. Accepted on a full disk, like any deletion.
 Expiry::Proposal Expiry::Propose(PartitionId partition, std::vector<std::string> expired) {
   const UnixMillis now = Now(partition);
   if (now == 0) return {};
@@ -161,7 +161,7 @@ bool Expiry::OnApplied(const partition::Applied& applied) {
   if (found == partitions_.end() || applied.outcomes.empty()) return false;
   State& state = found->second;
   state.time = applied.time;
-  // Re-anchoring at every entry would lose each entry's commit latency.
+  // Restart the extrapolation only if needed: each restart sets it back by one commit latency.
   if (state.time > ExtrapolatedTime(state) || state.term != applied.outcomes.back().term) {
     state.term = applied.outcomes.back().term;
     state.anchor = state.time;
@@ -234,8 +234,8 @@ Instant Expiry::NextWakeAt() const {
 }
 
 void Expiry::OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took) {
-  // Deleting keys costs a little less than finding them, and for each entry that a node proposes it
-  // applies those of as many owners as there are replicas. All shards share one applier.
+  // A sweep that finds keys is charged once per replica: deleting costs about as much as finding,
+  // and a node applies the deletions of that many owners. All shards share one applier thread.
   const uint32_t sweeps =
       swept.ok() && !swept->expired.empty() ? context_.topology->replication : 1;
   const Duration period =

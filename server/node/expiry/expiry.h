@@ -39,7 +39,7 @@ class Expiry {
   void AddPartition(PartitionId partition, UnixMillis time);
   void RemovePartition(PartitionId partition) { partitions_.erase(partition); }
 
-  // The applied partition time. This method and Now() return 0 without a time or a local replica.
+  // The time in the last applied entry. Like Now(), 0 if there is no such time or no local replica.
   [[nodiscard]] UnixMillis TimeOf(PartitionId partition) const;
 
   // The time for the next entry: the latest that a majority of the voters' clocks has reached. If
@@ -58,7 +58,7 @@ class Expiry {
   // such an entry is in flight, or if this node cannot propose, so callers retry while they wait.
   void CatchUp(PartitionId partition, UnixMillis time);
 
-  // Returns true if reads that wait for CatchUp() should retry.
+  // Tracks newly applied entries. Returns true if reads that wait for CatchUp() should retry.
   [[nodiscard]] bool OnApplied(const partition::Applied& applied);
   void OnInstalled(PartitionId partition);
   void OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took);
@@ -81,12 +81,12 @@ class Expiry {
 
   struct State {
     UnixMillis time = 0;
-    Term term = 0;          // Of the last entry applied since startup.
+    Term term = 0;          // The term of the last entry applied since startup.
     UnixMillis anchor = 0;  // The partition time from which ExtrapolatedTime() extrapolates.
     Instant anchored = {};  // When `anchor` was applied.
     UnixMillis next_due = partition::kNothingDue;
     Instant sweep_from = Instant::min();
-    int sweeps_left = 0;  // Remaining sweeps in the partition's turn.
+    int sweeps_left = 0;  // How many more sweeps the partition gets before the next one's turn.
     Proposal catching_up = {};
     Proposal clearing = {};
   };
@@ -102,9 +102,9 @@ class Expiry {
 
   const Context& context_;
   Effects& effects_;
-  std::optional<Replicas>& replicas_;  // None before founding.
+  std::optional<Replicas>& replicas_;  // nullopt until the node has a topology.
   const Clocks& clocks_;
-  LookupMap<PartitionId, State> partitions_;  // Without the system group.
+  LookupMap<PartitionId, State> partitions_;  // All local replicas except the system group's.
   std::vector<PartitionId> due_;              // Partitions to sweep, the most overdue last.
   Instant find_at_ = Instant::max();          // When to refill `due_` once it is empty.
   std::optional<Instant> sweeping_since_;     // Set while a sweep runs; only one runs at a time.

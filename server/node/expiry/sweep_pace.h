@@ -22,7 +22,7 @@ class SweepPace {
 
   void OnRequest(Instant now) { has_clients_until_ = now + kClientsLinger; }
 
-  // Records that writes added `entries` to the expiry index. Each entry may need two visits.
+  // Records that writes added `entries` to the expiry index. Sweeps may have to read each twice.
   void OnFiled(uint64_t entries) { owed_ += 2 * entries; }
   void OnNoBacklog() { owed_ = 0; }
 
@@ -35,7 +35,7 @@ class SweepPace {
 
  private:
   Instant has_clients_until_ = Instant::min();
-  uint64_t owed_ = 0;  // Visits still owed for index entries added during a backlog.
+  uint64_t owed_ = 0;  // Expiry index reads still needed to keep up with writes during a backlog.
 };
 
 }  // namespace kvd::node

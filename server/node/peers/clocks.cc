@@ -8,7 +8,7 @@
 namespace kvd::node {
 namespace {
 
-// Long enough that 1 % of it is not rounded away.
+// The minimum time between adjustments of this node's clock, so that a 1 % slew is not rounded off.
 constexpr Duration kAdjustEvery = std::chrono::milliseconds(100);
 
 // Heartbeats carry the estimated clock of a member that has been silent this long.
@@ -48,14 +48,14 @@ void Clocks::OnHeartbeat(NodeId peer, const Incarnation& incarnation, const Hear
   reading.incarnation = incarnation;
   Reading& known = peers_[peer];
   if (known.incarnation == incarnation) {
-    // A running clock loses at most 1 % plus drift. A larger loss means a delayed heartbeat.
+    // A peer's clock falls behind by at most 1 % plus drift. More means a delayed heartbeat.
     const auto most = Micros(context_.now - known.taken) / 50;
     reading.offset = std::max(reading.offset, known.offset - most);
   }
   known = reading;
   for (const auto& [member, time] : heartbeat.silent_clocks) {
     if (member == context_.self || context_.topology->Find(member) == nullptr) continue;
-    // The local estimate falls behind while this machine is suspended.
+    // Use the peer's estimate if it is later: ours falls behind while this machine is suspended.
     const Reading passed = ReadingOf(time);
     Reading& remembered = peers_.try_emplace(member, passed).first->second;
     const bool is_silent = context_.now - remembered.taken >= kPassOnAfter;

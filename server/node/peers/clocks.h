@@ -27,11 +27,11 @@ class Clocks {
 
   void OnWallClock(UnixMillis wall);
 
-  // REQUIRES, for both methods: founded.
+  // Read the clocks from a heartbeat, and add them to one. REQUIRES: the node has a topology.
   void OnHeartbeat(NodeId peer, const Incarnation& incarnation, const Heartbeat& heartbeat);
   void AddTo(Heartbeat& heartbeat) const;
 
-  // Returns nullopt if the clock is unknown, as do the next two methods.
+  // The estimated time on `member`'s clock. nullopt if unknown, as in the next two methods.
   [[nodiscard]] std::optional<UnixMillis> Of(NodeId member) const;
 
   // How far the member's clock is ahead of this node's.
@@ -47,7 +47,7 @@ class Clocks {
 
  private:
   struct Reading {
-    std::chrono::microseconds offset{};  // The clock minus this node's monotonic time.
+    std::chrono::microseconds offset{};  // The member's clock minus this node's monotonic time.
     Instant taken;
     std::optional<Incarnation> incarnation = {};  // Set if the peer itself reported the time.
   };

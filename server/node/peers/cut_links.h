@@ -30,19 +30,19 @@ class CutLinks {
   CutLinks(const Context& context, const std::optional<Peers>& peers)
       : context_(context), peers_(peers) {}
 
-  // REQUIRES, for both methods: founded.
+  // Find() returns the pairs of members that cannot reach each other. Both REQUIRE a topology.
   void OnHeartbeat(NodeId peer, const Heartbeat& heartbeat);
   [[nodiscard]] std::vector<CutLink> Find() const;
 
  private:
   struct Disagreement {
-    bool peer_hears = false;  // True: only the peer reaches the member. False: only this node.
+    bool peer_hears = false;  // Whether the peer, rather than this node, reaches the third member.
     Instant since;
     Instant until;  // The time of the peer's latest heartbeat.
   };
 
   const Context& context_;
-  const std::optional<Peers>& peers_;                               // None before founding.
+  const std::optional<Peers>& peers_;                               // nullopt without a topology.
   std::map<NodeId, std::map<NodeId, Disagreement>> disagreements_;  // By peer and third member.
 };
 

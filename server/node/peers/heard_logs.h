@@ -28,7 +28,7 @@ class HeardLogs {
   [[nodiscard]] std::optional<ForgottenLog> Hear(const Uuid& node, const Incarnation& incarnation,
                                                  const storage::LogReach& log);
 
-  // The last batch that `node` reported as durable; 0: no report.
+  // The number of the last log batch that `node` reported as durable; 0: no report.
   [[nodiscard]] uint64_t Find(const Uuid& node) const;
 
   // Forgets the nodes that are not members of `topology`.

@@ -18,7 +18,7 @@ bool PeerIncarnations::Accept(NodeId peer, Frame& frame) {
   if (said.forgotten) OnForgotten(peer, *said.forgotten);
   if (said.superseded_by || said.forgotten) return false;
   if (IsOfOlderDisk(peer, frame)) return false;
-  // Check the log length only once. When a held-back frame returns, newer lengths are recorded.
+  // Clear the log length once checked. If the frame is held back, it would later seem too short.
   frame.log.reset();
   const topology::Envelope& envelope = frame.envelope;
   const auto heard = incarnations_->Hear(envelope.from, envelope.from_incarnation);
@@ -28,13 +28,13 @@ bool PeerIncarnations::Accept(NodeId peer, Frame& frame) {
   return false;
 }
 
-// An old release may have been started on a member's directory. It learns why it is ignored when it
-// calls Hello.
+// Whether the peer's release is below the cluster's feature level, as when an old binary is started
+// on a member's directory. The peer learns why it is ignored when it calls Hello.
 bool PeerIncarnations::IsTooOld(NodeId peer, const topology::Envelope& envelope) {
   const uint32_t needed = context_.topology->feature_level;
   if (envelope.feature_level >= needed) return false;
-  // Frames sent before an upgrade may arrive late, and are not logged. A process started since the
-  // upgrade has an unknown incarnation.
+  // Do not log late frames from before an upgrade, which have the recorded incarnation. A process
+  // started since the upgrade has a new one.
   const bool is_late = incarnations_->Find(envelope.from) == envelope.from_incarnation;
   if (!is_late && too_old_.insert(peer).second) {
     outbox_.LogOnce(
@@ -47,7 +47,7 @@ bool PeerIncarnations::IsTooOld(NodeId peer, const topology::Envelope& envelope)
   return true;
 }
 
-// Runs before the incarnation is recorded, because the original of a copied disk may be in use.
+// Detects a rolled-back or copied disk before recording it, as a copy's original may be in use.
 bool PeerIncarnations::IsOfOlderDisk(NodeId peer, const Frame& frame) {
   const Incarnation& incarnation = frame.envelope.from_incarnation;
   const auto latest = incarnations_->Find(frame.envelope.from);

@@ -33,16 +33,16 @@ class PeerIncarnations {
   PeerIncarnations(const Context& context, Effects& effects, PeerOutbox& outbox)
       : context_(context), effects_(effects), outbox_(outbox) {}
 
-  // Call once the node is founded. `recorded`: the table from an earlier run; nullopt: none.
+  // Call once the node has a topology. `recorded`: the incarnations found on disk, if any.
   void Start(std::optional<topology::IncarnationTable> recorded);
 
-  // Whether to handle the frame now. If not, the frame is dropped, or moved from and held back.
+  // Returns whether to handle `frame` now. If not, it is dropped, or moved into a queue for later.
   [[nodiscard]] bool Accept(NodeId peer, Frame& frame);
 
   // Called on shard 0 when Effects::incarnations is durable. Informs the other shards.
   void OnStored();
 
-  // Adopts the table that shard 0 has stored.
+  // Adopts the table of peer incarnations that shard 0 has stored.
   void TakeOver(topology::IncarnationTable incarnations) {
     incarnations_ = std::move(incarnations);
   }
@@ -72,10 +72,10 @@ class PeerIncarnations {
   const Context& context_;
   Effects& effects_;
   PeerOutbox& outbox_;
-  std::optional<topology::IncarnationTable> incarnations_;  // nullopt before founding.
-  HeardLogs heard_logs_;  // Per shard; covers every write acknowledged to this shard.
+  std::optional<topology::IncarnationTable> incarnations_;  // nullopt until Start().
+  HeardLogs heard_logs_;  // Peers' log lengths, covering every write acknowledged to this shard.
   std::vector<std::pair<NodeId, Frame>> held_back_;
-  std::set<NodeId> too_old_;  // Logged once per link.
+  std::set<NodeId> too_old_;  // Peers already logged as too old on their current link.
 };
 
 }  // namespace kvd::node

@@ -28,13 +28,13 @@ class PeerOutbox {
   // The pending membership messages for `node`. Those for this node go to its shard 0.
   [[nodiscard]] Membership& MembershipTo(NodeId node);
 
-  // Calls `fill` with the message to each other shard of this node.
+  // Calls `fill` on the pending message for each other shard of this node.
   void TellShards(const std::function<void(ShardMessage&)>& fill);
 
   // Logs an event that all shards observe. Only shard 0 writes the line.
   void LogOnce(LogLine line);
 
-  // Sends beat replies to `peer` without waiting for the next heartbeat.
+  // Sends replies to Raft heartbeats to `peer` without waiting for this node's next heartbeat.
   void AnswerSoon(NodeId peer) { answer_now_.insert(peer); }
 
   // Discards the pending frame when the link to `peer` goes down.
@@ -46,7 +46,7 @@ class PeerOutbox {
   // Moves the frames that are due to Effects::frames.
   void Send();
 
-  // REQUIRES: `peer` is a member, or was removed recently (Context::departed).
+  // The header of a frame to `peer`. REQUIRES: `peer` is a member, or is in Context::departed.
   [[nodiscard]] topology::Envelope EnvelopeTo(NodeId peer) const;
 
  private:

@@ -16,7 +16,7 @@ std::string ReasonForPeople(Suspicion why) {
   return why == Suspicion::kRefused ? "connection refused" : std::string(SuspicionName(why));
 }
 
-// A pause that was granted to the peer does not count as silence.
+// How long the peer has been silent, not counting a heartbeat pause that was granted to it.
 Duration SilenceOfPeer(const heartbeat::PeerState& state, Instant now) {
   return std::max(now - state.heard_at.value_or(state.since) - state.excused, Duration::zero());
 }
@@ -99,7 +99,7 @@ bool Peers::OnFrame(NodeId peer, const Incarnation& incarnation,
   return is_restarted;
 }
 
-// Pauses are granted between shards of equal index, so a peer with another shard count gets none.
+// Feeds the pacer. Pauses apply between equal shards, so a peer with another shard count gets none.
 void Peers::NotePace(NodeId peer, const Heartbeat& heartbeat, Instant now) {
   if (heartbeat.shard == shard_) pacer_.OnGrant(peer, heartbeat.grant, now);
   if (heartbeat.shard.count != shard_.count) pacer_.Watch(peer, now);
@@ -112,8 +112,8 @@ void Peers::OnTraffic(NodeId peer, const Frame& frame, Instant now) {
   if (!frame.raft.empty()) pacer_.OnSharedGroup(peer, now);
 }
 
-// A sample is the age of the echoed timestamp minus the time that the peer held it. A lower sample
-// is adopted at once. A higher one is smoothed, because a busy machine may have caused it.
+// Updates the round-trip estimate. A sample is the echoed timestamp's age minus the time the peer
+// held it. A lower one is adopted at once; a higher one, maybe due to a busy machine, is smoothed.
 void Peers::NoteRoundTrip(NodeId id, Peer& peer, const Heartbeat& heartbeat, Instant now) {
   constexpr Duration kFarthest = std::chrono::seconds(1);  // Caps implausible samples.
   const auto stamp = static_cast<uint64_t>(now.time_since_epoch().count());
@@ -140,7 +140,7 @@ std::map<NodeId, Duration> Peers::RoundTrips() const {
   return far;
 }
 
-// Notes the peers that `reporter` cannot reach. It never lists itself; old releases list no one.
+// Notes the peers missing from `reporter`'s `hears`, which omits itself. Old releases send none.
 void Peers::Confirm(NodeId reporter, const std::vector<NodeId>& hears, Instant now) {
   if (hears.empty()) return;
   for (const auto& [id, peer] : peers_) {
@@ -255,7 +255,7 @@ std::vector<NodeId> Peers::Heard(Instant now) const {
   return heard;
 }
 
-// A report from before the loss is ignored, because the peer may have failed since.
+// Ignores a report from before this node lost contact with `peer`, which may have failed since.
 bool Peers::IsReachableBy(NodeId by, NodeId peer) const {
   const auto lost = peers_.find(peer);
   if (lost == peers_.end() || !IsReachable(by)) return false;
@@ -311,7 +311,7 @@ void Peers::Stamp(NodeId peer, Instant led_since, Instant now, Heartbeat& heartb
   if (it == peers_.end()) return;
   const Peer& to = it->second;
   const bool divided_as_here = IsDividedAsHere(to);
-  // The first release, which sends no `hears`, would apply `seen` to all its shards.
+  // kvd's first release, recognized by an empty `hears`, would apply `seen` to all its shards.
   if (!divided_as_here && to.hears.empty()) return;
   for (const auto& [stamp, arrived] : to.stamps) {
     heartbeat.seen = stamp;
@@ -320,7 +320,7 @@ void Peers::Stamp(NodeId peer, Instant led_since, Instant now, Heartbeat& heartb
   }
 }
 
-// Only with equal shard counts do a timestamp and the beats beside it cover the same groups.
+// Whether `peer` has our shard count. Only then do timestamps and Raft beats cover the same groups.
 bool Peers::IsDividedAsHere(const Peer& peer) const {
   return !peer.told.empty() && peer.told.begin()->second.shard.count == shard_.count;
 }

@@ -53,7 +53,7 @@ class Peers {
   [[nodiscard]] bool OnFrame(NodeId peer, const Incarnation& incarnation,
                              const std::optional<Heartbeat>& heartbeat, Instant now);
 
-  // Records a frame to or from `peer`. Its contents decide how closely the peer is watched.
+  // Records a frame to or from `peer`. A frame that carries work suspends heartbeat pauses.
   void OnTraffic(NodeId peer, const Frame& frame, Instant now);
 
   [[nodiscard]] heartbeat::Pacer& pacer() { return pacer_; }
@@ -92,7 +92,7 @@ class Peers {
 
   [[nodiscard]] bool MayLead(NodeId peer) const { return IsReachable(peer) && IsFit(peer); }
 
-  // The Room::takes_up_to that `peer` reported.
+  // The largest partition, in bytes, for which `peer` has disk space to take puts; nullopt: any.
   [[nodiscard]] std::optional<uint64_t> TakesUpTo(NodeId peer) const;
 
   // Whether `peer` refuses connections, or has been suspected for `down_after`.
@@ -104,20 +104,20 @@ class Peers {
   // Sums the latest Heartbeat::weakened of all reachable peers.
   [[nodiscard]] Weakened SumOfWeakened() const;
 
-  // The reason for error messages, such as "connection refused", "silent" or "not connected".
+  // Why `peer` is unreachable, for error messages: "connection refused", "silent" and the like.
   [[nodiscard]] std::string WhyUnreachable(NodeId peer) const;
 
   // The suspected peers, and how long each has been silent.
   [[nodiscard]] std::map<NodeId, Duration> Silences(Instant now) const;
 
-  // Fills in the state and load of `peer`, but not its card.
+  // Fills in the state and load of `peer` in `view`, but not NodeView::card.
   void Describe(NodeId peer, Instant now, NodeView& view) const;
 
   // The round-trip time to each peer, rounded down to 10 ms, which is precise enough for timeouts.
   // Peers closer than 10 ms are omitted.
   [[nodiscard]] std::map<NodeId, Duration> RoundTrips() const;
 
-  // The exact round trip; Duration::max() if it is unknown or the peer is not reachable.
+  // The unrounded round-trip time to `peer`; Duration::max() if it is unknown or unreachable.
   [[nodiscard]] Duration DistanceTo(NodeId peer) const;
 
   // Sets the timestamps of a heartbeat for `peer`. `led_since`: a time at which this node was
@@ -140,12 +140,12 @@ class Peers {
     std::string name;
     bool linked = false;
     Instant lost_at = Instant::min();             // When the peer last became unreachable.
-    std::optional<Incarnation> incarnation = {};  // From the latest frame.
+    std::optional<Incarnation> incarnation = {};  // The incarnation in its latest frame.
     std::map<uint32_t, Heartbeat> told = {};      // Latest heartbeat by shard, of this incarnation.
-    std::vector<NodeId> hears = {};               // From the latest heartbeat; sorted.
+    std::vector<NodeId> hears = {};               // Members that it last reported reaching; sorted.
     Instant told_at = Instant::min();             // When the latest heartbeat arrived.
     uint64_t suspicions = 0;
-    std::deque<std::pair<uint64_t, Instant>> stamps = {};  // Recent `sent` and arrival times.
+    std::deque<std::pair<uint64_t, Instant>> stamps = {};  // Recent Heartbeat::sent, and arrival.
     std::optional<Duration> round_trip = {};
   };
 

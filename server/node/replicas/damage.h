@@ -24,12 +24,12 @@
 
 namespace kvd::node {
 
-// With fewer replicas per key, the others have no majority while this node is renewed.
+// The lowest replication factor at which groups keep a majority while a node is wiped and refilled.
 inline constexpr uint32_t kReplicasToRenew = 3;
 
 class Damage {
  public:
-  // Time for peers to learn of the damage, so that two damaged nodes are not renewed at once.
+  // How long a node announces its damage before renewal, so that no two nodes are renewed at once.
   static constexpr Duration kAnnouncedFor = std::chrono::seconds(3);
 
   Damage(const Context& context, Effects& effects, PeerOutbox& outbox)
@@ -41,12 +41,12 @@ class Damage {
   // Records damage that another shard has found.
   void OnTold();
 
-  // Once true, stays true until the process ends.
+  // Whether corrupt data was found on this node. Once true, stays true until the process ends.
   [[nodiscard]] bool is_found() const { return found_at_.has_value(); }
 
-  // Requests the renewal if it is safe: all other nodes are up and caught up, no job runs, every
-  // partition keeps a healthy replica, and this is the first of the damaged nodes. Otherwise logs
-  // the reason once. REQUIRES: is_found(), founded, and this node leads no group.
+  // Requests a restart with empty data if all other nodes are up and caught up, no job runs, every
+  // partition keeps a healthy replica, and no damaged node precedes this one in `view`. Otherwise
+  // logs the obstacle once. REQUIRES: is_found(), the cluster is founded, this node leads no group.
   void Tend(const ClusterView& view);
 
  private:

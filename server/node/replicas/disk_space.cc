@@ -18,7 +18,7 @@ bool NeedsSpace(const Operation& operation) {
                              [](const KeyWrite& write) { return write.traits().may_grow; });
 }
 
-// `node`: the node whose disk is full.
+// Builds the refusal of a write for lack of space. `node` names the node whose disk is full.
 Refusal DiskFull(PartitionId partition, const std::string& node, std::string message) {
   return {.reason = Reason::kDiskFull,
           .message = std::move(message),
@@ -83,7 +83,7 @@ std::optional<Refusal> DiskSpace::Refuse(const Request& request, Instant now) co
   const auto has_space = [&](NodeId id) { return TakesOf(partition, id) == Takes::kAll; };
   const auto counts = [&](NodeId id) { return is_up(id) && has_space(id); };
   if (replica.HasMajority(counts)) return std::nullopt;
-  if (!replica.HasMajority(is_up)) return std::nullopt;  // Too many nodes are down anyway.
+  if (!replica.HasMajority(is_up)) return std::nullopt;  // No majority, full disks or not.
   const auto members = replica.raft().configuration().All();
   const auto full = std::ranges::find_if(members, [&](const raft::ReplicaDescriptor& each) {
     return each.node != context_.self && is_up(each.node) && !has_space(each.node);
@@ -96,8 +96,8 @@ std::optional<Refusal> DiskSpace::Refuse(const Request& request, Instant now) co
                   name, partition.value));
 }
 
-// Based on the peer's report about its disk. The system group is written even to full disks,
-// because otherwise the cluster could not be changed.
+// Decides, from the free space that `peer` has reported, which entries it may be sent. The system
+// group is written even to full disks, because otherwise the cluster could not be changed.
 DiskSpace::Takes DiskSpace::TakesOf(PartitionId partition, NodeId peer) const {
   const auto most = peers_->TakesUpTo(peer);
   if (!most || partition == topology::kSystemPartition) return Takes::kAll;
@@ -106,9 +106,9 @@ DiskSpace::Takes DiskSpace::TakesOf(PartitionId partition, NodeId peer) const {
   return *most > 0 ? Takes::kNeeded : Takes::kNewest;
 }
 
-// Replication must not fill a peer's disk until the peer stops. The peer catches up when it has
-// space again. Before that it still gets partitions that have become small enough, so that deletes
-// reach it.
+// Pauses replication to peers with full disks, which would otherwise fill up until the peer stops.
+// A peer catches up when it has space again. Until then it still gets the partitions that have
+// become small enough to fit, so that deletes reach it.
 void DiskSpace::SpareFullDisks(Instant now) {
   const std::vector<NodeId> peers = peers_->ids();
   const bool before = std::exchange(spares_, std::ranges::any_of(peers, [this](NodeId peer) {
@@ -120,7 +120,7 @@ void DiskSpace::SpareFullDisks(Instant now) {
   }
 }
 
-// If the group has no majority without a full member, that member gets what it has space for.
+// Pauses replication to members with full disks, except as far as the group's majority needs them.
 void DiskSpace::HoldBack(const LocalReplica& leader, Instant now) {
   const PartitionId partition = leader.partition();
   const bool has_majority = leader.HasMajority([&](NodeId node) {

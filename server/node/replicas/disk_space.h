@@ -36,7 +36,7 @@ class DiskSpace {
   [[nodiscard]] bool OnMeasured(uint64_t used_bytes, const topology::Disk& disk,
                                 const Headroom& headroom);
 
-  // From the latest measurement.
+  // The disk usage that was last passed to OnMeasured().
   [[nodiscard]] uint64_t used_bytes() const { return used_bytes_; }
   [[nodiscard]] const topology::Disk& disk() const { return disk_; }
   [[nodiscard]] const Headroom& headroom() const { return headroom_; }
@@ -44,7 +44,7 @@ class DiskSpace {
   // Whether the request is a write that needs space, and the local disk is full.
   [[nodiscard]] bool LacksSpaceFor(const Request& request) const;
 
-  // Refuses a write to a partition led here if the write cannot commit without a full disk.
+  // Refuses a write to a partition led here if committing it needs a node whose disk is full.
   [[nodiscard]] std::optional<Refusal> Refuse(const Request& request, Instant now) const;
 
   // Pauses replication to peers whose disks are full, and resumes it to the others. Call it when
@@ -61,8 +61,8 @@ class DiskSpace {
 
   const Context& context_;
   PeerOutbox& outbox_;
-  const std::optional<Peers>& peers_;  // None before founding.
-  std::optional<Replicas>& replicas_;  // None before founding.
+  const std::optional<Peers>& peers_;  // nullopt until the cluster is founded.
+  std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
   Snapshots& snapshots_;
   uint64_t used_bytes_ = 0;
   topology::Disk disk_;

@@ -13,7 +13,7 @@ bool IsIn(const std::vector<raft::ReplicaDescriptor>& members, ReplicaId id) {
   return std::ranges::find(members, id, &raft::ReplicaDescriptor::id) != members.end();
 }
 
-// What raft::Replica::ProposeChange() requires, and one replica per node.
+// Whether `step` meets the preconditions of ProposeChange(), with at most one replica per node.
 bool IsWellFormed(const Step& step, const raft::Configuration& present) {
   if (step.voters.empty()) return false;
   std::set<ReplicaId> ids;
@@ -126,10 +126,10 @@ std::optional<Create> AnswerTo(const Replicas& replicas, NodeId peer, const NotH
   if (not_here.gone) return std::nullopt;
   const LocalReplica* leader = replicas.Get(PartitionOf(not_here.group));
   if (leader == nullptr || leader->raft().role() != raft::Role::kLeader) return std::nullopt;
-  // Wait for the commit. If the configuration were lost with this leader, the new replica would be
-  // removed, and its id could never be used again.
+  // Create the replica only after the configuration that adds it has committed. If that entry were
+  // lost with this leader, the new replica would be removed, and its id could never be used again.
   if (leader->raft().commit() < leader->raft().configuration_index()) return std::nullopt;
-  // Only learners are created. A voter was durable before its promotion, so its disk was lost.
+  // Only learners are created. A voter once existed on disk, so a missing one has lost its disk.
   const auto& learners = leader->raft().configuration().learners;
   const raft::ReplicaDescriptor asked{.id = not_here.replica, .node = peer};
   if (std::ranges::find(learners, asked) == learners.end()) return std::nullopt;
@@ -146,8 +146,8 @@ std::optional<Removal> AnswerTo(const Replicas& replicas, const Inquiry& inquiry
                  .term = leader->TermAt(leader->commit()).value_or(0)};
 }
 
-// Compares logs as an election does. The replica's entries above the removal's index can no longer
-// commit. Those below were committed without the replica, or before its removal.
+// Compares the removal's log position with the replica's last entry, as an election does. Entries
+// above that position can no longer commit; those below committed without it or before its removal.
 bool IsProof(const Replicas& replicas, const Removal& removal) {
   if (!replicas.Holds(removal.group, removal.replica)) return false;
   const raft::Replica& replica = *replicas.Find(PartitionOf(removal.group));

@@ -15,8 +15,8 @@
 
 namespace kvd::node {
 
-// Proposes the change, if this node leads the group in the step's term. A leader that the step
-// removes first transfers its leadership, if possible. `step` may be malformed.
+// Proposes the membership change `step`, if this node leads the group in the step's term. A leader
+// that the step removes first transfers its leadership, if possible. `step` may be malformed.
 [[nodiscard]] StepResult TakeStep(Replicas& replicas, const Step& step, Instant now);
 
 [[nodiscard]] GroupReport ReportOf(const LocalReplica& leader);
@@ -35,8 +35,8 @@ namespace kvd::node {
 // Whether `removal` names a local replica and proves that it was removed.
 [[nodiscard]] bool IsProof(const Replicas& replicas, const Removal& removal);
 
-// The smallest majority of the nearest voters, including `replica`. All members during a joint
-// configuration. REQUIRES: `replica` is the leader.
+// Returns just enough voters for a majority: `replica` and those with the shortest round trips.
+// Returns all members during a joint configuration. REQUIRES: `replica` is the leader.
 [[nodiscard]] std::vector<raft::ReplicaDescriptor> NearestMajority(
     const raft::Replica& replica, const Replicas::DistanceTo& distance_to);
 

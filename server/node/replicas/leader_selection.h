@@ -16,7 +16,7 @@
 
 namespace kvd::node {
 
-// `may_lead` returns whether a node is fit to lead. REQUIRES, for all methods: founded.
+// `may_lead` tells whether a node is fit to lead. All methods REQUIRE that the cluster is founded.
 class LeaderSelection {
  public:
   // `rank_delay`: the time between the campaigns of two consecutive replicas in ring order, in
@@ -24,14 +24,14 @@ class LeaderSelection {
   LeaderSelection(Duration rank_delay, std::optional<Replicas>& replicas)
       : rank_delay_(rank_delay), replicas_(replicas) {}
 
-  // Nodes that are missing from `round_trips` count as near.
+  // Sets the round-trip times to the peers, which delay campaigns. A missing peer counts as near.
   void SetRoundTrips(std::map<NodeId, Duration> round_trips);
 
   // Lets the replicas whose leader is on `peer` vote for others and campaign. Replicas on fit nodes
   // campaign first, in ring order.
   void OnSuspected(NodeId peer, const IsAlive& may_lead, Instant now);
 
-  // Starts a campaign, delayed by rank, in every group without a leader.
+  // Starts a campaign in every leaderless group, delayed so that preferred replicas go first.
   void CampaignWhereLeaderless(const IsAlive& may_lead, Instant now);
 
   // Transfers the leadership of each group to its most up-to-date voter on a fit node. Groups that
@@ -46,7 +46,7 @@ class LeaderSelection {
   void Campaign(const LocalReplica& replica, const IsAlive& may_lead, Instant now);
 
   const Duration rank_delay_;
-  std::optional<Replicas>& replicas_;  // None before founding.
+  std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
   std::map<NodeId, Duration> round_trips_;
 };
 

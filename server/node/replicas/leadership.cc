@@ -6,7 +6,7 @@
 namespace kvd::node {
 namespace {
 
-// A stall of this length is reported to peers.
+// A disk stall (slow log writes) that lasts this long is reported to peers.
 constexpr Duration kLastingStall = std::chrono::seconds(1);
 
 // For kSettling after founding, partitions are handed back to their preferred owners every

@@ -32,7 +32,7 @@ class Leadership {
     // How often partitions are handed back to the nodes that the ring prefers.
     Duration hand_back_every{};
 
-    // See LeaderSelection.
+    // The time between the campaigns of consecutive replicas of a group; see LeaderSelection.
     Duration rank_delay{};
 
     // A log write slower than `stalled_after` marks the disk as stalled for at least `stall_pause`.
@@ -71,13 +71,13 @@ class Leadership {
     return stall_lasts_ && now < stalled_until_;
   }
 
-  // REQUIRES: founded.
+  // Sets the round-trip times to the peers. REQUIRES: the cluster is founded.
   void SetRoundTrips(std::map<NodeId, Duration> round_trips) {
     selection_.SetRoundTrips(std::move(round_trips));
   }
 
-  // Hands over the partitions that other nodes should lead, or all if this node is unfit. Transfers
-  // that cannot start now are retried by the next call. REQUIRES: founded.
+  // Transfers leadership of the partitions that other nodes should lead, or of all if this node is
+  // unfit. The next call retries transfers that cannot start now. REQUIRES: the cluster is founded.
   void HandOver(Instant now);
 
   // True if this node leads no group, or no peer is able to take over.
@@ -98,8 +98,8 @@ class Leadership {
   const Options options_;
   const Context& context_;
   Effects& effects_;
-  const std::optional<Peers>& peers_;  // None before founding.
-  std::optional<Replicas>& replicas_;  // None before founding.
+  const std::optional<Peers>& peers_;  // nullopt until the cluster is founded.
+  std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
   const DiskSpace& disk_;
   const Damage& damage_;
   LeaderSelection selection_;

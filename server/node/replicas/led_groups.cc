@@ -18,9 +18,9 @@ void LedGroups::Remove(const LocalReplica& replica) {
   std::erase(leaders_, &replica);
 }
 
-// An idle group sends a beat in every fourth frame, because hundreds of groups dominate the cost of
-// an idle node. Followers campaign only after ten intervals. Few groups share one frame, which is
-// cheapest. Many groups are spread over the four frames, so that no frame takes long.
+// An idle group adds its Raft heartbeat to only every fourth frame, because hundreds of groups
+// dominate an idle node's cost; followers campaign only after ten intervals. Few groups all use the
+// same frame, which is cheapest. Many are spread over all four, so that no frame takes long.
 bool LedGroups::Beat(NodeId peer, Frame& frame, bool of_all) {
   constexpr uint32_t kTurns = 4;
   constexpr size_t kFew = 200;
@@ -44,7 +44,7 @@ Instant LedGroups::LedSince(const std::function<Instant(NodeId)>& seen_by, Insta
       const Instant at = is_self ? now : std::max(seen_by(member.node), Instant{});
       return static_cast<Index>(at.time_since_epoch().count());
     };
-    // The newest timestamp that a majority has echoed.
+    // The send time of this node's newest heartbeat that a majority of the group has echoed.
     const auto count = static_cast<Duration::rep>(raft.configuration().MajorityIndex(seen));
     since = std::min(since, count == 0 ? Instant::min() : Instant(Duration(count)));
   }

@@ -22,8 +22,8 @@ class LedGroups {
   void OnLeaderChanged(LocalReplica& replica);
   void Remove(const LocalReplica& replica);
 
-  // Adds to the frame for `peer` the beats of all active groups, and of the idle groups whose turn
-  // it is (all, if `of_all`). Returns false if no beat was added.
+  // Adds to the frame for `peer` the Raft heartbeats of all active groups, and of the idle groups
+  // that are due to send one (of all idle groups, if `of_all`). Returns false if none was added.
   bool Beat(NodeId peer, Frame& frame, bool of_all = false);
 
   // The latest time at which this node was certainly the leader of all groups that it leads now.
@@ -33,11 +33,11 @@ class LedGroups {
   // Counts the under-replicated groups. Ignores whether a voter's node is down.
   [[nodiscard]] Weakened FindWeakened() const;
 
-  // The total lag of the replicas on `peer`.
+  // How far the followers on `peer` are behind, summed over all groups that this node leads.
   [[nodiscard]] raft::Lag LagOf(NodeId peer) const;
 
  private:
-  std::vector<LocalReplica*> leaders_;  // Sorted by partition; about a third of all replicas.
+  std::vector<LocalReplica*> leaders_;  // Local leaders, by partition; about 1/3 of all replicas.
   std::map<NodeId, uint32_t> beats_;    // The number of Beat() calls per peer.
 };
 

@@ -34,7 +34,7 @@ bool LocalReplica::Step(const raft::Message& message, NodeId peer, Instant settl
       as_of_at_ = {beat->commit, settled};
     }
   }
-  // Beat replies without effect are most of the messages that an idle node receives.
+  // Skip collecting effects after a no-op heartbeat reply, an idle node's most common message.
   const bool is_quiet_answer = std::holds_alternative<raft::BeatReply>(message.body) &&
                                leader == leader_ && raft_.IsServing() == serving_ &&
                                !raft_.HasEffects();
@@ -138,7 +138,7 @@ void LocalReplica::Beat(NodeId peer, bool is_turn, Frame& frame) {
   auto beat = raft_.BeatFor(peer);
   if (!beat) return;
   frame.raft.push_back({GroupOf(partition_), *std::move(beat)});
-  busy_ = true;  // Until the beat is answered.
+  busy_ = true;  // The group stays active until the follower answers this heartbeat.
 }
 
 std::optional<Instant> LocalReplica::OldestWrite() const {
@@ -163,7 +163,7 @@ bool LocalReplica::IsLeaderless(const IsAlive& is_alive) const {
 bool LocalReplica::IsChangingHands(const IsAlive& is_alive, Instant now) const {
   constexpr Duration kHandover = std::chrono::milliseconds(250);
   if (raft_.leader()) return false;
-  const NodeId last = leader_ ? leader_->node : last_leader_;  // NoteLeader() may not have run.
+  const NodeId last = leader_ ? leader_->node : last_leader_;  // `leader_` may be out of date.
   const bool is_recent = leader_ || now < last_leader_until_ + kHandover;
   return is_recent && (last == raft_.self().node || is_alive(last)) && HasMajority(is_alive);
 }
@@ -176,8 +176,8 @@ bool LocalReplica::HasMajority(const IsAlive& is_alive) const {
   });
 }
 
-// Uses the last committed configuration, because the group still needs its voters while a change is
-// in progress.
+// Checks the last committed configuration and not the newest one, because the group still needs the
+// committed voters while a membership change is in progress.
 bool LocalReplica::HasAllVoters() const {
   const std::vector<raft::ReplicaDescriptor>& voters = settled_.voters;
   if (settled_.IsJoint() || voters.size() < order_.size()) return false;

@@ -52,15 +52,15 @@ class LocalReplica {
 
   [[nodiscard]] Index applied() const { return applied_; }
 
-  // After a snapshot is installed, empty until the next entry or landmark.
+  // Maps times to log indexes. After a snapshot, empty until an entry or a Timeline::Landmark().
   [[nodiscard]] const Timeline& timeline() const { return timeline_; }
   [[nodiscard]] Timeline& timeline() { return timeline_; }
 
   // The group's first configuration.
   [[nodiscard]] const raft::Configuration& initial() const { return initial_; }
 
-  // Handles a Raft message from `peer`. The message is at least as fresh as `settled`
-  // (Instant::min(): unknown). Returns false if there are no effects to collect.
+  // Handles a Raft message from `peer`. A leader's message reflects its state at the local time
+  // `settled` or later (Instant::min(): unknown). Returns false if there are no effects to collect.
   bool Step(const raft::Message& message, NodeId peer, Instant settled, Instant now);
 
   [[nodiscard]] std::variant<raft::Replica::Proposed, raft::Replica::Refused> Propose(
@@ -92,10 +92,10 @@ class LocalReplica {
   // Returns the previous configuration if a new one has been committed since the last call.
   [[nodiscard]] std::optional<raft::Configuration> TakeReplaced();
 
-  // Marks the group as active: it sends a beat with every heartbeat until it is idle again.
+  // Marks the group as active: until it is idle again, each node heartbeat carries its Raft beat.
   void SetBusy() { busy_ = true; }
 
-  // Adds this leader's beat to the frame for `peer`. An idle group adds one only if `is_turn`.
+  // Adds this leader's Raft heartbeat to the frame for `peer`; if idle, only when `is_turn`.
   void Beat(NodeId peer, bool is_turn, Frame& frame);
 
   // How far the replica on `peer` is behind this leader.
@@ -161,13 +161,13 @@ class LocalReplica {
   raft::Configuration settled_;             // The last committed configuration that is not joint.
   std::optional<Index> settled_index_;      // The log index of `settled_`, once known.
   std::deque<Index> flushed_;               // The indexes of the latest flushes, oldest first.
-  absl::InlinedVector<Writing, 3> writes_;  // Not durable yet.
+  absl::InlinedVector<Writing, 3> writes_;  // The log writes that are not durable yet.
   Proposals proposals_;
   Index applied_;
   Timeline timeline_;
   Size size_;
   std::optional<Instant> as_of_;                       // See applied_as_of().
-  std::optional<std::pair<Index, Instant>> as_of_at_;  // Becomes `as_of_` once applied.
+  std::optional<std::pair<Index, Instant>> as_of_at_;  // Next `as_of_`, and the index it awaits.
   std::optional<raft::ReplicaDescriptor> leader_;
   NodeId last_leader_;  // The node that led before `leader_`.
   Instant last_leader_until_ = Instant::min();

@@ -22,16 +22,16 @@ namespace kvd::node {
 // A replica as found on disk at startup.
 struct RecoveredReplica {
   PartitionId partition;
-  ReplicaId id;                 // 0: a founding replica whose id is not recorded yet.
-  raft::Configuration initial;  // The first configuration. No voters: use the ring of epoch 1.
+  ReplicaId id;                 // The replica's id; 0: created at founding, id not recorded yet.
+  raft::Configuration initial;  // The group's first members. If no voters: see the ring of epoch 1.
   raft::Restored restored;
   uint64_t keys = 0;
   UnixMillis time = 0;
-  Index first_index = 0;  // See Topology::FirstIndexOf(). Set when the replica starts.
+  Index first_index = 0;  // The index at which the group's empty log ends. Set at replica start.
 };
 
 struct Recovery {
-  std::optional<topology::Topology> topology;  // nullopt: none yet.
+  std::optional<topology::Topology> topology;  // The stored topology; nullopt: none is stored yet.
   std::vector<RecoveredReplica> replicas;
 
   // By partition, the highest replica id that was removed from this node.

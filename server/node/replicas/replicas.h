@@ -34,8 +34,8 @@ class Replicas {
     // round trip to the earlier one.
     Duration rank_delay = std::chrono::milliseconds(50);
 
-    // Timers due within this time are refreshed early, because most have been postponed by a beat
-    // and would wake the node for nothing. Longer than the heartbeat interval.
+    // Timers due within this time are recomputed early, because heartbeats have postponed most of
+    // them and they would wake the node for nothing. Longer than the heartbeat interval.
     Duration look_ahead = std::chrono::milliseconds(150);
 
     // How often leadership is handed back to preferred owners.
@@ -44,16 +44,16 @@ class Replicas {
     // A replica that has not heard from a leader for this long asks whether it is still a member.
     Duration in_touch_for = std::chrono::seconds(1);
 
-    // The log is kept this many flushes longer than the store needs it, so that a follower that was
-    // briefly offline needs no snapshot.
+    // Log entries are kept for this many store flushes after the store no longer needs them, so
+    // that a follower that was briefly offline needs no snapshot.
     size_t flushes_kept = 4;
 
-    // The limit while a follower catches up, because it needs the entries after its snapshot.
+    // Replaces `flushes_kept` while a follower catches up: it needs the entries after its snapshot.
     size_t flushes_kept_at_most = 64;
 
     uint64_t seed = 0;
 
-    // Per replica, see raft::Replica::Options.
+    // Limits that apply to each replica separately; raft::Replica::Options describes them.
     uint64_t max_append_bytes = 256U << 10U;
     uint64_t max_inflight_bytes = 1U << 20U;
     uint64_t max_uncommitted_bytes = 16U << 20U;
@@ -65,7 +65,7 @@ class Replicas {
   struct Happened {
     std::vector<std::pair<PartitionId, raft::ConfirmedRead>> reads;
     std::vector<raft::ReadId> lost_reads;
-    std::vector<PartitionId> leader_changed;  // New leader, no leader, or leader now serving.
+    std::vector<PartitionId> leader_changed;  // Groups whose leader changed, left, or now serves.
     std::vector<std::pair<PartitionId, raft::ReplicaDescriptor>> snapshots_wanted;
   };
 
@@ -82,7 +82,7 @@ class Replicas {
   // ignored. REQUIRES: the replica exists.
   void Remove(PartitionId partition);
 
-  // Return nullptr if the partition has no local replica.
+  // Both return the partition's replica on this node, or nullptr if there is none.
   [[nodiscard]] const LocalReplica* Get(PartitionId partition) const;
   [[nodiscard]] const raft::Replica* Find(PartitionId partition) const;
 
@@ -99,7 +99,7 @@ class Replicas {
   [[nodiscard]] bool Holds(GroupId group, ReplicaId replica) const;
 
   // A replica is in touch if it leads or has recently heard from its leader. OutOfTouch() returns
-  // an Inquiry for each other replica.
+  // an Inquiry ("am I still a member?") for each local replica that is not in touch.
   [[nodiscard]] bool IsInTouch(PartitionId partition, Instant now) const;
   [[nodiscard]] std::vector<Inquiry> OutOfTouch(Instant now) const;
 
@@ -116,18 +116,18 @@ class Replicas {
 
   void OnLinkDown(NodeId peer);
 
-  // Completions that have no immediate effects. They are ignored if the replica has been removed.
-  // See LocalReplica for OnFlushed().
+  // Pass the store's reports (entries applied, data size, data flushed) to the partition's replica,
+  // if it still exists. They cause no immediate effects. See LocalReplica::OnFlushed().
   void OnApplied(PartitionId partition, LogTime applied);
   void SetSize(PartitionId partition, LocalReplica::Size size);
   [[nodiscard]] Index OnFlushed(PartitionId partition, Index through, bool is_disk_full);
 
-  // See raft::Replica. REQUIRES: the partition has a local replica.
+  // Each calls the raft::Replica method of its name. REQUIRES: the partition has a local replica.
   void Campaign(PartitionId partition, Duration delay, Instant now);
   bool Transfer(PartitionId partition, ReplicaId to, Instant now);
   bool HoldBack(PartitionId partition, NodeId member, bool held);
 
-  // A thrifty read asks only the nearest majority, until AskAllVoters(). REQUIRES: a local replica.
+  // ReadIndex; `thrifty`: ask the nearest majority until AskAllVoters(). REQUIRES: a local replica.
   [[nodiscard]] bool Read(PartitionId partition, raft::ReadId id, bool thrifty);
   void AskAllVoters();
 
@@ -143,7 +143,7 @@ class Replicas {
   [[nodiscard]] std::vector<GroupReport> Reports() const;
   [[nodiscard]] uint32_t CountLed() const;
 
-  // Over all local replicas except the system group's.
+  // The total key count and the largest partition of the local replicas, without the system group.
   [[nodiscard]] uint64_t CountKeys() const;
   [[nodiscard]] PartitionKeys FindLargest() const;
 
@@ -157,7 +157,7 @@ class Replicas {
   enum class Ask : uint8_t { kAll, kMajority, kNobody };
 
   struct Slot {
-    LocalReplica* replica = nullptr;  // nullptr: no local replica.
+    LocalReplica* replica = nullptr;  // The group's replica on this node; nullptr if there is none.
     Instant wake_at{};                // The replica's key in `wakes_`.
     bool touched = false;             // The replica is in `touched_`.
     Ask ask = Ask::kAll;
@@ -174,10 +174,10 @@ class Replicas {
   const Options options_;
   const NodeId self_;
   std::map<PartitionId, LocalReplica> replicas_;
-  std::vector<Slot> slots_;  // Indexed by group id.
+  std::vector<Slot> slots_;  // The scheduling state of each group, indexed by group id.
   LedGroups led_;
   std::vector<PartitionId> touched_;  // Replicas that may have effects; no duplicates.
-  std::set<std::pair<Instant, PartitionId>> wakes_;  // One per replica; may be early, never late.
+  std::set<std::pair<Instant, PartitionId>> wakes_;  // Each replica's timer; early or on time.
   Duration longest_round_trip_{};
   Instant now_{};
   UnixMillis wall_clock_ = 0;

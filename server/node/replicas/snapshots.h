@@ -75,8 +75,8 @@ class Snapshots {
     PartitionId partition;
     ReplicaId from;
     raft::ReplicaDescriptor to;
-    uint32_t sequence = 0;                             // Identifies the chunk in flight.
-    std::optional<raft::SnapshotPoint> complete = {};  // Set if the last chunk is in flight.
+    uint32_t sequence = 0;                             // The number of the chunk in flight.
+    std::optional<raft::SnapshotPoint> complete = {};  // The snapshot, once its last chunk is sent.
     bool active = false;  // False while queued behind another stream to the same node.
     Instant give_up_at = Instant::max();
   };
@@ -89,7 +89,7 @@ class Snapshots {
   const uint32_t shards_;
   uint64_t next_stream_;
   std::map<partition::StreamId, Outgoing> outgoing_;
-  std::map<std::pair<NodeId, partition::StreamId>, uint32_t> incoming_;  // Sequence being written.
+  std::map<std::pair<NodeId, partition::StreamId>, uint32_t> incoming_;  // Chunk being written.
   std::vector<ChunkRead> reads_;
   std::vector<ChunkWrite> writes_;
   std::vector<partition::StreamId> closes_;

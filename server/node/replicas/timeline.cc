@@ -6,10 +6,10 @@
 namespace kvd::node {
 namespace {
 
-// 8 seconds of points, before the older half is thinned out.
+// At this many points (8 seconds at full resolution), every other point of the older half is cut.
 constexpr size_t kMaxPoints = 64;
 
-// A client uses a base for 10 seconds, and may then retry for 5 more.
+// The age of Landmark(): a client uses a request base for 10 s, and may then retry for 5 s more.
 constexpr UnixMillis kLandmarkAgeMs = 16'000;
 
 }  // namespace

@@ -16,7 +16,7 @@ namespace kvd::node {
 
 class Timeline {
  public:
-  // Points that are closer than this are merged.
+  // Points (pairs of log index and time) that are closer in time than this are merged.
   static constexpr UnixMillis kResolutionMs = 128;
 
   // Adds an entry that this replica has applied.
@@ -25,10 +25,10 @@ class Timeline {
   // Adds an entry that another replica has applied.
   void Insert(LogTime landmark);
 
-  // An entry after which the partition's time was still before `time`; 0: none is known.
+  // The index of the latest known entry whose partition time is before `time`; 0: none is known.
   [[nodiscard]] Index IndexBefore(UnixMillis time) const;
 
-  // The latest point that is older than the bases in use, or else the oldest point.
+  // The point to send with votes: the latest that predates all request bases in use, or the oldest.
   [[nodiscard]] LogTime Landmark(UnixMillis now) const;
 
   [[nodiscard]] bool empty() const { return points_.empty(); }
@@ -36,7 +36,7 @@ class Timeline {
  private:
   void ThinOut();
 
-  std::vector<LogTime> points_;  // Sorted by index, and thus by time.
+  std::vector<LogTime> points_;  // Known (index, time) pairs, sorted by index and thus by time.
 };
 
 }  // namespace kvd::node

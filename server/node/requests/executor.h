@@ -13,13 +13,13 @@ class Executor {
  public:
   virtual ~Executor() = default;
 
-  // This node owns the partition of the request.
+  // Serves a request for a partition that this node owns.
   virtual void Execute(Ticket ticket, Request& request) = 0;
 
-  // A follower here serves a stale read.
+  // Serves a stale read from a follower replica on this node.
   virtual void ExecuteStale(Ticket ticket, Request& request) { Execute(ticket, request); }
 
-  // The replica of the partition is gone: requests that wait for it must be routed again.
+  // Called when the partition's local replica is removed. Must reroute the requests that await it.
   virtual void OnReplicaRemoved(PartitionId /*partition*/) {}
 };
 

@@ -6,7 +6,7 @@
 namespace kvd::node {
 
 void GetExecutor::Execute(Ticket ticket, Request& request) {
-  // An owner that has confirmed its leadership reads the latest value.
+  // A stale get that reaches the owner is served like any other get, so its staleness is zero.
   if (std::get<Get>(request.operation).stale) request.stale_by = Duration::zero();
   confirmations_.Add(ticket);
   requests_.Move(ticket, Stage::kConfirming, context_.now);
@@ -59,9 +59,9 @@ void GetExecutor::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredVa
   router_.Finish(ticket, Found{.value = std::move(found.value), .version = found.version});
 }
 
-// The clock may delay a read, but never decides its result. If the clock has passed the expiry time
-// and the log has not, the owner advances the log's time and reads again. Once is enough, because a
-// value that the second read finds was written during this call.
+// Answers a get whose value has an expiry time. The wall clock may delay a read but never decides
+// its result. If it has passed the expiry time and the partition's time has not, the owner advances
+// that time and rereads. Once is enough: a value found then was written during this call.
 //
 // Expiry is checked against the partition's time from before the read. By a later time, the key may
 // already have been renewed.

@@ -1,5 +1,5 @@
-// Serves gets. An owner first has its leadership confirmed (ReadConfirmations), then waits until the
-// confirmed index is applied, and then reads the store. A stale get on a follower reads at once.
+// Serves gets. An owner has its leadership confirmed (ReadConfirmations), waits until the confirmed
+// index is applied, and then reads the store. A stale get on a follower reads at once.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -31,7 +31,7 @@ class GetExecutor final : public Executor {
   void ExecuteStale(Ticket ticket, Request& /*request*/) override { ReadHere(ticket); }
   void OnReplicaRemoved(PartitionId partition) override;
 
-  // Begins a round of confirmations, if one is due.
+  // Asks the voters to confirm this node's leadership for the waiting gets, if a round is due.
   void ConfirmReads();
   [[nodiscard]] bool MayConfirm() const { return confirmations_.MayBegin(context_.now); }
   [[nodiscard]] Instant NextWakeAt() const { return confirmations_.NextWakeAt(); }
@@ -52,7 +52,7 @@ class GetExecutor final : public Executor {
   RequestRouter& router_;
   RequestTable& requests_;
   ReadConfirmations confirmations_;
-  // Confirmed gets, by the index that must be applied first.
+  // Gets whose leadership check has passed, by partition and by the index to be applied first.
   LookupMap<PartitionId, std::multimap<Index, Ticket>> confirmed_;
 };
 

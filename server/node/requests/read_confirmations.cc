@@ -6,12 +6,12 @@
 namespace kvd::node {
 namespace {
 
-// Roughly one round trip under load.
+// The longest that new reads wait for the round in flight: roughly one round trip under load.
 constexpr Duration kGatherFor = std::chrono::milliseconds(2);
 
 }  // namespace
 
-// A slow round delays the next one by at most kGatherFor.
+// Allows the next round after kGatherFor even if this round is still unanswered by then.
 std::vector<Ticket> ReadConfirmations::Begin(Instant now) {
   begun_ = now;
   begin_at_ = now + kGatherFor;

@@ -23,7 +23,7 @@ namespace kvd::node {
 
 class ReadConfirmations {
  public:
-  static constexpr size_t kManyReads = 4;  // A round with this many reads may be thrifty.
+  static constexpr size_t kManyReads = 4;  // The fewest reads for which a round is thrifty.
   static constexpr Duration kLateAfter = std::chrono::milliseconds(10);
   static constexpr Duration kAskAllFor = std::chrono::milliseconds(100);
 
@@ -38,7 +38,7 @@ class ReadConfirmations {
   [[nodiscard]] std::vector<Ticket> Begin(Instant now);
   [[nodiscard]] raft::ReadId Await(Ticket read);
 
-  // Whether the latest round is to ask a bare majority.
+  // Whether the latest round is thrifty: it asks only a bare majority instead of all voters.
   [[nodiscard]] bool is_thrifty() const { return is_thrifty_; }
 
   // Returns true, once, when a thrifty round is late and the remaining voters must be asked.
@@ -70,7 +70,7 @@ class ReadConfirmations {
   Instant begun_;
   Instant thrifty_from_ = Instant::min();
   bool is_thrifty_ = false;
-  bool has_left_out_ = false;  // A read in flight may belong to a thrifty round.
+  bool has_left_out_ = false;  // Some voters may not have been asked about a read in flight.
   uint64_t last_id_ = 0;
 };
 

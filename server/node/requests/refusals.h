@@ -20,21 +20,21 @@ namespace kvd::node {
 [[nodiscard]] Refusal RefusalOf(Reason reason, PartitionId partition, std::string message,
                                 std::map<std::string, std::string> metadata = {});
 
-// The caller's timeout passed before the request was accepted.
+// The refusal for a request whose caller's timeout had passed before it was accepted.
 [[nodiscard]] Refusal TooLate(const Context& context);
 
-// The write may or may not be applied. `what` describes the cause.
+// The error for a write that may or may not be applied. `what` describes the cause.
 [[nodiscard]] Refusal OutcomeUnknown(const Context& context, const Request& request,
                                      std::string_view what);
 
-// `peer` sent a result of the wrong type for the operation.
+// The error for a forwarded request that `peer` answered with a result of the wrong type.
 [[nodiscard]] Refusal DoesNotFit(const Context& context, const Request& request, NodeId peer);
 
-// The request has reached its deadline.
+// The error for a request that has reached its deadline.
 [[nodiscard]] Refusal GaveUp(const Context& context, const RoutingTable& routes,
                              const Request& request);
 
-// The call was given to a shard before the node knew whether its cluster has key tags.
+// The refusal for a call that reached the wrong shard before the node knew if keys have {tags}.
 [[nodiscard]] Refusal TooEarly(const Context& context);
 
 }  // namespace kvd::node

@@ -48,7 +48,7 @@ void RequestAnswers::GiveSystemGroup(const Request& request, const Result& resul
   const uint64_t number = std::get<SystemOrigin>(request.origin).number;
   if (request.is_write()) return system_.OnWritten(number, result, context_.now);
   system_.OnRead(number, result, *context_.topology, context_.now);
-  system_.OnAnnounced(context_.card, context_.now);  // No peer announces the leader's own node.
+  system_.OnAnnounced(context_.card, context_.now);  // Peers announce only themselves.
 }
 
 void RequestAnswers::Advance(Instant now) {

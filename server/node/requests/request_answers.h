@@ -46,7 +46,7 @@ class RequestAnswers {
   const Context& context_;
   Effects& effects_;
   PeerOutbox& outbox_;
-  const std::optional<Replicas>& replicas_;  // nullopt before founding.
+  const std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
   const RoutingTable& routes_;
   const Admission& admission_;
   SystemGroup& system_;

@@ -1,4 +1,4 @@
-// The base that a client gets from Ping for its request ids. It is valid for every partition.
+// Issues the base of a client's request ids (RequestId::base), via Ping. It fits every partition.
 //
 // The state machine needs a base to be an index that is below every entry of the request
 // (partition/sessions.h). Clients are given a time instead, a little in the past:
@@ -22,7 +22,7 @@
 
 namespace kvd::node {
 
-// Returns 0 if no base can be issued yet. REQUIRES: the cluster is founded.
+// Returns a time-based request base, or 0 if none can be issued yet. REQUIRES: a founded cluster.
 [[nodiscard]] uint64_t IssueBase(const Context& context, const Clocks& clocks);
 
 // Whether `base` holds a time. Any other base is a log index, see KeyPlacement::IndexFromBase().
@@ -30,7 +30,7 @@ namespace kvd::node {
   return base >> 62U == 1;
 }
 
-// Returns 0 if another cluster issued the base. REQUIRES: IsIssuedBase().
+// Returns the time in `base`, or 0 if another cluster issued it. REQUIRES: IsIssuedBase(base).
 [[nodiscard]] UnixMillis TimeOfBase(uint64_t base, const Uuid& cluster_id);
 
 }  // namespace kvd::node

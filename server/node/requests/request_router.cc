@@ -16,7 +16,7 @@ namespace {
 
 // Whether another attempt may succeed, a little later or at another node.
 bool MayBeTriedAgain(const Request& request, Reason reason) {
-  // The parts of one page can fill a link. A retry of all of them would fill it again.
+  // A scan's parts can overload a link. Retry just the refused part: a new scan would do so again.
   if (reason == Reason::kOverloaded) return request.is_scan_part();
   return reason == Reason::kNotOwner || reason == Reason::kNodeDraining ||
          reason == Reason::kNodeJoining || reason == Reason::kNoMajority;
@@ -47,7 +47,7 @@ void RequestRouter::OnCall(CallId call, Operation operation, std::optional<Durat
   }
   request.partition = context_.PartitionFor(operation);
   if (!context_.shard.Holds(request.partition)) return answers_.Give(request, TooEarly(context_));
-  // Between nodes and in the log, a base that is an index has no flag for key tags.
+  // Strip the flag bit that clients set in the base for a {tagged} key: nodes use the bare index.
   if (auto* command = std::get_if<Command>(&operation); command != nullptr && command->id) {
     Index& base = command->id->base;
     if (!IsIssuedBase(base)) {
@@ -134,7 +134,7 @@ void RequestRouter::Wait(Ticket ticket, Instant now) {
   retry_at_ = std::min(retry_at_, now + options_.retry_every);
 }
 
-// Prefers a time as base if no local replica is in contact with the group: its index may be stale.
+// The base for a request id made here: the applied index or, if that may be stale, a time.
 uint64_t RequestRouter::OwnBase(PartitionId partition) const {
   const uint64_t issued =
       replicas_->IsInTouch(partition, context_.now) ? 0 : IssueBase(context_, clocks_);
@@ -170,8 +170,8 @@ void RequestRouter::SendForward(Ticket ticket, const RoutingTable::Way& way, Ins
 }
 
 void RequestRouter::OnForwardReply(NodeId peer, ForwardReply reply, Instant now) {
-  // Only the node that has the request may answer it. Any other reply is late, or answers an
-  // earlier run of this node.
+  // Accept a reply only from the peer to which the request is currently forwarded. Any other reply
+  // is late, or answers a request from before this node restarted.
   const Ticket ticket{reply.id};
   Request* request = requests_.Find(ticket);
   if (request == nullptr || request->stage != Stage::kForwarded || request->owner != peer) return;
@@ -255,7 +255,7 @@ void RequestRouter::AskForScan(Ticket scan, ScanPart part, Instant deadline) {
                   .budget = deadline - context_.now,
                   .accepted = context_.now,
                   .deadline = deadline};
-  // The scan has reserved the memory.
+  // Pass 0 bytes in flight, because the scan has already reserved the memory for its parts.
   if (auto refusal = admission_.Refuse(request.operation, /*in_flight=*/0)) {
     return answers_.Give(request, *std::move(refusal));
   }

@@ -36,10 +36,10 @@ class RequestRouter {
  public:
   struct Options {
     Duration retry_every{};  // The retry interval for requests without a reachable owner.
-    uint64_t client_id = 0;  // For the request ids that this node gives to writes without one.
+    uint64_t client_id = 0;  // The client id in request ids that this node adds to writes.
   };
 
-  // By the index of the alternative in Operation.
+  // The executor for each kind of operation, indexed like the alternatives of variant Operation.
   using Executors = std::array<Executor*, std::variant_size_v<Operation>>;
 
   RequestRouter(Options options, const Context& context, RequestTable& requests,
@@ -57,24 +57,24 @@ class RequestRouter {
         clocks_(clocks),
         expiry_(expiry) {}
 
-  // Call before any request. The executors outlive the router's use.
+  // Sets the executors, which must stay alive while the router is used. Call before any request.
   void SetExecutors(const Executors& executors) { executors_ = executors; }
 
   void OnCall(CallId call, Operation operation, std::optional<Duration> budget, Instant now,
               Duration waited);
 
-  // Handle a peer's forward, and a peer's reply to a forward of this node. REQUIRES: founded.
+  // Handle a request that `peer` forwards, and its reply to ours. REQUIRES: the cluster is founded.
   void OnForward(NodeId peer, Forward forward, Instant now);
   void OnForwardReply(NodeId peer, ForwardReply reply, Instant now);
 
-  // These forwards were never sent.
+  // Schedules a retry of the forwarded requests `forward_ids`, which never left this node.
   void OnNotSent(const std::vector<uint64_t>& forward_ids, Instant now);
 
   // Reroutes the requests that were forwarded to `peer`.
   void OnPeerLost(NodeId peer, Instant now);
 
-  // A read or write of the system group by its leader, which is on this node. SystemGroup gets the
-  // result under `number`.
+  // Routes a read or write of the system group on behalf of that group's leader, which is on this
+  // node. The result is passed to SystemGroup together with `number`.
   void AskSystemGroup(uint64_t number, Operation operation);
 
   // Routes a part of a scan that this node gathers. Its result goes to the ScanInbox.
@@ -90,7 +90,7 @@ class RequestRouter {
   // For executors: the store could not be read. The request waits for another replica, if any.
   void OnDamaged(Ticket ticket, const Status& status);
 
-  // Routes the requests that wait for the owner of one partition, or of any.
+  // Routes the requests that are waiting for an owner: those of one partition, or all of them.
   void RouteWaiting(PartitionId partition, Instant now);
   void RouteWaiting(Instant now);
 
@@ -105,12 +105,12 @@ class RequestRouter {
 
   void OnReplicaRemoved(PartitionId partition);
 
-  // The last entry of the partition that was applied here, or its first index without a replica.
+  // The partition's applied index on this node; without a local replica, the group's first index.
   [[nodiscard]] Index AppliedOf(PartitionId partition) const;
 
   [[nodiscard]] RequestTable& table() { return requests_; }
 
-  // Only the number of forwards is set.
+  // The router's statistics. It counts only forwarded requests; the other fields stay 0.
   [[nodiscard]] const Counts& counts() const { return counts_; }
 
  private:
@@ -126,7 +126,7 @@ class RequestRouter {
   RequestTable& requests_;
   RequestAnswers& answers_;
   PeerOutbox& outbox_;
-  std::optional<Replicas>& replicas_;  // nullopt before founding.
+  std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
   RoutingTable& routes_;
   const Admission& admission_;
   const Clocks& clocks_;

@@ -56,9 +56,9 @@ void RoutingTable::OnReply(PartitionId partition, NodeId peer, const ForwardRepl
   }
 }
 
-// Only the node that the client called may use a relay, so requests cannot loop. After a few failed
-// attempts it asks any member to find the owner, because the nodes tried so far may be cut off from
-// those that know.
+// Only the node that the client called may use a relay (a peer that forwards to the owner), so
+// requests cannot loop. After a few failed attempts it uses any member as a relay, because the
+// nodes tried so far may be cut off from the nodes that know the owner.
 std::optional<RoutingTable::Way> RoutingTable::FindWay(const Request& request) const {
   const bool may_relay = !request.is_forward();
   const auto any = [&]() -> std::optional<Way> {
@@ -76,7 +76,7 @@ std::optional<RoutingTable::Way> RoutingTable::FindWay(const Request& request) c
     const auto relay = may_relay ? FindRelay(owner->node, request.tries) : std::nullopt;
     if (relay) return Way{.to = {.id = {}, .node = *relay}, .relay = true};
   }
-  // A local replica in contact with its group learns the next owner first, so wait for that.
+  // If the local replica is in contact with its group, wait: it will learn the next owner first.
   return knows ? std::nullopt : any();
 }
 
@@ -138,8 +138,8 @@ std::optional<raft::ReplicaDescriptor> RoutingTable::AnyReplica(const Request& r
   return std::nullopt;
 }
 
-// A local replica knows the voters of the group. Without one, the ring approximates them, unless an
-// owner is known and reachable.
+// Checks for a reachable majority among the voters that the local replica knows. Without a replica
+// in contact with the group, uses the partition's nodes in the ring, unless the owner is reachable.
 bool RoutingTable::IsHopeless(const Request& request, Instant now) const {
   if (request.maybe_applied || now - request.accepted < majority_timeout_) return false;
   const auto is_alive = [&](NodeId node) {

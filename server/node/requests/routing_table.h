@@ -28,7 +28,7 @@ class RoutingTable {
   // Where to forward a request.
   struct Way {
     raft::ReplicaDescriptor to;
-    bool relay = false;  // `to` is to forward the request to the owner.
+    bool relay = false;  // Whether `to` is an intermediary, which forwards it to the owner.
   };
 
   // `majority_timeout`: how long a request waits for a majority that is not reachable before it is
@@ -62,7 +62,7 @@ class RoutingTable {
   // Whether a follower on this node answers stale reads of the partition.
   [[nodiscard]] bool ServesStaleReads(PartitionId partition) const;
 
-  // Whether the request has waited long enough for a majority that is not reachable.
+  // Whether to refuse the request: it has waited `majority_timeout`, and no majority is reachable.
   [[nodiscard]] bool IsHopeless(const Request& request, Instant now) const;
 
   // Whether a replica of the partition is here, and requests cannot get to its owner.
@@ -71,7 +71,7 @@ class RoutingTable {
   // As IsLeaderless(), but false during a leadership transfer that has just begun.
   [[nodiscard]] bool IsUnserved(PartitionId partition, Instant now) const;
 
-  // NotOwner() names the owner, if known. NoMajority() names the unreachable replicas.
+  // Build refusals: NotOwner() names the owner, if known; NoMajority() the unreachable replicas.
   [[nodiscard]] Refusal NotOwner(PartitionId partition) const;
   [[nodiscard]] Refusal NoMajority(PartitionId partition, bool is_write) const;
 
@@ -81,9 +81,9 @@ class RoutingTable {
 
   const Duration majority_timeout_;
   const Context& context_;
-  const std::optional<Peers>& peers_;        // nullopt before founding.
-  const std::optional<Replicas>& replicas_;  // nullopt before founding.
-  std::map<PartitionId, OwnerHint> hints_;   // Filled by Learn().
+  const std::optional<Peers>& peers_;        // nullopt until the cluster is founded.
+  const std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
+  std::map<PartitionId, OwnerHint> hints_;   // The last reported owner of each partition.
 };
 
 }  // namespace kvd::node

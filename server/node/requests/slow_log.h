@@ -25,10 +25,10 @@ class SlowLog {
 
   struct Answered {
     const Request& request;
-    std::optional<Proposals::One> entry = {};  // Set for a write that was proposed here.
-    std::string_view outcome;                  // "OK", or why it was refused.
-    std::string owner = {};                    // The node that served it; empty if none.
-    std::string asked_by = {};                 // The node that forwarded it; empty: a client.
+    std::optional<Proposals::One> entry = {};  // Timings of a write that was proposed here.
+    std::string_view outcome;                  // "OK", or why the request was refused.
+    std::string owner = {};                    // The node that served the request; empty if none.
+    std::string asked_by = {};                 // The forwarding node; empty if a client asked.
   };
 
   // Returns the line to log. nullopt: the rate limit is reached, and the operation is only counted.

@@ -42,7 +42,7 @@ struct ToResult {
                      {{"done_below", fmt::to_string(stale.done_below)}});
   }
   Result operator()(const partition::Reused&) const { return IdReused(partition); }
-  // The floor itself would be a valid base, but it may rise before the client has sent again.
+  // Suggests the entry's index as new base: `old.floor` may rise before the client has resent.
   Result operator()(const partition::BaseTooOld& old) const {
     return RefusalOf(
         Reason::kBaseTooOld, partition,
@@ -73,7 +73,7 @@ void WriteExecutor::Execute(Ticket ticket, Request& request) {
     return Refuse(ticket, request, *std::move(refusal));
   }
   command.now = expiry_.Now(partition);
-  // A base that this node chose before it became the owner may come from a wrong clock.
+  // If this node made the request id, renew its base: the old one may come from a wrong clock.
   if (request.own_id && !request.maybe_applied) command.id->base = router_.AppliedOf(partition);
   if (command.id && IsIssuedBase(command.id->base)) {
     if (replicas_->Get(partition)->timeline().empty()) return router_.Wait(ticket, now);
@@ -114,7 +114,7 @@ void WriteExecutor::Refuse(Ticket ticket, const Request& request, Refusal why) {
   router_.Finish(ticket, std::move(why));
 }
 
-// Refuses a request whose base is a time ahead of the partition's; see request_base.h.
+// Refuses a request whose time-based base is later than the command's timestamp (request_base.h).
 std::optional<Refusal> WriteExecutor::RefuseBase(const Request& request) const {
   const Command& command = std::get<Command>(request.operation);
   if (TimeOfBase(command.id->base, context_.topology->cluster_id) <= command.now) return {};
@@ -126,7 +126,7 @@ std::optional<Refusal> WriteExecutor::RefuseBase(const Request& request) const {
       {{"base", fmt::to_string(router_.AppliedOf(request.partition))}});
 }
 
-// Logs a time-based base as an index. `command` keeps the time, for the next owner to convert.
+// Encodes `command`, with a time-based base as an index. `command` keeps the time for later owners.
 std::string WriteExecutor::EncodeForLog(Command& command, PartitionId partition) const {
   if (!command.id || !IsIssuedBase(command.id->base)) return partition::EncodeCommand(command);
   const UnixMillis time = TimeOfBase(command.id->base, context_.topology->cluster_id);

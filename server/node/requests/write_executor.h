@@ -36,7 +36,7 @@ class WriteExecutor final : public Executor {
   void OnApplied(const partition::Applied& applied);
   void OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot);
 
-  // The applied entries that were retries of an earlier entry.
+  // The number of applied entries that were retries of an earlier entry.
   [[nodiscard]] uint64_t duplicates() const { return duplicates_; }
 
  private:
@@ -47,7 +47,7 @@ class WriteExecutor final : public Executor {
       Ticket ticket;
     };
 
-    absl::btree_multimap<Index, Proposed> writes;  // By the index of their entry, one per term.
+    absl::btree_multimap<Index, Proposed> writes;  // By log index; one write per index and term.
     Term applied_term = 0;                         // The term of the last applied entry.
   };
 

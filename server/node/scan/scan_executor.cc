@@ -69,7 +69,7 @@ std::optional<ScanExecutor::Source> ScanExecutor::Prepare(const ScanPart& asked,
     if (!asked.stale || !replica->ServesStaleReads(may_be_alive)) return std::nullopt;
     return Source{.partition = partition, .applied = router_.AppliedOf(partition)};
   }
-  // A refusal names only the first partition, so others without a majority are retried separately.
+  // Omit partitions without a majority, to be retried alone: a refusal names only the first one.
   const auto is_alive = [this](NodeId node) { return peers_->IsReachable(node); };
   if (partition != asked.partitions.front() && !replica->HasMajority(is_alive)) return std::nullopt;
   if (!replicas_->Read(partition, id, /*thrifty=*/false)) return std::nullopt;
@@ -113,7 +113,7 @@ bool ScanExecutor::TryRead(Part& part) {
     if (part.was_read) CatchUp(part);
     return false;
   }
-  // As for a stale get, only the owner can decide whether a key has expired.
+  // A follower cannot decide whether a key has expired, so reroute the part, as for a stale get.
   if (part.was_read && !IsReady(part.sources.front())) {
     request.awaited_expiry = part.sources.front().awaited;
     router_.RouteElsewhere(part.ticket, context_.now);
@@ -161,7 +161,7 @@ bool ScanExecutor::AwaitOverdue(Part& part, const partition::ScanRead& read) {
   return true;
 }
 
-// Proposes at most once per round, so that a refused proposal does not cause an endless loop.
+// Advances the partitions' times, at most once per instant, so that a refused proposal cannot loop.
 void ScanExecutor::CatchUp(Part& part) {
   if (std::exchange(part.caught_up_at, context_.now) == context_.now) return;
   for (const Source& source : part.sources) {

@@ -56,7 +56,7 @@ class ScanExecutor final : public Executor {
   [[nodiscard]] uint64_t records() const { return records_; }
 
  private:
-  static constexpr uint64_t kFirstReadId = uint64_t{1} << 63U;  // Above the ids of gets.
+  static constexpr uint64_t kFirstReadId = uint64_t{1} << 63U;  // Scans' Raft read ids begin here.
 
   struct Source {
     PartitionId partition;
@@ -70,7 +70,7 @@ class ScanExecutor final : public Executor {
     std::vector<Source> sources = {};
     size_t settled = 0;  // The number of leading sources that are ready or lost.
     bool was_read = false;
-    Instant caught_up_at = Instant::min();  // When CatchUp() last proposed.
+    Instant caught_up_at = Instant::min();  // When CatchUp() last proposed a later log time.
   };
 
   [[nodiscard]] std::optional<Source> Prepare(const ScanPart& asked, PartitionId partition,
@@ -79,7 +79,7 @@ class ScanExecutor final : public Executor {
   [[nodiscard]] bool IsReady(const Source& source) const;
   [[nodiscard]] bool IsLost(const Source& source) const;
 
-  // False: the part has to wait.
+  // Starts the part's read, or reroutes or ends the part. Returns false if it still has to wait.
   [[nodiscard]] bool TryRead(Part& part);
 
   // Returns whether the page has expired keys and must be read again. If so, sets Source::awaited.
@@ -89,13 +89,13 @@ class ScanExecutor final : public Executor {
 
   const Context& context_;
   Effects& effects_;
-  const std::optional<Peers>& peers_;  // nullopt before founding.
-  std::optional<Replicas>& replicas_;  // nullopt before founding.
+  const std::optional<Peers>& peers_;  // nullopt until the cluster is founded.
+  std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
   Expiry& expiry_;
   RequestRouter& router_;
   ScanInbox& inbox_;
 
-  // By the read id of the first source. The other sources have the ids that follow it.
+  // Parts not ready to read, by the read id of their first partition; the others' ids follow it.
   std::map<uint64_t, Part> waiting_;
   std::map<Ticket, Part> reading_;
   uint64_t next_read_id_ = kFirstReadId;

@@ -11,7 +11,7 @@
 namespace kvd::node {
 namespace {
 
-constexpr size_t kMaxPartsInFlight = 128;  // Per scan and shard.
+constexpr size_t kMaxPartsInFlight = 128;  // Limit on unanswered ScanParts per scan and shard.
 
 // If all keys of the range share a prefix with a complete {tag}, returns their partition.
 std::optional<PartitionId> OnlyPartitionOf(const KeyRange& range, const KeyPlacement& placement) {
@@ -32,7 +32,7 @@ ScanQuery ShareOfQuery(ScanQuery query, uint64_t some, uint64_t all) {
   query.limit = std::min(query.limit, static_cast<uint32_t>(mean + 3 * deviation + 8));
   query.max_bytes =
       std::min(query.max_bytes, static_cast<uint32_t>(2 * some * query.max_bytes / all));
-  // The merged page ends where the shortest part ends, which takes keys and not just counts.
+  // Fetch keys even for a count: merging needs them to cut all parts where the shortest one ends.
   if (query.want == ScanWant::kCount) query.want = ScanWant::kKeys;
   return query;
 }

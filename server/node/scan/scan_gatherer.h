@@ -45,14 +45,14 @@ class ScanGatherer final : public Executor {
   void OnOrder(ScanOrder order);
   void OnResult(ScanResult result);
 
-  // Scans that wait for their turn.
+  // The number of scans that are queued because too many are running, or too little memory is free.
   [[nodiscard]] size_t waiting() const { return waiting_.size(); }
 
  private:
   struct Gathering {
     ScanOrder order;
     partition::PageBuilder page;
-    std::vector<std::vector<PartitionId>> unasked = {};  // Each group becomes one ScanPart.
+    std::vector<std::vector<PartitionId>> unasked = {};  // Partitions to request, by ScanPart.
     size_t in_flight = 0;                                // Pending parts and ScanOrders.
   };
 
@@ -61,7 +61,7 @@ class ScanGatherer final : public Executor {
   Gathering& Begin(ScanOrder order);
   [[nodiscard]] std::vector<std::vector<PartitionId>> GroupByServer(const Scan& scan) const;
 
-  // Asks for more parts, or ends the gathering if nothing is missing.
+  // Requests further parts of the page, or finishes the page if all parts have arrived.
   void GoOn(Gathering& gathering);
   void End(Ticket ticket, Result result);
 

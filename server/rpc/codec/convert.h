@@ -33,7 +33,7 @@ inline uint64_t ToMilliseconds(Duration duration) {
   return static_cast<uint64_t>(std::max<int64_t>(Milliseconds(duration), 0));
 }
 
-// Caps the value at a year, so that a bogus one from a peer cannot overflow.
+// Converts `ms` to a duration of at most a year, so that a peer's bogus value cannot overflow.
 inline Duration FromMilliseconds(uint64_t ms) {
   constexpr uint64_t kYear = 365ULL * 24 * 3600 * 1000;
   return std::chrono::milliseconds(std::min(ms, kYear));
@@ -46,7 +46,7 @@ using node::BadRequest;
 [[nodiscard]] grpc::Status ToGrpc(const Refusal& refusal);
 [[nodiscard]] google::rpc::Status ToProto(const Refusal& refusal);
 
-// The reason is kInternal if the status has no ErrorInfo of kvd.
+// Converts a status to a refusal, whose reason is kInternal if the status has no ErrorInfo of kvd.
 [[nodiscard]] Refusal FromProto(const google::rpc::Status& status);
 
 // nullopt: the message is malformed and must be dropped.
@@ -60,7 +60,7 @@ using node::BadRequest;
 // REQUIRES: `out` is empty.
 void Write(node::Frame frame, peer_pb::Frame& out);
 
-// FromProto() moves the bytes out of a request. BAD_REQUEST: no operation can express the request.
+// A parsed request: its operation, or BAD_REQUEST if none fits. FromProto() moves bytes from `in`.
 using Asked = std::variant<node::Operation, Refusal>;
 [[nodiscard]] Asked FromProto(pb::GetRequest& in);
 [[nodiscard]] Asked FromProto(pb::ScanRequest& in);
@@ -77,7 +77,7 @@ using Asked = std::variant<node::Operation, Refusal>;
 [[nodiscard]] Asked PlanFromProto(pb::ChangeRequest& in);
 [[nodiscard]] Asked StartFromProto(pb::ChangeRequest& in);
 
-// REQUIRES: `answer` is not a refusal, and matches the operation.
+// Fill a response. REQUIRES: `answer` is not a refusal, and is of the kind that `out` represents.
 void ToProto(node::Answer answer, pb::GetResponse& out);
 void ToProto(node::Answer answer, pb::ScanResponse& out);
 void ToProto(node::Answer answer, pb::ReadPartitionResponse& out);

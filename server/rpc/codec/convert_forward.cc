@@ -22,7 +22,7 @@ std::optional<node::Operation> ReadOperation(peer_pb::Forward& in) {
   if (in.has_administer()) return ReadAdmin(in.administer());
   if (in.has_scan()) return ReadScan(in.scan());
   if (!in.has_request()) return ReadReleased(in);
-  if (in.request().has_scan()) return std::nullopt;  // Only ScanParts are forwarded.
+  if (in.request().has_scan()) return std::nullopt;  // Scans are forwarded only in parts.
   Asked asked = FromProto(*in.mutable_request());
   auto* operation = std::get_if<node::Operation>(&asked);
   if (operation == nullptr || node::Validate(*operation)) return std::nullopt;

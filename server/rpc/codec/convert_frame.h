@@ -13,7 +13,7 @@
 
 namespace kvd::rpc {
 
-// An absent UUID is nil; one of any other length than 16 bytes is an error.
+// Parses a UUID. Empty `bytes` give the nil UUID. Returns false for any other length than 16.
 [[nodiscard]] bool ReadUuid(const std::string& bytes, Uuid& out);
 [[nodiscard]] std::string WriteUuid(const Uuid& uuid);
 
@@ -38,7 +38,7 @@ void Write(node::Forward in, peer_pb::Forward& out);
 void WriteScan(const node::ScanPart& in, peer_pb::ScanPart& out);
 void WriteScan(node::ScanPage in, peer_pb::ScanPage& out);
 
-// Write() encodes an operation as clients do; WriteReleased() as feature levels 1 and 2 need it.
+// Write() encodes an operation as clients do; WriteReleased() for peers at feature level 1 or 2.
 void Write(node::Get in, pb::PipelineRequest::Operation& out);
 void Write(node::Command in, pb::PipelineRequest::Operation& out);
 void WriteReleased(node::Get in, peer_pb::Forward& out);

@@ -35,7 +35,7 @@ std::string Pack(const std::vector<storage::LogEntry>& entries) {
   return out.Take();
 }
 
-// The entries share the memory of `packed`. Returns nullopt if `packed` is malformed.
+// Decodes the log entries in `packed`, sharing its memory. Returns nullopt if it is malformed.
 std::optional<std::vector<storage::LogEntry>> Unpack(const SharedBytes& packed, Index index) {
   constexpr size_t kUsual = 8;
   std::vector<storage::LogEntry> entries;

@@ -12,7 +12,7 @@ namespace {
 using partition::KeyWrite;
 using partition::Lifetime;
 
-// The two enums have the same numbers.
+// KeyWrite::IfExpiry and the protobuf enum IfEnd use the same numeric values.
 static_assert(static_cast<int>(KeyWrite::IfExpiry::kAfter) == pb::KeyWrite::Touch::IfEnd_MAX);
 
 // False: the message has no action that this release knows.

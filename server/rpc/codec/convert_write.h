@@ -11,7 +11,7 @@
 
 namespace kvd::rpc {
 
-// Both move the values out of `in` and ignore the key. ReadKeyWrite() fails with BAD_REQUEST.
+// Both functions move values out of `in` and ignore the key. Reading may fail with BAD_REQUEST.
 [[nodiscard]] std::optional<Refusal> ReadKeyWrite(v1::KeyWrite& in, partition::KeyWrite& out);
 void WriteKeyWrite(partition::KeyWrite& in, v1::KeyWrite& out);
 

@@ -26,8 +26,8 @@ Connector::~Connector() {
   thread_.join();
 }
 
-// A dying process closes its links before its port. A probe in between still connects, so the first
-// retries come quickly.
+// Reconnects whenever the link is down. The first retries come quickly, because a dying process
+// closes its links before its port, so a probe in between still connects.
 void Connector::Run() {
   runtime::NameThread("kvd-link");
   uint64_t opened = 0;
@@ -36,7 +36,7 @@ void Connector::Run() {
     const auto found = FindAnyone();
     if (found && peer_->target().dial) Dial(*found);
     const uint64_t before = std::exchange(opened, peer_->opened());
-    // A peer that listens but has no link is busy, and must later accept every probe.
+    // Probe a listening peer less often: it is busy, and must later accept each probe's connection.
     const Duration longest = found ? options_.redial_every : options_.retry_every;
     pause = opened != before ? options_.retry_soon : std::min(2 * pause, longest);
     if (opened != before) timeout_ = options_.first_look;
@@ -101,7 +101,7 @@ void Connector::Dial(const std::string& grpc_target) {
                                       .from = options_.self.ToString(),
                                       .to = target.uuid.ToString()},
                                      loop_);
-  // A dying process may still accept a connection. Watch the call, which fails before the timeout.
+  // Also stop waiting if the call fails early, as it does when a dying process accepted it.
   AwaitSettledOr(options_.connect_timeout, link.get());
   peer_->AwaitEndOf(*link);
   link->Cancel();
@@ -109,8 +109,8 @@ void Connector::Dial(const std::string& grpc_target) {
   NoteRefusal(link->status());
 }
 
-// A refusal may be transient, because nodes learn of membership changes at different times. A
-// status without details comes from gRPC itself and means that the connection broke.
+// Logs the peer's refusal of a link, which may be transient: nodes learn of membership changes at
+// different times. A status without details is no refusal, but gRPC's report of a lost connection.
 void Connector::NoteRefusal(const grpc::Status& status) {
   if (status.error_details().empty()) return;
   const uint64_t opened = std::exchange(refused_after_, peer_->opened());

@@ -68,8 +68,8 @@ class Connector {
   Directory directory_;
   size_t looks_ = 0;
   Duration timeout_;            // The timeout of the next probe.
-  std::string refusal_;         // The peer's latest refusal, which is not logged twice in a row.
-  uint64_t refused_after_ = 0;  // PeerLink::opened() at the time of `refusal_`.
+  std::string refusal_;         // The peer's latest refusal message, kept to avoid logging repeats.
+  uint64_t refused_after_ = 0;  // How many links had been opened when `refusal_` arrived.
   std::atomic<bool> over_ = false;
   std::thread thread_;  // Declared last, because it uses all other members.
 };

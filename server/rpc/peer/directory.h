@@ -13,12 +13,12 @@ namespace kvd::rpc {
 
 class Directory {
  public:
-  // `address`: "host:port" or "[v6]:port". Never blocks. Returns DEADLINE_EXCEEDED while the lookup
-  // is pending, so retry soon, and NOT_FOUND for an unknown name.
+  // Resolves "host:port" or "[v6]:port" without blocking. Returns DEADLINE_EXCEEDED while the
+  // lookup is pending, so retry soon, and NOT_FOUND for an unknown name.
   [[nodiscard]] machine::Addresses Find(const std::string& address);
 
  private:
-  std::map<std::string, machine::Host> hosts_;  // By address.
+  std::map<std::string, machine::Host> hosts_;  // The host of each address passed to Find().
 };
 
 }  // namespace kvd::rpc

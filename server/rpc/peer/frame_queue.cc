@@ -36,7 +36,7 @@ uint64_t SizeOf(const node::SnapshotChunk& chunk) {
   return kOverhead + chunk.bytes.size();
 }
 
-// Membership messages are few and small, so they do not count against the queue's limit.
+// Moves membership messages to `to`. They are few and small, so max_queued_bytes ignores them.
 template <typename T>
 void Append(std::vector<T>& to, std::vector<T>& from) {
   to.insert(to.end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
@@ -70,7 +70,7 @@ bool FrameQueue::ReserveSpace(uint64_t bytes) {
   return true;
 }
 
-// For these fields, a newer message replaces an older one.
+// Queues the kinds of membership messages of which only the newest needs to be sent.
 void FrameQueue::TakeNewer(node::Membership& from) {
   if (from.poll) {
     membership_.poll = from.poll;
@@ -83,7 +83,7 @@ void FrameQueue::TakeNewer(node::Membership& from) {
   if (from.forgotten) membership_.forgotten = from.forgotten;
 }
 
-// Clears `settled` if the shard has queued Raft messages, which would otherwise seem too fresh.
+// Queues a heartbeat, clearing `settled` lest the shard's queued Raft messages seem too fresh.
 void FrameQueue::TakeNewer(node::Heartbeat heartbeat) {
   const node::Shard shard = heartbeat.shard;
   if (std::ranges::any_of(raft_, [&](const node::GroupMessage& message) {
@@ -103,7 +103,7 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
   }
   for (node::ForwardReply& reply : frame.replies) {
     if (!ReserveSpace(SizeOf(reply))) {
-      // Only a read's reply may be replaced. A successful write must not be reported as refused.
+      // The queue is full. Refuse only reads: a successful write must not be reported as refused.
       if (node::DataBytesOf(reply.result) > 0) reply.result = QueueFull();
       queued_bytes_ += SizeOf(reply);
     }
@@ -154,7 +154,7 @@ std::optional<node::Frame> FrameQueue::Take() {
   }
   uint64_t bytes = 0;
   Fill(raft_, frame.raft, options_.max_frame_bytes, bytes);
-  reply_now_ = reply_now_ && !raft_.empty();  // Also applies to the next frame if messages remain.
+  reply_now_ = reply_now_ && !raft_.empty();  // The flag stays set while Raft messages remain.
   Fill(replies_, frame.replies, options_.max_frame_bytes, bytes);
   Fill(forwards_, frame.forwards, options_.max_frame_bytes, bytes);
   Fill(chunk_acks_, frame.chunk_acks, options_.max_frame_bytes, bytes);

@@ -18,14 +18,14 @@ class FrameQueue {
  public:
   struct Options {
     uint64_t max_frame_bytes = 256U << 10U;  // A frame is closed once it holds this much.
-    uint64_t max_queued_bytes = 4U << 20U;   // Excludes heartbeats. One message always fits.
+    uint64_t max_queued_bytes = 4U << 20U;   // Size limit, without heartbeats. One message fits.
   };
 
   explicit FrameQueue(Options options) : options_(options) {}
 
   // Queues the contents of `frame`. A heartbeat replaces a queued one of the same shard, and each
-  // outgoing frame carries at most one. If the queue is full: forwards are not queued, and their
-  // ids are returned; Raft messages are dropped, which Raft tolerates; replies are queued, but
+  // outgoing frame carries at most one. If the queue is full, forwarded requests are dropped and
+  // their ids returned; Raft messages are dropped, which Raft tolerates; replies are queued, but
   // their data is replaced by a refusal. Membership messages are small and always queued.
   [[nodiscard]] std::vector<uint64_t> Add(node::Frame frame);
 
@@ -39,7 +39,7 @@ class FrameQueue {
 
   const Options options_;
   topology::Envelope envelope_;
-  std::map<uint32_t, node::Heartbeat> heartbeats_;  // By shard.
+  std::map<uint32_t, node::Heartbeat> heartbeats_;  // The newest unsent heartbeat of each shard.
   std::deque<node::GroupMessage> raft_;
   bool reply_now_ = false;
   std::deque<node::ForwardReply> replies_;

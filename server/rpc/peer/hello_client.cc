@@ -43,7 +43,7 @@ struct HelloClient::Call final : Completion {
   const std::string target;
   HelloClient& owner;
   const Credentials& credentials;
-  bool is_in_flight = true;  // Guarded by `owner.mu_`.
+  bool is_in_flight = true;  // The call has not ended. Guarded by `owner.mu_`.
   bool is_welcome = false;   // The peer responded without a refusal.
   std::shared_ptr<grpc::Channel> channel;
   std::unique_ptr<peer_pb::Peer::Stub> stub;

@@ -42,7 +42,7 @@ class HelloClient {
  private:
   struct Call;
 
-  // The gRPC target of the address; nullopt: the name is unknown or not resolved yet.
+  // Resolves the address of `hello` to a gRPC target; nullopt if unknown or not resolved yet.
   [[nodiscard]] std::optional<std::string> TargetOf(const topology::FoundingEffects::Hello& hello)
       ABSL_LOCKS_EXCLUDED(mu_);
 
@@ -54,7 +54,7 @@ class HelloClient {
   EventLoop& loop_;
   runtime::Runtime& runtime_;
   absl::Mutex mu_;
-  std::map<std::string, std::shared_ptr<Call>> calls_ ABSL_GUARDED_BY(mu_);  // Latest by node name.
+  std::map<std::string, std::shared_ptr<Call>> calls_ ABSL_GUARDED_BY(mu_);  // Each node's latest.
   Directory directory_ ABSL_GUARDED_BY(mu_);
   bool is_member_ ABSL_GUARDED_BY(mu_) = false;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;

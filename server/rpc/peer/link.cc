@@ -8,7 +8,7 @@
 namespace kvd::rpc {
 namespace {
 
-// Initial metadata that marks acceptance. gRPC reports a refused call as started too.
+// The metadata key that shows a link was accepted. gRPC reports a refused call as started too.
 constexpr char kAccepted[] = "kvd-accepted";
 
 }  // namespace
@@ -42,7 +42,7 @@ void Link::Flush() {
   WriteNext();
 }
 
-// REQUIRES: the caller has set `sending_`, and is therefore the only writer.
+// Writes the next queued frame. REQUIRES: the caller has set `sending_`, so it is the only writer.
 void Link::WriteNext() {
   std::optional<node::Frame> next;
   {
@@ -111,8 +111,8 @@ void Link::Read(bool ok) {
   if (end_now) StartEnd(&finished_);
 }
 
-// The thread that waits for a dialled link should be the one to destroy it, because the link may
-// hold the last reference to the channel.
+// Drops `self_` before it wakes the thread that waits for a dialled link. That thread should be the
+// one to destroy the link, which may hold the last reference to the channel.
 void Link::Done() {
   const auto self = std::move(self_);
   runtime::EffectLock lock(&mu_);

@@ -65,14 +65,14 @@ struct Introduction {
   Proof proof = {};  // Not sent; derived from the dialing node's certificate.
 };
 
-// The ids of the forwards in a frame.
+// The ids of the forwarded requests in `frame`.
 [[nodiscard]] std::vector<uint64_t> ForwardsOf(const node::Frame& frame);
 
 class Link {
  public:
   virtual ~Link() = default;
 
-  // Returns the ids of the forwards that will not be sent.
+  // Queues `frame`. Returns the ids of its forwarded requests that will not be sent.
   [[nodiscard]] std::vector<uint64_t> Queue(node::Frame frame) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Starts sending the queued messages, unless a write is already in flight.
@@ -117,12 +117,12 @@ class Link {
   Tag read_{[this](bool ok) { Read(ok); }};
   Tag written_{[this](bool ok) { Written(ok); }};
   Tag finished_{[this](bool) { Done(); }};
-  WireFrame reading_;  // Owned by the read in flight.
-  WireFrame writing_;  // Owned by the write in flight.
+  WireFrame reading_;  // The buffer of the read in flight.
+  WireFrame writing_;  // The buffer of the write in flight.
   absl::Mutex mu_;
   FrameQueue queue_ ABSL_GUARDED_BY(mu_);
   bool sending_ ABSL_GUARDED_BY(mu_) = false;
-  int busy_ ABSL_GUARDED_BY(mu_) = 0;  // Threads and writes that delay the end of the stream.
+  int busy_ ABSL_GUARDED_BY(mu_) = 0;  // Writes and cancels in progress; StartEnd() waits for 0.
   bool open_ ABSL_GUARDED_BY(mu_) = false;
   bool ended_ ABSL_GUARDED_BY(mu_) = false;
   bool done_ ABSL_GUARDED_BY(mu_) = false;

@@ -75,7 +75,7 @@ std::vector<std::shared_ptr<PeerLink>> Links::RetireLocked(
   return gone;
 }
 
-// The caller must destroy the result without holding the lock.
+// Removes and returns the retired peers that have ended. Destroy them without holding the lock.
 std::vector<Links::Peer> Links::TakeEndedLocked() {
   const auto ended = std::partition(retired_.begin(), retired_.end(),
                                     [](const Peer& peer) { return !peer.connector->IsOver(); });
@@ -153,7 +153,7 @@ std::variant<std::shared_ptr<PeerLink>, Refusal> Links::Recognise(
 
 void Links::Send(std::vector<std::pair<NodeId, node::Frame>> frames) {
   const std::vector<std::shared_ptr<Link>> links = LinksOf(frames);
-  std::map<uint32_t, std::vector<uint64_t>> not_sent;  // By shard.
+  std::map<uint32_t, std::vector<uint64_t>> not_sent;  // Ids of unsent requests, by shard.
   for (size_t i = 0; i < frames.size(); ++i) {
     node::Frame& frame = frames[i].second;
     const std::vector<uint64_t> refused =

@@ -39,7 +39,7 @@ class Links {
   // link is down, and gets no further events from that link. No-op after Stop().
   void SetTargets(node::LinkSet links) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Frames for the same peer are batched. Forwards that cannot be queued are reported to the node.
+  // Sends frames, batched per peer. Forwarded requests that cannot be queued go to OnNotSent().
   void Send(std::vector<std::pair<NodeId, node::Frame>> frames) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Returns the PeerLink of the member that `introduction` identifies, or a refusal: WRONG_CLUSTER
@@ -77,7 +77,7 @@ class Links {
   Uuid cluster_id_ ABSL_GUARDED_BY(mu_);
   std::vector<topology::Removed> removed_ ABSL_GUARDED_BY(mu_);
   std::map<NodeId, Peer> peers_ ABSL_GUARDED_BY(mu_);
-  std::vector<Peer> retired_ ABSL_GUARDED_BY(mu_);  // Their last links may not have ended yet.
+  std::vector<Peer> retired_ ABSL_GUARDED_BY(mu_);  // Former peers whose links may not have ended.
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
 };
 

@@ -70,7 +70,7 @@ class PeerLink final : public LinkListener, public std::enable_shared_from_this<
   bool retired_ ABSL_GUARDED_BY(mu_) = false;
   std::shared_ptr<Link> link_ ABSL_GUARDED_BY(mu_);
   uint64_t opened_ ABSL_GUARDED_BY(mu_) = 0;
-  std::vector<uint64_t> told_ ABSL_GUARDED_BY(mu_);  // By shard: last link reported; 0: down.
+  std::vector<uint64_t> told_ ABSL_GUARDED_BY(mu_);  // Per shard: opened_ last reported; 0: down.
 };
 
 }  // namespace kvd::rpc

@@ -28,7 +28,7 @@ pb::LogLevel LevelToProto(LogLevel level) {
 }
 static_assert(static_cast<int>(LogLevel::kError) + pb::LOG_LEVEL_TRACE == pb::LOG_LEVEL_ERROR);
 
-// The only admin call that concerns the called node rather than the cluster.
+// Handles SetLogLevel, the only admin call that concerns the called node rather than the cluster.
 class LogLevelCall final
     : public UnaryCall<pb::Admin, pb::SetLogLevelRequest, pb::SetLogLevelResponse> {
  public:

@@ -25,7 +25,7 @@ struct ClientPort {
     return security::IdentityOf(UrisOf(*call.auth_context()), credentials.uri_prefix());
   }
 
-  // As Gateway::Admit(). A request that could not be parsed is counted and refused.
+  // Returns why a request is refused, if so, as Gateway::Admit(). Counts unparsable requests too.
   [[nodiscard]] std::optional<Refusal> Admit(const Caller& caller, Asked& asked) const {
     auto* operation = std::get_if<node::Operation>(&asked);
     if (operation != nullptr) return gateway.Admit(caller, *operation);

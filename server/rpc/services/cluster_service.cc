@@ -72,7 +72,7 @@ class Question final : public UnaryCall<pb::Cluster, Request, Response> {
 
   void Handle() override {
     constexpr bool kWithRing = std::is_same_v<Response, pb::GetRingResponse>;
-    // Any client with a certificate may ping. The other calls need a right of any kind.
+    // Any client with a certificate may ping. The other calls need at least one permission.
     if constexpr (!std::is_same_v<Response, pb::PingResponse>) {
       const auto refusal =
           port_.gateway.Admit(port_.CallerOf(this->context()),

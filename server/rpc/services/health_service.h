@@ -1,5 +1,5 @@
-// grpc.health.v1.Health: whether clients should be sent here. gRPC has one built in, which would
-// add threads that poll beside the event loop.
+// Implements grpc.health.v1.Health, which tells whether clients should use this node. gRPC's
+// built-in implementation would add threads that poll beside the event loop.
 //
 // Threading: all work runs on the event loop's thread; SetServing() and Stop() post to it.
 #pragma once

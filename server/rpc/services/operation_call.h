@@ -71,7 +71,7 @@ class OperationCall final : public UnaryCall<Api, Request, Response>, public Gat
     Refuse(refusal);
   }
 
-  // The time the caller still allows; nullopt if it set no deadline.
+  // The time left until the caller's deadline; nullopt if it set no deadline.
   [[nodiscard]] std::optional<Duration> Budget() const {
     const auto deadline = this->context().deadline();
     const auto now = std::chrono::system_clock::now();
@@ -83,8 +83,8 @@ class OperationCall final : public UnaryCall<Api, Request, Response>, public Gat
 
   const Parse parse_;
   ClientPort& port_;
-  std::optional<ResponseBudget::Reader> reader_;  // Set if the answer contains values.
-  ResponseBudget::Share share_;  // Held until the answer is sent and the call is deleted.
+  std::optional<ResponseBudget::Reader> reader_;  // The call's budget account, if it reads values.
+  ResponseBudget::Share share_;  // The answer's part of the response budget, held until deletion.
 };
 
 }  // namespace kvd::rpc

@@ -2,8 +2,8 @@
 // Whenever a write completes, it sends the answers that have accumulated. PipelineFlow decides when
 // to read and write. ResponseTimeout cancels the call if the client stops reading.
 //
-// Threading: Send() and answers on any thread, the rest on the loop's. Never calls gRPC with its
-// lock held.
+// Threading: Send() and the node's answers may come on any thread; all else runs on the event loop.
+// Never calls gRPC with its lock held.
 #pragma once
 
 #include <grpcpp/server_context.h>
@@ -37,7 +37,7 @@ struct Pipelines {
 // Deletes itself when the stream has ended and the node has answered all its operations.
 class PipelineCall final : public Gateway::Batch {
  public:
-  // The limit per request message.
+  // The maximum number of operations in one request message.
   static constexpr int kMaxOperations = 1000;
 
   // Requests the next incoming stream from gRPC.
@@ -82,8 +82,8 @@ class PipelineCall final : public Gateway::Batch {
   Tag written_{[this](bool ok) { Written(ok); }};
   Tag end_{[this](bool) { Finished(); }};
   Caller caller_;
-  std::optional<ResponseBudget::Reader> reader_;  // Set when the stream begins.
-  grpc::ByteBuffer bytes_;                        // The target of the pending read.
+  std::optional<ResponseBudget::Reader> reader_;  // The stream's account in the response budget.
+  grpc::ByteBuffer bytes_;                        // The buffer of the pending read.
   PipelineFlow::Message writing_;                 // The message of the pending write.
   grpc::Status status_;                           // The final status of the stream.
   absl::Mutex mu_;

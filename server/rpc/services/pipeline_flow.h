@@ -53,7 +53,7 @@ class PipelineFlow {
   // to serve that message, which is not the case after StopReading().
   [[nodiscard]] bool OnRead(bool has_more);
 
-  // The write is done. If it failed, the client is gone.
+  // Reports a completed write. If `ok` is false, the client is gone.
   void OnWritten(bool ok);
 
   // Reports that the stream has ended. Returns false if a read is still pending; it will fail.
@@ -62,7 +62,7 @@ class PipelineFlow {
   // Stops reading. Returns false if reading had already stopped.
   bool StopReading();
 
-  // Count the operations that were posted to the node, and those whose answers have been added.
+  // Begin() counts operations as in flight when they are posted, End() as answered.
   void Begin(uint64_t operations) { in_flight_ += operations; }
   void End(uint64_t operations) { in_flight_ -= operations; }
 

@@ -9,10 +9,10 @@ std::shared_ptr<grpc::Channel> NewPeerChannel(
     const std::string& address, const std::shared_ptr<grpc::ChannelCredentials>& credentials,
     Duration connect_timeout) {
   grpc::ChannelArguments arguments;
-  // Otherwise a new channel to the same address would share the old channel's dead connection and
-  // its backoff.
+  // Do not share connections between channels: a new channel to the same address would inherit the
+  // old channel's dead connection and its backoff.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // On by default, from the environment.
+  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Ignore proxies named in the environment.
   // Keepalive only reaps dead TCP connections; liveness comes from heartbeats.
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 10000);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 3000);

@@ -247,7 +247,7 @@ void ConnectionLimiter::LogRejected(const std::string& from) const {
       SIZE_MAX);
 }
 
-// The limit of files is read each time, because prlimit(1) can raise it while the process runs.
+// The connection limit. Rereads the open-file limit, which prlimit(1) can raise at run time.
 uint32_t ConnectionLimiter::Most() const {
   return std::min(max_connections_.load(), ConnectionsWithin(FilesAllowed(), kind_));
 }
@@ -260,7 +260,7 @@ bool ConnectionLimiter::HasCapacityNow(const std::string& from) const {
          std::ranges::count(connections_, from, &Connection::from) < int64_t{most_of_one};
 }
 
-// Looks for closed connections only at the limit, and at most once per kRecheckEvery.
+// Whether `from` may connect. If not, drops closed connections, at most once per kRecheckEvery.
 bool ConnectionLimiter::HasCapacity(const std::string& from) {
   if (HasCapacityNow(from)) return true;
   const Instant now = runtime::SteadyClock().Now();

@@ -67,7 +67,7 @@ class ConnectionLimiter {
 
   [[nodiscard]] int port() const { return port_; }
 
-  // Does not close connections that are already open.
+  // Changes the connection limit. Does not close connections that are already open.
   void SetMaxConnections(uint32_t most) { max_connections_.store(most); }
 
  private:
@@ -90,16 +90,16 @@ class ConnectionLimiter {
   void ForgetClosed();
 
   const Refusals::Port kind_;
-  const std::shared_ptr<Refusals> refusals_;  // Connections may outlive the limiter.
+  const std::shared_ptr<Refusals> refusals_;  // Logs refusals. Connections may outlive `this`.
   std::atomic<uint32_t> max_connections_;
   std::vector<int> listeners_;
   int stop_ = -1;  // An eventfd that becomes readable to stop the thread.
   int port_ = 0;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;
-  Handover* handover_ = nullptr;  // Null without TLS.
+  Handover* handover_ = nullptr;  // Matches TLS handshakes to connections. Null without TLS.
   std::thread thread_;
 
-  // Used only by `thread_`, and by the owner after Close().
+  // The sockets passed to gRPC. Used only by `thread_`, and by the owner after Close().
   std::vector<Connection> connections_;
   Instant recheck_at_{};  // The earliest time to look for closed connections again.
 };

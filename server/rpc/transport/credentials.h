@@ -30,7 +30,7 @@ namespace kvd::rpc {
 
 // The node names that the certificate of a connection's remote side proves.
 struct Proof {
-  std::optional<std::vector<std::string>> nodes = std::nullopt;  // nullopt: no TLS, all pass.
+  std::optional<std::vector<std::string>> nodes = std::nullopt;  // nullopt: no TLS, so any name.
 
   [[nodiscard]] bool IsOf(const std::string& node) const;
   [[nodiscard]] bool IsOfSome() const { return !nodes || !nodes->empty(); }
@@ -38,7 +38,7 @@ struct Proof {
 
 struct PortCredentials {
   std::shared_ptr<grpc::ServerCredentials> grpc;
-  Handover* handover = nullptr;  // Null without TLS.
+  Handover* handover = nullptr;  // Matches TLS handshakes to connections. Null without TLS.
 };
 
 class Credentials {
@@ -49,7 +49,7 @@ class Credentials {
     bool asks_clients = true;  // Require client certificates (mutual TLS).
   };
 
-  // Plaintext without `tls`.
+  // If `tls` is nullopt, all connections are plaintext.
   explicit Credentials(std::optional<Tls> tls = std::nullopt);
   ~Credentials();
   Credentials(const Credentials&) = delete;
@@ -69,7 +69,7 @@ class Credentials {
 
   [[nodiscard]] Proof ProofOf(const grpc::AuthContext& other_end) const;
 
-  // Adds the validity period of the current certificate.
+  // Adds the validity period of the current certificate to the metrics in `page`.
   void AddTo(observability::MetricsPage& page) const ABSL_LOCKS_EXCLUDED(mu_);
 
   [[nodiscard]] bool has_tls() const { return tls_; }

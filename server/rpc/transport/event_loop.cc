@@ -13,17 +13,17 @@
 namespace kvd::rpc {
 namespace {
 
-// The most events per round, so that a node under load still responds promptly.
+// The most gRPC events batched into one run of the node, so that it responds promptly under load.
 constexpr int kMaxEventsPerRound = 64;
 
-// The queue for the server that this thread is building.
+// The completion queue to register with the server that this thread is building.
 thread_local grpc::ServerCompletionQueue* queue_to_share = nullptr;
 
 // The loop that runs on this thread, if any.
 thread_local const EventLoop* current = nullptr;
 
-// gRPC's builder gives every server a queue of its own. This hook, called before a server starts,
-// is the one place to register another.
+// Registers the event loop's completion queue with a server. gRPC's builder gives every server its
+// own queue, and this hook, called before a server starts, is the only place to add another.
 class ShareQueue final : public grpc::Server::GlobalCallbacks {
  public:
   void PreSynchronousRequest(grpc::ServerContext*) override {}
@@ -120,7 +120,7 @@ EventLoop::Next EventLoop::Await(gpr_timespec deadline) {
   return {status, static_cast<Completion*>(tag), ok};
 }
 
-// Batches the ready events: polling again is cheaper than a round, and its frames, per event.
+// Handles all ready events, then runs the node once: cheaper than a run, with its frames, for each.
 void EventLoop::HandleReadyEvents(Next next) {
   const bool gathers = rounds_.Gather();
   next.completion->Proceed(next.ok);

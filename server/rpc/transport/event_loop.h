@@ -46,7 +46,7 @@ class Tag final : public Completion {
 
 class EventLoop {
  public:
-  // The loop's thread also drives `rounds`.
+  // The loop's thread also runs the node's events and timers, through `rounds`.
   explicit EventLoop(runtime::RoundRunner& rounds);
   ~EventLoop();
   EventLoop(const EventLoop&) = delete;
@@ -88,7 +88,7 @@ class EventLoop {
 
   runtime::RoundRunner& rounds_;
   std::unique_ptr<grpc::ServerCompletionQueue> queue_;
-  std::vector<std::unique_ptr<grpc::ServerCompletionQueue>> unused_;  // Queues of later servers.
+  std::vector<std::unique_ptr<grpc::ServerCompletionQueue>> unused_;  // Extra queues, never polled.
   std::thread thread_;
   absl::Mutex mu_;
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;

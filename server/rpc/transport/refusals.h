@@ -51,7 +51,7 @@ class Refusals {
 
   Logger& logger_;
   const Clock& clock_;
-  std::array<observability::Counter, 2> strangers_;  // By port.
+  std::array<observability::Counter, 2> strangers_;  // Failed authentications on each port.
   absl::Mutex mu_;
   std::map<std::string, Told> told_ ABSL_GUARDED_BY(mu_);
 };

@@ -58,7 +58,7 @@ class ResponseTimeout final : private Completion {
   struct Write {
     Instant since;
     Instant until;
-    std::string client;  // Set once the write is slow; gRPC forgets it if the connection breaks.
+    std::string client;  // The client's address, saved once slow; gRPC forgets it on disconnect.
   };
 
   void Proceed(bool ok) override;
@@ -73,10 +73,10 @@ class ResponseTimeout final : private Completion {
   const runtime::SteadyClock clock_;
   observability::Counter broken_off_;
   grpc::Alarm alarm_;
-  bool stopping_ = false;  // Used only on the loop's thread.
+  bool stopping_ = false;  // Stop() was called. Used only on the event loop's thread.
   absl::Mutex mu_;
   absl::flat_hash_map<grpc::ServerContext*, Write> in_flight_ ABSL_GUARDED_BY(mu_);
-  std::map<std::string, uint64_t> unread_ ABSL_GUARDED_BY(mu_);  // By client; not logged yet.
+  std::map<std::string, uint64_t> unread_ ABSL_GUARDED_BY(mu_);  // Timeouts to log, by client.
 };
 
 }  // namespace kvd::rpc

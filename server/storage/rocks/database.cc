@@ -30,15 +30,15 @@ StatusCode CodeOf(const rocksdb::Status& status) {
   return StatusCode::kInternal;
 }
 
-// Corruption gets no `remedy`: the daemon adds one, which depends on the other nodes' replicas.
+// Converts a RocksDB error and appends `remedy`, except to corruption: the daemon advises on that.
 Status Convert(const rocksdb::Status& status, std::string_view doing, std::string_view remedy) {
   std::string message = fmt::format("{}: {}", doing, status.ToString());
   if (!status.IsCorruption()) message += fmt::format("; {}", remedy);
   return MakeStatus(CodeOf(status), std::move(message));
 }
 
-// RocksDB fails when its files reach the space limit, and postpones compactions that would come
-// within a buffer of it. Adding this huge buffer to the limit leaves only the postponing.
+// Added to SstFileManager's space limit and set as its compaction buffer. RocksDB then never fails
+// for reaching that limit, but still postpones compactions that would come within the buffer of it.
 constexpr uint64_t kBeyondAnyDisk = uint64_t{1} << 60U;
 
 uint64_t IntProperty(rocksdb::DB& db, const std::string& property) {
@@ -96,7 +96,7 @@ class Errors : public rocksdb::EventListener {
 
 class EventCounters : public rocksdb::EventListener {
  public:
-  // Counts only: timers would read the clock twice for every read.
+  // Collects counters only, because RocksDB's timers would read the clock twice for every read.
   EventCounters() { statistics_->set_stats_level(rocksdb::StatsLevel::kExceptHistogramOrTimers); }
 
   [[nodiscard]] const std::shared_ptr<rocksdb::Statistics>& statistics() const {
@@ -170,7 +170,7 @@ StatusOr<std::unique_ptr<Database>> Database::Open(rocksdb::Options options,
   options.env = FilesOfTheOwner();
   options.sst_file_manager.reset(rocksdb::NewSstFileManager(options.env));
   options.sst_file_manager->SetCompactionBufferSize(kBeyondAnyDisk);
-  // Existing files count against this limit too, which errs on the safe side.
+  // Existing files count against `compaction_space` too, which errs on the safe side.
   if (compaction_space)
     options.sst_file_manager->SetMaxAllowedSpaceUsage(kBeyondAnyDisk + *compaction_space);
   std::unique_ptr<rocksdb::DB> db;
@@ -199,7 +199,7 @@ Database::Database(std::string path, std::shared_ptr<Errors> errors,
       db_(std::move(db)) {}
 
 Database::~Database() {
-  // What cannot be flushed is rebuilt from the node's log.
+  // A failed flush loses nothing: unflushed writes are replayed from the Raft log.
   if (Check().ok()) Flush().IgnoreError();
   db_->Close().PermitUncheckedError();
 }

@@ -58,7 +58,7 @@ class Database {
   // and written.
   [[nodiscard]] Status damage() const;
 
-  // Any error is fatal.
+  // Write() applies `batch`; Flush() flushes the memtables. Any error makes the database unusable.
   [[nodiscard]] Status Write(const rocksdb::WriteOptions& options, rocksdb::WriteBatch& batch);
   [[nodiscard]] Status Flush();
 
@@ -67,7 +67,7 @@ class Database {
     std::string value;
   };
 
-  // A damaged block is DATA_LOSS; an error of the disk is fatal.
+  // Reads `key`; nullopt if absent. A damaged block is DATA_LOSS; a disk error is fatal.
   [[nodiscard]] StatusOr<std::optional<std::string>> Get(const rocksdb::ReadOptions& options,
                                                          const std::string& key) const;
 
@@ -136,7 +136,7 @@ class Database {
   // The sequence number of the latest write.
   [[nodiscard]] uint64_t sequence() const;
 
-  // Whether a snapshot older than sequence number `write` exists. Compactions keep what it sees.
+  // Whether a snapshot older than sequence number `write` exists. Compactions keep its data.
   [[nodiscard]] bool HasMomentBefore(uint64_t write) const;
 
   // Cancels running and future calls of Merge().

@@ -33,7 +33,7 @@ rocksdb::Status FirstBlocks::Check(rocksdb::DB& db, rocksdb::Iterator& used, std
   return status;
 }
 
-// A newer list of files is good enough: files that a compaction has replaced were readable.
+// Lists the SST files as of super-version `version` or later: those compacted since were readable.
 std::shared_ptr<const FirstBlocks::Files> FirstBlocks::FilesOf(rocksdb::DB& db, uint64_t version) {
   {
     const absl::MutexLock lock(&mu_);

@@ -28,8 +28,8 @@ class FirstBlocks {
 
  private:
   struct Files {
-    uint64_t version = 0;                 // RocksDB super-version; the list is at least as new.
-    std::vector<std::string> first_keys;  // Sorted.
+    uint64_t version = 0;                 // `first_keys` is at least as new as this super-version.
+    std::vector<std::string> first_keys;  // The first key of each SST file beyond level 0, sorted.
   };
 
   [[nodiscard]] std::shared_ptr<const Files> FilesOf(rocksdb::DB& db, uint64_t version)

@@ -15,7 +15,7 @@ using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 
-// Wraps the calls that create a file or a folder.
+// A RocksDB file system that gives files and folders created by root to their parent's owner.
 class OwnedFiles final : public rocksdb::FileSystemWrapper {
  public:
   using FileSystemWrapper::FileSystemWrapper;

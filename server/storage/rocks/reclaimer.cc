@@ -57,8 +57,8 @@ void Reclaimer::Run() {
       changed_ = false;
     }
     if (Reclaim().ok()) continue;
-    // Database has already recorded corruption and fatal errors. A lack of space or a blocking
-    // snapshot may be temporary, so retry later.
+    // Reclaim() failed. `db_` has already recorded corruption and fatal errors. A lack of space, or
+    // a snapshot that still needs the garbage, may be temporary, so retry later.
     const absl::MutexLock lock(&mu_);
     changed_ = true;
     mu_.AwaitWithTimeout(absl::Condition(&wanted), kTryAgainAfter);
@@ -117,7 +117,7 @@ StatusOr<std::optional<Reclaimer::Stretch>> Reclaimer::WorstStretch() {
   return *std::ranges::max_element(stretches, {}, &Stretch::garbage);
 }
 
-// `bytes_on_disk` is the average size on disk per byte of keys and values.
+// Estimates the garbage bytes in `stretch`. `bytes_on_disk` is the result of db_.BytesOnDisk().
 StatusOr<uint64_t> Reclaimer::GarbageIn(const Stretch& stretch, double bytes_on_disk) const {
   const auto& applied = stretch.applied;
   const Generation generation = applied ? applied->generation : 0;

@@ -39,12 +39,12 @@ class Reclaimer {
   Reclaimer(const Reclaimer&) = delete;
   Reclaimer& operator=(const Reclaimer&) = delete;
 
-  // A mass expiry takes minutes. Its garbage is compacted once at the end instead of after each
-  // flush, but at the latest after kMaxPostponed flushes.
-  static constexpr uint64_t kMassExpiry = 50'000;  // Removals between two flushes.
+  // A mass expiry (kMassExpiry or more removals between two flushes) takes minutes. Its garbage is
+  // compacted once at the end instead of after each flush, or else after kMaxPostponed flushes.
+  static constexpr uint64_t kMassExpiry = 50'000;  // Entries removed from expiry indexes.
   static constexpr int kMaxPostponed = 10;
 
-  // Counts a batch: its bytes of keys and values, and its removals from expiry indexes.
+  // Call for each written batch, with its bytes of keys and values and its expiry index removals.
   void OnWritten(uint64_t put_bytes, uint64_t removed_due) {
     put_bytes_ += put_bytes;
     removed_due_ += removed_due;
@@ -74,16 +74,16 @@ class Reclaimer {
   Database& db_;
   const uint64_t busy_bytes_;
 
-  // Bytes estimated as garbage that survived a compaction. Used only by `thread_`.
+  // Per partition: supposed garbage bytes that a compaction did not free. Used only by `thread_`.
   std::map<PartitionId, uint64_t> stays_;
 
   std::atomic<uint64_t> flushed_sequence_ = 0;
-  std::atomic<uint64_t> removed_due_ = 0;  // Since the last flush.
-  std::atomic<uint64_t> put_bytes_ = 0;    // Since the last flush.
+  std::atomic<uint64_t> removed_due_ = 0;  // Expiry index removals since the last flush.
+  std::atomic<uint64_t> put_bytes_ = 0;    // Key and value bytes put since the last flush.
 
   absl::Mutex mu_;
   uint64_t flushed_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // db_.flushed_bytes() at the last OnFlushed().
-  bool changed_ ABSL_GUARDED_BY(mu_) = true;         // Files changed since garbage was reclaimed.
+  bool changed_ ABSL_GUARDED_BY(mu_) = true;         // Flushed data awaits a search for garbage.
   int postponed_ ABSL_GUARDED_BY(mu_) = 0;
   bool asked_ ABSL_GUARDED_BY(mu_) = false;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;

@@ -11,7 +11,7 @@
 namespace kvd::storage {
 namespace {
 
-// The number of deleted or overwritten records skipped between two progress markers.
+// After skipping this many deleted or overwritten records, a scan reports progress to its visitor.
 constexpr uint64_t kSkipsPerMark = 256;
 
 }  // namespace

@@ -1,4 +1,4 @@
-// A range of one partition in a RocksDB snapshot. Private to rocks/.
+// A RangeReader over a key range of one partition in a RocksDB snapshot. Private to rocks/.
 //
 // Threading: as RangeReader.
 #pragma once

@@ -118,7 +118,7 @@ struct Place {
   Generation generation = 0;
 };
 
-// A null `moment` reads the current state.
+// Calls db.Visit() on the snapshot `moment`, or on the current state if `moment` is null.
 Status VisitAt(const Database& db, const Database::Moment* moment, const std::string& from,
                const std::string& to, const Database::Visitor& visit) {
   return moment == nullptr ? db.Visit(from, to, visit) : db.Visit(*moment, from, to, visit);

@@ -18,10 +18,10 @@
 namespace kvd::storage {
 
 struct RocksStoreOptions {
-  // Fail instead of creating an empty store.
+  // If true, opening fails when there is no store, instead of creating an empty one.
   bool must_exist = false;
 
-  // The store flushes when its write buffer is full, which bounds the replay after a crash.
+  // Memtable and file sizes. A full memtable is flushed, which bounds the log replay after a crash.
   Sizing sizing = {};
 
   // Free disk space, assumed until SetFreeSpace() is called; nullopt means unlimited.
@@ -37,7 +37,7 @@ struct RocksStoreOptions {
 
 class StoreOnDisk : public Store {
  public:
-  // Thread-safe. Never blocks on the disk.
+  // Returns RocksDB's statistics. Thread-safe. Never blocks on the disk.
   [[nodiscard]] virtual RocksFigures figures() const = 0;
 
   // The first corruption that a read or a compaction found, or OK. Once a compaction has found

@@ -112,7 +112,7 @@ SegmentScan ScanSegment(std::string_view segment, uint64_t salt, std::optional<u
   }
   if (scan.end >= segment.size()) return scan;
   scan.begun = !IsZero(segment.substr(scan.end, kBatchHeaderBytes));
-  // A batch is written only after its predecessor is durable, so a later header proves damage.
+  // A batch is written only once the previous one is durable, so a later batch header means damage.
   scan.stray_batch = FindHeader(segment, scan.end + 1, salt);
   return scan;
 }

@@ -43,10 +43,10 @@ inline constexpr uint64_t kMaxSegmentBytes = uint64_t{3} << 30U;
 
 [[nodiscard]] std::string EncodeSegmentHeader(const SegmentHeader& header);
 
-// `bytes` starts at the beginning of a segment. Errors as in record.h.
+// Decodes the header at the start of `bytes`, a segment's content. Errors as in record.h.
 [[nodiscard]] StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes);
 
-// Returns the batch, followed by kBatchHeaderBytes zeros.
+// Encodes a batch (header and `body`), followed by kBatchHeaderBytes zeros.
 [[nodiscard]] std::string EncodeBatch(uint64_t salt, uint64_t number, std::string_view body);
 
 struct LogBatch {
@@ -57,12 +57,12 @@ struct LogBatch {
   [[nodiscard]] uint64_t end() const { return uint64_t{body_at} + body.size(); }
 };
 
-// The batch that begins at `at`, if it is intact.
+// Decodes the batch at offset `at` of the bytes `segment`; nullopt unless the batch is intact.
 [[nodiscard]] std::optional<LogBatch> ReadBatch(std::string_view segment, uint64_t at,
                                                 uint64_t salt);
 
 struct SegmentScan {
-  std::vector<LogBatch> batches;        // Intact and consecutive.
+  std::vector<LogBatch> batches;        // The segment's intact, consecutively numbered batches.
   uint64_t end = kSegmentHeaderBytes;   // The offset after the last intact batch.
   bool begun = false;                   // Nonzero bytes follow `end`: a torn write or damage.
   std::optional<uint64_t> stray_batch;  // The number of an intact but out-of-sequence batch header.

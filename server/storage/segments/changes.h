@@ -21,11 +21,11 @@ enum class ChangeKind : uint8_t {
   kRemove = 'd',        // A tombstone. Deletes all other state of the group.
   kCreate = 'r',        // Creates the group's replica on this node.
   kHardState = 'h',     // The group's term and vote.
-  kReset = 's',         // A LogStart. Deletes all entries of the group.
-  kTruncate = 't',      // A LogStart. Deletes the entries before it.
+  kReset = 's',         // Deletes all entries of the group. Holds its new LogStart.
+  kTruncate = 't',      // Deletes the entries below a new first index. Holds a LogStart.
   kEntry = 'e',         // An entry. Replaces the entries at and above its index.
   kMoved = 'm',         // An existing entry, copied here from an older segment.
-  kCleanStop = 'c',     // Nothing follows until the log is opened again.
+  kCleanStop = 'c',     // Marks a clean shutdown. Nothing follows until the log is opened again.
 };
 
 // One change in a batch. `group` is ignored for a checkpoint and a clean stop.
@@ -44,7 +44,7 @@ class ChangeReader {
  public:
   explicit ChangeReader(std::string_view body) : body_(body) {}
 
-  // nullopt at the end of the body, or if the next change is malformed.
+  // Returns the next change; nullopt at the end of the batch body, or if that change is malformed.
   [[nodiscard]] std::optional<LogChange> Next();
 
   // True if every byte was read.
@@ -57,15 +57,15 @@ class ChangeReader {
 
 [[nodiscard]] std::string EncodeCheckpoint(const std::vector<GroupExtent>& extents);
 
-// DATA_LOSS unless `bytes` holds valid extents sorted by group. FAILED_PRECONDITION for a newer
-// format.
+// Decode the bytes of a kCheckpoint or a kPlainExtents change. DATA_LOSS unless `bytes` holds valid
+// extents sorted by group. FAILED_PRECONDITION for a newer format.
 [[nodiscard]] StatusOr<std::vector<GroupExtent>> DecodeCheckpoint(std::string_view bytes);
 [[nodiscard]] StatusOr<std::vector<GroupExtent>> DecodePlainExtents(std::string_view bytes);
 
 // Appends the changes of `write` to `body`.
 void AddWrite(std::string& body, const GroupWrite& write);
 
-// The size of an entry's change, not counting the payload.
+// The bytes that a log entry takes in a batch body in addition to its payload.
 [[nodiscard]] uint64_t EntryOverheadBytes();
 
 // Decodes the change in `bytes`. DATA_LOSS unless it is the entry with this group, index and term.

@@ -20,10 +20,10 @@
 
 namespace kvd::storage {
 
-// The location of an entry's change in the segments. Every entry of the log has one in memory.
+// The term of a log entry and its location in the segment files. Kept in memory for every entry.
 struct Slot {
   Term term = 0;
-  SegmentNumber segment = 0;  // 0: the entry's segment no longer exists.
+  SegmentNumber segment = 0;  // The segment that holds the entry; 0 if it no longer exists.
   uint32_t offset = 0;
   uint32_t bytes = 0;
 
@@ -45,13 +45,13 @@ class LogIndex {
   // Whether the last batch was a clean stop.
   [[nodiscard]] bool stopped() const { return stopped_; }
 
-  // nullptr for a group without a record.
+  // The extent of `group`; nullptr if the log stores nothing for that group.
   [[nodiscard]] const GroupExtent* Find(GroupId group) const;
 
-  // In order of GroupId.
+  // The extents of all groups, in order of GroupId.
   [[nodiscard]] std::vector<GroupExtent> Extents() const;
 
-  // nullptr if `index` is not within the group's extent.
+  // The location of entry `index` of `group`; nullptr if `index` is not within the group's extent.
   [[nodiscard]] const Slot* At(GroupId group, Index index) const;
 
   // Missing() returns an entry that is within its group's extent but in no segment, if any.
@@ -65,7 +65,7 @@ class LogIndex {
   [[nodiscard]] std::vector<EntryName> In(SegmentNumber segment) const;
   [[nodiscard]] bool IsDead(SegmentNumber segment) const { return !live_.contains(segment); }
 
-  // The total size of the changes that hold live entries.
+  // The bytes in segment files taken by entries that are still in the log.
   [[nodiscard]] uint64_t live_bytes() const { return live_bytes_; }
 
  private:
@@ -91,7 +91,7 @@ class LogIndex {
   void Leave(const Slot& slot);
 
   LookupMap<GroupId, Group> groups_;
-  Group* last_used_ = nullptr;              // Consecutive changes are mostly of the same group.
+  Group* last_used_ = nullptr;              // Caches the last lookup, which the next often repeats.
   std::map<SegmentNumber, uint64_t> live_;  // Live entries per segment; no key if there are none.
   uint64_t live_bytes_ = 0;
   bool started_ = false;

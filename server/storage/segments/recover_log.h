@@ -37,7 +37,7 @@ struct Recovered {
   std::shared_ptr<SegmentFile> ready;         // The next, empty segment, if already prepared.
   std::vector<std::string> spares;
   uint64_t last_batch = 0;
-  std::optional<std::string> cut;  // A log message, if a torn write was truncated.
+  std::optional<std::string> cut;  // A message for the operator, if a torn write was truncated.
 };
 
 struct RecoveryOptions {
@@ -45,7 +45,7 @@ struct RecoveryOptions {
   bool must_exist = false;
 };
 
-// Errors as for OpenSegmentLog(). A missing folder is treated as an empty log.
+// Recovers the log in the folder `path`, as empty if it is missing. Errors as for OpenSegmentLog().
 [[nodiscard]] StatusOr<Recovered> RecoverLog(const std::string& path,
                                              const RecoveryOptions& options);
 

@@ -52,10 +52,10 @@ class SegmentFile {
   [[nodiscard]] SegmentNumber number() const { return header_.number; }
   [[nodiscard]] const std::string& path() const { return path_; }
 
-  // DATA_LOSS if the file ends before `offset + bytes`.
+  // Reads `bytes` bytes at `offset`. DATA_LOSS if the file ends before `offset + bytes`.
   [[nodiscard]] StatusOr<std::string> Read(uint64_t offset, uint64_t bytes) const;
 
-  // Durable on return.
+  // Writes `bytes` at `offset`, durable on return.
   [[nodiscard]] Status WriteSynced(uint64_t offset, std::string_view bytes) const;
 
  private:

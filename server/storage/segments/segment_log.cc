@@ -34,7 +34,7 @@ namespace {
 // The first segment is small, because filling it delays the node's first start.
 constexpr uint64_t kFirstSegmentBytes = uint64_t{1} << 20U;
 
-// A batch carries along about this many bytes of old entries, or its own size if that is larger.
+// Each batch copies up to about max(this, its own size) bytes of entries out of the oldest segment.
 constexpr uint64_t kMoveBytes = uint64_t{64} << 10U;
 
 constexpr std::string_view kMustStop = "kvd must stop: check the disk and its free space";
@@ -57,7 +57,7 @@ class SegmentLog : public Log {
                  .ready = std::move(recovered.ready)},
                 first_error_) {}
 
-  // Records a clean stop.
+  // Appends a kCleanStop batch, which tells recovery that no write was torn.
   ~SegmentLog() override;
 
   // Prepares the log for the first append. Call it before any other method.
@@ -78,7 +78,7 @@ class SegmentLog : public Log {
   // Consecutive entries that one read of a segment can fetch.
   struct Run {
     std::shared_ptr<SegmentFile> file;
-    std::vector<Slot> slots;  // Adjacent in the file.
+    std::vector<Slot> slots;  // The entries' locations, which are adjacent in `file`.
   };
 
   [[nodiscard]] GroupExtent ExtentOf(GroupId group) const;
@@ -87,7 +87,7 @@ class SegmentLog : public Log {
   [[nodiscard]] StatusOr<std::string> ReadBytes(const SegmentFile& file, uint64_t offset,
                                                 uint64_t bytes) const;
 
-  // Makes `changes` durable and applies them: one batch, to which old entries may be added.
+  // Writes `changes` as one durable batch and updates `index_`. Commit() may add kMoved changes.
   [[nodiscard]] Status Commit(const std::string& changes);
   [[nodiscard]] Status CommitTo(const Segment& segment, std::string body);
   [[nodiscard]] Status WriteSynced(const Segment& segment, const std::string& batch) const;
@@ -112,9 +112,9 @@ class SegmentLog : public Log {
   mutable FirstError first_error_;
 
   const uint64_t at_opening_;
-  std::atomic<uint64_t> last_batch_;  // The last durable batch. Only the writer changes it.
-
-  std::vector<LogIndex::EntryName> to_move_;  // Entries of the oldest segment. Writer thread only.
+  std::atomic<uint64_t> last_batch_;  // The last durable batch's number. Set only by the writer.
+  // Entries still to be copied out of the oldest segment, to free it. Writer thread only.
+  std::vector<LogIndex::EntryName> to_move_;
 
   // Guards `index_` and `segments_`, which only the writer changes. Not an absl::Mutex, with which
   // the log takes 7 % more instructions per put (tests/bench/instructions).

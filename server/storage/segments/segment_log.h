@@ -20,13 +20,13 @@
 namespace kvd::storage {
 
 struct SegmentLogOptions {
-  // If true, no write can be torn, so an incomplete last batch is refused as damage.
+  // Whether the node last stopped cleanly. If so, an incomplete last batch is damage, not torn.
   bool last_stop_was_clean = false;
 
   // Fail instead of creating an empty log. Set once the node is in a cluster and may have voted.
   bool must_exist = false;
 
-  // A batch larger than this makes its segment grow. REQUIRES: 1 KiB to 512 MiB.
+  // The size of a segment file; a larger batch makes its segment grow. REQUIRES: 1 KiB to 512 MiB.
   uint64_t segment_bytes = uint64_t{4} << 20U;
 
   // Called once, on any thread, with the error that made the log unusable. Must stop the process.

@@ -59,7 +59,7 @@ class SegmentSupply {
   const std::string folder_;
   const uint64_t segment_bytes_;
   FirstError& first_error_;
-  std::vector<std::string> spares_;  // Used only by `thread_`.
+  std::vector<std::string> spares_;  // Names of recyclable files. Used only by `thread_`.
 
   // A std::mutex, because Abseil's thread analysis does not follow a condition variable.
   std::mutex mu_;
