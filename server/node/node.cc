@@ -311,6 +311,7 @@ void Node::OnApplied(const partition::Applied& applied, Instant now) {
   replicas_->SetSize(applied.partition, {.keys = applied.keys, .bytes = applied.bytes});
   const bool has_caught_up = expiry_.OnApplied(applied);
   writes_.OnApplied(applied);
+  KVD_CHECK(!applied.outcomes.empty(), "a job applies at least one entry");
   const Index index = applied.outcomes.back().index;
   replicas_->OnApplied(applied.partition, {index, applied.time});
   gets_.OnApplied(applied.partition, index);

@@ -136,7 +136,10 @@ bool Replicas::Step(NodeId peer, const GroupMessage& message, Instant settled, I
   const LocalReplica* found = Get(partition);
   if (found == nullptr || found->raft().self().id != message.message.to) return false;
   Slot& slot = SlotOf(partition);
-  if (message.landmark.index != 0) slot.replica->timeline().Insert(message.landmark);
+  const LogTime& landmark = message.landmark;
+  if (landmark.index != 0 && landmark.index <= found->raft().last()) {
+    slot.replica->timeline().Insert(landmark);
+  }
   if (slot.replica->Step(message.message, peer, settled, now)) Touch(slot);
   return true;
 }

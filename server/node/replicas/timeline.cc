@@ -24,7 +24,9 @@ void Timeline::Add(LogTime applied) {
 
 void Timeline::Insert(LogTime landmark) {
   const auto later = std::ranges::lower_bound(points_, landmark.index, {}, &LogTime::index);
-  if (later != points_.end() && later->index == landmark.index) return;
+  if (later != points_.end() && (later->index == landmark.index || later->time < landmark.time))
+    return;
+  if (later != points_.begin() && std::prev(later)->time > landmark.time) return;
   points_.insert(later, landmark);
   ThinOut();
 }
