@@ -30,7 +30,8 @@ std::vector<Result<Answer>> SubmitForEach(Core& core, const std::vector<std::str
                                           MakeOp make_op) {
   std::vector<std::future<Result<Answer>>> futures;
   futures.reserve(keys.size());
-  for (const std::string& key : keys) futures.push_back(SubmitForFuture<Answer>(core, make_op(key)));
+  for (const std::string& key : keys)
+    futures.push_back(SubmitForFuture<Answer>(core, make_op(key)));
   std::vector<Result<Answer>> results;
   results.reserve(keys.size());
   for (auto& future : futures) results.push_back(future.get());
@@ -60,7 +61,8 @@ Result<ExistsAnswer> Client::Exists(std::string_view key, ReadOptions options) c
   return core_->Execute<ExistsAnswer>(Op::Get(key, /*omit_value=*/true, options));
 }
 
-Result<PutAnswer> Client::Put(std::string_view key, std::string_view value, const WriteOptions& options) const {
+Result<PutAnswer> Client::Put(std::string_view key, std::string_view value,
+                              const WriteOptions& options) const {
   return core_->Execute<PutAnswer>(Op::Put(key, value, options));
 }
 
@@ -68,11 +70,13 @@ Result<DeleteAnswer> Client::Delete(std::string_view key, const WriteOptions& op
   return core_->Execute<DeleteAnswer>(Op::Delete(key, options));
 }
 
-Result<IncrementAnswer> Client::Increment(std::string_view key, int64_t by, const RepeatOptions& options) const {
+Result<IncrementAnswer> Client::Increment(std::string_view key, int64_t by,
+                                          const RepeatOptions& options) const {
   return core_->Execute<IncrementAnswer>(Op::Increment(key, by, AsWriteOptions(options)));
 }
 
-Result<IncrementAnswer> Client::IncrementWith(std::string_view key, int64_t by, const WriteOptions& options) const {
+Result<IncrementAnswer> Client::IncrementWith(std::string_view key, int64_t by,
+                                              const WriteOptions& options) const {
   return core_->Execute<IncrementAnswer>(Op::Increment(key, by, options));
 }
 
@@ -80,7 +84,8 @@ Result<TouchAnswer> Client::Touch(std::string_view key, const WriteOptions& opti
   return core_->Execute<TouchAnswer>(Op::Touch(key, options));
 }
 
-Result<BatchAnswer> Client::Batch(const std::vector<BatchItem>& items, const RepeatOptions& options) const {
+Result<BatchAnswer> Client::Batch(const std::vector<BatchItem>& items,
+                                  const RepeatOptions& options) const {
   return core_->Execute<BatchAnswer>(Op::Batch(items, options));
 }
 
@@ -88,11 +93,13 @@ Result<ScanPage> Client::Scan(const KeyRange& range, const ScanOptions& options)
   return core_->Execute<ScanPage>(Op::Scan(range, options));
 }
 
-std::vector<Result<GetAnswer>> Client::GetMany(const std::vector<std::string>& keys, ReadOptions options) const {
+std::vector<Result<GetAnswer>> Client::GetMany(const std::vector<std::string>& keys,
+                                               ReadOptions options) const {
   return GetEach(*core_, keys, options);
 }
 
-std::vector<Result<DeleteAnswer>> Client::DeleteMany(const std::vector<std::string>& keys, CallOptions options) const {
+std::vector<Result<DeleteAnswer>> Client::DeleteMany(const std::vector<std::string>& keys,
+                                                     CallOptions options) const {
   return DeleteEach(*core_, keys, options);
 }
 
@@ -108,11 +115,13 @@ void Pipeline::Exists(std::string_view key, Done<ExistsAnswer> done, const ReadO
   core_->Submit<ExistsAnswer>(Op::Get(key, /*omit_value=*/true, options), std::move(done));
 }
 
-void Pipeline::Put(std::string_view key, std::string_view value, Done<PutAnswer> done, const WriteOptions& options) {
+void Pipeline::Put(std::string_view key, std::string_view value, Done<PutAnswer> done,
+                   const WriteOptions& options) {
   core_->Submit<PutAnswer>(Op::Put(key, value, options), std::move(done));
 }
 
-std::future<Result<PutAnswer>> Pipeline::Put(std::string_view key, std::string_view value, const WriteOptions& options) {
+std::future<Result<PutAnswer>> Pipeline::Put(std::string_view key, std::string_view value,
+                                             const WriteOptions& options) {
   return SubmitForFuture<PutAnswer>(*core_, Op::Put(key, value, options));
 }
 
@@ -120,23 +129,28 @@ void Pipeline::Delete(std::string_view key, Done<DeleteAnswer> done, const Write
   core_->Submit<DeleteAnswer>(Op::Delete(key, options), std::move(done));
 }
 
-std::future<Result<DeleteAnswer>> Pipeline::Delete(std::string_view key, const WriteOptions& options) {
+std::future<Result<DeleteAnswer>> Pipeline::Delete(std::string_view key,
+                                                   const WriteOptions& options) {
   return SubmitForFuture<DeleteAnswer>(*core_, Op::Delete(key, options));
 }
 
-void Pipeline::Increment(std::string_view key, int64_t by, Done<IncrementAnswer> done, const RepeatOptions& options) {
+void Pipeline::Increment(std::string_view key, int64_t by, Done<IncrementAnswer> done,
+                         const RepeatOptions& options) {
   core_->Submit<IncrementAnswer>(Op::Increment(key, by, AsWriteOptions(options)), std::move(done));
 }
 
-std::future<Result<IncrementAnswer>> Pipeline::Increment(std::string_view key, int64_t by, const RepeatOptions& options) {
+std::future<Result<IncrementAnswer>> Pipeline::Increment(std::string_view key, int64_t by,
+                                                         const RepeatOptions& options) {
   return SubmitForFuture<IncrementAnswer>(*core_, Op::Increment(key, by, AsWriteOptions(options)));
 }
 
-void Pipeline::IncrementWith(std::string_view key, int64_t by, Done<IncrementAnswer> done, const WriteOptions& options) {
+void Pipeline::IncrementWith(std::string_view key, int64_t by, Done<IncrementAnswer> done,
+                             const WriteOptions& options) {
   core_->Submit<IncrementAnswer>(Op::Increment(key, by, options), std::move(done));
 }
 
-std::future<Result<IncrementAnswer>> Pipeline::IncrementWith(std::string_view key, int64_t by, const WriteOptions& options) {
+std::future<Result<IncrementAnswer>> Pipeline::IncrementWith(std::string_view key, int64_t by,
+                                                             const WriteOptions& options) {
   return SubmitForFuture<IncrementAnswer>(*core_, Op::Increment(key, by, options));
 }
 
@@ -144,15 +158,18 @@ void Pipeline::Touch(std::string_view key, Done<TouchAnswer> done, const WriteOp
   core_->Submit<TouchAnswer>(Op::Touch(key, options), std::move(done));
 }
 
-std::future<Result<TouchAnswer>> Pipeline::Touch(std::string_view key, const WriteOptions& options) {
+std::future<Result<TouchAnswer>> Pipeline::Touch(std::string_view key,
+                                                 const WriteOptions& options) {
   return SubmitForFuture<TouchAnswer>(*core_, Op::Touch(key, options));
 }
 
-void Pipeline::Batch(const std::vector<BatchItem>& items, Done<BatchAnswer> done, const RepeatOptions& options) {
+void Pipeline::Batch(const std::vector<BatchItem>& items, Done<BatchAnswer> done,
+                     const RepeatOptions& options) {
   core_->Submit<BatchAnswer>(Op::Batch(items, options), std::move(done));
 }
 
-std::future<Result<BatchAnswer>> Pipeline::Batch(const std::vector<BatchItem>& items, const RepeatOptions& options) {
+std::future<Result<BatchAnswer>> Pipeline::Batch(const std::vector<BatchItem>& items,
+                                                 const RepeatOptions& options) {
   return SubmitForFuture<BatchAnswer>(*core_, Op::Batch(items, options));
 }
 
@@ -164,11 +181,13 @@ std::future<Result<ScanPage>> Pipeline::Scan(const KeyRange& range, const ScanOp
   return SubmitForFuture<ScanPage>(*core_, Op::Scan(range, options));
 }
 
-std::vector<Result<GetAnswer>> Pipeline::GetMany(const std::vector<std::string>& keys, const ReadOptions& options) {
+std::vector<Result<GetAnswer>> Pipeline::GetMany(const std::vector<std::string>& keys,
+                                                 const ReadOptions& options) {
   return GetEach(*core_, keys, options);
 }
 
-std::vector<Result<DeleteAnswer>> Pipeline::DeleteMany(const std::vector<std::string>& keys, const CallOptions& options) {
+std::vector<Result<DeleteAnswer>> Pipeline::DeleteMany(const std::vector<std::string>& keys,
+                                                       const CallOptions& options) {
   return DeleteEach(*core_, keys, options);
 }
 

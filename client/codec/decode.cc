@@ -40,6 +40,11 @@ bool IsSoundPage(const v1::ScanRequest& request, const v1::ScanResponse& page) {
   return true;
 }
 
+using RequestKind = Op::Request;
+using ResponseKind = v1::PipelineResponse::Answer;
+static_assert(int{RequestKind::kGet} == ResponseKind::kGet &&
+              int{RequestKind::kScan} == ResponseKind::kScan);
+
 }  // namespace
 
 Summary SummaryOf(const v1::PipelineResponse::Answer& message) {

@@ -48,7 +48,8 @@ void CarryOut(std::span<node::Effects> all, Host& host, Transport& transport) {
   }
   CarryOutOnDisk(all, host);
   for (node::Effects& effects : all) {
-    for (auto& [shard, message] : effects.shard_messages) host.SendToShard(shard, std::move(message));
+    for (auto& [shard, message] : effects.shard_messages)
+      host.SendToShard(shard, std::move(message));
     if (effects.links) transport.SetLinks(*std::move(effects.links));
     for (auto& hello : effects.founding.hellos) transport.SendHello(std::move(hello));
     for (auto& [id, response] : effects.founding.answers) {

@@ -38,7 +38,9 @@ struct Delivery {
   }
   void operator()(partition::Applied& applied) const { node.OnApplied(applied, now); }
   void operator()(ReadResult& read) const { node.OnRead(read.ticket, std::move(read.value), now); }
-  void operator()(ScanResult& scan) const { node.OnScanned(scan.ticket, std::move(scan.read), now); }
+  void operator()(ScanResult& scan) const {
+    node.OnScanned(scan.ticket, std::move(scan.read), now);
+  }
   void operator()(FetchResult& fetch) const {
     node.OnFetched(fetch.partition, fetch.follower, std::move(fetch.entries), now);
   }
