@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <limits>
 #include <utility>
 
-#include <limits>
 #include "client/codec/from_proto.h"
 #include "client/codec/translate.h"
 #include "client/engine/retry.h"

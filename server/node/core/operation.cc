@@ -1,4 +1,5 @@
 #include "server/node/core/operation.h"
+
 #include <algorithm>
 
 namespace kvd::node {

@@ -1,12 +1,13 @@
 #include "server/node/requests/request_router.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
 #include <utility>
 #include <variant>
 
-#include <fmt/format.h>
 #include "server/node/requests/refusals.h"
 #include "server/node/requests/request_base.h"
 #include "server/topology/reports.h"

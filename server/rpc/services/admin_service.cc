@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <array>
 #include <optional>
 #include <string>
 
-#include <array>
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/services/operation_call.h"
 #include "server/rpc/transport/unary_call.h"

@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string_view>
 
-#include <algorithm>
 #include "server/partition/command.h"
 #include "server/partition/snapshot.h"
 
