@@ -1,6 +1,6 @@
 // The responses of nodes, as plain values: entries, the ring, the state of the cluster.
 //
-// Threading: values.
+// Threading: no shared state.
 #pragma once
 
 #include <chrono>

@@ -1,6 +1,6 @@
 // Changes of the cluster: the requests, the plan of a change, and the job that executes it.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // Why an operation of the client library failed. Programs should switch over `kind`, which states
 // what is known about the operation's effect. The other fields are for people and logs.
 //
-// Threading: values.
+// Threading: no shared state.
 #pragma once
 
 #include <map>

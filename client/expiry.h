@@ -4,7 +4,7 @@
 //   client->Put("session", token, {.expiry = Expiry::Ttl(30min)});
 //   client->Increment("requests", 1, {.expiry = Expiry::TtlIfNew(60s)});
 //
-// Threading: values.
+// Threading: no shared state.
 #pragma once
 
 #include <chrono>

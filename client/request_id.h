@@ -1,7 +1,7 @@
 // Identifies one write, so that it is applied at most once however often it is sent. The text form,
 // such as 8c1e4f02:1@4407, can be passed to kvctl --request-id.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

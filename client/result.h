@@ -1,6 +1,6 @@
 // A value or an Error. Every network operation of the client library returns a Result.
 //
-// Threading: values.
+// Threading: no shared state.
 #pragma once
 
 #include <utility>

@@ -1,6 +1,6 @@
 // How data is compressed on disk.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // A histogram of durations, with their sum. All of kvd uses the same buckets, so that histograms of
 // different nodes and releases can be added.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <algorithm>

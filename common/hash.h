@@ -1,7 +1,7 @@
 // The hash that places keys, and the checksum of records. Both are XXH3-64 with seed 0. Stored data
 // and clients depend on this choice, so golden vectors test it.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

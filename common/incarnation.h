@@ -1,7 +1,7 @@
 // Identifies one start of kvd on a data directory. A counter lower than one seen before, or an
 // equal counter with another nonce, shows that the directory was rolled back or copied.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 // In a cluster with key tags, a key that has a tag is placed by that tag alone. `cart:{u42}` and
 // `total:{u42}` then share a partition, so one batch can write both.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

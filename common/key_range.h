@@ -1,6 +1,6 @@
 // A range of keys in byte order.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 // Builds a manual page in the man(7) language from plain text, which it escapes.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <string>

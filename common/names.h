@@ -1,6 +1,6 @@
 // The rule for node names, shared by the cluster file and all other inputs.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <string_view>

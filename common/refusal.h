@@ -2,7 +2,7 @@
 // in google.rpc.ErrorInfo (domain "kvd"), kvctl's JSON and metrics, so they are never changed or
 // removed. An absent key and a failed condition are normal results, not refusals.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Text formatting for the messages of kvd and kvctl.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // The 128-bit identity of a cluster or node. Generated once, kept on disk, never reused.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <array>

@@ -1,7 +1,7 @@
 // The enum-valued keys of the cluster file, each with a table of its names. The parser, the
 // printer, the flags and the test of the JSON Schema all use these tables.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <array>

@@ -1,6 +1,6 @@
 // Writes `cluster.id` into a hand-written cluster file, preserving its comments and order.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <optional>

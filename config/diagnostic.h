@@ -1,7 +1,7 @@
 // Errors and warnings about a file, with their positions. They are collected in one pass and shown
 // like a compiler's messages.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <compare>

@@ -1,7 +1,7 @@
 // A cluster file as a flat list of keys and values. Founding nodes compare these lists, a node
 // compares them when it reads the file again, and --print-config prints them.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <string>

@@ -1,7 +1,7 @@
 // A host and a port, as in addresses and listeners: "10.0.0.1:7400", "[fd00::3]:7400",
 // "db1.example.net:7400". Names are not looked up here.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <compare>

@@ -2,7 +2,7 @@
 // environment (the overrides) > nodes[] > defaults > built-in. Cluster-wide settings are in
 // ClusterFile and cannot be overridden.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

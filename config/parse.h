@@ -2,7 +2,7 @@
 // YAML would silently accept (duplicate and unknown keys, `0700`, `yes`, a second document), and
 // well-formed keys that contradict each other.
 //
-// Pure: load.h reads the bytes. Threading: values.
+// Pure: load.h reads the bytes. Threading: no shared state.
 #pragma once
 
 #include <optional>

@@ -1,6 +1,6 @@
 // Prints a cluster file: the effective settings, for `kvd --print-config`, or a commented sample.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <string>

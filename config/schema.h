@@ -1,7 +1,7 @@
 // Lists every key that the parser reads. A test uses the list to keep the JSON Schema for editors
 // (cluster.schema.json) consistent with the parser.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Suggests the known word that is nearest to a mistyped one.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <optional>

@@ -2,7 +2,7 @@
 // 10m, 2h, 7d) and integers. The text is exactly one number and one unit, without spaces. Formatted
 // values parse back to the same value.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

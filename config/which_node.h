@@ -1,7 +1,7 @@
 // Finds the entry of this process in the cluster file. The user may name the node. Otherwise the
 // machine's host names and addresses decide, if they match exactly one entry.
 //
-// Pure: the caller looks up the host names and addresses. Threading: values.
+// Pure: the caller looks up the host names and addresses. Threading: no shared state.
 #pragma once
 
 #include <cstddef>

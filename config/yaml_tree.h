@@ -3,7 +3,7 @@
 // Rejects anchors, aliases, tags, multiple documents, tabs as indentation outside of brackets,
 // control characters, text that is not UTF-8, and files above 1 MiB.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // The records of a backup. README.md describes their bytes. Decoders accept any bytes, and fail
 // with Damaged(), or with kUnimplemented for a newer format.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <compare>

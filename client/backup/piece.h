@@ -1,6 +1,6 @@
 // A piece is a backup's storage unit: a zstd frame, named by the SHA-256 of its compressed bytes.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstddef>

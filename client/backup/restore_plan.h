@@ -1,6 +1,6 @@
 // What a restore will write, and whether a cluster can take it.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Turns the response to an Op into the library's answer types.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <optional>

@@ -2,7 +2,7 @@
 // a power of two, an index out of range, a transfer without a target) is rejected here, so that
 // later code can trust the values. Enum values that only newer nodes send become kUnknown.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <optional>

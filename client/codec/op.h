@@ -4,7 +4,7 @@
 // if_version is therefore sent as a KeyWrite, which they refuse. All other writes use the messages
 // that every release understands. Only this file knows the difference.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <memory>

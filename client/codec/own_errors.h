@@ -1,6 +1,6 @@
 // Errors that the client library detects itself, as opposed to errors that a node returns.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <string>

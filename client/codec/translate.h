@@ -2,7 +2,7 @@
 // reason except OUTCOME_UNKNOWN guarantees that nothing was applied. Any other failure of a write
 // leaves its outcome unknown. retry.h decides whether to retry.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <string>

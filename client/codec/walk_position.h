@@ -1,7 +1,7 @@
 // The progress of a scan that reads partition by partition, and its text form. Partitions start in
 // order and kAtOnce at a time, so the text is short however many partitions there are.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstddef>

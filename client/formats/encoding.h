@@ -1,6 +1,6 @@
 // Bytes as text: hex and base64 (RFC 4648, with padding).
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <string>

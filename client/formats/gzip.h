@@ -1,6 +1,6 @@
 // gzip (RFC 1952), by zlib.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <string>

@@ -1,7 +1,7 @@
 // An imported key with its value and expiry, independent of the file format. An unknown JSON field
 // is an error, because a misspelt expiry field would create a key that never expires.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstddef>

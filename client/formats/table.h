@@ -1,7 +1,7 @@
 // Rows of CSV (RFC 4180) and TSV, as spreadsheets read and save them. Debian's libcsv is not used
 // because it reports no positions and cannot limit the size of a cell.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <optional>

@@ -1,6 +1,6 @@
 // Converts UTF-16, which Windows programs save, to UTF-8, which the parsers read.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <string>

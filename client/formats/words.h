@@ -2,7 +2,7 @@
 // lines that continue. What a shell would do beyond that, such as `;`, `|` and `$NAME`, is refused,
 // so that no part of a line is taken for a key by mistake.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstddef>

@@ -2,7 +2,7 @@
 // (hdrhistogram.org). Latencies are accurate to 1/128 (0.8%). A histogram takes at most 34 KiB, and
 // an empty one allocates nothing.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

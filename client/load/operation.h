@@ -1,6 +1,6 @@
 // The operations of a load: five kinds, on numbered records.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <array>

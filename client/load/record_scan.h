@@ -1,7 +1,7 @@
 // One scan of a load: reads a number of records in key order. Pages may be short, so the scan can
 // need several requests.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // The outcomes of a load's operations, counted by kind.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <array>

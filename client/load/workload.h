@@ -5,7 +5,7 @@
 // workload F a read-modify-write is conditional on the version that was read and is retried on
 // conflict, whereas YCSB overwrites unconditionally.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <string>

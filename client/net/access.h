@@ -1,6 +1,6 @@
 // The endpoints of a cluster, and how to connect to them.
 //
-// Threading: values.
+// Threading: no shared state.
 #pragma once
 
 #include <memory>

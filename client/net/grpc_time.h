@@ -1,6 +1,6 @@
 // Converts deadlines for gRPC. They use the monotonic clock, so wall clock jumps do not move them.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <grpc/support/time.h>

@@ -5,7 +5,7 @@
 // A topology is stored after the log, because the replicas of the previous topology must be in the
 // log by then. Truncations come last, because they rely on earlier jobs.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 // rolling restart may stop the next node. With three replicas per key, the next disk may then be
 // replaced too.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <string>

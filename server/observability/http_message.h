@@ -1,7 +1,7 @@
 // The part of HTTP/1.1 that probes and scrapers use: each connection carries one GET or HEAD
 // request without a body and one response, and is then closed.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 // request id under which it is applied at most once. The log keeps it as opaque bytes, which are
 // written and read here.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

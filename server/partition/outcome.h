@@ -1,6 +1,6 @@
 // The result of applying one log entry. The state machine decides it, the same on every replica.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // One page of a scan: the first keys of a range among several partitions.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,7 @@
 // reassignments can bring two loads closer. The largest load is thus the smallest possible, and the
 // loads are as even as the options permit.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

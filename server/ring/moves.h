@@ -1,7 +1,7 @@
 // The difference between two rings. It is the work that the reconciler has to do, the plan that an
 // operator is shown, and the measure of how good a plan is.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -25,7 +25,7 @@
 // Owners and next owners are an optimal semi-matching (even_choice.h). Meant for up to a few
 // thousand nodes: memory grows with the square of their number (4 MB for 1000).
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

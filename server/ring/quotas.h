@@ -2,7 +2,7 @@
 // makes the counts exact. They can always be met: giving each partition q/P of every quota q is a
 // fractional solution, and a flow with integer bounds then also has an integer solution.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

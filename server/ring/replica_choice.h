@@ -2,7 +2,7 @@
 // forbids, fix the quotas, move replicas from nodes above their quota to nodes below it, and fill
 // the gaps. Each step is greedy, and leaves blocked cases to reroute.h.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // Loads this node's certificate, its key and the trusted CAs, and validates them as a peer would.
 // Errors are thus reported here in detail, and not at the peer as "handshake failed".
 //
-// Reads files. Threading: values.
+// Reads files. Threading: no shared state.
 #pragma once
 
 #include <chrono>

@@ -5,7 +5,7 @@
 //
 // This module uses OpenSSL but opens no connections; server/rpc does.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

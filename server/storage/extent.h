@@ -1,7 +1,7 @@
 // How a write changes the extent (index range, term, vote) of one group's log, in every Log. An
 // invalid write (a gap, a lower term, truncation beyond the last entry) aborts the process.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include "server/storage/log.h"

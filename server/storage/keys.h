@@ -8,7 +8,7 @@
 //
 // These layouts are part of the on-disk format. Tests with golden vectors pin them.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <optional>

@@ -1,7 +1,7 @@
 // Merges two writes of one group that follow one another. A batch of the log thus holds one write
 // per group, however much a group asked for while the previous batch was being synced.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include "server/storage/log.h"

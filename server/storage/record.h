@@ -9,7 +9,7 @@
 // never mistaken for a newer format. Decoders check the checksum first. Damage is DATA_LOSS, and a
 // newer format is FAILED_PRECONDITION. Errors name the record. Decoders never repair a record.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 // lookup would go to disk and cost more than the write. They count only a sample: every 16th key,
 // chosen by hash. The estimate is usually within 4 % for 10,000 keys, and closer for more.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

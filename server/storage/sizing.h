@@ -2,7 +2,7 @@
 // free. A compaction needs as much extra space as its input files. A small disk therefore gets
 // small files; otherwise it could be neither filled nor emptied again.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

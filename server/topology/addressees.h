@@ -1,7 +1,7 @@
 // Lists the nodes that a node calls while it looks for its cluster: the nodes in its cluster file,
 // the --join addresses, and the members of a topology that it has seen.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <string>

@@ -10,7 +10,7 @@
 // Several jobs may run at the same time if no node is in two of them. They share one desired
 // placement, so a partition never has more than one target.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <optional>

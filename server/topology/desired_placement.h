@@ -1,7 +1,7 @@
 // Computes the desired placement of replicas from the members. server/ring chooses the nodes, and
 // this file assigns the ids: a replica that stays keeps its id, and a new one gets an unused id.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <vector>

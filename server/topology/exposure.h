@@ -1,6 +1,6 @@
 // Finds single points of failure: nodes and zones whose loss would cost data or a majority.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 //
 // Counts are not trusted: reading stops at the end of the bytes, whatever a count claims.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -17,7 +17,7 @@
 //   committed configuration names it *and* the topology does not want it any more.
 // - A leader that is to be removed transfers its leadership first (Step in reports.h).
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // Derives the progress of jobs from the reports of the groups, and the commands that finish them.
 // It is the counterpart of reconciler.h, which requests the changes.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // A preview of a change of the cluster, for the operator. A plan is made by deciding the command on
 // the current topology (decision.h) and comparing the two topologies.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,7 @@
 // lost step is requested again, and a stale step is refused by its group's leader. So it does not
 // matter where a former leader stopped.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

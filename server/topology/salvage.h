@@ -13,7 +13,7 @@
 // The recovered cluster gets a new random id. It therefore ignores nodes of the old cluster, copies
 // of surviving nodes, and nodes of a cluster that was recovered from the same backup before.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstddef>

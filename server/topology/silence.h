@@ -2,7 +2,7 @@
 // known member, a replacement or new. Ownership of partitions is not decided here: it moves by
 // election, at once.
 //
-// Pure: the durations of silence are passed in. Threading: values.
+// Pure: the durations of silence are passed in. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

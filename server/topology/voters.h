@@ -5,7 +5,7 @@
 // A joining node can be a voter at once. The system group holds only the topology, which is copied
 // quickly. Waiting for the node's partitions could leave the group short of a voter for hours.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // Parses the options of kvctl bench.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <chrono>

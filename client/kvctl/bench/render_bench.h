@@ -1,6 +1,6 @@
 // Renders the plan and the results of a benchmark, as text and as JSON.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // Converts the arguments and options of a command to the keys, ranges and options of the client
 // library. Every failure is a usage error that names the option.
 //
-// Pure, but for ResolvePaths(). Threading: values.
+// Pure, but for ResolvePaths(). Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // Parses a command line against the grammar. Arguments are bytes and pass through unchanged. An
 // unknown word that looks like an option is an error, never a key.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <functional>

@@ -1,7 +1,7 @@
 // A context is a named set of the options that say where a cluster is and how to connect. Contexts
 // are saved in $XDG_CONFIG_HOME/kvctl/contexts.json.
 //
-// Threading: values.
+// Threading: no shared state.
 #pragma once
 
 #include <array>

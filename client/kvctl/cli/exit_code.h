@@ -1,6 +1,6 @@
 // kvctl's exit codes: a contract with scripts.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <span>

@@ -1,6 +1,6 @@
 // The one error type of kvctl, and its form on standard error.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <map>

@@ -1,6 +1,6 @@
 // kvctl's help pages and manual page, made from its grammar. Help pages fit 80 columns.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <string>

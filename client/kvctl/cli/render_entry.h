@@ -1,6 +1,6 @@
 // How keys and values look on standard output.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

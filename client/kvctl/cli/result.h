@@ -2,7 +2,7 @@
 // passes a failure on with KVD_RETURN_IF_ERROR or KVD_ASSIGN_OR_RETURN, and Session::Report()
 // prints it.
 //
-// Threading: values.
+// Threading: no shared state.
 #pragma once
 
 #include <concepts>

@@ -1,7 +1,7 @@
 // The settings of one run of kvctl, from flags, environment, cluster file and defaults, in this
 // order of precedence. The address of the cluster may also come from a context (contexts.h).
 //
-// Threading: values.
+// Threading: no shared state.
 #pragma once
 
 #include <chrono>

@@ -1,6 +1,6 @@
 // Times to live and points in time, as people write them. Errors begin with the quoted text.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <chrono>

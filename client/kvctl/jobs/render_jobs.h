@@ -1,6 +1,6 @@
 // Renders jobs as a table, as JSON, and as a progress line.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstddef>

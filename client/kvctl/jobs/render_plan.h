@@ -1,6 +1,6 @@
 // What a change of the cluster would do, for the person who is about to ask for it.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <string>

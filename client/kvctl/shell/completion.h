@@ -1,7 +1,7 @@
 // Completes a command line from the grammar. The scripts of bash, zsh and fish get their candidates
 // from `kvctl __complete WORDS...`.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <span>

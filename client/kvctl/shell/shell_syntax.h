@@ -2,7 +2,7 @@
 // exceptions. A word that begins with # is a key or a value where the command needs one, and the
 // words of a put may contain operators.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <optional>

@@ -1,6 +1,6 @@
 // Finds a partition that holds far more keys than its share, and the key tag that fills it.
 //
-// Pure but for SampleTag(). Threading: values.
+// Pure but for SampleTag(). Threading: no shared state.
 #pragma once
 
 #include <cstdint>

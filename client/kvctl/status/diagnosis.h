@@ -1,7 +1,7 @@
 // Turns the facts that kvctl doctor has collected into findings: what is fine, what could be better
 // and what is wrong, each with its consequence and the next step.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Assesses a cluster: what is wrong, what that means for clients, and what to do next.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

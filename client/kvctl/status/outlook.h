@@ -2,7 +2,7 @@
 // failure would stop, and which nodes took over from a lost one. It is computed from the ring;
 // while a job moves replicas, the actual placement may differ.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

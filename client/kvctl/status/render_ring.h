@@ -1,6 +1,6 @@
 // Draws the ring as one letter per partition, in order. The letter names the partition's owner.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <optional>

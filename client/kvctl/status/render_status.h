@@ -1,6 +1,6 @@
 // Renders the state of the cluster as one screen of text, and as JSON.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // Renders the activity of a cluster between two samples. Writes are counted by the growth of the
 // partitions' logs. Reads and latencies come from the nodes that received the requests.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <map>

@@ -1,7 +1,7 @@
 // Escapes bytes from users and nodes, so that they can neither control the terminal nor look like
 // other text. Each escaped byte becomes \xNN.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <string>

@@ -1,6 +1,6 @@
 // Text for people: colours, columns, and figures short enough to read at a glance.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

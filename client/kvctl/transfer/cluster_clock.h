@@ -1,7 +1,7 @@
 // The time by which keys expire in a cluster: the latest time that a majority of its nodes has
 // reached. No single clock, of a node or of this machine, may decide that a key has expired.
 //
-// Threading: values.
+// Threading: no shared state.
 #pragma once
 
 #include <chrono>

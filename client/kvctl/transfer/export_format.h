@@ -1,6 +1,6 @@
 // The format of an export, from --format or else from the extension of the file.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <optional>

@@ -1,6 +1,6 @@
 // What the commands for backups print.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // Ownership of a data directory. A node opens only a directory that is empty, or that it wrote
 // itself as a member of the cluster in its cluster file.
 //
-// Threading: values.
+// Threading: no shared state.
 #pragma once
 
 #include <memory>

@@ -1,7 +1,7 @@
 // Checks whether the machine suits kvd. Soon after the start, the log warns of conditions that
 // would later look like unexplained slowness or lost data. Each check returns a warning or nullopt.
 //
-// Threading: values.
+// Threading: no shared state.
 #pragma once
 
 #include <chrono>

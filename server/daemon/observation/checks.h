@@ -1,6 +1,6 @@
 // The health checks behind /livez, /servez and /readyz. See also node/readiness.h.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <optional>

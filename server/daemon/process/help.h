@@ -1,6 +1,6 @@
 // The --help of kvd and of kvd recover, which fits 80 columns.
 //
-// Threading: values.
+// Threading: no shared state.
 #pragma once
 
 #include <string>

@@ -1,7 +1,7 @@
 // Generates kvd's manual pages in the man(7) language. The options come from --help, and the
 // reference of the cluster file from --print-config=sample.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <string>

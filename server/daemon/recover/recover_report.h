@@ -1,6 +1,6 @@
 // The reports of `kvd recover` to the operator, before and after the recovery.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <map>

@@ -1,7 +1,7 @@
 // Implements --check-access: shows what the rules of a cluster file allow a client. It uses the
 // same code as a serving node.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <optional>

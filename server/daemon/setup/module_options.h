@@ -1,6 +1,6 @@
 // Converts the settings of the cluster file to the options of the modules that make up a node.
 //
-// Threading: values.
+// Threading: no shared state.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Converts plans, jobs and groups to the views that operators see, with node names in place of ids.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include "server/node/cluster/job_watch.h"

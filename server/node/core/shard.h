@@ -6,7 +6,7 @@
 // The id of a forward or snapshot stream, modulo the shard count, is the shard that issued the id.
 // Responses are routed by it.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>

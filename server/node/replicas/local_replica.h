@@ -138,7 +138,7 @@ class LocalReplica {
   // For a leader: whether the group has as many voters as it should, and none lags far behind.
   [[nodiscard]] bool HasAllVoters() const;
 
-  // The voters in the order in which they should lead: those that the ring names come first.
+  // The voters in the order in which they should lead. Those placed by the ring come first.
   [[nodiscard]] std::vector<raft::ReplicaDescriptor> Ranked() const;
 
   // For a leader: the most up-to-date of the other live voters for which `may_lead` holds. Ties are
@@ -167,7 +167,7 @@ class LocalReplica {
   Timeline timeline_;
   Size size_;
   std::optional<Instant> as_of_;                       // See applied_as_of().
-  std::optional<std::pair<Index, Instant>> as_of_at_;  // Next `as_of_`, and the index it awaits.
+  std::optional<std::pair<Index, Instant>> as_of_at_;  // applied_as_of() once the index is applied.
   std::optional<raft::ReplicaDescriptor> leader_;
   NodeId last_leader_;  // The node that led before `leader_`.
   Instant last_leader_until_ = Instant::min();

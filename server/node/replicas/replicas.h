@@ -117,7 +117,7 @@ class Replicas {
   void OnLinkDown(NodeId peer);
 
   // Pass the store's reports (entries applied, data size, data flushed) to the partition's replica,
-  // if it still exists. They cause no immediate effects. See LocalReplica::OnFlushed().
+  // if it still exists. Collect() need not follow. See LocalReplica::OnFlushed().
   void OnApplied(PartitionId partition, LogTime applied);
   void SetSize(PartitionId partition, LocalReplica::Size size);
   [[nodiscard]] Index OnFlushed(PartitionId partition, Index through, bool is_disk_full);

@@ -9,7 +9,7 @@
 // earlier timestamp therefore precedes all entries of the request, and the owner logs the index of
 // one of them as the base (timeline.h). A wrong clock can get a write refused, but not repeated.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 
 #pragma once
 

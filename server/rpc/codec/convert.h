@@ -1,7 +1,7 @@
 // Converts between kvd's own types and protocol buffers. Messages from the network are checked here
 // for their shape (lengths, presence); the node checks their meaning.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <grpcpp/support/status.h>

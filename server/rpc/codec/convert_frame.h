@@ -1,6 +1,6 @@
 // Converts the parts of a frame between nodes. These functions implement convert.h.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <optional>

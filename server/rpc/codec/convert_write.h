@@ -1,6 +1,6 @@
 // Converts between kvd.v1.KeyWrite and partition::KeyWrite.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <optional>

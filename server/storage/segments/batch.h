@@ -12,7 +12,7 @@
 // A batch and the zeros after it are one write. Nonzero bytes after the last intact batch therefore
 // mean a torn write or damage.
 //
-// Pure. Threading: values.
+// Pure. Threading: no shared state.
 #pragma once
 
 #include <cstdint>
