@@ -230,6 +230,8 @@ void ToProto(node::Answer answer, pb::GetResponse& out) {
 
 void ToProto(node::Answer answer, pb::PutResponse& out) {
   SetWriteResult(answer, out);
+  KVD_CHECK(out.written() || out.has_actual_version(),
+            "a put is written, refused, or its condition failed");
 }
 
 void ToProto(node::Answer answer, pb::DeleteResponse& out) {
@@ -238,9 +240,10 @@ void ToProto(node::Answer answer, pb::DeleteResponse& out) {
 }
 
 void ToProto(node::Answer answer, pb::IncrementResponse& out) {
-  const auto& written = std::get<node::Written>(answer.result);
-  out.set_value(written.number.value());
-  out.set_version(written.version);
+  const auto* written = std::get_if<node::Written>(&answer.result);
+  KVD_CHECK(written != nullptr && written->number, "an increment is done or refused");
+  out.set_value(*written->number);
+  out.set_version(written->version);
   SetServed(answer, out);
 }
 

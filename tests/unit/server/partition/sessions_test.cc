@@ -278,7 +278,7 @@ TEST_F(SessionsTest, DamageIsRefused) {
   }
   EXPECT_EQ(Sessions().Restore({1, state + "x"}, 10).code(), StatusCode::kDataLoss);
   std::string newer = state;
-  newer[0] = 3;
+  newer[0] = 4;
   EXPECT_EQ(Sessions().Restore({1, newer}, 10).code(), StatusCode::kFailedPrecondition);
   EXPECT_EQ(Sessions().Restore({1, state}, 9).code(), StatusCode::kDataLoss) << "of a later entry";
   Sessions twice;
