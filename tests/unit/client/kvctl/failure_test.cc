@@ -5,7 +5,6 @@
 namespace kvd::kvctl {
 namespace {
 
-using client::Error;
 using client::ErrorKind;
 
 ExitCode OfReason(Reason reason) {
