@@ -42,7 +42,7 @@ class Admin {
   // Dry run: returns what the change would do if it started now.
   Result<Plan> PlanChange(const Change& change, CallOptions options = {}) const;
 
-  // Starts the change. A job with id 0 is waiting for its new node to contact the cluster.
+  // Starts the change. If the returned job has id 0, it starts once the new node makes contact.
   Result<Job> StartChange(const Change& change, const ChangeOptions& options = {}) const;
 
   // Starts to roll the job back. The rollback is complete when the job's state is kAborted.

@@ -19,7 +19,6 @@
 
 namespace kvd::client {
 
-// How an operation was served.
 struct Served {
   PartitionId partition;
   std::string owner;     // The name of the partition's owner (its Raft leader).
@@ -33,8 +32,8 @@ struct Entry {
   Version version = 0;  // The key's version. Each write in a partition gets a higher one.
 };
 
-// The result of Get(). With Consistency::kStale, it reflects every write that was acknowledged more
-// than `stale_by` ago; `stale_by` is nullopt if the node knows no such bound.
+// The result of Get(). A read with Consistency::kStale reflects at least the writes that were
+// acknowledged more than `stale_by` ago. `stale_by` is nullopt if the node knows no such bound.
 struct GetAnswer {
   std::optional<Entry> entry;  // nullopt: the key is absent.
   std::optional<Duration> stale_by;
@@ -94,7 +93,7 @@ struct ScanEntry {
   std::string key;
   std::string value{};  // Filled only with Want::kValues.
 
-  // The following fields are not filled with Want::kKeys.
+  // A scan with Want::kKeys leaves the following fields unset.
   Version version = 0;
   uint64_t value_bytes = 0;
   std::optional<Expires> expires{};
@@ -131,7 +130,6 @@ struct PingAnswer {
   Duration took{};
 };
 
-// The load that a node last reported.
 struct NodeLoad {
   uint64_t keys = 0;
   uint64_t disk_bytes = 0;
@@ -142,7 +140,7 @@ struct NodeLoad {
   uint64_t disk_free_bytes = 0;
   uint64_t disk_capacity_bytes = 0;
   bool disk_full = false;     // Puts to the node's partitions are refused.
-  bool disk_stalled = false;  // Disk writes are too slow, so the node hands over its partitions.
+  bool disk_stalled = false;  // The disk is too slow, so the node gives up its leaderships.
 
   // Among the node's replicas, the partition with the most keys.
   uint32_t largest_partition = 0;
@@ -182,8 +180,8 @@ struct NodeStatus {
   std::optional<std::chrono::milliseconds> clock_ahead = {};
 };
 
-// Latency histograms of the client operations that a node has served since it started. Element i
-// counts latencies in (kBounds[i-1], kBounds[i]] of common/durations.h. The last counts the rest.
+// Latency histograms of the client operations that a node has served since it started. Bucket i
+// counts latencies in (kBounds[i-1], kBounds[i]]; see common/durations.h. The last has no limit.
 struct Traffic {
   std::vector<uint64_t> reads;
   std::vector<uint64_t> writes;
@@ -203,8 +201,8 @@ struct ClusterStatus {
   std::string halted;             // Why a pending change is blocked; empty if none is.
   std::string endpoint;
 
-  // The number of partitions with fewer than `replication` caught-up voters, and whether the system
-  // group lacks a voter. One more failure may make such a group unavailable.
+  // The number of partitions with fewer than `replication` caught-up voters, and whether the Raft
+  // group that stores the cluster's membership lacks a voter. One more failure may stop them.
   uint32_t weakened_partitions = 0;
   bool weakened_system_group = false;
   // Latencies of the operations that the responding node has served; nullopt: not reported.
@@ -214,7 +212,7 @@ struct ClusterStatus {
   bool settling = false;
 
   std::optional<Uuid> cluster_id = {};  // nullopt: the cluster is not founded yet.
-  Index first_index = 0;                // All versions in the cluster are higher than this.
+  Index first_index = 0;                // Every key version in the cluster is higher than this.
 
   // The time on the clock that the responding node uses for expiry. 0: not reported.
   UnixMillis clock = 0;
@@ -241,7 +239,7 @@ struct RingPartition {
   uint32_t owner = 0;
   Term term = 0;  // The owner's Raft term; 0: unknown to the responding node.
   Index base = 0;
-  bool leaderless = false;  // The partition has no owner, and `owner` is the preferred one.
+  bool leaderless = false;  // There is no leader now, so `owner` is only the preferred one.
 };
 
 struct Ring {

@@ -15,8 +15,8 @@
 
 namespace kvd::client {
 
-// Adds a node as soon as it has contacted the cluster. `zone` is used only for planning: the node
-// reports its actual zone.
+// Adds a node as soon as it has contacted the cluster. `zone` matters only for a dry run: when the
+// node really joins, it reports its own zone.
 struct Join {
   std::string node;
   std::string zone{};
@@ -28,7 +28,7 @@ struct Leave {
   bool accept_fewer_copies = false;  // Proceed even if the replication factor must drop.
 };
 
-// Removes a lost member and rebuilds its replicas from the others. Refused while it is responding.
+// Removes a failed member and rebuilds its replicas elsewhere. Refused if the member responds.
 struct Remove {
   std::string node;
   bool accept_fewer_copies = false;
@@ -89,13 +89,12 @@ struct Group {
 
 struct Plan {
   struct Transfer {
-    std::string from;  // The node that gives up the replicas; empty: they are additional ones.
+    std::string from;  // The node that gives up the replicas; empty if no node loses them.
     std::string to;
     uint64_t copies = 0;
     uint64_t bytes = 0;
   };
 
-  // How many replicas a node holds, and how many partitions it owns.
   struct Share {
     std::string node;
     std::string zone;
@@ -103,7 +102,8 @@ struct Plan {
     uint32_t owned = 0;
   };
 
-  // A node or zone whose failure alone would lose data or a majority.
+  // A node or zone that is a single point of failure: without it, some partitions lose all their
+  // replicas or their majority.
   struct Exposure {
     enum class Of : uint8_t {
       kNode,
@@ -117,17 +117,17 @@ struct Plan {
     uint32_t stopped = 0;  // Partitions that would lose their majority, including `lost`.
   };
 
-  // The state of the cluster before or after the change.
   struct Side {
     std::vector<Share> shares;  // In order of name.
-    uint32_t fullest = 0;       // The highest replica count of a node, in thousandths of the mean.
+    // The replica count of the fullest node, divided by the mean of all nodes, times 1000.
+    uint32_t fullest = 0;
     std::vector<Exposure> exposures;
     uint32_t replication = 0;  // The replication factor.
   };
 
   std::vector<Transfer> transfers;  // In order of `from` and `to`.
   uint64_t copies = 0;              // Replicas to create.
-  uint64_t minimum_copies = 0;      // The part of `copies` that any balanced placement needs.
+  uint64_t minimum_copies = 0;      // The fewest copies that any balanced placement would need.
   uint64_t bytes = 0;               // Bytes to copy.
   Duration time{};                  // The estimated duration at the configured rate limit.
   Side before;
@@ -147,10 +147,11 @@ enum class JobState : uint8_t {
 [[nodiscard]] std::string_view JobStateName(JobState state);
 
 struct Job {
-  uint64_t id = 0;  // The job's number, from 1. 0: not started until its node contacts the cluster.
+  // Jobs are numbered from 1. The id is 0 while a job waits for its node to contact the cluster.
+  uint64_t id = 0;
   JobKind kind = JobKind::kUnknown;
   JobState state = JobState::kUnknown;
-  std::vector<std::string> nodes{};  // The joining or departing node. kReplace: old, then new.
+  std::vector<std::string> nodes{};  // The affected node. For kReplace: the old, then the new one.
   std::string asked_by{};
 
   // How many replicas the job had to create when it started, and how many remain. After an abort,

@@ -50,7 +50,6 @@ inline constexpr size_t kMaxBatchItems = 1000;
 // The longest value in an `if_value` condition.
 inline constexpr size_t kMaxIfValueBytes = 4096;
 
-// Limits of one page of a scan.
 inline constexpr uint32_t kMaxPageEntries = 10'000;
 inline constexpr uint32_t kMaxPageBytes = uint32_t{3} << 20U;
 
@@ -69,8 +68,8 @@ struct Options {
   Duration timeout = std::chrono::seconds(5);
 
   // An attempt is abandoned if the node stays silent for this long beyond its usual response time.
-  // The next attempt gets twice as long, and a page of a scan five times as long. Zero: only
-  // `timeout` limits an attempt.
+  // The limit doubles after each attempt that times out, and is five times as long for a page of a
+  // scan. If it is zero, only `timeout` limits an attempt.
   Duration try_timeout = std::chrono::milliseconds(300);
 
   // The files for connecting with TLS; nullopt: connect in plaintext.
@@ -139,14 +138,13 @@ struct BatchItem {
   Action action = Action::kWrite;
 };
 
-// The keys that satisfy all non-empty fields. Keys are compared as bytes.
+// A range of keys. A key must satisfy every field that is not empty. Keys are compared as bytes.
 struct KeyRange {
   std::string prefix{};
   std::string start{};  // Inclusive.
   std::string end{};    // Exclusive.
 };
 
-// What a scan returns for each key.
 enum class Want : uint8_t {
   kKeys,
   kHeads,  // The key, version, value size and expiry time, but not the value.
@@ -159,9 +157,10 @@ struct ScanOptions {
   Consistency consistency = Consistency::kLinearizable;
   Want want = Want::kValues;
   uint32_t limit = 0;      // The maximum number of entries per page. 0: 1000.
-  uint32_t max_bytes = 0;  // Page size limit, which the first entry may exceed. 0: 1 MiB.
+  uint32_t max_bytes = 0;  // Bytes per page; 0: 1 MiB. A larger entry gets a page of its own.
   std::optional<PartitionId> partition{};  // Scan only this partition.
-  std::string after{};  // ScanPage::next of the previous page of the same range and partition.
+  // Where to continue: ScanPage::next from the previous page of the same range and partition.
+  std::string after{};
 };
 
 class Core;
@@ -199,8 +198,8 @@ class Client {
   Result<IncrementAnswer> Increment(std::string_view key, int64_t by = 1,
                                     const RepeatOptions& options = {}) const;
 
-  // Increment() with conditions or expiry. It is a template so that a braced initializer that fits
-  // both option types is not ambiguous.
+  // Like the Increment() above, but with conditions or an expiry. It is a template so that the
+  // compiler prefers the other overload when a braced initializer fits both option types.
   template <typename = void>
   Result<IncrementAnswer> Increment(std::string_view key, int64_t by,
                                     const WriteOptions& options) const {
@@ -215,8 +214,8 @@ class Client {
   Result<BatchAnswer> Batch(const std::vector<BatchItem>& items,
                             const RepeatOptions& options = {}) const;
 
-  // Both return one result per key, in the order of `keys`. The keys may be in any partitions, and
-  // the operations are not atomic together. The first call opens an internal Pipeline.
+  // Get or delete several keys, which may be in any partitions. The operations are not atomic
+  // together. The results are in the order of `keys`. The first call opens an internal Pipeline.
   [[nodiscard]] std::vector<Result<GetAnswer>> GetMany(const std::vector<std::string>& keys,
                                                        ReadOptions options = {}) const;
   [[nodiscard]] std::vector<Result<DeleteAnswer>> DeleteMany(const std::vector<std::string>& keys,
@@ -225,17 +224,17 @@ class Client {
   // Returns one page of the keys in a range. To read all pages, see scan.h.
   Result<ScanPage> Scan(const KeyRange& range, const ScanOptions& options = {}) const;
 
-  // Counts the keys in a range with a PartitionWalk. The timeout applies to each page.
+  // Counts the keys in a range by scanning each partition. The timeout applies to each page.
   Result<uint64_t> Count(const KeyRange& range = {}, ReadOptions options = {}) const;
 
-  // Returns the placement of partitions. Refused with NODE_JOINING until the cluster is founded.
+  // Returns which nodes hold each partition. Refused with NODE_JOINING until the cluster forms.
   Result<Ring> GetRing(CallOptions options = {}) const;
 
   // Returns the members as the responding node sees them. A node that is not in a cluster yet is
   // used only if no other endpoint responds.
   Result<ClusterStatus> GetStatus(CallOptions options = {}) const;
 
-  // Returns the identity of the responding node, which is chosen as in GetStatus().
+  // Returns the identity of a node. Like GetStatus(), it prefers a node that is in a cluster.
   Result<PingAnswer> Ping(CallOptions options = {}) const;
 
  private:

@@ -49,7 +49,6 @@ enum class IfEnd : uint8_t {
   kAfter,   // The current expiry time is after the new one: only shorten.
 };
 
-// The expiry time of a key that was read.
 struct Expires {
   std::chrono::milliseconds in{};  // The remaining TTL at the time of the read.
   UnixMillis at = 0;

@@ -40,7 +40,8 @@ struct LockOptions {
   // Duration::max(): no limit. Waiters are not served in order.
   Duration wait{};
 
-  // Describes the holder, in at most 1 KiB. The key's value is this, a space and a random number.
+  // A description of the holder, at most 1 KiB. The lock's key stores this text, followed by a
+  // space and a random number.
   std::string holder{};
 
   // Called several times a second while Acquire() waits. Return false to stop waiting.
@@ -60,7 +61,8 @@ class LockKeeper;
 // Threading: the const methods are thread-safe, and may run concurrently with one Release().
 class Lock {
  public:
-  // Returns nullopt if the lock is taken. After kOutcomeUnknown its key may remain for one TTL.
+  // Acquires the lock, or returns nullopt if another process holds it. After a kOutcomeUnknown
+  // error, the lock's key may have been created and then blocks others for up to one TTL.
   static Result<std::optional<Lock>> Acquire(const Client& client, std::string_view key,
                                              LockOptions options = {});
 
@@ -73,7 +75,7 @@ class Lock {
   // The fencing token: the version of the put that took the lock. Later holders have higher ones.
   [[nodiscard]] Version token() const;
 
-  // Once false, stays false. Never waits for a node.
+  // Whether the lock is still held. Never waits for a node. Once it is false, it stays false.
   [[nodiscard]] bool held() const;
 
   // How long held() stays true without another renewal. Zero if the lock is not held.

@@ -29,7 +29,8 @@ namespace kvd::client {
 struct PartitionEntry {
   std::string key;
   Version version = 0;
-  UnixMillis expires_at = 0;           // When the key expires (possibly just past); 0: never.
+  // The key's expiry time, which may have just passed. 0 means that the key never expires.
+  UnixMillis expires_at = 0;
   std::optional<std::string> value{};  // nullopt if `version` <= PartitionReadOptions::known.
   uint64_t value_bytes = 0;
   uint64_t value_hash = 0;  // Hash64() of the value, even if `value` is omitted.
@@ -37,14 +38,16 @@ struct PartitionEntry {
 
 struct PartitionPage {
   std::vector<PartitionEntry> entries{};  // May be empty.
-  Index index = 0;  // The snapshot's log index, the same in all pages. No version is higher.
+  // The log index of the snapshot. It is the same in all pages, and no key has a higher version.
+  Index index = 0;
 };
 
 struct PartitionReadOptions {
   std::string prefix{};
 
-  // PartitionPage::index of an earlier read; values up to this version are omitted. Compare hashes
-  // before reusing old values, because a recovered or restored cluster may repeat versions.
+  // For an incremental read, the PartitionPage::index of an earlier read. Entries whose version is
+  // at most `known` come without their value. Compare `value_hash` before reusing the earlier
+  // value, because a recovered or restored cluster may repeat version numbers.
   Index known = 0;
 
   uint32_t max_bytes = 0;             // Page size limit; see ScanOptions::max_bytes.

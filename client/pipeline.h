@@ -32,15 +32,17 @@
 namespace kvd::client {
 
 struct PipelineOptions {
-  // The maximum of operations in flight; further calls block. Over ~1000 per node gains nothing.
+  // The maximum number of operations in flight. At this limit, submitting an operation blocks. More
+  // than about 1000 per node does not increase throughput.
   size_t max_underway = 1000;
 };
 
 // Threading: thread-safe.
 class Pipeline {
  public:
-  // An operation's completion callback. Runs once, on the pipeline's thread (inline if arguments
-  // are invalid). Must not block. May submit operations, which are exempt from `max_underway`.
+  // An operation's completion callback, which must not block. It runs once, on the pipeline's
+  // thread, or on the submitting thread if the arguments are invalid. It may submit further
+  // operations, and `max_underway` does not apply to those.
   template <typename T>
   using Done = absl::AnyInvocable<void(Result<T>)>;
 
@@ -71,7 +73,6 @@ class Pipeline {
   void Touch(std::string_view key, Done<TouchAnswer> done, const WriteOptions& options);
   void Scan(const KeyRange& range, Done<ScanPage> done, const ScanOptions& options = {});
 
-  // Overloads that return a future instead of taking a callback.
   std::future<Result<GetAnswer>> Get(std::string_view key, const ReadOptions& options = {});
   std::future<Result<PutAnswer>> Put(std::string_view key, std::string_view value,
                                      const WriteOptions& options = {});

@@ -17,7 +17,8 @@ struct RequestId {
   uint64_t client = 0;    // The client's id, chosen once at random.
   uint64_t sequence = 0;  // The number of this write among the client's writes, from 1.
 
-  // A lower bound on when the write was first sent: a log index or a node-issued time; 0: unknown.
+  // A point before the write was first sent, given as a log index or as a time issued by a node.
+  // The cluster uses it to decide whether it would still remember an earlier attempt. 0: unknown.
   Index base = 0;
 
   // The client has finished all its writes with a lower sequence. Not part of the text form.

@@ -33,7 +33,8 @@ namespace kvd::client {
 class PageFetcher;
 class WalkPosition;
 
-// Reads in key order, one page ahead. Each page queries all partitions unless the prefix has a tag.
+// Reads a range in key order, and prefetches one page. Each page queries all partitions, unless the
+// prefix contains a key tag such as {u42}, which selects one partition (common/key_placement.h).
 class ScanIterator {
  public:
   // Sends no request yet. ScanOptions::limit is the size of a page, not of the whole scan.
@@ -46,7 +47,8 @@ class ScanIterator {
   // Returns the next entry in key order, or nullopt at the end of the range.
   Result<std::optional<ScanEntry>> Next();
 
-  // Returns the next page (possibly empty), or the rest of one begun by Next(); nullopt at the end.
+  // Returns the next page, which may be empty, or nullopt at the end of the range. If Next() has
+  // consumed a part of the current page, returns the remainder of that page.
   Result<std::optional<ScanPage>> NextPage();
 
  private:
@@ -55,7 +57,8 @@ class ScanIterator {
   size_t taken_ = 0;  // Entries of `page_` already returned.
 };
 
-// Reads partition by partition, four at a time. A prefix with a key tag needs only one partition.
+// Reads a range partition by partition, with four partitions in progress at a time. If the prefix
+// contains a key tag, only the partition of that tag is read.
 class PartitionWalk {
  public:
   // Starts a walk by fetching the partition map. Fails with kBadRequest unless ScanOptions::after
@@ -66,7 +69,7 @@ class PartitionWalk {
   PartitionWalk& operator=(PartitionWalk&&) noexcept;
   ~PartitionWalk();
 
-  // Returns the next page of any partition, which may be empty, or nullopt at the end.
+  // Returns the next page, or nullopt at the end. A page may come from any partition and be empty.
   Result<std::optional<ScanPage>> NextPage();
 
   // Returns an ASCII token. Passed as ScanOptions::after, it resumes after the pages read so far.

@@ -32,7 +32,6 @@ namespace kvd {
 // `other`: "4097 bytes" next to "4 KiB".
 [[nodiscard]] std::string FormatBytesBeside(uint64_t bytes, uint64_t other);
 
-// Appends fields to a record.
 class ByteWriter {
  public:
   ByteWriter() = default;
@@ -64,7 +63,6 @@ class ByteWriter {
     return *this;
   }
 
-  // Allocates capacity for a record of `bytes` bytes in total.
   ByteWriter& Reserve(size_t bytes) {
     bytes_.reserve(bytes);
     return *this;

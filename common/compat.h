@@ -189,7 +189,8 @@ inline void OnGrpcLine(gpr_log_func_args* args) {
 inline void ForwardLibraryLogs(LibraryLineHandler handler) {
   if (internal::library_line_handler.exchange(handler) != nullptr) return;
 #if KVD_GRPC_LOGS_BY_ABSEIL || KVD_PROTOBUF_LOGS_BY_ABSEIL
-  static auto* const kSink = new internal::AbseilSink;  // Threads log until the process ends.
+  // Never freed, because other threads may log until the process ends.
+  static auto* const kSink = new internal::AbseilSink;
   (void)kSink;
 #endif
 #if !KVD_PROTOBUF_LOGS_BY_ABSEIL

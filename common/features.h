@@ -20,22 +20,22 @@
 
 namespace kvd {
 
-// The highest level that this build supports. Adjacent releases differ by at most one.
+// The highest feature level that this build supports. Each release raises it by at most one.
 inline constexpr uint32_t kFeatureLevel = 5;
 
-// The level of the first release, which reports its level but never checks one.
+// The feature level of the first release. Its nodes report their level, but do not check others'.
 inline constexpr uint32_t kFirstFeatureLevel = 1;
 
 // Each value is the feature level that enables the feature.
 enum class Feature : uint32_t {
   kLevelInCards = 2,       // Topology records include each member's feature level.
-  kRequestPurpose = 2,     // Log entries and client sessions record a request id's operation.
-  kForwardedRequests = 3,  // Nodes forward client requests in the client's format.
+  kRequestPurpose = 2,     // A digest of each write is stored, to detect reuse of its request id.
+  kForwardedRequests = 3,  // Nodes forward requests to each other in the client API's encoding.
   kKeyTags = 3,            // The topology records whether keys are placed by their tags.
-  kExpiry = 3,             // Entry timestamps, expiry times, and more write conditions.
+  kExpiry = 3,             // Keys can expire, log entries have a time, writes have more conditions.
   kScan = 3,               // Nodes read ranges of keys for each other.
   kFirstIndex = 4,         // A partition's log may start above index 0 (cluster.first_index).
-  kReadPartition = 4,      // Nodes keep a snapshot of a partition between the pages of a reader.
+  kReadPartition = 4,      // A partition can be read page by page from a single snapshot.
   kHeartbeatPauses = 4,    // Heartbeats between idle nodes may be paused; see heartbeat/pacer.h.
   kIssuedBase = 5,         // A request id's `base` may be a time from a node; see request_base.h.
 };

@@ -30,9 +30,11 @@ struct KeyPlacement {
   // The partition of all keys that begin with `prefix`, if the prefix contains a complete tag.
   [[nodiscard]] std::optional<PartitionId> PartitionOfPrefix(std::string_view prefix) const;
 
-  // Convert between a log index and RequestId::base, the index after which a write was first sent.
-  // A client unaware of tags takes it from the wrong partition, and too high a base lets a retry
-  // apply twice. So a tagged key's base counts only if its highest bit is set, and is otherwise 0.
+  // These convert between a log index and RequestId::base, a position in the partition's log from
+  // before the write was first sent. A base that is too high could let a retry be applied twice. A
+  // client that does not know about tags would take the base of a tagged key from the wrong
+  // partition. Clients that know about tags therefore set the highest bit of such a base, and a
+  // tagged key's base without that bit is treated as 0.
   [[nodiscard]] Index BaseFromIndex(std::string_view key, Index index) const;
   [[nodiscard]] Index IndexFromBase(std::string_view key, Index base) const;
 

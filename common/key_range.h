@@ -13,7 +13,6 @@ struct KeyRange {
   std::string start = {};  // Inclusive.
   std::string end = {};    // Exclusive. Empty: unbounded.
 
-  // All keys that begin with `prefix`.
   [[nodiscard]] static KeyRange OfPrefix(std::string_view prefix) {
     KeyRange range{std::string(prefix), std::string(prefix)};
     while (range.end.ends_with('\xff')) range.end.pop_back();

@@ -30,7 +30,6 @@ class ManualPage {
   // Like Item(), without a description.
   void Typed(std::string_view typed);
 
-  // Adds `text` with its line breaks and spaces preserved.
   void Verbatim(std::string_view text);
 
   [[nodiscard]] const std::string& text() const { return text_; }

@@ -35,7 +35,6 @@ class Random {
   // Uniform in [low, high]. REQUIRES: low <= high.
   uint64_t Between(uint64_t low, uint64_t high) { return low + Below(high - low + 1); }
 
-  // Returns true with probability per_million / 1,000,000.
   bool Chance(uint64_t per_million) { return Below(1'000'000) < per_million; }
 
  private:

@@ -17,11 +17,13 @@
 namespace kvd {
 
 enum class Reason : uint8_t {
-  kNoMajority,      // The partition cannot be served now.
-  kNodeDraining,    // This node is stopping.
-  kNodeJoining,     // This node has no topology yet.
-  kNotOwner,        // A forwarded request reached a non-owner. The metadata hints at the owner.
-  kOutcomeUnknown,  // The write may have been applied. No other reason allows this.
+  kNoMajority,    // The partition cannot be served now.
+  kNodeDraining,  // This node is stopping.
+  kNodeJoining,   // This node has not yet learned the cluster's members and partitions.
+  // A request was forwarded to a node that is not the partition's owner (its Raft leader). The
+  // metadata suggests which node is.
+  kNotOwner,
+  kOutcomeUnknown,  // The write may have been applied. All other reasons mean that it was not.
   kKeyTooLarge,
   kValueTooLarge,
   kBadRequest,
@@ -36,10 +38,10 @@ enum class Reason : uint8_t {
   kPermissionDenied,
   kDataDamaged,
   kBaseTooOld,       // The request id is too old to check whether it was already applied.
-  kStaleRequest,     // The client has already declared this request id finished.
-  kRequestIdReused,  // The request id belongs to another operation.
+  kStaleRequest,     // The client has already reported the write with this id as finished.
+  kRequestIdReused,  // The request id was already used for a different write.
   kUnsafeChange,     // The cluster change could lose replicas or a majority.
-  kJobConflict,      // The cluster change conflicts with another job, which the metadata names.
+  kJobConflict,      // Another cluster change is in the way. The metadata names its job.
   kNotFound,         // No such node or job. Not used for absent keys.
   kInternal,
 };

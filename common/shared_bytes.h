@@ -20,8 +20,8 @@ class SharedBytes {
   // Implicit, so that a string can be passed as SharedBytes.
   SharedBytes(std::string bytes) : size_(bytes.size()) {
     if (bytes.empty()) return;
-    // Copy short strings into the allocation of the reference count. Freeing a second allocation on
-    // another thread costs more than the copy.
+    // Copy a short string, so that its bytes and the reference count share one allocation. The copy
+    // is cheaper than freeing a second allocation on another thread.
     constexpr size_t kFew = 4096;
     if (size_ <= kFew) {
       const auto held = std::make_shared_for_overwrite<char[]>(size_);

@@ -43,7 +43,6 @@ inline Status OkStatus() {
 #define KVD_STATUS_CONCAT_INNER(a, b) a##b
 #define KVD_STATUS_CONCAT(a, b) KVD_STATUS_CONCAT_INNER(a, b)
 
-// Returns from the function if `expression` is not OK.
 #define KVD_RETURN_IF_ERROR(expression)                                      \
   do {                                                                       \
     if (auto kvd_status = (expression); !kvd_status.ok()) return kvd_status; \

@@ -7,8 +7,9 @@
 namespace kvd {
 namespace {
 
-// Returns the last offset within `columns` at which to break `line`: before three spaces if
-// possible, else after a word; 0 if there is none after `indent`. Colour codes have no width.
+// Returns the offset at which to break `line` so that it fits in `columns`. Prefers the last run of
+// three spaces, and otherwise takes the last end of a word. Returns 0 if there is no such place
+// after `indent`. Colour codes count as having no width.
 size_t FindBreak(std::string_view line, size_t columns, size_t indent) {
   size_t word = 0;
   size_t fact = 0;

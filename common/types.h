@@ -13,7 +13,6 @@
 
 namespace kvd {
 
-// A strongly typed integer id. Ordered, hashable by Abseil, and printable.
 template <typename Tag, typename Rep>
 struct Id {
   Rep value{};

@@ -29,7 +29,8 @@ inline constexpr uint32_t kMinPartitions = 16;
 inline constexpr uint32_t kMaxPartitions = 16384;
 inline constexpr size_t kMaxNodes = 1000;
 
-// The largest cluster.first_index. Leaves 2^52 versions below 2^53, where JSON numbers are exact.
+// The largest cluster.first_index. Versions count up from there, and JSON numbers are exact only up
+// to 2^53, so this limit leaves room for 2^52 versions.
 inline constexpr uint64_t kMaxFirstIndex = uint64_t{1} << 52U;
 
 // The `cluster:` section. It is the same on all nodes, and fixed when the cluster is founded.
@@ -48,7 +49,8 @@ struct ClusterSettings {
 // The `topology:` section. Each node uses the values in its own copy of the file.
 struct TopologySettings {
   Duration heartbeat_interval = std::chrono::milliseconds(100);
-  Duration remove_after = std::chrono::minutes(5);  // Downtime until node removal; 0: never.
+  // A node that has been down for this long is removed from the cluster. 0 means never.
+  Duration remove_after = std::chrono::minutes(5);
   Duration handback_after = std::chrono::seconds(10);
 
   friend bool operator==(const TopologySettings&, const TopologySettings&) = default;
@@ -64,7 +66,8 @@ struct HttpListen {
   friend bool operator==(const HttpListen&, const HttpListen&) = default;
 };
 
-// Options of one entry of `nodes:`, or of all nodes in `defaults:`. ${node} is the node's name.
+// The options of one node (in `nodes:`) or of all nodes (in `defaults:`). In a path, ${node} stands
+// for the name of the node.
 struct NodeOptions {
   std::optional<HostPort> peer_address;
   std::optional<HostPort> listen;
@@ -77,7 +80,6 @@ struct NodeOptions {
   friend bool operator==(const NodeOptions&, const NodeOptions&) = default;
 };
 
-// An entry of `nodes:`.
 struct NodeEntry {
   std::string name;
   HostPort address;
@@ -144,7 +146,6 @@ struct MinFree {
   uint32_t percent = 5;
   uint64_t bytes = 0;
 
-  // The bytes to keep free of a disk of `capacity` bytes.
   [[nodiscard]] uint64_t Of(uint64_t capacity) const {
     return bytes != 0 ? bytes : capacity / 100 * percent;
   }
@@ -173,7 +174,8 @@ struct LogSettings {
 };
 
 struct DebugSettings {
-  Reflection reflection = Reflection::kAuto;  // kAuto: only on loopback or with mutual TLS.
+  // With kAuto, gRPC reflection is served only if the node listens on loopback or uses mutual TLS.
+  Reflection reflection = Reflection::kAuto;
 
   friend bool operator==(const DebugSettings&, const DebugSettings&) = default;
 };

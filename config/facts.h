@@ -24,7 +24,7 @@ struct Fact {
 // ("nodes.n1.address"), rules by number from 0 ("auth.rules[0].identity").
 [[nodiscard]] std::vector<Fact> Facts(const ClusterFile& file);
 
-// A key whose value differs between two files. A missing value is "not given".
+// A key whose value differs between two files. If a file lacks the key, its value is "not given".
 struct SettingChange {
   std::string key;
   std::string before;

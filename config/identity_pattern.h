@@ -17,13 +17,14 @@ class IdentityPattern {
       : begin_(text.substr(0, text.size() - (text.ends_with('*') ? 1 : 0))),
         open_(text.ends_with('*')) {}
 
-  // Whether `uri` matches. `of_cluster`: the URI names a node, admin or client of this cluster.
+  // Whether `uri` matches. Set `of_cluster` if it names a node, admin or client of this cluster.
   [[nodiscard]] bool Fits(std::string_view uri, bool of_cluster) const;
 
   // Whether this matches all URIs that `other` does. The cluster's URIs begin with `uri_prefix`.
   [[nodiscard]] bool Covers(const IdentityPattern& other, std::string_view uri_prefix) const;
 
-  // Why the pattern can never match, worded to follow the pattern in a message; nullopt if it can.
+  // If the pattern can never match, returns the reason as the rest of a sentence that begins with
+  // the pattern, such as "names no trust domain; ...". Otherwise returns nullopt.
   [[nodiscard]] std::optional<std::string> WhyNobody(std::string_view uri_prefix) const;
 
  private:

@@ -36,9 +36,10 @@ struct NodeSettings {
   HostPort peer_listen;                 // Bind address for other nodes. Default: peer_address.
   std::optional<HostPort> http_listen;  // Unset: no HTTP. Default: 127.0.0.1, client port + 80.
   std::string data_dir;                 // Default: /var/lib/kvd/NAME.
-  std::string zone;                     // The failure domain, such as a rack. Empty: its own.
-  uint32_t shards = 0;                  // Threads that run partitions. 0: derived from the CPUs.
-  std::string ca_file;                  // The TLS paths are empty if not given.
+  // The node's failure domain, such as a rack. If empty, the node is a failure domain by itself.
+  std::string zone;
+  uint32_t shards = 0;  // Threads that run partitions. 0: derived from the CPUs.
+  std::string ca_file;  // The TLS paths are empty if not given.
   std::string cert_file;
   std::string key_file;
   std::string uri_prefix;  // The prefix of the cluster's certificate URIs. Default: kvd://CLUSTER/.
@@ -48,7 +49,8 @@ struct NodeSettings {
   friend bool operator==(const NodeSettings&, const NodeSettings&) = default;
 };
 
-// Merges the settings of file.nodes[node_index]. REQUIRES: it exists; `file` comes from Parse().
+// Computes the effective settings of the node file.nodes[node_index].
+// REQUIRES: `node_index` is in range, and `file` was returned by Parse().
 [[nodiscard]] NodeSettings Resolve(const ClusterFile& file, size_t node_index,
                                    const Overrides& overrides = {});
 
@@ -66,7 +68,8 @@ struct Listener {
 };
 [[nodiscard]] std::vector<Listener> Listeners(const NodeSettings& settings);
 
-// True if `a` and `b` have the same nonzero port, and the same host or a wildcard host.
+// Whether `a` and `b` cannot both be bound: they have the same nonzero port, and their hosts are
+// equal or one of them is a wildcard.
 [[nodiscard]] bool Clash(const HostPort& a, const HostPort& b);
 
 }  // namespace kvd::config

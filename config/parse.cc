@@ -19,8 +19,6 @@ using std::chrono::milliseconds;
 using std::chrono::minutes;
 using std::chrono::seconds;
 
-// Validators of text values.
-
 bool AllOf(std::string_view text, bool (*accepts)(char)) {
   return std::all_of(text.begin(), text.end(), accepts);
 }
@@ -81,8 +79,6 @@ constexpr TextForm kIdentity = {IsIdentity, "an identity like kvd://demo/client/
 constexpr TextForm kUriPrefix = {IsUriPrefix, "a URI that ends in '/', like kvd://demo/"};
 constexpr TextForm kKeyPrefix = {IsKeyPrefix, "printable text of at most 4 KiB"};
 
-// Parsers of values that have their own syntax.
-
 StatusOr<Uuid> ParseUuid(std::string_view text) {
   if (const auto id = Uuid::Parse(text); id && !id->is_nil()) return *id;
   return MakeStatus(StatusCode::kInvalidArgument,
@@ -104,7 +100,7 @@ StatusOr<MinFree> ParseMinFree(std::string_view text) {
   return MinFree{.percent = static_cast<uint32_t>(*percent), .bytes = 0};
 }
 
-// The schema: one function per section, in the order of the file.
+// The Read functions below define the schema. Each reads one section, in the order of the file.
 
 template <typename To, typename From>
 void Set(To& to, std::optional<From> from) {

@@ -29,7 +29,6 @@ ClusterFile Merged(ClusterFile file, const NodeSettings& settings) {
   return file;
 }
 
-// Appends `facts` as one item of a YAML list.
 void AppendItem(std::string& out, std::string_view indent, const std::vector<Fact>& facts) {
   std::string_view bullet = "- ";
   for (const Fact& each : facts) {
@@ -38,7 +37,6 @@ void AppendItem(std::string& out, std::string_view indent, const std::vector<Fac
   }
 }
 
-// Appends the facts whose keys begin with `section.` as one YAML section.
 void AppendSection(std::string& out, const std::vector<Fact>& facts, std::string_view section) {
   const std::string prefix = fmt::format("{}.", section);
   fmt::format_to(std::back_inserter(out), "{}:\n", section);

@@ -20,8 +20,9 @@ namespace kvd::config {
 // Prints `file` with every default written out, but no node's settings merged.
 [[nodiscard]] std::string PrintClusterWide(const ClusterFile& file);
 
-// A runnable cluster file of three loopback nodes that explains every key. The sections tls and
-// auth need certificates and are commented out. Parses without warnings, with or without them.
+// Returns a sample cluster file for three nodes on loopback, with a comment for every key. Its tls
+// and auth sections are commented out, because they need certificates. The sample parses without
+// warnings, even if those sections are enabled.
 [[nodiscard]] std::string_view Sample();
 
 }  // namespace kvd::config

@@ -18,7 +18,6 @@ std::string PathOf(size_t node, std::string_view key) {
   return fmt::format("nodes[{}].{}", node, key);
 }
 
-// Joins names for a message: "n1", "n1 and n2", "n1, n2 and n3", "n1, n2 and 7 more".
 std::string InWords(const std::vector<std::string>& names) {
   constexpr size_t kMaxNamed = 4;
   if (names.size() == 1) return names.front();
@@ -97,8 +96,6 @@ void CheckZones(const ClusterFile& file, Reading& reading) {
                            *zones.begin()));
 }
 
-// Ports.
-
 // Checks that the default ports derived from the node's address are at most 65535.
 bool CheckDerivedPorts(const ClusterFile& file, size_t node, Reading& reading) {
   const NodeEntry& entry = file.nodes[node];
@@ -115,7 +112,7 @@ bool CheckDerivedPorts(const ClusterFile& file, size_t node, Reading& reading) {
   return fits(kHttpPortOffset, http_given, "http_listen") && peer_fits;
 }
 
-// One address of a node. `key` names the setting, even if its value is a default.
+// One address of a node. `key` is the name of the setting that it comes from, such as "listen".
 struct Endpoint {
   size_t node = 0;
   std::string key;
@@ -191,8 +188,6 @@ void CheckDataDirs(const ClusterFile& file, Reading& reading) {
   }
 }
 
-// Security.
-
 void CheckPlaintext(const ClusterFile& file, Reading& reading) {
   if (file.tls.mode != TlsMode::kDisabled || file.tls.allow_insecure) return;
   if (!reading.Sound("tls.mode") || !reading.Sound("tls.allow_insecure")) return;
@@ -243,7 +238,7 @@ void CheckAuth(const ClusterFile& file, Reading& reading) {
                 "auth.rules need tls.mode: mutual; without it nobody has an identity");
 }
 
-// Warns if timeouts.peer_connect is too short, like the 500 ms in the first release's sample file.
+// Warns if timeouts.peer_connect is too short. The first release's sample file set it to 500 ms.
 void CheckDistance(const ClusterFile& file, Reading& reading) {
   constexpr Duration kShort = std::chrono::seconds(1);
   if (file.nodes.size() < 2 || file.timeouts.peer_connect >= kShort) return;
@@ -254,7 +249,7 @@ void CheckDistance(const ClusterFile& file, Reading& reading) {
                            FormatDuration(TimeoutSettings{}.peer_connect)));
 }
 
-// The first earlier rule that matches every request that rule `later` matches, if any.
+// Returns the index of the first rule that precedes rule `later` and matches all of its requests.
 std::optional<size_t> CoveredBy(const std::vector<AuthRule>& rules, size_t later,
                                 std::string_view uri_prefix) {
   const IdentityPattern identity(rules[later].identity);

@@ -9,9 +9,9 @@
 
 namespace kvd::config {
 
-// Reports violations to `reading`. Invalid keys have their defaults in `file`, and invalid
-// addresses have port 0; checks that depend on them are skipped. `cluster_exists`: the cluster may
-// have more nodes than the file lists.
+// Reports violations to `reading`. Checks that depend on an invalid key are skipped. In `file`,
+// such a key has its default value, and an invalid address has port 0. If `cluster_exists`, the
+// cluster may have more nodes than the file lists.
 void CheckRules(const ClusterFile& file, bool cluster_exists, Reading& reading);
 
 }  // namespace kvd::config

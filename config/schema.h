@@ -11,13 +11,13 @@
 namespace kvd::config {
 
 enum class KeyKind : uint8_t {
-  kSection,     // A map.
-  kList,        // A list of maps.
-  kNumber,      // An integer.
-  kBoolean,     // true or false.
-  kSize,        // A size in bytes, such as 512 or 4KiB.
-  kShare,       // A percentage such as 5%, or a size.
-  kDuration,    // A duration, such as 250ms.
+  kSection,
+  kList,  // A list of maps.
+  kNumber,
+  kBoolean,
+  kSize,   // A size in bytes, such as 512 or 4KiB.
+  kShare,  // A percentage such as 5%, or a size.
+  kDuration,
   kText,        // Text, validated per key.
   kAddress,     // host:port.
   kChoice,      // One word from KnownKey::choices.

@@ -28,18 +28,19 @@ namespace kvd::config {
 // The state of one pass over a document: the diagnostics, the positions of keys, the known keys.
 class Reading {
  public:
-  // `describing`: there is no document; only collect the known keys.
+  // If `describing` is true, no document is read, and the pass only collects the schema's keys.
   explicit Reading(bool describing = false) : describing_(describing) {}
 
   // Records an error at `place` that underlines `length` bytes. With 0 no source line is shown.
   void Error(Place place, std::string message, uint32_t length = 0);
   void Warn(Place place, std::string message);
 
-  // The position of the value at `path` ("nodes[1].zone") or, if omitted, of its nearest parent.
+  // The position of the value at `path` ("nodes[1].zone"), or of its nearest parent in the file.
   [[nodiscard]] Place PlaceOf(std::string_view path) const;
   [[nodiscard]] bool Given(std::string_view path) const { return places_.contains(path); }
 
-  // False if an error was reported at PlaceOf(path). The parsed value is then only a default.
+  // Whether the value at `path` is valid, meaning that no error was reported at PlaceOf(path). An
+  // invalid value is replaced by its default.
   [[nodiscard]] bool Sound(std::string_view path) const;
 
   [[nodiscard]] bool describing() const { return describing_; }
@@ -74,7 +75,7 @@ struct DurationRange {
   bool or_zero = false;
 };
 
-// Whether an address is dialled (needs a port and a host that can be reached) or bound.
+// Whether an address is for connecting (kDial: needs a port and a reachable host) or listening.
 enum class AddressUse : uint8_t { kDial, kBind };
 
 class Section {
@@ -113,11 +114,11 @@ class Section {
   // Reports an error if the section is present and lacks `key`. Call after reading the key.
   void Require(std::string_view key);
 
-  // Reports the error "'key' " + `why` if `key` is present.
+  // If `key` is present, reports an error that consists of the quoted key followed by `why`.
   void Refuse(std::string_view key, std::string_view why);
 
-  // Accepts an obsolete `key` with any value. Warns unless the value is `silent`, the default that
-  // the sample file of an earlier release contained.
+  // Accepts an obsolete `key` with any value, and warns about it. There is no warning if the value
+  // equals `silent`, which is the value that the sample file of an earlier release contained.
   void Ignore(std::string_view key, std::string_view silent);
 
   // Reports all keys that were not read as unknown. Call last.

@@ -10,8 +10,9 @@
 
 namespace kvd::config {
 
-// Returns the known word with the smallest edit distance to `word`, the first if tied. nullopt if
-// that distance exceeds both 1 and a third of the length of `word`.
+// Returns the known word with the smallest edit distance to `word` (the first, if tied), or nullopt
+// if none is close. A known word is close if its distance is at most max(1, word.size() / 3) and
+// less than its own length.
 [[nodiscard]] std::optional<std::string> Suggest(std::string_view word,
                                                  std::span<const std::string> known);
 

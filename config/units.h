@@ -19,8 +19,8 @@ inline constexpr uint64_t kMiB = 1024 * kKiB;
 inline constexpr uint64_t kGiB = 1024 * kMiB;
 inline constexpr uint64_t kTiB = 1024 * kGiB;
 
-// Each parser's error begins with the quoted text, so that a caller can put its key in front:
-// "'4MB ' is not a size (examples: 512, 4KiB, 1MiB)".
+// The error messages of these parsers begin with the quoted input, so that a caller can prepend the
+// name of the setting: "'4MB ' is not a size (examples: 512, 4KiB, 1MiB)".
 
 // Accepts decimal digits only. Rejects what YAML would read as octal, hex or a fraction.
 [[nodiscard]] StatusOr<uint64_t> ParseNumber(std::string_view text);

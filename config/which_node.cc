@@ -16,7 +16,6 @@ std::vector<std::string> Names(const ClusterFile& file) {
   return names;
 }
 
-// Joins names for a message: "n1, n2, n3". A long list is truncated.
 std::string Listed(const std::vector<std::string>& names) {
   constexpr size_t kMaxNamed = 10;
   if (names.size() <= kMaxNamed) return fmt::format("{}", fmt::join(names, ", "));

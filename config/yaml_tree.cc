@@ -131,7 +131,7 @@ class TreeBuilder : public YAML::EventHandler {
   std::vector<Diagnostic> errors_;
 };
 
-// Checks the characters of one line. `is_json`: the document is in brackets, so tabs are allowed.
+// Checks the characters of one line. A JSON document (`is_json`) may be indented with tabs.
 std::optional<Diagnostic> CheckLine(std::string_view line, uint32_t number, bool is_json) {
   const size_t indent = line.find_first_not_of(" \t");
   const size_t tab = line.substr(0, indent).find('\t');

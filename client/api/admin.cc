@@ -40,7 +40,7 @@ struct SetChange {
   void operator()(const Rebalance& /*rebalance*/) const { request.mutable_rebalance(); }
 };
 
-// Rejects a node name that is empty or that protobuf cannot carry.
+// Rejects a node name that is empty or is not UTF-8, which protobuf requires of strings.
 std::optional<Error> BadNode(const std::string& node) {
   if (!node.empty() && IsUtf8(node)) return std::nullopt;
   return BadRequest(fmt::format("{} is not the name of a node", config::InQuotes(node)));

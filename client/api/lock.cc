@@ -34,7 +34,6 @@ bool IsOutage(const Error& error) {
          error.reason == Reason::kOverloaded;
 }
 
-// One call of Lock::Acquire().
 class Acquisition {
  public:
   Acquisition(const Client& client, const LockOptions& options, Lease& lease)
@@ -73,7 +72,8 @@ class Acquisition {
     return false;
   }
 
-  // Polls until the lock's key is absent, also during an outage. False: the caller's wait ended.
+  // Polls until the lock's key is absent, and keeps polling while the cluster is unavailable.
+  // Returns false if the wait time is over first, or if `keep_waiting` returns false.
   Result<bool> AwaitAbsence() {
     Random random(DrawClientNumber());
     while (TimeLeft() > Duration::zero() && (!options_.keep_waiting || options_.keep_waiting())) {
@@ -87,7 +87,8 @@ class Acquisition {
     return false;
   }
 
-  // Whether the lock's key is absent. Uses a read: even a failed conditional put costs a log entry.
+  // Returns whether the lock's key is absent. It reads the key instead of retrying the conditional
+  // put, because even a put whose condition fails adds an entry to the Raft log.
   Result<bool> IsAbsent() {
     if (!may_be_own_) {
       const auto exists = client_.Exists(lease_.key, {.timeout = CallTimeout()});
@@ -108,7 +109,8 @@ class Acquisition {
 
   [[nodiscard]] Duration TimeLeft() const { return options_.wait - (TimeSinceBoot() - began_); }
 
-  // The timeout of one call, so it cannot run far past the lock's wait time. nullopt: the default.
+  // Returns a timeout that keeps one call from running far past the end of the wait for the lock.
+  // nullopt means the client's default timeout.
   [[nodiscard]] std::optional<Duration> CallTimeout() const {
     constexpr Duration kShortest = std::chrono::seconds(1);
     if (options_.wait < kShortest) return std::nullopt;

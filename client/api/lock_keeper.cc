@@ -14,7 +14,8 @@ namespace {
 
 constexpr Duration kRenewalPause = std::chrono::milliseconds(50);
 
-// Waits use a different clock than leases do, so a waiter rechecks the lease at least this often.
+// The clock of leases keeps running while the machine is suspended, but the clock of timed waits
+// may not. So a waiting thread rechecks the lease at least this often.
 constexpr Duration kLongestNap = std::chrono::milliseconds(250);
 
 std::optional<RequestId> IdToRepeat(const Error& error) {
@@ -64,7 +65,8 @@ Result<bool> LockKeeper::Release() {
   thread_.join();
   if (!was_held) return false;
 
-  // Deletes the key if it has our value. A cancelled renewal may have changed its version.
+  // The deletion is conditional on the key's value rather than its version, because a renewal that
+  // was just cancelled may have changed the version.
   const Duration ttl = lease_.ttl;
   const Duration timeout =
       core_->timeout() == Duration::zero() ? ttl : std::min(core_->timeout(), ttl);
@@ -100,7 +102,7 @@ std::optional<std::string> LockKeeper::Renew() {
   for (Duration pause{}; !AwaitLoss(pause); pause = kRenewalPause) {
     const Duration now = TimeSinceBoot();
     if (!options.request_id) sent_at = now;
-    // A hanging renewal times out when the lease runs out. At least 1 ns: zero means no timeout.
+    // The renewal times out when the lease runs out. The minimum is 1 ns, as 0 means no timeout.
     options.timeout = std::max(lease_.valid_until() - now, Duration(1));
     const auto touched =
         core_->Execute<TouchAnswer>(Op::Touch(lease_.key, options), released_.get_token());

@@ -22,7 +22,7 @@
 
 namespace kvd::client {
 
-// The key that represents a held lock, in the state in which its holder last wrote it.
+// A held lock: the key that represents it in the store, as the holder last wrote that key.
 struct Lease {
   std::string key;
   std::string value;  // The value of the lock's key, which is unique to this holder.

@@ -1,5 +1,3 @@
-// The key operations (Get, Put, ...) of Client and Pipeline. Each builds an Op for Core to send.
-
 #include <future>
 #include <utility>
 

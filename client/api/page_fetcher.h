@@ -23,7 +23,6 @@ namespace kvd::client {
 
 class PageFetcher {
  public:
-  // The position at which a scan continues.
   struct Cursor {
     std::optional<PartitionId> partition;
     std::string after;
@@ -44,8 +43,8 @@ class PageFetcher {
   // Adds a scan, which begins with the next Take().
   void Add(Cursor cursor);
 
-  // Waits for a page of any scan; nullopt: all have ended. The Take() after an error asks for the
-  // same page again.
+  // Waits for the next page of any scan. Returns nullopt once all scans have ended. If fetching a
+  // page failed, the next Take() requests that page again.
   std::optional<Fetched> Take() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:

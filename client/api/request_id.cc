@@ -7,7 +7,6 @@
 namespace kvd::client {
 namespace {
 
-// Returns nullopt unless `text` consists of digits only.
 std::optional<uint64_t> ParseNumber(std::string_view text, int base) {
   uint64_t value = 0;
   const char* end = text.data() + text.size();

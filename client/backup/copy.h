@@ -20,16 +20,18 @@ class Source {
  public:
   virtual ~Source() = default;
 
-  // Starts to read a new snapshot of the partition. Pages omit values with a version <= `known`.
+  // Starts to read a new snapshot of the partition. Keys with a version <= `known` are listed
+  // without their values, because an earlier backup has those.
   virtual void Begin(uint32_t partition, Index known) = 0;
 
-  // Returns the next page; nullopt at the end. kAborted: the snapshot is lost; call Begin() again.
+  // Returns the next page, or nullopt at the end. Fails with kAborted if the node no longer has the
+  // snapshot; then start over with Begin().
   [[nodiscard]] virtual StatusOr<std::optional<client::PartitionPage>> NextPage() = 0;
 
   [[nodiscard]] virtual UnixMillis Now() const = 0;
 };
 
-// Size thresholds in bytes. A piece is closed after the entry with which it reaches one of them.
+// Size limits of pieces, in bytes. A piece ends with the entry that makes it reach a limit.
 struct PieceSizes {
   uint64_t values = uint64_t{4} << 20U;
   uint64_t key_list = uint64_t{1} << 20U;
@@ -42,7 +44,7 @@ struct Base {
   std::function<StatusOr<KeyList>(const Digest&)> read_key_list{};
 };
 
-// Receives each piece of values before the key list that refers to it.
+// Receives the pieces to store. A piece of values comes before any key list that refers to it.
 using PieceSink = std::function<Status(const Piece&)>;
 
 // Copies the partition into `sink`, without retrying. Fails with kAborted if the node's snapshot is

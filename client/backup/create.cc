@@ -11,11 +11,12 @@ namespace {
 
 constexpr UnixMillis kCheckpointEveryMillis = 1000;
 
-// This many partitions are copied before the space for the others is estimated.
+// The disk space that a backup needs is estimated after this many partitions have been copied.
 constexpr uint32_t kSampledPartitions = 4;
 
-// Each backup adds small pieces. A partition with more pieces per key list than this is copied in
-// full again. The limit varies by partition, so that not all of them reach it in the same backup.
+// Each incremental backup spreads a partition's values over more small pieces. Above this many
+// pieces per key list, the partition is copied in full again. The limit varies by partition, so
+// that not all partitions are copied in full by the same backup.
 size_t MaxPiecesPerKeyList(uint32_t partition) {
   return 48 + partition % 48;
 }
@@ -46,7 +47,9 @@ class Creation {
 
  private:
   Status FindBases() {
-    // Reuse values from the backup written last, even if the cluster has reused log indexes since.
+    // Reuse values from the backup with the highest number, which was written last. Sorting by log
+    // index would pick another one if the cluster has since been started from old copies of its
+    // data.
     std::vector<ManifestId> backups = folder_.backups();
     std::ranges::stable_sort(backups, {}, &ManifestId::number);
     for (const ManifestId& id : backups) KVD_RETURN_IF_ERROR(Consider(id, latest_));
@@ -127,7 +130,8 @@ class Creation {
     return seen.size();
   }
 
-  // Removes the new manifest if it lacks a file, as after a concurrent prune without working locks.
+  // Removes the new manifest if a file that it refers to is missing. That can happen if file locks
+  // do not work and a prune ran at the same time.
   Status ConfirmOrWithdraw(const ManifestId& id) {
     Status whole = CheckFilesExist(id);
     if (whole.ok()) return whole;

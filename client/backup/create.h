@@ -1,6 +1,6 @@
 // Adds a backup to a folder. Every run lists all keys anew, so its backup has every write that was
-// acknowledged before this run. Unchanged values are not stored again if an intact piece of the
-// latest backup of the same cluster and prefix, or of an interrupted run, already has them.
+// acknowledged before this run. An unchanged value is not stored again if the folder has an intact
+// copy, from the latest backup of the same cluster and prefix or from an interrupted run.
 //
 // Threading: confined to one thread.
 #pragma once

@@ -30,7 +30,6 @@ constexpr std::string_view kPinSuffix = ".pinned";
 constexpr uint64_t kMinFreeBytes = uint64_t{1} << 20U;
 constexpr uint64_t kMaxReserveBytes = uint64_t{1} << 30U;
 
-// Returns 7 for "000007-20300131T020000Z", and 0 for a name of another form.
 uint64_t NumberOf(std::string_view name) {
   if (name.find_first_not_of("0123456789-TZ") != std::string_view::npos) return 0;
   if (!name.ends_with('Z')) return 0;
@@ -169,7 +168,8 @@ Status Folder::Lock(Access access) {
                           "copy the folder with cp -rL, and use the copy");
   }
   Status opened = reader_lock_.Open(pieces, O_RDONLY | O_DIRECTORY);
-  if (opened.code() == StatusCode::kNotFound) return OkStatus();  // Some tools skip empty folders.
+  // The subfolder may be missing, because some copying tools skip empty folders.
+  if (opened.code() == StatusCode::kNotFound) return OkStatus();
   if (!opened.ok()) return opened;
   return reader_lock_.Lock(access == Access::kPrune ? Mode::kExclusive : Mode::kShared);
 }
@@ -205,7 +205,8 @@ Status Folder::FindManifests(Access access) {
                   Quoted(names.front())));
 }
 
-// Records `name` if it is a regular backup or checkpoint name. `all`: the folder's names, sorted.
+// If `name` has the form that kvctl gives to a backup or checkpoint, adds it to the matching list
+// and returns true. `all` holds the sorted names of all files in the folder.
 bool Folder::AddIfWellNamed(const std::string& name, const std::vector<std::string>& all) {
   const std::string stem = name.substr(0, name.rfind('.'));
   if (name.ends_with(kCheckpointSuffix) && DigestFromHex(stem)) {
@@ -218,12 +219,13 @@ bool Folder::AddIfWellNamed(const std::string& name, const std::vector<std::stri
   return true;
 }
 
-// Whether file `name` is a renamed manifest. If it is unreadable, a prune fails: it must know all.
+// Returns whether the file `name` is a manifest that the user renamed. If the file cannot be
+// opened, a prune fails, because it might otherwise remove pieces that this manifest needs.
 StatusOr<bool> Folder::IsRenamedManifest(const std::string& name, Access access) const {
   std::error_code ignored;
   const std::string path = PathOfFile(name);
   if (name == kTemporaryFile || !fs::is_regular_file(path, ignored)) return false;
-  // A link such as "latest" is a second name of a backup, and does not pin the backup.
+  // A symbolic link within the folder, such as "latest", is only an alias, not a renamed backup.
   const fs::path target = fs::read_symlink(path, ignored);
   const fs::path folder_of_target = (fs::path(path_) / target).parent_path();
   if (!target.empty() && fs::equivalent(folder_of_target, path_, ignored)) return false;
@@ -236,7 +238,7 @@ StatusOr<bool> Folder::IsRenamedManifest(const std::string& name, Access access)
     // In a folder with backups, any file with the manifest suffix counts, even if it is damaged.
     return head.starts_with(kMagic) || (name.ends_with(kBackupSuffix) && !backups_.empty());
   }
-  // A hidden file counts only if it is a complete manifest: copying tools hide their partial files.
+  // A hidden file may be an unfinished copy, so it counts only if it is a complete manifest.
   return head.starts_with(kMagic) && ReadManifest({.name = name, .has_suffix = false}).ok();
 }
 

@@ -1,8 +1,8 @@
-// A folder of backups: its names, its locks, and the order in which its files become durable.
+// A folder of backups: its file names, its locks, and the order in which its files become durable.
 //
-// Every path is made of a digest or a name in the folder, and no link within the folder is
-// followed. Damaged content therefore never leads outside. A manifest counts under any name, and
-// other files are left alone. What root creates belongs to the owner of the folder.
+// Paths are built only from digests and from the folder's own file names, so a damaged file cannot
+// point outside the folder. A manifest (the index file of one backup) is recognized under any name.
+// Other files are left alone. Files that root creates are given to the owner of the folder.
 //
 // Errors name the file. Their codes, here and in the rest of the module:
 //   kDataLoss            a file is damaged or missing
@@ -33,7 +33,7 @@ struct ManifestId {
   std::string name{};
   bool is_checkpoint = false;
   bool is_pinned = false;  // A prune keeps the backup: it has a pin file, or was renamed.
-  bool has_suffix = true;  // The file is `name` plus the usual suffix. False: just `name`.
+  bool has_suffix = true;  // False if the file name is just `name`, without the usual suffix.
 
   // Returns 7 for "000007-20300131T020000Z", and 0 for a renamed manifest.
   [[nodiscard]] uint64_t number() const;
@@ -50,14 +50,17 @@ struct Backup {
 class Folder {
  public:
   enum class Access : uint8_t {
-    kRead,    // For reading. Cannot run concurrently with kPrune.
-    kCreate,  // For adding a backup; sets up an absent or empty folder. Excludes kCreate, kPrune.
-    kPrune,   // For removing or pinning backups. Cannot run concurrently with any other access.
+    kRead,  // For reading. Cannot run concurrently with kPrune.
+    // For adding a backup. Sets up the folder if it is absent or empty. Cannot run concurrently
+    // with kPrune or another kCreate.
+    kCreate,
+    kPrune,  // For removing or pinning backups. Cannot run concurrently with any other access.
   };
 
   explicit Folder(std::string path) : path_(std::move(path)) {}
 
-  // Locks the folder and lists it. Call once, first. Needs a complete backup, except for kCreate.
+  // Locks the folder and lists its manifests. Call it once, before any other method. Unless
+  // `access` is kCreate, it fails if the folder has no complete backup.
   [[nodiscard]] Status Open(Access access);
 
   [[nodiscard]] const std::string& path() const { return path_; }
@@ -79,7 +82,7 @@ class Folder {
   // REQUIRES: the folder is open for kPrune; the backup was not renamed.
   [[nodiscard]] Status SetPinned(const ManifestId& id, bool pinned);
 
-  // Fails with kUnavailable if a backup was added since Open(), which means that file locks fail.
+  // Fails with kUnavailable if a backup was added since Open(), i.e. if file locks do not work.
   [[nodiscard]] Status CheckNoNewBackup() const;
 
   [[nodiscard]] StatusOr<std::vector<Digest>> ListPieces() const;
@@ -92,11 +95,11 @@ class Folder {
   [[nodiscard]] Status WritePiece(const Piece& piece);
   [[nodiscard]] Status RemovePiece(const Digest& digest);
 
-  // Bytes of the pieces that this object has written and removed.
   [[nodiscard]] uint64_t written_bytes() const { return written_bytes_; }
   [[nodiscard]] uint64_t removed_bytes() const { return removed_bytes_; }
 
-  // Fails if the disk is known to lack `bytes` plus a reserve for pruning and other programs.
+  // Fails if the disk is known to have less free space than `bytes` plus a reserve. The reserve is
+  // left for pruning and for other programs.
   [[nodiscard]] Status RequireSpace(uint64_t bytes) const;
 
  private:

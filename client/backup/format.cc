@@ -31,7 +31,7 @@ StatusOr<ByteReader> Unseal(std::string_view bytes) {
                   format, kFormat));
 }
 
-// Memory use is bounded by the input, whatever the encoded count claims.
+// Decodes a list. Stops at the end of the input, so a corrupt count cannot exhaust the memory.
 template <typename T>
 std::vector<T> TakeList(ByteReader& in, T (*take)(ByteReader&)) {
   std::vector<T> items;

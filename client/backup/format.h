@@ -1,5 +1,5 @@
-// The records of a backup. README.md describes their bytes. Decoders accept any bytes, and fail
-// with Damaged(), or with kUnimplemented for a newer format.
+// The data structures of a backup. README.md describes their encoding. The decoders are safe on any
+// input: they fail with kDataLoss if it is damaged, and with kUnimplemented for a newer format.
 //
 // Pure. Threading: no shared state.
 #pragma once
@@ -23,7 +23,8 @@ inline constexpr std::string_view kMagic = "KVDBACK\n";  // The first bytes of e
 inline constexpr uint32_t kFormat = 1;
 inline constexpr size_t kMaxManifestBytes = size_t{256} << 20U;
 
-// Identifies backups of one cluster and key prefix. Only these share values or replace each other.
+// A series is all backups of one cluster and key prefix. Backups share stored values, and make
+// older backups obsolete, only within their series.
 struct Series {
   Uuid cluster_id{};
   std::string prefix{};
@@ -54,7 +55,8 @@ struct Manifest {
   [[nodiscard]] uint64_t bytes() const;
   [[nodiscard]] Index highest_index() const;
 
-  // The sum of all partitions' log indexes. Orders a series' backups regardless of name and clock.
+  // The sum of all partitions' log indexes. It grows as the cluster is written to, so it orders the
+  // backups of one series without relying on their names or on a clock.
   [[nodiscard]] absl::uint128 progress() const;
 };
 

@@ -18,14 +18,15 @@ Status NameOne(const Folder& folder, std::string_view why) {
                                 folder.path(), why));
 }
 
-// Whether `other` may be the later backup, going by name only: for a manifest that is unreadable.
+// Guesses from the names alone whether `other`, whose manifest is unreadable, is the later backup.
 bool MayBeLaterByName(const ManifestId& other, const ManifestId& latest) {
   const auto time_in = [](const ManifestId& id) { return id.name.substr(id.name.find('-') + 1); };
   return other.is_renamed() || latest.is_renamed() || time_in(other) > time_in(latest);
 }
 
 Status CheckIsLatest(const Folder& folder, const Backup& latest) {
-  // A user who removed a manifest's suffix may have meant to keep the backup, or to exclude it.
+  // The user has removed the suffix from the manifest's file name. That may be meant to keep the
+  // backup or to exclude it, so the user has to choose a backup explicitly.
   if (!latest.id.has_suffix) {
     return NameOne(folder, "has its latest backup under the name " + Quoted(latest.id.name));
   }

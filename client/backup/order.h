@@ -1,8 +1,8 @@
-// Orders backups by the log indexes in their manifests. Backup numbers are unreliable, because a
-// mirror may hold backups of two folders, and so is the clock of the machine that made them.
+// Orders backups by the Raft log indexes in their manifests. The numbers in their names are
+// unreliable, because backups of two folders may be copied into one. Clocks are unreliable too.
 //
-// One exception: a cluster that was started from old copies of its data directories reuses indexes.
-// Its backups then look older than they are, although their numbers and times are later.
+// This order is wrong in one case: a cluster that was started from old copies of its data
+// directories reuses log indexes. Its new backups then sort as older than they are.
 //
 // Threading: confined to one thread.
 #pragma once
@@ -19,7 +19,8 @@ namespace kvd::backup {
 // Sorts by number, and then within each series by Manifest::progress().
 void SortBackups(const Folder& folder, std::vector<ManifestId>& ids);
 
-// Whether `other` may be later than `latest` despite lower indexes: its number and time are later.
+// Returns whether `other` has both a higher number and a later start time than `latest`. If so, it
+// may be the newer backup even though its log indexes are lower.
 [[nodiscard]] bool MayBeLater(const Backup& other, const Backup& latest);
 
 // Returns the named backup, or else the latest. Without a name it fails if the folder has several

@@ -12,7 +12,7 @@
 namespace kvd::backup {
 namespace {
 
-constexpr int kZstdLevel = 1;  // A backup often shares its processors with a node.
+constexpr int kZstdLevel = 1;  // Fast, because a backup often shares its CPUs with a kvd node.
 
 }  // namespace
 
@@ -44,7 +44,8 @@ std::string Compress(std::string_view content) {
   return bytes;
 }
 
-// Compressing and hashing each take up to 1 ms per MB. The yields let a node on this machine run.
+// Compressing and hashing each take up to 1 ms per MB. The thread yields between the steps, so that
+// it does not delay a kvd node on the same machine.
 Piece Pack(std::string_view content) {
   std::this_thread::yield();
   Piece piece{.bytes = Compress(content)};

@@ -15,13 +15,11 @@ namespace kvd::backup {
 // The maximum size of a piece, both before and after compression.
 inline constexpr size_t kMaxPieceBytes = size_t{16} << 20U;
 
-// The raw bytes of a SHA-256 hash.
 using Digest = std::string;
 inline constexpr size_t kDigestBytes = 32;
 
 [[nodiscard]] Digest DigestOf(std::string_view bytes);
 
-// Convert a digest to and from lower-case hex digits.
 [[nodiscard]] std::string DigestToHex(const Digest& digest);
 [[nodiscard]] std::optional<Digest> DigestFromHex(const std::string& hex);
 

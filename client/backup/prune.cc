@@ -22,8 +22,9 @@ constexpr UnixMillis kCheckpointLifeMillis = UnixMillis{7} * 24 * 3600 * 1000;
 // A piece is rewritten only if that drops this many unused bytes. Less would free no disk block.
 constexpr uint64_t kMinDeadBytes = 4096;
 
-// If file locks do not work, a backup may finish during a prune. So a backup checks its pieces
-// after writing its manifest, and a prune checks for new manifests every this many removals.
+// If file locks do not work, a prune may remove pieces that a concurrent backup needs. To detect
+// this, a backup checks its pieces after writing its manifest, and a prune looks for new manifests
+// each time it has removed this many pieces.
 constexpr uint64_t kRemovalsPerLook = 16;
 
 // Which values of a piece are still referenced by a key.
@@ -56,7 +57,7 @@ Status RefuseToPrune(const Status& damage, const std::string& manifests) {
                                 Message(damage), manifests));
 }
 
-// Decides which backups of one series to keep. Keeps() must see the latest backup first.
+// Decides which backups of one series to keep. Call Keeps() for each backup, newest first.
 class SeriesRetention {
  public:
   SeriesRetention(const Retention& keep, Backup latest) : keep_(keep), latest_(std::move(latest)) {}
@@ -208,7 +209,8 @@ class Pruner {
     return OkStatus();
   }
 
-  // Rewrites mostly unreferenced pieces. Unreferenced values become empty, so no slot number moves.
+  // Rewrites the pieces in which most bytes belong to values that no key refers to any more. Those
+  // values are replaced by empty strings, so that the other values keep their positions.
   StatusOr<std::map<Digest, ValuePiece>> RewriteValues(const std::set<Digest>& lists) {
     std::map<Digest, Liveness> pieces;
     for (const Digest& digest : lists) {

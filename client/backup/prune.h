@@ -18,8 +18,9 @@ namespace kvd::backup {
 struct Retention {
   uint64_t count = 1;  // Keep this many latest backups.
 
-  // Also keep backups that began within this time before the latest one, or before `now` if that is
-  // earlier. Backups thus do not age out when no new ones are made, or when one clock is wrong.
+  // Also keep backups that began at most this long before the latest backup, or before `now` if
+  // that is earlier. Counting from the latest backup keeps old ones when no new ones are made.
+  // Taking the earlier of the two times guards against one clock that is ahead.
   std::chrono::milliseconds within{};
   UnixMillis now = 0;
 };

@@ -59,7 +59,6 @@ class PartitionCheck {
                                                       const Piece& piece,
                                                       std::vector<std::string>& values);
 
-// Like RecordsOf(), but reads the piece from the folder.
 [[nodiscard]] StatusOr<std::vector<Record>> ReadRecords(const Folder& folder, const KeyList& list,
                                                         uint32_t number,
                                                         std::vector<std::string>& values);

@@ -25,14 +25,16 @@ constexpr uint64_t kFirstBlocks = 256;
 constexpr size_t kLargeBlockBytes = 64 * kBlockBytes;
 constexpr uint64_t kBlocksPerSample = 17;
 
-// The node's usable disk space. Its reserve is not reported, so about the smallest one is assumed.
+// Returns the free disk space that a restore can use. A node keeps some space in reserve but does
+// not report how much, so this subtracts roughly the smallest reserve that it may have.
 uint64_t FreeSpaceOf(const client::NodeLoad& load) {
   const uint64_t kept =
       std::clamp(load.disk_capacity_bytes / 16, kLeastKeptFree, 8 * kLeastKeptFree);
   return load.disk_full ? 0 : std::max(load.disk_free_bytes, kept) - kept;
 }
 
-// Finds a node too small for the data. Its keys count as restored: a restore may have been cut off.
+// Finds a node whose disk is too small for its share of the data. Keys that the node already has
+// are assumed to come from an interrupted run of this restore, so they need no further space.
 std::optional<Misfit> FindSmallNode(uint64_t keys, uint64_t bytes,
                                     const client::ClusterStatus& target) {
   if (keys == 0 || target.partitions == 0) return std::nullopt;

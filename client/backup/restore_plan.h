@@ -15,8 +15,8 @@
 
 namespace kvd::backup {
 
-// Estimates the minimum disk space that records take on a node. Nodes compress small blocks, which
-// can gain far less than compressing an entire piece. So this compresses a sample of such blocks.
+// Estimates the minimum disk space that records take on a node, by compressing a sample of small
+// blocks as a node would. The large pieces of a backup may compress far better than that.
 class SizeSampler {
  public:
   // Adds a record, and returns the number of bytes by which the estimate grows.
@@ -42,8 +42,9 @@ struct RestorePlan {
                           UnixMillis now);
 };
 
-// Returns a cluster.first_index setting above all versions of the backed-up cluster, even later
-// ones. It grows with time, so a second cluster restored from one backup starts above the first.
+// Returns the cluster.first_index setting for a cluster to restore into. It is above every key
+// version of the original cluster, even those written after the backup. It also grows with time, so
+// if one backup is restored twice, the second cluster's versions start above the first one's.
 [[nodiscard]] Index FirstIndexFor(const Manifest& manifest, UnixMillis now);
 
 struct Misfit {

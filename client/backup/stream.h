@@ -1,5 +1,6 @@
-// A backup as a byte stream, for pipes. A reader needs one pass and no file. The writer buffers
-// each partition until it is complete: its snapshot may be lost, and piped bytes cannot be undone.
+// Writes and reads a backup as one byte stream, for pipes. Reading takes one pass and no temporary
+// file. The writer buffers each partition until it is complete, because the copy has to start over
+// if the node loses its snapshot, and bytes that were written to a pipe cannot be taken back.
 //
 // Threading: confined to one thread.
 #pragma once

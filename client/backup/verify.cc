@@ -72,7 +72,8 @@ class Verifier {
     }
   }
 
-  // Records that the current backup needs the file. An earlier fault of the file is kept.
+  // Records the result of checking a file. If the file is faulty, keeps its first error and adds
+  // the current backup to those that the fault affects.
   void Note(const std::string& path, const Status& status) {
     if (seen_.insert(path).second) {
       ++result_.files;

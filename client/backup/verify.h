@@ -1,5 +1,5 @@
-// Checks the files of a folder, and goes on after a bad one. The latest backup is checked as a
-// restore reads it. For the others, a piece of values that was already checked is not read again.
+// Checks the files of a backup folder, and continues past damaged ones. The latest backup is read
+// in full, as in a restore. For older backups, pieces of values that were already read are skipped.
 //
 // Threading: confined to one thread.
 #pragma once
@@ -33,7 +33,6 @@ struct Verified {
                                                const std::vector<ManifestId>& ids,
                                                const Progress& progress);
 
-// Checks all backups, checkpoints and unused pieces.
 [[nodiscard]] StatusOr<Verified> VerifyFolder(const Folder& folder, const Progress& progress);
 
 }  // namespace kvd::backup

@@ -19,7 +19,7 @@ std::optional<Duration> StaleBy(const v1::GetResponse& response) {
 template <typename Message>
 std::optional<Expires> ExpiresOf(const Message& message) {
   if (!message.has_expires_at_ms()) return std::nullopt;
-  constexpr auto kMost = static_cast<uint64_t>(2 * kMaxTtl.count());  // Fits a Duration.
+  constexpr auto kMost = static_cast<uint64_t>(2 * kMaxTtl.count());  // Avoids an overflow.
   return Expires{.in = std::chrono::milliseconds(std::min(message.expires_in_ms(), kMost)),
                  .at = message.expires_at_ms()};
 }

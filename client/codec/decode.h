@@ -14,7 +14,7 @@
 
 namespace kvd::client {
 
-// A node's response. It refers to the sender's buffers, and is valid only until it is decoded.
+// A node's response. It points into its creator's buffers, and is valid only until it is decoded.
 struct Response {
   v1::PipelineResponse::Answer& message;
   const std::string& endpoint;

@@ -138,7 +138,6 @@ v1::KeyWrite::Touch::IfEnd IfEndToProto(IfEnd if_end) {
   return v1::KeyWrite::Touch::IF_END_UNSPECIFIED;
 }
 
-// Adds the conditions and the expiry to a write whose action is already set.
 template <typename Terms>
 Result<v1::KeyWrite> WithTerms(v1::KeyWrite write, const Terms& terms) {
   if (auto bad = BadExpiry(terms.expiry, write)) return *std::move(bad);
@@ -314,7 +313,8 @@ const std::string& Op::key() const {
   if (request->has_increment()) return request->increment().key();
   if (request->has_batch()) return request->batch().items(0).key();
   if (request->has_write()) return request->write().key();
-  // Any node serves a scan. This key spreads scans, and sends one within a key tag to its owner.
+  // Any node can serve a scan. Routing by this key spreads scans over the nodes. If the scanned
+  // keys share a {tag}, and thus a partition, it also sends the scan to that partition's owner.
   return request->scan().start().empty() ? request->scan().prefix() : request->scan().start();
 }
 

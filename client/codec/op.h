@@ -1,8 +1,9 @@
 // One operation on keys, validated and encoded, for either a unary call or a stream.
 //
-// Nodes of earlier releases ignore unknown fields. A write with expiry or a condition other than
-// if_version is therefore sent as a KeyWrite, which they refuse. All other writes use the messages
-// that every release understands. Only this file knows the difference.
+// Nodes of earlier releases would silently ignore an expiry, or a condition other than if_version,
+// as an unknown field. A write that has one is therefore sent as a KeyWrite message, which those
+// nodes refuse. All other writes use the messages that every release understands. Only this file
+// knows the difference.
 //
 // Pure. Threading: no shared state.
 #pragma once
@@ -30,7 +31,7 @@ struct Op {
   static Result<Op> Batch(const std::vector<BatchItem>& items, const RepeatOptions& options);
   static Result<Op> Scan(const KeyRange& range, const ScanOptions& options);
 
-  // Builds a write of one key in KeyWrite form. `write` has only its action (such as delete) set.
+  // Builds a write of one key as a KeyWrite. In `write`, set only the action, such as delete.
   static Result<Op> Write(std::string_view key, v1::KeyWrite write, const WriteOptions& options);
 
   [[nodiscard]] bool scans() const { return request->has_scan(); }
@@ -39,7 +40,7 @@ struct Op {
   // The key that decides where the operation is sent.
   [[nodiscard]] const std::string& key() const;
 
-  // Sets the request id of a write. REQUIRES: writes(), and no earlier attempt uses `request`.
+  // Sets the request id. REQUIRES: writes(), and no earlier attempt is still using `request`.
   void SetId(const RequestId& id) const;
 
   RepeatOptions options;

@@ -68,11 +68,10 @@ Details Unpack(const grpc::Status& status) {
   return details;
 }
 
-// Builds the Error for a gRPC status that carries a kvd node's ErrorInfo.
 Error FromInfo(const grpc::Status& status, const Details& details) {
   Error error;
   error.kind = ErrorKind::kRefused;
-  // An unknown reason from a newer node also guarantees that nothing was applied.
+  // If a newer node sends a reason that this client does not know, still nothing was applied.
   error.reason = ParseReason(details.info->reason()).value_or(Reason::kInternal);
   error.message = status.error_message();
   if (error.message.empty()) error.message = "refused: " + details.info->reason();

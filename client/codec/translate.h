@@ -26,11 +26,12 @@ struct SentCall {
 // REQUIRES: `status` is not OK.
 [[nodiscard]] Error Translate(const grpc::Status& status, const SentCall& call);
 
-// As Translate(), for a pipeline operation. The code OK, or an invalid one, counts as UNKNOWN.
+// Like Translate(), for the status with which a node refused one operation on a pipeline stream. If
+// the status code is OK or invalid, it is treated as UNKNOWN.
 [[nodiscard]] Error TranslateRefusal(const google::rpc::Status& refusal, const SentCall& call);
 
-// For calls that earlier releases lack: turns the error for UNIMPLEMENTED into a refusal with
-// NODE_TOO_OLD. Returns any other error unchanged.
+// Use after an RPC that nodes of earlier releases do not have. Turns the error for gRPC's
+// UNIMPLEMENTED into a NODE_TOO_OLD refusal, and returns any other error unchanged.
 [[nodiscard]] Error ExplainUnimplemented(Error error);
 
 }  // namespace kvd::client

@@ -1,5 +1,5 @@
-// The progress of a scan that reads partition by partition, and its text form. Partitions start in
-// order and kAtOnce at a time, so the text is short however many partitions there are.
+// The progress of a scan that reads partition by partition, which can be saved as text. Partitions
+// are started in order, and at most kAtOnce are in progress, so the text always stays short.
 //
 // Pure. Threading: no shared state.
 #pragma once
@@ -27,7 +27,8 @@ class WalkPosition {
   [[nodiscard]] std::optional<WalkPosition> Parse(std::string_view text) const;
   [[nodiscard]] std::string ToString() const;
 
-  // Records a page's token `next`. If it ends the partition, returns the next partition to start.
+  // Records that a page was read; `next` is its continuation token. An empty token ends the
+  // partition. In that case, returns the partition to start next, if one is left.
   std::optional<PartitionId> OnPage(PartitionId partition, const std::string& next);
 
   // The partitions in progress, each with the token for its next page.
@@ -39,7 +40,8 @@ class WalkPosition {
  private:
   std::optional<PartitionId> Begin();
 
-  std::string identity_;  // The encoded constructor arguments; part of ToString()'s checksum.
+  // The encoded constructor arguments. ToString() checksums them, so Parse() rejects other scans.
+  std::string identity_;
   PartitionId first_;
   uint32_t partitions_;
   uint32_t begun_ = 0;

@@ -32,7 +32,8 @@ class Attempts {
   [[nodiscard]] const RequestId& id() const { return id_; }
   [[nodiscard]] bool owns_id() const { return options_.writes && !options_.sent_before; }
 
-  // The nodes to skip until all others have been tried, by the numbers passed to OnError().
+  // The nodes that this operation skips until all others have been tried. Each node is identified
+  // by the number that was passed to OnError() as `node`.
   [[nodiscard]] std::set<size_t>& passed_over() { return passed_over_; }
 
   // How long the next attempt may take; zero: no limit.
@@ -43,14 +44,16 @@ class Attempts {
   // Returns the retry state, which is created on first use: most operations succeed at once.
   [[nodiscard]] Retry& retry();
 
-  // Sets id().base (see bases.h). REQUIRES: owns_id(), and no attempt can have been applied.
+  // Sets id().base, the lower bound on when the write was first sent (see bases.h).
+  // REQUIRES: owns_id(), and it is certain that no attempt of the write was applied.
   void ChooseBase(std::string_view key) { id_.base = names_.bases.Of(key); }
 
-  // Records a failed attempt. If it returns kNewBase, id().base is what the node suggested, or 0.
+  // Records a failed attempt and returns what to do next. If that is kNewBase, id().base now holds
+  // the base that the refusing node suggested, or 0 if it suggested none.
   [[nodiscard]] Retry::Step OnError(const Error& error, size_t node, Deadline now);
 
-  // Call when no node is left to try. Returns whether to try all again after Retry::Pause().
-  // `may_connect`: a connection has succeeded before, or is still being opened.
+  // Call when no node is left to try. Returns whether to try all nodes again after Retry::Pause().
+  // Pass true for `may_connect` if the client has connected before, or is connecting right now.
   [[nodiscard]] bool OnUnreachable(const Error& error, bool may_connect);
 
   // Call exactly one of these two to end the operation. GiveUp() REQUIRES: an attempt has failed.

@@ -1,9 +1,10 @@
-// Chooses RequestId::base for a new write: a timestamp or log index from before its first attempt.
-// With it, a node can tell a new write from the retry of one whose request id it has forgotten.
+// Chooses RequestId::base for a new write. The base is a timestamp or log index from before the
+// write's first attempt. Nodes forget old request ids, and the base tells a node whether a write
+// with an unknown id is certainly new, or may be the retry of a forgotten write.
 //
-// Nodes issue a timestamp as a base that is valid for every key and refreshed periodically. Below
-// feature level 5, or after that base was refused, a write uses the highest known log index of its
-// partition instead, learned from the ring and from responses.
+// Normally the base is a timestamp that the client fetches from a node periodically, and that is
+// valid for every key. Clusters below feature level 5 issue none. There, and after a timestamp was
+// refused, a write uses the highest log index of its partition seen in the ring or in responses.
 //
 // Threading: thread-safe, by one lock held for a few instructions.
 #pragma once

@@ -21,7 +21,6 @@ using SteadyClock = std::chrono::steady_clock;
 
 }  // namespace
 
-// One operation with all its attempts.
 class Caller::Operation {
  public:
   Operation(Caller& caller, const Plan& plan, const Send& send)
@@ -83,8 +82,8 @@ class Caller::Operation {
     return OnError(at, Translate(status, {plan_.writes, at->name}));
   }
 
-  // Sets RequestId::base (see bases.h), which is safe only while no attempt can have been applied.
-  // Returns an error if the node was asked for a base and did not respond.
+  // Sets the RequestId::base (see bases.h) of a write that has none, unless an earlier attempt may
+  // have been applied. Returns an error if the node was asked for a base and did not respond.
   std::optional<Error> ChooseBase(const Connection& at) {
     if (!attempts_.owns_id() || attempts_.id().base != 0 || retry_.is_unanswered())
       return std::nullopt;
@@ -110,14 +109,15 @@ class Caller::Operation {
     if (step == Retry::Step::kHere && !Sleep(retry_.Pause())) return attempts_.GiveUp();
     if (step == Retry::Step::kNewBase && FindBase(*at) == old_base)
       passed_over_.insert(at->endpoint);
-    // An idle connection breaks unnoticed when its node restarts, so the node gets one more
-    // attempt.
+    // A broken connection may only mean that the node restarted while the connection was idle. So
+    // the first time that this happens, the same node is tried again.
     const bool broke = step == Retry::Step::kElsewhere && !error.reason && !error.timed_out;
     if (broke && broke_once_.insert(at->endpoint).second) passed_over_.erase(at->endpoint);
     return std::nullopt;
   }
 
-  // The next attempt's deadline. It gets all remaining time only if no later attempt could use it.
+  // Returns the deadline of the next attempt. If no other attempt can follow it, the attempt gets
+  // all the time that the operation has left.
   [[nodiscard]] Deadline TryDeadline() const {
     const Duration limit = caller_.answer_time_.Extend(retry_.TryTimeout());
     const bool last = passed_over_.size() + 1 >= caller_.failover_.size();
@@ -125,7 +125,9 @@ class Caller::Operation {
     return std::min(deadline_, SteadyClock::now() + limit);
   }
 
-  // Replaces a refused base. Fetches the ring, or later writes get refused and fail on failover.
+  // Returns the RequestId::base for the retry after a node refused the old one as too old. Also
+  // fetches the ring if no log index is known for the key. Otherwise later writes would be sent
+  // without a base and be refused, and a write that is retried after a failover would fail.
   Index FindBase(const Connection& at) {
     const bool is_named = attempts_.id().base != 0;
     const bool needs_ring = !is_named || caller_.names_.bases.Of(plan_.key) == 0;
@@ -161,7 +163,8 @@ grpc::Status Caller::FetchIssuedBase(const Connection& at, Deadline deadline,
   const std::stop_callback cancel(stop, [&context] { context.TryCancel(); });
   v1::PingResponse response;
   grpc::Status status = at.cluster->Ping(&context, {}, &response);
-  // A node that has not joined yet issues no RequestId::base, but the next endpoint may issue one.
+  // A node that supports issuing a RequestId::base returns 0 until it has joined a cluster. That 0
+  // is not recorded, because the next endpoint may issue a base.
   const bool waits =
       response.base() == 0 && Includes(response.feature_level(), Feature::kIssuedBase);
   if (status.ok() && !waits) names_.bases.LearnIssued(response.base(), SteadyClock::now());

@@ -1,6 +1,6 @@
-// Sends one request as unary calls, on the caller's thread and to the configured endpoints only. It
-// connects, sends, and retries by the rules of Attempts. A short-lived client thus needs neither a
-// thread nor the ring.
+// Sends a request as unary gRPC calls on the calling thread, and retries it by the rules of the
+// class Attempts. It contacts only the configured endpoints, so a short-lived client needs neither
+// a background thread nor the ring (the map of partitions to nodes).
 //
 // Threading: thread-safe. Run() blocks, and holds no lock while it waits for a node.
 #pragma once

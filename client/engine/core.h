@@ -72,8 +72,8 @@ class Core {
     return Reply<Message>{std::move(response), *std::move(answered)};
   }
 
-  // As Call(), for RPCs that a node also answers before it has joined a cluster, for example with a
-  // new disk. Such a node's response is returned only if no cluster member responds.
+  // Like Call(), for RPCs that a node answers even if it belongs to no cluster yet, for example
+  // after its disk was replaced. Such a response is returned only if no cluster member responds.
   template <typename Stub, typename Request, typename Message, typename IsFounded>
   Result<Reply<Message>> Inquire(Method<Stub, Request, Message> method,
                                  std::optional<Duration> timeout, IsFounded is_founded) {
@@ -107,7 +107,6 @@ class Core {
   Result<Caller::Answered> Send(const Op& op, v1::PipelineResponse::Answer& message,
                                 const std::stop_token& stop);
 
-  // Returns the PipelineCore. The first call creates it and starts its thread.
   PipelineCore& streams();
 
   const PipelineCore::Settings settings_;

@@ -58,7 +58,7 @@ std::shared_ptr<Op::Request> PipelineCore::Operation::Try(uint64_t tag, Deadline
   const Duration limit = attempts.TryTimeout();
   sent_at = now;
   next_at = limit == Duration::zero() ? deadline : std::min(deadline, now + limit);
-  // A stream may still hold the request of the last attempt.
+  // A retry modifies a copy of the request, because a stream may still hold the original.
   if (op.request->tag() != 0) op.request = std::make_shared<Op::Request>(*op.request);
   op.request->set_tag(tag);
   if (deadline != Deadline::max()) op.request->set_timeout_ms(TimeoutMilliseconds(deadline - now));
@@ -179,7 +179,7 @@ void PipelineCore::TellFinished() {
   if (finished.empty()) return;
   for (Told& told : finished) {
     told.operation->finish(told.operation->op, told.result);
-    told.operation.reset();  // Frees memory early, for reuse by the next callback.
+    told.operation.reset();  // Lets the next callback reuse the operation's memory.
   }
   absl::MutexLock lock(&mu_);
   unfinished_ -= finished.size();
@@ -202,7 +202,8 @@ PipelineStream* PipelineCore::Send(uint64_t tag, Operation& operation) {
   return nullptr;
 }
 
-// RequestId::base is fetched with the ring, ahead of need, so that only an idle pipeline waits.
+// The base arrives with the ring, which is fetched again when the base is halfway to expiring. So a
+// write has to wait for a base only if the pipeline is new or has been idle.
 bool PipelineCore::ChooseBase(Operation& operation, PipelineStream& stream, Deadline now) {
   if (!operation.lacks_base) return true;
   const Duration age = names_.bases.AgeAt(now);
@@ -213,7 +214,8 @@ bool PipelineCore::ChooseBase(Operation& operation, PipelineStream& stream, Dead
   return true;
 }
 
-// Holds a write back until OnOpen() or OnRing() calls Send() again, or the wait times out.
+// Holds back a write that has no RequestId::base yet. Send() is called again when the stream opens,
+// when the ring arrives with a base, or when the wait times out.
 PipelineStream* PipelineCore::AwaitBase(uint64_t tag, Operation& operation, PipelineStream& stream,
                                         Deadline now) {
   if (!stream.was_open()) {

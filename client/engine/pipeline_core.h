@@ -36,7 +36,6 @@ class PipelineCore final : public PipelineStreamListener {
 
   PipelineCore(Access access, const Settings& settings);
 
-  // Waits until all submitted operations are finished.
   ~PipelineCore() override;
   PipelineCore(const PipelineCore&) = delete;
   PipelineCore& operator=(const PipelineCore&) = delete;
@@ -60,7 +59,7 @@ class PipelineCore final : public PipelineStreamListener {
           attempts(options, op.options.request_id, names, now),
           next_at(now) {}
 
-    // Begins an attempt, and returns its request, which is not changed any more.
+    // Begins an attempt and returns the request to send. Later attempts do not modify that request.
     [[nodiscard]] std::shared_ptr<Op::Request> Try(uint64_t tag, Deadline now);
 
     Op op;
@@ -100,7 +99,8 @@ class PipelineCore final : public PipelineStreamListener {
   void SendThoseWithoutBase() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnNobody(uint64_t tag, Operation& operation, Deadline now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  // Handles one answer. Returns when its attempt was sent, or Deadline() if that is unknown.
+  // Handles the answer to one operation. Returns the time at which the answered attempt was sent,
+  // or Deadline() if that time is unknown.
   Deadline OnAnswer(PipelineStream& stream, v1::PipelineResponse::Answer& answer)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnError(uint64_t tag, Operation& operation, const Error& error)

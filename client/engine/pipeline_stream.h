@@ -59,7 +59,8 @@ class PipelineStream {
   [[nodiscard]] const std::string& address() const { return address_; }
   [[nodiscard]] size_t number() const { return number_; }
 
-  // A stub on the stream's latest channel. REQUIRES: Open() was called, and is not running.
+  // Returns a stub on the stream's latest channel. REQUIRES: Open() has returned, and no other call
+  // of Open() is in progress.
   [[nodiscard]] v1::Cluster::Stub& cluster() { return *cluster_; }
 
   enum class State { kClosed, kOpening, kOpen, kClosing };
@@ -85,7 +86,8 @@ class PipelineStream {
   struct Call {
     grpc::ClientContext context;
     std::unique_ptr<Stream> stream;
-    // Hold the responses, in turns, so that a response stays valid until the stream's next event.
+    // Reads alternate between the two arenas. A response thus stays valid while the next one is
+    // being read, until the stream's next event.
     std::array<google::protobuf::Arena, 2> arenas;
     size_t reads = 0;
     v1::PipelineResponse* response = nullptr;  // The target of the pending read.
@@ -105,13 +107,14 @@ class PipelineStream {
   const size_t number_;
   grpc::CompletionQueue& queue_;
   PipelineStreamListener& listener_;
-  std::unique_ptr<v1::KV::Stub> kv_;            // Set by Open().
-  std::unique_ptr<v1::Cluster::Stub> cluster_;  // Set by Open().
+  std::unique_ptr<v1::KV::Stub> kv_;
+  std::unique_ptr<v1::Cluster::Stub> cluster_;
   CompletionTag started_{[this](bool ok) { Started(ok); }};
   CompletionTag read_{[this](bool ok) { Read(ok); }};
   CompletionTag written_{[this](bool) { Written(); }};
   CompletionTag finished_{[this](bool) { Finished(); }};
-  std::unique_ptr<Call> call_;  // The current gRPC call. Replaced only while closed or unused.
+  // The current gRPC call. It is replaced only while the stream is closed or using_ is 0.
+  std::unique_ptr<Call> call_;
 
   mutable absl::Mutex mu_;
   State state_ ABSL_GUARDED_BY(mu_) = State::kClosed;

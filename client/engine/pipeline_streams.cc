@@ -87,7 +87,8 @@ PipelineStream* PipelineStreams::Take(const std::string& address,
   return Open(*place, now) ? place->stream.get() : nullptr;
 }
 
-// Opens the stream, resolving the host anew as a node may move. False: lookup failed or is pending.
+// Opens the stream. Looks up the host name each time, because a node's IP address may change.
+// Returns false if the lookup has failed or is still pending.
 bool PipelineStreams::Open(Place& place, Deadline now) {
   place.is_redialled = false;
   const auto found = place.host.Find(now);
@@ -111,7 +112,8 @@ void PipelineStreams::Redial(Place& place) {
   place.stream->Cancel();
 }
 
-// Finds or creates the state for `address`; nullptr if it is invalid or needs unconfigured TLS.
+// Finds or creates the state for `address`. Returns nullptr if the address is invalid, or if
+// plaintext to it is not allowed and TLS is not configured.
 PipelineStreams::Place* PipelineStreams::PlaceAt(const std::string& address) {
   const auto found = places_.find(address);
   if (found != places_.end()) return &found->second;

@@ -66,8 +66,8 @@ class PipelineStreams {
   // Whether a lookup, a connection attempt or the diagnosis of a failed one is in progress.
   [[nodiscard]] bool IsAnyOpening() const;
 
-  // The error that lists why each address is unreachable, in the same form as Client: "no endpoint
-  // answered: 127.0.0.1:7400 connection refused, ...".
+  // Returns an error that lists why each address is unreachable. The message has the same form as
+  // for unary calls: "no endpoint answered: 127.0.0.1:7400 connection refused, ...".
   [[nodiscard]] Error WhyNobody() const;
 
   void FlushAll();

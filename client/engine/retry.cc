@@ -14,7 +14,8 @@ namespace {
 
 constexpr int kMostDoublings = 6;
 
-// Returns "no answer after <timeout>", rounded, as the timeout is often the rest of a longer one.
+// Returns "no answer after <timeout>". The timeout is rounded, because it is often an odd amount of
+// time that was left over from a longer timeout.
 std::string NoAnswer(Duration timeout) {
   const Duration unit =
       timeout < std::chrono::seconds(1) ? Duration(1'000'000) : Duration(100'000'000);
@@ -70,7 +71,7 @@ void Retry::OnUnreachable(const Error& error) {
 bool Retry::MayAskAgain(bool has_connected) const {
   if (!options_.persistent) return false;
   if (!last_) return has_connected;
-  // A cluster that is not founded yet is unlikely to be ready before the request times out.
+  // NODE_JOINING means that the cluster is still forming, which is likely to outlast the timeout.
   const bool joining = last_refusal_ && last_refusal_->reason == Reason::kNodeJoining;
   // Retrying does not help if the endpoint is not a kvd node.
   const bool foreign = last_->kind == ErrorKind::kFault;

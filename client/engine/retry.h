@@ -1,9 +1,9 @@
 // Decides, from the errors of one operation's attempts, whether, where and when to retry. If there
 // is no retry, it builds the final error of the operation.
 //
-// The rule for writes: once an attempt has ended without a definite answer, the write may be
-// applied. Only a definite answer to an attempt under the same request id changes that. A refusal
-// concerns only the refused attempt.
+// Once an attempt of a write has ended without a definite answer, the write's outcome is unknown.
+// Only a definite answer to a retry with the same request id settles it. If a retry is refused, the
+// outcome stays unknown, because the earlier attempt may still have been applied.
 //
 // Pure: it reads no clock. Threading: confined to its caller.
 #pragma once
@@ -49,10 +49,8 @@ class Retry {
 
   Retry(const Options& options, uint64_t seed);
 
-  // Records a failed attempt and returns what to do next.
   [[nodiscard]] Step OnError(const Error& error);
 
-  // Records that no endpoint could be connected to.
   void OnUnreachable(const Error& error);
 
   // Whether to start over after all endpoints have been tried. `has_connected`: the client has
@@ -69,8 +67,8 @@ class Retry {
   // limit.
   [[nodiscard]] Duration TryTimeout() const;
 
-  // The minimum remaining time for another attempt. An attempt that the deadline cuts short would
-  // turn a write that is known to be refused into one with an unknown outcome.
+  // Returns how much time must be left before the deadline to start another attempt. A refused
+  // write is known not to be applied, but a retry that times out would make its outcome unknown.
   [[nodiscard]] Duration LeastTime() const;
 
   // Returns the final error of a failed operation. `request_id` is its id as text, or empty.

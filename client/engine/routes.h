@@ -21,14 +21,13 @@ class Routes {
  public:
   void Learn(const Ring& ring);
 
-  // Records the owner that a response named. False: the known ring has no such node.
+  // Records that `owner` owns the partition. Returns false if the last ring lists no such node.
   bool Learn(PartitionId partition, std::string_view owner);
 
   // The address of the node that owns the key's partition, or nullptr if unknown. Valid until the
   // next Learn().
   [[nodiscard]] const std::string* AddressOf(std::string_view key) const;
 
-  // Whether no ring has been learned yet.
   [[nodiscard]] bool empty() const { return owners_.empty(); }
 
   [[nodiscard]] std::vector<std::string> Addresses() const;

@@ -28,8 +28,9 @@ class WriteIds {
   // Marks a write whose outcome is known, and that will not be sent again.
   void Finish(const RequestId& id) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Marks a write whose outcome is unknown, and that the user may still retry. Later writes get a
-  // new client number, so that they do not declare this write finished.
+  // Marks a write whose outcome is unknown, and that the user may still retry. Each request id
+  // tells the nodes which earlier writes of its client number they may forget. So later writes get
+  // a new client number, and the nodes keep remembering this one.
   void Abandon(const RequestId& id) ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
@@ -37,7 +38,8 @@ class WriteIds {
   absl::Mutex mu_;
   uint64_t client_ ABSL_GUARDED_BY(mu_);
 
-  // The lowest unfinished sequence number, else the next to assign. is_finished_[0] refers to it.
+  // The lowest sequence number whose write is unfinished or not yet begun. is_finished_[i] tells
+  // whether the write with the sequence number first_ + i is finished.
   uint64_t first_ ABSL_GUARDED_BY(mu_) = 1;
   std::deque<bool> is_finished_ ABSL_GUARDED_BY(mu_);
 };

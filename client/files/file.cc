@@ -28,7 +28,8 @@ StatusCode CodeOfErrno(int error) {
   return error == ENOENT ? StatusCode::kNotFound : StatusCode::kUnknown;
 }
 
-// After a failed read or write: whether to retry. Waits first if another program set O_NONBLOCK.
+// Returns whether to retry a read or write that just failed. If it failed because another program
+// made `fd` non-blocking, first waits until `fd` is ready.
 bool AwaitIfBusy(int fd, int16_t event) {
   if (errno != EAGAIN) return errno == EINTR;
   pollfd ready{.fd = fd, .events = event, .revents = 0};
@@ -73,7 +74,8 @@ Status FinishWriting(int fd, const std::string& name) {
   KVD_RETURN_IF_ERROR(StatusOfCall(fstat(fd, &info), "write", name));
   if (!S_ISREG(info.st_mode)) return OkStatus();
   KVD_RETURN_IF_ERROR(StatusOfCall(fdatasync(fd) == 0 || errno == EINVAL ? 0 : -1, "write", name));
-  // Any close() reports deferred write errors. Closing a duplicate of `fd` keeps the file locked.
+  // Some file systems report write errors only on close(). Close a duplicate of `fd` to get those
+  // errors, because closing `fd` itself would release the file's lock.
   const int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
   return StatusOfCall(copy < 0 ? copy : close(copy), "write", name);
 }

@@ -63,7 +63,7 @@ class File {
   std::string name_;
 };
 
-// Makes the names in a folder durable.
+// Calls fsync() on a folder, so that creating, renaming and removing its files is durable.
 [[nodiscard]] Status SyncFolder(const std::string& name);
 
 // The size of a regular file; 0 for anything else.

@@ -36,7 +36,6 @@ struct Flaw {
   std::string why{};
   bool is_final = false;  // The rest of the text cannot be read.
 
-  // Returns the error as text, such as "line 7, column 3: ...".
   [[nodiscard]] std::string ToString() const;
 };
 
@@ -70,7 +69,7 @@ class Cursor {
   // Skips to the end of the line. Returns false if the line does not end within kMaxLineBytes.
   [[nodiscard]] bool SkipRestOfLine();
 
-  // Skips byte order marks, which take no column.
+  // Skips byte order marks, without advancing the column number.
   void SkipMarks();
 
   // Returns a cursor over the next `limit` bytes that does not consume them from this cursor.

@@ -15,7 +15,8 @@ Status NotEncoded(std::string_view text, std::string_view what, std::string_view
                     fmt::format("{} is not {}: {}", Quoted(text), what, why));
 }
 
-// Rejects non-digits, because Abseil's decoders skip or misread some and report no position.
+// Checks that the first `count` characters are digits of the encoding. Abseil's decoders skip or
+// misread some invalid characters, and do not report where they are.
 Status CheckDigits(std::string_view text, size_t count, std::string_view what,
                    bool (*is_digit)(unsigned char)) {
   for (size_t i = 0; i < count; ++i) {

@@ -61,7 +61,7 @@ class EnvRecords final : public RecordReader {
       name.text += static_cast<char>(in_.Take());
     }
     in_.SkipBlanks();
-    // Reject the comment markers and operators of other formats.
+    // Reject lines of other formats: comments that start with ; or ! or //, and NAME+=VALUE.
     const std::string& text = name.text;
     if (text.starts_with(';') || text.starts_with('!') || text.starts_with("//") ||
         text.ends_with('+')) {

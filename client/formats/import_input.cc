@@ -174,7 +174,8 @@ std::variant<FileFormat, std::string> ImportInput::GuessFormat() {
   const auto named = FileFormatNamed(extension);
   const JsonLook look = LookForJson(in_);
   if (look == JsonLook::kSure) return named == FileFormat::kJsonLines ? *named : FileFormat::kJson;
-  if (named) return named == FileFormat::kTsv ? FileFormat::kCsv : *named;  // kCsv detects tabs.
+  // A .tsv file is read as kCsv, because that format detects the delimiter, including tabs.
+  if (named) return named == FileFormat::kTsv ? FileFormat::kCsv : *named;
   if (look != JsonLook::kBlank && std::ranges::count(kUnreadFormats, extension) > 0) {
     return "import reads no ." + extension +
            " files; convert it to JSON, or name one of its formats with --format";
@@ -188,7 +189,8 @@ std::variant<FileFormat, std::string> ImportInput::GuessFormat() {
     return FileFormat::kEnv;
   }
   if (is_table) return FileFormat::kCsv;
-  if (options_.first_line > 1) return FileFormat::kJsonLines;  // Skipped lines may be garbage.
+  // The user asked to skip the first lines, so they may be garbage that hides the format.
+  if (options_.first_line > 1) return FileFormat::kJsonLines;
   return "this is neither JSON, nor a table of keys and values (CSV, TSV), nor a .env file; if it "
          "is, "
          "say which with --format";

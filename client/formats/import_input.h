@@ -22,7 +22,6 @@ namespace kvd::formats {
 
 enum class FileFormat : uint8_t { kJsonLines, kJson, kObject, kCsv, kTsv, kEnv, kEtcd, kConsul };
 
-// Parses the value of --format.
 [[nodiscard]] std::optional<FileFormat> FileFormatNamed(std::string_view name);
 
 struct NameOfFile {
@@ -52,7 +51,6 @@ class ImportInput {
   [[nodiscard]] std::string description() const;
   [[nodiscard]] std::vector<std::string> caveats() const;
 
-  // The number of lines read so far.
   [[nodiscard]] uint64_t lines() const;
 
  private:

@@ -19,13 +19,11 @@ class JsonReader {
  public:
   explicit JsonReader(Cursor& in) : in_(in) {}
 
-  // Returns the first byte of the next token, or Cursor::kEnd.
   [[nodiscard]] int Peek();
 
-  // Enters the object or array that begins with `bracket`.
   bool Enter(char bracket);
 
-  // Advances to the next item of the innermost container. False at its end, or after a flaw.
+  // Advances to the next item of the current object or array. False at its end or after an error.
   bool HasNext();
 
   // Reads the name of a member and the colon after it.
@@ -40,7 +38,6 @@ class JsonReader {
   bool Fail(Place place, std::string why);
   [[nodiscard]] const std::optional<Flaw>& flaw() const { return flaw_; }
 
-  // Clears the flaw and the stack of open containers.
   void Reset();
 
   [[nodiscard]] size_t depth() const { return entered_.size(); }

@@ -124,7 +124,6 @@ class JsonRecords final : public RecordReader {
     return false;
   }
 
-  // Enters an array or an etcd response. Returns false if neither follows.
   bool EnterTopLevel() {
     const int first = json_.Peek();
     is_in_response_ = first == '{' && shape_ == JsonShape::kEtcd && IsEtcdResponse(in_);
@@ -225,7 +224,8 @@ class JsonRecords final : public RecordReader {
     return next == '\n' || next == '\r' || next == Cursor::kEnd;
   }
 
-  // Returns the syntax error. It ends the input, except that JSON lines resume at the next line.
+  // Returns the syntax error. If it is confined to a top-level record on one line, reading can
+  // resume at the next line. Any other syntax error ends the input.
   Flaw FlawOfSyntax() {
     Flaw flaw = *json_.flaw();
     const bool has_left_line = flaw.place.line > begun_.line;
@@ -253,9 +253,11 @@ class JsonRecords final : public RecordReader {
 
   bool has_more_ = false;
   uint64_t records_ = 0;
-  uint64_t values_ = 0;           // The number of non-empty values read so far.
-  uint64_t encoded_texts_ = 0;    // Values that are base64 text; counted while a warning needs it.
-  bool has_long_base64_ = false;  // Some value is too long to be base64 by coincidence.
+  uint64_t values_ = 0;  // The number of non-empty values read so far.
+  // The number of values that decode from base64 to text. Counting stops as soon as the warning in
+  // caveats() that depends on it is ruled out.
+  uint64_t encoded_texts_ = 0;
+  bool has_long_base64_ = false;  // Some value is unlikely to be base64 by mere coincidence.
   uint64_t leases_ = 0;
   uint64_t flags_ = 0;
 };
@@ -281,7 +283,8 @@ JsonShape GuessJsonShape(Cursor& in) {
     json.SkipValue();
   }
   if (is_record) return has_key ? shape : JsonShape::kRecords;
-  // Several objects in a row are treated as records, even though their field names are unknown.
+  // No field is named "key" or "value". A single such object is read as a map of keys to values.
+  // Several in a row are still read as records.
   return json.Peek() == Cursor::kEnd ? JsonShape::kObject : JsonShape::kRecords;
 }
 
@@ -297,7 +300,7 @@ bool MayBeCutFromEtcd(Cursor& in) {
   }
   if (!fields.key || !fields.value || fields.encoding || !IsTextInBase64(fields.key->text))
     return false;
-  // A short word can be valid base64 by coincidence.
+  // A short key can be valid base64 by coincidence, so then the value must decode to text too.
   const std::string& value = fields.value->text;
   if (fields.key->text.size() < 8) return !value.empty() && IsTextInBase64(value);
   return value.size() % 4 == 0 && FromBase64(value).ok();

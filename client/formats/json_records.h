@@ -22,8 +22,8 @@ enum class JsonShape : uint8_t {
 // Guesses the shape from the field names of the first object. Does not advance `in`.
 [[nodiscard]] JsonShape GuessJsonShape(Cursor& in);
 
-// Whether the first record looks like an etcd record without its etcd-specific fields: its key and
-// value are base64-encoded text, and it has no "encoding". Does not advance `in`.
+// Returns whether the first record may come from etcd with all other fields stripped: its key and
+// value look like base64, and it has no "encoding" field. Does not advance `in`.
 [[nodiscard]] bool MayBeCutFromEtcd(Cursor& in);
 
 [[nodiscard]] std::unique_ptr<RecordReader> ReadJsonRecords(Cursor& in, JsonShape shape,

@@ -15,7 +15,8 @@
 namespace kvd::formats {
 namespace {
 
-// A lower expiry time is taken for seconds given by mistake: this is 1973 in ms, 5138 in seconds.
+// The earliest expiry time that import accepts, in Unix milliseconds (the year 1973). A lower
+// number is probably a time in seconds, which stays below this limit until the year 5138.
 constexpr int64_t kEarliestExpiry = 100'000'000'000;
 
 constexpr auto kFields = std::to_array<std::pair<std::string_view, Field>>({
@@ -58,8 +59,8 @@ std::optional<Flaw> DecodeKeyAndValue(Fields& fields) {
   return Decode(*fields.value, "value", is_base64, client::kMaxValueBytes);
 }
 
-// Accepts 1000.0 and JSON's 1e3, which programs write for integers. Rejects exponents in text,
-// because a spreadsheet's 1.89609E+12 has lost digits.
+// Accepts 1000.0 and the JSON number 1e3, because some programs write integers that way. Rejects
+// exponents elsewhere: a spreadsheet that writes 1.89609E+12 has rounded away digits.
 std::optional<int64_t> WholeNumberOf(const Cell& cell, int64_t most) {
   if (!cell.is_number && cell.text.find_first_of("eE") != std::string::npos) return std::nullopt;
   double number = 0;

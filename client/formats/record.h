@@ -24,7 +24,7 @@ struct Record {
   client::Expiry expiry{};
 
   uint64_t line = 0;       // The record's first line; 0: the input has no lines.
-  uint64_t next_line = 0;  // No later record begins before this line.
+  uint64_t next_line = 0;  // The line at which an import can resume after this record.
 };
 
 // No cluster accepts a longer key.
@@ -51,10 +51,8 @@ using Field = std::optional<Cell> Fields::*;
 // Returns the member of Fields for a column or JSON field name; nullptr for an unknown name.
 [[nodiscard]] Field FieldNamed(std::string_view name);
 
-// Returns the error message for an unknown field name: "... is not one of key, value, ...".
 [[nodiscard]] std::string NoSuchField(std::string_view name);
 
-// Returns the error message for a cell or line that exceeds the size limit.
 [[nodiscard]] std::string TooLarge(std::string_view what);
 
 // Returns a flaw unless the cell is UTF-8 without NUL.
@@ -63,7 +61,7 @@ using Field = std::optional<Cell> Fields::*;
 struct End {};
 using Item = std::variant<End, Record, Flaw>;
 
-// Validates and decodes the fields. Assumes that no other record begins on the same line.
+// Validates and decodes the fields. Sets Record::next_line to the line after the record's first.
 [[nodiscard]] Item MakeRecord(Fields fields, UnixMillis now);
 
 class RecordReader {

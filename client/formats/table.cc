@@ -55,7 +55,6 @@ class RowReader {
     return byte == dialect_.delimiter || byte == '\n' || byte == '\r' || byte == Cursor::kEnd;
   }
 
-  // Counts one more byte. Returns false if the row is too large.
   bool Count() {
     if (++bytes_ > kMaxCellBytes) GiveUp(row_.cells.back().place, TooLarge("a row"));
     return !row_.flaw;
@@ -71,7 +70,9 @@ class RowReader {
   size_t bytes_ = 0;
 };
 
-// Whether a spreadsheet may run `text` as a formula. Skips apostrophes, so adding one is undoable.
+// Returns whether a spreadsheet may run `text` as a formula, which export prevents by prepending an
+// apostrophe. Leading apostrophes are ignored here, so that text such as '=1 gets one too, and
+// import can always remove exactly one.
 bool NeedsFormulaGuard(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of("' \n"), text.size()));
   if (text.empty() || std::string_view("=+-@\t\r").find(text[0]) == std::string_view::npos) {

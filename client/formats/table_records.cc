@@ -100,7 +100,8 @@ bool IsTextAboveNumbers(const std::vector<Row>& rows, size_t column) {
          std::all_of(rows.begin() + 1, rows.end(), has_number);
 }
 
-// Whether the first row is like "name,value", like "product,price" above numbers, or a title.
+// Whether the first row looks like a header: it has typical column names such as "name,value", or
+// has text above a column of numbers, or is a single cell (a title) above wider rows.
 bool MayBeHeader(const std::vector<Row>& rows) {
   constexpr auto kKeyTitles = std::to_array<std::string_view>(
       {"key", "keys", "name", "id", "setting", "parameter", "property", "variable", "value"});
@@ -113,7 +114,8 @@ bool MayBeHeader(const std::vector<Row>& rows) {
   return IsTextAboveNumbers(rows, 0) || IsTextAboveNumbers(rows, 1);
 }
 
-// Whether an unknown column may mean expiry or encoding. Ignoring it would lose TTLs or decoding.
+// Whether an unknown column name may be a misspelling of the expiry or encoding column. Ignoring
+// such a column would drop the TTLs, or leave the values undecoded.
 bool MayBeMisspelt(const std::string& column) {
   constexpr auto kParts =
       std::to_array<std::string_view>({"ttl", "expir", "encod", "_ms", "base64"});

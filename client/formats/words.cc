@@ -11,7 +11,8 @@
 namespace kvd::formats {
 namespace {
 
-// A command's size limit: twice the largest value, so an oversized value gets a more precise error.
+// The size limit of a command. It is twice the limit of a value, so that a value that is somewhat
+// too large is still parsed, and gets a more precise error later.
 constexpr size_t kMaxCommandBytes = 2 * client::kMaxValueBytes;
 
 bool IsOneOf(int byte, std::string_view bytes) {
@@ -152,7 +153,8 @@ class Splitter {
     in_.Skip();
     while (Peek() != quote) {
       if (Peek() == Cursor::kEnd) {
-        if (!has_given_up_) command_.flaw.reset();  // The open quote caused any earlier error.
+        // Discard an earlier error, so that the unclosed quote is reported as the cause.
+        if (!has_given_up_) command_.flaw.reset();
         return Refuse(opened, "a quote is open; close it, or write \\ before it");
       }
       if (quote == '"' && Peek() == '\\' && IsOneOf(in_.Peek(1), "$`\"\\\n")) {

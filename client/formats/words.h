@@ -21,11 +21,11 @@ using Words = std::vector<std::string>;
 // How to treat a word that begins with #, such as #f00. A # before whitespace is always a comment.
 enum class Hash : uint8_t { kComment, kWord, kAmbiguous };
 
-// Where shell operators such as ; and | count as ordinary characters.
+// Whether shell operators such as ; and | are refused, or are read as ordinary characters.
 enum class Operators : uint8_t {
   kRefused,
-  kInsideWords,  // Inside a word, as in a URL. Also allows parentheses, and $ before a digit.
-  kPlain,        // Everywhere. Also allows every $.
+  kInsideWords,  // Ordinary inside a word, as in a URL. Also allows ( ), and $ before a digit.
+  kPlain,        // Ordinary everywhere. Also allows every $.
 };
 
 struct WordRules {
@@ -44,7 +44,8 @@ struct Command {
 
   // The first parse error. Unless Flaw::is_final is set, the entire command was still consumed.
   std::optional<Flaw> flaw{};
-  bool is_no_line = false;  // `flaw` concerns the file: a NUL, a stray CR, or an overlong line.
+  // Whether `flaw` shows that the input is not text lines: a NUL, a stray CR, or an overlong line.
+  bool is_no_line = false;
 };
 
 // Reads the next line with its continuation lines; nullopt at the end. Check in.status() before

@@ -23,8 +23,8 @@ std::optional<std::string> Environment(std::string_view name) {
   return value;
 }
 
-// A closed standard descriptor would be reused for the next file or connection, which would then
-// receive kvctl's output.
+// Opens /dev/null for each standard descriptor that is closed. Otherwise the next file or
+// connection would get that descriptor's number, and would receive kvctl's output.
 void OpenStandardStreams() {
   for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
     if (fcntl(fd, F_GETFD) == -1) (void)open("/dev/null", O_RDWR);

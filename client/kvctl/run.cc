@@ -54,7 +54,7 @@ Result<Settings> SettingsOf(const CommandLine& line, const Environment& environm
 // Prints completions for a partly typed line, using any options in it that locate the cluster.
 ExitCode CompleteLine(std::span<const std::string> words, const Environment& environment,
                       Console& console) {
-  std::vector<std::string> so_far = {"--help"};  // With --help, arguments may be missing.
+  std::vector<std::string> so_far = {"--help"};  // Makes the parser accept missing arguments.
   if (!words.empty()) so_far.insert(so_far.end(), words.begin(), words.end() - 1);
   const auto line = ParseCommandLine(so_far);
   auto settings = SettingsOf(line.ok() ? *line : CommandLine{}, environment, console);
@@ -89,7 +89,7 @@ ExitCode RunIn(ShellState* shell, const std::vector<std::string>& words, const W
   };
   auto line = ParseCommandLine(resumes_shell ? std::vector(words.begin() + 1, words.end()) : words);
   if (!line.ok()) {
-    // What follows in a script may be the value that the command was meant to read.
+    // With "-", the rest of a script may be this command's value, so it must not run as commands.
     if (shell != nullptr && std::ranges::find(words, "-") != words.end()) {
       shell->input_is_taken = true;
     }

@@ -7,8 +7,8 @@
 namespace kvd::load {
 namespace {
 
-// Values below 2^7 have a bucket each. Above, a value's seven bits after the leading one choose
-// among the 128 buckets of its power of two.
+// Each value below 128 has its own bucket. Each higher range [2^n, 2^(n+1)) is split into 128
+// buckets, and the seven bits after the value's leading 1 bit select one of them.
 constexpr unsigned kBits = 7;
 constexpr uint64_t kPerPower = uint64_t{1} << kBits;
 
@@ -18,7 +18,6 @@ constexpr size_t BucketOf(uint64_t value) {
   return (uint64_t{shift} + 1) * kPerPower + ((value >> shift) - kPerPower);
 }
 
-// The largest value in a bucket.
 constexpr uint64_t UpperEdge(size_t bucket) {
   if (bucket < kPerPower) return bucket;
   const uint64_t shift = bucket / kPerPower - 1;

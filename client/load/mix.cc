@@ -32,7 +32,6 @@ StatusOr<Kind> KindOf(std::string_view name) {
                              config::InQuotes(name), hint));
 }
 
-// Parses one part, such as "read=80", into `shares`.
 Status Add(std::string_view part, std::array<std::optional<uint32_t>, kKinds.size()>& shares) {
   const size_t equals = part.find('=');
   if (equals == std::string_view::npos) {

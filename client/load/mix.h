@@ -26,7 +26,6 @@ class Mix {
 
   [[nodiscard]] Kind Pick(Random& random) const;
 
-  // The percentage of operations that are of this kind.
   [[nodiscard]] uint32_t share(Kind kind) const { return shares_[static_cast<size_t>(kind)]; }
   [[nodiscard]] bool Has(Kind kind) const { return share(kind) > 0; }
 

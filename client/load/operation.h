@@ -20,7 +20,6 @@ enum class Kind : uint8_t {
 inline constexpr std::array kKinds = {Kind::kRead, Kind::kUpdate, Kind::kInsert,
                                       Kind::kReadModifyWrite, Kind::kScan};
 
-// "read", "update", "insert", "rmw", "scan".
 [[nodiscard]] constexpr std::string_view KindName(Kind kind) {
   constexpr std::array<std::string_view, kKinds.size()> kNames = {"read", "update", "insert", "rmw",
                                                                   "scan"};

@@ -22,7 +22,6 @@ class Pace {
   // measured. The caller must start the operation at once. Returns nullopt if the load is over.
   [[nodiscard]] std::optional<Duration> AwaitNext();
 
-  // Ends the load now, unless it has already ended.
   void Stop();
 
   // The time since the load began.
@@ -32,7 +31,7 @@ class Pace {
   [[nodiscard]] Duration end() const { return Duration(end_.load()); }
   [[nodiscard]] bool IsOver() const { return Now() >= end(); }
 
-  // In an open loop, the number of operations that are due but found no free caller.
+  // With a fixed rate, how many due operations have not started because all callers were busy.
   [[nodiscard]] uint64_t NotBegun() const;
 
  private:

@@ -13,7 +13,7 @@
 namespace kvd::load {
 namespace {
 
-// This many keys very likely include one owned by each node.
+// Reading this many different keys very likely sends at least one request to every node.
 constexpr size_t kEnoughForEveryNode = 64;
 
 // One thread starts the operations. The pipeline's thread completes them, and runs the further
@@ -66,7 +66,7 @@ class Pipelined final : public Run {
   void Work() {
     Source source({.workload = options_.workload, .seed = options_.seed}, target_.records);
     while (true) {
-      // Wait with a timeout, because all slots may be held by operations on a dead node.
+      // Operations on a dead node may hold all slots. Time out to notice the end of the load.
       if (!slots_.Take(std::chrono::milliseconds(20))) {
         if (course_.pace().IsOver()) break;
         continue;
@@ -147,7 +147,8 @@ class Pipelined final : public Run {
   const RunOptions options_;
   Slots slots_;
   client::Pipeline pipeline_;
-  Course course_;  // Declared after `pipeline_`, so that timing starts once it is connected.
+  // Starts the load's clock. Declared after `pipeline_`, so that connecting is not measured.
+  Course course_;
   absl::Mutex mu_;
   bool has_ended_ ABSL_GUARDED_BY(mu_) = false;
   std::thread thread_;

@@ -31,7 +31,7 @@ class RecordScan {
     return true;
   }
 
-  // Whether the scan's first record was not found.
+  // Whether the record at which the scan should start was missing from the results.
   [[nodiscard]] bool absent() const { return absent_; }
 
  private:

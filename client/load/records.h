@@ -44,7 +44,7 @@ class RecordFormat {
 
  private:
   const Options options_;
-  std::string letters_;  // Values are substrings of this.
+  std::string letters_;  // Random text from which Value() takes substrings.
 };
 
 // Tracks the number of records during concurrent inserts.
@@ -55,14 +55,14 @@ class RecordCount {
   // Records 0 to `count` - 1 already exist.
   explicit RecordCount(uint64_t count) : count_(count), next_(count) {}
 
-  // The number of records without a gap: records 0 to count() - 1 all exist.
+  // Returns n such that records 0 to n - 1 all exist. Records beyond a missing one do not count.
   [[nodiscard]] uint64_t count() const { return count_.load(); }
 
   // Reserves the number of a record to insert. REQUIRES: EndInsert() follows.
   [[nodiscard]] uint64_t BeginInsert() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // If the insert is not known to have succeeded, its number is handed out again, so no gap
-  // remains.
+  // Finishes the insert of `record`. If `inserted` is false (it failed or its outcome is unknown),
+  // BeginInsert() returns the same record number again, so that the numbering has no gap.
   void EndInsert(uint64_t record, bool inserted) ABSL_LOCKS_EXCLUDED(mu_);
 
  private:

@@ -1,5 +1,5 @@
-// One running load on a cluster. Its callers execute one operation after another until the time is
-// over, while another thread reads the figures.
+// A running benchmark load. Each of its simulated users ("callers") executes one operation after
+// another until the time is over. Meanwhile another thread reads the statistics.
 //
 // Threading: confined to its owner. The callers run on the load's own threads.
 #pragma once
@@ -39,8 +39,9 @@ struct Target {
 
 struct Figures {
   Tally tally{};
-  Duration elapsed{};      // The run time so far, not counting the wait for late responses.
-  uint64_t not_begun = 0;  // Open loop only: operations that were due but found no free caller.
+  Duration elapsed{};  // The run time so far, not counting the wait for late responses.
+  // With a fixed rate, the number of operations that could not start because all callers were busy.
+  uint64_t not_begun = 0;
 };
 
 class Run {
@@ -61,7 +62,7 @@ class Run {
 [[nodiscard]] std::unique_ptr<Run> StartCalls(const client::Client& client, Target target,
                                               const RunOptions& options);
 
-// Runs all callers on one pipeline. Fails like client::Pipeline::Open().
+// Starts a load that sends all operations through one client::Pipeline. Fails like its Open().
 [[nodiscard]] client::Result<std::unique_ptr<Run>> StartPipelined(const client::Options& client,
                                                                   Target target,
                                                                   const RunOptions& options);

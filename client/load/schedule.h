@@ -2,9 +2,9 @@
 // or not earlier ones are answered, because real callers do not wait for each other either. In a
 // closed loop the next operation is due when its caller is free.
 //
-// The latency of an operation counts from when it was due. In an open loop that is before it began
-// if all callers were busy. This waiting is caused by the cluster, and a load that counts from the
-// beginning hides it ("coordinated omission": Tene, "How NOT to measure latency"; wrk2).
+// Latency is measured from the time at which an operation was due. In an open loop it may start
+// later, if all callers are busy. The cluster causes that delay, and measuring from the actual
+// start would hide it ("coordinated omission": Tene, "How NOT to measure latency"; wrk2).
 //
 // Pure: times count from the beginning of the load. Threading: immutable.
 #pragma once

@@ -16,7 +16,8 @@ namespace kvd::load {
 
 class Source {
  public:
-  // The callers of a load share `seed` and differ in `caller`. `records` must outlive the source.
+  // All sources of a load get the same `seed`, and each gets its own `caller` number. The `records`
+  // passed to the constructor must outlive the source.
   struct Options {
     const Workload& workload;
     uint64_t seed = 0;
@@ -27,7 +28,6 @@ class Source {
   // For an insert this calls RecordCount::BeginInsert(). The caller must then call EndInsert().
   [[nodiscard]] LoadOperation Next();
 
-  // The source's random generator, for choosing the value that an operation writes.
   [[nodiscard]] Random& random() { return random_; }
 
  private:

@@ -25,8 +25,8 @@ class Sweep {
         watch_(std::move(watch)),
         slots_(MaxInFlight(format)) {}
 
-  // Calls `one` for each record in [begin, end). Each operation must finish with EndOne(). Returns
-  // false if stopped early.
+  // Calls `one` to start an operation on each record in [begin, end). Each operation must call
+  // EndOne() when it finishes. Returns false if the sweep was stopped early.
   template <typename One>
   bool Over(uint64_t begin, uint64_t end, One one) {
     for (uint64_t record = begin; record < end; ++record) {
@@ -52,7 +52,6 @@ class Sweep {
     slots_.Free();
   }
 
-  // Waits for the operations in flight.
   Swept Finish() {
     pipeline_.AwaitAll();
     return SoFar();

@@ -1,5 +1,5 @@
-// Processes all records of a load, many at the same time: creates those that are missing, or
-// deletes all.
+// Prepares and cleans up a benchmark. Fill() creates the records that are missing, and Clean()
+// deletes all records. Both work on many records concurrently.
 //
 // Threading: both functions block the calling thread until they are done.
 #pragma once

@@ -19,7 +19,7 @@ struct Outcomes {
   uint64_t unknown = 0;          // Writes that may or may not have been applied.
   uint64_t errors = 0;           // All other failures.
   uint64_t absent = 0;           // Successful operations that found no record.
-  uint64_t conflicts = 0;        // Retries because another caller wrote in between.
+  uint64_t conflicts = 0;        // Read-modify-writes retried because the record had changed.
 
   [[nodiscard]] uint64_t answered() const { return latencies.count(); }
   [[nodiscard]] uint64_t failed() const { return unknown + errors; }
@@ -43,7 +43,8 @@ class Tally {
 
   [[nodiscard]] Outcomes Total() const;
 
-  // The first unknown outcome, or else the first other error. nullopt if no operation failed.
+  // The error of the first write whose outcome is unknown. If there is no such write, the first
+  // error of any kind. nullopt if no operation failed.
   [[nodiscard]] const std::optional<client::Error>& first_error() const {
     return first_unknown_ ? first_unknown_ : first_error_;
   }

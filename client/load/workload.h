@@ -23,7 +23,6 @@ enum class KeyDistribution : uint8_t {
   kLatest,  // Newer records are more popular.
 };
 
-// "uniform", "zipf", "latest".
 [[nodiscard]] std::string_view DistributionName(KeyDistribution distribution);
 
 // Parses a name from DistributionName(). The error for a misspelt name suggests a correction.

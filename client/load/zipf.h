@@ -34,7 +34,7 @@ class Zipf {
  private:
   uint64_t items_;
   double theta_;
-  double sum_;  // H(items).
+  double sum_;  // HarmonicSum(items_, theta_).
   double eta_;  // The constant eta in Gray et al.
 };
 

@@ -19,13 +19,15 @@ class AnswerTime {
     time_ = took < known ? took : known + (took - known) / 16;
   }
 
-  // Adds twice the estimate to `limit`, a timeout for nearby nodes. Zero (no limit) stays zero.
+  // Adapts `limit`, a timeout that suits nearby nodes, by adding twice the estimated response time.
+  // A `limit` of zero means no timeout, and is returned unchanged.
   [[nodiscard]] Duration Extend(Duration limit) const {
     return limit == Duration::zero() ? limit : limit + 2 * time_.load();
   }
 
  private:
-  // The initial estimate; fits another continent. A frozen node is caught by the handshake anyway.
+  // The estimate before the first response, long enough for a node on another continent. It does
+  // not delay the detection of a frozen node, because the handshake with such a node times out.
   static constexpr Duration kUnknown = std::chrono::milliseconds(500);
 
   std::atomic<Duration> time_{kUnknown};

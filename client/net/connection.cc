@@ -22,7 +22,7 @@ grpc::ChannelArguments Arguments(const ConnectionOptions& options) {
   grpc::ChannelArguments arguments;
   arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);
   arguments.SetMaxSendMessageSize(kMaxMessageBytes);
-  // A private subchannel inherits no back-off from an earlier channel to the same address.
+  // Do not share subchannels, or a new channel would inherit an earlier one's reconnect back-off.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
@@ -34,7 +34,6 @@ grpc::ChannelArguments Arguments(const ConnectionOptions& options) {
   return arguments;
 }
 
-// Returns "10.0.0.1" for "10.0.0.1:7400".
 std::string HostOf(const std::string& authority) {
   const auto at = config::HostPort::Parse(authority);
   return at.ok() ? at->host : authority;
@@ -69,7 +68,8 @@ Deadline FromNow(Duration time) {
 std::optional<OpenedChannel> RaceAFreshChannel(const std::shared_ptr<grpc::Channel>& first,
                                                const ConnectionOptions& options, Deadline until,
                                                Deadline deadline) {
-  constexpr Duration kTurn = std::chrono::milliseconds(20);  // Channels advance only while awaited.
+  // gRPC only works on a handshake while a thread waits for that channel, so wait for each in turn.
+  constexpr Duration kTurn = std::chrono::milliseconds(20);
   const auto fresh = MakeChannel(options);
   while (std::chrono::steady_clock::now() < std::min(until, deadline)) {
     if (auto opened = AwaitHandshakes(first, options, FromNow(kTurn), deadline)) return opened;

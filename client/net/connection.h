@@ -1,4 +1,5 @@
-// One HTTP/2 connection to one endpoint. Its handshake succeeded, so a call on it counts as sent.
+// One HTTP/2 connection to one endpoint. It exists only after a successful handshake, so any call
+// made on it must be assumed to have reached the node.
 //
 // Threading: thread-safe.
 #pragma once

@@ -31,7 +31,7 @@ Result<std::string> ReadPem(const std::string& file) {
   return text;
 }
 
-// A pipe gives its content once, and may block a second reader.
+// Only regular files are read again. A pipe delivers its content once, and a second read may block.
 bool CanBeReadAgain(const std::string& file) {
   std::error_code ignored;
   return file.empty() || std::filesystem::is_regular_file(file, ignored);

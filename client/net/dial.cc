@@ -83,7 +83,8 @@ class Dialling {
     Connect(start, /*is_repeated=*/false);
   }
 
-  // Redials unanswered addresses. Closes old redials but not first attempts, which may be slow.
+  // Starts a new connection to each address that has not responded, and closes the previous redial.
+  // The first attempt at an address stays open, because it may merely be slow.
   void RedialTheSilent() {
     if (outcome_.connected || SteadyClock::now() < next_redial_) return;
     next_redial_ = SteadyClock::now() + kRedialAfter;
@@ -124,7 +125,6 @@ class Dialling {
     }
   }
 
-  // Waits until an attempt succeeds or fails, the next attempt is due, or the deadline passes.
   void Wait() {
     std::vector<pollfd> fds;
     for (const Attempt& attempt : attempts_) fds.push_back({attempt.fd, POLLOUT, 0});

@@ -23,7 +23,7 @@
 
 namespace kvd::client {
 
-// How long a silent endpoint delays the attempt at the next one.
+// How long to wait for an endpoint's response before also trying the next endpoint.
 inline constexpr Duration kHeadStart = std::chrono::milliseconds(150);
 
 // How long a connection may stay silent before a fresh one is tried.
@@ -47,7 +47,7 @@ struct DialOutcome {
   std::map<size_t, std::string> failures;
 };
 
-// Returns with the first connection, when every candidate has failed, or at the deadline.
+// Dials the candidates until one of them connects, all have failed, or the deadline passes.
 [[nodiscard]] DialOutcome DialFirst(const std::vector<DialCandidate>& candidates,
                                     Deadline deadline);
 

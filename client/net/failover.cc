@@ -101,7 +101,8 @@ std::vector<DialCandidate> Failover::CandidatesLocked(const std::set<size_t>& pa
 
 void Failover::Forget(const std::shared_ptr<Connection>& broken) {
   const absl::MutexLock lock(&mu_);
-  std::erase(open_, broken);  // Not destroyed under the lock: the caller holds a reference.
+  // The caller still holds a reference, so this does not destroy the connection under the lock.
+  std::erase(open_, broken);
 }
 
 bool Failover::has_connected() const {
@@ -115,7 +116,8 @@ Failover::Found Failover::Search(std::vector<DialCandidate> candidates, bool is_
       is_spare ? std::min(deadline, SteadyClock::now() + kSpareSearchLimit) : deadline;
   Failures failures;
   bool not_authenticated = false;
-  std::vector<DialCandidate> slow;  // Endpoints whose handshake timed out early; retried last.
+  // Endpoints whose handshake was cut short to try the others. They are retried at the end.
+  std::vector<DialCandidate> slow;
   while (!candidates.empty()) {
     const DialOutcome dialled = DialFirst(candidates, dial_until);
     for (const auto& [endpoint, why] : dialled.failures) failures[endpoint] = why;
@@ -145,8 +147,9 @@ Failover::Found Failover::Search(std::vector<DialCandidate> candidates, bool is_
   return {nullptr, std::move(failures), not_authenticated};
 }
 
-// Returns why a node closed the connection: `why`, unless dialling again fails. A node that has
-// just died closes the connection like a node that requires TLS, but accepts no new one.
+// Explains why a node closed the connection during the handshake. A node that has just died looks
+// like one that requires TLS, so this dials again. Returns the error of that attempt, or `why` if
+// the node still accepts connections.
 std::string Failover::WhyClosed(size_t endpoint, std::string why, Deadline deadline) const {
   DialOutcome again = DialFirst({{endpoint, endpoints_[endpoint].at}}, deadline);
   return again.connected ? std::move(why) : std::move(again.failures[endpoint]);

@@ -1,5 +1,5 @@
-// Chooses one of several endpoints: the first that responds, until it fails. Connections stay open,
-// one per endpoint, so that a refused call can go to another endpoint at once.
+// Chooses the endpoint for a client's calls. The first endpoint that responds is used until it
+// fails. One connection per endpoint stays open, so that a refused call can go elsewhere at once.
 //
 // Threading: thread-safe. One caller at a time connects, without holding a lock. Other callers that
 // need a new connection wait for its result.
@@ -28,7 +28,7 @@ struct Endpoint {
 
 class Failover {
  public:
-  // The handshake timeout while other endpoints remain to be tried. Round-trip time is added.
+  // The handshake timeout if there are other endpoints to try. Four round-trip times are added.
   static constexpr Duration kHandshakeLimit = std::chrono::milliseconds(500);
 
   // Limits for finding a second endpoint while one is connected: the timeout for dialling, the
@@ -46,10 +46,8 @@ class Failover {
   Result<std::shared_ptr<Connection>> Connect(const std::set<size_t>& passed_over,
                                               Deadline deadline) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Stops using `broken`.
   void Forget(const std::shared_ptr<Connection>& broken) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Whether any endpoint has ever been connected.
   [[nodiscard]] bool has_connected() const ABSL_LOCKS_EXCLUDED(mu_);
 
   [[nodiscard]] size_t size() const { return endpoints_.size(); }
@@ -82,8 +80,11 @@ class Failover {
   mutable absl::Mutex mu_;
   bool connecting_ ABSL_GUARDED_BY(mu_) = false;  // A thread is in Search().
   bool has_connected_ ABSL_GUARDED_BY(mu_) = false;
-  std::vector<std::shared_ptr<Connection>> open_ ABSL_GUARDED_BY(mu_);  // The one in use is first.
-  std::map<size_t, Deadline> left_alone_until_ ABSL_GUARDED_BY(mu_);    // When to redial endpoints.
+  // The open connections. The first one is the connection that calls currently use.
+  std::vector<std::shared_ptr<Connection>> open_ ABSL_GUARDED_BY(mu_);
+  // For each endpoint that failed to connect, the time until which it is skipped. Endpoints are
+  // only skipped while some connection is open.
+  std::map<size_t, Deadline> left_alone_until_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace kvd::client

@@ -26,7 +26,8 @@ constexpr char kClosed[] = "connected, but it closes the connection: not kvd, or
 constexpr char kHttp[] =
     "speaks HTTP, like http_listen; clients use the address of a node, by default port 7400";
 
-// A trial TLS connection. It does its own socket I/O, because OpenSSL's would raise SIGPIPE.
+// A TLS connection made only to diagnose a failed handshake. It reads and writes the socket itself,
+// because OpenSSL's socket I/O could raise SIGPIPE.
 class Trial {
  public:
   Trial(const std::string& host, const std::optional<Tls>& tls)
@@ -84,7 +85,8 @@ class Trial {
            reason > SSL_AD_REASON_OFFSET;
   }
 
-  // Whether the peer is a web server. If it has sent nothing yet, first ends the HTTP request.
+  // Whether the peer is a web server. A web server may still be waiting for the end of a request,
+  // so if the peer has been silent, this sends an empty line to provoke a response.
   [[nodiscard]] bool SpeaksHttp() {
     constexpr std::string_view kEndOfRequest = "\r\n\r\n";
     if (heard_.empty()) {

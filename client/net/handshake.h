@@ -23,8 +23,9 @@ struct Trouble {
 [[nodiscard]] Trouble WhyNoHandshake(const std::string& target, const std::string& host,
                                      const std::optional<Tls>& tls, Deadline deadline);
 
-// Returns the error for a call that reached no endpoint. `whys`: "127.0.0.1:7400 connection
-// refused, ...", or empty after a timeout. `not_authenticated`: a node could not authenticate us.
+// Returns the error for a call that reached no endpoint. `whys` lists the failure of each endpoint
+// ("127.0.0.1:7400 connection refused, ..."), and is empty after a timeout. `not_authenticated`
+// says that some node could not authenticate this client.
 [[nodiscard]] Error NobodyAnswered(std::string whys, bool not_authenticated);
 
 }  // namespace kvd::client

@@ -1,6 +1,6 @@
 // Tracks when a node last responded on a stream, to distinguish a lost operation from a queued one.
-// Response times depend on the load, but silence does not. A client that retried every slow
-// operation would multiply the load of nodes that are already overloaded.
+// A busy node responds late, but it keeps responding. A client that retried every slow operation
+// would multiply the load of nodes that are already overloaded.
 //
 // Pure: the caller passes the time. Threading: confined to its owner.
 #pragma once
@@ -14,7 +14,6 @@ namespace kvd::client {
 
 class Hearing {
  public:
-  // Records a response to an operation that was sent at `sent_at`.
   void OnAnswer(Deadline sent_at, Deadline now) {
     heard_at_ = std::max(heard_at_, now);
     answered_ = std::max(answered_, sent_at);
@@ -29,7 +28,8 @@ class Hearing {
     return std::max(sent_at, heard_at_) + limit;
   }
 
-  // Whether the node has been silent since `sent_at`, or for `limit`.
+  // Whether the node has sent no response since `sent_at`, or none during the last `limit`. A zero
+  // `limit` disables the second test.
   [[nodiscard]] bool IsSilent(Deadline sent_at, Duration limit, Deadline now) const {
     return heard_at_ <= sent_at || (limit > Duration::zero() && now - heard_at_ >= limit);
   }

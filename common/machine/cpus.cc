@@ -16,13 +16,12 @@ std::string ReadAll(const std::filesystem::path& path) {
   return {std::istreambuf_iterator<char>(file), {}};
 }
 
-// Whether a list such as "rw,cpu,cpuacct" contains "cpu".
 bool NamesCpu(const std::string& list) {
   return ("," + list + ",").find(",cpu,") != std::string::npos;
 }
 
-// Returns the process's cgroup: in the unified hierarchy if `version` is 2, else in that of the cpu
-// controller. `groups` has lines such as "0::/kvd" and "4:cpu,cpuacct:/kvd".
+// Returns the path of the process's cgroup for cgroup `version` 1 (the cpu controller) or 2.
+// `groups` is /proc/self/cgroup, with lines such as "0::/kvd" and "4:cpu,cpuacct:/kvd".
 std::filesystem::path GroupOf(int version, const std::string& groups) {
   std::istringstream lines(groups);
   for (std::string line; std::getline(lines, line);) {
@@ -36,9 +35,9 @@ std::filesystem::path GroupOf(int version, const std::string& groups) {
   return {};
 }
 
-// Adds the folders of `group` and its ancestors up to the cgroup `root`, which is mounted at
-// `point`. If `group` is not under `root`, its path is relative to the outside of the container,
-// and only the mount point is visible.
+// Adds the folders of the cgroup `group` and of its ancestors up to the cgroup `root`, which is
+// mounted at `point`. In a container, `group` may be a path of the host that is not under `root`.
+// Only the mount point is visible then, so only it is added.
 void AddFolders(const std::filesystem::path& group, const std::filesystem::path& root,
                 const std::filesystem::path& point, std::vector<std::filesystem::path>& folders) {
   std::filesystem::path below = group.lexically_relative(root);
@@ -61,7 +60,8 @@ uint32_t PermittedCpus() {
   if (sched_getaffinity(0, sizeof(permitted), &permitted) == 0) {
     return static_cast<uint32_t>(CPU_COUNT(&permitted));
   }
-  return std::thread::hardware_concurrency();  // More CPUs than cpu_set_t can hold.
+  // The call fails if the machine has more CPUs than cpu_set_t can hold.
+  return std::thread::hardware_concurrency();
 }
 
 }  // namespace

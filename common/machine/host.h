@@ -27,7 +27,6 @@ struct SocketAddress {
   // Formats the IP address without the port: "10.0.0.1", "::1".
   [[nodiscard]] std::string ToString() const;
 
-  // Whether the address is in 127.0.0.0/8 or is ::1.
   [[nodiscard]] bool is_loopback() const;
 };
 

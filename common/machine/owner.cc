@@ -16,8 +16,9 @@ namespace {
 
 constexpr uid_t kRoot = 0;
 
-// Gives root's file `name` to the owner of `folder`. Uses the descriptor and follows no symlink:
-// that owner could add a link or move the folder, and must not gain ownership of an outside file.
+// If root owns the entry `name` of `folder`, transfers it to the folder's owner. That user could
+// add a symlink or move the folder in order to gain ownership of some other file. This function
+// therefore works relative to the folder's descriptor, and follows no symlink.
 void Leave(int folder, const char* name) {
   struct stat around {};
   struct stat made {};

@@ -1,8 +1,8 @@
 // Gives files that root creates to the right owner.
 //
-// A node that has a user of its own is sometimes started by root: by mistake, or permanently in a
-// container on another user's volume. Files that root creates then belong to the owner of their
-// folder, so that this user can continue.
+// A node that normally runs as its own user is sometimes started by root: by mistake, or always in
+// a container that mounts another user's volume. Files that root creates are therefore transferred
+// to the owner of their folder, so that the node can later run as that user again.
 //
 // Threading: thread-safe.
 #pragma once
@@ -12,12 +12,12 @@
 
 namespace kvd::machine {
 
-// Whether kvd ignores an entry of a data directory: file systems, storage systems, version control
-// and file managers create lost+found, .snapshot, .gitkeep, .DS_Store and the like on new volumes.
+// Whether kvd ignores this entry of a data directory. These are entries that other software puts on
+// new volumes, such as lost+found, .snapshot, .gitkeep and .DS_Store.
 [[nodiscard]] bool IsIgnoredEntry(std::string_view name);
 
-// Gives a file or folder that this process just created to the owner of its parent folder. No-op
-// unless the process runs as root, or if root would lose access or lacks the permission.
+// Transfers a file or folder that this process just created to the owner of its parent folder, if
+// the process runs as root. Does nothing if root lacks the permission or would lose access.
 void LeaveToOwner(const std::string& path);
 
 // Applies LeaveToOwner() recursively to everything in `folder`, except ignored entries.

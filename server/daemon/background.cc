@@ -30,8 +30,8 @@ namespace kvd::daemon {
 namespace {
 
 struct Service {
-  std::string title{};    // What the process runs, for messages: "node n1", "3 nodes".
-  std::string address{};  // The address for clients.
+  std::string title{};  // What the process runs, for messages: "node n1", "3 nodes".
+  std::string address{};
   bool has_tls = false;
   std::string data{};
   std::string warnings{};
@@ -42,7 +42,7 @@ struct Service {
 bool IsOwnFolder(const std::filesystem::path& folder) {
   std::error_code ignored;
   struct stat info {};
-  // Create nothing in another user's home directory, which sudo and setpriv may leave in HOME.
+  // After sudo or setpriv, HOME may still be another user's directory. Create nothing there.
   std::filesystem::path there = folder;
   while (!std::filesystem::exists(there, ignored) && there.has_relative_path()) {
     there = there.parent_path();
@@ -52,7 +52,8 @@ bool IsOwnFolder(const std::filesystem::path& folder) {
   return access(folder.c_str(), W_OK) == 0;
 }
 
-// Finds a folder for the pid and log files. The data directory may not exist yet, or be temporary.
+// Finds a folder for the pid and log files. They cannot go into the data directory, which may not
+// exist yet or may be temporary.
 OrFailure<std::filesystem::path> FindStateFolder() {
   for (const auto& [variable, below] :
        {std::pair("XDG_STATE_HOME", "kvd"), std::pair("HOME", ".local/state/kvd")}) {

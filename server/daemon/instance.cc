@@ -64,7 +64,7 @@ void JoinAgain(const topology::Topology& before, topology::Founding::Options& fo
 
 LogLevel ChangeLogLevel(observability::LineLogger& logger, LogLevel level,
                         const std::string& asked_by) {
-  // Log the change at any level, so that a later reader knows how detailed the log is.
+  // Switch to kInfo so that this line is always written: it tells readers how detailed the log is.
   const LogLevel before = logger.SetLevel(LogLevel::kInfo);
   logger.Write({LogLevel::kInfo,
                 "daemon",
@@ -252,7 +252,8 @@ void Instance::LogServing() const {
   logger_.Write(line);
 }
 
-// Reports readiness even while the node waits to found or join a cluster, which has no time limit.
+// Tells the service manager that kvd is ready, even if the node has yet to found or join a cluster.
+// That wait has no time limit, so the manager's start timeout must not apply to it.
 void Instance::NotifyReady() {
   if (!manager_.listens()) return;
   if (const Status said = manager_.Say({{"READY", "1"}, {"STATUS", "started"}}); !said.ok()) {
@@ -285,8 +286,8 @@ Status Instance::Stop(Duration grace) {
                             std::min(left(), kHandOverTime));
   server_->SendClientsAway(left());
   runtime_->PostToAll([](node::Node& node, Instant) { node.StopAccepting(); });
-  // Wait for operations forwarded by peers too, which no client call covers. The second wait
-  // ensures that the output of the event batch that left the node idle has been dispatched.
+  // Operations that peers forwarded are not client calls here, so wait until the node is idle. It
+  // becomes idle before its last replies are dispatched; the second wait returns only after that.
   if (runtime_->WaitUntil(idle, left())) {
     (void)runtime_->WaitUntil(idle, left());
   } else {
@@ -315,7 +316,7 @@ std::string Instance::AwaitService(Duration limit) {
         [told = std::move(told)](auto seen) mutable { told.set_value(std::move(seen)); });
     const auto seen = answer.get();
     std::string awaited = seen ? WhatIsAwaited(seen->cluster) : "it is busy";
-    // A newly founded cluster already serves, but wait until ownership is evenly spread.
+    // A new cluster already serves, but also wait until its partitions have their preferred owners.
     const bool is_settled = awaited.empty() && seen && !seen->cluster.settling;
     if (is_settled || clock_.Now() >= until) return awaited;
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
@@ -366,7 +367,8 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
   main_.Check();
   const auto changes = config::Compare(setup_.file, setup.file);
   std::vector<std::string> need_restart;
-  // Keep the access rules if tls.mode changed: the new file may have none, which would drop them.
+  // A new tls.mode needs a restart, and a file written for it may have no access rules. Keep the
+  // old rules in that case.
   const bool access_applies = setup.file.tls.mode == setup_.file.tls.mode;
   for (const config::SettingChange& change : changes) {
     const auto starts_with = [&](std::string_view prefix) {

@@ -51,7 +51,6 @@ class Instance {
   // node is still waiting for, or an empty string.
   [[nodiscard]] std::string AwaitService(Duration limit);
 
-  // Logs this node's view of the cluster.
   void LogState();
 
   // Applies the settings that can change at run time. Returns the changed keys that need a restart.

@@ -52,7 +52,8 @@ int Report(const Ended& ended) {
   return printed ? ended.code : kIoError;
 }
 
-// Prints `failure` and returns its exit code. Must not block on stderr, since signals are blocked.
+// Prints `failure` and returns its exit code. It must not block on stderr: signals are blocked, so
+// SIGTERM could not end the wait.
 int Report(const ExitError& failure) {
   const bool several_lines = failure.message.ends_with('\n');
   observability::Tell(STDERR_FILENO, several_lines
@@ -65,7 +66,8 @@ int Report(const OrFailure<Ended>& outcome) {
   return std::visit([](const auto& one) { return Report(one); }, outcome);
 }
 
-// Whether stderr is the systemd journal. Terminals inherit JOURNAL_STREAM too, so check the inode.
+// Whether stderr is the systemd journal. JOURNAL_STREAM may also be set in a terminal that
+// inherited it, so the device and inode in it are compared with those of stderr.
 bool IsJournal() {
   const char* stream = std::getenv("JOURNAL_STREAM");
   struct stat file {};
@@ -209,7 +211,8 @@ class StopsWhileStarting {
   while (true) pause();
 }
 
-// How long to wait for the node to serve. Short if it needs others, so they can start one by one.
+// How long to wait for the node to serve. The wait is short if it cannot serve without other nodes,
+// because the user may be starting them one after the other.
 Duration StartTimeoutFor(const NodeCommandLine& line, const Setup& setup) {
   const bool is_alone = setup.file.nodes.size() == 1 && setup.join.empty();
   return std::chrono::seconds(line.starts_with_all || is_alone ? 30 : 2);
@@ -255,8 +258,8 @@ int Serve(const NodeCommandLine& line, const Setup& setup, const OnStarted& star
   _exit(kOk);
 }
 
-// With SCHED_BATCH a thread that wakes another one keeps its core until it is idle, so the work
-// that it hands over forms larger batches. Threads started later inherit the policy.
+// With SCHED_BATCH, a newly woken thread does not preempt the thread that woke it, so work is
+// handed over in larger batches. Threads started later inherit the policy.
 void PreferBatchesToSwitches() {
   const sched_param none{};
   (void)sched_setscheduler(0, SCHED_BATCH, &none);  // A failure only costs performance.
@@ -267,7 +270,7 @@ void RaiseFileLimit() {
   rlimit files{};
   if (getrlimit(RLIMIT_NOFILE, &files) != 0) return;
   files.rlim_cur = files.rlim_max;
-  (void)setrlimit(RLIMIT_NOFILE, &files);  // On failure the old limit stays.
+  (void)setrlimit(RLIMIT_NOFILE, &files);
 }
 
 int Run(const NodeCommandLine& line, const OnStarted& started) {

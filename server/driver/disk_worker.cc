@@ -34,8 +34,8 @@ void MoveJobs(node::DiskJobs& from, node::DiskJobs& to) {
   MoveBehind(from.sweeps, to.sweeps);
 }
 
-// Applies entries first, so that reads are never older than the node expects and a snapshot follows
-// all earlier entries. Deletes removed replicas last, because the other jobs may need their data.
+// Applies entries first, so that reads see them and snapshots are handled after them, as the node
+// expects. Deletes removed replicas last, because the other jobs may need their data.
 StatusOr<DiskWorker::Done> DiskWorker::Work(const node::DiskJobs& jobs) {
   Done done;
   if (!jobs.applies.empty()) {

@@ -26,7 +26,8 @@ class DiskWorker {
  public:
   struct Done {
     Reports now;
-    Reports after_flush;  // Results of installs and drops, to deliver once the store is flushed.
+    // Results of installing snapshots and deleting replicas. Deliver them after the next flush.
+    Reports after_flush;
   };
 
   // `machines` and `log` must outlive the worker.
@@ -50,7 +51,7 @@ class DiskWorker {
       std::span<const partition::ApplyJob> jobs) {
     return machines_.Apply(jobs);
   }
-  // Called after each read, whose result is last in `reports`. An override may move reports out.
+  // Called after each read has appended its result to `reports`. An override may take reports out.
   virtual void AfterRead(const node::ReadJob& /*job*/, Reports& /*reports*/) {}
   // Called before the partition's data is replaced by a snapshot, or deleted.
   virtual void BeforeReplacing(PartitionId /*partition*/) {}

@@ -37,8 +37,9 @@ class Host {
   virtual void OnStepAnswer(const node::StepAnswer& /*answer*/) {}
 };
 
-// Merges the effects of one or more shards into one batch per kind, and passes these on. If a shard
-// sets Effects::condemned, only log lines leave the node. REQUIRES: `all` is not empty.
+// Merges the effects of one or more shards, and passes them to `host` and `transport`. If a shard
+// has found that the disk lost writes (Effects::condemned), only the log lines are written, and
+// OnCondemned() is called. REQUIRES: `all` is not empty.
 void CarryOut(std::span<node::Effects> all, Host& host, Transport& transport);
 
 }  // namespace kvd::driver

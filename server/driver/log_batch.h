@@ -1,9 +1,9 @@
-// The decisions of the log writer. All jobs that arrive while one batch is being synced become the
+// Plans the work of the log writer. All jobs that arrive while one batch is being synced become the
 // steps of the next batch (group commit): the writes of all groups are merged, so that one fsync
 // makes them durable. The caller performs each step, and then delivers its reports.
 //
-// A topology is stored after the log, because the replicas of the previous topology must be in the
-// log by then. Truncations come last, because they rely on earlier jobs.
+// A new topology is stored after the log writes, because the replicas of the previous topology must
+// already exist in the log by then. Truncations come last, because they rely on earlier jobs.
 //
 // Pure. Threading: no shared state.
 #pragma once
@@ -34,10 +34,11 @@ using LogTruncations = std::vector<storage::Log::Prefix>;
 using LogJob = std::variant<std::vector<raft::Write>, topology::Binding, topology::Topology,
                             IncarnationsRecord, LogTruncations, std::function<void()>>;
 
-// The size at which a LogAppend takes no further groups, because the log copies it before writing.
+// A LogAppend of this size takes no more groups. That bounds the copy that the log makes of it.
 inline constexpr uint64_t kEnoughAppendBytes = uint64_t{8} << 20U;
 
-// One log batch: a merged write per group, and the number of the last raft::Write merged into each.
+// One append to the log, with one merged write per group. For each group, `durable` has the
+// sequence number of the last raft::Write that was merged, to be reported after the sync.
 struct LogAppend {
   std::vector<storage::GroupWrite> writes;
   std::vector<std::pair<GroupId, uint64_t>> durable;

@@ -18,7 +18,7 @@ class Node;
 
 namespace kvd::driver {
 
-// Reports that the group's log writes, up to the raft::Write with this `number`, are durable.
+// Reports that the group's log writes are durable, up to the one with sequence number `number`.
 struct Durable {
   GroupId group;
   uint64_t number = 0;
@@ -81,7 +81,6 @@ using Reports = std::vector<Report>;
 // The shard that the report is for, in a node of `shards` shards.
 [[nodiscard]] uint32_t ShardOf(const Report& report, uint32_t shards);
 
-// Calls the method of `node` that takes the report.
 void Deliver(Report&& report, node::Node& node, Instant now);
 
 }  // namespace kvd::driver

@@ -1,4 +1,4 @@
-// The network, as the effects of a node need it. gRPC implements this in the daemon.
+// The interface through which a node sends to peers and clients. The daemon implements it in gRPC.
 #pragma once
 
 #include <utility>
@@ -19,9 +19,9 @@ class Transport {
   // Keeps connections to exactly the nodes in `links.targets`.
   virtual void SetLinks(node::LinkSet links) = 0;
 
-  // Queues each frame for its peer, and sends the frames for one peer together. Forwards that
-  // cannot be queued are reported with Node::OnNotSent(). Heartbeats, and replies without a link,
-  // are dropped.
+  // Queues each frame for its peer, and sends the frames for one peer together. Node::OnNotSent()
+  // reports forwarded operations that cannot be queued. Heartbeats that cannot be queued are
+  // dropped silently, and so are replies to a peer that is not connected.
   virtual void Send(std::vector<std::pair<NodeId, node::Frame>> frames) = 0;
 
   // Sends the handshake RPC Hello. A response goes to Node::OnHelloAnswer(); failures are ignored.

@@ -35,7 +35,8 @@ class Authorizer {
   // Replaces the access rules for all further requests, also on open connections and streams.
   void SetRules(std::vector<config::AuthRule> rules) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Returns a refusal if the caller lacks a right. Otherwise records the caller in `operation`.
+  // Returns a refusal if the caller lacks a right. Otherwise records the caller in `operation`, if
+  // that is a write with a request id or starts a cluster change.
   [[nodiscard]] std::optional<Refusal> Authorize(const security::Identity& caller,
                                                  node::Operation& operation) const;
 

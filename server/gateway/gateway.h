@@ -32,11 +32,12 @@ class Gateway {
    public:
     virtual ~Batch() = default;
 
-    // Sends the `answered` answers just added. The batch may be destroyed after its last answer.
+    // Sends the answers just added; `answered` is their count. The batch may be destroyed once it
+    // has sent its last answer.
     virtual void Send(uint64_t answered) = 0;
   };
 
-  // A protocol's state for one posted operation. Its address is the node::CallId.
+  // A protocol's state for one posted operation. The object's address serves as its node::CallId.
   class Call {
    public:
     virtual ~Call() = default;
@@ -67,7 +68,8 @@ class Gateway {
   [[nodiscard]] std::optional<Refusal> Admit(const Caller& caller,
                                              const security::AccessRequest& access);
 
-  // Queues an admitted operation for its shard. False if the queue is full: answer Overloaded().
+  // Queues an operation that passed Admit() for its shard. Returns false if the shard's queue is
+  // full; the caller must then answer with Overloaded().
   [[nodiscard]] bool Post(Asking asking) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Posts several operations at once. Returns the calls of those that were not posted.
@@ -81,7 +83,6 @@ class Gateway {
   [[nodiscard]] RequestMetrics& metrics() { return metrics_; }
   [[nodiscard]] ResponseBudget& response_budget() { return response_budget_; }
 
-  // Whether the node has answered all posted operations.
   [[nodiscard]] bool IsIdle() ABSL_LOCKS_EXCLUDED(mu_);
   void AwaitAnswered() ABSL_LOCKS_EXCLUDED(mu_);
 
@@ -91,7 +92,7 @@ class Gateway {
   static void HandOver(Asking& asking, node::Node& node, Instant now);
   void Answered(uint64_t operations) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Reserves response budget for the values in `answer`, or makes it a refusal if they do not fit.
+  // Reserves budget for the values in `answer`. If they do not fit, turns `answer` into a refusal.
   [[nodiscard]] ResponseBudget::Share TakeShare(Call& call, node::Answer& answer);
 
   runtime::Runtime& runtime_;

@@ -44,7 +44,7 @@ Durations RequestMetrics::TookOf(bool writes) const {
   return all;
 }
 
-// Exports zero counts too, because a series that appears with its first event has no rate.
+// Exports zero counts too, because Prometheus's rate() misses the first event of a new series.
 void RequestMetrics::AddTo(observability::MetricsPage& page) const {
   for (size_t kind = 0; kind <= kKinds; ++kind) {
     const std::string op = kind == kMalformed ? "malformed" : OpOf(kind);

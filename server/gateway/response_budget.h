@@ -2,9 +2,10 @@
 // reads nothing is refused further values, so that it neither fills the node's memory nor takes the
 // budget of other clients.
 //
-// A reader is charged the total of all readers, plus half the bytes of its machine, half those of
-// its connection, and twice those of its call. A single call thus gets a quarter of the capacity,
-// a connection half, and a machine two thirds, so the next client still finds space.
+// A call gets more only while this sum fits the capacity: all bytes held, plus half of those held
+// by its machine, half of those held by its connection, and twice those held by the call itself.
+// One call can thus hold a quarter of the capacity, one connection half, and one machine two
+// thirds, so the next client still finds space.
 //
 // Threading: thread-safe, without a lock.
 #pragma once
@@ -24,10 +25,11 @@ class ResponseBudget {
   using Bytes = std::atomic<uint64_t>;
 
  public:
-  // The account of one RPC whose responses hold values. Must outlive the Shares taken for it.
+  // Counts the unread bytes of one RPC. Must outlive the Shares taken for it.
   class Reader {
    public:
-    // `connection`: the client's address, e.g. "ipv4:10.0.0.1:47". Minus the port, its machine.
+    // `connection` is the client's address, such as "ipv4:10.0.0.1:47". The part before the port
+    // identifies the client's machine.
     Reader(ResponseBudget& budget, std::string_view connection)
         : all_(budget.bytes_),
           machine_(Of(budget.machines_, connection.substr(0, connection.rfind(':')))),
@@ -88,7 +90,8 @@ class ResponseBudget {
 
   [[nodiscard]] uint64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
 
-  // Reserves `bytes` for `reader`; nullopt if over budget. An unused budget admits any size.
+  // Reserves `bytes` for `reader`, or returns nullopt if they do not fit. If no bytes are reserved
+  // at all, any size fits.
   [[nodiscard]] std::optional<Share> Take(Reader& reader, uint64_t bytes) {
     const uint64_t all = reader.all_.fetch_add(bytes, std::memory_order_relaxed);
     const uint64_t machine = reader.machine_.fetch_add(bytes, std::memory_order_relaxed);
@@ -103,7 +106,8 @@ class ResponseBudget {
  private:
   std::atomic<uint64_t> capacity_;
   Bytes bytes_ = 0;
-  // Bytes held per machine or connection, by hash. Rare collisions cost less than exact tracking.
+  // The bytes held per machine or connection, indexed by a hash of its address. Addresses that
+  // collide share a counter, which is rare and cheaper than exact tracking.
   using Table = std::array<Bytes, 4096>;
 
   static Bytes& Of(Table& table, std::string_view name) {

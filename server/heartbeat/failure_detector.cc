@@ -81,7 +81,7 @@ void FailureDetector::SetPause(NodeId peer, Duration pause, Instant now) {
 void FailureDetector::Missed(NodeId peer, Instant now) {
   const auto it = peers_.find(peer);
   if (it == peers_.end()) return;
-  // Keep a full round trip for the heartbeat request and its reply.
+  // Halving the timeout must not halve its round trip: a request and its reply need all of it.
   EndPauseBy(it, now - (TimeoutOf(it->second) - it->second.state.round_trip) / 2, now);
 }
 
@@ -204,8 +204,8 @@ bool FailureDetector::MostFellSilentTogether(Instant now) const {
   return fading >= 2 && 2 * fading > talking;
 }
 
-// Returns until when the suspicion of `peer` is delayed; nullopt if it is not. The delay counts
-// from when the evidence was first noticed, so it starts now if this process was just resumed.
+// Returns when the delay before suspecting `peer` ends, or nullopt if there is no delay. It starts
+// when the evidence is first noticed, so a process that was just resumed gets the full delay.
 std::optional<Instant> FailureDetector::DoubtedUntil(NodeId peer, Suspicion why, Instant now) {
   if (why == Suspicion::kRefused || peers_.at(peer).confirmed) return std::nullopt;
   const auto doubted = doubted_.find(peer);
@@ -239,8 +239,8 @@ std::optional<HealthChange> FailureDetector::Grade(Peers::iterator it, Instant n
   return HealthChange{.peer = peer, .to = to, .why = evidence};
 }
 
-// Schedules the peer's next evaluation after its evidence changed: now if its health may change,
-// else at its timeout.
+// Decides when Advance() next checks the peer, after new evidence about it. That is now if its
+// health may change, and otherwise when its timeout ends.
 void FailureDetector::Reschedule(Peers::iterator it, Instant now) {
   if (most_silent_ && !doubted_.empty()) reconsider_at_ = std::min(reconsider_at_, now);
 

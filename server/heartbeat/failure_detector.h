@@ -4,11 +4,11 @@
 // Pure: no clock, no timer, no I/O. The caller passes `now` to every call and asks NextChangeAt()
 // when to call again, so a whole cluster of detectors can be driven by one virtual clock.
 //
-// If this node's own loop ran late, or more than half of its peers fell silent together, the fault
-// is probably local (after Lifeguard, DSN'18). Suspicion is then delayed by at most `max_doubt` per
-// peer, but never suppressed. A node that is stopped and resumed thus hears its peers before it
-// suspects them. A refused connection is never doubted. Neither is the silence of a peer that
-// another node also misses, because nodes that share an overloaded machine are all late.
+// If this node's event loop ran late, or more than half of its peers fell silent together, the
+// fault is probably local (after Lifeguard, DSN'18). Each suspicion is then delayed by at most
+// `max_doubt`, so that a node that was stopped and resumed hears its peers before it suspects them.
+// There is no delay if the peer refused a connection. There is none either if another node also
+// misses the peer, because nodes that share an overloaded machine all run late.
 //
 // Threading: confined to the shard that runs the node's heartbeats.
 #pragma once
@@ -51,7 +51,8 @@ struct PeerState {
   std::optional<Instant> heard_at;  // When the last frame arrived; silence counts from here.
   Duration average_gap{};           // The average time between the peer's frames.
   Duration round_trip{};
-  Duration excused{};  // The granted pause after `heard_at`, which does not count as silence.
+  // How long the peer may stay silent after `heard_at` before its timeout starts.
+  Duration excused{};
 };
 
 class FailureDetector {
@@ -61,9 +62,11 @@ class FailureDetector {
   struct Options {
     int gaps = 3;
     Duration floor = std::chrono::milliseconds(300);
-    Duration ceiling = std::chrono::milliseconds(600);    // Must exceed floor.
-    Duration on_time = std::chrono::milliseconds(50);     // Tolerated lateness of the local loop.
-    Duration max_doubt = std::chrono::milliseconds(500);  // Max delay of a suspicion; 0: none.
+    Duration ceiling = std::chrono::milliseconds(600);  // Must exceed floor.
+    // An event loop that runs at most this late is not taken as a sign of a local fault.
+    Duration on_time = std::chrono::milliseconds(50);
+    // The longest time by which signs of a local fault delay a suspicion; 0: no delay.
+    Duration max_doubt = std::chrono::milliseconds(500);
 
     // The time allowed for connecting, which is added to the timeout for a peer's first frame.
     Duration connecting{};
@@ -76,7 +79,6 @@ class FailureDetector {
   // is a no-op.
   void Add(NodeId peer, Instant now);
 
-  // Stops watching `peer`. Forgets its history; a later Add() starts afresh.
   void Remove(NodeId peer);
 
   // Records a frame of any kind. Ignores peers not being watched: a removed node may still be
@@ -90,8 +92,9 @@ class FailureDetector {
   // in progress ends within `pause`. Ignores peers not being watched.
   void SetPause(NodeId peer, Duration pause, Instant now);
 
-  // Records that another node has not heard `peer` for half its timeout. If `peer` is pausing, only
-  // half its timeout remains. The caller must ask it for a frame. Ignores peers not being watched.
+  // Another node reports that `peer` has been silent for half of the timeout. `peer` may no longer
+  // pause its heartbeats (pacer.h), and is suspected if it stays silent for the other half. The
+  // caller must therefore ask it for a heartbeat at once. Ignores peers that are not watched.
   void Missed(NodeId peer, Instant now);
 
   // When `peer` will have been silent for half its timeout; Instant::max() if it was never heard.
@@ -124,7 +127,7 @@ class FailureDetector {
   // The health last reported for `peer`; kSuspect for a peer not being watched.
   [[nodiscard]] PeerHealth Of(NodeId peer) const;
 
-  // Whether `peer` is alive and shows no sign of failure, not even one whose suspicion is delayed.
+  // Whether `peer` seems healthy. False if it is suspected, or if suspecting it is merely delayed.
   [[nodiscard]] bool IsHeard(NodeId peer, Instant now) const;
 
   // Returns the state of `peer`; nullopt if it is not being watched.
@@ -136,13 +139,14 @@ class FailureDetector {
  private:
   struct Peer {
     PeerState state;
-    Instant silent_at;           // When the peer's timeout ends.
-    Instant heard_us_at;         // When the peer last heard this node; initially, its first frame.
-    Duration heard_us_before{};  // The age of `heard_us_at` when the peer last reported.
+    Instant silent_at;    // When the peer's timeout ends.
+    Instant heard_us_at;  // When the peer last heard this node; initially, its first frame.
+    // At its last report, the peer had not heard this node for this long.
+    Duration heard_us_before{};
     Duration pause{};
     bool refused = false;
     bool confirmed = false;  // Another node does not hear the peer either.
-    Instant wake_at;         // The time of the next evaluation; the key in agenda_.
+    Instant wake_at;         // When Advance() next checks this peer. It is the key in agenda_.
   };
   using Peers = std::map<NodeId, Peer>;  // Ordered, so that results are deterministic.
 
@@ -165,7 +169,7 @@ class FailureDetector {
 
   std::map<NodeId, Instant> doubted_;       // Peers whose suspicion is delayed, and since when.
   Instant late_until_ = Instant::min();     // No suspicion before this, as the local loop was late.
-  bool most_silent_ = false;                // MostFellSilentTogether() at the last evaluation.
+  bool most_silent_ = false;                // Whether most peers were silent at the last Advance().
   Instant reconsider_at_ = Instant::max();  // When to recompute most_silent_; max(): no need.
 };
 

@@ -24,10 +24,9 @@ class Handback {
 
   explicit Handback(Options options);
 
-  // Records a change of health. A repeated change counts once.
+  // Records that a peer became suspected or healthy. Reporting the same change again has no effect.
   void Observe(const HealthChange& change, Instant now);
 
-  // Forgets `peer`; it is as if never suspected.
   void Forget(NodeId peer);
 
   // The earliest instant at which `peer` may own partitions again if it stays healthy.

@@ -1,5 +1,5 @@
-// The worst lateness of a node's own timers in the last minute or two. A late node wrongly suspects
-// its peers, and is suspected itself.
+// Tracks the longest delay with which a node's own timers fired in the last minute or two. A node
+// whose timers are late wrongly suspects its peers, and is suspected itself.
 //
 // Pure: no clock. Threading: confined to the shard that runs the node's heartbeats.
 #pragma once

@@ -7,7 +7,8 @@
 namespace kvd::heartbeat {
 namespace {
 
-// How long Watch() and OnSharedGroup() take effect. Both exceed an idle group's heartbeat interval.
+// How long a call of Watch() or OnSharedGroup() stays in effect. Both times are longer than the
+// heartbeat interval of an idle Raft group.
 constexpr Duration kWatchedFor = std::chrono::seconds(1);
 constexpr Duration kSharedFor = std::chrono::seconds(5);
 
@@ -66,8 +67,8 @@ void Pacer::OnGrant(NodeId peer, Duration pause, Instant now) {
   if (found == nullptr) return;
   if (pause < std::exchange(found->allowed, pause)) Hurry(*found, now);
   found->has_spoken = true;
-  // Replies to Raft heartbeats travel with node heartbeats. If this node has sent two in a row, the
-  // peer would get no replies for two pauses, so send again at the next interval.
+  // Replies to the peer's Raft heartbeats travel in this node's heartbeats. If this node has sent
+  // two since it last heard one, the peer would go two pauses without a reply. So send one soon.
   if (found->spoke_twice) found->is_wanted = true;
 }
 
@@ -94,8 +95,8 @@ std::vector<Pacer::Due> Pacer::TakeDue(bool is_beat, Instant now) {
   return due;
 }
 
-// Whether to delay reporting a silent neighbour, because after a local stall its frames may still
-// be unread. The delay is kTimeToRead, and applies once.
+// Whether to wait before reporting a neighbour as missed. If this node has just stalled, the
+// neighbour's frames may have arrived but still be unread, so it waits once, for kTimeToRead.
 bool Pacer::MayBeUnread(Instant overdue_at, Instant now) {
   if (now > overdue_at + kTimeToRead && reads_until_ < overdue_at) reads_until_ = now + kTimeToRead;
   return now < reads_until_;

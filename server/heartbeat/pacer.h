@@ -1,8 +1,8 @@
 // Decides which peers get a heartbeat, so that an idle node sends about as many in a large cluster
 // as in a small one.
 //
-// Each heartbeat grants its receiver a pause, which the failure detector does not count as silence.
-// Both nodes of a pair use the shorter of their two grants.
+// Each heartbeat grants its receiver a pause: a time in which it may send nothing without counting
+// as silent. Two nodes both use the shorter of the pauses that they grant each other.
 //
 //   the peer                                          its pause
 //   is a neighbour: the next live id above or below   none
@@ -11,10 +11,10 @@
 //   leads or follows this node in an idle group       350 ms, which the group's beats allow
 //   any other                                         50 to 100 ms for each member of the cluster
 //
-// When half of a neighbour's timeout has passed, a node reports the neighbour as missed to all
-// peers. They withdraw their grants, which a healthy node answers at once, and wait for the other
-// half of the timeout. All nodes thus suspect a frozen node as soon as they would without pauses,
-// and none relies on another node's report alone.
+// When a neighbour has been silent for half its timeout, a node reports it as missed to all peers.
+// Each peer then cancels the pause that it granted the missed node, which answers at once if it is
+// healthy, and waits for the other half of the timeout. All nodes thus suspect a frozen node as
+// soon as they would without pauses, and none relies on another node's report alone.
 //
 // Pure: no clock, no timer, no I/O. Calls about unknown peers are ignored.
 //
@@ -33,7 +33,7 @@ namespace kvd::heartbeat {
 // Clusters of up to this many members do not pause heartbeats.
 inline constexpr size_t kFewMembers = 9;
 
-// The longest heartbeat interval that allows pauses. Beyond it, healthy peers would seem late.
+// Pauses are off if the heartbeat interval is longer than this, as healthy peers would seem late.
 inline constexpr Duration kMaxPacedInterval = std::chrono::milliseconds(100);
 
 class Pacer {
@@ -62,20 +62,19 @@ class Pacer {
   // Records that another node has not heard `peer` for half its failure timeout.
   void OnMissed(NodeId peer, Instant now);
 
-  // Makes every peer due at the next heartbeat interval, to spread a change of this node's state.
+  // Sends every peer a heartbeat at the next interval, so that all learn of this node's new state.
   void TellAll();
 
-  // A heartbeat that the caller has to send now.
   struct Due {
     NodeId peer;
     Duration grant{};
     bool is_sparse = false;  // This node pauses its heartbeats before or after this one.
   };
 
-  // Returns the heartbeats to send now: only urgent ones, unless an interval has ended (`is_beat`).
+  // Returns the heartbeats to send now. Between regular intervals (`!is_beat`), only urgent ones.
   [[nodiscard]] std::vector<Due> TakeDue(bool is_beat, Instant now);
 
-  // The peers adjacent to this node by id that the last TakeDue() found silent for half a timeout.
+  // The neighbours (see above) that were silent for half their timeout at the last TakeDue().
   [[nodiscard]] const std::vector<NodeId>& missed() const { return missed_; }
 
   // When a heartbeat must next be sent outside the regular interval; Instant::max() if never.
@@ -89,7 +88,7 @@ class Pacer {
     bool has_spoken = false;   // The peer sent a heartbeat since this node's last one.
     bool spoke_twice = false;  // This node sent two heartbeats with none from the peer in between.
     Instant sent_at = {};
-    Duration pause{};    // The pause that this node takes after `sent_at`.
+    Duration pause{};    // How long after `sent_at` this node may send the peer no heartbeat.
     Duration granted{};  // The pause that this node granted the peer.
     Duration allowed{};  // The pause that the peer granted this node.
     Instant watched_until = Instant::min();

@@ -61,7 +61,7 @@ void Heartbeats::Refresh(Instant now) {
              .hears = peers_->Heard(now)};
   clocks_.AddTo(common_);
   if (!peers_->pacer().is_enabled()) return;
-  // Send no clock estimate for a reachable member: it only pauses, and reports its own clock.
+  // A reachable member that seems silent has only paused its heartbeats. It reports its own clock.
   std::erase_if(common_.silent_clocks,
                 [this](const auto& clock) { return peers_->IsReachable(clock.first); });
   if (NewsIn(common_) != told) peers_->pacer().TellAll();
@@ -90,8 +90,8 @@ Load Heartbeats::LoadAt(Instant now) const {
           .wall_clock_ahead = clocks_.WallClockLead()};
 }
 
-// This shard's groups are counted as last reported to the peers, so that all nodes show the same
-// total. Only shard 0 adds the groups of the peers.
+// Uses the count that this shard last sent to its peers, not a fresh one, so that all nodes show
+// the same total. Only shard 0 adds the peers' counts, because the shards' results are summed.
 Weakened Heartbeats::FindWeakened() const {
   Weakened weakened = peers_->ids().empty() ? replicas_->led().FindWeakened() : common_.weakened;
   if (!context_.shard.is_first()) return weakened;

@@ -102,7 +102,7 @@ Effects Node::TakeEffects() {
   Settle();
   outbox_.Send();
   for (const auto& [peer, frame] : effects_.frames) peers_->OnTraffic(peer, frame, context_.now);
-  // Resets effects_ with half the work of std::exchange(), which matters in every round.
+  // This runs for every batch of events, and does half the work of std::exchange(effects_, {}).
   Effects taken = std::move(effects_);
   std::destroy_at(&effects_);
   std::construct_at(&effects_);

@@ -147,7 +147,8 @@ class Node {
                    Instant now);
   void OnChunkWritten(partition::StreamId stream, NodeId peer, bool ok, Instant now);
 
-  // A snapshot install ended. `keys`: the new key count, or an error if it is missing or outdated.
+  // A snapshot install ended. `keys` is the partition's new key count, or an error if the snapshot
+  // that Raft asked to install has not been received in full.
   void OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot,
                    StatusOr<uint64_t> keys, Instant now);
 
@@ -179,7 +180,6 @@ class Node {
   void StopAccepting() { admission_.Close(); }
   void GiveUp(Instant now);
 
-  // True if no accepted request is still in flight.
   [[nodiscard]] bool IsIdle() const { return table_.empty(); }
 
   // True if this node leads no partition that another node could lead.
@@ -192,7 +192,7 @@ class Node {
   [[nodiscard]] const topology::Topology* topology() const { return context_.topology; }
   [[nodiscard]] const Replicas* replicas() const { return replicas_ ? &*replicas_ : nullptr; }
 
-  // The number of log batches that `member` last reported as durable; 0: no report in this run.
+  // How many write batches `member` last said its log has synced; 0: no report since this start.
   [[nodiscard]] uint64_t HeardLogOf(const Uuid& member) const {
     return incarnations_.HeardLogOf(member);
   }

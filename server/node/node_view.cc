@@ -32,8 +32,6 @@ uint32_t PositionOf(const topology::Topology& topology, NodeId id) {
   return static_cast<uint32_t>(topology.Find(id) - topology.members.data());
 }
 
-// Counts for every node the replicas that the ring assigns to it, and how many of this shard's
-// partitions it owns.
 void CountReplicas(const Context& context, const RoutingTable& routes,
                    std::vector<NodeView>& nodes) {
   const topology::Topology& topology = *context.topology;

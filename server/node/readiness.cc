@@ -34,7 +34,8 @@ std::vector<Check> CheckReadiness(const ClusterView& view) {
   const Load load = self != view.nodes.end() ? self->load.value_or(Load{}) : Load{};
   const std::string member =
       view.joining ? "joining, not all of its replicas have come" : view.waiting_for;
-  // Any lag of a probed follower fails `caught_up`: the next leader may lack the entries it needs.
+  // `caught_up` tolerates no lag in a follower whose leader is still probing for where their logs
+  // match. If that leader stopped now, its successor might no longer have the entries to send.
   return {
       {"member", member},
       {"serving", WrongIf(drains, "draining, the node is about to stop")},

@@ -18,7 +18,7 @@ bool IsRequest(const raft::Message& message) {
          std::holds_alternative<raft::TimeoutNow>(message.body);
 }
 
-// Starts the log of an empty replica after Topology::first_index, on disk and in Raft's state.
+// Makes the log of an empty replica start after `first_index`, on disk and in Raft's state.
 void BeginBehind(Index first_index, storage::GroupWrite& creation) {
   if (first_index != 0) creation.reset = {.index = first_index, .term = 0};
 }
@@ -155,10 +155,10 @@ void ReplicaLifecycle::Inquire(Instant now) {
   }
 }
 
-// Whether the topology still assigns the removed replica to this node, which then keeps it. Its
-// addition may have been lost with a deposed leader's log, and will then be retried under the same
-// id, which a tombstone would block forever. If the local topology is merely stale, the replica
-// sends another Inquiry after the newer topology arrives.
+// Whether the topology still assigns the replica to this node. If so, the node ignores the removal.
+// The entry that added the replica may have been lost with a deposed leader's log. The replica is
+// then added again under the same id, which a tombstone would block forever. If instead the local
+// topology is stale, the replica asks again, and is removed once the newer topology has arrived.
 bool ReplicaLifecycle::IsDesired(const Removal& removal) const {
   if (!options_.reconciles) return false;  // Nobody would add the replica again.
   const auto& desired = context_.DesiredReplicas(PartitionOf(removal.group));

@@ -28,7 +28,7 @@ namespace kvd::node {
 class ReplicaLifecycle {
  public:
   struct Options {
-    // How often replicas that lost contact with their groups send an Inquiry.
+    // How often a replica that has lost contact with its group asks whether it is still a member.
     Duration inquire_every{};
 
     // Whether the system group moves replicas to their desired placement.
@@ -56,7 +56,6 @@ class ReplicaLifecycle {
   void Start(std::vector<RecoveredReplica> recovered,
              const std::map<PartitionId, ReplicaId>& tombstones, Instant now);
 
-  // Handles a Raft message for a replica that does not exist on this node.
   void OnAbsent(NodeId peer, const GroupMessage& message);
 
   // Handles the NotHere, Create, Inquiry and Removal messages from `peer`.

@@ -90,7 +90,8 @@ HttpServer::~HttpServer() {
 
 namespace {
 
-// Returns 0 or errno. Omits SO_REUSEPORT, so a port in use is an error. [::] accepts IPv4 too.
+// Returns 0 or errno. SO_REUSEPORT is not set, so that binding fails if the port is in use. A
+// socket that is bound to [::] also accepts IPv4 connections.
 int BindAndListen(int fd, const addrinfo& at) {
   const int on = 1;
   const int off = 0;
@@ -157,7 +158,8 @@ void HttpServer::Run() {
       if (connection.ready) Go(connection);
     }
     const Instant now = Now();
-    // A connection with new input survives its deadline: a slow handler may have delayed the read.
+    // Closes finished and timed-out connections. One that has just delivered request bytes is kept
+    // past its deadline, because a slow handler may have kept the server from reading them earlier.
     std::erase_if(connections_, [now](const Connection& each) {
       const bool asks = each.ready && each.stage == Connection::Stage::kReading;
       return each.stage == Connection::Stage::kOver || (!asks && each.deadline <= now);
@@ -189,7 +191,8 @@ void HttpServer::Await() {
 }
 
 void HttpServer::Accept(const Socket& listener) {
-  // Accept at most `max_connections` per call, so that a burst is polled before any is evicted.
+  // Accept at most `max_connections` per call. Otherwise a burst of new connections would evict one
+  // another before any of them has been read.
   for (size_t i = 0; i < options_.max_connections; ++i) {
     Socket socket(accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
     if (!socket.ok()) {

@@ -5,7 +5,7 @@
 //   {"ts":"2026-11-22T08:31:02.114Z","level":"warn","node":"n1","room":"heartbeat","msg":"...",...}
 //
 // Clients' keys are logged as hashes by default. `kvctl ring KEY` shows the same hash, unless the
-// key has a tag.
+// key contains a {tag}, the part in braces that selects its partition.
 //
 // Threading: thread-safe.
 #pragma once
@@ -45,7 +45,6 @@ class LineLogger final : public Logger {
   // Queues `line` for the writer thread (line_writer.h), and so never blocks on I/O.
   void Write(const LogLine& line) override;
 
-  // Sets the lowest level that is logged, and returns the previous one.
   LogLevel SetLevel(LogLevel level) { return level_.exchange(level); }
 
   // Reopens the file after log rotation. On failure, keeps the old file and logs the error there.

@@ -47,7 +47,6 @@ StatusOr<int> OpenForAppending(const std::string& file) {
   return fd;
 }
 
-// Blocks until all of `text` is written or a write fails. Returns the number of bytes written.
 size_t WriteAll(int fd, std::string_view text) {
   size_t done = 0;
   while (done < text.size()) {
@@ -105,7 +104,8 @@ struct LineWriter::State {
   uint64_t unreported = 0;      // Dropped lines that no notice has reported yet.
 };
 
-// After one line is dropped, all lines are dropped until the next Take(), so the log has one gap.
+// Queues `order`. Once the full queue has dropped a line, later lines are dropped too until Take()
+// empties the queue. The output then has one gap instead of many.
 void LineWriter::State::Add(Order order) {
   const absl::MutexLock lock(&mu);
   const size_t size = order ? order->size() + 1 : 0;
@@ -214,7 +214,8 @@ void Tell(int descriptor, std::string text) {
   try {
     std::thread(say).detach();
   } catch (const std::system_error&) {
-    say();  // Write on this thread: `text` may be the report that no thread can be started.
+    // No thread could be started. Write directly, because `text` may report that very problem.
+    say();
   }
   AwaitLines();
 }

@@ -26,7 +26,7 @@ class LineWriter {
     std::string file = {};           // Created or appended to. Empty: write to `descriptor`.
     int descriptor = STDERR_FILENO;  // The output if `file` is empty or not yet open.
 
-    // Format the writer's own notices: how many lines were dropped, and why Reopen() failed.
+    // These format the lines that report dropped lines and a failed Reopen().
     std::function<std::string(uint64_t lines)> say_dropped;
     std::function<std::string(const std::string& why)> say_not_opened;
 

@@ -15,7 +15,6 @@
 
 namespace kvd::observability {
 
-// A count that starts at 0 with the process and only grows.
 class Counter {
  public:
   void Add(uint64_t count = 1) { value_.fetch_add(count, std::memory_order_relaxed); }
@@ -38,7 +37,6 @@ class Gauge {
   std::atomic<uint64_t> value_ = 0;
 };
 
-// The distribution of durations since the start of the process.
 class Histogram {
  public:
   // Adds one duration to the distribution. A negative duration counts as zero.

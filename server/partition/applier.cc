@@ -19,7 +19,8 @@ void Explain(Decision decision, Index index, const Mutation& mutation, Outcome& 
   if (decision.kind == Decision::Kind::kAbsent) {
     outcome.what = Absent{};
   } else if (decision.kind == Decision::Kind::kMismatch) {
-    // Feature level 1 does not detect reused request ids, so `item` may refer to another mutation.
+    // For a retry, `decision` is the one recorded for the request id. The oldest releases (feature
+    // level 1) let a client reuse an id for another mutation, so `item` may be out of range.
     const bool exists = decision.item < mutation.writes.size();
     outcome.what = Mismatch{exists ? mutation.writes[decision.item].key : "", decision.value};
   } else if (const auto impossible = decision.impossible()) {
@@ -61,7 +62,6 @@ class Run {
     return outcome;
   }
 
-  // Adds the changes of the run and the new applied record to `batch`.
   storage::AppliedRecord FlushTo(storage::StoreBatch& batch) {
     keys_.MoveChangesTo(batch);
     sessions_.AddChangesTo(batch, partition_, applied_.generation);

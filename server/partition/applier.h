@@ -22,7 +22,8 @@ namespace kvd::partition {
 
 class Applier {
  public:
-  // Apply() stops once touches (expiry changes: tiny in the log) have rewritten this many bytes.
+  // A touch changes only a key's expiry time. Its log entry is tiny, but it rewrites the whole
+  // value. Apply() stops early once touches have rewritten this many bytes.
   static constexpr uint64_t kEnoughTouchedBytes = uint64_t{4} << 20U;
 
   // `applied`: the partition's record in the store, or a default one if it was never applied.
@@ -45,7 +46,6 @@ class Applier {
   [[nodiscard]] const Sessions& sessions() const { return sessions_; }
   [[nodiscard]] ExpiryIndex& expiry_index() { return index_; }
 
-  // Counters of the side effects of the last Apply(), such as expired keys that it deleted.
   [[nodiscard]] const RunCounts& counts() const { return counts_; }
 
  private:

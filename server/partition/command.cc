@@ -124,8 +124,8 @@ class Decoder {
     return id;
   }
 
-  // Decodes directly into `mutation`, because every replica does this for every write. A batch's
-  // encoded count is not trusted: memory is allocated only for writes that are really present.
+  // Decodes directly into `mutation` to avoid copies, as every replica does this for every write. A
+  // batch's encoded count may be corrupt, so memory is allocated only for writes that are present.
   Status Read(Mutation& mutation) {
     const uint8_t kind = in_.U8().value_or(0);
     mutation.is_batch = kind == kBatch;
@@ -200,7 +200,6 @@ class Decoder {
   bool canonical_ = true;
 };
 
-// An order-dependent hash of a sequence of numbers.
 class MutationDigest {
  public:
   void Add(uint64_t value) {

@@ -22,7 +22,8 @@ struct Command {
   std::optional<RequestId> id = {};  // If unset, retries are not deduplicated.
   Mutation mutation;
 
-  // Digests that detect reuse of `id`. The owner sets `what` if Feature::kRequestPurpose is on.
+  // Hashes of the mutation (`what`) and of the caller (`who`), to detect that `id` is reused for
+  // another request. The owner sets `what` only if Feature::kRequestPurpose is enabled.
   Purpose purpose = {};
 
   // The owner's time when it proposed the command; 0 until Feature::kExpiry is permitted.

@@ -30,7 +30,8 @@ UnixMillis RoundedDue(UnixMillis expires_at, UnixMillis time) {
   return expires_at - expires_at % step;
 }
 
-// A partition whose time is still 0 has no keys that expire.
+// A partition's time is 0 until it applies an entry with a timestamp. Until then none of its keys
+// has an expiry time, so nothing is due.
 ExpiryIndex::ExpiryIndex(PartitionId partition, const storage::AppliedRecord& applied)
     : partition_(partition),
       generation_(applied.generation),

@@ -43,10 +43,11 @@ struct Swept {
   std::vector<std::string> expired = {};  // Expired keys, few enough for one log entry.
   bool has_more = false;                  // The sweep hit its work limit; more may be due.
   UnixMillis next_due = kNothingDue;      // No remaining index entry is due before this time.
-  uint64_t visited = 0;                   // The number of index entries visited.
+  uint64_t visited = 0;
 };
 
-// `expires_at`, rounded down for the index at partition time `time`. REQUIRES: time < expires_at.
+// Returns the due time under which a key is indexed: `expires_at`, rounded down by at most 1/16 of
+// the TTL that remains at `time`. REQUIRES: time < expires_at.
 [[nodiscard]] UnixMillis RoundedDue(UnixMillis expires_at, UnixMillis time);
 
 class ExpiryIndex {

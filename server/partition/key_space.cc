@@ -42,8 +42,9 @@ void KeySpace::Expire(const std::string& key, const Before& before) {
   if (after_key_) after_key_();
 }
 
-// If the key had no TTL and gets a short one, its exact expiry time is indexed, so that it is swept
-// only once. Other expiry times are rounded down, so that repeated renewals share one index entry.
+// `end` is the key's new expiry time, or 0 for none. If the key had no TTL and gets a short one,
+// the exact time is indexed, so that a sweep visits the key only once. Other times are rounded
+// down, so that repeated renewals share one index entry.
 void KeySpace::UpdateExpiryIndex(const std::string& key, const Before& before, UnixMillis end) {
   constexpr uint64_t kShortTtlMs = 3'600'000;
   const UnixMillis old_expiry = before.stored ? before.stored->expires_at : 0;
@@ -54,7 +55,8 @@ void KeySpace::UpdateExpiryIndex(const std::string& key, const Before& before, U
     return index_.Add({.due = is_exact ? end : RoundedDue(end, time()), .key = key},
                       index_changes_);
   }
-  // Removes the key's most likely index entries. A sweep removes any other when it is due.
+  // The key no longer expires. Its index entry is probably at the exact or the rounded old expiry
+  // time, so remove both. If the entry is elsewhere, a sweep removes it when it is due.
   index_.Remove({.due = old_expiry, .key = key}, index_changes_);
   if (before.exists)
     index_.Remove({.due = RoundedDue(old_expiry, time()), .key = key}, index_changes_);

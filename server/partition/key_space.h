@@ -16,19 +16,18 @@
 
 namespace kvd::partition {
 
-// Counters for the side effects of a run of log entries.
 struct RunCounts {
   uint64_t expired = 0;        // Expired keys that were deleted.
-  uint64_t touched_bytes = 0;  // Value bytes that touches rewrote, and that are not in the log.
+  uint64_t touched_bytes = 0;  // Bytes of values rewritten only to change their expiry time.
   uint64_t filed = 0;          // Entries added to the expiry index.
 };
 
 class KeySpace {
  public:
-  // What a write must read of the key's old state. A blind write usually avoids the disk.
+  // How much of a key's old state a write must read: nothing, the metadata (head), or the value
+  // too. With kNothing, Find() usually does not access the store.
   enum class Need : uint8_t { kNothing, kHead, kValue };
 
-  // The state of a key before a write.
   struct Before {
     bool is_known = false;                           // False if the key was not looked up.
     std::optional<storage::StoredHead> stored = {};  // Stored metadata, even of an expired value.
@@ -56,7 +55,6 @@ class KeySpace {
   void Write(std::string&& key, const Before& before, storage::StoredValue&& value);
   void Erase(const std::string& key, const Before& before);
 
-  // Erases the key if it has expired, and counts it in RunCounts::expired.
   void Expire(const std::string& key, const Before& before);
 
   void CountTouched(uint64_t bytes) { counts_.touched_bytes += bytes; }

@@ -11,7 +11,7 @@ namespace {
 
 using TermStart = raft::Restored::TermStart;
 
-constexpr uint64_t kReadBytes = 4U << 20U;  // Per call of Log::Read().
+constexpr uint64_t kReadBytes = 4U << 20U;
 
 Status Contradiction(const storage::GroupExtent& extent, const storage::AppliedRecord& applied) {
   return MakeStatus(
@@ -72,13 +72,15 @@ class Reading {
   LoadedReplica loaded_;
 };
 
-// Changes `loaded` to the state after resetting the log to the snapshot, and requests that reset.
+// Handles data from a snapshot that the log does not reflect yet. Sets `loaded.reset` to the write
+// that restarts the log after the snapshot, and `loaded.restored` to the state after that write.
 void ResetTo(const storage::AppliedRecord& applied, const storage::GroupExtent& extent,
              LoadedReplica& loaded) {
   storage::GroupWrite reset{.group = extent.group};
   reset.reset = {.index = applied.index, .term = applied.term};
   if (extent.hard_state.term < applied.term) {
-    // The snapshot was installed before its term was durable, so no vote was cast in that term.
+    // The crash came before the snapshot's term was saved. A vote is sent only after its term is
+    // saved, so this replica has not voted in that term.
     reset.hard_state = {.term = applied.term, .voted_for = {}};
     loaded.restored.hard_state = *reset.hard_state;
   }

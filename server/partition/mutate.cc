@@ -120,7 +120,8 @@ Decision Perform(KeyWrite& write, Before& before, Index index, KeySpace& keys) {
   return {.kind = Decision::Kind::kWritten};
 }
 
-// Checks the conditions of a batch, and limits its touches, each of which rewrites a whole value.
+// Returns why the batch must be rejected, or nullopt. It is rejected if a condition fails, or if
+// its touches (changes of expiry time, which rewrite the whole value) would rewrite too many bytes.
 StatusOr<std::optional<Decision>> WhyNotWrite(const Mutation& batch, const KeySpace& keys) {
   uint64_t touched_bytes = 0;
   for (uint32_t item = 0; item < batch.writes.size(); ++item) {

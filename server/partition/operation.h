@@ -1,5 +1,5 @@
-// A write, in the one form that it has from the request of a client to the state machine: a list of
-// KeyWrite. The messages of the protocol and the kinds of log entries exist only in their codecs.
+// The representation of a write inside the server: a list of KeyWrite. Only the encoders and
+// decoders know the different protocol messages and kinds of log entries.
 //
 // Pure values.
 #pragma once
@@ -24,7 +24,8 @@ inline constexpr UnixMillis kLatestTime = UnixMillis{1} << 48U;
 struct Lifetime {
   static constexpr uint64_t kMaxMs = uint64_t{36'525} * 24 * 3600 * 1000;  // 100 years.
 
-  // How the expiry time is set. Log entries store these numbers, and those of KeyWrite's enums.
+  // How the expiry time is set. Log entries store the numeric values of this enum and of the enums
+  // in KeyWrite, so they must not change.
   enum class Kind : uint8_t {
     kUnset = 0,     // The key never expires, unless the action keeps its expiry time.
     kTtl = 1,       // `ms` after the partition's time when the write is applied.
@@ -47,10 +48,10 @@ struct ActionTraits {
   // Whether the action computes a number from the stored value and returns it. Such an action needs
   // read permission, keeps the key's expiry time, and cannot be part of a batch.
   bool computes = false;
-  Feature feature = Feature::kExpiry;  // Cluster feature needed, unless KeyWrite::is_plain.
+  // The cluster feature that must be enabled for this action. Writes with is_plain need none.
+  Feature feature = Feature::kExpiry;
 };
 
-// The traits of each action, indexed by KeyWrite::Action.
 inline constexpr std::array kActions = {
     ActionTraits{.name = "put", .has_value = true, .may_grow = true},
     ActionTraits{.name = "delete"},
@@ -82,8 +83,9 @@ struct KeyWrite {
   std::optional<bool> if_exists = {};
   IfExpiry if_expiry = IfExpiry::kAny;  // A touch's condition on the key's expiry time.
 
-  // Whether the client sent a Put, Delete or Increment message, which every release understands.
-  // This decides the encodings, the digest and the label in metrics, but not what the write does.
+  // True if the client sent the write as a basic Put, Delete or Increment message, which every
+  // release understands. This affects how the write is encoded, hashed and labeled in metrics, but
+  // not what it does.
   bool is_plain = false;
 
   [[nodiscard]] const ActionTraits& traits() const { return kActions[static_cast<size_t>(action)]; }
@@ -97,10 +99,11 @@ struct KeyWrite {
   friend bool operator==(const KeyWrite&, const KeyWrite&) = default;
 };
 
-// Writes of distinct keys of one partition: all or nothing, under one version. All conditions are
-// checked before anything is written, and the first that fails is the outcome.
+// Writes to distinct keys of one partition. They are applied atomically, and all written keys get
+// the same version. All conditions are checked first, and the first that fails is reported.
 struct Mutation {
-  // Size limit on a batch's keys and values, and separately on the stored values that it touches.
+  // Limits the total size of a batch's keys and values. The same limit applies separately to the
+  // stored values whose expiry time the batch changes (kTouch).
   static constexpr uint64_t kMaxBytes = uint64_t{4} << 20U;
 
   // An empty batch, which an owner proposes to advance the partition's time.
@@ -109,7 +112,8 @@ struct Mutation {
   Mutation(KeyWrite write) : is_batch(false) { writes.push_back(std::move(write)); }
 
   std::vector<KeyWrite> writes;
-  bool is_batch = true;  // If false, `writes` has one element, whose result is the outcome.
+  // If false, `writes` has exactly one element, whose own result is reported.
+  bool is_batch = true;
 
   friend bool operator==(const Mutation&, const Mutation&) = default;
 };

@@ -17,7 +17,7 @@ namespace kvd::partition {
 struct Written {
   Version version = 0;
   std::optional<int64_t> number = {};  // The computed result, such as an increment's sum.
-  std::string bytes = {};              // Extra result data; see Decision::bytes.
+  std::string bytes = {};              // For an action that returns bytes, such as an old value.
 
   friend bool operator==(const Written&, const Written&) = default;
 };
@@ -50,7 +50,8 @@ struct Stale {
   friend bool operator==(const Stale&, const Stale&) = default;
 };
 
-// Not executed: the partition may have executed the request before, and forgotten it.
+// Not executed: the request may be a retry that the partition can no longer recognize, because it
+// has forgotten requests up to log index `floor` (see RequestId::base).
 struct BaseTooOld {
   Index floor = 0;
 
@@ -87,10 +88,9 @@ struct Decision {
   Kind kind = Kind::kWritten;
   uint32_t item = 0;   // For kMismatch: the position in the batch of the write that failed.
   uint64_t value = 0;  // For kMismatch: the key's version. For kComputed: the computed number.
-  // Extra result data, up to kMaxBytes. Nodes below feature level 5 cannot read it.
+  // Extra result data, up to kMaxBytes. Releases before feature level 5 cannot decode it.
   std::string bytes = {};
 
-  // If `kind` rejects the write, returns the reason; otherwise nullopt.
   [[nodiscard]] std::optional<Impossible> impossible() const {
     switch (kind) {
       case Kind::kNotANumber:
@@ -108,12 +108,12 @@ struct Decision {
 };
 
 struct Outcome {
-  Index index = 0;  // The log index of the applied entry; `term` is its term.
+  Index index = 0;
   Term term = 0;
-  bool duplicate = false;  // An earlier entry with the same request id decided `what`.
+  bool duplicate = false;  // The entry is a retry, and `what` is the original request's result.
   std::variant<Nothing, Written, Absent, Mismatch, Impossible, Stale, BaseTooOld, Reused> what =
       Nothing{};
-  Version version = 0;  // The version in `what`; 0 if nothing was written.
+  Version version = 0;  // The version that was written; 0 if nothing was written.
 
   friend bool operator==(const Outcome&, const Outcome&) = default;
 };

@@ -13,7 +13,7 @@ namespace kvd::partition {
 
 struct RequestId {
   uint64_t client = 0;    // The client's id, which it draws at random once.
-  uint64_t sequence = 0;  // The number of the request among the client's, counted from 1.
+  uint64_t sequence = 0;  // The client numbers its requests, starting at 1.
 
   // The client has finished all requests with lower sequences, so their records may be dropped.
   uint64_t done_below = 0;
@@ -25,8 +25,9 @@ struct RequestId {
   friend auto operator<=>(const RequestId&, const RequestId&) = default;
 };
 
-// Digests of the operation and of the caller, to detect misuse of a request id. 0 means unknown and
-// matches everything: releases of the first feature level neither store nor forward digests.
+// Hashes of the operation (`what`) and of the caller (`who`), to detect misuse of a request id. 0
+// means unknown and matches everything, because the oldest releases (feature level 1) neither store
+// nor forward these hashes.
 struct Purpose {
   uint32_t what = 0;
   uint32_t who = 0;

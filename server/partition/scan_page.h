@@ -21,7 +21,8 @@ enum class ScanWant : uint8_t { kKeys, kHeads, kValues, kCount };
 // Makes all pages of a scan of one partition come from one snapshot, see scan_snapshots.h.
 struct ScanSnapshot {
   std::optional<Index> index = {};  // The snapshot's applied index; nullopt opens a new snapshot.
-  Index known = 0;                  // Values up to this version are replaced by their hash.
+  // The client already has the values with versions up to this one, so it gets only their hashes.
+  Index known = 0;
 
   friend bool operator==(const ScanSnapshot&, const ScanSnapshot&) = default;
 };
@@ -49,11 +50,11 @@ struct ScanEntry {
   friend bool operator==(const ScanEntry&, const ScanEntry&) = default;
 };
 
-// All keys that `partitions` have from the start of the range up to `next`.
+// One page of results. It holds every key of `partitions` from the start of the range up to `next`.
 struct ScanPage {
   std::vector<ScanEntry> entries = {};       // The keys found, in ascending order.
   uint64_t count = 0;                        // The number of keys, for ScanWant::kCount.
-  std::string next = {};                     // The page's exclusive end; empty: the range's end.
+  std::string next = {};                     // Where the next page begins; empty on the last page.
   std::vector<PartitionId> partitions = {};  // The partitions covered, in ascending order.
   Index index = 0;                           // The applied index of the snapshot, if one was read.
 
@@ -74,13 +75,14 @@ class PageBuilder {
 
   void Add(ScanEntry entry);
 
-  // Counts one key. Only for a page of one partition, because CutAt() cannot correct a count.
+  // Counts a key without storing it. Use this only if the page covers a single partition: another
+  // partition could end the page earlier, and CutAt() cannot take back counted keys.
   void Count() { ++count_; }
 
   // Ends the page before `key`, where the read of a partition stopped. No-op if `key` is empty.
   void CutAt(std::string_view key);
 
-  // Adds a page of other partitions.
+  // Merges in a page that was read from other partitions.
   void Merge(ScanPage page);
 
   // The caller must fill in the result's `partitions`.
@@ -91,7 +93,6 @@ class PageBuilder {
     bool operator()(const ScanEntry& a, const ScanEntry& b) const { return a.key < b.key; }
   };
 
-  // Removes the last entry and returns its key.
   std::string DropLast();
 
   uint32_t limit_;

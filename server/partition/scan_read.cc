@@ -13,8 +13,9 @@ namespace {
 
 constexpr uint64_t kValueBytesPerStep = 16U << 10U;
 
-// A page ends once the values hashed for it total this multiple of ScanQuery::max_bytes. A client
-// that paces its calls thereby also limits the reads from disk.
+// A snapshot scan returns only a hash for values that the client already has. A page ends once such
+// values total this multiple of ScanQuery::max_bytes. That bounds the disk reads per page, so a
+// client can limit the load on the disk by slowing its calls.
 constexpr uint64_t kHashedPerPageByte = 16;
 
 ScanEntry ScanEntryOf(const storage::RangeRecord& record, ScanWant want, UnixMillis time) {
@@ -58,7 +59,6 @@ class PageReader {
   }
 
  private:
-  // Ends the page before `record` if the read has run out of time.
   void Step(const storage::RangeRecord& record) {
     pace_.between_steps();
     if (steps_ >= pace_.min_steps) {

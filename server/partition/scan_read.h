@@ -1,5 +1,5 @@
-// Reads one page of a scan from the partitions of a store. Keys that have expired by the time of
-// their partition are left out.
+// Reads one page of a scan from the partitions of a store. A key is left out if it has expired
+// according to its partition's time, which is the latest timestamp applied from the log.
 //
 // Partitions are read one after the other, each from its own snapshot, and only up to the current
 // end of the page. A read thus holds one page and one iterator, however many partitions it covers.
@@ -24,12 +24,14 @@ namespace kvd::partition {
 struct ScanSource {
   PartitionId partition;
 
-  // The applied index expected. If the store's is lower, the replica was deleted and is skipped.
+  // The index that the replica had applied when the read was requested. If the store shows a lower
+  // one, the replica has been deleted since, and the partition is skipped.
   Index applied = 0;
 };
 
-// Lets a read end early. It still makes `min_steps` steps in every partition, so that each page
-// makes progress. A step is a record, 16 KiB of a value, or a run of deleted keys.
+// Lets a read end its page early once is_late() returns true. So that each page makes progress, the
+// read still takes `min_steps` steps in every partition. A step is one record, 16 KiB of a value,
+// or one run of deleted keys.
 struct ScanPace {
   std::function<bool()> is_late = [] { return false; };
   uint64_t min_steps = 16;                      // At least 1.
@@ -43,8 +45,8 @@ struct ScanRead {
 
   // For each partition, the earliest expiry time among the unexpired keys that were read.
   std::map<PartitionId, UnixMillis> earliest_expiries = {};
-  uint64_t records = 0;                 // The number of records visited.
-  Obstacle obstacle = Obstacle::kNone;  // What prevented the read; kNone if nothing did.
+  uint64_t records = 0;
+  Obstacle obstacle = Obstacle::kNone;
 
   // Only for a snapshot scan: the stored keys in the page's range, including expired keys.
   storage::KeyCount stored = {};

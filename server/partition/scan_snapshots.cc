@@ -9,7 +9,8 @@
 namespace kvd::partition {
 namespace {
 
-// Limit on the reader positions per snapshot. A retried page leaves a stale position behind.
+// Limits the entries in Held::places, which records where each reader's next page begins. The limit
+// is needed because a retried page can leave an entry that is never removed.
 constexpr size_t kMaxPlaces = 1024;
 
 }  // namespace
@@ -25,7 +26,8 @@ StatusOr<ScanRead> ScanSnapshots::Read(const ScanQuery& query, std::span<const S
   return ReadFrom(found->second, partition, query, pace, now);
 }
 
-// A snapshot that was released is opened again if nothing was applied since.
+// Opens a snapshot of the current state. If the query names a snapshot that is no longer held, the
+// new one can replace it only if the partition has applied nothing since.
 StatusOr<ScanRead> ScanSnapshots::OpenAndRead(const ScanQuery& query, const ScanSource& source,
                                               const ScanPace& pace, Instant now) {
   KVD_ASSIGN_OR_RETURN(auto snapshot, store_.OpenSnapshot(source.partition));

@@ -5,8 +5,9 @@
 // disk, so their number and lifetime are bounded. A snapshot stays readable when its replica is
 // replaced or deleted.
 //
-// Readers are anonymous, and are distinguished by the key at which their next page begins. A
-// reader's last page fails if all its pages together have fewer keys than the partition counted.
+// Readers have no ids, so they are told apart by the key at which their next page begins. To detect
+// lost data, a reader's last page fails if all its pages together held fewer keys than the
+// partition's stored key count.
 //
 // Pure. Threading: confined to one thread, which may wait for the disk.
 #pragma once
@@ -42,7 +43,6 @@ class ScanSnapshots {
   [[nodiscard]] StatusOr<ScanRead> Read(const ScanQuery& query, std::span<const ScanSource> sources,
                                         const ScanPace& pace, Instant now);
 
-  // Releases the snapshots that have timed out.
   void Advance(Instant now, bool disk_full = false);
   [[nodiscard]] Instant NextWakeAt() const;
 
@@ -52,7 +52,8 @@ class ScanSnapshots {
   // The readers whose next page begins at one key.
   struct Place {
     uint32_t readers = 0;
-    std::optional<storage::KeyCount> before = {};  // Count of the earlier keys; nullopt: unknown.
+    // How many keys these readers' earlier pages covered; nullopt if unknown.
+    std::optional<storage::KeyCount> before = {};
   };
 
   struct Held {

@@ -182,7 +182,6 @@ void Sessions::Record(const RequestId& id, const Purpose& purpose, Index now,
   while (clients_.size() > kMaxClients || result_bytes_ > kMaxResultBytes) ForgetOldestClient();
 }
 
-// Each client takes a tree node in two maps.
 uint64_t Sessions::bytes() const {
   constexpr size_t kNode = 4 * sizeof(void*) + sizeof(uint64_t);
   return clients_.size() * (sizeof(Client) + sizeof(uint64_t) + 2 * kNode) +

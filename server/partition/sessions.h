@@ -7,11 +7,12 @@
 //   late copy of a request whose client was told "absent" or "condition failed" could still find
 //   its condition true, and write.
 // - A client's `done_below` frees its records. Requests below it are never executed.
-// - A client that writes nothing for kForgetAfter entries is forgotten. So is the client that was
-//   silent longest, above kMaxClients or kMaxResultBytes, and the oldest record of a client that
-//   has more than kMaxRecords. This raises the floor to the last index that may be forgotten. A
-//   request that was executed at or below the floor was first sent with a `base` below it. So if
-//   there is no record and the base is below the floor, it is unknown whether the request ran.
+// - A client that writes nothing for kForgetAfter entries is forgotten. If kMaxClients or
+//   kMaxResultBytes is exceeded, the client that has been silent longest is forgotten. A client
+//   with more than kMaxRecords records loses the oldest.
+// - The floor is the highest log index whose record may have been forgotten. A request's `base` is
+//   below the index at which it was executed. So if a request has no record and its base is below
+//   the floor, it is unknown whether the request ran.
 //
 // A record also keeps what the request id was used for, if the entry says so. An id that comes with
 // another operation, or from another user, is refused, so that no result is disclosed.
@@ -40,12 +41,13 @@ class Sessions {
   static constexpr Index kForgetAfter = 100'000;
   static constexpr size_t kMaxRecords = 1024;  // The most recorded decisions per client.
   static constexpr size_t kMaxClients = 4096;
-  static constexpr size_t kMaxResultBytes = size_t{4} << 20U;  // Limit on all Decision::bytes.
+  // Limits the total size of Decision::bytes over all records.
+  static constexpr size_t kMaxResultBytes = size_t{4} << 20U;
 
   explicit Sessions(Index floor = 0) : floor_(floor) {}
 
-  // Loads what AddChangesTo() had written by entry `applied`. DATA_LOSS if it is malformed,
-  // FAILED_PRECONDITION if a newer kvd wrote it.
+  // Loads one session that AddChangesTo() stored. `applied` is the partition's applied index.
+  // Returns DATA_LOSS if the session is malformed, and FAILED_PRECONDITION if a newer kvd wrote it.
   [[nodiscard]] Status Restore(const storage::StoredSession& stored, Index applied);
 
   // Forgets the clients that have been silent too long at entry `now`. Call first, for every entry.
@@ -63,7 +65,8 @@ class Sessions {
   };
   using CheckResult = std::variant<Execute, Known, Stale, BaseTooOld, Reused>;
 
-  // Looks up the request of entry `now`, and frees the records below its `done_below`.
+  // Decides whether the request in the log entry at index `now` is new, a retry, or to be refused.
+  // Also drops the client's records of requests below `id.done_below`.
   [[nodiscard]] CheckResult Judge(const RequestId& id, const Purpose& purpose, Index now);
 
   // REQUIRES: Judge() of the same request and entry just returned Execute.
@@ -76,7 +79,6 @@ class Sessions {
   // An estimate of the memory in use.
   [[nodiscard]] uint64_t bytes() const;
 
-  // Adds the sessions that changed since the last call to `batch`.
   void AddChangesTo(storage::StoreBatch& batch, PartitionId partition,
                     storage::Generation generation);
 
@@ -108,11 +110,11 @@ class Sessions {
   std::map<uint64_t, Client> clients_;
   size_t records_ = 0;
   size_t result_bytes_ = 0;
-  std::map<Index, uint64_t> by_touched_;  // Client ids by their latest entry's (unique) index.
-  std::vector<uint64_t> changed_;         // Clients changed since AddChangesTo(); may repeat.
+  // Maps the log index of each client's latest request to the client's id.
+  std::map<Index, uint64_t> by_touched_;
+  std::vector<uint64_t> changed_;  // Clients changed since AddChangesTo(); may repeat.
 };
 
-// Loads all client sessions of a partition from `store`. `applied`: the partition's applied record.
 [[nodiscard]] StatusOr<Sessions> LoadSessions(const storage::Store& store, PartitionId partition,
                                               const storage::AppliedRecord& applied);
 

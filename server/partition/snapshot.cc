@@ -13,7 +13,7 @@
 namespace kvd::partition {
 namespace {
 
-constexpr size_t kReadAtOnce = 64;  // Records per read. A value may have a few MiB.
+constexpr size_t kReadAtOnce = 64;  // Records per read. Kept low, as a value may have a few MiB.
 
 uint64_t SizeOf(const storage::StoredSession& session) {
   return 12 + session.state.size();
@@ -32,7 +32,6 @@ std::string After(std::string key) {
   return std::move(key) + '\0';
 }
 
-// Calls `see` for every session, then every value.
 template <typename See>
 Status VisitAll(const storage::PartitionSnapshot& stored, See see) {
   std::optional<uint64_t> client = 0;
@@ -51,7 +50,6 @@ Status VisitAll(const storage::PartitionSnapshot& stored, See see) {
   return OkStatus();
 }
 
-// A hash chain: each record is hashed together with the hash of all earlier records.
 class Digest {
  public:
   void operator()(const storage::StoredSession& session) {

@@ -33,7 +33,8 @@
 
 namespace kvd::partition {
 
-// Returns DATA_LOSS if `found`, from a read of the whole partition, has fewer keys than `applied`.
+// Detects lost keys. `found` counts the keys seen by a read of the whole partition. Returns
+// DATA_LOSS if that is fewer than the key count stored in `applied`.
 [[nodiscard]] Status CheckComplete(PartitionId partition, const storage::AppliedRecord& applied,
                                    const storage::KeyCount& found);
 
@@ -41,7 +42,7 @@ namespace kvd::partition {
 struct ChunkContents {
   PartitionId partition;
   Index index = 0;  // The last log entry that the snapshot includes.
-  Term term = 0;    // The term of entry `index`.
+  Term term = 0;
   uint32_t sequence = 0;
   std::vector<storage::StoredSession> sessions = {};
   std::vector<storage::StoredKey> values = {};
@@ -72,14 +73,12 @@ class SnapshotReader {
   // REQUIRES: `stored` is a snapshot of `partition`, and its store outlives the reader.
   SnapshotReader(PartitionId partition, std::unique_ptr<storage::PartitionSnapshot> stored);
 
-  // The snapshot's applied record: its index, term, encoded configuration and floor.
   [[nodiscard]] const storage::AppliedRecord& point() const { return stored_->applied(); }
 
   // Returns the next chunk, with about `max_bytes` of records, and at least one if any is left.
   // After an error the reader is unusable. REQUIRES: !done().
   [[nodiscard]] StatusOr<std::string> Next(uint64_t max_bytes);
 
-  // Whether Next() has returned the last chunk.
   [[nodiscard]] bool done() const { return done_; }
 
  private:
@@ -102,7 +101,8 @@ class SnapshotReader {
   std::optional<std::string> next_key_ = "";
 };
 
-// Writes a received snapshot into the partition's next generation. After an error, start over.
+// Writes a received snapshot into the store as a new copy (generation) of the partition's data,
+// beside the copy in use. After an error, the transfer must start over.
 //
 // Threading: confined to one thread, which may run concurrently with the applier.
 class SnapshotWriter {
@@ -118,7 +118,6 @@ class SnapshotWriter {
   // totals.
   [[nodiscard]] Status Add(std::string_view chunk);
 
-  // Whether the last chunk has been added.
   [[nodiscard]] bool complete() const { return end_.has_value(); }
 
   // The applied record to pass to StateMachines::SwitchTo(). REQUIRES: complete().
@@ -135,7 +134,6 @@ class SnapshotWriter {
   PartitionId partition_;
   storage::Generation generation_;
 
-  // The snapshot's log position, and the progress and totals of the chunks received so far.
   Index index_ = 0;
   Term term_ = 0;
   uint32_t next_sequence_ = 0;
@@ -147,8 +145,8 @@ class SnapshotWriter {
   std::optional<ChunkContents::End> end_;
 };
 
-// A hash of a partition's state: index, values, versions, expiry times, sessions, configuration,
-// counts, floor and time. Barring collisions, two replicas match exactly if their hashes do.
+// Returns a hash of a partition's replicated state: its applied record, values, versions, expiry
+// times and sessions. Barring collisions, two replicas are equal exactly if their hashes are.
 [[nodiscard]] StatusOr<uint64_t> DigestOf(const storage::PartitionSnapshot& stored);
 
 }  // namespace kvd::partition

@@ -35,12 +35,14 @@ std::vector<storage::LogEntry> Join(std::span<const ApplyJob* const> jobs) {
   return entries;
 }
 
-// Each run of entries is written immediately, while its keys and values are still in the CPU cache.
+// Applies `entries` in one or more batches. Each batch is written to the store at once, while its
+// keys and values are still in the CPU cache.
 Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, storage::Store& store,
                 const AfterExpiredKey& after_key, Applied& done) {
   do {
     storage::StoreBatch batch;
-    batch.changes().reserve(entries.size() + 2);  // Plus a session and the applied record.
+    // Expect one change per entry, plus one for a client session and one for the applied record.
+    batch.changes().reserve(entries.size() + 2);
     KVD_ASSIGN_OR_RETURN(auto outcomes, applier.Apply(entries, store, batch, after_key));
     KVD_RETURN_IF_ERROR(store.Write(std::move(batch)));
     entries = entries.subspan(outcomes.size());

@@ -26,18 +26,19 @@ namespace kvd::partition {
 struct ApplyJob {
   PartitionId partition;
   std::vector<storage::LogEntry> entries;
-  Index first_index = 0;  // The initial applied index and Sessions floor of a new partition.
+  // For a new partition, the index after which its log begins. It becomes the initial applied index
+  // and the initial Sessions::floor().
+  Index first_index = 0;
 };
 
-// The result of applying a partition's ApplyJobs.
 struct Applied {
   PartitionId partition;
   std::vector<Outcome> outcomes;
   uint64_t keys = 0;   // Keys in the partition afterwards; see storage::SizeEstimate.
   uint64_t bytes = 0;  // The size of these keys and their values.
   UnixMillis time = 0;
-  UnixMillis next_due = kNothingDue;  // No key's expiry index entry is due before this time.
-  uint64_t expired = 0;               // This and the next two are the counters of RunCounts.
+  UnixMillis next_due = kNothingDue;  // No key needs to be checked for expiry before this time.
+  uint64_t expired = 0;               // See RunCounts for `expired`, `touched_bytes` and `filed`.
   uint64_t touched_bytes = 0;
   uint64_t filed = 0;
 };
@@ -85,7 +86,6 @@ class StateMachines {
   // The partition's applied record; a default record if the partition was never applied.
   [[nodiscard]] const storage::AppliedRecord& applied(PartitionId partition) const;
 
-  // How many bytes of keys and values a partition holds, on average.
   [[nodiscard]] uint64_t average_bytes() const;
 
   // Approximate memory used by the recorded outcomes of requests, in all partitions.
@@ -102,8 +102,8 @@ class StateMachines {
   // that far or has changed its generation. After any other error the node must stop.
   [[nodiscard]] Status SwitchTo(PartitionId partition, const storage::AppliedRecord& received);
 
-  // Deletes all data of a partition whose replica was removed from the log. A new replica may be
-  // created after a later FlushData(). No-op for a partition that was never applied.
+  // Deletes all data of a partition, after the log has recorded the removal of its replica. Call
+  // FlushData() before creating a new replica of it. No-op for a partition that was never applied.
   [[nodiscard]] Status Drop(PartitionId partition);
 
   // A hash of the partition's state, for comparing replicas; see DigestOf() in snapshot.h.
@@ -121,7 +121,6 @@ class StateMachines {
   };
   [[nodiscard]] StatusOr<std::vector<Truncation>> Flushed() const;
 
-  // FlushData(), then Flushed().
   [[nodiscard]] StatusOr<std::vector<Truncation>> Flush();
 
  private:

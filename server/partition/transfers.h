@@ -31,13 +31,13 @@ class Transfers {
 
   struct Chunk {
     std::string bytes;
-    std::optional<raft::SnapshotPoint> complete = {};  // Set in the last chunk: the snapshot sent.
+    // Set only in the last chunk. Identifies the snapshot that has now been read completely.
+    std::optional<raft::SnapshotPoint> complete = {};
   };
 
   // Returns the stream's next chunk, of about `max_bytes`. The first call opens the stream.
   [[nodiscard]] StatusOr<Chunk> Read(StreamId stream, PartitionId partition, uint64_t max_bytes);
 
-  // Closes an outgoing stream, finished or not.
   void Close(StreamId stream);
 
   // Writes a chunk received from `peer`. An unknown stream starts a new attempt, and must begin

@@ -17,7 +17,6 @@ class Ballot {
  public:
   void Clear() { votes_.clear(); }
 
-  // Only a replica's first vote counts.
   void Count(ReplicaId from, bool granted) { votes_.try_emplace(from, granted); }
 
   // Counts only voters of `configuration`. kLost once the outstanding votes cannot make a majority.

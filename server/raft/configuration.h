@@ -18,7 +18,6 @@
 
 namespace kvd::raft {
 
-// A replica and the node it is on.
 struct ReplicaDescriptor {
   ReplicaId id;
   NodeId node;
@@ -36,7 +35,6 @@ struct Configuration {
   [[nodiscard]] bool IsVoter(ReplicaId id) const;  // In `voters` or `outgoing`.
   [[nodiscard]] bool Contains(ReplicaId id) const;
 
-  // Returns the member with this id, or nullptr if there is none.
   [[nodiscard]] const ReplicaDescriptor* Find(ReplicaId id) const;
 
   // All members, without duplicates, sorted by id.

@@ -18,7 +18,6 @@ namespace kvd::raft {
 
 class Durability {
  public:
-  // The contents of the next write.
   struct Plan {
     uint64_t number = 0;
     bool hard_state = false;
@@ -48,8 +47,8 @@ class Durability {
   // The last index of the durable prefix of the log.
   [[nodiscard]] Index durable() const { return durable_; }
 
-  // The number of the write that makes the current term and vote, or entry `index`, durable. If
-  // they are durable already, IsDone() holds for the result.
+  // Return the sequence number of the disk write that makes the current term and vote durable, or
+  // entry `index`. If that has already happened, IsDone() is true for the result.
   [[nodiscard]] uint64_t HardStateNumber() const;
   [[nodiscard]] uint64_t NumberOf(Index index) const;
   [[nodiscard]] bool IsDone(uint64_t number) const { return number <= done_; }

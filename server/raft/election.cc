@@ -12,7 +12,8 @@ void Replica::State::Advance() {
     return;
   }
   if (timer.now() < timer.campaign_at() || !CanCampaign()) return;
-  // This replica's own vote is not durable yet. A new term would only add another disk write.
+  // This candidate's vote for itself is still being written to disk. Keep waiting, because a new
+  // election would have to wait for yet another write.
   if (own_vote.has_value()) return timer.Retry();
   StartPreVote();
 }
@@ -115,13 +116,15 @@ void Replica::State::OnVoteRequest(const VoteRequest& request, const Message& me
   if (GoesBefore(request, message)) {
     timer.OnWentBefore();
     Send(message.from, node, VoteReply{.pre = true, .granted = false});
-    // Ask the rival for its pre-vote again: it ignored the first request if it heard a leader then.
+    // Ask the rival for its pre-vote again. It ignored the first request if it was still hearing
+    // from a leader at that time.
     return AskVoter({message.from, node}, {.pre = true}, term + 1);
   }
   if (!covered || !MayVoteFor(request, message)) {
     Send(message.from, node, VoteReply{.pre = request.pre, .granted = false});
-    // The candidate's log is shorter, so this replica campaigns without waiting. Non-voters do not
-    // trigger this: a removed replica keeps asking, and would make all voters campaign at once.
+    // If the candidate was refused because its log is behind, this replica can do better and
+    // campaigns at once. Only a voter's request triggers this, because a removed replica keeps
+    // asking for votes and would make all voters campaign at the same time.
     const bool rival = configuration().IsVoter(message.from);
     const bool idle = role == Role::kFollower || role == Role::kPreCandidate;
     const bool leaderless = timer.is_suspected() || !leader.has_value();
@@ -145,9 +148,10 @@ bool Replica::State::MayVoteFor(const VoteRequest& request, const Message& messa
   return vote == ReplicaId{} && !leader.has_value();
 }
 
-// Whether to refuse `rival`'s pre-vote to break a tie. If two replicas campaign at once, each votes
-// for itself and neither wins, so the one with the smaller id refuses the other. It does so in only
-// one campaign between two elections, because it may itself reach too few voters to win.
+// Whether to refuse `rival`'s pre-vote to break a tie. Two replicas with equal logs that campaign
+// at once would split the vote, so the one with the smaller id refuses the other. Between two
+// elections it does so in only one of its campaigns. Otherwise a replica that reaches too few
+// voters to win could block its rival forever.
 bool Replica::State::GoesBefore(const VoteRequest& rival, const Message& message) const {
   const bool equal = rival.last_index == log.last() && rival.last_term == log.entries().last_term();
   return rival.pre && equal && message.term == term + 1 && role == Role::kPreCandidate &&

@@ -33,14 +33,15 @@ class ElectionTimer {
   // The silence after which a leader, or a majority, counts as lost.
   [[nodiscard]] Duration timeout() const { return election_timeout_ + round_trip_; }
 
-  // The time of the next campaign. Restart() waits a full election timeout, Retry() a backoff.
+  // The time of the next campaign. Restart() sets it a random election timeout ahead. Retry() does
+  // the same, but uses a shorter backoff while the leader is suspected to be down.
   [[nodiscard]] Instant campaign_at() const { return campaign_at_; }
   void CampaignNow() { campaign_at_ = now_; }
   void Restart() { campaign_at_ = now_ + DrawTimeout(); }
   void Retry() { campaign_at_ = now_ + DrawPause(); }
 
-  // OnLeaderLost(): the link to the leader broke. Suspect(): the leader's node is suspected, so
-  // campaign after `delay` or, if nullopt, after a backoff.
+  // Call OnLeaderLost() when the connection to the leader breaks. Call Suspect() when the leader's
+  // node seems to be down: the next campaign is then at most `delay` away, or a backoff if nullopt.
   void OnLeaderHeard();
   void OnLeaderLost() { heard_at_ = Instant::min(); }
   void Suspect(std::optional<Duration> delay);
@@ -53,8 +54,8 @@ class ElectionTimer {
   void OnVote();
   void OnElected();
 
-  // Whether this replica may refuse another candidate's pre-vote to break a tie. It may do so
-  // during only one of its own campaigns per election.
+  // Whether this replica may refuse another candidate's pre-vote to break a tie. Once it has done
+  // so, it may not do so in its later pre-vote campaigns, until it votes or a leader is known.
   [[nodiscard]] bool MayGoBefore() const { return went_before_.value_or(campaigns_) == campaigns_; }
   void OnWentBefore() { went_before_ = campaigns_; }
 
@@ -70,9 +71,10 @@ class ElectionTimer {
   Instant heard_at_ = Instant::min();
   Instant campaign_at_;
   bool suspected_ = false;
-  uint32_t elections_ = 0;               // Votes cast since a leader was last heard.
-  uint32_t campaigns_ = 0;               // Pre-votes started since a leader was last heard.
-  std::optional<uint32_t> went_before_;  // `campaigns_` when a pre-vote was refused in a tie.
+  uint32_t elections_ = 0;  // Votes cast since a leader was last heard.
+  uint32_t campaigns_ = 0;  // Pre-votes started since a leader was last heard.
+  // The value of `campaigns_` when this replica refused a rival's pre-vote to break a tie.
+  std::optional<uint32_t> went_before_;
 };
 
 }  // namespace kvd::raft

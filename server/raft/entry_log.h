@@ -17,8 +17,8 @@
 
 namespace kvd::raft {
 
-// The size that an entry is charged in all byte budgets. The overhead is a constant, not a sizeof,
-// so that it is the same with every compiler.
+// The size of an entry as counted against all byte limits. The overhead is a constant, not a
+// sizeof, so that it is the same with every compiler.
 [[nodiscard]] inline uint64_t BytesOf(const storage::LogEntry& entry) {
   constexpr uint64_t kOverhead = 56;
   return kOverhead + entry.payload.size();
@@ -43,14 +43,13 @@ class EntryLog {
   // The term of entry `index`; nullopt if `index` is outside [first() - 1, last()].
   [[nodiscard]] std::optional<Term> TermAt(Index index) const;
 
-  // The last entry with index <= limit.index and term <= limit.term: the furthest point at which a
-  // log that ends at `limit` can match this one. If there is none, a position before first().
+  // Returns the last entry with index <= limit.index and term <= limit.term. Another log that ends
+  // at `limit` cannot match this one beyond that entry. Without one, the result precedes first().
   [[nodiscard]] Position LastWithin(Position limit) const;
 
   // Whether a log that ends at `end` is at least as up to date as this one (Raft's vote rule).
   [[nodiscard]] bool IsCoveredBy(Position end) const;
 
-  // Whether entries from `from` on can be read from memory.
   [[nodiscard]] bool IsCached(Index from) const { return from >= cached_from_; }
   [[nodiscard]] Index cached_from() const { return cached_from_; }
 

@@ -50,7 +50,8 @@ bool Progress::Accepted(Index index, Index first) {
   // A duplicate of an old reply says nothing about where the logs match now.
   if (index < match_) return moved;
   if (match_ + 1 < first) {
-    // The log was compacted past the installed snapshot, so the follower needs another one.
+    // The leader no longer has the entries that the follower needs next. If the follower has just
+    // installed a snapshot, go back to probing, which will start another snapshot.
     if (snapshot_.has_value() && match_ >= snapshot_->index) BecomeProbe();
     return moved;
   }

@@ -42,7 +42,6 @@ class Progress {
   [[nodiscard]] bool was_heard() const { return was_heard_; }
   [[nodiscard]] bool link_down() const { return link_down_; }
 
-  // Records a reply of any kind.
   void Heard(Instant now);
 
   // True while nothing may be sent until the follower replies, because its link may be down.
@@ -50,7 +49,8 @@ class Progress {
 
   [[nodiscard]] bool CanSend(uint64_t window_bytes) const;
 
-  // Records a request with entries up to `last` (next() - 1 if empty), sent after beat `round`.
+  // Records that an append was sent whose last entry is `last`, or next() - 1 if it has no entries.
+  // `round` is the number of the latest heartbeat sent before it.
   void Sent(Index last, uint64_t bytes, uint64_t round);
 
   // Records that the follower has the log up to `index` on disk. `first` is the first index of the
@@ -61,7 +61,7 @@ class Progress {
   // match at `agreed` or below. Returns false if the rejection is stale.
   bool Rejected(Index previous, Index agreed);
 
-  // Treats the requests in flight as lost, and pauses until a beat after `round` is answered.
+  // Treats the requests in flight as lost, then pauses as Pause() does.
   void LinkDown(uint64_t round);
 
   // Nothing is sent while entries for this follower are being read from disk.
@@ -69,7 +69,7 @@ class Progress {
   void EndFetch() { fetching_ = false; }
   [[nodiscard]] bool fetching() const { return fetching_; }
 
-  // Stops sending until a beat after `round` is answered.
+  // Stops sending until the follower answers a heartbeat with a number above `round`.
   void Pause(uint64_t round);
 
   void BeginSnapshot();

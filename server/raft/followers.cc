@@ -44,7 +44,8 @@ void Followers::SendTo(Follower& one) {
   }
 }
 
-// Sends a follower its next append; returns whether more may follow. If held, it gets only probes.
+// Sends the follower its next append, and returns whether more may follow. A follower that is held
+// back for lack of disk space gets only empty appends.
 bool Followers::SendNext(Follower& one) {
   const EntryLog& log = log_.entries();
   Progress& progress = one.progress;
@@ -108,7 +109,7 @@ bool Followers::OnAppendReply(const AppendReply& reply, ReplicaId from, Instant 
   if (it == followers_.end()) return false;
   Progress& progress = it->second.progress;
   const EntryLog& log = log_.entries();
-  if (reply.accepted && reply.index > log.last()) return false;  // Beyond the leader's log.
+  if (reply.accepted && reply.index > log.last()) return false;
   progress.Heard(now);
   WantToSend();
   if (!reply.accepted) {

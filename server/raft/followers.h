@@ -39,7 +39,6 @@ class Followers {
   // Whether sending to `member` is paused by HoldBack(). REQUIRES: Find(member) != nullptr.
   [[nodiscard]] bool IsHeld(ReplicaId member) const { return followers_.at(member).held; }
 
-  // Whether `holds(id, progress)` is true for any follower, or for all.
   template <typename Holds>
   [[nodiscard]] bool Any(const Holds& holds) const {
     return std::ranges::any_of(
@@ -85,7 +84,7 @@ class Followers {
   struct Follower {
     ReplicaDescriptor member;
     Progress progress;
-    bool confirm = false;  // An empty append is due, to replace a lost acknowledgement.
+    bool confirm = false;  // The follower's acknowledgement was lost: send an empty append.
     bool install = false;  // Send an InstallRequest for the transferred snapshot.
     bool held = false;     // Gets no entries or snapshots; see Replica::HoldBack().
   };

@@ -29,7 +29,8 @@ void Leader::Leave() {
   std::ranges::copy(reads_.TakeAll(), std::back_inserter(outcomes_.lost));
 }
 
-// Check-quorum: false if no majority replied in time. Recounts only when the last count expires.
+// Returns false if no majority has replied within the election timeout (check-quorum). The replies
+// are examined again only when those seen by the last check have become too old.
 bool Leader::Advance() {
   const Instant now = timer_.now();
   if (transfer_.has_value() && now >= transfer_->until) transfer_.reset();
@@ -116,7 +117,7 @@ void Leader::Read(ReadId read) {
 }
 
 void Leader::ConfirmReads() {
-  if (!reads_.newest_round()) return;  // No read is pending: the common case.
+  if (!reads_.newest_round()) return;
   const auto answered = [this](const ReplicaDescriptor& member) -> uint64_t {
     if (member.id == options_.self.id) return std::numeric_limits<uint64_t>::max();
     const Progress* progress = followers_.Find(member.id);
@@ -160,7 +161,8 @@ Lag Leader::LagOn(NodeId node) const {
   if (progress == nullptr) return {};
   const Index forgotten = log_.entries().first() - 1;
   const bool is_probed = progress->mode() == Progress::Mode::kProbe;
-  // Count only entries still in the log, which after a recovery begins far above a new member's.
+  // Count only the missing entries that are still in the log. After a disaster recovery the log
+  // begins at a very high index, and a new member would otherwise seem to lack all lower ones.
   return {.entries = log_.last() - std::clamp(progress->match(), forgotten, log_.last()),
           .snapshots = progress->match() < forgotten ? 1U : 0U,
           .probed = is_probed && progress->match() < log_.commit() ? 1U : 0U};
@@ -176,7 +178,8 @@ bool Leader::Transfer(ReplicaId to) {
   if (to == options_.self.id || transfer_.has_value()) return false;
   const std::vector<ReplicaDescriptor>& voters = log_.configuration().voters;
   if (std::ranges::find(voters, to, &ReplicaDescriptor::id) == voters.end()) return false;
-  // Three round trips: to acknowledge the entries in flight, to elect `to`, and to hear the result.
+  // The deadline allows three extra round trips: for `to` to acknowledge the entries in flight, for
+  // its election, and for this replica to hear the result.
   transfer_ = Transferring{
       .to = to, .until = timer_.now() + options_.transfer_timeout + 3 * timer_.round_trip()};
   MaybeSendTimeoutNow();
@@ -192,7 +195,8 @@ void Leader::MaybeSendTimeoutNow() {
   followers_.Send(*log_.configuration().Find(transfer_->to), TimeoutNow{});
 }
 
-// Unlike IsActive(), gives a member that has not replied yet one election timeout to do so.
+// Whether `member` has replied within the election timeout. Unlike IsActive(), also true for a
+// member that has never replied, during the first election timeout.
 bool Leader::MayBeActive(ReplicaId member) const {
   if (member == options_.self.id) return true;
   const Progress* progress = followers_.Find(member);

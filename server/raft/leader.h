@@ -28,7 +28,8 @@ namespace kvd::raft {
 class Leader {
  public:
   // Appends an empty entry, because older entries commit only with an entry of this term. All
-  // references must outlive this object. `round`: the last heartbeat number of earlier terms.
+  // references must outlive this object. Heartbeats are numbered across terms, and `round` is the
+  // number of the last one that this replica sent.
   Leader(const Replica::Options& options, const ElectionTimer& timer, Term term, uint64_t round,
          LocalLog& log, Outbox& outbox, ReadOutcomes& outcomes);
 

@@ -9,8 +9,8 @@
 namespace kvd::raft {
 namespace {
 
-// The payload size in bytes from which followers apply an entry without delay, because batching
-// would gain little. An example is an entry that deletes many short keys.
+// Followers normally apply entries in batches. An entry with at least this many payload bytes, such
+// as one that deletes many keys, is applied without delay, because batching would gain little.
 constexpr size_t kLargePayload = 512;
 
 Configuration DecodeOwn(const storage::LogEntry& entry) {
@@ -73,8 +73,8 @@ void LocalLog::ApplySoon() {
   apply_now_ = std::max(apply_now_, commit_);
 }
 
-// The last index that may be applied now. Nothing is handed out during a snapshot installation,
-// because entries that the snapshot replaces must not be applied after it.
+// The last index that may be applied now. No further entries are released while a snapshot is being
+// installed, because entries that the snapshot replaces must not be applied after it.
 Index LocalLog::HandOutLimit(bool is_follower) const {
   if (IsInstalling()) return handed_out_;
   const Index decided = IsBroken(RaftRule::kApplyBeforeCommit) ? last() : commit_;

@@ -26,7 +26,6 @@ class LocalLog {
   [[nodiscard]] Index last() const { return entries_.last(); }
   [[nodiscard]] Index commit() const { return commit_; }
 
-  // The current configuration, and the index of its entry.
   [[nodiscard]] const Configuration& configuration() const { return configurations_.current(); }
   [[nodiscard]] Index configuration_index() const { return configurations_.index(); }
   [[nodiscard]] bool MayBeVoter(ReplicaId id) const { return configurations_.MayBeVoter(id); }

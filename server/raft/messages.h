@@ -43,9 +43,9 @@ struct AppendRequest {
   friend bool operator==(const AppendRequest&, const AppendRequest&) = default;
 };
 
-// Accepted: the log up to `index` is durable and matches the leader's. Rejected: `index` is the
-// rejected previous_index. The leader should retry with a previous_index of at most `hint_index`,
-// whose term in the follower's log is `hint_term`.
+// If `accepted`, the follower's log up to `index` is durable and matches the leader's. Otherwise
+// `index` is the previous_index of the rejected request. The leader should then retry with a
+// previous_index of at most `hint_index`, whose term in the follower's log is `hint_term`.
 struct AppendReply {
   bool accepted = false;
   Index index = 0;
@@ -77,9 +77,9 @@ struct TimeoutNow {
   friend bool operator==(const TimeoutNow&, const TimeoutNow&) = default;
 };
 
-// A leader's heartbeat for one group. It is sent with the node's heartbeat frame, or at once if a
-// read is waiting. `round` is its sequence number. Replies of a majority to round n confirm every
-// ReadIndex read that waits for round n or an earlier one.
+// A leader's heartbeat for one group. It is sent along with the periodic heartbeat between the two
+// nodes, or at once if a read is waiting. `round` is its sequence number. Once a majority has
+// replied to round n, every ReadIndex read that waits for round n or an earlier one is confirmed.
 struct Beat {
   Index commit = 0;  // The leader's commit index, capped at the receiver's match index.
   uint64_t round = 0;
@@ -108,7 +108,6 @@ struct Message {
   friend bool operator==(const Message&, const Message&) = default;
 };
 
-// Whether `message` is an AppendRequest, InstallRequest or Beat.
 [[nodiscard]] bool IsFromLeader(const Message& message);
 
 // Checks what can be checked from the message alone: entries are consecutive, terms do not

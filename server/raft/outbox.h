@@ -15,15 +15,14 @@ namespace kvd::raft {
 
 class Outbox {
  public:
-  // Queues a message that can be sent at once.
   void Put(Outgoing message) { ready_.push_back(std::move(message)); }
 
   // Holds a message until the log write with the sequence number `number` is durable.
   void Hold(uint64_t number, Outgoing message) { held_.emplace(number, std::move(message)); }
 
-  // Releases the messages that wait for write `number` or an earlier one, in order. Drops those of
-  // a term below `term`: they are stale, and the entries they acknowledge may have been
-  // overwritten.
+  // Call when the log write with the sequence number `number` is durable. Releases, in order, the
+  // messages held for it or for earlier writes. Messages of a term below `term` are dropped
+  // instead: they are stale, and the entries that they acknowledge may have been overwritten.
   void Release(uint64_t number, Term term);
 
   [[nodiscard]] bool HasReady() const { return !ready_.empty(); }

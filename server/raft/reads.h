@@ -27,13 +27,13 @@ class Reads {
   // term is committed yet. REQUIRES: `round` never decreases.
   void Add(ReadId id, uint64_t round, std::optional<Index> index);
 
-  // Call once an entry of this term is committed. Reads without a read index get `commit`.
+  // Call once an entry of this term is committed. Reads added before then get `commit` as index.
   void OnReadable(Index commit);
 
-  // Removes and returns, oldest first, the reads confirmed by a majority of replies to `round`.
+  // Call when a majority has answered heartbeat `round`. Removes the reads that this confirms, and
+  // returns them oldest first.
   [[nodiscard]] std::vector<ConfirmedRead> TakeConfirmed(uint64_t round);
 
-  // Removes and returns all pending reads.
   [[nodiscard]] std::vector<ReadId> TakeAll();
 
   // The heartbeat round that the newest read waits for; nullopt if no read is pending.

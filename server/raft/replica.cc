@@ -10,7 +10,6 @@
 namespace kvd::raft {
 namespace {
 
-// The seed for election timeouts. It differs between replicas of a group, and groups of a node.
 uint64_t SeedOf(const Replica::Options& options) {
   Random mixed(options.seed + options.group.value);
   return mixed.Next() ^ options.self.id.value;
@@ -54,7 +53,8 @@ void Replica::State::Step(const Message& message, NodeId node) {
 
 void Replica::State::StepHigherTerm(const Message& message, NodeId node) {
   if (const auto* request = std::get_if<VoteRequest>(&message.body)) {
-    // A replica that has lost contact with a healthy leader must not depose it.
+    // Ignore vote requests while the leader is heard, so that a candidate that has merely lost
+    // contact with a healthy leader cannot depose it.
     if (!request->transfer && HearsLeader()) return;
     if (request->pre) return Dispatch(message, node);  // A pre-vote does not change the term.
   }
@@ -70,8 +70,9 @@ void Replica::State::StepHigherTerm(const Message& message, NodeId node) {
   Dispatch(message, node);
 }
 
-// Sends the current term to a stale sender, so that a deposed leader steps down. The election that
-// follows also lets this replica rejoin if its term ran ahead of the group's.
+// Replies to a message of an older term with the current term, so that an outdated leader steps
+// down. If only this replica's term ran ahead, the resulting election brings the group up to that
+// term, which lets this replica rejoin.
 void Replica::State::AnswerLowerTerm(const Message& message, NodeId node) {
   if (const auto* request = std::get_if<VoteRequest>(&message.body)) {
     Send(message.from, node, VoteReply{.pre = request->pre, .granted = false});

@@ -154,13 +154,14 @@ class Replica {
     uint64_t max_uncommitted_bytes;  // Limit on uncommitted entries; then Propose() refuses.
     uint64_t cache_bytes;            // Memory for applied entries that followers may need.
 
-    // A follower applies small entries in batches of this many, or at the next heartbeat. No client
-    // waits for a follower, and a batch costs little more than one entry.
+    // A follower applies small entries in batches of this many, or at the next heartbeat. The delay
+    // holds up no client, and applying a batch costs little more than applying one entry.
     Index applied_together;
 
-    uint64_t seed = 0;  // Seeds the election timeouts.
+    uint64_t seed = 0;
 
-    // The index at which every member's empty log ends, in term 0. All logs match up to here.
+    // The group's log begins after this index, which counts as an entry of term 0. Even a member
+    // with an empty log therefore matches the leader up to here.
     Index first_index = 0;
   };
 
@@ -182,9 +183,9 @@ class Replica {
   // dissertation, 4.1).
   void Step(const Message& message, NodeId from, Instant now);
 
-  // Reports that the leader's node seems to be down. Until a leader is heard, this replica no
-  // longer ignores vote requests, and campaigns after `delay`, or at once if it refuses a pre-vote
-  // because its own log is longer. No-op on a leader.
+  // Reports that the leader's node seems to be down. Until it hears from a leader, this replica
+  // answers vote requests instead of ignoring them. It campaigns after `delay`, or at once if a
+  // candidate with a shorter log asks it for a pre-vote. No-op on a leader.
   void OnLeaderSuspected(Duration delay, Instant now);
 
   // Reports that the connection to `node` broke, losing the messages in flight. If the leader is on
@@ -202,16 +203,15 @@ class Replica {
     Term term = 0;
   };
 
-  // Appends an entry to the leader's log.
   [[nodiscard]] std::variant<Proposed, Refused> Propose(std::string payload);
 
-  // Starts a ReadIndex confirmation, whose result appears in `reads` or `lost_reads`. Returns false
-  // if this replica is not the leader. The caller must soon send BeatFor() to all members.
+  // Starts a ReadIndex check. Its result appears in ReplicaEffects::reads or lost_reads. Returns
+  // false if this replica is not the leader. The caller must soon send all members a heartbeat.
   [[nodiscard]] bool Read(ReadId id);
 
-  // BeatFor() returns the heartbeat for the next frame to `node`; nullopt if this replica is not
-  // the leader or no member is there. WantsBeat() is true if beats should be sent at once, because
-  // reads wait for a round that some live voter has not been sent yet.
+  // BeatFor() returns the next heartbeat for the member on `node`; nullopt if this replica is not
+  // the leader or no member is there. WantsBeat() is true if heartbeats should be sent at once,
+  // because some live voter has not been sent one since the newest pending read arrived.
   [[nodiscard]] std::optional<Message> BeatFor(NodeId node);
   [[nodiscard]] bool WantsBeat() const;
 
@@ -222,7 +222,8 @@ class Replica {
   // The replication lag of the member on `node`. Zero if not the leader, or if no member is there.
   [[nodiscard]] Lag LagOn(NodeId node) const;
 
-  // Whether an active member that is not held back still lacks entry `index`.
+  // Whether a follower still lacks entry `index`. Ignores followers that have not replied within
+  // the election timeout, and those paused by HoldBack().
   [[nodiscard]] bool IsCatchingUpFrom(Index index) const;
 
   // Transfers leadership to `to` once it has caught up. Returns false if this replica is not the
@@ -271,7 +272,6 @@ class Replica {
   [[nodiscard]] Role role() const;
   [[nodiscard]] Term term() const;
 
-  // The leader of the current term; nullopt if none is known.
   [[nodiscard]] std::optional<ReplicaDescriptor> leader() const;
 
   // True if the leader is on `node` or, if none is known, this replica voted for a member there.
@@ -287,8 +287,9 @@ class Replica {
   [[nodiscard]] std::optional<Term> TermAt(Index index) const;
   [[nodiscard]] const Configuration& configuration() const;  // The latest, committed or not.
 
-  // The index of the current configuration's entry or, if that entry precedes the last snapshot or
-  // restart, the applied index at that time. Identifies a configuration within one leader's term.
+  // Identifies the current configuration within one leader's term. It is the index of the
+  // configuration's log entry. If that entry precedes the last snapshot installation or restart, it
+  // is instead the index that was applied at that time.
   [[nodiscard]] Index configuration_index() const;
 
   // The leader's view of a member. nullopt if this is not the leader, or for a non-member.

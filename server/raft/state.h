@@ -31,7 +31,8 @@ struct Replica::State {
   [[nodiscard]] bool HasEffects() const;
   [[nodiscard]] ReplicaEffects TakeEffects();
 
-  // Sends a message once the current term and vote, and write `number`, are durable.
+  // Sends a message once the current term and vote are durable, and also the log write with the
+  // sequence number `number` (0: none).
   void Send(ReplicaId to, NodeId node, decltype(Message::body) body, uint64_t number = 0);
   void SendInTerm(Term in_term, ReplicaId to, NodeId node, decltype(Message::body) body,
                   uint64_t number = 0);
@@ -77,12 +78,12 @@ struct Replica::State {
   Outbox outbox;
 
   Ballot ballot;
-  std::optional<uint64_t> own_vote;  // The log write that makes the vote for itself count.
+  // Set while a candidate's vote for itself is not durable: the number of the write that saves it.
+  std::optional<uint64_t> own_vote;
 
-  std::optional<Leader> leadership;  // Set while this replica is the leader.
-  uint64_t round = 0;                // The number of the last heartbeat of earlier terms.
+  std::optional<Leader> leadership;
+  uint64_t round = 0;  // The number of the last heartbeat sent as a former leader.
 
-  // Pending output for TakeEffects().
   std::optional<ElectionCause> election_begun;
   ReadOutcomes outcomes;
 };

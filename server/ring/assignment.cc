@@ -7,7 +7,6 @@
 namespace kvd::ring {
 namespace {
 
-// Removes `value` without preserving the order.
 void Erase(std::vector<uint32_t>& values, uint32_t value) {
   const auto it = std::find(values.begin(), values.end(), value);
   KVD_CHECK(it != values.end(), "what is removed was there");
@@ -91,7 +90,8 @@ bool Assignment::CanEnterZone(uint32_t partition, ZoneIndex zone) const {
 uint64_t Assignment::Acquaintance(uint32_t partition, MemberIndex member) const {
   uint64_t sum = 0;
   for (const MemberIndex holder : holders_[partition]) {
-    sum += shared_[size_t{holder} * members_.size() + member];  // Row-wise, for cache locality.
+    // The matrix is symmetric. Indexing it by `holder` first is better for the CPU cache.
+    sum += shared_[size_t{holder} * members_.size() + member];
   }
   return sum;
 }

@@ -36,7 +36,6 @@ class Assignment {
   [[nodiscard]] bool Holds(uint32_t partition, MemberIndex member) const;
   [[nodiscard]] bool IsComplete(uint32_t partition) const;
 
-  // True if `member` may be added as another holder of `partition`.
   [[nodiscard]] bool Admits(uint32_t partition, MemberIndex member) const;
 
   // True if `partition` may get a replica in `zone` without giving up another replica.
@@ -49,8 +48,8 @@ class Assignment {
   [[nodiscard]] bool CanLeaveZone(uint32_t partition, ZoneIndex zone) const;
   [[nodiscard]] bool CanEnterZone(uint32_t partition, ZoneIndex zone) const;
 
-  // How many partitions `member` already shares with the holders of `partition`, summed. Preferring
-  // low values spreads the load of a failed node over more nodes.
+  // For each holder of `partition`, counts the partitions that both it and `member` hold, and
+  // returns the sum. Preferring a low sum spreads the load of a failed node over more nodes.
   [[nodiscard]] uint64_t Acquaintance(uint32_t partition, MemberIndex member) const;
 
  private:
@@ -63,7 +62,8 @@ class Assignment {
   const ZoneRule& rule_;
   std::vector<std::vector<MemberIndex>> holders_;  // For each partition, the members that hold it.
   std::vector<std::vector<uint32_t>> held_;        // For each member, the partitions that it holds.
-  std::vector<uint32_t> shared_;                   // For each member pair, how many both hold.
+  // For each pair of members, the number of partitions that both hold.
+  std::vector<uint32_t> shared_;
 };
 
 }  // namespace kvd::ring

@@ -21,9 +21,10 @@ class SemiMatching {
     }
   }
 
-  // Repeatedly searches for a chain of reassignments from the most loaded member to one whose load
-  // is at least two lower. If there is none, all reachable members are final and are skipped from
-  // then on. Each member thus starts one search per improvement, plus one.
+  // Repeatedly moves load from the most loaded member to one whose load is at least two lower, by a
+  // chain of reassignments. If no such chain exists, the loads of all members that the search
+  // reached are final, and later searches skip them. So each search either improves the balance or
+  // settles its starting member.
   std::vector<MemberIndex> Solve() {
     std::set<MemberIndex> open;
     for (const auto& options : options_) open.insert(options.begin(), options.end());
@@ -57,8 +58,9 @@ class SemiMatching {
                              [&](MemberIndex a, MemberIndex b) { return load_[a] < load_[b]; });
   }
 
-  // Moves one unit of load along the shortest chain to a member whose load is at least two lower,
-  // and returns nullopt. If there is no such chain, returns all reachable members.
+  // Searches for the shortest chain of reassignments that moves one item's load from `start` to a
+  // member in `open` whose load is at least two lower. If there is one, applies it and returns
+  // nullopt. Otherwise returns all members that the search reached.
   std::optional<std::vector<MemberIndex>> ShiftFrom(MemberIndex start,
                                                     const std::set<MemberIndex>& open) {
     std::vector<std::optional<Step>> reached(load_.size());

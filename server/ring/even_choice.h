@@ -20,7 +20,7 @@ namespace kvd::ring {
 struct EvenChoice {
   std::vector<std::vector<MemberIndex>> options;   // For each item, its allowed members (>= 1).
   std::vector<std::optional<MemberIndex>> chosen;  // For each item, its member so far, or nullopt.
-  std::vector<uint32_t> load;                      // For each member, its load without these items.
+  std::vector<uint32_t> load;  // For each member, the load it has from other work.
 };
 
 // Returns the member assigned to each item. An item's existing member changes only to improve the

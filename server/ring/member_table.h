@@ -44,7 +44,6 @@ class MemberTable {
 [[nodiscard]] std::vector<std::vector<MemberIndex>> Survivors(const MemberTable& table,
                                                               const Ring& previous);
 
-// For each member, the number of `lists` that contain it.
 [[nodiscard]] std::vector<uint32_t> CountHeld(const MemberTable& table,
                                               std::span<const std::vector<MemberIndex>> lists);
 

@@ -46,9 +46,9 @@ struct MoveCount {
 
 [[nodiscard]] MoveCount Count(std::span<const Move> moves);
 
-// A lower bound on the replicas that any ring with the guarantees of placement.h must add. It
-// considers the quotas and the zone rule separately, so it is exact unless zones are unequal and
-// both constraints bind at once. REQUIRES: as for Rebalance().
+// A lower bound on the number of replicas that must be added to get from `previous` to any ring
+// with the guarantees of placement.h. The bound considers the quotas and the zone rule separately.
+// It is exact unless zones differ in size and both force moves. REQUIRES: as for Rebalance().
 [[nodiscard]] uint64_t MinimumMoves(const Ring& previous, std::span<const RingMember> members,
                                     uint32_t replication);
 

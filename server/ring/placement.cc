@@ -33,7 +33,8 @@ void BringForward(std::vector<MemberIndex>& replicas, size_t place, MemberIndex 
               std::find(first, replicas.end(), chosen) + 1);
 }
 
-// Returns each partition's owner. The one in `before` stays if it has a replica and balance allows.
+// Chooses each partition's owner (its preferred leader) from its replicas. The previous owner,
+// given in `before`, is kept if it still has a replica and the balance between nodes allows it.
 std::vector<MemberIndex> ChooseOwners(const MemberTable& table, const Lists& replicas,
                                       const std::vector<std::optional<MemberIndex>>& before) {
   EvenChoice choice{.options = replicas,
@@ -49,8 +50,8 @@ std::vector<MemberIndex> ChooseOwners(const MemberTable& table, const Lists& rep
   return ChooseEvenly(std::move(choice));
 }
 
-// Chooses the second replica of each of one owner's `partitions`, so that loads stay even if that
-// owner fails.
+// `partitions` all have the same owner. For each, chooses the replica that takes over if that owner
+// fails and puts it second in the list, such that the nodes' loads would stay even.
 void ChooseNextOwners(std::span<const uint32_t> partitions, const std::vector<uint32_t>& owned,
                       Lists& replicas) {
   EvenChoice choice{.options = {},

@@ -7,7 +7,8 @@
 namespace kvd::ring {
 namespace {
 
-// Water-filling: at a given level, a zone holds that many replicas per node, within the zone rule.
+// Shares replicas among zones as water fills connected vessels. At level L, a zone holds L replicas
+// for each of its nodes, clamped to the minimum and maximum that the zone rule sets for the zone.
 class Vessels {
  public:
   Vessels(const MemberTable& table, const ZoneRule& rule, uint32_t partitions)
@@ -81,7 +82,8 @@ Quotas::Quotas(const MemberTable& table, const ZoneRule& rule, uint32_t partitio
   }
   uint64_t left = vessels.total() - vessels.Content(level);
 
-  // Give leftover replicas first to zones whose members already hold more, then to any zone.
+  // Rounding down has left some replicas unassigned. Give them first to zones whose members already
+  // hold more than the rounded quota, which saves moves, and then to any zone with room.
   for (ZoneIndex zone = 0; zone < table.zones(); ++zone) {
     Zone& z = zones_[zone];
     const uint64_t size = table.MembersOf(zone).size();

@@ -1,6 +1,7 @@
-// The quota of every node: how many replicas it will hold in the finished ring. Fixing quotas first
-// makes the counts exact. They can always be met: giving each partition q/P of every quota q is a
-// fractional solution, and a flow with integer bounds then also has an integer solution.
+// The quota of every node: how many replicas it will hold in the finished ring. Quotas are fixed
+// before any replica is placed, so that the counts come out exact. They can always be met. With P
+// partitions, a node with quota q could hold the fraction q/P of every partition. That solves a
+// flow problem with integer bounds, so an integer solution exists too.
 //
 // Pure. Threading: no shared state.
 #pragma once
@@ -22,7 +23,7 @@ class Quotas {
 
   [[nodiscard]] uint32_t Of(MemberIndex member) const { return quotas_[member]; }
 
-  // True if moving one unit of quota from `from` to `to` keeps the quotas equally fair.
+  // Whether the quotas stay as even as they are if `from` gets one replica less and `to` one more.
   [[nodiscard]] bool Shiftable(MemberIndex from, MemberIndex to) const;
 
   // REQUIRES: Shiftable(from, to).

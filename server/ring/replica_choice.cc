@@ -96,7 +96,8 @@ class ReplicaChoice {
     --zone_spare_[members_.ZoneOf(to)];
   }
 
-  // Returns excess replicas of `from` to their holders in the previous ring, which copies no data.
+  // Moves replicas that `from` holds beyond its quota to members that held the same partition in
+  // the previous ring. Those members still have the data, so nothing is copied.
   void ReturnReplicas(MemberIndex from) {
     if (Excess(from) == 0) return;
     const std::vector<uint32_t> held(assignment_.HeldBy(from).begin(),
@@ -111,7 +112,6 @@ class ReplicaChoice {
     }
   }
 
-  // Moves excess replicas of `from` to members below their quota.
   void HandOver(MemberIndex from) {
     if (Excess(from) == 0) return;
     std::vector<MemberIndex> takers;
@@ -127,8 +127,9 @@ class ReplicaChoice {
     }
   }
 
-  // The order in which `from` gives up its partitions: first those it does not own, so that owners
-  // stay; among them, first those with its most frequent Companion(), so that node pairs vary.
+  // The order in which `from` gives up its replicas. Partitions that it owns come last, so that
+  // their owner need not change. Otherwise it starts with the partitions that it shares with the
+  // node it shares most with (see Companion()), so that no two nodes have too many in common.
   [[nodiscard]] std::vector<uint32_t> OrderToGive(MemberIndex from) const {
     std::vector<std::tuple<uint64_t, uint32_t>> scattered;
     for (const uint32_t partition : assignment_.HeldBy(from)) {
@@ -166,8 +167,8 @@ class ReplicaChoice {
     }
   }
 
-  // Picks a new holder of `partition` from the zone furthest below its quota. This greedy order
-  // always fills a 0/1 matrix with given row and column sums (Gale and Ryser, 1957).
+  // Picks a new holder of `partition` from the zone with the most unfilled quota. This is the
+  // greedy order of Gale and Ryser (1957) for filling a 0/1 matrix with given row and column sums.
   [[nodiscard]] std::optional<MemberIndex> BestInBestZone(uint32_t partition) const {
     std::optional<MemberIndex> best;
     uint64_t best_spare = 1;
@@ -206,7 +207,9 @@ class ReplicaChoice {
     return best;
   }
 
-  // A member's rank, lowest best: (is new to the partition, partitions shared with its holders).
+  // How well a member suits a partition; lower is better. The first field is false if the member
+  // held the partition in the previous ring. The second counts the partitions that the member
+  // already shares with the partition's holders.
   using Suitability = std::pair<bool, uint64_t>;
   [[nodiscard]] Suitability SuitabilityOf(uint32_t partition, MemberIndex member) const {
     return {!HadBefore(partition, member), assignment_.Acquaintance(partition, member)};

@@ -60,7 +60,8 @@ bool Reroute::BorrowQuota(MemberIndex member) {
   return false;
 }
 
-// Records `step` if it is the cheapest way to `member`. The first wins a tie, which avoids loops.
+// Records `step` if it is the cheapest way to reach `member` so far. On a tie the earlier step is
+// kept, so that paths contain no cycles.
 void Reroute::Reach(MemberIndex member, const Step& step) {
   auto& reached = reached_[member];
   if (reached && reached->cost <= step.cost) return;
@@ -96,7 +97,7 @@ void Reroute::ExpandZone(ZoneIndex zone, const Step& step) {
   }
 }
 
-// Applies the path backwards from `last`, the member that is below its quota.
+// Carries out the moves of the path that was found, backwards from its final member `last`.
 void Reroute::Apply(MemberIndex last) {
   for (MemberIndex to = last; to != root_;) {
     const Step& step = *reached_[to];

@@ -24,20 +24,22 @@ namespace kvd::ring {
 
 class Reroute {
  public:
-  // `before` lists who held each partition in the previous ring. All arguments outlive the search.
+  // `before` lists each partition's previous holders. All arguments must outlive this object.
   Reroute(const MemberTable& table, std::span<const std::vector<MemberIndex>> before,
           Quotas& quotas, Assignment& assignment);
 
-  // Moves one replica off `member` along an alternating path, or raises its quota if another member
-  // can cede a unit. The last member of the path gains a replica, and those in between keep their
-  // count. REQUIRES: `member` holds more than its quota.
+  // Reduces by one the excess of `member` over its quota. If possible, raises its quota at the
+  // expense of a member with quota to spare. Otherwise passes replicas along a chain of members, of
+  // which only the last gains one. REQUIRES: `member` holds more than its quota.
   void Relieve(MemberIndex member);
 
-  // Adds one holder to `partition` along an alternating path. REQUIRES: `partition` lacks a holder.
+  // Adds one replica to `partition`, moving other replicas to make room if necessary. REQUIRES:
+  // `partition` has too few replicas.
   void Complete(uint32_t partition);
 
  private:
-  // A step of a path: a member takes over `partition` from `from`, or as a new holder if nullopt.
+  // One step of a path: a member takes over the replica of `partition` that `from` holds. If `from`
+  // is nullopt, the member gets a replica that the partition was missing.
   struct Step {
     uint32_t cost;
     uint32_t partition = 0;
@@ -59,8 +61,9 @@ class Reroute {
   Quotas& quotas_;
   Assignment& assignment_;
 
-  // The state of one search: the member to relieve, the cheapest step to each member, and for each
-  // partition the lowest cost at which moving it to another zone was explored.
+  // The state of one search. `root_` is the member passed to Relieve(), if any. `reached_` has the
+  // cheapest known step to each member. `freed_` has, for each partition, the lowest cost at which
+  // the search has tried moving one of its replicas to another zone.
   std::optional<MemberIndex> root_;
   std::vector<std::optional<Step>> reached_;
   std::vector<std::optional<uint32_t>> freed_;

@@ -20,7 +20,7 @@
 
 namespace kvd::ring {
 
-// A node that takes replicas.
+// A node on which the ring may place replicas.
 struct RingMember {
   NodeId id;
   std::string zone;  // Failure domain. Empty: the node is a failure domain of its own.
@@ -28,7 +28,6 @@ struct RingMember {
   friend bool operator==(const RingMember&, const RingMember&) = default;
 };
 
-// The load that a ring assigns to one node.
 struct RingLoad {
   uint32_t owned = 0;     // The number of partitions whose preferred owner is the node.
   uint32_t replicas = 0;  // The number of partitions with a replica on the node, owned or not.
@@ -41,7 +40,6 @@ struct Ratio {
   uint64_t numerator = 0;
   uint64_t denominator = 1;
 
-  // True if the fraction is at most `parts` / `whole`.
   [[nodiscard]] bool IsAtMost(uint64_t parts, uint64_t whole) const {
     return numerator * whole <= parts * denominator;
   }
@@ -59,8 +57,8 @@ class Ring {
   // Replicas per partition: the requested number, or the number of members if that is smaller.
   [[nodiscard]] uint32_t replication() const { return replication_; }
 
-  // The nodes that should hold `partition`, preferred owner first, next owner second.
-  // REQUIRES: partition < partitions().
+  // The nodes that should hold `partition`. The first is the owner (the preferred leader), and the
+  // second should take over if the owner fails. REQUIRES: partition < partitions().
   [[nodiscard]] std::span<const NodeId> Replicas(PartitionId partition) const;
 
   // The preferred owner. REQUIRES: partition < partitions().

@@ -22,13 +22,12 @@ class ZoneRule {
   [[nodiscard]] uint32_t Low(ZoneIndex zone) const { return low_[zone]; }
   [[nodiscard]] uint32_t High(ZoneIndex zone) const { return high_[zone]; }
 
-  // How many replicas a partition has beyond the sum of all Low(). They go to different zones.
+  // Once every zone has its Low() replicas of a partition, this many remain, at most one per zone.
   [[nodiscard]] uint32_t extras() const { return extras_; }
 
-  // How many of the extras() are used up if a partition is on the members `placed`.
+  // How many of a partition's holders, `placed`, exceed the Low() of their zone.
   [[nodiscard]] uint32_t ExtrasUsed(std::span<const MemberIndex> placed) const;
 
-  // How many of the members `placed` are in `zone`.
   [[nodiscard]] uint32_t ReplicasIn(ZoneIndex zone, std::span<const MemberIndex> placed) const;
 
   // How many of a partition's holders, `placed`, can stay without violating the zone rule.

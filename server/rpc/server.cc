@@ -16,10 +16,11 @@
 namespace kvd::rpc {
 namespace {
 
-// The peer port's connection limit: enough for one link per member, Hello calls, and strays.
+// The peer port's connection limit. It allows for a link per member, Hello calls and stray callers.
 constexpr uint32_t kMaxPeerConnections = 1024;
 
-// At shutdown, once no request is in flight, a client that is idle this long is not waited for.
+// During shutdown, once no request is in flight, the server stops waiting for clients that have
+// sent nothing for this long.
 constexpr Duration kSilence = std::chrono::seconds(1);
 
 const runtime::SteadyClock kClock;
@@ -119,8 +120,8 @@ Status Server::StartClientServer() {
   if (options_.reflection) grpc::reflection::InitProtoReflectionServerBuilderPlugin();
   grpc::ServerBuilder builder;
   Configure(builder);
-  // A slightly oversized message gets a helpful refusal from BytesService. gRPC rejects messages
-  // above this limit, and stops decompressing at it.
+  // This limit is above kvd's own, so that a slightly oversized message reaches BytesService and
+  // gets a helpful refusal. Beyond this limit, gRPC stops decompressing and rejects the message.
   builder.SetMaxReceiveMessageSize(4 * kMaxMessageBytes);
   if (!limiter_.Open(options_.listen, builder, credentials_.ForClients()).ok()) {
     return CannotListen(options_.listen, "listen");
@@ -150,7 +151,7 @@ void Server::SetServing(bool serving) {
   health_.SetServing(serving);
 }
 
-// Sends GOAWAY repeatedly, because a client that connected last may still be in its handshake.
+// Sends GOAWAY repeatedly, because a connection that is still in its handshake does not get it.
 void Server::SendClientsAway(Duration at_most) {
   health_.Stop();
   kv_.Stop();
@@ -171,7 +172,7 @@ void Server::Stop(Duration grace) {
   SendClientsAway(grace);
   limiter_.CloseConnections();
   client_server_->Shutdown(std::chrono::system_clock::now());
-  loop_.AwaitReported();  // Posts the calls that arrived before the shutdown.
+  loop_.AwaitReported();  // Lets calls that arrived before the shutdown reach the node.
   gateway_.AwaitAnswered();
   links_.Drain(std::min(grace, kLastFrames));
   hello_client_.Stop();

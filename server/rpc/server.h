@@ -45,7 +45,7 @@ class Server final : public driver::Transport {
     uint32_t max_connections;        // The connection limit of the client port.
     uint64_t response_budget_bytes;  // Memory limit for values that clients have yet to read.
     bool reflection;
-    std::vector<config::AuthRule> rules;  // The authorization rules; see Authorizer.
+    std::vector<config::AuthRule> rules;
     AdminService::Tuning tuning;
   };
 

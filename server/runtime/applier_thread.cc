@@ -11,10 +11,11 @@ namespace {
 constexpr Duration kMeasureEvery = std::chrono::seconds(1);
 constexpr uint64_t kMeasureStep = uint64_t{1} << 20U;
 
-// The longest delay of a flush on a full disk, where deletions free space only once flushed.
+// On a full disk the store is flushed within this time, because only a flush frees deleted data.
 constexpr Duration kFlushWhenFull = std::chrono::seconds(5);
 
-// How long dropped replicas may wait to share a flush. Only their partition's next replica waits.
+// How long the flush after deleting a replica's data may be delayed, so that several deletions
+// share one flush. The delay holds up only the creation of a new replica of the same partition.
 constexpr Duration kDropsWait = std::chrono::seconds(1);
 
 uint64_t BytesOf(std::span<const partition::ApplyJob> jobs) {
@@ -76,7 +77,7 @@ Status ApplierThread::WorkOff(std::vector<Queued> queued) {
   return OkStatus();
 }
 
-// Returns a callback that yields the CPU, unless jobs are queued, for which clients may be waiting.
+// Returns a callback that yields the CPU only while no jobs are queued, so as not to delay clients.
 partition::AfterExpiredKey ApplierThread::YieldWhileIdle(Yielder& yielder) {
   return [this, &yielder] {
     if (jobs_.IsEmpty()) yielder.YieldIfDue();

@@ -29,10 +29,11 @@ struct DiskUsage {
   uint64_t used_bytes = 0;   // The size of this node's files.
   topology::Disk disk = {};  // The capacity and usage of the whole file system.
   node::Headroom headroom = {};
-  Status damage = {};  // An error if the store has found damage.
+  Status damage = {};  // Not OK if the store has found corrupt data.
 };
 
-// After reading about this many bytes of values, a thread reads no more until the node has them.
+// A thread that has read about this many bytes of values stops reading until it has delivered them
+// to the node. This limits the memory that the values use.
 inline constexpr uint64_t kEnoughValueBytes = uint64_t{32} << 20U;
 
 class ApplierThread final : private driver::DiskWorker {
@@ -68,7 +69,8 @@ class ApplierThread final : private driver::DiskWorker {
   void Do(node::DiskJobs jobs) { jobs_.Push(std::move(jobs)); }
 
   // Reads a key from memory without blocking. The result reflects all entries reported as applied.
-  // nullopt: the caller must read with Do(), which also enables Peek() for the partition.
+  // If it returns nullopt, the caller must queue the read with Do(). Peek() succeeds for a
+  // partition only after such a queued read.
   [[nodiscard]] std::optional<storage::KnownValue> Peek(const node::ReadJob& job) const;
 
  private:
@@ -96,13 +98,13 @@ class ApplierThread final : private driver::DiskWorker {
   ReadGate gate_;
   Queue<Queued> jobs_;
   Instant measure_at_;                  // When the disk is measured next.
-  uint64_t measure_after_ = 0;          // Written bytes that trigger an earlier measurement.
+  uint64_t measure_after_ = 0;          // Measure early once this many bytes were written.
   uint64_t unmeasured_bytes_ = 0;       // Bytes written since the disk was last measured.
   uint64_t unflushed_bytes_ = 0;        // Bytes applied since the last flush began.
   uint64_t unhandled_bytes_ = 0;        // Bytes of values read since the last await_handled().
   driver::Reports unflushed_;           // Job results that are reported after the next flush.
   Instant report_at_ = Instant::max();  // When to flush so that `unflushed_` can be reported.
-  Instant truncate_at_;                 // When a flush is due that lets the log be truncated.
+  Instant truncate_at_;                 // When to flush next in order to truncate the log.
   std::future<Status> flushing_;        // The result of the flush in progress; invalid if none.
   driver::Reports being_flushed_;       // Job results that wait for the flush in progress.
   bool truncating_ = false;             // The flush in progress lets the log be truncated.

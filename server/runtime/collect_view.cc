@@ -7,7 +7,8 @@ namespace {
 
 using Done = absl::AnyInvocable<void(std::optional<CollectedView>)>;
 
-// An event that visits each shard in turn. If it is dropped, it calls `done` with nullopt.
+// An event that collects the view of one shard and then posts itself to the next. If it is
+// destroyed before it has visited all shards, it calls `done` with nullopt.
 class Visit {
  public:
   Visit(Runtime& runtime, bool with_ring, Done done)

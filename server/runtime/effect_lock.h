@@ -19,7 +19,6 @@ class ABSL_SCOPED_LOCKABLE EffectLock {
     ++held_;
   }
 
-  // Acquires `mu` once `condition` holds.
   EffectLock(absl::Mutex* mu, const absl::Condition& condition)
       ABSL_EXCLUSIVE_LOCK_FUNCTION(mu) ABSL_NO_THREAD_SAFETY_ANALYSIS : mu_(*mu) {
     mu_.LockWhen(condition);
@@ -34,7 +33,6 @@ class ABSL_SCOPED_LOCKABLE EffectLock {
   EffectLock(const EffectLock&) = delete;
   EffectLock& operator=(const EffectLock&) = delete;
 
-  // Aborts if the calling thread holds an EffectLock.
   static void CheckNoneHeld() {
     KVD_CHECK(held_ == 0, "no event is posted under a lock that effects may need");
   }

@@ -49,7 +49,7 @@ Status LogWriter::Do(const driver::IncarnationsRecord& incarnations) {
   return data_dir_.Keep(storage::KeptRecord::kIncarnations, incarnations.bytes);
 }
 
-// Appends to the log and frees the entries at once, because later jobs may wait long for the disk.
+// Frees the entries right after appending them, because the rest of the batch may take long.
 Status LogWriter::Do(driver::LogAppend& append) {
   return Annotate(log_.Append(std::exchange(append.writes, {})), "write the log");
 }

@@ -33,8 +33,8 @@ class Mailbox {
   explicit Mailbox(size_t capacity) : capacity_(capacity) {}
 
   // Returns kRefused if the mailbox is closed, or is full and `always` is false. After kRunRound
-  // the caller must run a round: call Take(), handle the events, and call Finish(). `work` is the
-  // item's weight for LeaveToShardThread().
+  // the caller must run a round: call Take(), handle the events, and call Finish(). `work`
+  // estimates the cost of handling the item; see LeaveToShardThread().
   [[nodiscard]] Put Add(T item, bool always, size_t work = 1) {
     const std::lock_guard lock(mu_);
     if (closed_ || (!always && items_.size() >= capacity_)) return Put::kRefused;
@@ -45,13 +45,11 @@ class Mailbox {
     return Put::kRunRound;
   }
 
-  // The number of items that no round has taken yet.
   [[nodiscard]] size_t pending() {
     const std::lock_guard lock(mu_);
     return items_.size();
   }
 
-  // Whether the calling thread runs a round.
   [[nodiscard]] bool IsMine() {
     const std::lock_guard lock(mu_);
     return IsMineLocked();
@@ -89,8 +87,8 @@ class Mailbox {
     return true;
   }
 
-  // Begins a round, unless one is running, in order to collect several events. Items that any
-  // thread adds then wait until HasGathered().
+  // Begins a round without taking any items yet, so that the events added until HasGathered() are
+  // handled together. Returns false if the mailbox is closed or a round is running or pending.
   [[nodiscard]] bool Gather() {
     const std::lock_guard lock(mu_);
     if (closed_ || state_ != State::kFree) return false;
@@ -108,8 +106,8 @@ class Mailbox {
     return false;
   }
 
-  // Call after Gather(). If the pending work is `at_least` or more, ends the round, leaves the
-  // items to the shard's thread, and returns true.
+  // Call after Gather(). If the `work` values of the queued items add up to `at_least` or more,
+  // ends the round so that the shard's own thread handles them, and returns true.
   [[nodiscard]] bool LeaveToShardThread(size_t at_least) {
     const std::lock_guard lock(mu_);
     CheckMine();
@@ -156,7 +154,7 @@ class Mailbox {
  private:
   using TimePoint = std::chrono::steady_clock::time_point;
 
-  // kHanded: the next round is left to the shard's thread.
+  // In state kHanded no round is running, and only the shard's own thread may begin the next one.
   enum class State { kFree, kRunning, kHanded };
 
   void BeginRound() {
@@ -196,9 +194,9 @@ class Mailbox {
   std::vector<T> items_;
   size_t work_ = 0;  // The sum of the `work` arguments of Add() for all of `items_`.
   State state_ = State::kHanded;
-  std::thread::id runner_;  // The thread that runs the current round.
+  std::thread::id runner_;
   Instant wake_at_ = Instant::max();
-  Instant asleep_until_ = Instant::min();  // Until when the shard's thread sleeps.
+  Instant asleep_until_ = Instant::min();  // When the shard's thread will wake up; min() if awake.
   Instant watch_back_at_ = Instant::max();
   bool closed_ = false;
 };

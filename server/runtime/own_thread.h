@@ -17,7 +17,7 @@ class OwnThread {
   }
 
  private:
-  std::thread::id owner_;  // The first thread that called Check().
+  std::thread::id owner_;
 };
 
 }  // namespace kvd::runtime

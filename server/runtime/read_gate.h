@@ -43,7 +43,7 @@ class ReadGate {
  private:
   struct Opening {
     storage::Generation generation = 0;
-    uint64_t number = 0;  // Identifies the Open() call, since a new replica may reuse a generation.
+    uint64_t number = 0;  // Tells Open() calls apart, which may have the same generation.
   };
 
   [[nodiscard]] std::optional<Opening> Find(PartitionId partition) const {

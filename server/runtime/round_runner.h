@@ -18,8 +18,8 @@ class RoundRunner {
   // Call when the time that SleepUntil() returned has come.
   virtual void RoundIfDue() = 0;
 
-  // Makes all events that are posted from now on wait for RoundOfGathered(). False: another thread
-  // is running the node, and events do not wait.
+  // Holds back the events posted from now on until RoundOfGathered() is called. Returns false, and
+  // holds nothing back, if another thread is running the node.
   [[nodiscard]] virtual bool Gather() = 0;
 
   // Handles the events posted since Gather(). REQUIRES: Gather() has just returned true.

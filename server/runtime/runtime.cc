@@ -19,8 +19,9 @@ UnixMillis WallClock() {
   return std::max<int64_t>(Milliseconds(std::chrono::system_clock::now().time_since_epoch()), 0);
 }
 
-// With several shards, a round of this many operations is left to the shard's own thread. Smaller
-// rounds do not repay the thread switch and the separate messages.
+// With several shards, the event loop leaves a round of at least this many operations to the
+// shard's own thread. For a smaller round, switching threads and sending each shard's messages
+// separately would cost more than it saves.
 constexpr size_t kWorthAThread = 256;
 
 }  // namespace
@@ -110,7 +111,8 @@ void Runtime::PostToAll(const std::function<void(node::Node&, Instant)>& event) 
   PostEach(std::move(events));
 }
 
-// Waits until all shards have handled earlier events or stopped, which destroys the promise.
+// Waits until every shard has handled the events posted so far, or has stopped. In both cases the
+// shard destroys its copy of `posted`, and destroying the last copy ends the wait.
 void Runtime::AwaitPosted() {
   auto posted = std::make_shared<std::promise<void>>();
   const std::future<void> handled = posted->get_future();
@@ -140,7 +142,8 @@ void Runtime::Deliver(driver::Reports reports) {
   PostEach(std::move(events));
 }
 
-// If Add() begins a round, it is ended at once, which leaves the event to the shard's own thread.
+// Add() may ask this thread to run a round. Finishing that round at once, without taking the event,
+// makes the shard's own thread handle the event.
 void Runtime::Enqueue(uint32_t shard, Event event) {
   Mailbox<Event>& mailbox = shards_[shard]->mailbox;
   const auto put = mailbox.Add(std::move(event), /*always=*/true);
@@ -221,8 +224,9 @@ void Runtime::Run(Shard& shard, Wanted& wanted) {
   if (AnswerFromMemory(node, effects.reads, now)) wanted.push_back(node.TakeEffects());
 }
 
-// Serves and removes the `reads` whose values are in memory; returns whether there were any. A
-// cache miss costs a third of a full read, so the lookups stop after several misses in a row.
+// Answers those `reads` whose values are in memory, and removes them from the list. Returns whether
+// it answered any. A lookup that misses wastes a third of the cost of a full read, so the lookups
+// stop after several misses in a row.
 bool Runtime::AnswerFromMemory(node::Node& node, std::vector<node::ReadJob>& reads, Instant now) {
   constexpr int kEnoughMisses = 4;
   uint64_t value_bytes = 0;

@@ -84,7 +84,6 @@ class Runtime final : public RoundRunner, private driver::Host {
 
   [[nodiscard]] uint32_t shards() const { return static_cast<uint32_t>(shards_.size()); }
 
-  // The shard that serves an operation.
   [[nodiscard]] uint32_t ShardFor(const node::Operation& operation) const;
 
   // Runs `event` on the shard, possibly on the calling thread. Returns false, and drops the event,
@@ -100,8 +99,8 @@ class Runtime final : public RoundRunner, private driver::Host {
     (void)Post(shard, std::move(event), /*always=*/true, /*work=*/1);
   }
 
-  // An event and its shard, for PostEach(). The outputs of the shards that PostEach() runs on the
-  // calling thread are merged, which saves messages.
+  // An event and the shard to post it to. PostEach() posts several such events. If it runs several
+  // shards on the calling thread, it merges their outputs, so that fewer messages are sent.
   struct Addressed {
     uint32_t shard = 0;
     Event event;
@@ -113,7 +112,7 @@ class Runtime final : public RoundRunner, private driver::Host {
   void PostToFirst(Event event) { Post(node::kFirstShard, std::move(event)); }
   void PostToAll(const std::function<void(node::Node&, Instant)>& event);
 
-  // As Post(), but never runs the event on the calling thread, so a stalled node cannot block it.
+  // Like Post(), but never runs the event on the calling thread, so the caller cannot get stuck.
   void Enqueue(uint32_t shard, Event event);
 
   // Calls `done`, on another thread, once all jobs queued so far for the log writer are durable.
@@ -123,7 +122,6 @@ class Runtime final : public RoundRunner, private driver::Host {
   // How many batches the log has made durable in its lifetime. The count never decreases.
   [[nodiscard]] storage::LogReach LogNow() const { return log_.reach(); }
 
-  // The number of events that wait in the shard's mailbox.
   [[nodiscard]] size_t mailbox_depth(uint32_t shard) { return shards_[shard]->mailbox.pending(); }
 
   // The total time that the shard has spent in rounds.
@@ -144,7 +142,8 @@ class Runtime final : public RoundRunner, private driver::Host {
 
  private:
   struct Shard {
-    // The most queued events before TryPost() fails. Peer and disk events are bounded by requests.
+    // TryPost() fails if this many events are queued. Events from peers and the disk ignore the
+    // limit, because their number is bounded by the requests that cause them.
     static constexpr size_t kMailboxCapacity = 1U << 16U;
 
     Mailbox<Event> mailbox{kMailboxCapacity};
@@ -154,13 +153,13 @@ class Runtime final : public RoundRunner, private driver::Host {
     std::atomic<Duration::rep> busy = 0;
     bool gathered = false;  // Gather() began a round. Used only by the event loop.
 
-    // The events of the current round. They are kept until its frames are sent, because destroying
-    // a frame's event resumes reading on its link. If the link has written nothing by then, gRPC
-    // sends an extra packet for flow control.
+    // The events of the current round, kept until the round's outgoing frames are sent. Destroying
+    // the event of a received frame starts the next read on that frame's link. If that read starts
+    // before the link has written anything, gRPC sends an extra packet for flow control.
     std::vector<Event> events;
   };
 
-  // The effects of the shards that one thread runs together, in order.
+  // The outputs (effects) of all shards that one thread runs together, in the order produced.
   using Wanted = absl::InlinedVector<node::Effects, 2>;
 
   bool Post(uint32_t shard, Event event, bool always, size_t work);
@@ -189,7 +188,9 @@ class Runtime final : public RoundRunner, private driver::Host {
 
   Options options_;
   const uint32_t partitions_;
-  std::atomic<bool> key_tags_;  // Topology::key_tags (keys are placed by tag); set before use.
+  // A copy of Topology::key_tags, which says whether a key's tag determines its partition. It is
+  // set before it is first needed.
+  std::atomic<bool> key_tags_;
   storage::Log& log_;
   storage::DataDir& data_dir_;
   partition::StateMachines& machines_;

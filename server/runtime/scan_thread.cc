@@ -31,7 +31,8 @@ void ScanThread::Run() {
   }
 }
 
-// Limits the read to half the remaining time, so that a short timeout yields a short page.
+// Reads one page of a scan. Spends at most half the time left until the job's deadline, so that a
+// client with a short timeout gets a short page instead of none.
 StatusOr<partition::ScanRead> ScanThread::Read(const node::ScanJob& job) {
   const Instant begun = clock_.Now();
   if (begun >= job.deadline) return partition::ScanRead();

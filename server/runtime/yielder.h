@@ -1,8 +1,9 @@
 // Lets long work in the background offer its core to other threads.
 //
-// Under SCHED_BATCH a thread that is woken waits until the running one sleeps or its time slice
-// ends, which takes milliseconds. A request passes several threads, and would wait that long for
-// each. A lower priority does not shorten the slice, and SCHED_IDLE would starve the work.
+// Under Linux's SCHED_BATCH policy, a woken thread waits until the running thread sleeps or uses up
+// its time slice, which takes milliseconds. A request passes through several threads, and could
+// wait that long at each. Lowering the priority of the background thread would not shorten its
+// slice, and SCHED_IDLE would starve it.
 //
 // Threading: confined to the thread that does the background work.
 #pragma once
@@ -37,7 +38,6 @@ class Yielder {
     yield_at_ = after + std::max(kMinSlice, (after - before) / kMaxGiven);
   }
 
-  // The total time yielded to other threads.
   [[nodiscard]] Duration given() const { return given_; }
 
  private:

@@ -55,7 +55,6 @@ struct Source {
   }
 };
 
-// Returns OpenSSL's last error message, and clears its error queue.
 std::string TakeOpensslError() {
   const char* reason = ERR_reason_error_string(ERR_peek_last_error());
   ERR_clear_error();
@@ -143,7 +142,7 @@ Status CheckTimes(const Source& source, const Chain& chain, sys_seconds now) {
     if (now < begins) {
       return source.Bad(fmt::format("valid only from {}; is the clock of this machine right?",
                                     FormatTime(begins)),
-                        StatusCode::kUnavailable);  // Transient: it will become valid.
+                        StatusCode::kUnavailable);  // The certificate will become valid later.
     }
   }
   return OkStatus();
@@ -163,7 +162,7 @@ std::vector<std::string> UrisOf(const Certificate& certificate) {
   return uris;
 }
 
-// Loads the certificate and key as gRPC will, because gRPC reports a failure without the reason.
+// Checks that OpenSSL accepts the certificate and key. gRPC would fail without giving the reason.
 Status CheckUsable(const Source& certificate, const Source& key, const Chain& chain,
                    const Key& private_key, SSL_CTX* context) {
   if (SSL_CTX_use_certificate(context, chain.front().get()) != 1) {

@@ -38,7 +38,6 @@ struct Certificates {
                                                       const std::string& uri,
                                                       std::chrono::sys_seconds now);
 
-// Whether the certificate covers `host`, a DNS name or an IP address.
 [[nodiscard]] bool IsValidFor(const Certificates& certificates, const std::string& host);
 
 // Formats `time` like "2027-03-01 12:00 UTC".

@@ -52,8 +52,8 @@ std::optional<std::string> WhyOver(const SSL* connection, bool is_ours, int type
   return error != nullptr ? error : alert;
 }
 
-// OpenSSL's message callback, which reports failed handshakes. It runs for every TLS message, as it
-// cannot safely remove itself. The handshake-only info callback is already taken by gRPC.
+// OpenSSL's message callback, which reports failed handshakes. It runs even after the handshake, as
+// it cannot safely remove itself. OpenSSL's info callback would suit better, but gRPC uses it.
 void OnMessage(int is_ours, int /*version*/, int type, const void* data, size_t size,
                SSL* connection, void* /*unused*/) {
   auto* listener = static_cast<OnHandshakeFailed*>(SSL_get_ex_data(connection, index_of_listener));
@@ -65,7 +65,8 @@ void OnMessage(int is_ours, int /*version*/, int type, const void* data, size_t 
   if (why || SSL_is_init_finished(connection) != 0) on_failed = nullptr;
 }
 
-// Sets OnMessage() per context: since OpenSSL 3.2 it cannot be set on a connection being created.
+// Installs OnMessage() on each new TLS context. Since OpenSSL 3.2, the callback cannot be installed
+// on a connection while that connection is being created.
 void OnNewContext(void* context, void* /*value*/, CRYPTO_EX_DATA* /*data*/, int /*index*/,
                   long /*unused*/, void* /*unused*/) {
   SSL_CTX_set_msg_callback(static_cast<SSL_CTX*>(context), &OnMessage);

@@ -34,7 +34,8 @@ struct Identity {
 // Names `identity` for messages, such as "client 'alice'". Without a role, quotes its URI.
 [[nodiscard]] std::string Describe(const Identity& identity);
 
-// A nonzero hash of the URI, stored with request ids (partition/request_id.h).
+// A nonzero hash of the identity's URI. It is stored with each request id, to detect that another
+// client uses the same id (partition/request_id.h).
 [[nodiscard]] uint32_t DigestOf(const Identity& identity);
 
 // The names of all nodes in a certificate's URIs. Several nodes may share one certificate.

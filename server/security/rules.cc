@@ -52,7 +52,7 @@ bool Splits(const config::AuthRule& rule, const AccessRequest& request) {
   return ruled.Overlaps(*request.range) && !ruled.Covers(*request.range);
 }
 
-// The key or range of `request`, as it follows the verb in an error message.
+// Describes the key or range of `request`, to complete a message such as "may not scan".
 std::string ObjectOf(const AccessRequest& request) {
   if (request.range == nullptr) return request.key ? " " + Quoted(*request.key) : "";
   const KeyRange& range = *request.range;

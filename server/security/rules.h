@@ -18,18 +18,18 @@
 
 namespace kvd::security {
 
-// What a client wants to do.
 struct AccessRequest {
   std::string_view what;  // The operation's name for messages: "put", "leave".
 
-  // All of these permissions are required. Empty: any permission on any prefix suffices.
+  // The client needs all of these permissions. If the list is empty, it needs only some permission,
+  // for any key prefix.
   std::span<const config::Permission> needs;
 
   // nullopt: the request has no key, so rules with a prefix do not match.
   std::optional<std::string_view> key = std::nullopt;
 
-  // Set instead of `key` for a range. The first rule that matches any key of the range applies, and
-  // denies the request unless it matches all of them.
+  // Set instead of `key` if the request is for a range of keys. The first rule that matches any key
+  // in the range decides. If that rule does not match the whole range, the request is denied.
   const KeyRange* range = nullptr;
 };
 
@@ -52,7 +52,7 @@ class Rules {
   [[nodiscard]] std::optional<Refusal> WhyNot(const Identity& who,
                                               const AccessRequest& request) const;
 
-  // Names the deciding rule, like "auth.rules[2]"; else "no rule fits" or "there are no rules".
+  // Names the rule that decided `rights`, such as "auth.rules[2]", or says that no rule did.
   [[nodiscard]] std::string Name(const Rights& rights) const;
 
  private:

@@ -119,7 +119,8 @@ Status DeleteFolder(const std::string& path) {
   return MakeStatus(StatusCode::kInternal, fmt::format("delete {}: {}", path, error.message()));
 }
 
-// IDENTITY is moved last, so that a crash half-way never leaves data without an IDENTITY.
+// Moves all data into the folder DAMAGED, if BeginSetAside() asked for it. IDENTITY is moved last,
+// so that a crash half-way never leaves data without an IDENTITY.
 Status FinishSetAside(const std::string& path) {
   KVD_RETURN_IF_ERROR(DeleteFolder(In(path, kBeingDeleted)));
   const std::string aside = In(path, kBeingSetAside);
@@ -143,7 +144,8 @@ std::string HostName() {
   return name.data();
 }
 
-// The file's modification time. Using it as the current time keeps clocks out of this module.
+// Formats the modification time of `fd`. SignLock() uses it as the current time, so that this
+// module needs no clock.
 std::string WrittenAt(int fd) {
   struct stat info {};
   std::tm utc{};
@@ -191,7 +193,7 @@ StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path, Condem
   if (const Status created = CreateFolder(path); !created.ok()) {
     return AsDataDirError(created, path);
   }
-  // Also check the identity before creating LOCK, so that kvd leaves no file in a foreign folder.
+  // Check before creating LOCK, so that no file is left in a folder that does not belong to kvd.
   if (const auto identity = ReadIdentity(path, condemned); !identity.ok()) {
     return identity.status();
   }
@@ -211,7 +213,7 @@ StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path, Condem
     return AsDataDirError(signed_lock, path);
   }
 
-  // Gives files that an earlier run as root created to the owner of the directory.
+  // If kvd once ran as root here, transfer the files that it created to the directory's owner.
   machine::LeaveAllToOwner(path);
   if (const Status moved = FinishSetAside(path); !moved.ok()) return AsDataDirError(moved, path);
   KVD_ASSIGN_OR_RETURN(state->identity, ReadIdentity(path, condemned));

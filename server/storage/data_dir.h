@@ -35,7 +35,8 @@ struct NodeIdentity {
   std::string node_name;
   std::string cluster_name;
 
-  // The node's cluster and that cluster's founder. Nil until the node is bound (see founding.h).
+  // The cluster that this node has committed to, and the node that founded it. Both are nil until
+  // the node commits to a cluster (see founding.h).
   Uuid cluster_id;
   Uuid founder_uuid;
 
@@ -64,13 +65,14 @@ class DataDir {
   //   DATA_LOSS            IDENTITY is damaged
   //   PERMISSION_DENIED    cannot create or open
   //   INTERNAL             any other I/O error
-  // kTaken opens a condemned directory too. That is safe only for creating a cluster in which no
-  // member has heard this node. The caller then calls Absolve().
+  // A directory is condemned when it is known to be an outdated copy that must not serve again.
+  // With kTaken, such a directory is opened too. That is safe only to create a
+  // new cluster, in which no member has heard from this node. The caller then calls Absolve().
   enum class Condemned : uint8_t { kRefused, kTaken };
   [[nodiscard]] static StatusOr<std::unique_ptr<DataDir>> Open(
       const std::string& path, Condemned condemned = Condemned::kRefused);
 
-  ~DataDir();  // Releases the lock.
+  ~DataDir();
   DataDir(const DataDir&) = delete;
   DataDir& operator=(const DataDir&) = delete;
 
@@ -96,7 +98,7 @@ class DataDir {
   // Durable on return. Thread-safe, like the next two methods. REQUIRES: nothing is set aside yet.
   [[nodiscard]] Status BeginSetAside() const;
 
-  // The topology record in the folder DAMAGED; nullopt if there is no such folder.
+  // Reads the TOPOLOGY file in the folder DAMAGED. Returns nullopt if there is no such folder.
   [[nodiscard]] StatusOr<std::optional<std::string>> ReadSetAside() const;
   [[nodiscard]] Status DeleteSetAside() const;
 

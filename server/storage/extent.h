@@ -1,5 +1,6 @@
-// How a write changes the extent (index range, term, vote) of one group's log, in every Log. An
-// invalid write (a gap, a lower term, truncation beyond the last entry) aborts the process.
+// Computes how a write changes a group's extent (its log's index range, term and vote). Every
+// implementation of Log uses this. An invalid write (a gap, a lower term, truncation beyond the
+// last entry) aborts the process.
 //
 // Pure. Threading: no shared state.
 #pragma once
@@ -11,8 +12,8 @@ namespace kvd::storage {
 // Returns `extent` after `write`. REQUIRES: `write` meets the preconditions of Log::Append().
 [[nodiscard]] GroupExtent Extended(GroupExtent extent, const GroupWrite& write);
 
-// The extent after replica `removed` is removed: only the tombstone remains. REQUIRES: removed >=
-// extent.replica.
+// The extent after the replica `removed` is removed. It is empty except for that replica's id,
+// which must never be used again. REQUIRES: removed >= extent.replica.
 [[nodiscard]] GroupExtent Without(const GroupExtent& extent, ReplicaId removed);
 
 // The extent after dropping the entries up to and including `through`; unchanged if they are gone

@@ -128,7 +128,8 @@ Status ReplaceKeptFile(const std::string& path, std::string_view bytes) {
 }
 
 Status RemoveFile(const std::string& path) {
-  // Synced even if the file is gone: the process that removed it may have crashed before syncing.
+  // Sync the folder even if the file is gone, because a process may have removed it and then
+  // crashed before syncing.
   if (unlink(path.c_str()) != 0 && errno != ENOENT) return ErrnoStatus("remove " + path);
   return SyncFolder(ParentOf(path));
 }

@@ -59,7 +59,6 @@ inline constexpr mode_t kFileMode = 0600;
 // The names in a folder, sorted, without "." and "..". NOT_FOUND if there is no such folder.
 [[nodiscard]] StatusOr<std::vector<std::string>> ListFolder(const std::string& path);
 
-// The size and free space of a file system.
 struct Volume {
   uint64_t free_bytes = 0;  // Available to this process, without the blocks reserved for root.
   uint64_t capacity_bytes = 0;

@@ -30,7 +30,6 @@ class FirstError {
     if (on_fatal_) on_fatal_(error);
   }
 
-  // Returns the first error, or OK if there was none.
   [[nodiscard]] Status Check() const ABSL_LOCKS_EXCLUDED(mu_) {
     if (!failed_.load(std::memory_order_acquire)) return OkStatus();
     const absl::MutexLock lock(&mu_);

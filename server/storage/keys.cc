@@ -9,7 +9,7 @@ namespace {
 
 constexpr size_t kDataPrefixBytes = 12;
 
-// The key spaces within one generation, in key order.
+// The kinds of records within one copy (generation) of a partition's data, in key order.
 enum class DataSpace : uint8_t { kSessions = 1, kValues = 2, kExpiryIndex = 3 };
 
 template <typename T>

@@ -31,7 +31,7 @@ namespace kvd::storage {
 // Returns a key above every key of `partition`, and below every key of the next partition.
 [[nodiscard]] std::string EndOfPartition(PartitionId partition);
 
-// Bounds within a generation. BeginOfGeneration() is inclusive; the EndOf...() keys are exclusive.
+// Bounds of the keys in one generation. The begin is inclusive, and the ends are exclusive.
 [[nodiscard]] std::string BeginOfGeneration(PartitionId partition, Generation generation);
 [[nodiscard]] std::string EndOfSessions(PartitionId partition, Generation generation);
 [[nodiscard]] std::string EndOfValues(PartitionId partition, Generation generation);

@@ -70,7 +70,7 @@ struct GroupWrite {
   std::optional<Reset> reset = {};
 
   // Removes this replica, if present, with its term, vote and entries. No replica with this or a
-  // lower id can be created again. Applied first, then `create`, then the other fields.
+  // lower id can be created again. `remove` is applied first, then `create`, then the rest.
   std::optional<ReplicaId> remove = {};
   std::optional<Create> create = {};
 };
@@ -84,8 +84,9 @@ struct GroupExtent {
   Term last_term = 0;      // The term of entry `last`; 0 if the log never held an entry.
   Term previous_term = 0;  // The term of entry first - 1; 0 if the log begins at 1.
 
-  // This node's replica id (0 if none), and the group's first Raft configuration. If `replica` and
-  // `removed` are both 0, a replica created with the cluster may exist without a stored id.
+  // The id of this node's replica (0 if none is stored), and the group's first Raft configuration.
+  // A replica that was created when the cluster was founded may have no stored id. In that case
+  // `replica` and `removed` are both 0.
   ReplicaId replica = {};
   SharedBytes initial = {};
   ReplicaId removed = {};  // The tombstone: the highest removed replica id; 0 if none.
@@ -109,9 +110,9 @@ class Log {
   // Makes all writes durable together, in order: one batch, one fsync. Merge() (merge.h) combines
   // several writes of a group. After an error the process must stop: fsync is never retried.
   // REQUIRES: a group's entries start at most one above its last index, and not below its first. A
-  // reset's index is at least first - 1. A created id is above the tombstone, and the previous
-  // replica was removed; creating the current replica again is a no-op. A removed id is not below
-  // the current replica's.
+  // reset's index is at least the first index minus 1. `create` has a higher id than any removed
+  // replica, and the group has no other replica; creating the current one again is a no-op. The id
+  // in `remove` is at least that of the current replica.
   [[nodiscard]] virtual Status Append(std::span<const GroupWrite> writes) = 0;
 
   // The extent of every group for which the log stores anything, in order of GroupId.
@@ -127,7 +128,8 @@ class Log {
   // term of entry `through` stays known. REQUIRES: through <= the group's last index.
   [[nodiscard]] virtual Status TruncatePrefix(GroupId group, Index through) = 0;
 
-  // A log prefix to drop. TruncatePrefixes() drops several, on disk with one batch and one fsync.
+  // The entries of `group` up to and including `through`. TruncatePrefixes() drops several such
+  // prefixes; a log on disk does so with a single fsync.
   struct Prefix {
     GroupId group;
     Index through = 0;

@@ -8,10 +8,10 @@
 
 namespace kvd::storage {
 
-// Changes `into` so that appending it equals appending the old `into` and then `next`. The later
-// hard state wins, entries of `next` replace those of `into` from their index on, a reset discards
-// all earlier entries, and a removal discards everything earlier. REQUIRES: both writes are of one
-// group, and `next` may follow `into` (see Log::Append()).
+// Merges `next` into `into`, so that appending the result has the same effect as appending both in
+// turn. The later hard state wins. Entries of `next` replace those of `into` from their index on. A
+// reset discards all earlier entries, and a removal discards everything earlier. REQUIRES: both
+// writes are of one group, and `next` may follow `into` (see Log::Append()).
 void Merge(GroupWrite& into, GroupWrite&& next);
 
 }  // namespace kvd::storage

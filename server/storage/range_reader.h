@@ -19,8 +19,8 @@ namespace kvd::storage {
 struct RangeRecord {
   std::string_view key;
 
-  // The value's metadata. nullopt if this record only marks progress through a run of deleted keys:
-  // all keys below `key` have been visited, and `key` is above the start of the range.
+  // The value's metadata. nullopt if this record only reports progress through many deleted keys.
+  // All keys below `key` have then been visited, and `key` is above the start of the range.
   std::optional<StoredHead> head = {};
   std::string_view value = {};
 };
@@ -33,7 +33,8 @@ class RangeReader {
  public:
   virtual ~RangeReader() = default;
 
-  // How far the partition's log was applied; a default record if not at all. May block on the disk.
+  // How far the partition's log has been applied; a default record if no entry has been applied.
+  // May block on the disk.
   [[nodiscard]] virtual StatusOr<AppliedRecord> Applied() const = 0;
 
   // Visits the records in order, expired ones too, until `visit` returns false. May block on the

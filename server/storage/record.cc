@@ -10,8 +10,9 @@ namespace kvd::storage {
 namespace {
 
 constexpr uint8_t kEntryFormat = 1;
-constexpr uint8_t kFormatWithTime = 2;  // Values with an expiry time; applied records with a time.
-constexpr uint8_t kPlainBytes = 0;      // The only kind of value so far.
+// The format of values that expire, and of applied records that have a time.
+constexpr uint8_t kFormatWithTime = 2;
+constexpr uint8_t kPlainBytes = 0;  // The only kind of value so far.
 constexpr size_t kChecksumBytes = 4;
 constexpr size_t kLeastBytes = 2 + kChecksumBytes;
 

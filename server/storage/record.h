@@ -47,9 +47,9 @@ struct LogStart {
   friend bool operator==(const LogStart&, const LogStart&) = default;
 };
 
-// Record framing. Write the fields to the result of BeginRecord(), and read them from the result of
-// Unseal(), whose errors do not name the record. `newest` is the newest format of this kind that
-// the caller can read. A record's first byte is its format.
+// To encode a record, write its fields to the result of BeginRecord() and pass that to Seal(). To
+// decode one, read its fields from the result of Unseal(), whose errors do not name the record.
+// `newest` is the newest format that the caller can read. A record's first byte is its format.
 [[nodiscard]] ByteWriter BeginRecord(RecordKind kind, uint8_t format = 1);
 [[nodiscard]] std::string Seal(ByteWriter record);
 [[nodiscard]] StatusOr<ByteReader> Unseal(RecordKind kind, std::string_view bytes,
@@ -60,7 +60,6 @@ struct LogStart {
 
 [[nodiscard]] std::string EncodeEntry(const LogEntry& entry);
 
-// WriteEntry() appends the encoded entry to `out`. EntryRecordBytes() is the encoded size.
 void WriteEntry(const LogEntry& entry, ByteWriter& out);
 [[nodiscard]] size_t EntryRecordBytes(const LogEntry& entry);
 [[nodiscard]] StatusOr<LogEntry> DecodeEntry(GroupId group, Index index, std::string_view bytes);

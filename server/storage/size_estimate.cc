@@ -20,7 +20,8 @@ void Join(DataSize& data_size, uint64_t bytes) {
   data_size.bytes += bytes;
 }
 
-// Subtracts one key of `bytes`. Stops at 0: a sample from SizeEstimate::Of() may be too small.
+// Subtracts one key of size `bytes`, but never goes below 0. SizeEstimate::Of() only guesses the
+// sample, so more sampled keys may be removed than were counted.
 void Leave(DataSize& data_size, uint64_t bytes) {
   data_size.keys -= std::min<uint64_t>(data_size.keys, 1);
   data_size.bytes -= std::min(data_size.bytes, bytes);

@@ -41,8 +41,8 @@ struct SizeEstimate {
   // Builds an estimate from an exact size that has no sample. The sample is set to 1/16 of `all`.
   [[nodiscard]] static SizeEstimate Of(const DataSize& all);
 
-  // Whether a full scan `found` fewer keys than this estimate has counted, which means data loss.
-  // In a large partition the loss of 200 keys goes unnoticed with a probability of 3 in a million.
+  // Whether this estimate has counted more keys than a full scan has found, which means data loss.
+  // Large partitions compare only the sample, and miss a loss of 200 keys 3 times in a million.
   [[nodiscard]] bool IsMoreThan(const KeyCount& found) const {
     return all ? found.all < all->keys : found.sample < sample.keys;
   }

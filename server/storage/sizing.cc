@@ -21,8 +21,8 @@ uint64_t Sizing::needed_bytes() const {
   return flush_bytes() + static_cast<uint64_t>(stop_after) * write_buffer_bytes + 2 * level_bytes;
 }
 
-// A snapshot larger than the data it replaces would fill the disk. Both copies exist until a
-// compaction, so the limit shrinks with the space that is left for compactions.
+// A snapshot larger than the data it replaces would fill the disk, so `partition_bytes` caps the
+// result. The old data stays until a compaction, so the result also shrinks with the free space.
 uint64_t Sizing::TakesUpTo(uint64_t partition_bytes, uint64_t free_bytes) const {
   const uint64_t to_merge = needed_bytes() - flush_bytes();
   const uint64_t left = std::min(free_bytes - std::min(free_bytes, flush_bytes()), to_merge);

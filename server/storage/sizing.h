@@ -14,8 +14,8 @@ struct Sizing {
   // The size of a memtable.
   uint64_t write_buffer_bytes = uint64_t{32} << 20U;
 
-  // Numbers of level-0 files: `merge_after` starts a compaction, `slow_after` slows writes down,
-  // and needed_bytes() plans for `stop_after` files.
+  // Thresholds for the number of level-0 files. At `merge_after` a compaction starts, and at
+  // `slow_after` writes slow down. needed_bytes() leaves room for `stop_after` files.
   int merge_after = 12;
   int slow_after = 36;
   int stop_after = 48;
@@ -25,14 +25,15 @@ struct Sizing {
 
   uint64_t kept_log_bytes = uint64_t{2} << 30U;  // Limit on the log kept for lagging replicas.
 
-  // The disk space that flushes and the Raft log need once puts are refused, and after a crash.
+  // The disk space that flushes and the Raft log still need after a node has begun to refuse puts
+  // for lack of space, or when it restarts after a crash.
   [[nodiscard]] uint64_t flush_bytes() const;
 
   // The free space that a node needs to keep working: flush_bytes() plus the largest compaction.
   [[nodiscard]] uint64_t needed_bytes() const;
 
-  // The largest snapshot that may replace a local partition while less than needed_bytes() is free.
-  // `partition_bytes` is the average size of this node's partitions.
+  // The size of the largest partition whose snapshot a node still accepts when it has less than
+  // needed_bytes() free. `partition_bytes` is the average size of this node's partitions.
   [[nodiscard]] uint64_t TakesUpTo(uint64_t partition_bytes, uint64_t free_bytes) const;
 };
 

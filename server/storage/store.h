@@ -25,7 +25,8 @@
 
 namespace kvd::storage {
 
-// Numbers the copies of a partition's data. A received snapshot is written as the next generation.
+// Identifies one copy of a partition's data on this node. A snapshot from the leader is written
+// beside the current copy, under the next generation number.
 using Generation = uint64_t;
 
 struct StoredValue {
@@ -43,7 +44,6 @@ struct KnownValue {
   friend bool operator==(const KnownValue&, const KnownValue&) = default;
 };
 
-// The metadata of a stored value.
 struct StoredHead {
   Version version = 0;
   uint64_t bytes = 0;  // The size of the value.
@@ -71,11 +71,13 @@ struct AppliedRecord {
   SizeEstimate size_estimate = {};  // The number and size of this generation's keys.
   std::string configuration = {};   // Encoded Raft configuration; empty for the initial one.
 
-  // Client sessions last used at or below this log index may be gone (partition/sessions.h).
+  // The sessions of clients whose last request was at or below this log index may have been dropped
+  // (partition/sessions.h).
   Index floor = 0;
 
-  // The index of the snapshot that installed this generation; 0 if none did. The data may be ahead
-  // of the log only at this index, because the log is reset after the snapshot is installed.
+  // The index of the snapshot that installed this generation; 0 if none did. A snapshot is
+  // installed before the log is reset, so a crash in between leaves `index` beyond the end of the
+  // log. That is valid only if `index` equals `snapshot_index`.
   Index snapshot_index = 0;
 
   // The partition's time: the latest timestamp in any applied entry. It alone decides key expiry.
@@ -179,7 +181,6 @@ class PartitionSnapshot {
   // applied. The methods below read this record's generation.
   [[nodiscard]] virtual const AppliedRecord& applied() const = 0;
 
-  // Like Store::Scan() and Store::ScanSessions().
   [[nodiscard]] virtual StatusOr<std::vector<StoredKey>> Scan(std::string_view from,
                                                               size_t max_keys) const = 0;
   [[nodiscard]] virtual StatusOr<std::vector<StoredSession>> ScanSessions(
@@ -243,8 +244,9 @@ class Store {
 
   enum class Tier { kLatest, kFlushed };
 
-  // The partition's applied record: as last written (kLatest), or as a crash now would leave it
-  // (kFlushed; the log may be truncated up to that index, never beyond). nullopt if there is none.
+  // Returns the partition's applied record; nullopt if there is none. kLatest asks for the record
+  // last written. kFlushed asks for the one that would survive a crash now: the log may be
+  // truncated up to its index, but never beyond.
   [[nodiscard]] virtual StatusOr<std::optional<AppliedRecord>> Applied(PartitionId partition,
                                                                        Tier tier) const = 0;
 

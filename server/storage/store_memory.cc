@@ -11,8 +11,9 @@ namespace {
 // Approximate memory overhead of one session or one entry of the expiry index.
 constexpr uint64_t kOverhead = 128;
 
-// A partition is written back after this many removals from its expiry index. Expired keys are
-// rarely rewritten, so buffering their deletions saves nothing and makes write-back block longer.
+// A partition is written back once this many keys were removed from its expiry index. Buffering the
+// deletion of an expired key saves nothing, because the key is rarely written again. It only makes
+// the write-back larger, which blocks readers for longer.
 constexpr uint64_t kMaxRemovedDue = 64;
 
 // Limit on one partition's dirty bytes. It bounds how long readers wait while these are copied out.
@@ -104,7 +105,8 @@ std::optional<AppliedRecord> StoreMemory::Applied(PartitionId partition) const {
   return handing_on_ == partition ? handed_record_ : std::nullopt;
 }
 
-// Cannot hide a newer write: either that write's row is still in memory, or `epoch_` has changed.
+// `value` never hides a write that happened after it was read. If that write is still in memory,
+// the table keeps its row. If it has gone to the backing store, `epoch_` has changed.
 void StoreMemory::Remember(PartitionId partition, Generation generation, std::string_view key,
                            const std::optional<StoredValue>& value, uint64_t as_of) {
   if (as_of != epoch_ || handing_on_) return;

@@ -32,13 +32,13 @@ class StoreMemory {
   // Buffers `batch` as dirty changes. REQUIRES: it has no DropGeneration and no DropPartition.
   void Write(StoreBatch& batch);
 
-  // Look up a key's row or an applied record. nullptr or nullopt: ask the backing store instead.
+  // If these return nullptr or nullopt, the answer is not in memory: ask the backing store.
   [[nodiscard]] const TableRow* Find(PartitionId partition, Generation generation,
                                      std::string_view key) const;
   [[nodiscard]] std::optional<AppliedRecord> Applied(PartitionId partition) const;
 
-  // Caches a value read from the backing store, unless the value may be stale. `as_of` is epoch()
-  // at the time when Find() missed the key.
+  // Caches a value that was read from the backing store, unless it may be stale by now. To detect
+  // that, the caller passes as `as_of` what epoch() returned when Find() missed the key.
   void Remember(PartitionId partition, Generation generation, std::string_view key,
                 const std::optional<StoredValue>& value, uint64_t as_of);
   [[nodiscard]] uint64_t epoch() const { return epoch_; }
@@ -47,7 +47,7 @@ class StoreMemory {
   void Forget(PartitionId partition);
 
   // Returns all dirty changes of a partition. Find() and Applied() still see them until
-  // OnHandedOn() confirms that the backing store has them. One partition at a time.
+  // OnHandedOn() confirms that the backing store has them. Do not call this again until then.
   [[nodiscard]] StoreBatch TakeChanges(PartitionId partition);
   void OnHandedOn();
   [[nodiscard]] bool IsHandedOn(PartitionId partition) const;

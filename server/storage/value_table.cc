@@ -61,7 +61,7 @@ std::span<const ValueTable::OwnedRow> ValueTable::TakeDirty() {
   return std::span(rows_).subspan(std::exchange(clean_, rows_.size()));
 }
 
-// The last clean row moves into the evicted row's position, which the CLOCK hand has just passed.
+// The last clean row fills the gap. It lands just behind the CLOCK hand, so this sweep skips it.
 bool ValueTable::EvictNext() {
   for (int spared = 0; hand_ < clean_; ++spared) {
     TableRow& row = *rows_[hand_++];

@@ -1,6 +1,6 @@
-// The values of one generation of a partition that are in memory. A value is dirty from its write
-// until it is taken for the store on disk. From then on it is clean, and stays until it is evicted.
-// The table also remembers that a key is absent.
+// Holds in memory the values of one generation (store.h) of a partition, one row per key. A row is
+// dirty from its write until TakeDirty() passes it on to be written to disk. It is then clean, and
+// stays cached until it is evicted. A row can also record that its key is absent.
 //
 // A key and its value are one block of memory, which a value of the same size overwrites in place.
 // Nothing depends on the order of the hash table, so simulations can be repeated.
@@ -69,7 +69,7 @@ class ValueTable {
   };
   using OwnedRow = std::unique_ptr<TableRow, FreeRow>;
 
-  // Limit on a table's clean rows, because resizing or emptying a table blocks all reads.
+  // Limits a table's clean rows, because all reads wait while a table is resized or emptied.
   static constexpr size_t kMaxCleanRows = 50'000;
 
   // The table accounts for the memory of its rows in `total`.
@@ -96,7 +96,6 @@ class ValueTable {
   [[nodiscard]] bool empty() const { return rows_.empty(); }
 
  private:
-  // Hashes and compares rows by their keys.
   struct ByKey {
     using is_transparent = void;
     static std::string_view Of(std::string_view key) { return key; }

@@ -64,7 +64,8 @@ Status WriteBackStore::HandOn(PartitionId partition) const {
     const absl::ReaderMutexLock lock(&mu_);
     if (memory_.IsHandedOn(partition)) return OkStatus();
   }
-  // `turnstile_` keeps a flush from retaking `behind_mu_` while another thread is waiting for it.
+  // A flush locks `behind_mu_` once per partition, and could starve other threads. A waiting thread
+  // therefore holds `turnstile_`, which makes the flush queue up behind it.
   turnstile_.Lock();
   const absl::MutexLock in_order(&behind_mu_);
   turnstile_.Unlock();

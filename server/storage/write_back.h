@@ -1,10 +1,11 @@
-// A write-back cache in front of another store. It keeps writes in memory and later hands them on
-// to the backing store, a partition at a time. Applied records and request ids change with every
-// batch, so this saves most of their writes. It also caches values that were written or read.
+// A write-back cache in front of another store. It keeps writes in memory and later writes them to
+// the backing store, one partition at a time. Every batch overwrites the partition's applied record
+// and client sessions, so most of those writes are saved. It also caches values for reads.
 //
-// Durability is unchanged, because the log restores whatever is not flushed. All changes of a
-// partition are handed on as one batch, so that its applied record and its data stay consistent.
-// Reads and writes wait only while that batch is copied. A batch of several partitions is split.
+// Durability is unchanged, because the Raft log restores whatever is not flushed. All changes of a
+// partition are written back as one batch, so that its applied record and its data stay consistent.
+// Reads and writes wait only while that batch is built, not while it is written. A caller's batch
+// that spans several partitions is written back in parts.
 #pragma once
 
 #include <atomic>
@@ -85,7 +86,8 @@ class WriteBackStore final : public Store {
   mutable absl::Mutex behind_mu_;  // Serializes the slow writes to the backing store.
   mutable absl::Mutex mu_ ABSL_ACQUIRED_AFTER(behind_mu_);  // Guards `memory_`; no disk I/O inside.
   mutable StoreMemory memory_ ABSL_GUARDED_BY(mu_);
-  mutable Status handed_on_ ABSL_GUARDED_BY(behind_mu_);  // First write error; fails later writes.
+  // The first error from writing to the backing store. All later writes to it fail with this error.
+  mutable Status handed_on_ ABSL_GUARDED_BY(behind_mu_);
 };
 
 }  // namespace kvd::storage

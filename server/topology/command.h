@@ -20,7 +20,8 @@ struct AddMembers {
   friend bool operator==(const AddMembers&, const AddMembers&) = default;
 };
 
-// Starts to drain and remove a live member. `accept_fewer_copies` allows fewer nodes than replicas.
+// Starts to move the replicas off a live member, which is then removed. `accept_fewer_copies`
+// allows this even if fewer nodes would remain than each partition has replicas.
 struct StartLeave {
   NodeId node;
   bool accept_fewer_copies = false;
@@ -38,7 +39,6 @@ struct StartRemove {
   friend bool operator==(const StartRemove&, const StartRemove&) = default;
 };
 
-// Replaces the member `old` by a new node.
 struct StartReplace {
   NodeId old;
   NodeCard card;
@@ -71,9 +71,8 @@ struct NoteCard {
   friend bool operator==(const NoteCard&, const NoteCard&) = default;
 };
 
-// Sets the voters of the system group.
 struct SetVoters {
-  std::vector<NodeId> voters;  // The new voters, in ascending order.
+  std::vector<NodeId> voters;  // The system group's new voters, in ascending order.
 
   friend bool operator==(const SetVoters&, const SetVoters&) = default;
 };
@@ -99,7 +98,6 @@ struct FinishJob {
   friend bool operator==(const FinishJob&, const FinishJob&) = default;
 };
 
-// Starts to undo a job.
 struct StartAbort {
   JobId job;
 

@@ -18,7 +18,7 @@ Topology NextOf(const Topology& now) {
   return next;
 }
 
-// Returns the member with the id `node`. REQUIRES: there is such a member.
+// REQUIRES: `node` is a member.
 Member& MemberOf(Topology& topology, NodeId node) {
   return *std::ranges::lower_bound(topology.members, node, {}, &Member::id);
 }
@@ -37,7 +37,7 @@ void ForgetOldJobs(Topology& topology) {
   });
 }
 
-// Recomputes the desired placement of `next`, and adds `job` to move the replicas from `now`.
+// Recomputes the desired placement of `next`, and adds `job`, which moves the replicas there.
 Decision Begin(const Topology& now, Topology next, Job job) {
   next = WithDesiredPlacement(std::move(next));
   job.id = next.next_job;
@@ -107,7 +107,6 @@ Decision Apply(const Topology& now, Index at, const AddMembers& command) {
   return Begin(now, std::move(next), std::move(job));
 }
 
-// Returns a rejection unless `node` is a member and in no job.
 std::optional<Rejection> CheckIdle(const Topology& now, NodeId node) {
   if (now.Find(node) == nullptr) return Rejection{.why = Rejection::Why::kNoSuchNode, .node = node};
   const Job* job = now.FindJobOf(node);
@@ -149,10 +148,11 @@ void Inherit(Topology& next, std::vector<raft::ReplicaDescriptor>& list, NodeId 
   ++next.next_replica.value;
 }
 
-// Admits `card` as the successor of `old`, with exactly its replicas, and returns the new id. A new
-// placement might give some replicas to other nodes of equal load: one more would move, and the job
-// would never end if such a node is down too. The successor also inherits any vote in the system
-// group, so that the job does not end while that group lacks a voter.
+// Admits `card` as the successor of `old`, gives it exactly the replicas of `old`, and returns its
+// node id. Computing a fresh placement instead might give some of them to other, equally loaded
+// nodes. That would move an extra replica, and the job would never end if such a node is down too.
+// If `old` is a voter of the system group, so is the successor. The job then cannot end while that
+// group lacks a voter.
 NodeId TakePlace(Topology& next, NodeId old, const NodeCard& card) {
   MemberOf(next, old).state = MemberState::kLeaving;
   const NodeId successor = Admit(next, card);
@@ -184,15 +184,17 @@ Decision Apply(const Topology& now, Index at, const StartReplace& command) {
   return Substitute(now, command.old, command.card, {.asked_by = command.asked_by, .asked_at = at});
 }
 
-// Replaces `old`, which was wiped while receiving replicas in `job`. The job continues with `card`.
+// Replaces the member `old`, whose disk was wiped while it was receiving replicas in `job`. The
+// same job continues with the node's new identity, `card`.
 Decision SubstituteAgain(const Topology& now, JobId job, NodeId old, const NodeCard& card) {
   Topology next = NextOf(now);
   JobOf(next, job).nodes.push_back(TakePlace(next, old, card));
   return WithDesiredPlacement(std::move(next));
 }
 
-// Wiped nodes are replaced one at a time, because each wipe loses a copy of the data. A node that
-// is receiving replicas in a job is replaced at once, because jobs would otherwise wait for it.
+// Wiped nodes are replaced one at a time, because each wipe loses a copy of the data. The exception
+// is a node that was wiped while receiving replicas in a job. It is replaced at once, because the
+// running jobs cannot finish without it.
 Decision Apply(const Topology& now, Index at, const ReplaceWiped& command) {
   const Member* old = now.Find(command.old);
   if (old == nullptr) return Rejection{.why = Rejection::Why::kNoSuchNode, .node = command.old};

@@ -22,10 +22,9 @@
 
 namespace kvd::topology {
 
-// Why a command was rejected.
 struct Rejection {
   enum class Why : uint8_t {
-    kBadCard,            // A NodeCard lacks a name, UUID or peer address, or has a conflict.
+    kBadCard,            // A NodeCard is incomplete, repeated, or does not match its member.
     kNoMembers,          // The list of nodes is empty or not in ascending order.
     kNameInUse,          // The requested name belongs to the member `node`.
     kUuidInUse,          // The requested UUID belongs to the member `node`.
@@ -43,7 +42,7 @@ struct Rejection {
     kJobEnded,           // `job` has already ended.
     kNoWayBack,          // `job` cannot be undone.
     kTooOld,             // The node's release does not know the cluster's feature level.
-    kCountedOn,          // Aborting would leave too few nodes, as another `job` removes `node`.
+    kCountedOn,          // An abort would leave too few nodes, because `job` is removing `node`.
     kNothingToDo,        // The command would change nothing.
   };
   Why why = Why::kNothingToDo;
@@ -55,8 +54,8 @@ struct Rejection {
 
 using Decision = std::variant<Topology, Rejection>;
 
-// Returns the topology after `command`, with the next epoch, or a rejection. `at` is only stored,
-// as Job::asked_at of a new job.
+// Returns the topology after `command`, with the next epoch, or a rejection. `at` does not affect
+// the decision. If the command starts a job, `at` is recorded in Job::asked_at.
 [[nodiscard]] Decision Decide(const Topology& now, Index at, const Command& command);
 
 // Turns a rejection into a refusal for users. `now` is the topology that was passed to Decide().

@@ -23,7 +23,7 @@ namespace kvd::topology {
 // The topology's ring without replica ids. REQUIRES: every partition has a replica.
 [[nodiscard]] ring::Ring RingOf(const Topology& topology);
 
-// The members that take replicas, which are all that are not leaving.
+// The members on which replicas may be placed: all that are not leaving.
 [[nodiscard]] std::vector<ring::RingMember> Placeable(const Topology& topology);
 
 }  // namespace kvd::topology

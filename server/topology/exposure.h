@@ -20,14 +20,14 @@ struct Zone {
 
 struct Exposure {
   std::variant<NodeId, Zone> failure;
-  uint32_t lost = 0;     // How many partitions would lose all replicas by `failure`.
+  uint32_t lost = 0;     // How many partitions would lose all replicas if `failure` fails.
   uint32_t stopped = 0;  // How many would lose their majority, including the `lost` ones.
 
   friend bool operator==(const Exposure&, const Exposure&) = default;
 };
 
-// Every node (in order of id), then every zone of several nodes (in order of name), whose failure
-// would leave a partition of `topology` without a majority.
+// Returns the nodes and zones whose failure would leave a partition without a majority. Nodes come
+// first, in order of id. Zones follow in order of name; a zone with only one node is left out.
 [[nodiscard]] std::vector<Exposure> ExposuresOf(const Topology& topology);
 
 }  // namespace kvd::topology

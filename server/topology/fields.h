@@ -15,7 +15,8 @@
 
 namespace kvd::topology {
 
-// `with_level`: whether the card's feature level is encoded. If not, it reads kFirstFeatureLevel.
+// The card's feature level is encoded only if `with_level`. Otherwise it is read as
+// kFirstFeatureLevel.
 void WriteCard(ByteWriter& out, const NodeCard& card, bool with_level);
 [[nodiscard]] std::optional<NodeCard> ReadCard(ByteReader& in, bool with_level);
 

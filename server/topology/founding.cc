@@ -61,7 +61,7 @@ std::vector<Addressee> Founding::Addressees() const {
   return AddresseesOf(known_, seen_ ? &*seen_ : nullptr, options_.self.uuid);
 }
 
-// Builds a Hello request. It asks to join only once this node has given up founding a cluster.
+// The request asks to join only after this node has durably given up founding its own cluster.
 HelloRequest Founding::MakeHello(const Addressee& to) const {
   const auto known = bound_.find(to.label);
   return {.envelope = MakeEnvelope(known == bound_.end() ? Uuid{} : known->second.uuid),
@@ -105,7 +105,8 @@ Instant Founding::NextWakeAt() const {
 void Founding::OnHelloAnswer(const std::string& name, const HelloResponse& response) {
   heard_.insert(name);
   if (topology_) return OnAnswerToMember(name, response);
-  // Use the topology even if the call was refused: thus a wiped founder learns of its old cluster.
+  // Use the topology even if the call was refused. This is how a founder whose disk was wiped
+  // learns that its cluster already exists.
   if (!response.topology.empty()) {
     return ConsiderTopology(response.topology, name, response.refused);
   }
@@ -146,7 +147,8 @@ void Founding::OnBound() {
                                      binding_.cluster_id.ToString(), binding_.founder.ToString()));
   }
   if (joining_) Store(*std::exchange(joining_, std::nullopt));
-  // Handle the Hello calls that waited for the binding to be stored. Other founders are refused.
+  // The cluster id that this node has accepted is now durable, so the Hellos that waited can be
+  // answered. A Hello that proposes another cluster id is refused from now on.
   for (auto& [id, request] : std::exchange(waiting_for_bind_, {})) OnHello(id, request);
   FoundIfComplete();
 }
@@ -195,7 +197,8 @@ void Founding::OnStored() {
                   Plural(topology_->partitions(), "partition")));
 }
 
-// Announces this node again if the topology has wrong details for it, as a clone of it may cause.
+// Starts to send this node's NodeCard to its peers again if the topology has a different card for
+// it. That can happen when a clone of this node has announced itself.
 void Founding::AnnounceIfMisplaced() {
   const Member* self = topology_->Find(options_.self.uuid);
   if (self == nullptr || self->card == topology_->AsKept(options_.self)) return;

@@ -60,12 +60,12 @@ struct FoundingEffects {
   std::optional<Topology> store;  // A topology to store durably; then call OnStored().
   std::vector<LogLine> log;
 
-  // The nodes whose Hello asked to join, or had a NodeCard that differs from the topology's, in
-  // order of arrival. Set only if this node is a member. A repeated call is reported again.
+  // The nodes that asked to join, or whose NodeCard differs from the one in the topology, in order
+  // of arrival. Set only if this node is a member. A node that calls again is listed again.
   std::vector<NodeCard> announced;
 
-  // Only on a member: a newer topology received from a peer, in which this node is a member or was
-  // removed. Founding does not act on it.
+  // A newer topology that a peer has sent, and that lists this node as a member or as removed. Set
+  // only if this node already has a topology. Founding itself does not adopt the newer one.
   std::optional<Topology> newer;
 };
 
@@ -84,9 +84,12 @@ class Founding {
     std::optional<Topology> topology;  // The stored topology, if any. If set, founding is over.
     Uuid fresh_cluster_id;             // Random; used if this node founds the cluster.
     std::string unreached = {};        // Why peers may be unable to reach this node, or empty.
-    Duration hello_every = std::chrono::milliseconds(100);     // Founding: pace of calls to peers.
-    Duration ask_every = std::chrono::milliseconds(200);       // Joining: pace of single calls.
-    Duration announce_every = std::chrono::milliseconds(500);  // Restarted: pace of calls to peers.
+    // How often all peers are called while the cluster is being founded.
+    Duration hello_every = std::chrono::milliseconds(100);
+    // How often a joining node asks to be admitted. It calls one peer each time.
+    Duration ask_every = std::chrono::milliseconds(200);
+    // How often a restarted member calls all peers to tell them its NodeCard.
+    Duration announce_every = std::chrono::milliseconds(500);
   };
 
   explicit Founding(Options options);
@@ -107,18 +110,17 @@ class Founding {
   // highest so far. REQUIRES: topology() != nullptr.
   void Supersede(const Topology& newer);
 
-  // Adopts `topology` at once, without a disk write. For a topology that another Founding object of
-  // this node has already stored.
+  // Adopts `topology` at once, without a disk write. Use it when another Founding object of this
+  // node has already stored that topology.
   void TakeOver(Topology topology) { topology_ = std::move(topology); }
 
-  // Sends a Hello to a silent member, which may have missed this node's new address and all later
-  // topologies. REQUIRES: topology() != nullptr.
+  // Sends a Hello to an unreachable member. It may have been offline when this node changed its
+  // address, and would then keep calling the old one. REQUIRES: topology() != nullptr.
   void Seek(const Member& member);
 
-  // Sets the answer to join requests of `node` for the next minute to `refusal`. nullopt clears it.
+  // For the next minute, refuses join requests of `node` with `refusal`; nullopt cancels that.
   void SetJoinAnswer(const Uuid& node, std::optional<Refusal> refusal);
 
-  // Returns the pending effects and clears them.
   [[nodiscard]] FoundingEffects TakeEffects();
 
   // The topology, once it is on this node's disk; nullptr before.
@@ -181,16 +183,18 @@ class Founding {
   std::optional<Topology> to_store_;  // A newer topology to store once `storing_` is durable.
   std::optional<Topology> topology_;
 
-  std::map<std::string, NodeCard> bound_;  // On the founder: peers bound to its cluster, by name.
+  // On the founder: the peers, by name, that have durably agreed to found its cluster.
+  std::map<std::string, NodeCard> bound_;
   std::map<std::string, std::string> obstacles_;  // The last logged problem with each peer.
   std::vector<std::pair<HelloId, HelloRequest>> waiting_for_bind_;
   std::set<std::string> informed_;  // Peers known to have this node's topology or a newer one.
 
-  bool asks_ = false;             // This node asks to join an existing cluster.
-  std::optional<Topology> seen_;  // Newest topology of the cluster to join; lacks this node.
-  std::set<std::string> heard_;   // Peers that have answered a Hello.
-  size_t next_ = 0;               // Round-robin counter for the next peer to ask.
-  bool announcing_ = false;       // Calling peers until one has this node's current NodeCard.
+  bool asks_ = false;  // This node asks to join an existing cluster.
+  // The newest known topology of the cluster to join. This node is not yet a member in it.
+  std::optional<Topology> seen_;
+  std::set<std::string> heard_;  // Peers that have answered a Hello.
+  size_t next_ = 0;              // Round-robin counter for the next peer to ask.
+  bool announcing_ = false;      // True until a peer's topology has this node's current card.
   JoinRefusals join_refusals_;
 
   Instant now_{};

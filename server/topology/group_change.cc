@@ -15,7 +15,7 @@ const raft::ReplicaDescriptor* FindOn(const Members& members, NodeId node) {
   return it != members.end() ? &*it : nullptr;
 }
 
-// A group's replicas, classified by comparing the desired and the current configuration by node.
+// A group's replicas, classified by whether they are desired. Replicas are matched by node, not id.
 struct Comparison {
   Members voting;     // Desired replicas that are voters already.
   Members ready;      // Desired learners that have caught up.
@@ -92,8 +92,9 @@ std::optional<NodeId> FindSilent(const Comparison& compared, const std::set<Node
   return std::nullopt;
 }
 
-// A step that promotes caught-up learners early, replacing undesired voters that are silent (or any
-// undesired voters, if a desired node is silent). nullopt if none qualify or a majority is lacking.
+// Returns a step that promotes caught-up learners without waiting for the other desired replicas.
+// Each replaces an undesired voter that is silent. If the node of an awaited replica is silent,
+// live undesired voters are replaced too. nullopt if there is no such pair, or no live majority.
 std::optional<Step> TakeOver(const Comparison& compared, const GroupReport& report,
                              const std::set<NodeId>& silent) {
   Members leaving = compared.surplus;

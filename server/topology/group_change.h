@@ -6,15 +6,15 @@
 //   are never removed before.
 // - There are two exceptions, in which a learner that has caught up takes the place of an undesired
 //   voter at once. The first is that this voter is silent: its replica is not worth waiting for.
-//   The second is that a desired replica is silent: its node may have been wiped, and may be let in
-//   again only after the jobs that would wait for it.
+//   The second is that the node of a desired replica is silent. It may have been wiped, and may
+//   then be unable to rejoin until the running jobs end. So these jobs must not wait for it.
 // - A change of voters is requested only if the live replicas are a majority of both the old and
 //   the new voters.
 // - An existing replica on a desired node counts as the desired replica, even if the topology has
 //   another id for it. Such a replica comes from an earlier desired placement.
 // - The addition of a new replica may be lost with the log of a deposed leader. It is then
-//   requested again under the same id. So a node may leave a tombstone for an id only if no
-//   committed configuration names it *and* the topology does not want it any more.
+//   requested again under the same id. So a node may ban an id for good (with a tombstone) only if
+//   no committed configuration names the id *and* the topology does not want it any more.
 // - A leader that is to be removed transfers its leadership first (Step in reports.h).
 //
 // Pure. Threading: no shared state.
@@ -33,7 +33,7 @@ namespace kvd::topology {
 // Why a group has not reached its desired replicas yet.
 struct Obstacle {
   enum class Why : uint8_t {
-    kNoReport,          // No leader has reported in this term of the system group.
+    kNoReport,          // The group has not yet reported to the system group's current leader.
     kChangeInProgress,  // The group's Raft configuration is uncommitted or joint.
     kCatchingUp,        // The learner on `node` has not caught up yet.
     kNodeSilent,        // `node` should hold a replica, and is silent.

@@ -77,10 +77,12 @@ std::optional<Refusal> Founding::Refuse(const HelloRequest& request) const {
                    .metadata = {{"expected", options_.self.name}, {"actual", request.to_name}}};
   }
   if (auto refusal = RefuseFounder(request)) return refusal;
-  // Compare cluster files before cluster ids: differing node lists cause two founders, so two ids.
+  // Compare the cluster files before the cluster ids. If the files list different nodes, two nodes
+  // may each found a cluster, and the different ids are only a symptom.
   if (auto refusal = RefuseTerms(request)) return refusal;
   const Uuid& ours = topology_ ? topology_->cluster_id : binding_.cluster_id;
-  // Check for removal before the cluster id: a cluster recovered without the caller has a new id.
+  // Check for removal before comparing cluster ids. Disaster recovery removes lost nodes and also
+  // changes the cluster id, and such a node should be told that it was removed.
   if (auto refusal = RefuseRemoved(request)) return refusal;
   if (auto refusal = CheckEnvelope(request.envelope, ours, options_.self)) return refusal;
   if (!topology_ || request.envelope.feature_level >= topology_->feature_level) return std::nullopt;
@@ -139,7 +141,8 @@ std::optional<Refusal> Founding::RefuseTerms(const HelloRequest& request) const 
                   fmt::to_string(theirs.first_index));
 }
 
-// Refuses a node too old for a configured `first_index`: it would ignore it and agree to any value.
+// If `first_index` is configured, refuses a node whose release does not know that setting. Such a
+// node would ignore the setting, and so appear to agree to any value.
 std::optional<Refusal> Founding::RefuseOldFounder(const NodeCard& card) const {
   if (options_.terms.first_index == 0 || Includes(card.feature_level, Feature::kFirstIndex)) {
     return std::nullopt;

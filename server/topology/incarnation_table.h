@@ -2,8 +2,9 @@
 // member that returns with a lower counter, or the same counter and another nonce, has a disk that
 // was rolled back or copied. It has forgotten votes and writes, so its messages are ignored.
 //
-// Two cases look like a restart: a disk that was rolled back to an earlier moment of the remembered
-// incarnation, and an old disk that was started often enough while no member heard it.
+// Two cases go undetected, because they look like a normal restart. One is a disk that was rolled
+// back, but not to before the node's last start. The other is an old disk that was started, unheard
+// by any member, until its counter passed the remembered one.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -28,12 +29,11 @@ class IncarnationTable {
  public:
   enum class Heard : uint8_t { kRemembered, kNotYetOnDisk, kSuperseded };
 
-  // Creates an empty table.
   explicit IncarnationTable(const Uuid& cluster_id) : cluster_id_(cluster_id) {}
 
-  // Decodes a stored table. A record of another cluster id yields an empty table, because the
-  // cluster was recovered since, possibly from older disks. DATA_LOSS if the record is damaged;
-  // FAILED_PRECONDITION if its format is newer than this build.
+  // Decodes a stored table. Returns an empty table if the record has another cluster id: the
+  // cluster has then been through disaster recovery, which may have used older disks. DATA_LOSS if
+  // the record is damaged; FAILED_PRECONDITION if its format is newer than this build.
   [[nodiscard]] static StatusOr<IncarnationTable> Decode(std::string_view record,
                                                          const Uuid& cluster_id);
 

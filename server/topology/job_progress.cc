@@ -27,7 +27,6 @@ bool IsGone(const GroupReport* report, NodeId node) {
   return report != nullptr && report->settled && !IsOn(report->configuration.All(), node);
 }
 
-// Whether `holds(desired, report)` is true for every group, including the system group.
 bool ForAllGroups(const Topology& topology, const Reports& reports, const auto& holds) {
   if (!holds(topology.system_voters, reports.Of(kSystemPartition))) return false;
   for (uint32_t p = 0; p < topology.partitions(); ++p) {

@@ -15,17 +15,18 @@
 
 namespace kvd::topology {
 
-// Returns the commands whose conditions the reports of the groups' leaders prove:
+// Returns the commands that are due, according to the reports of the groups' leaders:
 // - FinishJoin: the node is a voter in every group that should have a replica on it;
-// - FinishRemoval: nothing is desired on the node, and no group's committed configuration names it;
+// - FinishRemoval: no group should have a replica on the node, and no committed configuration does;
 // - FinishJob: the job's nodes have joined or left; for a rebalance, every group is as desired.
 // No removal is due until every group has reported to the current leader of the system group. A
 // delayed step may add a removed node as a learner again after its group's last report. That is
 // harmless: Reconcile() drops the learner. Decide() rejects any commands that have become stale.
 [[nodiscard]] std::vector<Command> CommandsDue(const Topology& topology, const Reports& reports);
 
-// Returns a RaiseLevel if all members support a higher feature level than the topology has. `told`
-// has the levels reported to the current system group leader; other members' NodeCards are used.
+// Returns a RaiseLevel command if all members support a higher feature level than the topology has.
+// `told` holds the levels that members have reported to the current leader of the system group. For
+// a member that is not in `told`, the level in its NodeCard is used.
 [[nodiscard]] std::optional<RaiseLevel> RiseDue(const Topology& topology,
                                                 const std::map<NodeId, uint32_t>& told);
 
@@ -36,8 +37,8 @@ struct JobProgress {
                              // `copies` if other jobs move these partitions too.
   uint64_t bytes_left = 0;   // The reported size of the missing replicas.
 
-  // A partition that the job waits for, and why. A stuck partition is preferred to one that only
-  // needs time. `waiting` is nullopt if only the commands of CommandsDue() remain to be applied.
+  // A partition that the job waits for, and why. One that is blocked by a failure is chosen first.
+  // `waiting` is nullopt if only the commands of CommandsDue() remain to be applied.
   struct Waiting {
     PartitionId partition;
     Obstacle obstacle;

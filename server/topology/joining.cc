@@ -10,8 +10,8 @@
 namespace kvd::topology {
 namespace {
 
-// Whether a peer's `refusal` is worth reporting in addition to the topology in the same answer. A
-// mismatch of cluster ids is not; a difference between cluster files is.
+// Whether to show the operator a `refusal` that a peer sent together with its topology. A refusal
+// that only says that the cluster ids differ is not shown. One about differing cluster files is.
 bool SaysMore(const Refusal& refusal) {
   return refusal.reason != Reason::kWrongCluster || refusal.metadata.contains("field");
 }
@@ -48,8 +48,9 @@ void Founding::ConsiderTopology(const std::string& record, const std::string& fr
   Bind({.cluster_id = joining_->cluster_id, .founder = {}});
 }
 
-// Whether this node must stay bound to a cluster other than that of `topology`, because the founder
-// may rely on it. The binding is void if its founder is this node, or is a member of `topology`.
+// Whether this node has promised to help found a cluster other than that of `topology`, and must
+// keep the promise because the founder may rely on it. The promise no longer counts if the founder
+// is this node itself, or is a member of `topology`.
 bool Founding::IsBoundElsewhere(const Topology& topology) const {
   if (binding_.cluster_id.is_nil() || binding_.cluster_id == topology.cluster_id) return false;
   return binding_.founder != options_.self.uuid && topology.Find(binding_.founder) == nullptr;
@@ -87,7 +88,8 @@ std::string Founding::WhatIsInTheWay(const Topology& topology,
   return Explain({.why = Rejection::Why::kNameInUse, .node = namesake->id}, topology).message;
 }
 
-// Reports the topology in `response` if it is of a recovered cluster that has removed this node.
+// Handles an answer from a cluster with another id, which may be this node's cluster after disaster
+// recovery. If its topology is newer and lists this node as removed, passes it to the caller.
 void Founding::ConsiderSuccessor(const HelloResponse& response) {
   auto topology = DecodeTopology(response.topology);
   if (!topology.ok() || topology->FindRemoved(options_.self.uuid) == nullptr) return;

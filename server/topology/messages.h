@@ -38,14 +38,15 @@ struct HelloRequest {
   NodeCard from;
   std::string to_name;  // The recipient's expected name; empty accepts any node at the address.
   ClusterTerms terms;
-  bool found = false;    // Asks the recipient to bind to the sender's new cluster.
+  bool found = false;    // Asks the recipient to help found the sender's cluster; see Binding.
   std::string topology;  // The sender's encoded topology; empty if it has none.
   bool join = false;     // Asks to join the recipient's cluster. Never set with `found`.
 
   friend bool operator==(const HelloRequest&, const HelloRequest&) = default;
 };
 
-// The cluster and founder that a node has durably committed to. Both are nil on a blank node.
+// A node's durable promise to belong to one cluster, and the node that founds that cluster. Both
+// are nil until the node has made a promise.
 struct Binding {
   Uuid cluster_id;
   Uuid founder;

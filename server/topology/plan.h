@@ -17,7 +17,7 @@ namespace kvd::topology {
 
 // Replicas that one node takes over from another.
 struct Transfer {
-  std::optional<NodeId> from;  // The node that gives the replicas up; nullopt for additional ones.
+  std::optional<NodeId> from;  // The giving node; nullopt if the replica count grows.
   NodeId to;
   uint64_t copies = 0;
   uint64_t bytes = 0;
@@ -27,7 +27,7 @@ struct Transfer {
 
 struct Balance {
   ring::Ratio replicas;  // The highest replica count of a node, divided by the mean.
-  ring::Ratio owned;     // The highest count of owned partitions, divided by the mean.
+  ring::Ratio owned;     // The same ratio for the partitions that a node is meant to lead.
 };
 
 struct Plan {
@@ -45,7 +45,8 @@ struct Plan {
 };
 
 // The plan that leads from `before` to `after`. `sizes` has the reported bytes of each partition.
-// REQUIRES: both have the same number of partitions, and members that take replicas.
+// REQUIRES: the two topologies have the same number of partitions. Each of them has at least one
+// member that is not leaving.
 [[nodiscard]] Plan MakePlan(const Topology& before, const Topology& after,
                             const std::map<PartitionId, uint64_t>& sizes);
 

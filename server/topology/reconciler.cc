@@ -14,7 +14,7 @@ struct Candidate {
   size_t live_voters = 0;
 };
 
-// The part of a transfer slot that one transfer of this group occupies, in bytes.
+// How much of a slot one transfer of this group fills. A full slot counts as kBytesPerPlace.
 uint64_t ShareOf(const GroupReport& report) {
   return std::clamp(report.bytes, kLeastOfAPlace, kBytesPerPlace);
 }

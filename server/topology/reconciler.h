@@ -20,14 +20,13 @@
 
 namespace kvd::topology {
 
-// Concurrent transfers are limited to ReconcilerLimits::transfers slots ("places"). A transfer of
-// kBytesPerPlace or more fills a slot. Smaller ones share slots, because they mostly wait for disks
-// and replies. Each counts as at least kLeastOfAPlace: more transfers at once would queue up on the
-// link and be retransmitted.
+// A transfer copies a group's data to a new replica. Running transfers share a fixed number of
+// slots ("places"). A transfer of kBytesPerPlace or more fills a slot. A smaller one takes only
+// part of a slot, because it mostly waits for disks and replies. It takes at least kLeastOfAPlace,
+// because too many transfers at once would queue up on the network and be retransmitted.
 inline constexpr uint64_t kBytesPerPlace = 1U << 20U;
 inline constexpr uint64_t kLeastOfAPlace = kBytesPerPlace / 64;
 
-// Limits for one pass of Reconcile().
 struct ReconcilerLimits {
   size_t steps = 64;        // The most steps to request.
   uint32_t transfers = 4;   // Slots for concurrent transfers; see kBytesPerPlace.
@@ -39,7 +38,9 @@ struct Reconciliation {
   std::vector<Step> steps;                    // The steps to request, at most one per group.
   std::map<PartitionId, Obstacle> obstacles;  // Why each unfinished group is not as desired.
   uint64_t bytes = 0;                         // The size of the transfers that `steps` start.
-  uint64_t places = 0;  // Slots used by running and new transfers, in units of bytes.
+  // How much of the transfer slots the running and the new transfers fill. A full slot counts as
+  // kBytesPerPlace.
+  uint64_t places = 0;
 
   [[nodiscard]] bool IsDone() const { return obstacles.empty(); }
 };

@@ -40,7 +40,6 @@ struct GroupReport {
   uint64_t bytes = 0;
   uint64_t keys = 0;
 
-  // The progress of replica `id`; nullptr if the report has none for it.
   [[nodiscard]] const MemberProgress* Find(ReplicaId id) const;
 
   // Whether the leader hears this member. True for the leader itself.
@@ -66,16 +65,16 @@ struct Step {
   friend bool operator==(const Step&, const Step&) = default;
 };
 
-// The newest report of each group that the system group's leader has received in its term. A new
-// leader starts empty, because steps that it does not know of may have made older reports stale.
+// Holds the newest report of each group, on the leader of the system group. A new leader starts
+// with no reports, because steps that earlier leaders requested may have made old reports stale.
 class Reports {
  public:
   // `term` is the term of the system group's leader.
   explicit Reports(Term term) : term_(term) {}
 
-  // Stores a report that was made for the system group's leader of term `asked_in`. Returns false
-  // if the term differs, or if the report is malformed or older than the stored one. A report of
-  // the same configuration replaces the stored one.
+  // Stores `report`, which was addressed to the system group's leader of term `asked_in`. Returns
+  // false if that is not this object's term, or if the report is malformed or older than the stored
+  // one. If both reports have the same Raft configuration, the new one replaces the stored one.
   bool Take(Term asked_in, GroupReport report);
 
   // The newest report of the group of `partition`; nullptr if the group has not reported yet.

@@ -15,7 +15,8 @@ namespace {
 using Loss = GroupSalvage::Loss;
 using FoundReplicas = std::vector<FoundReplica>;
 
-// What a recovery adds to the epoch and to log indexes: more than lost nodes can have been ahead.
+// A recovery adds these amounts to the epoch and to the log indexes. They are so large that no lost
+// node can have been that far ahead of the survivors.
 constexpr uint64_t kEpochsBeyond = uint64_t{1} << 20U;
 constexpr Index kIndexesBeyond = Index{1} << 40U;
 
@@ -32,8 +33,9 @@ bool IsGiven(const FoundReplicas& replicas, ReplicaId id) {
   });
 }
 
-// The index at which all groups continue, above any index that a group may have reached. Surviving
-// replicas may be blank or absent, so the number of earlier recoveries is derived from the epoch.
+// Returns the log index at which all groups continue, above any index that a group may have
+// reached. Each earlier recovery added kIndexesBeyond, but the survivors may have no replica that
+// shows this. Each also added kEpochsBeyond to the epoch, so the epoch tells how many there were.
 Index IndexBeyond(const Topology& newest, const FoundReplicas& replicas) {
   Index highest = newest.first_index + newest.epoch.value / kEpochsBeyond * kIndexesBeyond;
   for (const FoundReplica& found : replicas) highest = std::max(highest, found.last_index);

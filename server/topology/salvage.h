@@ -37,8 +37,8 @@ struct FoundReplica {
   Index last_index = 0;
   raft::Configuration configuration;  // The last configuration in its log, committed or not.
 
-  // True if this disk is an old copy: the node ran on afterwards, so acknowledged writes may be
-  // missing. The group may still continue from this replica, but it counts towards no majority.
+  // True if the disk is an old copy, which may lack writes that the node acknowledged later. The
+  // group may still continue from this replica, but the replica counts towards no majority.
   bool outdated = false;
 };
 
@@ -51,9 +51,10 @@ struct GroupSalvage {
   GroupId group;
   Loss loss = Loss::kNone;
   std::optional<FoundReplica> best = {};  // The replica to continue from, if any survived.
-  size_t voters_given = 0;  // Surviving voters of `best`'s configuration, except outdated ones.
+  // How many voters of `best`'s configuration survived, not counting those with outdated disks.
+  size_t voters_given = 0;
 
-  // The group continues with `replica` as its only voter, as if from a snapshot at `index`, `term`.
+  // `replica` becomes the only voter. It starts as if from a snapshot with this index and term.
   raft::ReplicaDescriptor replica = {};
   Term term = 0;
   Index index = 0;

@@ -25,7 +25,8 @@ const Member* FindLost(const Topology& topology, const Silences& silences, Durat
   return lost;
 }
 
-// Blocks the removal of `lost` if its whole zone or another non-leaving member is down.
+// Blocks the removal of `lost` if its whole zone is down, or if another member is down. Members
+// that are leaving do not count.
 std::optional<RemovalHalted> CheckOthers(const Topology& topology, const std::set<NodeId>& down,
                                          const Member& lost) {
   bool zone_is_down = !lost.card.zone.empty();

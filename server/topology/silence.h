@@ -86,10 +86,10 @@ struct Stranger {
 
 using ReturnDecision = std::variant<Known, NoteCard, ReplaceWiped, Stranger, Refusal>;
 
-// Classifies a node that announces `card`. A member with a changed card yields NoteCard. A wiped
-// node (known name, new UUID) yields ReplaceWiped if its former entry is down and no other
-// replacement is in progress. Otherwise it is refused with NAME_IN_USE or JOB_CONFLICT. A removed
-// UUID is refused with NODE_REMOVED, and an old release with NODE_TOO_OLD.
+// Classifies a node that introduces itself with `card`. A member whose card has changed yields a
+// NoteCard command. A wiped node (known name, new UUID) yields ReplaceWiped if the member of that
+// name is down and no other replacement is in progress; if not, it is refused with NAME_IN_USE or
+// JOB_CONFLICT. A removed node is refused with NODE_REMOVED, and an old release with NODE_TOO_OLD.
 [[nodiscard]] ReturnDecision DecideReturn(const Topology& topology, const NodeCard& card,
                                           const Silences& silences);
 

@@ -42,7 +42,7 @@ struct NodeCard {
   std::string address;
   std::string peer_address;
   std::string zone;
-  uint32_t feature_level = kFeatureLevel;  // Its release's feature level (common/features.h).
+  uint32_t feature_level = kFeatureLevel;  // What its release supports (common/features.h).
 
   friend bool operator==(const NodeCard&, const NodeCard&) = default;
 };
@@ -82,7 +82,7 @@ enum class JobKind : uint8_t {
   kRebalance = 5,
 };
 
-// A job's state. There is no "blocked": why a job is stuck is derived from the groups' reports.
+// There is no state for a stuck job. Whether a job is stuck is derived from the groups' reports.
 enum class JobState : uint8_t { kRunning = 1, kAborting = 2, kDone = 3, kAborted = 4 };
 
 // A long-running change of the cluster.
@@ -103,7 +103,6 @@ struct Job {
   friend bool operator==(const Job&, const Job&) = default;
 };
 
-// The epoch of every cluster's first topology.
 inline constexpr Epoch kFoundingEpoch{1};
 
 struct Topology {
@@ -119,18 +118,20 @@ struct Topology {
   uint32_t desired_replication = 0;
   uint32_t replication = 0;
 
-  // Whether a key's tag picks its partition. Fixed at founding: true if all founders support tags.
+  // Whether a key with a tag, like `cart:{u42}`, is placed by the tag alone
+  // (common/key_placement.h). Fixed at founding: true if all founding nodes support tags.
   bool key_tags = false;
 
-  // Where a partition's blank replica starts its log, in term 0; fixed at founding. Request ids
-  // with a lower base index are refused, so an earlier cluster's versions and ids are invalid.
+  // The log index (in term 0) at which a new, empty replica of a partition starts. Fixed at
+  // founding. Versions are log indexes, and request ids that are based on a lower index are
+  // refused. A high value therefore invalidates the versions and request ids of an earlier cluster.
   Index first_index = 0;
 
   std::vector<Member> members;  // The current members, in order of id.
 
-  // The desired replicas of each partition, the preferred owner first. Each replica id is used only
-  // if the replica has to be created, and is never reused. A replica that is already on the node,
-  // from an earlier placement, keeps its own id.
+  // The desired replicas of each partition, the preferred owner first. A replica id listed here
+  // applies only if the replica has to be created: a replica that is still on the node from an
+  // earlier placement keeps its own id. Ids are never reused.
   std::vector<std::vector<raft::ReplicaDescriptor>> ring;
 
   // The desired voters of the system group, in order of node id.
@@ -153,8 +154,8 @@ struct Topology {
   // Whether nodes of this cluster may write, propose and send `feature`: every member can read it.
   [[nodiscard]] bool Permits(Feature feature) const { return Includes(feature_level, feature); }
 
-  // Returns `card` as this topology would store it: without its feature level, unless kLevelInCards
-  // is permitted. Use this form to compare a card with a member's.
+  // Returns `card` as this topology would store it, for comparison with a member's card. Until the
+  // cluster permits Feature::kLevelInCards, every stored card has kFirstFeatureLevel.
   [[nodiscard]] NodeCard AsKept(NodeCard card) const;
 
   // The replica that should lead `partition`. REQUIRES: partition < partitions().
@@ -166,7 +167,6 @@ struct Topology {
   [[nodiscard]] const Member* Find(const Uuid& uuid) const;
   [[nodiscard]] const Member* FindName(std::string_view name) const;
 
-  // The former member with this UUID; nullptr if there is none.
   [[nodiscard]] const Removed* FindRemoved(const Uuid& uuid) const;
 
   // The job with this id; nullptr if there is none, or it ended so long ago that it was dropped.

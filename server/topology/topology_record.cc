@@ -18,7 +18,8 @@ namespace {
 constexpr uint8_t kTopologyFormat = 5;
 constexpr uint8_t kFormatWithoutFirstIndex = 4;
 constexpr uint8_t kFormatWithoutTags = 3;
-constexpr uint8_t kFormatWithoutLevels = 2;  // The first release's: NodeCards lack feature levels.
+// The first release's format. Its NodeCards have no feature levels.
+constexpr uint8_t kFormatWithoutLevels = 2;
 
 void WriteReplica(ByteWriter& out, const raft::ReplicaDescriptor& replica) {
   out.U64(replica.id.value).U32(replica.node.value);
@@ -122,7 +123,6 @@ bool ReadChanges(ByteReader& in, Topology& topology) {
   return true;
 }
 
-// Reads the fields that follow the format byte.
 std::optional<Topology> ReadFields(ByteReader& in, uint8_t format) {
   Topology topology;
   const auto cluster_id = in.Raw(16);
@@ -181,7 +181,6 @@ bool IdsAreConsistent(const Topology& topology) {
          (topology.jobs.empty() || topology.jobs.back().id < topology.next_job);
 }
 
-// Whether every member supports the cluster's feature level.
 bool LevelsAreConsistent(const Topology& topology) {
   return topology.feature_level >= kFirstFeatureLevel &&
          std::ranges::all_of(topology.members, [&](const Member& member) {

@@ -30,7 +30,7 @@ std::vector<NodeId> ChooseVoters(const std::vector<Member>& members,
   const auto rank = [&](const Member* member) {
     const bool is_down = down.contains(member->id);
     const bool is_new = !present.contains(member->id);
-    // A member that is down never becomes a voter just to cover its zone.
+    // Liveness ranks first, so a member that is down is never chosen just to represent its zone.
     return std::tuple(is_down, is_down && is_new, chosen_in[ZoneOf(*member)], is_new, member->id);
   };
   std::vector<NodeId> voters;

@@ -1,6 +1,6 @@
-// Chooses the voters of the system group, spread over zones: every node in a cluster of up to 3, 3
-// voters for 4 to 6 nodes, and 5 for more. That tolerates losing one or two voters. More would be
-// costly: each votes on every topology change and receives all reports of silent nodes.
+// Chooses the voters of the system group, spread over zones. With up to 3 nodes, every node votes.
+// With 4 to 6 nodes there are 3 voters, and with more there are 5, so one or two may fail. More
+// voters would be costly: each votes on every topology change and gets all reports of silent nodes.
 //
 // A joining node can be a voter at once. The system group holds only the topology, which is copied
 // quickly. Waiting for the node's partitions could leave the group short of a voter for hours.
@@ -17,10 +17,9 @@
 
 namespace kvd::topology {
 
-// How many voters a cluster of `nodes` has.
 [[nodiscard]] size_t VotersFor(size_t nodes);
 
-// Chooses voters among the members that take replicas, and returns them in order of id. Covers as
+// Chooses voters among the members that are not leaving, and returns them in order of id. Covers as
 // many zones as possible, and breaks ties in favor of the current voters (`present`). Members in
 // `down` are chosen last. Empty if all members are leaving.
 [[nodiscard]] std::vector<NodeId> ChooseVoters(const std::vector<Member>& members,

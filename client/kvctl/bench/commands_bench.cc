@@ -27,7 +27,6 @@ constexpr Duration kProgressInterval = std::chrono::milliseconds(200);
 // How long to wait for operations in flight when a run ends or is interrupted.
 constexpr Duration kLastAnswers = std::chrono::seconds(1);
 
-// Shows the progress of one phase.
 class PhaseDisplay {
  public:
   explicit PhaseDisplay(Session& session) : session_(session), line_(session) {}
@@ -182,7 +181,6 @@ class Bencher {
     return Ok();
   }
 
-  // Shows progress until the run has ended or is interrupted.
   void Follow(size_t callers) {
     PhaseDisplay display(session_);
     while (!run_->Await(kProgressInterval) && !interruption_.asked()) {

@@ -14,12 +14,12 @@
 
 namespace kvd::kvctl {
 
-// The result of one measured run of a BenchPlan.
 struct BenchResult {
   size_t callers = 1;
   load::Figures figures{};
   bool interrupted = false;
-  uint64_t records_left = 0;  // At most this many stay if an interrupt prevents --clean; else 0.
+  // If an interrupt prevented --clean, an upper bound on the records left behind; otherwise 0.
+  uint64_t records_left = 0;
 };
 
 // One line, such as "workload b   95% read 5% update   zipf 0.99   100000 records x 1 KiB".

@@ -54,7 +54,8 @@ Result<> TakeConditions(const CommandLine& line, client::WriteOptions& options) 
       return UsageFailure(fmt::format("--if-absent and --{} are two conditions; give one", other));
     }
   }
-  if (line.Has("if-absent")) options.if_version = 0;  // Unlike if_exists, old nodes know it.
+  // Version 0 means absent. Older nodes understand this, but would refuse if_exists = false.
+  if (line.Has("if-absent")) options.if_version = 0;
   if (line.Has("if-exists")) options.if_exists = true;
   if (const std::string* value = line.Value("if-value")) options.if_value = *value;
   if (const std::string* text = line.Value("if-version")) {

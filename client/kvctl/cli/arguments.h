@@ -20,7 +20,6 @@
 
 namespace kvd::kvctl {
 
-// Options that several commands have.
 inline constexpr OptionSpec kKeyEncoding{
     .name = "key-encoding", .value = "hex|base64", .text = "KEY is given in hex or base64"};
 inline constexpr OptionSpec kRequestId{
@@ -61,7 +60,6 @@ inline constexpr OptionSpec kConsistency{.name = "consistency",
                                          .text = "linearizable, or stale: any replica answers",
                                          .choices = "linearizable|stale"};
 
-// Turns an error of parsing the value of `option` into a usage error that names the option.
 template <typename T>
 Result<T> FromOption(std::string_view option, StatusOr<T> parsed) {
   if (parsed.ok()) return *std::move(parsed);
@@ -77,13 +75,10 @@ Result<> ResolvePaths(CommandLine& line, std::string_view home);
 // The bytes of a KEY argument, decoded as --key-encoding says.
 Result<std::string> KeyOf(const std::string& argument, const CommandLine& line);
 
-// KeyOf() for every argument.
 Result<std::vector<std::string>> KeysOf(const CommandLine& line);
 
-// Parses --consistency.
 Result<client::ReadOptions> ReadOptionsOf(const CommandLine& line, std::optional<Duration> timeout);
 
-// Parses the conditions, the expiry options and --request-id.
 Result<client::WriteOptions> WriteOptionsOf(const CommandLine& line,
                                             std::optional<Duration> timeout);
 

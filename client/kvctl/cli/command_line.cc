@@ -111,7 +111,6 @@ constexpr auto kOptionsElsewhere = std::to_array<Word>({
     {"--ex", kExpiryHint},
 });
 
-// Returns "; " plus the hint that `elsewhere` has for `word`, or "" if it has none.
 std::string HintFor(std::string_view word, std::span<const Word> elsewhere) {
   const auto it = std::ranges::find(elsewhere, word, &Word::word);
   return it == elsewhere.end() ? "" : fmt::format("; {}", it->hint);
@@ -208,7 +207,6 @@ class Parser {
     held = option.appends && !held.empty() ? held + "," + *value : value.value_or("");
   }
 
-  // Searches the options of the command, if it is known yet, and then the global ones.
   template <typename Predicate>
   const OptionSpec* Find(Predicate matches) const {
     if (line_.command != nullptr) {

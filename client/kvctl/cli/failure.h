@@ -34,8 +34,9 @@ struct Failure {
 // The failure of a command that has no time limit by default, but was ended by --timeout.
 [[nodiscard]] Failure NotDoneInTime();
 
-// The failure of a conditional write: which condition of `wanted` does not hold for the key at
-// version `actual` (0: absent). `done` is the verb for "not ...", such as "written" or "deleted".
+// The failure of a conditional write. It says which condition in `wanted` does not hold. `actual`
+// is the key's version, 0 if the key is absent. `done` is the word that follows "not" in the
+// message, such as "written" or "deleted".
 [[nodiscard]] Failure NotWritten(std::string_view done, std::string_view key,
                                  const client::WriteOptions& wanted, Version actual);
 
@@ -46,7 +47,6 @@ struct Failure {
 // entries become further fields, as JSON numbers if the protocol defines them as numeric.
 [[nodiscard]] std::string FailureJson(const Failure& failure);
 
-// {"warning":{"reason":...,"message":...}} and a newline.
 [[nodiscard]] std::string WarningJson(std::string_view reason, std::string_view message);
 
 }  // namespace kvd::kvctl

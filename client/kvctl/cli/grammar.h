@@ -21,7 +21,7 @@ struct OptionSpec {
   char letter = 0;           // The short name, such as 'o' for -o; 0 if the option has none.
   std::string_view value{};  // The placeholder for its value, such as FORMAT; empty: no value.
   std::string_view environment{};
-  std::string_view text{};     // The one-line description in the help.
+  std::string_view text{};
   bool appends = false;        // Repeated values are joined by commas.
   std::string_view choices{};  // Completions, as in CommandSpec::choices; empty: use `value`.
   bool once = false;           // Repeating the option is an error.
@@ -40,8 +40,10 @@ struct CommandSpec {
   size_t min_arguments = 0;
   size_t max_arguments = 0;
   std::string_view instead_of_arguments{};  // An option that makes the arguments optional.
-  bool takes_numbers = false;               // A later argument may be a negative number: -5.
-  bool runs_command = false;                // The arguments after the first must follow "--".
+  // Whether a word such as -5 after the first argument is a negative number, and not an option.
+  bool takes_numbers = false;
+  // Whether the arguments after the first are a program to run. They must then follow "--".
+  bool runs_command = false;
   bool prints_bytes = false;  // The command has the output formats raw, hex and base64.
 
   // For completion: the choices for each argument, as in "add|rm CONTEXT". The last entry also

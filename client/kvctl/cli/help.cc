@@ -11,7 +11,6 @@
 namespace kvd::kvctl {
 namespace {
 
-// "-o, --output FORMAT"
 std::string OptionTitle(const OptionSpec& option) {
   const std::string letter = option.letter == 0 ? "" : fmt::format("-{}, ", option.letter);
   return fmt::format("{}--{}{}{}", letter, option.name, option.value.empty() ? "" : " ",

@@ -10,10 +10,8 @@
 
 namespace kvd::kvctl {
 
-// The common commands, then all of them in groups, and the global options.
 [[nodiscard]] std::string GeneralHelp();
 
-// One command: usage, options, examples.
 [[nodiscard]] std::string CommandHelp(const CommandSpec& command);
 
 // kvctl(1) in the man(7) language; `date` as in "2026-12-18".

@@ -14,13 +14,12 @@ class LiveLine {
  public:
   explicit LiveLine(Session& session) : session_(session) {}
 
-  // Shows `drawn` on a terminal. Other streams get `line`, and only if `due`.
+  // On a terminal, replaces the progress line with `drawn`. Otherwise prints `line` if `due`.
   void Show(const std::string& drawn, const std::string& line, bool due);
 
   // Ends the drawn line, so that further output begins on a new line.
   void Finish();
 
-  // Removes the drawn line.
   void Erase();
 
  private:

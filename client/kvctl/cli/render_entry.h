@@ -17,7 +17,7 @@ namespace kvd::kvctl {
 // newline if `as_line`. Hex and base64 always end in a newline.
 [[nodiscard]] std::string RenderValue(std::string_view value, Format format, bool as_line);
 
-// A key with its value and metadata. RenderMeta() prints a line per field, but no missing value.
+// A key with its value and metadata. RenderMeta() prints one line for each field that is set.
 struct EntryView {
   std::string_view key;
   std::optional<std::string_view> value;
@@ -28,7 +28,6 @@ struct EntryView {
 };
 [[nodiscard]] std::string RenderMeta(const EntryView& entry, Format format);
 
-// {"key":...,"value":...,"encoding":...,"version":...,"partition":...,"owner":...}
 [[nodiscard]] std::string EntryJson(const EntryView& entry);
 
 // The result of an operation on one key as a line of JSON: the key and its encoding, `fields`, the

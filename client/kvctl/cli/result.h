@@ -53,7 +53,6 @@ inline Result<> ExitWith(ExitCode code) {
   return code == ExitCode::kDone ? Ok() : Failure{.exit_code = code};
 }
 
-// Converts the status of an operation on a local file.
 inline Result<> FromLocal(const Status& status) {
   return status.ok() ? Ok() : LocalFailure(status);
 }

@@ -25,8 +25,9 @@ bool IsLoopback(const std::string& address) {
   return at.ok() && at->is_loopback();
 }
 
-// Whether the cluster runs on this machine: a loopback endpoint has the port of one of its nodes.
-// Through a tunnel, the loopback addresses that nodes advertise would lead to unrelated servers.
+// Whether the cluster runs on this machine, that is, a loopback endpoint has the same port as one
+// of the nodes. Otherwise kvctl may be connected through a tunnel, and the loopback addresses that
+// the nodes advertise would lead to unrelated servers on this machine.
 bool IsOnThisMachine(const client::ClusterStatus& status, const client::Options& options) {
   const auto port_of = [](const std::string& at) { return at.substr(at.rfind(':') + 1); };
   return std::ranges::any_of(status.nodes, [&](const client::NodeStatus& node) {
@@ -109,7 +110,7 @@ bool Session::IsOutOfTime() const {
 
 Result<> Session::Print(std::string_view result, std::string_view done) {
   if (shell_ != nullptr && std::exchange(shell_->is_after_value, false)) {
-    (void)console_.WriteOut("\n").ok();  // An error recurs, and is reported, below.
+    (void)console_.WriteOut("\n").ok();  // If this fails, the next write fails and reports it.
   }
   const bool escapes = json() && console_.out_is_terminal();
   const Status written = console_.WriteOut(escapes ? JsonOnTerminal(result) : result);

@@ -60,15 +60,15 @@ struct FailureStyle {
   bool colour = false;
 };
 
-// Prints a failure on standard error. Used by Session::Report(), and before a session exists.
 void ReportFailure(Console& console, const Failure& failure, FailureStyle style);
 
 class Session;
 
-// A function to run with a command line's settings, in place of the command that the line names.
+// A function that runs instead of the command named on a command line, with that line's settings.
 using Work = std::function<Result<>(Session&)>;
 
-// Runs one command line of a shell in this process and prints its failure. `work` may be empty.
+// Runs one command line of `kvctl shell` in this process, and prints its failure, if any. If `work`
+// is not empty, it runs instead of the named command.
 using Launcher = std::function<ExitCode(ShellState& shell, const std::vector<std::string>& words,
                                         const Work& work)>;
 
@@ -123,8 +123,8 @@ class Session {
   // next output.
   Result<> PrintValue(std::string_view value);
 
-  // Announces that the command reads standard input to its end. Even if the command fails earlier,
-  // a shell then does not run the remaining input.
+  // Declares that the rest of standard input is this command's data. `kvctl shell` then does not
+  // run that input as commands, even if this command fails before reading it.
   void TakeInput();
 
   // Whether standard input holds the further commands of a shell.

@@ -18,7 +18,6 @@
 namespace kvd::kvctl {
 namespace {
 
-// An option's value and where it comes from, for errors.
 struct Given {
   std::string value;
   std::string source;  // "--timeout" or "KVCTL_TIMEOUT".

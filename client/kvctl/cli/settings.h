@@ -45,7 +45,7 @@ struct Surroundings {
   bool in_is_terminal = false;
   bool out_is_terminal = false;
   bool err_is_terminal = false;
-  std::string host{};  // The host name.
+  std::string host{};
 
   // Returns a path to use when a file option is "-" (standard input); see FileOfStandardInput().
   std::function<StatusOr<std::string>()> input_file{};

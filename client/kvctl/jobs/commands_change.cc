@@ -23,7 +23,6 @@
 namespace kvd::kvctl {
 namespace {
 
-// Help text that the commands share.
 constexpr const char* kChanges =
     "On a terminal shows what it would do, asks, and follows the job to its end.\n"
     "Ctrl-C detaches, and the job goes on. Elsewhere it needs --yes, and prints the\n"
@@ -46,7 +45,6 @@ constexpr Duration kAskAgainEvery = std::chrono::milliseconds(500);
 // How many addresses the suggested --join option lists: several, in case one node stops.
 constexpr size_t kNodesToJoin = 3;
 
-// The value of `option`; empty if the option was not given.
 std::string TextOf(const CommandLine& line, std::string_view option) {
   const std::string* value = line.Value(option);
   return value == nullptr ? "" : *value;
@@ -73,7 +71,7 @@ bool Makes(const Job& job, const Change& change) {
   });
 }
 
-// One change, from the command line to its job.
+// Runs one command that changes the cluster: shows the plan, asks for consent, and starts the job.
 class Changer {
  public:
   Changer(Session& session, const CommandLine& line, Change change)
@@ -105,7 +103,7 @@ class Changer {
  private:
   [[nodiscard]] client::Admin admin() { return client::Admin(session_.cluster()); }
 
-  // Whether no prompt is needed: --yes was given, or this is remove, confirmed by the node's name.
+  // Whether the user has already consented: by --yes, or for `remove` by --confirm NODE.
   [[nodiscard]] bool consented() const {
     return session_.settings().yes || std::holds_alternative<client::Remove>(change_);
   }
@@ -214,7 +212,6 @@ class Changer {
                             job.reason.empty() ? "its node has not called in" : job.reason, how)};
   }
 
-  // Follows or prints a job that has begun.
   Result<> Attend(const Job& job) {
     if (follows_) return FollowJob(session_, job);
     if (session_.json()) return session_.Print(JobJson(job));

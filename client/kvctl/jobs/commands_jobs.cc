@@ -44,7 +44,6 @@ std::string StatesOf(const std::vector<Job>& jobs) {
   return states;
 }
 
-// Refreshes the list until all jobs have ended.
 Result<> WatchAll(Session& session) {
   PollRetry retry;
   return RefreshUntilDone(session, kJobInterval, [&]() -> Frame {
@@ -87,7 +86,8 @@ Result<> Abort(Session& session, uint64_t number, bool watch) {
   return ShowAborted(session, job, watch);
 }
 
-// Runs `jobs --node`. A job has no id to select it by until its new node has contacted the cluster.
+// Runs `jobs --node`, which selects jobs by node name. This also finds a job that has no id yet
+// because the node that it adds has not contacted the cluster.
 Result<> OfNode(Session& session, const std::string& node, bool watch, bool abort) {
   const Admin admin(session.cluster());
   auto jobs = admin.ListJobs(std::nullopt, {.timeout = session.TimeLeft()});

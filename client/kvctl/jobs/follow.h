@@ -18,7 +18,6 @@ namespace kvd::kvctl {
 // from using up the command's timeout.
 inline constexpr Duration kPollLimit = std::chrono::seconds(3);
 
-// The pause between two polls of a job.
 inline constexpr Duration kJobInterval = std::chrono::milliseconds(250);
 
 // Returns the status of the cluster, empty after an error, and adds its nodes to the session's

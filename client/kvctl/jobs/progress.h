@@ -21,7 +21,7 @@ class Milestones {
   // Returns whether a progress line should be printed now. Always true for the first poll.
   [[nodiscard]] bool OnPoll(uint64_t percent, Duration now);
 
-  // Makes a line due at the next poll.
+  // Makes the next OnPoll() return true.
   void Reset() { said_.reset(); }
 
  private:
@@ -33,7 +33,6 @@ class Milestones {
   std::optional<Said> said_;
 };
 
-// Computes a rate from a growing count.
 class Speedometer {
  public:
   // The rate is averaged over this window, so that the figure does not flicker.
@@ -48,14 +47,14 @@ class Speedometer {
   std::optional<double> per_second_;
 };
 
-// Remembers the polls of one job.
 class JobTracker {
  public:
   // Returns whether to print a progress line: if the job's state changed, or if Milestones says so.
   [[nodiscard]] bool OnPoll(const client::Job& job, Duration now);
 
-  // The age of the job at the last poll. A node reports the age only since it became leader, and
-  // none for an ended job, so this is the largest age that any poll implies.
+  // The age of the job at the last poll. A node counts a job's age only from when it became leader,
+  // and reports none for an ended job. So the age is measured from the earliest start time that any
+  // poll has implied.
   [[nodiscard]] Duration age() const { return age_; }
 
   // The job as last seen running or waiting, if ever. It is kept because after an abort the job's
@@ -66,7 +65,8 @@ class JobTracker {
   Milestones milestones_;
   std::optional<client::JobState> state_;  // The job's state at the last poll.
   std::optional<client::Job> forward_;
-  std::optional<Duration> born_at_;  // When the job began; negative if before the first poll.
+  // When the job began, measured from the start of polling. Negative if the job began earlier.
+  std::optional<Duration> born_at_;
   Duration age_{};
 };
 

@@ -80,7 +80,7 @@ Result<> RefreshUntilDone(Session& session, Duration interval, const std::functi
     Frame seen = poll();
     if (seen.error) {
       if (first || !IsTransient(*seen.error)) return *seen.error;
-      // Keep the previous result if this poll hit the deadline.
+      // If the command's timeout cut this poll short, end with the previous poll's result.
       if (session.IsOutOfTime()) return last;
       seen = Described(session, *seen.error);
     }

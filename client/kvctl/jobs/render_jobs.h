@@ -12,19 +12,18 @@
 
 namespace kvd::kvctl {
 
-// "job 7 join n4", "job 8 replace n3 n4"; without a number "join n4".
+// Names a job: "job 7 join n4", "job 8 replace n3 n4", or "join n4" if it has no id yet.
 [[nodiscard]] std::string JobTitle(const client::Job& job);
 
 // The share of the job's replicas that are copied; 100 if it copies none.
 [[nodiscard]] uint64_t PercentDone(const client::Job& job);
 
-// The title, the progress, and either rate and time left or state and reason.
+// A job's title and progress, then its rate and time left if it runs, or else its state and reason.
 [[nodiscard]] std::string JobLine(const client::Job& job);
 
 // As JobLine(), with a bar, and never wider than `columns`.
 [[nodiscard]] std::string ProgressBar(const client::Job& job, size_t columns);
 
-// A line per job; "no jobs" if there are none.
 [[nodiscard]] std::string JobsTable(const std::vector<client::Job>& jobs, bool colour);
 
 // One line of JSON per job.

@@ -22,7 +22,6 @@ using nlohmann::ordered_json;
 using Exposure = Plan::Exposure;
 using Side = Plan::Side;
 
-// List() names at most this many items, and abbreviates the rest as "and N more".
 constexpr size_t kMostNamed = 6;
 
 std::string List(const std::vector<std::string>& items, std::string_view separator) {
@@ -31,7 +30,6 @@ std::string List(const std::vector<std::string>& items, std::string_view separat
   return fmt::format("{} and {} more", fmt::join(named, separator), items.size() - kMostNamed);
 }
 
-// " (zone rack-d)", if one was given.
 std::string InZone(const std::string& zone) {
   return zone.empty() ? "" : fmt::format(" (zone {})", Visible(zone));
 }
@@ -85,7 +83,6 @@ std::string Spread(const Counts& counts, std::string_view word) {
   return fmt::format("{} {} each of {}", *different.begin(), word, List(names, ", "));
 }
 
-// Summarises which nodes give and which receive replicas.
 std::string Movements(const Plan& plan) {
   Counts given;
   Counts taken;

@@ -56,7 +56,7 @@ Result<> PrintSummary(Session& session, std::string_view summary) {
 Failure BulkFailure(const Session& session, const client::Error& error) {
   if (session.IsOutOfTime()) return WithSuffix(NotDoneInTime(), ": " + error.message);
   Failure failure = FromError(error);
-  // The user repeats the whole command, so the advice about a request id does not apply.
+  // Drop the advice to retry with the request id: the user repeats the whole command instead.
   if (failure.exit_code == ExitCode::kOutcomeUnknown) failure.message = error.message;
   failure.metadata.erase("request_id");
   return failure;

@@ -20,7 +20,8 @@
 
 namespace kvd::kvctl {
 
-// The timeout of one scan page or write: the rest of --timeout, or else time for several failovers.
+// The timeout of one scan page or write. It is what is left of --timeout if that was given, and
+// otherwise long enough for several failovers.
 [[nodiscard]] std::optional<Duration> BulkTimeout(const Session& session);
 
 [[nodiscard]] UnixMillis WallClockNow();
@@ -43,8 +44,8 @@ class BulkProgress {
   BulkProgress(const BulkProgress&) = delete;
   BulkProgress& operator=(const BulkProgress&) = delete;
 
-  // Shows that `keys` keys, and `done` of `total` (in any unit; total 0: unknown), are processed.
-  // If `bytes` is given, shows bytes per second and the remaining time.
+  // Shows that `keys` keys are processed. `done` and `total` give the percentage, in any unit; a
+  // `total` of 0 means unknown. If `bytes` is given, also shows bytes per second and the time left.
   void Show(uint64_t keys, uint64_t done, uint64_t total, std::optional<uint64_t> bytes = {});
 
   // Erases the progress line. Call this before printing anything else.

@@ -61,7 +61,8 @@ Result<CommandLine> ParseItem(const std::vector<std::string>& words) {
   return ParseItemLine(words, *command);
 }
 
-// Reads one batch item, without shell operators or variables. # after a complete item is a comment.
+// Reads one batch item. Shell operators and $ are ordinary characters in it. A word that begins
+// with # starts a comment if the item is already complete.
 std::optional<formats::Command> ReadItem(formats::Cursor& in) {
   constexpr size_t kMaxItemWords = 32;
   const auto classify_hash = [](const formats::Words& words) {
@@ -105,7 +106,6 @@ Result<> TakeItemAction(const CommandLine& line, client::BatchItem& item) {
   return Ok();
 }
 
-// Collects the items of a batch, and stops at the first one that is wrong or exceeds a limit.
 class BatchReader {
  public:
   BatchReader(const CommandLine& batch, std::string home) : batch_(batch), home_(std::move(home)) {}

@@ -21,7 +21,6 @@
 namespace kvd::kvctl {
 namespace {
 
-// A decimal 64-bit integer.
 std::optional<int64_t> ParseSummand(std::string_view text) {
   int64_t value = 0;
   if (text.starts_with('+')) text.remove_prefix(1);
@@ -55,7 +54,6 @@ bool TakesInput(const CommandLine& line) {
   return file != nullptr ? *file == "-" : line.arguments.size() == 2 && line.arguments[1] == "-";
 }
 
-// The value for put, from exactly one of: the argument, standard input, --file, --empty.
 Result<std::string> ValueOf(Session& session, const CommandLine& line) {
   const std::string* file = line.Value("file");
   const bool argument = line.arguments.size() == 2;

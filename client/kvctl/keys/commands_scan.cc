@@ -104,7 +104,8 @@ Result<> PrintEntries(Session& session, const client::ScanPage& page, const Scan
   return session.Print(out);
 }
 
-// Prints up to `limit` keys. Pages never extend beyond `limit`, so the resume token skips no key.
+// Prints up to `limit` keys. It never requests more keys than it will print, because the token for
+// resuming the scan points to the end of a page, and would skip the unprinted keys.
 Result<> PrintRange(Session& session, RangeQuery query, uint64_t limit, const ScanStyle& style) {
   std::string token;
   for (uint64_t keys = 0; keys < limit;) {

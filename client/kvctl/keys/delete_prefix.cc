@@ -19,7 +19,8 @@
 namespace kvd::kvctl {
 namespace {
 
-// Gets the user's consent to the deletion, or fails. Returns false if it counted no keys to delete.
+// Fails unless the user consents to the deletion. Returns false if the keys were counted for the
+// prompt and there are none.
 Result<bool> MayDelete(Session& session, const CommandLine& line, const RangeQuery& query) {
   if (query.range.prefix.empty() || line.Has("confirm")) {
     KVD_RETURN_IF_ERROR(ConfirmCluster(session, line, "an empty prefix deletes all keys"));

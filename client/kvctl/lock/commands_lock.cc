@@ -128,8 +128,9 @@ Failure CannotRun(const std::string& program, int error) {
           .message = fmt::format("run {}: {}", program, Message(files::ErrnoStatus(error)))};
 }
 
-// Describes the user's command for the supervisor. A lock counts as lost with a tenth of its TTL
-// left, so a grace period of half that ends the command before the next holder begins.
+// Describes the user's command for the supervisor. A lock counts as lost when a tenth of its TTL is
+// left. SIGKILL follows SIGTERM after half of that time, so the command is dead before another
+// client can acquire the lock.
 SupervisedCommand LockedCommand(const Session& session, const CommandLine& line, Version token,
                                 Duration ttl) {
   return {.words = {line.arguments.begin() + 1, line.arguments.end()},
@@ -154,7 +155,8 @@ Failure NotAcquired(const client::Error& error) {
   return failure;
 }
 
-// `lost` is the message for a lost lock. The renewal thread writes it; it is read once that ends.
+// Runs the user's command, then releases the lock. `lost` is the message to show if the lock was
+// lost. The lock's renewal thread writes it, so it is read only after that thread has ended.
 Result<> RunAndRelease(Session& session, const CommandLine& line, std::optional<client::Lock>& lock,
                        Duration ttl, const std::string& lost) {
   const auto time_to_run = [&] {
@@ -185,7 +187,8 @@ Result<> AcquireAndRun(Session& session, const CommandLine& line, const LockRequ
   const Stopwatch discovery;
   DiscoverNodes(session);
   if (options.wait > Duration::zero()) {
-    // Do not cut the wait below one second: Acquire() would then give each RPC the default timeout.
+    // Subtract the time spent on discovery from the wait, but not below one second. With a shorter
+    // wait, Acquire() would give each RPC the default timeout.
     const Duration least = std::min<Duration>(options.wait, std::chrono::seconds(1));
     options.wait = std::min(std::max(options.wait - discovery.Elapsed(), least),
                             session.TimeLeft().value_or(Duration::max()));

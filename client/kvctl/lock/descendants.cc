@@ -19,7 +19,6 @@
 namespace kvd::kvctl {
 namespace {
 
-// Maps each process to its children.
 std::multimap<pid_t, pid_t> ProcessTree() {
   std::multimap<pid_t, pid_t> children;
   std::error_code error;
@@ -66,7 +65,8 @@ void Descendants::End(Duration grace) const {
   }
 }
 
-// Zombie children count until they are reaped here, so no descendant is missed: each is below one.
+// A child that has exited still counts as found until it is reaped here. Every descendant is below
+// some child, so this cannot return false while a descendant is alive.
 bool Descendants::Signal(int signal) const {
   auto children = ProcessTree();
   std::vector<pid_t> parents = {getpid()};

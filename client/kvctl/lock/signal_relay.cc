@@ -23,7 +23,8 @@ bool HasGotToo(int signal) {
 }
 
 [[noreturn]] void Relay(int orders, pid_t command) {
-  // timeout(1) signals kvctl and then its process group. Repeats within this time are dropped.
+  // timeout(1) signals kvctl and then the whole process group, so kvctl may report a signal twice.
+  // For this long after a signal to the group, the same signal to kvctl alone is dropped.
   constexpr Duration kEcho = std::chrono::milliseconds(250);
   std::map<int, Duration> echoes_until;
   for (unsigned char signal = 0; read(orders, &signal, 1) == 1;) {
@@ -54,7 +55,7 @@ SignalRelay::SignalRelay(pid_t command, int unwanted_fd) : command_(command) {
 SignalRelay::~SignalRelay() {
   close(orders_);
   if (process_ <= 0) return;
-  // The relay may have been killed, and reaped with the other children.
+  // Return if the relay process is already dead. If it was reaped, its pid may have been reused.
   if (waitpid(process_, nullptr, WNOHANG) != 0) return;
   kill(process_, SIGKILL);
   waitpid(process_, nullptr, 0);

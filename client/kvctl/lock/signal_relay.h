@@ -1,6 +1,7 @@
-// Delivers each signal that kvctl receives to the command exactly once. A signal to the process
-// group, as from Ctrl-C, reaches the command directly, and kvctl cannot distinguish it from a
-// signal to kvctl alone. A relay process in the same group can, because it receives the signal too.
+// Delivers each signal that kvctl receives to the command exactly once. A signal to the whole
+// process group, as from Ctrl-C, reaches the command directly and must not be forwarded. kvctl
+// cannot tell whether a signal went to the group or to kvctl alone. So a relay process runs in the
+// same group: if it receives the signal too, the signal went to the group.
 //
 // Threading: confined to the supervisor.
 #pragma once

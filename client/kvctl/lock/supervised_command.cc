@@ -71,7 +71,8 @@ class SignalForwarding {
   std::array<struct sigaction, kForwardedSignals.size()> before_{};
 };
 
-// kvctl's initial environment plus `variable`. Not from `environ`, which has kvctl's gRPC settings.
+// Returns the environment that kvctl was started with, plus `variable`. `environ` is not used,
+// because kvctl has added its own gRPC settings to it.
 std::vector<std::string> EnvironmentWith(const std::string& variable) {
   const std::string name = variable.substr(0, variable.find('=') + 1);
   std::vector<std::string> variables = {variable};
@@ -116,7 +117,8 @@ int SpawnSupervisor(const SupervisedCommand& command, int socket, pid_t& supervi
 
 // Extends the command's deadline at the supervisor. Returns false if no time is left.
 bool GrantTime(int socket, const TimeToRun& time_to_run) {
-  const Duration now = client::TimeSinceBoot();  // First, so a stall shortens the deadline.
+  // Read the clock first, so that a stall between these two lines cannot extend the deadline.
+  const Duration now = client::TimeSinceBoot();
   const Duration time = time_to_run();
   SendOrder(socket, {.run_until = now + time});
   return time > Duration::zero();
@@ -136,13 +138,15 @@ std::optional<CommandEnd> AwaitReport(int socket) {
     CommandEnd end;
     const ssize_t got = recv(socket, &end, sizeof(end), 0);
     if (got > 0) return end;
-    // ECONNRESET precedes the report if the supervisor exited with a SupervisorOrder unread.
+    // If the supervisor exited without reading all our messages, recv() first fails with
+    // ECONNRESET. The report can still be read after that.
     if (got < 0 && (errno == EINTR || errno == ECONNRESET)) continue;
     return std::nullopt;
   }
 }
 
-// Whether Ctrl-C ended the command. A program such as psql handles Ctrl-C and may still succeed.
+// Whether Ctrl-C ended the command. A program such as psql catches Ctrl-C and continues, so a
+// successful exit more than a second after Ctrl-C does not count.
 bool IsInterrupted(const CommandEnd& end) {
   if (end.kind == CommandEnd::Kind::kKilled && end.number == SIGINT) return has_got_sigint;
   if (ctrl_c_at == 0) return false;
@@ -150,7 +154,8 @@ bool IsInterrupted(const CommandEnd& end) {
   return end.kind != CommandEnd::Kind::kExited || end.number != 0 || !has_gone_on;
 }
 
-// Runs the command. `ours` and `theirs` (closed here) are kvctl's and the supervisor's socket ends.
+// Runs the command under a supervisor. `ours` is kvctl's end of the socket between them. `theirs`
+// is the supervisor's end, which this function closes.
 CommandEnd RunOverSockets(const SupervisedCommand& command, int ours, int theirs,
                           const TimeToRun& time_to_run) {
   const SignalForwarding forwarding(ours);
@@ -165,7 +170,7 @@ CommandEnd RunOverSockets(const SupervisedCommand& command, int ours, int theirs
   const std::optional<CommandEnd> end = AwaitReport(ours);
   waitpid(supervisor, nullptr, 0);
   if (end) return *end;
-  // The command dies with its supervisor, and kvctl has adopted its descendants.
+  // The supervisor was killed, which kills the command too. End the processes the command left.
   descendants.End(command.grace);
   return {CommandEnd::Kind::kKilled, SIGKILL};
 }

@@ -23,16 +23,17 @@ struct SupervisedCommand {
 struct SupervisedEnd {
   CommandEnd end;
 
-  // Ctrl-C or SIGINT has ended the command. A shell stops its script only if kvctl
-  // dies of that signal, too.
+  // Whether Ctrl-C or SIGINT ended the command. kvctl must then die of SIGINT too, or else a shell
+  // script that called kvctl would continue.
   bool is_interrupted = false;
 };
 
-// Returns how long the command may continue, even if kvctl is suspended meanwhile.
+// Returns how much longer the command may safely run, even if kvctl is suspended from now on.
 using TimeToRun = std::function<Duration()>;
 
-// Runs the command to its end. Calls `time_to_run` several times per `grace`; when the time that it
-// returned runs out, ends the command and its descendants. REQUIRES: this program is kvctl.
+// Runs the command and waits for its end. Calls `time_to_run` several times per `command.grace` to
+// renew the command's deadline. If the deadline passes, the command and its descendants are ended.
+// REQUIRES: this program is kvctl.
 [[nodiscard]] SupervisedEnd RunSupervised(const SupervisedCommand& command,
                                           const TimeToRun& time_to_run);
 

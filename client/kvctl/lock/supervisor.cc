@@ -37,7 +37,7 @@ class Supervisor {
     const auto is_broken_off = [&] { return interrupted_by_ != 0 || WIFSIGNALED(*status_); };
     const bool awaits_children = is_in_time && awaits_children_ && !is_broken_off();
     if (awaits_children) is_in_time = AwaitWhile([&] { return !is_broken_off() && Reap(); });
-    // A command that exits normally may leave a daemon running. Otherwise end its descendants.
+    // End the descendants, unless the command exited normally: it may have started a daemon.
     if (!is_in_time || is_broken_off()) descendants_.End(grace_);
     if (!is_in_time) return Report({CommandEnd::Kind::kEnded, 0});
     if (awaits_children && is_broken_off())
@@ -63,9 +63,10 @@ class Supervisor {
       std::signal(SIGCHLD, callers_handler);
       Execute(arguments, supervisor);
     }
-    // A new name and session let the supervisor survive when kvctl is killed by name or by process
-    // group. A mere new group in the same session would keep kvctl's group from being orphaned, and
-    // the kernel would send SIGHUP to that group when the command ends.
+    // With its own name and session, the supervisor survives when kvctl is killed by name or by
+    // process group. A new process group in the same session would not do. The command would then
+    // have a parent in another group of the session, so kvctl's group could become orphaned when
+    // the command ends, and the kernel would send SIGHUP to that group.
     prctl(PR_SET_NAME, "lock-supervisor");
     relay_.emplace(command_, socket_);
     setsid();
@@ -86,7 +87,7 @@ class Supervisor {
   // Waits while `goes_on()`. Returns false if run_until_ passes first, or if kvctl is gone.
   template <typename Predicate>
   bool AwaitWhile(const Predicate& goes_on) {
-    // poll() does not count the time for which the machine is suspended.
+    // Check the deadline often, because poll()'s timeout stops while the machine is suspended.
     constexpr Duration kLongestWait = std::chrono::milliseconds(100);
     while (goes_on()) {
       if (!TakeOrders() || Now() >= run_until_) return false;

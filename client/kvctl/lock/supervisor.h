@@ -1,6 +1,7 @@
-// The process between `kvctl lock` and its command. A killed or suspended kvctl cannot end the
-// command, so the supervisor does: when its socket to kvctl closes, or when the time that kvctl
-// has granted is over. kvctl extends that time, but never beyond the end of its lock.
+// The supervisor is a child of `kvctl lock` and the parent of the user's command. It exists because
+// a killed or suspended kvctl cannot end that command. The supervisor ends the command when its
+// socket to kvctl closes, or when a deadline passes. kvctl keeps extending the deadline, but never
+// beyond the expiry of its lock.
 //
 // The command stays in the process group of kvctl, so it can use the terminal. The supervisor has a
 // session of its own.
@@ -41,7 +42,7 @@ struct CommandEnd {
   int number = 0;
 };
 
-// The main function of the supervisor. `words` follow kSuperviseWord.
+// The main function of the supervisor. `words` are the arguments after kSuperviseWord.
 // REQUIRES: all signals are blocked; kvctl has sent the first SupervisorOrder.
 [[nodiscard]] int Supervise(std::span<const std::string> words);
 

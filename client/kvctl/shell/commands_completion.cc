@@ -58,8 +58,9 @@ std::vector<Candidate> SavedContexts(const Session& session) {
   return found;
 }
 
-// The first printable keys that begin with `prefix`. Shells insert the common prefix of all
-// candidates, so after a full page the scan looks for a key beyond that common prefix.
+// Returns the first printable keys that begin with `prefix`. A shell inserts the prefix that all
+// candidates share, which may be too long if only the first keys are listed. So after a full page,
+// the scan also looks for a key that does not have that shared prefix.
 std::vector<Candidate> KnownKeys(const client::Client& cluster, const std::string& prefix) {
   constexpr uint32_t kKeysShown = 50;
   const auto deadline = std::chrono::steady_clock::now() + kKeysTimeout;
@@ -87,7 +88,8 @@ std::vector<Candidate> KnownKeys(const client::Client& cluster, const std::strin
   }
 }
 
-// Whether `word` has shell syntax. Bash inserts completions as is, and would run a key $(reboot).
+// Whether `word` contains shell syntax. Bash inserts a completion unquoted, so a key such as
+// $(reboot) would be run as a command.
 bool NeedsQuotes(std::string_view word) {
   return word.find_first_of(" !\"#$&'()*,;<>?[\\]^`|~") != std::string_view::npos ||
          word.find("..") != std::string_view::npos;

@@ -80,14 +80,15 @@ class Interpreter {
   const std::vector<std::string> options_;
   const Launcher& launch_;
   ShellState& state_;
-  ExitCode code_ = ExitCode::kDone;  // The exit code of the last command.
+  ExitCode code_ = ExitCode::kDone;
 };
 
 // After this many consecutive puts without options, a script's further puts are sent in groups.
 constexpr size_t kOrderedPuts = 100;
 
-// Runs a script command by command, but long runs of puts in groups. A syntax error ends it, as the
-// next lines may belong to the faulty command. On an interrupt it prints the current line number.
+// Runs a script one command at a time, except that long runs of puts are sent in groups. A syntax
+// error ends the script, because the following lines may be part of the faulty command. If it is
+// interrupted, it prints the current line number.
 class ScriptRunner {
  public:
   ScriptRunner(Session& session, Interpreter& interpreter, ShellState& state,
@@ -136,7 +137,7 @@ class ScriptRunner {
     if (puts_in_a_row_ > (unordered_ ? 0 : kOrderedPuts)) {
       if (!group_.HasCapacityFor(command.words)) SendGroup();
       group_.Add(std::move(command));
-      // The program that writes the script may be waiting for the answer.
+      // Send now if no input is ready: the program that feeds us may be waiting for the answers.
       if (!session_.console().has_more_in()) SendGroup();
       return true;
     }
@@ -199,7 +200,7 @@ ExitCode RunTyped(Session& session, Interpreter& interpreter, bool resumes) {
 }
 
 Result<> Shell(Session& outer, const CommandLine& line) {
-  // Failures go through the inner session, which knows the line numbers of this script.
+  // A second session reports the failures, because it can read the script's line number in `state`.
   ShellState state;
   Session session(outer.settings(), outer.console(), &state);
   if (line.Has("unordered") && line.Has("stop-on-error")) {

@@ -75,7 +75,6 @@ class Completer {
     return nullptr;
   }
 
-  // The options of the command, then the global ones.
   [[nodiscard]] std::vector<std::span<const OptionSpec>> Options() const {
     if (command_ == nullptr) return {GlobalOptions()};
     return {command_->options, GlobalOptions()};

@@ -20,8 +20,9 @@ struct ShellCompletion {
   // The possible completions of the last word of the command line, in the order of the help.
   std::vector<Candidate> candidates;
 
-  // The kind of names the caller must add: "KEY", "NODE", "JOB", "CONTEXT", "FILE", or empty. The
-  // last word consists of `typed`, such as "--node=", and `begun`, the start of such a name.
+  // `wanted` is the kind of name that the caller must look up and add to the candidates: "KEY",
+  // "NODE", "JOB", "CONTEXT", "FILE", or empty for none. For the last word "--node=n1", `typed` is
+  // the part before the name ("--node="), and `begun` is the start of the name ("n1").
   std::string_view wanted{};
   std::string typed{};
   std::string begun{};

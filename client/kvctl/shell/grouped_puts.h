@@ -1,6 +1,7 @@
-// Puts of a script that are sent together, without waiting for each other's answers. They are
-// applied in any order, with two exceptions: a group has each key once, so that two puts of one key
-// keep their order, and its last put waits for the others, so that it can mark a load as complete.
+// A group of puts from a script that are sent without waiting for each other's answers, and so are
+// applied in any order. Two rules limit this. A key occurs only once in a group, so two puts of one
+// key keep their order. The last put is sent only after the others are answered, so a script can
+// use it to mark its data as complete.
 //
 // Threading: confined to the main thread.
 #pragma once

@@ -82,7 +82,8 @@ class LineReader::Editor {
 
   StatusOr<std::string> Read(std::string prompt) {
     prompt_ = std::move(prompt);
-    // Restores the terminal on a signal. libedit's own handlers would crash on gRPC's threads.
+    // `kept` restores the terminal's modes if a signal ends the process. libedit's own signal
+    // handlers are not used, because they would crash if they ran on one of gRPC's threads.
     const KeptTerminal kept;
     el_resize(editor_.get());
     int length = 0;

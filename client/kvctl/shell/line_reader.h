@@ -25,7 +25,6 @@ inline constexpr std::string_view kNextLinePrompt = "> ";
 
 class LineReader {
  public:
-  // Returns the candidates for the last of the words.
   using Completer = std::function<ShellCompletion(const std::vector<std::string>& words)>;
 
   struct Options {

@@ -24,7 +24,8 @@ formats::Operators OperatorsAfter(const formats::Words& words) {
 }
 
 formats::Hash ClassifyHashAfter(const formats::Words& words) {
-  constexpr size_t kMostParsed = 64;  // In words. Bounds the cost: each # reparses the line.
+  // A limit in words. It bounds the cost, because the line is parsed again for each #.
+  constexpr size_t kMostParsed = 64;
   if (words.size() > kMostParsed) return formats::Hash::kAmbiguous;
   const auto line = ParseCommandLine({AfterProgram(words), words.end()});
   if (!line.ok()) return formats::Hash::kWord;
@@ -39,9 +40,10 @@ formats::Hash ClassifyHashAfter(const formats::Words& words) {
   return lacks_key ? formats::Hash::kWord : formats::Hash::kAmbiguous;
 }
 
-// Why the shell refuses a command, if so. `hash_at`: index of the first unquoted #-word; 0: none.
+// Returns why the shell refuses the command, or nullopt if it does not. `hash_at` is the index of
+// the first word that begins with an unquoted #, or 0 if there is none.
 std::optional<std::string> WhyRefused(const formats::Words& words, size_t hash_at) {
-  // Compound commands of sh. Their bodies must not run as plain commands.
+  // These begin compound commands in sh. If they were not refused, their bodies would always run.
   constexpr auto kCompounds =
       std::to_array<std::string_view>({"if", "for", "while", "until", "case", "function", "{"});
   const std::string& name = words.front();

@@ -1,6 +1,6 @@
-// kvctl shell reads a command as a POSIX shell does (formats/words.h), with two unambiguous
-// exceptions. A word that begins with # is a key or a value where the command needs one, and the
-// words of a put may contain operators.
+// kvctl shell reads a command as a POSIX shell does (formats/words.h), with two exceptions. If the
+// command still needs a key or a value, a word that begins with # is taken as that, and not as a
+// comment. In a put, operators such as ; and | may occur inside a word.
 //
 // Pure. Threading: no shared state.
 #pragma once

@@ -103,7 +103,7 @@ Result<> WaitUntilReady(Session& session, uint64_t nodes) {
     const auto status = session.cluster().GetStatus({.timeout = PollTimeout(session)});
     if (!status.ok()) {
       if (!IsTransient(status.error())) return status.error();
-      // Keep the previous error if this poll hit the deadline.
+      // If the command's timeout cut this poll short, the previous error is the more useful one.
       if (!last || !session.IsOutOfTime()) last = FromError(status.error());
     } else if (auto not_ready = NotReady(*status, nodes)) {
       last = *std::move(not_ready);

@@ -47,7 +47,8 @@ class Sampler {
     if (sample.status.traffic) {
       sample.traffic[sample.status.answered_by] = {*sample.status.traffic, status_at};
     }
-    // The first call included connecting, so it estimates how long the other calls take.
+    // The GetStatus() call may have included connecting, so its duration shows how long it may
+    // take to connect to another node and ask it.
     AskOthers(sample, std::min(PollTimeout(session_), kAskLimit + 2 * (status_at - began)));
     sample.crowding = FindCrowding(sample.status);
     if (sample.crowding) sample.crowding->tag = TagOf(*sample.crowding);

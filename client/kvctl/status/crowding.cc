@@ -41,8 +41,8 @@ std::optional<std::string> DominantTag(const std::vector<std::string>& keys) {
   return std::nullopt;
 }
 
-// A scan returns keys in order, so untagged keys may come first. Sampling three times the mean
-// number of keys per partition lets the tagged keys outnumber them.
+// A scan returns keys in order, so the untagged keys may all come first. There are about as many of
+// those as in a mean partition, so the tagged keys dominate a sample of three times that size.
 std::optional<std::string> SampleTag(const client::Client& cluster, const Crowding& crowding,
                                      Duration timeout) {
   constexpr int kMostPages = 16;

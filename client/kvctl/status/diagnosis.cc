@@ -87,7 +87,6 @@ class Examiner {
     }
   }
 
-  // Reports the same problems as kvctl status.
   void ExamineHealth() {
     const Health health = CheckHealth(found_.status, found_.ring ? &*found_.ring : nullptr);
     if (health.state == Health::State::kHealthy) {
@@ -192,7 +191,8 @@ class Examiner {
          .next = "correct the clock of that machine (NTP), then restart its node"});
   }
 
-  // Compares each node's time with its machine's clock, as a suspend may shift all. True if off.
+  // Compares the clock that each node uses for expiry with its machine's wall clock. A suspend can
+  // shift all nodes alike, which comparing the nodes would miss. Returns true if any node is off.
   bool ExamineWallClocks() {
     std::vector<std::string> off;
     for (const auto& node : found_.status.nodes) {
@@ -220,7 +220,8 @@ class Examiner {
          .next = "share a tag only between keys that a batch writes together, such as one user's"});
   }
 
-  // Whether a partition may lack replicas although all nodes are up. The ring does not show that.
+  // Whether some replicas may be missing or unusable although all nodes are up. The ring shows only
+  // where replicas belong, so it cannot tell.
   [[nodiscard]] bool IsWeakened() const {
     const auto lacks_data = [](const client::NodeStatus& node) {
       return node.load && (node.load->awaited_snapshots > 0 || node.load->damaged);
@@ -277,7 +278,8 @@ class Examiner {
     if (zones == std::set<std::string>{""}) {
       return AddFine("zones", "none are named: each node counts as one of its own");
     }
-    std::map<std::string, uint32_t> stopped;  // By zone: partitions that lose quorum without it.
+    // For each zone, the number of partitions that would lose their majority if the zone failed.
+    std::map<std::string, uint32_t> stopped;
     for (const auto& partition : ring.partitions) {
       std::map<std::string, size_t> copies;
       for (const uint32_t node : partition.replicas) ++copies[ring.nodes[node].zone];

@@ -28,9 +28,10 @@ struct Examination {
   std::vector<Probe> endpoints;  // The endpoints that were given to kvctl.
   std::vector<Probe> nodes;      // The nodes that are up, at their listed addresses.
   client::ClusterStatus status;
-  std::optional<client::Ring> ring{};                  // nullopt if it could not be fetched.
-  std::optional<std::vector<client::Job>> jobs{};      // nullopt if they could not be fetched.
-  std::optional<std::vector<client::Group>> moving{};  // Raft groups not placed as in the ring.
+  std::optional<client::Ring> ring{};              // nullopt if it could not be fetched.
+  std::optional<std::vector<client::Job>> jobs{};  // nullopt if they could not be fetched.
+  // The Raft groups whose actual members differ from those that the ring assigns to them.
+  std::optional<std::vector<client::Group>> moving{};
   std::optional<Crowding> crowding{};
 };
 

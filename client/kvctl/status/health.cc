@@ -121,7 +121,6 @@ class HealthCheck {
     return text;
   }
 
-  // Describes what became of the partitions of a node that is down.
   [[nodiscard]] std::string WhatItOwned(const NodeStatus& node) const {
     if (status_.replication > 1) {
       if (status_.leaderless > 0) return "not all of its partitions have an owner";
@@ -136,8 +135,9 @@ class HealthCheck {
                        node.owned == 1 ? "is" : "are");
   }
 
-  // The answering node knows only of leaderless partitions of which it has a replica, so the ring
-  // is used too. Partitions with a single replica are counted in CheckNode().
+  // Reports partitions without a leader. The status covers only those that have a replica on the
+  // answering node, so the ring is checked too. CheckNode() counts partitions with a single
+  // replica.
   void CheckUnserved() {
     uint64_t unserved = status_.leaderless;
     if (ring_ != nullptr && status_.replication > 1) {
@@ -170,7 +170,7 @@ class HealthCheck {
     }
   }
 
-  // Reports nodes that await snapshots, which may be before the leaders know how far they lag.
+  // Reports nodes that wait for snapshots. The leaders may not yet know that these nodes lag.
   void CheckSnapshots() {
     for (const NodeStatus& node : status_.nodes) {
       if (!node.load || node.load->awaited_snapshots == 0) continue;
@@ -344,9 +344,9 @@ class HealthCheck {
   const ClusterStatus& status_;
   const Ring* const ring_;
   const std::span<const Job> jobs_;
-  std::vector<std::string> full_disks_;  // The names of the nodes whose disk is full.
-  uint64_t unwritable_ = 0;              // Partitions whose owner's disk is full.
-  bool makes_copies_ = false;            // All nodes are up, but replicas are missing.
+  std::vector<std::string> full_disks_;
+  uint64_t unwritable_ = 0;    // Partitions whose owner's disk is full.
+  bool makes_copies_ = false;  // All nodes are up, but replicas are missing.
   Health health_;
 };
 

@@ -38,10 +38,8 @@ struct Health {
                                  const client::Ring* ring = nullptr,
                                  std::span<const client::Job> jobs = {});
 
-// Whether free disk space is so low that an operator should act.
 [[nodiscard]] bool IsDiskLow(const client::NodeLoad& load);
 
-// "healthy", "founding", "degraded".
 [[nodiscard]] std::string_view HealthName(Health::State state);
 
 }  // namespace kvd::kvctl

@@ -27,7 +27,8 @@ int Spare(const Ring& ring, const RingPartition& partition) {
 
 Outlook LookAhead(const Ring& ring) {
   Outlook outlook{.partitions = static_cast<uint32_t>(ring.partitions.size())};
-  std::vector<uint32_t> stops(ring.nodes.size());  // By node: partitions that stop without it.
+  // For each node, the number of partitions that would lose their majority if the node failed.
+  std::vector<uint32_t> stops(ring.nodes.size());
   for (const RingPartition& partition : ring.partitions) {
     const int spare = Spare(ring, partition);
     if (spare >= 0) ++outlook.served;

@@ -20,7 +20,8 @@ struct Outlook {
   uint32_t partitions = 0;
   uint32_t served = 0;  // The number of partitions with a majority of their replicas up.
 
-  // The node whose failure would stop the most served partitions; empty: any one node may fail.
+  // The node whose failure would cost the most partitions their majority, and their number.
+  // `weakest` is empty if no single failure would cost any partition its majority.
   std::string weakest{};
   uint32_t stopped_with_it = 0;
   bool any_stops_as_much = false;  // Whether losing any other live node would stop as many.
@@ -28,7 +29,8 @@ struct Outlook {
 
 [[nodiscard]] Outlook LookAhead(const client::Ring& ring);
 
-// How many partitions have a given node as preferred owner, and which nodes own them instead.
+// The number of partitions that prefer a given node as their leader, and the other nodes that now
+// lead some of them.
 struct Takeover {
   uint32_t partitions = 0;
   std::vector<std::string> successors;
@@ -38,9 +40,9 @@ struct Takeover {
 // Whether the nodes that are not down can hold all replicas of each key.
 [[nodiscard]] bool CanDoWithoutTheDown(const client::Ring& ring);
 
-// Finds a running job that still creates replicas which the ring already counts; null if none does.
-// Until it is done, LookAhead() is too optimistic. A job that only moves replicas does not count,
-// because it keeps the old ones until the new ones exist.
+// Finds an unfinished job that creates missing replicas; null if there is none. The ring already
+// lists those replicas, so LookAhead() is too optimistic until the job is done. A job that only
+// moves replicas does not count, because it keeps the old ones until the new ones exist.
 [[nodiscard]] const client::Job* FindGrowth(std::span<const client::Job> jobs, uint64_t nodes,
                                             uint32_t replication);
 

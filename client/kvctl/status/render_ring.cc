@@ -26,7 +26,6 @@ using client::RingNode;
 using client::RingPartition;
 using nlohmann::ordered_json;
 
-// At most this many moving groups are listed below the picture.
 constexpr size_t kMovingShown = 8;
 
 struct Share {

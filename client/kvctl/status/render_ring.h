@@ -23,7 +23,6 @@ namespace kvd::kvctl {
                                       const std::vector<client::Group>& moving = {},
                                       size_t columns = kAnyWidth);
 
-// One line per partition.
 [[nodiscard]] std::string RingTable(const client::Ring& ring, bool colour);
 
 // A line per partition: {"partition":0,"owner":"n3","term":7,"replicas":["n3","n1"],"epoch":5}. A

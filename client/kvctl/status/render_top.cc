@@ -113,7 +113,6 @@ Durations Grown(const std::vector<uint64_t>& before, const std::vector<uint64_t>
   return grown;
 }
 
-// The requests that each node received between the samples, for the nodes that are in both.
 std::map<std::string, Asked> AskedSince(const Sample& before, const Sample& now) {
   std::map<std::string, Asked> asked;
   for (const auto& [node, reported] : now.traffic) {

@@ -22,7 +22,8 @@ struct Sample {
   };
 
   client::ClusterStatus status;
-  client::Ring ring;                           // A partition's base is its log index; 0: unknown.
+  // In `ring`, the field `base` of each partition is its Raft log index, or 0 if that is unknown.
+  client::Ring ring;
   Duration at{};                               // When status and ring were fetched.
   std::map<std::string, TrafficAt> traffic{};  // Request counters of each node that answered.
   std::optional<Crowding> crowding{};

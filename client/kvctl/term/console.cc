@@ -32,7 +32,6 @@ StatusOr<std::string> ReadAll(int fd, const std::string& name, size_t limit) {
   return bytes;
 }
 
-// The result of FileOfStandardInput(); empty before its first call.
 std::string file_of_standard_input;
 
 Status CheckInputIsLeft() {

@@ -50,7 +50,6 @@ class Console {
   [[nodiscard]] virtual size_t err_columns() const = 0;
 };
 
-// The Console on the process's file descriptors 0, 1 and 2.
 class StandardConsole final : public Console {
  public:
   [[nodiscard]] Status WriteOut(std::string_view bytes) override;

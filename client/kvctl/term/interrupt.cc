@@ -99,7 +99,7 @@ bool CallerIgnoresBrokenPipe() {
 void EndBySignal(int signal) {
   RestoreTerminal();
   if (char* const* arguments = restart_arguments.load(); arguments != nullptr && signal == SIGINT) {
-    std::signal(SIGINT, SIG_IGN);  // Until the new process handles it.
+    std::signal(SIGINT, SIG_IGN);  // Ignore Ctrl-C until the new process installs its handler.
     if (!ignores_broken_pipe) std::signal(SIGPIPE, SIG_DFL);
     execve("/proc/self/exe", arguments, environ);
   }

@@ -47,8 +47,9 @@ class LastWords {
   const std::string text_;
 };
 
-// As LastWords, but the line ends in a number that Set() changes cheaply. It must be above 0.
-// REQUIRES: `text` ends in a newline; no LastWords are made while this exists.
+// As LastWords, but appends a number to the message. Set() updates the number cheaply.
+// REQUIRES: the number is above 0; `text` ends in a newline; no LastWords object is created while
+// this one exists.
 class LastNumber {
  public:
   LastNumber(const std::string& text, uint64_t number);
@@ -62,8 +63,8 @@ class LastNumber {
   const LastWords words_;
 };
 
-// While this object exists, Ctrl-C abandons all work and executes kvctl anew with `words`. The
-// newest object counts. Objects must be destroyed in reverse order.
+// While this object exists, Ctrl-C replaces the process with a new kvctl whose arguments are
+// `words`. If several objects exist, the newest applies. They must be destroyed in reverse order.
 class RestartOnInterrupt {
  public:
   // `is_restarted`: whether this process was itself started by such a restart.
@@ -78,8 +79,9 @@ class RestartOnInterrupt {
   char* const* before_ = nullptr;
 };
 
-// While this object exists, the first signal is only recorded. A second one ends the process,
-// unless it follows within 100 ms. REQUIRES: only one exists at a time.
+// While this object exists, the first SIGINT or SIGTERM is only recorded, so that work can finish.
+// A second signal ends the process, unless it follows within 100 ms. REQUIRES: only one object
+// exists at a time.
 class Interruption {
  public:
   Interruption();

@@ -77,7 +77,7 @@ std::string FormatLatency(Duration took) {
 
 std::string BarLine(const std::string& title, uint64_t percent, const std::string& figures,
                     size_t columns) {
-  // The last column stays empty: some terminals begin a new line in it.
+  // Leave the last column empty, because some terminals wrap as soon as it is written.
   const size_t usable = std::max<size_t>(columns, 1) - 1;
   const size_t taken = DisplayWidth(title) + DisplayWidth(figures) + 1;
   const size_t cells = usable > taken ? std::min(usable - taken, kWidestBar) : 0;

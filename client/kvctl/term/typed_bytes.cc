@@ -15,7 +15,8 @@
 namespace kvd::kvctl {
 namespace {
 
-// An invalid byte B (0x80 or more) becomes character kStandIn + B, in UTF-8 F4 8F BE|BF xx.
+// A byte B (0x80 or more) that is not valid UTF-8 is represented by the character kStandIn + B. In
+// UTF-8, these characters begin with the bytes F4 8F BE or F4 8F BF.
 constexpr wchar_t kStandIn = 0x10FF00;
 
 bool StartsWithStandIn(std::string_view text) {

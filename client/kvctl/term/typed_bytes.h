@@ -12,7 +12,8 @@
 
 namespace kvd::kvctl {
 
-// Sets LC_CTYPE from the environment, or to UTF-8 if that has only ASCII. True if it is UTF-8 then.
+// Sets LC_CTYPE from the environment, or to UTF-8 if the environment's locale has only ASCII.
+// Returns whether the resulting character set is UTF-8.
 bool ChooseCharacterSet();
 
 // The characters of standard input. REQUIRES: LC_CTYPE is UTF-8.

@@ -19,15 +19,18 @@ constexpr uint64_t kBackupPagesPerSecond = 256;
 constexpr uint64_t kMinBackupPage = 16 * config::kKiB;
 constexpr uint64_t kMaxBackupPage = config::kMiB;
 
-// What keys and unsent values count towards --rate, in bytes: the nodes must read those values too.
+// For --rate, each key counts as this many extra bytes. A value that is not sent counts as its size
+// divided by kUnsentValueDivisor, because the node must still read it.
 constexpr uint64_t kCostOfKey = 64;
 constexpr uint64_t kUnsentValueDivisor = 16;
 
 constexpr Duration kBackupPageTimeout = std::chrono::seconds(10);
 constexpr Duration kBackupTick = std::chrono::milliseconds(100);
-constexpr Duration kMaxSnapshotIdle = std::chrono::seconds(20);  // Nodes drop one after a minute.
+// The longest pause between two pages. A node drops a snapshot that is unused for a minute.
+constexpr Duration kMaxSnapshotIdle = std::chrono::seconds(20);
 
-// Without --timeout, a backup gives up on a partition after so long an outage or so many restarts.
+// Without --timeout, a backup gives up if a partition is unavailable for this long, or if the
+// snapshot from which the partition is read was lost more than this many times.
 constexpr Duration kMaxOutage = std::chrono::minutes(5);
 constexpr uint32_t kMaxLostSnapshots = 50;
 

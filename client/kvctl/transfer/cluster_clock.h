@@ -12,7 +12,8 @@
 
 namespace kvd::kvctl {
 
-// The cluster's time, or the slowest known clock if too few are known. nullopt: `status` has none.
+// Returns the latest time that a majority of the nodes' clocks has reached. If `status` lacks a
+// majority of the clocks, returns the time of the slowest one; nullopt if it has no clock at all.
 [[nodiscard]] std::optional<UnixMillis> TimeOfCluster(const client::ClusterStatus& status);
 
 class ClusterClock {

@@ -96,7 +96,7 @@ Result<backup::Created> BackUpCluster(Session& session, const std::string& place
   const LastWords words(InterruptedText(session, advice));
   KVD_ASSIGN_OR_RETURN(const ReachedCluster reached, ReachAllNodes(session));
   const auto& [cluster, feature_level] = reached;
-  // Check here, because the nodes would refuse only after the backup folder has been created.
+  // Old nodes would refuse the reads too, but by then the backup folder would have been created.
   if (!Includes(feature_level, Feature::kReadPartition)) {
     return Failure{
         ExitCode::kRefused, "NODE_TOO_OLD",

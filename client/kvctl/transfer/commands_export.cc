@@ -25,8 +25,9 @@
 namespace kvd::kvctl {
 namespace {
 
-// The regular file that an export to `name` creates or replaces, behind any symbolic links.
-// nullopt: a stream, such as a pipe, a device, or an open descriptor (/dev/stdout leads to /proc).
+// Returns the regular file that an export to `name` creates or replaces, following symbolic links.
+// Returns nullopt if `name` must be written as a stream: a pipe, a device, or an open descriptor
+// such as /dev/stdout, which is a link into /proc.
 std::optional<std::string> FileToReplace(const std::string& name) {
   namespace fs = std::filesystem;
   constexpr int kMaxLinks = 40;
@@ -40,7 +41,8 @@ std::optional<std::string> FileToReplace(const std::string& name) {
   }
   const auto status = fs::symlink_status(path, ignored);
   if (!fs::exists(status)) return path.string();
-  // In a container, a mounted file may be writable although its folder is not.
+  // Replacing a file needs a temporary file in its folder. In a container, a mounted file may be
+  // writable although its folder is not. Such a file is written as a stream.
   const bool can_create_beside =
       access(fs::absolute(path, ignored).parent_path().c_str(), W_OK) == 0;
   if (!fs::is_regular_file(status) || !can_create_beside) return std::nullopt;
@@ -77,7 +79,7 @@ Result<> ExportToStream(Session& session, const RangeQuery& query, const ExportF
   };
   const LastWords words(InterruptedText(session, kIncomplete));
   Result<> result = WalkRange(session, query, shows_lines ? "" : "exporting", write);
-  if (cannot_print) return result;  // Print() has added kIncomplete.
+  if (cannot_print) return result;  // The error from Print() already includes kIncomplete.
   if (result.ok())
     result = FromLocal(file.is_open() ? file.Finish() : session.console().FinishOut());
   if (!result.ok()) return WithSuffix(result.status(), fmt::format("; {}", kIncomplete));
@@ -97,7 +99,7 @@ Result<> ExportToFile(Session& session, RangeQuery query, const ExportFormat& fo
   if (result.ok()) result = FromLocal(file.Finish());
   if (!result.ok()) {
     if (!file.is_begun()) return result;
-    // After a fault of the disk, only the earlier checkpoint can be trusted.
+    // Save the progress, unless writing the file failed. Then only the last checkpoint is reliable.
     if (result.status().reason != "LOCAL_FILE") file.Checkpoint().IgnoreError();
     return WithSuffix(result.status(), ". To continue: --resume");
   }

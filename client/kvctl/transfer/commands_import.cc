@@ -74,7 +74,8 @@ class ImportClock {
   ImportClock(Session& session, bool needs_cluster)
       : session_(session), needs_cluster_(needs_cluster) {}
 
-  // Fetches the time now. A pipe may first need it during an outage, which only puts can wait out.
+  // Fetches the cluster's time in advance. With piped input, the first record that needs the time
+  // may arrive during an outage. Puts can wait for an outage to end, but this request cannot.
   void AskEarly() {
     if (clock_) return;
     const auto status = session_.cluster().GetStatus({.timeout = PollTimeout(session_)});
@@ -97,7 +98,6 @@ class ImportClock {
 // One pass over the records of the input that have not expired.
 class ImportPass {
  public:
-  // Gives up after `max_failures` bad lines.
   ImportPass(Session& session, ImportClock& clock, const InputOptions& options, size_t max_failures)
       : session_(session),
         clock_(clock),
@@ -121,7 +121,7 @@ class ImportPass {
     }
   }
 
-  // A suffix for a failure's message that names the format, unless that is JSON lines.
+  // Returns ". It was read as FORMAT" for an error message, or "" if the format is JSON lines.
   [[nodiscard]] std::string HowItWasRead() const {
     const std::string format = input_.description();
     return format.empty() || format == "JSON lines" ? "" : ". It was read as " + format;
@@ -230,7 +230,8 @@ Result<> CheckRecords(Session& session, ImportPass& reader) {
 }
 
 Result<> WriteRecords(Session& session, ImportPass& reader, ImportWriter& writer) {
-  // A signal may end the process while it waits for input, so keep the resume hint up to date.
+  // If a signal ends the process, it prints the line from which to continue. That can happen while
+  // waiting for input, so update the line number after each record.
   LastNumber advice(InterruptedText(session, "to continue: --from-line"), writer.next_line());
   reader.ReadAll("importing", [&](formats::Record record) {
     writer.Put(std::move(record));

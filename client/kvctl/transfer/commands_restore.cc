@@ -93,7 +93,8 @@ class Restoration {
                        ClusterName(target_.cluster, target_.cluster_id.value_or(Uuid{})));
   }
 
-  // Overwriting from another cluster's backup may be a mistake: the wrong folder or context.
+  // Asks for confirmation before --overwrite replaces keys with a backup of another cluster. The
+  // user may have chosen the wrong backup folder or the wrong target cluster.
   Result<> CheckOrigin(const backup::Series& series, std::string_view cluster) {
     if (!line_.Has("overwrite") || target_.cluster_id == series.cluster_id) return Ok();
     if (line_.Has("confirm") || session_.settings().yes) return Ok();
@@ -154,7 +155,8 @@ class Restoration {
 
   void WarnOf(const backup::RestorePlan& plan, const backup::Series& series, Index index) {
     if (plan.keys == 0) return;
-    // Restoring into the backup's own cluster is safe: new versions there are higher anyway.
+    // Warn if the target may assign version numbers that clients saw in the source cluster. That
+    // cannot happen if both are the same cluster, because its versions only increase.
     if (target_.first_index <= index && !std::exchange(versions_may_repeat_, true) &&
         target_.cluster_id != series.cluster_id) {
       session_.Warn("VERSIONS_MAY_REPEAT", kVersionWarning);
@@ -178,7 +180,7 @@ class Restoration {
     writer.AwaitAll();
     progress.Erase();
     if (writer.failure()) {
-      // Other puts may have an unknown outcome.
+      // Never claim that nothing was written, because other puts may have an unknown outcome.
       return WithSuffix(*writer.failure(), fmt::format(". Restored {}; run it again for the rest",
                                                        Plural(writer.written(), "key")));
     }

@@ -71,7 +71,7 @@ Status ExportFile::Finish() {
   unlink(checkpoint_name().c_str());
   const std::filesystem::path folder = std::filesystem::path(name_).parent_path();
   const std::string path = folder.empty() ? "." : folder.string();
-  // A folder that may only be written to cannot be synced.
+  // Syncing a folder requires read permission, so skip it if the folder is write-only.
   return access(path.c_str(), R_OK) == 0 ? files::SyncFolder(path) : OkStatus();
 }
 
@@ -79,7 +79,7 @@ Status ExportFile::OpenPartial() {
   if (partial_.is_open()) return OkStatus();
   KVD_RETURN_IF_ERROR(partial_.Open(partial_name(), O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW));
   KVD_RETURN_IF_ERROR(partial_.Lock());
-  // The checkpoint of an abandoned export does not describe the new file.
+  // When starting from the beginning, remove any checkpoint that an earlier export left behind.
   if (position_.empty()) unlink(checkpoint_name().c_str());
   return partial_.Truncate(bytes_);
 }

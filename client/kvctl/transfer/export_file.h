@@ -1,9 +1,8 @@
 // The file of an export, which appears under its name only when it is complete.
 //
-// Lines go to NAME.partial. About once a second that file is synced, and NAME.resume gets a
-// Lines go to NAME.partial. About once a second that file is synced, and NAME.resume gets a
-// checkpoint: the cluster's id, the size of the file, the position of the scan and the format. A
-// ended.
+// Lines go to NAME.partial. About once a second that file is synced, and a checkpoint is saved in
+// NAME.resume: the cluster's id, the size of the file, the position of the scan and the format. A
+// resumed export truncates the file to that size, so no key appears twice.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -21,7 +20,7 @@ namespace kvd::kvctl {
 
 class ExportFile {
  public:
-  // `format` is the format's name for the checkpoint: one word such as "csv.gz", or empty.
+  // `format` is stored in NAME.resume, so that a resumed export keeps it: "csv.gz", or empty.
   ExportFile(std::string name, std::string cluster_id, std::string format = {})
       : name_(std::move(name)), cluster_id_(std::move(cluster_id)), format_(std::move(format)) {}
 
@@ -29,7 +28,8 @@ class ExportFile {
   // anew.
   [[nodiscard]] Status Resume();
 
-  // Appends `lines`; `position` is where the scan resumes after them. No file is touched earlier.
+  // Appends `lines`, which hold `keys` keys. `position` is where the scan resumes after them. No
+  // file is created or changed before the first call.
   [[nodiscard]] Status Append(std::string_view lines, uint64_t keys, std::string position);
 
   // Saves a checkpoint after the last successful Append(). REQUIRES: is_begun().

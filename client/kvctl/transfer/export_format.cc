@@ -22,7 +22,7 @@ constexpr auto kUnwrittenFormats = std::to_array<std::string_view>(
      "rdb",  "sql", "sqlite", "tab",  "tar",  "tgz", "toml", "xls",
      "xlsx", "xml", "xz",     "yaml", "yml",  "zip", "zst",  "zstd"});
 
-// A line has no version and no relative time, so that equal data gives equal lines.
+// Formats one JSON line. It omits the version and remaining TTL, so equal data gives equal lines.
 std::string ExportLine(const client::ScanEntry& entry) {
   nlohmann::ordered_json object = KeyObject(entry.key, entry.value);
   if (entry.expires) object["expires_at_ms"] = entry.expires->at;

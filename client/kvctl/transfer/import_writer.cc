@@ -10,12 +10,14 @@
 namespace kvd::kvctl {
 namespace {
 
-// Limits on unanswered puts. Above a pipeline's own, so one slow partition does not block the rest.
+// Limits on the puts whose results have not been collected yet. Results are collected in input
+// order, so the count exceeds the pipeline's limit. Otherwise one slow partition would stall all.
 constexpr size_t kMaxPendingPuts = 4000;
 constexpr size_t kMaxPendingBytes = size_t{16} << 20U;
 
-// Whether a retried put's outcome is unknown because the cluster has forgotten its request id, as
-// may happen to a pipeline's first puts. It can no longer be applied, so it is sent as a new put.
+// Whether a put's outcome is unknown because the cluster no longer remembered its request id when
+// it was retried. This can happen to the first puts of a pipeline. The original put can no longer
+// be applied, so the caller sends the record again as a new put.
 bool HasForgottenId(const client::Error& error) {
   return error.kind == client::ErrorKind::kOutcomeUnknown && error.metadata.contains("base");
 }
@@ -42,8 +44,9 @@ void ImportWriter::AwaitAll() {
   while (!pending_.empty()) AwaitOldest();
 }
 
-// The timeout of a put begins only when the pipeline accepts it. A command with a deadline
-// therefore waits here, and not in the pipeline.
+// Whether a put of `key` may be sent now. Time spent waiting to enter a full pipeline does not
+// count toward a put's timeout. So if the user gave a timeout, never send more than the pipeline
+// accepts.
 bool ImportWriter::HasCapacityFor(const std::string& key) const {
   const size_t max_puts =
       session_.settings().timeout_given ? client::PipelineOptions{}.max_underway : kMaxPendingPuts;

@@ -1,6 +1,6 @@
-// Sends the puts of an import or a restore, many at a time. A put waits for an earlier put of the
-// same key, so the last line wins. Answers are taken in the order of the lines, so one line number
-// says where to continue.
+// Sends the puts of an import or a restore, many at a time. A put waits for any earlier put of the
+// same key, so the last input line for a key wins. Results are processed in input order, so a
+// single line number tells where an interrupted import can resume.
 //
 // Threading: confined to the main thread.
 #pragma once

@@ -17,7 +17,7 @@
 
 namespace kvd::kvctl {
 
-// Converts a status with one of the codes that client/backup/folder.h lists.
+// Converts an error of the backup library to a kvctl failure. See client/backup/folder.h for codes.
 [[nodiscard]] Failure BackupFailure(const Status& status);
 [[nodiscard]] Failure FaultFailure(const backup::Fault& fault);
 [[nodiscard]] Failure MisfitFailure(const backup::Misfit& misfit);
@@ -33,7 +33,8 @@ namespace kvd::kvctl {
 [[nodiscard]] std::string RenderPruned(const backup::Pruned& pruned, bool json);
 [[nodiscard]] std::string RenderPin(const std::string& name, bool pinned, bool json);
 
-// The data of restore --plan. `target` says if the cluster can take the backup, or why not known.
+// What `restore --plan` prints. `target` is a sentence that says whether the backup fits into the
+// target cluster, or why that could not be checked.
 struct RestorePlanView {
   const backup::Backup& source;
   const backup::RestorePlan& plan;

@@ -28,8 +28,9 @@ Status CheckIsOurs(const storage::NodeIdentity& found, const Setup& setup) {
                   expected->ToString(), setup.node.name));
 }
 
-// Whether this node was removed from its cluster, which happens only once other nodes hold all its
-// data. False after `kvd recover`, which gives no such guarantee and changes the cluster id.
+// Whether this node was removed from its cluster. Its data is then safe to delete, because other
+// nodes hold all of it. `kvd recover` drops nodes without that guarantee, but it also changes the
+// cluster id, so the result is false for them.
 StatusOr<bool> WasRemoved(const storage::DataDir& dir, const Setup& setup) {
   KVD_ASSIGN_OR_RETURN(const auto kept, dir.Read(storage::KeptRecord::kTopology));
   if (!kept || !dir.identity()) return false;
@@ -39,7 +40,8 @@ StatusOr<bool> WasRemoved(const storage::DataDir& dir, const Setup& setup) {
   return self.cluster_id == topology.cluster_id && topology.FindRemoved(self.node_uuid) != nullptr;
 }
 
-// Deletes `folder`, the renamed `data_dir`. Entries that kvd ignores move back to `data_dir`.
+// Deletes `folder`, which is the former `data_dir` after a rename. Entries that are not kvd's, such
+// as lost+found, are first moved back to `data_dir`.
 void DeleteData(const std::filesystem::path& folder, const std::filesystem::path& data_dir) {
   std::error_code error;
   for (std::filesystem::directory_iterator at(folder, error), end; !error && at != end;
@@ -63,7 +65,8 @@ Status Empty(const std::filesystem::path& path, const std::filesystem::path& doo
                       fmt::format("cannot rename {}, which is of a removed node: {}; empty it",
                                   path.string(), error.message()));
   }
-  std::filesystem::create_directory(path, error);  // A symbolic link may point to the path.
+  // Recreate it, as a symbolic link may point here.
+  std::filesystem::create_directory(path, error);
   DeleteData(doomed, path);
   return OkStatus();
 }

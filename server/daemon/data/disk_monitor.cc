@@ -10,7 +10,8 @@
 namespace kvd::daemon {
 namespace {
 
-// The free space to keep: at least `needed` plus 25%, as replicated and in-flight puts still come.
+// Returns the free space below which the node refuses puts. It is at least 25% above `needed`,
+// because puts that are in flight, or replicated from other nodes, still arrive after that.
 uint64_t KeptBytes(uint64_t needed, uint64_t min_free) {
   return std::max(needed + needed / 4, min_free);
 }
@@ -66,7 +67,8 @@ node::Headroom DiskMonitor::HeadroomFor(uint64_t partition_bytes) const {
   return headroom;
 }
 
-// Frees the reserved space if the disk is full, so votes and deletions fit, and retakes it later.
+// Releases the reserved disk space if the disk is full, so that Raft votes and deletions can still
+// be written. Reserves it again once there is room.
 void DiskMonitor::KeepReserve() {
   if (reserve_.held_bytes() > 0 && volume_.free_bytes < reserve_.bytes() / 2) {
     const Status released = reserve_.Release();

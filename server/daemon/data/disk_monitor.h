@@ -1,6 +1,6 @@
-// Keeps enough disk space free for the node to keep running, to restart, and to be emptied. Decides
-// when this node must refuse puts, and when other nodes must send it less. Also holds a reserve of
-// disk space, which it releases if another program fills the disk.
+// Keeps enough disk space free for the node to run, to restart, and to have its data removed.
+// Decides when this node must refuse puts, and when other nodes must send it less. Also holds a
+// reserve of disk space, which it releases if another program fills the disk.
 //
 // Threading: confined to one thread at a time.
 #pragma once
@@ -29,7 +29,6 @@ class DiskMonitor {
   // The sizes of the store's files, chosen for this disk.
   [[nodiscard]] const storage::Sizing& sizing() const { return sizing_; }
 
-  // The latest measurement.
   [[nodiscard]] const storage::Volume& volume() const { return volume_; }
 
   // Whether `bytes` more can be written before the disk counts as full.
@@ -56,7 +55,7 @@ class DiskMonitor {
   storage::Sizing sizing_;
   uint64_t kept_bytes_;      // Space kept free: storage.min_free, or more if the node needs it.
   bool is_full_ = false;     // Less than `kept_bytes_` is free.
-  bool is_cramped_ = false;  // Less is free than a flush and the largest compaction need.
+  bool is_cramped_ = false;  // There is no room for a flush plus the largest compaction.
   uint64_t free_bytes_ = 0;  // Free disk space, including space that is about to be freed.
   storage::Reserve reserve_;
   Logger* logger_;

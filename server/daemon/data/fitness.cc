@@ -56,7 +56,7 @@ std::optional<LogLine> ExamineFolder(const std::string& folder) {
 }
 
 std::optional<LogLine> CheckDiskSpeed(const Durations& syncs) {
-  constexpr Duration kSlow = 25ms;  // A bound in Durations::kBounds. Hard disks take ~10 ms.
+  constexpr Duration kSlow = 25ms;  // Must be a bucket bound of Durations. Hard disks take ~10 ms.
   const uint64_t all = syncs.count();
   const auto first_slow = syncs.counts.begin() + Durations::BucketOf(kSlow) + 1;
   const uint64_t slow = std::accumulate(first_slow, syncs.counts.end(), uint64_t{0});

@@ -17,8 +17,9 @@ namespace kvd::daemon {
 // Measures the clock and calls CheckClock(). Takes about 10 microseconds with a fast clock.
 [[nodiscard]] std::optional<LogLine> ExamineClock(const Clock& clock);
 
-// Warns if reading the clock is slow or the date is in the past. `look` is the time of one reading,
-// which every event batch pays. `today` is the wall clock time, used by logs and certificates.
+// Warns if the clock, which is read for every batch of events, is slow to read: one reading takes
+// `look`. Also warns if the wall clock time `today` is before kvd's first release, because logs and
+// certificate checks rely on it.
 [[nodiscard]] std::optional<LogLine> CheckClock(Duration look,
                                                 std::chrono::system_clock::time_point today);
 

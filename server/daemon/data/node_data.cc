@@ -29,7 +29,7 @@ OrFailure<NodeData::Recovered> NodeData::Open() {
   return recovered;
 }
 
-// Converts `status` to an exit error. Points out files that a start as another user left behind.
+// Converts `status` to an exit error. If some files belong to another user, reports that instead.
 ExitError NodeData::FailureOf(const Status& status) const {
   if (auto why = WhatIsAnothers(setup_.node.data_dir)) return {kCannotCreate, *std::move(why)};
   ExitError failure = StorageFailure(status);
@@ -37,7 +37,8 @@ ExitError NodeData::FailureOf(const Status& status) const {
   return failure;
 }
 
-// Adds a remedy to the error. Never suggests a backup: peers that saw a later run would reject it.
+// Adds a remedy to the error. It never suggests restoring this node from a backup, because peers
+// that have seen the node run since the backup would reject it.
 Status NodeData::Explain(const Status& status) const {
   if (status.code() != StatusCode::kDataLoss) return disk_ ? disk_->Explain(status) : status;
   const std::string anew = fmt::format(
@@ -73,7 +74,7 @@ StatusOr<node::Recovery> NodeData::OpenAll() {
   const bool was_clean = dir_->was_clean();
   KVD_ASSIGN_OR_RETURN(auto disk, DiskMonitor::Begin(dir_->path(), setup_.file, logger_));
   disk_.emplace(std::move(disk));
-  // The order matters: a directory that one step refuses must not be modified by the next.
+  // Keep this order, so that a directory that Renewal or Claim() refuses is not modified later.
   KVD_ASSIGN_OR_RETURN(renewal_, Renewal::Open(*dir_, logger_));
   KVD_ASSIGN_OR_RETURN(identity_, Claim(*dir_, setup_));
   CloseToOthers(*dir_, logger_);
@@ -149,7 +150,8 @@ Status NodeData::CheckTopology(const topology::Topology& topology) const {
   return OkStatus();
 }
 
-// Reads BOOTS, the peers' last incarnations. Decoding errors already say that the file is optional.
+// Reads the file BOOTS, which records the latest start (incarnation) seen of each peer. No remedy
+// is added to a decoding error, because its message already says that the file is optional.
 StatusOr<std::optional<topology::IncarnationTable>> NodeData::ReadIncarnations(
     const topology::Topology& topology) const {
   KVD_ASSIGN_OR_RETURN(const auto incarnations, dir_->Read(storage::KeptRecord::kIncarnations));
@@ -200,8 +202,8 @@ void NodeData::Fail(const Status& status) const {
   _exit(StorageFailure(status).code);
 }
 
-// The mark is stored in the directory, because peers might not detect the problem again: the next
-// start would have a new incarnation, which they might take for an ordinary restart.
+// The mark is stored in the directory, because peers might not notice again that its data is out of
+// date. The next start raises the node's start counter, so it may look like an ordinary restart.
 void NodeData::Condemn(const std::string& why) const {
   if (const Status written = dir_->Condemn(why); !written.ok()) {
     logger_.Write({LogLevel::kError,

@@ -43,7 +43,8 @@ class NodeData {
 
   struct Recovered {
     node::Recovery node;
-    std::optional<topology::IncarnationTable> incarnations;  // Last seen of each other member.
+    // The latest start (incarnation) that this node has seen of each other member.
+    std::optional<topology::IncarnationTable> incarnations;
   };
 
   // Opens the directory, which must belong to this node, and recovers it. Call it once, and first.
@@ -67,7 +68,6 @@ class NodeData {
   [[nodiscard]] const Renewal& renewal() const { return *renewal_; }
   void TryRenewal() const { renewal_->Try(has_space_for_copy_); }
 
-  // Logs `status` and ends the process with the matching exit code.
   [[noreturn]] void Fail(const Status& status) const;
 
   // Like Fail(), but first marks the directory so that kvd refuses to start on it again.

@@ -102,7 +102,8 @@ Status Renewal::SetAsideAndRestart(bool has_space) const {
   _exit(kIoError);
 }
 
-// The topology has a job for this node until its former identity has left every Raft group.
+// The node has rejoined under a new identity. The topology keeps a job for it until the old
+// identity has left every Raft group, so the old data is kept until that job has ended.
 void Renewal::Tend(const topology::Topology& now, const Uuid& self) {
   if (now.cluster_id != before_->cluster_id) {
     is_in_progress_ = false;

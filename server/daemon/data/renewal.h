@@ -35,8 +35,8 @@ class Renewal {
   // once. `has_space`: the disk has space for a second copy of the data.
   void Try(bool has_space);
 
-  // Deletes the old data in the background if topology `now` has node `self` as an active member
-  // with no membership change in progress. REQUIRES: is_in_progress().
+  // Starts to delete the old data in the background once it is no longer needed: when topology
+  // `now` lists `self` as an active member that no job concerns. REQUIRES: is_in_progress().
   void Tend(const topology::Topology& now, const Uuid& self);
 
  private:

@@ -21,13 +21,14 @@ using node::Check;
 // `facts` is nullopt if the shards did not respond within `timeout`.
 [[nodiscard]] std::vector<Check> CheckLife(const std::optional<NodeFacts>& facts, Duration timeout);
 
-// Whether a rolling restart may stop the next node: CheckLife() and, if that passes,
-// node::CheckReadiness().
+// The checks that tell a rolling restart whether it may go on to the next node. They are those of
+// CheckLife() and, if that passes, of node::CheckReadiness().
 [[nodiscard]] std::vector<Check> CheckReadiness(const std::optional<NodeFacts>& facts,
                                                 Duration timeout);
 
-// Whether clients should be sent here: the checks "node", "member", "serving", "disk" and, if no
-// partition owner is reachable, "owners". A node that lags or lacks replicas passes: it forwards.
+// The checks that tell whether clients should be sent here: "node", "member", "serving" and "disk".
+// "owners" is added if no partition owner is reachable. A node that lags or lacks replicas passes,
+// because it can forward operations.
 [[nodiscard]] std::vector<Check> CheckService(const std::optional<NodeFacts>& facts,
                                               Duration timeout);
 

@@ -100,7 +100,7 @@ void AddCounts(MetricsPage& page, const node::Counts& counts) {
                 Seconds(counts.late));
 }
 
-// Exports only active jobs. The topology drops finished jobs, so a counter of them would decrease.
+// Finished jobs are not counted: the topology forgets them in time, so their count would decrease.
 void AddJobs(MetricsPage& page, const NodeFacts& facts) {
   using enum topology::JobKind;
   using enum topology::JobState;

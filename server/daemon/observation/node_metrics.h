@@ -21,7 +21,6 @@ class StorageMetrics {
  public:
   void NoteSynced(uint64_t bytes, Duration took);
 
-  // The histogram of log sync times.
   [[nodiscard]] Durations syncs() const { return fsync_.value(); }
 
   void NoteApplied(Duration took) { apply_.Observe(took); }
@@ -39,7 +38,7 @@ class StorageMetrics {
   };
   void NoteDisk(const Disk& disk);
 
-  // Exports the metrics (disk ones only after NoteDisk()). `put_bytes`: see WriteBackStore.
+  // Omits the disk metrics until NoteDisk() is called. `put_bytes` is WriteBackStore::put_bytes().
   void AddTo(observability::MetricsPage& page, const storage::RocksFigures& rocks,
              const storage::CacheFigures& cache, uint64_t put_bytes) const;
 
@@ -57,7 +56,7 @@ class StorageMetrics {
   std::atomic<bool> disk_known_ = false;
 };
 
-// Exports the node's metrics from each shard's facts, or only their liveness if any is nullopt.
+// Exports the node's metrics. If any shard did not respond (nullopt), exports only which ones did.
 void AddNodeMetrics(observability::MetricsPage& page,
                     const std::vector<std::optional<NodeFacts>>& shards);
 

@@ -37,7 +37,7 @@ NodeFacts FactsOf(const node::Node& shard, Instant now) {
   return facts;
 }
 
-// Jobs are not merged, because every shard has the same topology.
+// The job counts are taken from the first shard, because every shard has the same topology.
 std::optional<NodeFacts> Together(const std::vector<std::optional<NodeFacts>>& shards) {
   std::optional<NodeFacts> all = shards.front();
   for (size_t i = 1; all && i < shards.size(); ++i) {

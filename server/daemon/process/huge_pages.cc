@@ -17,7 +17,8 @@ class HugePageAllocator final : public SysAllocator {
  public:
   explicit HugePageAllocator(SysAllocator& system) : system_(system) {}
 
-  // Allocates huge pages only if `actual_size` is given, since their alignment rounds the size up.
+  // Aligning to huge pages rounds the size up, which can be reported only through `actual_size`.
+  // Without it, normal pages are used.
   void* Alloc(size_t size, size_t* actual_size, size_t alignment) override {
     if (actual_size == nullptr) return system_.Alloc(size, actual_size, alignment);
     void* memory = system_.Alloc(size, actual_size, std::max(alignment, kHugePageBytes));

@@ -216,7 +216,7 @@ std::optional<std::string> ReadJoin(const std::string& text, std::vector<config:
   return std::nullopt;
 }
 
-// Returns an error if a flag conflicts with --dev. Environment variables do not, because flags win.
+// Returns an error if a flag conflicts with --dev. Environment variables are simply overridden.
 std::optional<std::string> ContradictsDev(const Texts& texts, const NodeCommandLine& line) {
   for (const Typed* typed :
        {&texts.config, &texts.node, &texts.data_dir, &texts.peer_listen, &texts.http_listen}) {

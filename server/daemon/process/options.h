@@ -42,13 +42,12 @@ struct NodeCommandLine {
 // The output and exit code of a command that runs no node, such as --help or a usage error.
 struct Ended {
   int code = kOk;
-  std::string out;    // For stdout.
-  std::string error;  // For stderr.
+  std::string out;
+  std::string error;
 };
 [[nodiscard]] std::variant<NodeCommandLine, Ended> ParseCommandLine(int argc,
                                                                     const char* const* argv);
 
-// Returns the options with their descriptions, as --help lists them.
 [[nodiscard]] std::vector<OptionText> OptionHelp();
 
 }  // namespace kvd::daemon

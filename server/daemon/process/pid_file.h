@@ -16,7 +16,7 @@ namespace kvd::daemon {
 // Locks the file until this process exits. Fails if it is locked already, or is not a pid file.
 [[nodiscard]] std::optional<ExitError> ClaimPidFile(const std::string& path);
 
-// Removes the file, if this process has claimed one.
+// Does nothing unless this process has claimed a pid file.
 void RemovePidFile();
 
 // Returns the pid of the process that has locked the file, or nullopt if there is none.

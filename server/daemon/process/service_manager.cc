@@ -45,7 +45,7 @@ std::string TextOf(const ServiceManager::Message& message) {
 
 }  // namespace
 
-// Ignores WATCHDOG_USEC if WATCHDOG_PID names another process, from which it was then inherited.
+// If WATCHDOG_PID names another process, WATCHDOG_USEC was meant for that process and is ignored.
 ServiceManager ServiceManager::FromEnvironment() {
   std::string socket(Variable("NOTIFY_SOCKET"));
   const auto watchdog = NumberIn(Variable("WATCHDOG_USEC"));

@@ -24,8 +24,8 @@ class ServiceManager {
   // Reads NOTIFY_SOCKET, WATCHDOG_USEC and WATCHDOG_PID.
   [[nodiscard]] static ServiceManager FromEnvironment();
 
-  // `socket` is a path, or @ and an abstract name; empty: there is no manager. `watchdog` is how
-  // long the manager waits for a notification before it kills the process; nullopt: no limit.
+  // `socket` is a path, or "@name" for an abstract socket, or empty if there is no manager. The
+  // manager kills the process after `watchdog` without a notification; nullopt means never.
   explicit ServiceManager(std::string socket, std::optional<Duration> watchdog = std::nullopt)
       : socket_(std::move(socket)), watchdog_(watchdog) {}
 

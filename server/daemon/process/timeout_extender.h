@@ -21,8 +21,8 @@ class TimeoutExtender {
   // Returns a progress counter in any unit. The work counts as advancing while the counter grows.
   using Work = std::function<uint64_t()>;
 
-  // Reports `status`, such as "reading the log", and asks for more time, now and then periodically
-  // until destruction. `manager` must outlive this object. `work` is called on the object's thread.
+  // Reports `status`, such as "reading the log", and asks for more time at once. Then asks again
+  // periodically until destruction, calling `work` on its own thread. `manager` must outlive it.
   TimeoutExtender(const ServiceManager& manager, std::string status, Work work,
                   Duration every = std::chrono::seconds(15));
 

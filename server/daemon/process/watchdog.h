@@ -30,8 +30,9 @@ class Watchdog {
   // Sends each of `parts` its first liveness query.
   explicit Watchdog(std::vector<Part> parts);
 
-  // Returns the next message for the service manager: a keep-alive if all parts have responded
-  // (they are then queried again), and the status, naming unresponsive parts, if it has changed.
+  // Returns the next message for the service manager. If all parts have responded, it contains a
+  // keep-alive, and the parts are queried again. If the status text has changed, it contains that
+  // text, which names any parts that have not responded.
   [[nodiscard]] ServiceManager::Message Next();
 
   // Sends notifications from now on, three times as often as the manager requires, and every second

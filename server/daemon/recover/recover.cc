@@ -68,7 +68,6 @@ std::string ClusterOf(const Survivor& survivor) {
                      survivor.topology().cluster_id.ToString());
 }
 
-// The combined state of all given directories.
 struct Gathered {
   const topology::Topology* newest = nullptr;
   std::map<NodeId, Survivor*> nodes;
@@ -81,7 +80,8 @@ struct Gathered {
   bool is_decided = false;
 };
 
-// Whether `survivor` is in the cluster of `newest`, or an interrupted recovery bound it to that.
+// Whether `survivor` is in the same cluster as `newest`, or an interrupted recovery has already
+// assigned it to that cluster.
 bool BelongTogether(const Survivor& survivor, const topology::Topology& newest) {
   return survivor.topology().cluster_id == newest.cluster_id ||
          survivor.successor() == newest.cluster_id;

@@ -57,7 +57,8 @@ std::string Listed(const std::vector<GroupId>& groups) {
   return out;
 }
 
-// Lists the groups that may lose writes. Those with equal source node and voter counts share a row.
+// Returns a table of the groups that may lose writes. Groups share a row if their best copy is on
+// the same node, and they have the same numbers of surviving voters and of voters in all.
 std::string AtRisk(const topology::Salvage& salvage, const topology::Topology& newest) {
   std::map<std::tuple<NodeId, size_t, size_t>, std::vector<GroupId>> alike;
   for (const GroupSalvage& group : salvage.groups) {

@@ -12,7 +12,7 @@
 
 namespace kvd::daemon {
 
-// The data directories that the operator has given.
+// The data directories that the operator named on the command line.
 struct Given {
   std::map<NodeId, std::string> paths;
   std::set<NodeId> outdated = {};   // Nodes that have run again since their directory was copied.

@@ -29,7 +29,8 @@ std::optional<ExitError> WhatIsInTheWay(const std::string& path) {
   if (access(path.c_str(), F_OK) != 0 || stat(path.c_str(), &info) != 0) {
     return ExitError{kConfiguration, fmt::format("{}: there is no such directory", path)};
   }
-  // Only the owner or root (which chowns new files) may run this, or kvd could not open the files.
+  // kvd must be able to open the files written here. So only the directory's owner may run this, or
+  // root, whose new files are given to the owner.
   if (info.st_uid != geteuid() && geteuid() != 0) {
     return ExitError{
         kNoPermission,
@@ -56,7 +57,8 @@ Status NoMember(const std::string& why) {
   return MakeStatus(StatusCode::kFailedPrecondition, why);
 }
 
-// The initial configuration, for founding replicas that have not stored their id and members yet.
+// Returns the Raft configuration that `group` was founded with, for replicas that have not yet
+// stored their own id and configuration. It is empty if the topology has changed since then.
 raft::Configuration FoundingConfiguration(const topology::Topology& topology, GroupId group) {
   raft::Configuration founding;
   if (topology.epoch != topology::kFoundingEpoch) return founding;
@@ -74,7 +76,6 @@ ReplicaId IdOn(const raft::Configuration& configuration, NodeId node) {
   return own == configuration.voters.end() ? ReplicaId{} : own->id;
 }
 
-// Returns the last configuration in `entries`, or nullopt if they contain none.
 std::optional<raft::Configuration> LastIn(const std::vector<storage::LogEntry>& entries) {
   for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry) {
     if (entry->kind != storage::EntryKind::kConfiguration) continue;
@@ -219,7 +220,8 @@ const node::RecoveredReplica* Survivor::Find(GroupId group) const {
   return found == recovery_.replicas.end() ? nullptr : &*found;
 }
 
-// Applies the replica's whole log as if committed. The system group also stores topology `record`.
+// Applies the replica's whole log as if it were committed. For the system group, also applies a
+// write of `record`, which is the new topology in encoded form.
 Status Survivor::Apply(const GroupSalvage& group, const std::string& record) {
   const PartitionId partition = PartitionOf(group.group);
   partition::ApplyJob job{
@@ -244,9 +246,9 @@ Status Survivor::Apply(const GroupSalvage& group, const std::string& record) {
   return store_->Write(std::move(batch));
 }
 
-// New replicas are created in the log first, because data without a log is refused. Then the data
-// is flushed, and then the logs are reset. A crash in between leaves the data ahead of its log,
-// which recovery handles as after a snapshot.
+// New replicas are created in the log first, because kvd refuses data that has no log. Then the
+// data is flushed, and only then are the logs reset. A crash between these two steps leaves the
+// data ahead of its log, as after installing a snapshot, and the next start handles that.
 Status Survivor::Rewrite(const topology::Salvage& salvage, NodeId self) {
   const std::string record = topology::EncodeTopology(salvage.topology);
   std::vector<const GroupSalvage*> here;

@@ -39,8 +39,8 @@ class Survivor {
   [[nodiscard]] const storage::NodeIdentity& identity() const { return *dir_->identity(); }
   [[nodiscard]] const topology::Topology& topology() const { return *recovery_.topology; }
 
-  // Whether this node has seen a later start (incarnation) of the other node than the directory
-  // `other` records. `other` is then an old copy, which kvd would refuse.
+  // Whether this node saw the node of `other` start more recently than that directory records. If
+  // so, `other` is an old copy, which kvd would refuse.
   [[nodiscard]] bool HeardLater(const Survivor& other) const;
 
   // Whether the record of other nodes' incarnations is damaged. HeardLater() is then always false.
@@ -52,7 +52,7 @@ class Survivor {
   // The new cluster id that an interrupted recovery has bound this node to; nullopt if none.
   [[nodiscard]] std::optional<Uuid> successor() const;
 
-  // Returns the replicas in this directory. `self` is this node's id.
+  // `self` is this node's id.
   [[nodiscard]] std::vector<topology::FoundReplica> Replicas(NodeId self) const;
 
   // Binds the node to the new cluster. kvd then refuses to start on the directory until Finish().

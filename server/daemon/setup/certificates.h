@@ -50,7 +50,6 @@ class CertificateWatch {
 
   void Start();
 
-  // Watches these files from now on.
   void SetFiles(security::CertificateFiles files) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Polls once. Changed files are read only after they have stayed the same for one more poll,

@@ -10,7 +10,8 @@
 
 namespace kvd::daemon {
 
-// Called once a node's ports are bound. `awaited`: what it still waits for; empty if it serves.
+// Called once a node's ports are bound. `awaited` is what the node still waits for; it is empty if
+// the node serves.
 using OnStarted = std::function<void(const std::string& awaited)>;
 
 // Runs one node until it is stopped, and returns its exit code. `started` may be empty.

@@ -10,9 +10,9 @@
 
 namespace kvd::daemon {
 
-// Returns a warning with a remedy if the node listens only on loopback, although its peers are
-// remote or it uses this machine's host name. That can be intended behind a proxy. Resolves names,
-// which can take a few seconds.
+// Returns a warning with a remedy if the node listens only on loopback, although it has remote
+// peers or is configured with this machine's host name. That may be intended behind a proxy.
+// Resolves host names, which can take a few seconds.
 [[nodiscard]] std::optional<std::string> WhyNobodyGetsHere(const Setup& setup);
 
 }  // namespace kvd::daemon

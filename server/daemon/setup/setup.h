@@ -16,10 +16,10 @@ namespace kvd::daemon {
 struct Setup {
   config::ClusterFile file;
   config::NodeSettings node;
-  std::string path;                         // The path of the cluster file.
-  std::vector<config::HostPort> join = {};  // The addresses given with --join.
-  bool stays = false;                       // --stay: keep running after leaving the cluster.
-  std::string warnings;                     // Formatted cluster file warnings; may be empty.
+  std::string path;  // The path of the cluster file.
+  std::vector<config::HostPort> join = {};
+  bool stays = false;    // --stay: keep running after leaving the cluster.
+  std::string warnings;  // Formatted cluster file warnings; may be empty.
 };
 
 // Loads the cluster file and selects this node. Fails with kConfiguration, listing all its errors.
@@ -29,7 +29,6 @@ struct Setup {
 // node is named, also checks what that node needs. `code` is kOk or kConfiguration.
 [[nodiscard]] Ended CheckConfig(const NodeCommandLine& line);
 
-// Implements --check-access; see access.h.
 [[nodiscard]] Ended CheckAccess(const NodeCommandLine& line);
 
 // Implements --print-config. Prints only the cluster-wide settings if no node is named and none

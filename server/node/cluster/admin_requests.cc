@@ -68,7 +68,6 @@ const topology::Job* FindArrival(const Change& change, const Topology& topology)
 
 using Wanted = std::variant<topology::Command, Refusal>;
 
-// Converts a Change to a command on `topology`.
 struct ToCommand {
   const Topology& topology;
   const std::set<NodeId>& silent;
@@ -131,7 +130,8 @@ Result FindGroups(const ListGroups& list, const AdminRequests::Known& known) {
 
 }  // namespace
 
-// Plans need current sizes and group listings need current members, so both wait for reports.
+// A plan needs current partition sizes, and a listing of groups needs their current members. Both
+// kinds of request therefore wait for the groups' leaders to report.
 bool AdminRequests::Add(Ticket ticket, Administer asked, Instant now) {
   const bool needs_reports = std::holds_alternative<PlanChange>(asked.request) ||
                              std::holds_alternative<ListGroups>(asked.request);

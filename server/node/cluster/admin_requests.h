@@ -59,11 +59,10 @@ class AdminRequests {
   // Answers all pending requests with nullopt, so that they are retried at the next leader.
   void OnDeposed();
 
-  // Samples the progress of the jobs, to estimate their speed.
   void WatchJobs(const Known& known, Instant now);
 
-  // Returns the replacement that an operator requested with the new node `card`, which has just
-  // contacted the cluster; nullopt: the node simply joins.
+  // The new node `card` has just contacted the cluster. If an operator asked for it to replace a
+  // member, returns the command that starts the replacement. If nullopt, the node simply joins.
   [[nodiscard]] std::optional<topology::StartReplace> ReplacementBy(
       const topology::NodeCard& card, const topology::Topology& topology, Instant now);
 

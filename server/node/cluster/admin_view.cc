@@ -11,7 +11,7 @@ namespace {
 
 using topology::Topology;
 
-// Returns the name of `node`, which may be a current or a removed member.
+// `node` may be a current or a removed member.
 std::string NameIn(const Topology& topology, NodeId node) {
   if (const topology::Member* member = topology.Find(node)) return member->card.name;
   const auto removed = std::ranges::find(topology.removed, node, &topology::Removed::id);
@@ -66,7 +66,8 @@ Duration TimeFor(const topology::Plan& plan, uint64_t bytes_per_second) {
 
 using Copy = GroupView::Copy;
 
-// The replicas in `report`, by node id, because a wiped node and its replacement share a name.
+// Returns the replicas in `report` by node id. Names would be ambiguous: a node that returns with
+// an empty disk gets a new id, but keeps its name.
 std::map<NodeId, Copy> CopiesIn(const topology::GroupReport& report, const Topology& topology) {
   const auto& learners = report.configuration.learners;
   std::map<NodeId, Copy> copies;

@@ -20,7 +20,8 @@ namespace kvd::node {
                              const std::optional<topology::JobProgress>& progress,
                              const JobWatch::Pace& pace);
 
-// Describes a group. `report`: its leader's, or nullptr. `obstacle`: what blocks the reconciler.
+// Describes a group. `report` is the latest report of its leader, or nullptr. `obstacle` is what
+// keeps the group from reaching its desired placement, if anything does.
 [[nodiscard]] GroupView ViewOf(PartitionId partition, const topology::Topology& topology,
                                const topology::GroupReport* report,
                                const std::optional<topology::Obstacle>& obstacle);

@@ -36,7 +36,6 @@ class AwaitedChanges {
   [[nodiscard]] std::optional<topology::StartReplace> ReplacementBy(
       const topology::NodeCard& card, const topology::Topology& topology) const;
 
-  // Appends the waiting changes to `jobs`.
   void List(Jobs& jobs) const;
 
  private:

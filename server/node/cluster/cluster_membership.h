@@ -41,7 +41,7 @@ class ClusterMembership {
         system_(system),
         seek_at_(now) {}
 
-  // Moves the I/O that topology::Founding requests to Effects. Call after every event passed to it.
+  // Moves the I/O that `founding_` requests into the node's Effects. Call after each event for it.
   void TakeFoundingEffects();
 
   // Puts the first topology into effect by setting it in Context.

@@ -28,7 +28,7 @@ class JobWatch {
   // Returns the size, speed and remaining time of `job`; zeros if it has no samples.
   [[nodiscard]] Pace PaceOf(topology::JobId job, Instant now) const;
 
-  // Forgets jobs that are not running any more in `topology`.
+  // Forgets all jobs except those that are still running in `topology`.
   void Retain(const topology::Topology& topology);
 
  private:
@@ -38,7 +38,7 @@ class JobWatch {
   };
   struct Watched {
     Instant since;
-    uint64_t most_left = 0;  // The highest `bytes_left` seen.
+    uint64_t most_left = 0;
     std::deque<Sample> samples;
   };
 

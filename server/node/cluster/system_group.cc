@@ -55,8 +55,8 @@ void SystemGroup::OnRead(uint64_t number, const Result& result, const Topology& 
   pass_at_ = now;
 }
 
-// A request can outlive a leadership and complete under the next leader. That may be this node
-// again, even in the same term, so `number` is checked.
+// A write may complete after this node has lost leadership and regained it, even in the same term.
+// Checking `number` keeps that old result from being taken for the result of the current write.
 void SystemGroup::OnWritten(uint64_t number, const Result& result, Instant now) {
   if (number != number_ || !writing_) return;
   Topology next = *std::exchange(writing_, std::nullopt);
@@ -103,7 +103,7 @@ void SystemGroup::OnAnnounced(const topology::NodeCard& card, Instant now) {
   }
 }
 
-// Returns why a node's join or address change, which stays queued, must wait; else nullopt.
+// Returns why joins and address changes must wait, or nullopt. The waiting requests stay queued.
 std::optional<Refusal> SystemGroup::WhyNotYet() const {
   if (version_ != 0 || halted_.empty()) return std::nullopt;
   return Refusal{.reason = Reason::kUnsafeChange, .message = halted_};
@@ -178,7 +178,8 @@ Duration SystemGroup::LostAfter() const {
   return remove_after > Duration::zero() ? remove_after : topology::RemovalRules{}.remove_after;
 }
 
-// Explains which silent nodes may lack the first topology. Empty if none: reports will arrive soon.
+// Returns a message that names the unreachable nodes that may not have stored the first topology.
+// It is empty if there are none, because the missing liveness reports will then arrive soon.
 std::string SystemGroup::WhyNothingIsDecided(const std::set<NodeId>& silent) const {
   std::string names;
   for (const NodeId node : silent) {
@@ -206,8 +207,9 @@ void SystemGroup::Propose(Topology next) {
   writing_ = std::move(next);
 }
 
-// Proposes the topology that `command` produces; false if it changes nothing. The next epoch stands
-// in for the entry's log index, which is not known yet: it is equally unique if the write succeeds.
+// Proposes the topology that `command` produces. Returns false if it changes nothing. A new job
+// records the log index that created it, which is not known yet. The next epoch is passed instead,
+// because it is just as unique if the write succeeds.
 bool SystemGroup::Decide(const topology::Command& command) {
   auto decision = topology::Decide(*topology_, topology_->epoch.value + 1, command);
   auto* next = std::get_if<Topology>(&decision);
@@ -263,8 +265,9 @@ bool SystemGroup::DecideWhatIsDue(Instant now) {
   return remove != nullptr && Decide(*remove);
 }
 
-// How long each member has been silent to a majority of the system group's current voters. The
-// desired voters are not used: too many may have died before their promotion to form a majority.
+// Returns for how long a majority of the system group's voters has not heard each member. It counts
+// the current voters, not those that the topology wants. Too many of the wanted ones may have died
+// before they became voters, and the rest would then never be a majority.
 topology::Silences SystemGroup::AgreedSilences(Instant now) const {
   std::vector<NodeId> voters;
   if (const GroupReport* report = reports_->Of(topology::kSystemPartition)) {
@@ -304,7 +307,8 @@ void SystemGroup::Pass(const std::set<NodeId>& silent, Instant now) {
   if (pass_.IsDone() && !has_jobs) pass_at_ = now + options_.idle_every;
 }
 
-// Sends `step` to its group's leader. Reports lag, so repeats are sent only after `repeat_after`.
+// Asks a group's leader to make the membership change `step`. The group's reports show the change
+// only with a delay, so the same step is not sent again before `repeat_after` has passed.
 void SystemGroup::AskFor(const Step& step, Instant now) {
   Asked& asked = asked_[step.partition];
   const bool is_same = asked.term == step.term && asked.if_index == step.if_index;

@@ -2,12 +2,12 @@
 // time, and drives the cluster to the desired state (topology/reconciler.h).
 //
 // The group stores one value, the newest topology, and each write is conditional on the previous
-// version. So every change is decided once, by the leader that proposes it, and releases that would
-// decide differently can share a group. A new leader starts with a linearizable read. From then on,
-// only its own writes change the topology.
+// version. Only the leader computes a change; followers just store the result. Replicas therefore
+// agree even if they run different kvd releases. A new leader starts with a linearizable read. From
+// then on, only its own writes change the topology.
 //
-// All other state (reports, silences, joining nodes) is valid for one term. A new leader collects
-// it again.
+// All other state, such as the members' reports and the nodes waiting to join, is valid for one
+// term. A new leader collects it again.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -52,7 +52,7 @@ class SystemGroup {
     // Nodes that ask to join within this time of one another join in one step.
     Duration join_window = std::chrono::milliseconds(500);
 
-    // A membership change that no group report reflects after this long is requested again.
+    // A Raft membership change is requested again if its group has not reported it after this long.
     Duration repeat_after = std::chrono::milliseconds(500);
 
     // Limits per receiving node: the transfer rate, and the number of concurrent transfers.
@@ -61,7 +61,7 @@ class SystemGroup {
 
     topology::RemovalRules removal;
 
-    // False: changes are decided, but no replicas are moved.
+    // If false, the topology still changes, but no replicas are moved to match it.
     bool reconciles = true;
   };
 
@@ -72,7 +72,7 @@ class SystemGroup {
   };
 
   struct Effects {
-    std::optional<uint64_t> read;  // A request number: read kTopologyKey, then call OnRead().
+    std::optional<uint64_t> read;  // Read kTopologyKey, then call OnRead() with this request id.
     std::optional<Write> write;    // Write this topology record, then call OnWritten().
     std::optional<topology::Topology> decided;   // The topology that is in effect from now on.
     std::optional<Term> poll;                    // Ask every member for a liveness report.
@@ -89,11 +89,12 @@ class SystemGroup {
   void OnLeading(Term term);
   void OnDeposed();
 
-  // Completes the read `number`; results of older requests are ignored. `result` is Found, an
-  // error, or Absent, in which case the founding topology `own` is still current.
+  // Delivers the result of reading kTopologyKey; ignored unless `number` is the latest request id.
+  // `result` is Found, Absent or an error. If it is Absent, the cluster has not changed since it
+  // was founded, and this node's topology `own` is current.
   void OnRead(uint64_t number, const Result& result, const topology::Topology& own, Instant now);
 
-  // Completes the write `number`; results of older requests are ignored.
+  // Delivers the result of Effects::write; ignored unless `number` is the latest request id.
   void OnWritten(uint64_t number, const Result& result, Instant now);
 
   // Why a pending change is held back, for operators. Empty if none is, or this node does not lead.
@@ -106,7 +107,7 @@ class SystemGroup {
   // Handles a node that introduced itself to a member, to join or to announce a new address.
   void OnAnnounced(const topology::NodeCard& card, Instant now);
 
-  // Queues an operator's request, which is answered once in Effects::told. REQUIRES: term().
+  // Queues an operator's request. Effects::told will answer it once. REQUIRES: this node leads.
   void OnAsked(Ticket ticket, Administer asked, Instant now);
 
   // Decides pending changes and runs the reconciler. `silent`: the members this node cannot reach.
@@ -121,7 +122,6 @@ class SystemGroup {
   [[nodiscard]] std::optional<Term> term() const { return term_; }
 
  private:
-  // A node that asked to join. Joiners are queued in order of arrival.
   struct Joiner {
     topology::NodeCard card;
     Instant since;
@@ -149,8 +149,8 @@ class SystemGroup {
   const Options options_;
   std::optional<Term> term_;
   std::optional<topology::Topology> topology_;
-  Version version_ = 0;  // The version of kTopologyKey; 0: not written, founding is incomplete.
-  uint64_t number_ = 0;  // The number of the newest read or write.
+  Version version_ = 0;  // The version of kTopologyKey; 0 until founding is complete.
+  uint64_t number_ = 0;  // The request id of the latest read or write of kTopologyKey.
   std::optional<topology::Topology> writing_;  // The next topology, while it is being written.
 
   std::optional<topology::Reports> reports_;
@@ -163,7 +163,7 @@ class SystemGroup {
   };
   std::map<PartitionId, Asked> asked_;
   std::deque<Joiner> joiners_;
-  std::deque<topology::Command> commands_;  // Undecided commands from node announcements.
+  std::deque<topology::Command> commands_;  // Address changes and replacements, not yet proposed.
   AdminRequests admin_;
   std::string halted_;
   TransferBudget budget_;

@@ -1,6 +1,6 @@
-// A node's communication with the leader of the system group: joins and address changes, silent
-// members, group reports, and responses to joining nodes. If this node is the leader, the messages
-// go to its own SystemGroup.
+// Exchanges messages with the leader of the system group. A node passes on requests to join or to
+// change an address, and reports its silent peers and the state of its groups. The leader answers
+// the joining nodes. If this node is the leader, the messages go to its own SystemGroup.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -40,7 +40,7 @@ class SystemGroupClient {
   // Call when the local replica of the system group may have gained or lost leadership.
   void OnLeaderChanged();
 
-  // Handles system group messages from `peer`, which is the leader or takes this node to be it.
+  // Handles messages from the system group's leader, or from a peer that thinks this node leads it.
   void OnMembership(NodeId peer, const topology::Envelope& envelope, const Membership& membership);
 
   // Tells the leader about a node that asks to join or has a new address. Losing the message is
@@ -67,7 +67,8 @@ class SystemGroupClient {
   topology::Founding& founding_;
   SystemGroup& system_;
   std::string halted_;
-  OwnerHint leader_;  // The leader that last polled; used if no local replica is in touch.
+  // The last leader to ask for a report. Used if no local system group replica hears a leader.
+  OwnerHint leader_;
   std::map<Uuid, NodeId> announcers_;  // On the leader: the member that announced each node.
 };
 

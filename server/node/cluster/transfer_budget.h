@@ -1,5 +1,5 @@
-// A token bucket that limits the start of replica transfers to a byte rate per receiving node. It
-// saves up at most one second of budget, and overspending delays later transfers.
+// A token bucket for replica transfers, refilled at a fixed byte rate for each receiving node. It
+// saves up at most one second of budget. A transfer may overspend it, which delays later ones.
 //
 // Pure. Threading: confined to its owner.
 #pragma once

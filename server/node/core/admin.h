@@ -17,7 +17,7 @@
 
 namespace kvd::node {
 
-// Adds a node once it has contacted the cluster. `zone` is used only for planning.
+// Adds a node once it has contacted the cluster. `zone` is used only to preview the join in a plan.
 struct JoinNode {
   std::string node;
   std::string zone = {};
@@ -25,7 +25,8 @@ struct JoinNode {
   friend bool operator==(const JoinNode&, const JoinNode&) = default;
 };
 
-// Drains and removes a live member. `accept_fewer_copies`: even if too few nodes would remain.
+// Moves a live member's replicas away, then removes it. With `accept_fewer_copies`, it does so even
+// if fewer nodes remain than the replication factor.
 struct LeaveNode {
   std::string node;
   bool accept_fewer_copies = false;
@@ -72,7 +73,8 @@ struct StartChange {
 
 struct AbortJob {
   topology::JobId job;
-  std::string node = {};  // If `job` is 0: the new node whose pending change to withdraw.
+  // If `job` is 0, the change that waits for this new node to contact the cluster is withdrawn.
+  std::string node = {};
 
   friend bool operator==(const AbortJob&, const AbortJob&) = default;
 };
@@ -83,7 +85,7 @@ struct ListJobs {
   friend bool operator==(const ListJobs&, const ListJobs&) = default;
 };
 
-// Lists the members of one partition's group, or else of all groups not yet placed as desired.
+// Lists the replicas of `partition`, or, if nullopt, of each group that differs from the topology.
 struct ListGroups {
   std::optional<PartitionId> partition = {};
 
@@ -117,7 +119,7 @@ struct PlanView {
   };
   struct Failure {
     std::string name;
-    bool is_zone = false;  // Whether `name` is a zone rather than a node.
+    bool is_zone = false;
     uint32_t lost = 0;
     uint32_t stopped = 0;
 
@@ -125,7 +127,8 @@ struct PlanView {
   };
   struct Side {
     std::vector<Share> shares = {};  // One per member that accepts replicas.
-    uint32_t fullest = 0;  // Highest replica count over the mean, in thousandths, rounded up.
+    // The highest replica count of a node divided by the mean, in thousandths, rounded up.
+    uint32_t fullest = 0;
     std::vector<Failure> failures = {};
     uint32_t replication = 0;  // Replicas of each key.
 
@@ -183,8 +186,9 @@ struct GroupView {
   };
 
   PartitionId partition;
-  std::string owner = {};         // The name of the leader's node; empty if none has reported.
-  std::vector<Copy> copies = {};  // Desired replicas in ring order, then the others.
+  std::string owner = {};  // The name of the leader's node; empty if none has reported.
+  // First the replicas that the topology assigns, in its order, then any others in the group.
+  std::vector<Copy> copies = {};
   uint64_t bytes = 0;
   uint64_t keys = 0;
   std::string reason = {};  // What keeps the group from its desired placement; empty: nothing.

@@ -23,7 +23,7 @@ struct Context {
   };
 
   const Shard shard = {};
-  const topology::NodeCard card = {};  // Describes this node.
+  const topology::NodeCard card = {};
   const Incarnation incarnation = {};
   Instant now = {};                              // The time of the latest event.
   NodeId self = {};                              // This node's id; 0 while `topology` is null.
@@ -39,10 +39,9 @@ struct Context {
   // The partition that `operation` is routed to. REQUIRES: `topology` is set.
   [[nodiscard]] PartitionId PartitionFor(const Operation& operation) const;
 
-  // Whether `group` exists; peers may send any group id. REQUIRES: `topology` is set.
+  // Whether `group` exists. Use it to check group ids from peers. REQUIRES: `topology` is set.
   [[nodiscard]] bool HasGroup(GroupId group) const;
 
-  // A node's name, for messages.
   [[nodiscard]] std::string NameOf(NodeId node) const;
 };
 

@@ -25,22 +25,22 @@ struct GroupCounts {
   Durations commits;
 };
 
-// Counters since the node started, and gauges.
+// Totals since the node started, and some current values.
 struct Counts {
   uint64_t forwards = 0;    // Attempts to forward an operation to its owner.
-  uint64_t duplicates = 0;  // Applied entries that repeated an already decided request.
+  uint64_t duplicates = 0;  // Applied entries that were retries of an already applied request.
   GroupCounts groups;
   uint32_t led = 0;  // Groups that this node leads now, including the system group.
   Duration late{};   // The worst recent delay of this node's heartbeats; see Peers::Late().
 
-  uint64_t expired = 0;            // Expired keys that local replicas deleted.
-  uint64_t expiry_backlog_ms = 0;  // How long key deletion is overdue, at worst, in led partitions.
+  uint64_t expired = 0;  // Expired keys that local replicas deleted.
+  // How long ago the oldest undeleted key expired, over the partitions that this node leads.
+  uint64_t expiry_backlog_ms = 0;
 
   uint64_t scan_records = 0;   // Records that scans examined.
   uint64_t scans_waiting = 0;  // Scans that are queued now.
 };
 
-// Adds the counts of another shard of the same node to `first`.
 inline void Merge(Counts& first, const Counts& other) {
   first.forwards += other.forwards;
   first.duplicates += other.duplicates;
@@ -69,7 +69,6 @@ class Proposals {
   // Records that entry `index` was proposed at `at`. REQUIRES: indexes ascend until Forget().
   void Add(Index index, Instant at) { in_flight_.push_back({index, at}); }
 
-  // Marks the entries up to `through` as locally durable.
   void Sync(Index through, Instant now) {
     for (; durable_ < in_flight_.size() && in_flight_[durable_].index <= through; ++durable_) {
       in_flight_[durable_].durable = now;

@@ -76,7 +76,6 @@ struct LinkSet {
   std::vector<topology::Removed> removed = {};  // Former members; refused if they dial.
 };
 
-// A message from one shard of a node to another.
 struct ShardMessage {
   std::optional<topology::Topology> topology;              // A new, already durable topology.
   std::optional<topology::IncarnationTable> incarnations;  // The peers' stored incarnations.
@@ -97,7 +96,7 @@ struct DiskJobs {
   std::vector<ChunkRead> chunk_reads;
   std::vector<partition::StreamId> chunk_closes;
   std::vector<ChunkWrite> chunk_writes;
-  std::vector<PartitionId> drops;  // The data of removed replicas; reported with OnDropped().
+  std::vector<PartitionId> drops;  // Removed replicas whose data to delete; see OnDropped().
   std::vector<partition::SweepJob> sweeps;  // Searches for expired keys; see OnSwept().
 };
 
@@ -111,16 +110,17 @@ struct Effects : DiskJobs {
   // The group leaders' replies to the membership changes that this node requested.
   std::vector<StepAnswer> step_answers;
 
-  // Log prefixes to delete. The local replicas have already been updated.
+  // Log prefixes to delete from disk. The local replicas already treat these entries as gone.
   std::vector<storage::Log::Prefix> truncations;
 
   std::vector<CallAnswer> answers;
   std::vector<std::pair<NodeId, Frame>> frames;
 
-  // Hello requests and responses, and the records to store before OnBound() or OnTopologyStored().
+  // The I/O for founding or joining a cluster: Hello messages to send, and records to store. The
+  // driver reports a stored record with OnBound() or OnTopologyStored().
   topology::FoundingEffects founding;
 
-  // The encoded table of the peers' incarnations. Make it durable, then OnIncarnationsStored().
+  // The encoded table of each peer's latest run. Make it durable, then call OnIncarnationsStored().
   std::optional<std::string> incarnations;
 
   // Set, with the reason, if the disk has lost writes that the node acknowledged. The data must not

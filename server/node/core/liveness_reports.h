@@ -1,6 +1,6 @@
-// Members send a liveness report, with the reports of the groups they lead, when the leader of the
-// system group polls them. Together the reports show how long a node has been silent to a majority
-// of the system group's voters.
+// The system group's leader polls the members, and each replies with a liveness report: which nodes
+// it has not heard, and for how long. From these reports the leader learns how long a node has been
+// silent to a majority of the system group's voters.
 //
 // Pure. Threading: LivenessReports is confined to its owner.
 #pragma once
@@ -28,7 +28,6 @@ class LivenessReports {
  public:
   void Take(NodeId from, LivenessReport report, Instant now);
 
-  // Whether `node` has ever reported.
   [[nodiscard]] bool HasReported(NodeId node) const { return told_.contains(node); }
 
   // How long each member of `topology` has been silent to a majority of `voters`. A voter without a
@@ -36,7 +35,6 @@ class LivenessReports {
   [[nodiscard]] topology::Silences Agreed(const topology::Topology& topology,
                                           const std::vector<NodeId>& voters, Instant now) const;
 
-  // Each member's disk usage and feature level, from its latest report.
   [[nodiscard]] std::map<NodeId, topology::Disk> disks() const;
   [[nodiscard]] std::map<NodeId, uint32_t> feature_levels() const;
 

@@ -5,8 +5,8 @@
 // contact with its group, perhaps because it was removed while offline, sends an Inquiry to every
 // peer. Only a Removal from the group's leader removes a replica.
 //
-// Group leaders send reports to the reconciler, which sends steps back. Any of these may be lost:
-// reports are repeated, and a step that the next report does not show is requested again.
+// Group leaders report to the system group's leader, which requests membership changes (steps). Any
+// message may be lost: reports repeat, and a step missing from the next report is sent again.
 //
 // Pure values.
 #pragma once
@@ -52,9 +52,9 @@ struct Inquiry {
   friend bool operator==(const Inquiry&, const Inquiry&) = default;
 };
 
-// A leader's notice that `replica` is in no configuration since the committed entry (`term`,
-// `index`). It proves the removal only if the replica's log goes no further, because a stale leader
-// could be unaware of a later addition.
+// A leader's notice that `replica` is not a member as of the committed entry (`term`, `index`). A
+// replica whose log goes beyond that entry ignores the notice: the leader may be stale, and unaware
+// that the replica was added later.
 struct Removal {
   GroupId group;
   ReplicaId replica;
@@ -105,10 +105,11 @@ struct JoinAnswer {
   friend bool operator==(const JoinAnswer&, const JoinAnswer&) = default;
 };
 
-// Tells the receiver that its log under `incarnation` is shorter than it reported earlier.
+// Tells the receiver that its disk has lost writes: in the run `incarnation`, its log holds only
+// `held` write batches, although it had earlier reported `heard` batches as durable.
 struct ForgottenLog {
   Incarnation incarnation;
-  uint64_t held = 0;  // The log's length in batches; `heard` is the length reported earlier.
+  uint64_t held = 0;
   uint64_t heard = 0;
 
   friend bool operator==(const ForgottenLog&, const ForgottenLog&) = default;
@@ -127,18 +128,20 @@ struct Membership {
   // If set, the system group's leader requests a liveness report and the reports of the groups that
   // the receiver leads. The value is that leader's term.
   std::optional<Term> poll = {};
-  std::string halted = {};  // With `poll`: why the leader holds back a change, for operators.
+  std::string halted = {};  // Sent with `poll`: why the leader has halted a node's removal.
   std::optional<LivenessReport> liveness_report = {};
 
-  // A node that sees a newer epoch sets `topology_wanted`, and gets the encoded `topology`.
+  // A node whose topology is out of date sets `topology_wanted`. The reply carries `topology`.
   bool topology_wanted = false;
   std::string topology = {};
 
-  // Nodes that ask to join or have moved, relayed to the system group's leader, and its responses.
+  // `announced` relays to the system group's leader the nodes that ask to join or have moved.
+  // `join_answers` carries that leader's responses back.
   std::vector<topology::NodeCard> announced = {};
   std::vector<JoinAnswer> join_answers = {};
 
-  // An incarnation of the receiver that the sender has seen, and that supersedes its current one.
+  // Set if the sender has seen a run (incarnation) of the receiver that supersedes the current run.
+  // This means that the receiver's disk was rolled back or copied.
   std::optional<Incarnation> superseded_by = {};
   std::optional<ForgottenLog> forgotten = {};
 

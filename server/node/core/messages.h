@@ -33,7 +33,7 @@ struct Forward {
   // operation as if it came from a client.
   bool relay = false;
 
-  // Use the encoding of earlier releases, which some members need. See Feature::kForwardedRequests.
+  // Use the old wire format, because some members are too old for Feature::kForwardedRequests.
   bool as_released = false;
 };
 
@@ -57,12 +57,11 @@ struct ForwardReply {
 struct Headroom {
   bool full = false;  // Free space is below the reserved minimum, so the node refuses puts.
 
-  // Set if free space is below what the node needs to work. The node then accepts replicated puts
-  // only for partitions of at most this many bytes. nullopt: no limit.
+  // Set if the disk is so full that the node limits even the puts that other leaders replicate to
+  // it. It takes them only for partitions of at most this many bytes. nullopt: no limit.
   std::optional<uint64_t> takes_up_to = {};
 };
 
-// The key count of one partition. The partition with more keys compares greater.
 struct PartitionKeys {
   uint64_t keys = 0;
   PartitionId partition = {};
@@ -98,8 +97,8 @@ struct Shard {
   [[nodiscard]] bool is_first() const { return index == 0; }
   [[nodiscard]] bool Holds(PartitionId partition) const;
 
-  // The lowest id above `number` that ShardOfNumber() maps to this shard. Add `count` to get each
-  // further id.
+  // The lowest request or stream id above `number` that belongs to this shard (ShardOfNumber()).
+  // Every `count`-th id after that one belongs to it too.
   [[nodiscard]] uint64_t NumberAbove(uint64_t number) const;
 
   friend bool operator==(const Shard&, const Shard&) = default;
@@ -130,9 +129,10 @@ struct Heartbeat {
   // The receiver's lag in the groups that the sender leads.
   raft::Lag lag = {};
 
-  // Monotonic timestamps; 0: none. `sent`: the sender's time. `seen`: the newest `sent` from the
-  // receiver. `settled`: the newest such `sent` that arrived while the sender certainly led all
-  // groups it leads now, so the Raft heartbeats in this frame are at least that fresh.
+  // Readings of monotonic clocks; 0: none. `sent` is the sender's clock when it made this
+  // heartbeat. `seen` echoes the newest `sent` that it got from the receiver. `settled` echoes the
+  // newest one that arrived while the sender certainly led all the groups that it leads now. The
+  // Raft heartbeats in this frame are thus at least as fresh as `settled`, by the receiver's clock.
   uint64_t sent = 0;
   uint64_t seen = 0;
   uint64_t settled = 0;
@@ -152,11 +152,12 @@ struct Heartbeat {
   // The members that the sender can reach, and so can forward requests to.
   std::vector<NodeId> hears = {};
 
-  // The sender's clock (0: not reported) and its estimates for silent members. See Clocks.
+  // The sender's clock (0: not reported), and its estimates of the clocks of silent members.
   UnixMillis clock = 0;
   std::vector<std::pair<NodeId, UnixMillis>> silent_clocks = {};
 
-  // How long the receiver may pause heartbeats, and members silent for half their timeout (Pacer).
+  // `grant` is how long the receiver may pause its heartbeats to the sender. `missed` lists members
+  // that the sender has not heard for half their failure timeout. See heartbeat::Pacer.
   Duration grant{};
   std::vector<NodeId> missed = {};
 };
@@ -172,7 +173,8 @@ struct LogTime {
 struct GroupMessage {
   GroupId group;
   raft::Message message;
-  LogTime landmark = {};  // An older log point, to seed a new leader's Timeline; index 0: none.
+  // Sent with votes, to tell a new leader the time of an older entry (see Timeline); index 0: none.
+  LogTime landmark = {};
 
   friend bool operator==(const GroupMessage&, const GroupMessage&) = default;
 };
@@ -218,7 +220,6 @@ struct Frame {
 
   [[nodiscard]] bool empty() const { return raft.empty() && HasOnlyRaft(); }
 
-  // True if the frame is empty or holds only Raft messages.
   [[nodiscard]] bool HasOnlyRaft() const {
     return !heartbeat && forwards.empty() && replies.empty() && chunk_acks.empty() &&
            chunks.empty() && membership.empty();

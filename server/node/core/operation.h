@@ -29,7 +29,6 @@ using partition::Mismatch;
 using partition::RequestId;
 using partition::Written;
 
-// The value that a get found.
 struct Found {
   std::string value;
   Version version = 0;
@@ -72,24 +71,22 @@ inline constexpr std::array<std::string_view, 8> kKindNames = {
 using Result =
     std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView, Jobs, Groups, ScanPage>;
 
-// The bytes of stored data in a result, which queues and budgets count.
+// The bytes of stored data that a result carries. They count toward queue and memory limits.
 [[nodiscard]] inline uint64_t DataBytesOf(const Result& result) {
   if (const auto* found = std::get_if<Found>(&result)) return found->value.size();
   const auto* page = std::get_if<ScanPage>(&result);
   return page != nullptr ? page->bytes() : 0;
 }
 
-// Whether `operation` can have `result`. The replies of peers are checked with this.
+// Whether `result` is a possible outcome of `operation`. Used to validate replies from peers.
 [[nodiscard]] bool Fits(const Operation& operation, const Result& result);
 
-// Returns a BAD_REQUEST refusal that names the invalid `field` of a request.
 [[nodiscard]] inline Refusal BadRequest(std::string_view field, std::string message) {
   return {.reason = Reason::kBadRequest,
           .message = std::move(message),
           .metadata = {{"field", std::string(field)}}};
 }
 
-// A result, and the node that decided it.
 struct Answer {
   Result result;
   PartitionId partition;

@@ -28,7 +28,6 @@ using Ticket = Id<struct TicketTag, uint64_t>;
 // Identifies a client's call. The caller of Node::OnCall() chooses the value.
 using CallId = Id<struct CallIdTag, uint64_t>;
 
-// The request was forwarded by a peer.
 struct ForwardOrigin {
   NodeId peer;
   uint64_t id = 0;
@@ -45,7 +44,6 @@ struct ScanOrigin {
   Ticket scan;
 };
 
-// What a request is currently waiting for.
 enum class Stage : uint8_t {
   kWaiting,     // No node that can serve the request is known and reachable; retried soon.
   kForwarded,   // Sent to the presumed owner.
@@ -78,8 +76,9 @@ struct Request {
   bool answered = false;                     // Timed out and answered; disk work is still pending.
   std::optional<Duration> stale_by = {};
 
-  // For reads. `read_at` is the partition's time when the store was read. `awaited_expiry` is an
-  // expiry time that the read waited for the partition's time to reach; 0: none.
+  // For reads. `read_at` is the timestamp of the last applied entry when the store was read. If the
+  // read has waited for that timestamp to reach the key's expiry time, `awaited_expiry` is that
+  // expiry time; otherwise it is 0.
   UnixMillis read_at = 0;
   UnixMillis awaited_expiry = 0;
 
@@ -105,25 +104,23 @@ struct Request {
   }
   [[nodiscard]] bool is_system() const { return std::holds_alternative<SystemOrigin>(origin); }
 
-  // The total time that the request has spent in the stage `which`.
   [[nodiscard]] Duration TimeAt(Stage which, Instant now) const {
     const Duration before = stood.at(static_cast<size_t>(which));
     return which == stage ? before + (now - since) : before;
   }
 };
 
-// Whether `result` is final: the partition has recorded it, and gives it to every other attempt.
-// Any other result leaves the outcome unknown if an earlier attempt may have been applied.
+// Whether the partition has recorded `result`, so that every attempt of the request gets the same.
+// If not, and an earlier attempt may have been applied, the outcome is unknown.
 [[nodiscard]] bool IsDecision(const Request& request, const Result& result);
 
 class RequestTable {
  public:
-  // Tickets encode `shard` and start above `last_ticket`. They serve as ids of forwards, and must
-  // not repeat across restarts, or a late reply could be matched to the wrong request.
+  // Tickets encode `shard` and start above `last_ticket`. A forwarded request uses its ticket as
+  // its id, so a ticket reused after a restart could match a late reply to the wrong request.
   explicit RequestTable(Shard shard = {}, uint64_t last_ticket = 0)
       : shards_(shard.count), next_ticket_(shard.NumberAbove(last_ticket)) {}
 
-  // Adds a request in the stage kWaiting.
   Ticket Add(Request request);
 
   // Returns the request, which stays valid until it is removed; nullptr if it has been removed.
@@ -137,11 +134,11 @@ class RequestTable {
   // Exempts the request from Expire(). The caller must answer it in time.
   void ClearDeadline(Ticket ticket) { deadlines_.erase({requests_.at(ticket).deadline, ticket}); }
 
-  // Allocates a sequence number for a write whose request id this node chooses. Numbers count up
-  // from 1, and count as unfinished for DoneBelow() until the request is removed.
+  // Allocates the sequence number of a request id that this node makes up for a write. Numbers
+  // count up from 1. A number is in use until its request is removed from the table.
   [[nodiscard]] uint64_t UseOwnId(Ticket ticket);
 
-  // The lowest unfinished number from UseOwnId(). No write with a lower one will be sent again.
+  // The lowest number from UseOwnId() still in use. No write with a lower one will be sent again.
   [[nodiscard]] uint64_t DoneBelow() const;
 
   // Removes and returns a request; nullopt if it is not in the table. The caller must answer it
@@ -170,7 +167,7 @@ class RequestTable {
   absl::btree_set<std::pair<PartitionId, Ticket>> waiting_;
   absl::btree_set<std::pair<Instant, Ticket>> deadlines_;
   std::map<Ticket, uint64_t> own_ids_;
-  std::set<uint64_t> own_sequences_;  // The values of own_ids_, sorted.
+  std::set<uint64_t> own_sequences_;
   uint64_t next_sequence_ = 1;
   uint64_t bytes_ = 0;
   const uint32_t shards_;

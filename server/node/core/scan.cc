@@ -107,7 +107,7 @@ std::string ScanToken(const Scan& scan, std::string_view key) {
 }
 
 std::optional<Refusal> RefuseScan(const Scan& scan, const topology::Topology& cluster) {
-  // An owner without kReadPartition would ignore the snapshot and read each page at another time.
+  // A release older than kReadPartition ignores `snapshot`, so its pages would not be consistent.
   if (!cluster.Permits(scan.query.snapshot ? Feature::kReadPartition : Feature::kScan)) {
     return Refusal{
         .reason = Reason::kNodeTooOld,

@@ -27,7 +27,7 @@ using partition::ScanWant;
 inline constexpr uint32_t kMaxScanLimit = 10'000;
 inline constexpr uint32_t kMaxScanBytes = 3U << 20U;
 
-// Metadata key in an OVERLOADED refusal: how many scan snapshots the owner holds (its maximum).
+// Metadata key that marks a refusal for too many open scan snapshots. Its value is their number.
 inline constexpr const char* kHeldSnapshots = "snapshots";
 
 // The fields of kvd.v1.ScanRequest or ReadPartitionRequest, not validated yet.
@@ -41,7 +41,8 @@ struct ScanRequest {
   ScanWant want = ScanWant::kValues;
   bool stale = false;
   std::optional<PartitionId> partition = {};
-  std::optional<ScanSnapshot> snapshot = {};  // Needs `partition`; `after` has its log index.
+  // Requires `partition`. When the scan is resumed, the token `after` holds the snapshot's index.
+  std::optional<ScanSnapshot> snapshot = {};
 };
 
 // A client's request for one page. In the response, `next` is a token, see ScanToken().
@@ -54,8 +55,8 @@ struct Scan {
   friend bool operator==(const Scan&, const Scan&) = default;
 };
 
-// A node's request for one page from `partitions`, routed like a get for the first of them. The
-// serving node also reads those of the others that it can; the response lists the partitions read.
+// A node's request for one page from `partitions`. It goes to a node that can serve the first
+// partition. That node also reads any of the others that it can serve, and lists those it read.
 struct ScanPart {
   ScanQuery query;
   bool stale = false;
@@ -78,7 +79,6 @@ struct ScanPart {
 [[nodiscard]] std::optional<Refusal> RefuseScan(const ScanPart& part,
                                                 const topology::Topology& cluster);
 
-// Whether `page` is a valid response to `part`.
 [[nodiscard]] bool IsPageOf(const ScanPart& part, const ScanPage& page);
 
 }  // namespace kvd::node

@@ -36,7 +36,7 @@ struct ScanInbox {
   [[nodiscard]] bool empty() const { return scans.empty() && parts.empty() && results.empty(); }
 };
 
-// A disk job: call ScanSnapshots::Read(), then OnScanned(). Past `deadline` it may read nothing.
+// The driver runs ScanSnapshots::Read(), then calls OnScanned(). It may skip reads past `deadline`.
 struct ScanJob {
   Ticket ticket;
   ScanQuery query;

@@ -8,7 +8,6 @@ namespace {
 
 using Parts = std::map<uint32_t, Frame>;
 
-// Moves each message of `from` to `list` in the frame of the message's shard.
 template <typename T, typename ShardFor>
 void Deal(std::vector<T>& from, const ShardFor& shard_for, std::vector<T> Frame::*list,
           Parts& parts) {
@@ -22,12 +21,12 @@ void Deal(std::vector<T>& from, const ShardFor& shard_for, std::vector<T> Member
   from.clear();
 }
 
-// Copies `heartbeat` into the frames of the shards that need it, as described at Split().
 void SplitHeartbeat(const Heartbeat& heartbeat, uint32_t count, Parts& parts) {
   const bool is_divided_as_here = heartbeat.shard.count == count;
   Heartbeat unstamped = heartbeat;
   unstamped.settled = 0;
-  if (is_divided_as_here) unstamped.sent = unstamped.seen = 0;  // For the same-index shard only.
+  // With equal shard counts, only the shard with the sender's index gets the timestamps.
+  if (is_divided_as_here) unstamped.sent = unstamped.seen = 0;
   for (uint32_t shard = 0; shard < count; ++shard) {
     if (is_divided_as_here && shard == heartbeat.shard.index) {
       parts[shard].heartbeat = heartbeat;

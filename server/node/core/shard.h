@@ -31,9 +31,9 @@ inline constexpr uint32_t kMaxShards = 64;
   return static_cast<uint32_t>(number % count);
 }
 
-// Splits a received frame among this node's `count` shards. A heartbeat goes to shard 0, which
-// reports on peers, and to the shard with the sender's index. If the sender has another shard
-// count, the heartbeat goes to all shards, and its timestamps only measure the round trip.
+// Splits a received frame among this node's `count` shards. A heartbeat goes to the shard with the
+// same index as the sending shard, and to shard 0, which reports the state of peers. If the sender
+// has another shard count, all shards get it, and use its timestamps only to measure round trips.
 [[nodiscard]] std::map<uint32_t, Frame> Split(Frame frame, uint32_t count);
 
 }  // namespace kvd::node

@@ -53,7 +53,7 @@ struct ClusterView {
   std::vector<NodeView> nodes;  // Sorted by id, or by name before founding.
   uint32_t leaderless = 0;  // Partitions with a local replica and no owner, except in a handover.
   std::string waiting_for;  // What the node awaits to found or join a cluster; empty once it has.
-  std::string halted = {};  // Why the system group holds back a change; empty: it does not.
+  std::string halted = {};  // Why the removal of a node is halted; empty if none is.
   bool settling = false;    // Just founded: partitions still move to their preferred owners.
 
   bool joining = false;   // This node is a member, but not all of its replicas exist yet.
@@ -69,7 +69,8 @@ struct ClusterView {
   // The recent time that clients put in request ids, encoded as in request_base.h; 0: none yet.
   uint64_t base = 0;
 
-  // For restores: the index at which logs start, this node's clock, size limits. 0 until founded.
+  // The next four fields are reported for restoring backups, and are 0 until the cluster is
+  // founded. `first_index` is the index after which the logs start, and `clock` is this node's.
   Index first_index = 0;
   UnixMillis clock = 0;
   uint64_t max_key_bytes = 0;
@@ -78,8 +79,9 @@ struct ClusterView {
 
 struct PartitionView {
   std::vector<uint32_t> replicas;  // The replicas' nodes, as indexes into ClusterView::nodes.
-  uint32_t owner = 0;              // The node index of the known, or else the preferred, owner.
-  Term term = 0;                   // The owner's Raft term; 0: the owner is not known here.
+  // The owner, as an index into ClusterView::nodes. If it is not known, the preferred owner.
+  uint32_t owner = 0;
+  Term term = 0;  // The owner's Raft term; 0: the owner is not known here.
   Index base = 0;
   bool leaderless = false;  // The partition has a local replica and no owner.
 };
@@ -90,8 +92,8 @@ struct RingView {
   bool key_tags = false;
 };
 
-// Merges the view of another shard of the same node into the view of shard 0. The two may briefly
-// be at different epochs. Then only the counts of the other shard's own replicas are added.
+// Merges the view of another shard of this node into the view of shard 0. If the two briefly have
+// different topologies, only the totals over the other shard's replicas are added.
 void Merge(ClusterView& first, const ClusterView& other);
 void Merge(RingView& first, const RingView& other, const Shard& of);
 

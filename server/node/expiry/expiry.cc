@@ -30,7 +30,7 @@ constexpr uint64_t kFollowerLagMs = 2000;
 // Expired keys that wait longer than this for a sweep count as a backlog.
 constexpr uint64_t kBacklogMs = 1000;
 
-// The clock skew that is tolerated for a TTL. The lower bound allows for the delay of a heartbeat.
+// The clock skew in ms that a write with this TTL tolerates. The minimum covers heartbeat delays.
 uint64_t ToleranceFor(uint64_t ttl_ms) {
   return std::clamp<uint64_t>(ttl_ms / 20, 250, 1000);
 }
@@ -47,7 +47,8 @@ std::string FormatApart(uint64_t ms) {
   return ms < 10'000 ? fmt::format("{} ms", ms) : fmt::format("{} s", ms / 1000);
 }
 
-// The refusal when replicas cannot agree on the time. `apart`: skew in ms; nullopt: too few clocks.
+// The refusal of an expiry time when the replicas cannot agree on the current time. `apart` is how
+// far their clocks differ, in ms, or nullopt if too few of the clocks are known.
 Refusal TimeUnknown(PartitionId partition, std::optional<uint64_t> apart) {
   const std::string why =
       apart ? fmt::format(
@@ -94,8 +95,8 @@ UnixMillis Expiry::Now(PartitionId partition) const {
   const State& state = found->second;
   // A time in the log proves that expiry is enabled, even if this node's topology is stale.
   if (state.time == 0 && !context_.topology->Permits(Feature::kExpiry)) return 0;
-  // Extrapolate the log's time within one term only. The previous owner may have extrapolated less,
-  // and the TTLs that it set would expire early.
+  // Add elapsed time to the log's timestamp only if that is from the current term. The previous
+  // owner may have added less, so the time would jump, and the TTLs that it set would expire early.
   const bool runs_on = state.term == replicas_->Find(partition)->term();
   const UnixMillis by_log = runs_on ? ExtrapolatedTime(state) : state.time;
   return std::min(std::max(MajorityTime(partition, 0), by_log), kLatestTime);
@@ -107,8 +108,8 @@ UnixMillis Expiry::NowForReads(PartitionId partition) const {
   return std::max(now, MajorityTime(partition, clocks_.Of(context_.self).value_or(0)));
 }
 
-// A TTL counts from the partition's time. If a voter with an unknown clock could make that time
-// jump forward, the key would expire early.
+// A TTL counts from the timestamp of its log entry. It is refused if a voter whose clock is unknown
+// could later make the timestamps jump forward, because the key would then expire early.
 std::optional<Refusal> Expiry::Refuse(PartitionId partition,
                                       const partition::Mutation& mutation) const {
   for (const KeyWrite& write : mutation.writes) {
@@ -134,7 +135,7 @@ bool Expiry::IsInFlight(PartitionId partition, const Proposal& proposal) const {
   return proposal.term != 0 && proposal.term == replicas_->Find(partition)->term();
 }
 
-// Proposes an entry with Now() that deletes `expired`. Accepted on a full disk, like any deletion.
+// Proposes the deletion of `expired`, with the timestamp Now(). A full disk does not prevent this.
 Expiry::Proposal Expiry::Propose(PartitionId partition, std::vector<std::string> expired) {
   const UnixMillis now = Now(partition);
   if (now == 0) return {};
@@ -161,7 +162,9 @@ bool Expiry::OnApplied(const partition::Applied& applied) {
   if (found == partitions_.end() || applied.outcomes.empty()) return false;
   State& state = found->second;
   state.time = applied.time;
-  // Restart the extrapolation only if needed: each restart sets it back by one commit latency.
+  // ExtrapolatedTime() is the log timestamp `anchor` plus the time since it was applied. Take a new
+  // anchor only in a new term, or if the log is ahead of that sum. A timestamp is as old as its
+  // commit took when it is applied, so taking each one as the anchor would keep losing that time.
   if (state.time > ExtrapolatedTime(state) || state.term != applied.outcomes.back().term) {
     state.term = applied.outcomes.back().term;
     state.anchor = state.time;
@@ -234,8 +237,9 @@ Instant Expiry::NextWakeAt() const {
 }
 
 void Expiry::OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took) {
-  // A sweep that finds keys is charged once per replica: deleting costs about as much as finding,
-  // and a node applies the deletions of that many owners. All shards share one applier thread.
+  // A sweep that finds keys is charged once per replica. Deleting the keys costs about as much as
+  // finding them, and each node also applies the deletions of the partitions that it only follows.
+  // The pause is multiplied by the shard count, because all shards share one applier thread.
   const uint32_t sweeps =
       swept.ok() && !swept->expired.empty() ? context_.topology->replication : 1;
   const Duration period =

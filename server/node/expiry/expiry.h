@@ -26,7 +26,7 @@
 
 namespace kvd::node {
 
-// Metadata key of a refusal caused by clock skew, which waiting for an owner does not resolve.
+// Metadata key that marks a refusal as caused by clock skew. Nodes do not retry such a request.
 inline constexpr char kClocksApart[] = "clocks_apart_ms";
 
 class Expiry {
@@ -39,23 +39,25 @@ class Expiry {
   void AddPartition(PartitionId partition, UnixMillis time);
   void RemovePartition(PartitionId partition) { partitions_.erase(partition); }
 
-  // The time in the last applied entry. Like Now(), 0 if there is no such time or no local replica.
+  // The timestamp of the last applied entry. This and Now() return 0 without a time or a replica.
   [[nodiscard]] UnixMillis TimeOf(PartitionId partition) const;
 
-  // The time for the next entry: the latest that a majority of the voters' clocks has reached. If
-  // the log is ahead of that, its time advances at 99 % of real time, so that TTLs still expire.
+  // The timestamp for the partition's next log entry: the latest time that the clocks of a majority
+  // of the voters have reached. If the log's timestamps are already ahead of that, they keep
+  // advancing at 99 % of real time, so that keys still expire while the clocks catch up.
   [[nodiscard]] UnixMillis Now(PartitionId partition) const;
 
-  // The time against which a read checks whether a key may have expired. A follower substitutes its
-  // own clock for unknown ones, because other replicas may have seen the key expire.
+  // The time against which a read checks whether a key may have expired. It is Now(), except that a
+  // follower assumes that voters with unknown clocks have its own time. Otherwise it could return a
+  // key that other replicas have already seen expire.
   [[nodiscard]] UnixMillis NowForReads(PartitionId partition) const;
 
   // Returns why the owner cannot set the expiry times that `mutation` asks for, or nullopt.
   [[nodiscard]] std::optional<Refusal> Refuse(PartitionId partition,
                                               const partition::Mutation& mutation) const;
 
-  // Proposes an empty entry with Now(), unless the partition has reached `time`. Does nothing while
-  // such an entry is in flight, or if this node cannot propose, so callers retry while they wait.
+  // Advances the log's timestamp by proposing an empty entry, unless it has reached `time`. No-op
+  // while such an entry is in flight or this node cannot propose, so waiting callers must retry.
   void CatchUp(PartitionId partition, UnixMillis time);
 
   // Tracks newly applied entries. Returns true if reads that wait for CatchUp() should retry.
@@ -82,7 +84,7 @@ class Expiry {
   struct State {
     UnixMillis time = 0;
     Term term = 0;          // The term of the last entry applied since startup.
-    UnixMillis anchor = 0;  // The partition time from which ExtrapolatedTime() extrapolates.
+    UnixMillis anchor = 0;  // The log timestamp to which ExtrapolatedTime() adds elapsed time.
     Instant anchored = {};  // When `anchor` was applied.
     UnixMillis next_due = partition::kNothingDue;
     Instant sweep_from = Instant::min();

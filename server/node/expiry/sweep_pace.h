@@ -26,8 +26,8 @@ class SweepPace {
   void OnFiled(uint64_t entries) { owed_ += 2 * entries; }
   void OnNoBacklog() { owed_ = 0; }
 
-  // Returns the time from the start of this sweep to the start of the next. The sweep is charged
-  // `sweeps` times its duration.
+  // Records a sweep that read `entries` of the expiry index, and returns the time from its start to
+  // the start of the next sweep. Its cost is taken to be `sweeps` times `took`.
   [[nodiscard]] Duration OnSwept(Duration took, uint64_t entries, uint32_t sweeps, Instant now) {
     owed_ -= std::min(owed_, entries);
     return took * sweeps * (now < has_clients_until_ && owed_ == 0 ? kShareBesideClients : kShare);
@@ -35,7 +35,8 @@ class SweepPace {
 
  private:
   Instant has_clients_until_ = Instant::min();
-  uint64_t owed_ = 0;  // Expiry index reads still needed to keep up with writes during a backlog.
+  // How many expiry index entries sweeps must still read to keep up with writes during a backlog.
+  uint64_t owed_ = 0;
 };
 
 }  // namespace kvd::node

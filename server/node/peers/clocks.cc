@@ -8,7 +8,8 @@
 namespace kvd::node {
 namespace {
 
-// The minimum time between adjustments of this node's clock, so that a 1 % slew is not rounded off.
+// The minimum time between adjustments of this node's clock. An adjustment is at most 1 % of the
+// time since the previous one, so much more frequent ones would be rounded to zero.
 constexpr Duration kAdjustEvery = std::chrono::milliseconds(100);
 
 // Heartbeats carry the estimated clock of a member that has been silent this long.
@@ -48,14 +49,16 @@ void Clocks::OnHeartbeat(NodeId peer, const Incarnation& incarnation, const Hear
   reading.incarnation = incarnation;
   Reading& known = peers_[peer];
   if (known.incarnation == incarnation) {
-    // A peer's clock falls behind by at most 1 % plus drift. More means a delayed heartbeat.
+    // A running peer's clock loses at most 1 % plus drift. If it seems to have lost more than 2 %,
+    // the heartbeat was delayed, so the estimate is lowered by no more than that.
     const auto most = Micros(context_.now - known.taken) / 50;
     reading.offset = std::max(reading.offset, known.offset - most);
   }
   known = reading;
   for (const auto& [member, time] : heartbeat.silent_clocks) {
     if (member == context_.self || context_.topology->Find(member) == nullptr) continue;
-    // Use the peer's estimate if it is later: ours falls behind while this machine is suspended.
+    // For a silent member, adopt the peer's estimate of its clock if that is later than ours. Our
+    // estimate falls behind while this machine is suspended.
     const Reading passed = ReadingOf(time);
     Reading& remembered = peers_.try_emplace(member, passed).first->second;
     const bool is_silent = context_.now - remembered.taken >= kPassOnAfter;

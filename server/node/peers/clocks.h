@@ -2,9 +2,9 @@
 //
 // A node's clock starts at the wall clock and then follows the monotonic clock. It is slewed
 // towards the wall clock by at most 1 %, so it does not jump with the wall clock. Heartbeats carry
-// the clock to the peers. The clock of a silent member is extrapolated, and passed to nodes that
-// have started since. Otherwise one failure would leave two clocks, and no way to decide which of
-// them is wrong.
+// the clock to the peers. When a member falls silent, the others keep estimating its clock, and
+// pass the estimate to nodes that start later. Otherwise one failure among three replicas would
+// leave two clocks, and no way to decide which of them is wrong.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -27,7 +27,8 @@ class Clocks {
 
   void OnWallClock(UnixMillis wall);
 
-  // Read the clocks from a heartbeat, and add them to one. REQUIRES: the node has a topology.
+  // OnHeartbeat() records the clocks that a peer reports. AddTo() puts this node's clock, and its
+  // estimates for silent members, into an outgoing heartbeat. REQUIRES: the node has a topology.
   void OnHeartbeat(NodeId peer, const Incarnation& incarnation, const Heartbeat& heartbeat);
   void AddTo(Heartbeat& heartbeat) const;
 

@@ -30,7 +30,8 @@ class CutLinks {
   CutLinks(const Context& context, const std::optional<Peers>& peers)
       : context_(context), peers_(peers) {}
 
-  // Find() returns the pairs of members that cannot reach each other. Both REQUIRE a topology.
+  // OnHeartbeat() compares the members that `peer` reaches with those that this node reaches.
+  // Find() returns the pairs that cannot reach each other. REQUIRES: the node has a topology.
   void OnHeartbeat(NodeId peer, const Heartbeat& heartbeat);
   [[nodiscard]] std::vector<CutLink> Find() const;
 

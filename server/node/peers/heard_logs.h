@@ -2,9 +2,9 @@
 // started. A member that returns with a shorter log has lost its acknowledged entries and votes.
 // Its disk was rolled back, is a copy, or lost synced writes.
 //
-// After a member restarts, the length of its log at startup is compared, because later writes could
-// hide the loss. Within an incarnation a log never gets shorter, unless the whole machine is rolled
-// back, including its memory.
+// When a member has restarted, the check uses the length that its log had at startup, because later
+// writes could hide the loss. While a process runs, its log gets shorter only if the whole machine
+// is rolled back, including its memory.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -31,7 +31,6 @@ class HeardLogs {
   // The number of the last log batch that `node` reported as durable; 0: no report.
   [[nodiscard]] uint64_t Find(const Uuid& node) const;
 
-  // Forgets the nodes that are not members of `topology`.
   void KeepOnly(const topology::Topology& topology);
 
  private:

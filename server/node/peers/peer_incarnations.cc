@@ -18,7 +18,8 @@ bool PeerIncarnations::Accept(NodeId peer, Frame& frame) {
   if (said.forgotten) OnForgotten(peer, *said.forgotten);
   if (said.superseded_by || said.forgotten) return false;
   if (IsOfOlderDisk(peer, frame)) return false;
-  // Clear the log length once checked. If the frame is held back, it would later seem too short.
+  // Check the reported log length only once. A frame that is held back comes through here again,
+  // and by then newer reports could make its length look like a loss of writes.
   frame.log.reset();
   const topology::Envelope& envelope = frame.envelope;
   const auto heard = incarnations_->Hear(envelope.from, envelope.from_incarnation);
@@ -33,8 +34,8 @@ bool PeerIncarnations::Accept(NodeId peer, Frame& frame) {
 bool PeerIncarnations::IsTooOld(NodeId peer, const topology::Envelope& envelope) {
   const uint32_t needed = context_.topology->feature_level;
   if (envelope.feature_level >= needed) return false;
-  // Do not log late frames from before an upgrade, which have the recorded incarnation. A process
-  // started since the upgrade has a new one.
+  // Do not log a frame that was merely delayed from before the peer's upgrade. Such a frame has the
+  // incarnation that is already recorded, while a process started later has a new one.
   const bool is_late = incarnations_->Find(envelope.from) == envelope.from_incarnation;
   if (!is_late && too_old_.insert(peer).second) {
     outbox_.LogOnce(
@@ -47,7 +48,8 @@ bool PeerIncarnations::IsTooOld(NodeId peer, const topology::Envelope& envelope)
   return true;
 }
 
-// Detects a rolled-back or copied disk before recording it, as a copy's original may be in use.
+// Whether the frame comes from a rolled-back or copied disk. This is checked before the sender's
+// run (incarnation) is recorded: recording a copy's run could shut out the original, still in use.
 bool PeerIncarnations::IsOfOlderDisk(NodeId peer, const Frame& frame) {
   const Incarnation& incarnation = frame.envelope.from_incarnation;
   const auto latest = incarnations_->Find(frame.envelope.from);
@@ -105,8 +107,8 @@ void PeerIncarnations::OnSuperseded(NodeId peer, const Incarnation& latest) {
                       own.counter == latest.counter ? " of another process" : ""));
 }
 
-// A report about another incarnation is meant for a copy of this disk, or for its original, and is
-// ignored.
+// Stops this node if a peer reports that its log has lost writes. A report that names another
+// incarnation is ignored: it is about another process, which runs on a copy of the same disk.
 void PeerIncarnations::OnForgotten(NodeId peer, const ForgottenLog& forgotten) {
   if (forgotten.incarnation != context_.incarnation || forgotten.held >= forgotten.heard) return;
   StopFor(fmt::format("{} heard that its log held {} batches, under this incarnation it held {}",

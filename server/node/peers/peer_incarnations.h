@@ -52,10 +52,9 @@ class PeerIncarnations {
 
   void OnLinkDown(NodeId peer);
 
-  // Forgets the nodes that are not members of `topology`.
   void KeepOnly(const topology::Topology& topology);
 
-  // The number of log batches that `member` last reported as durable; 0: no report in this run.
+  // How many write batches `member` last said its log has synced; 0: no report since this start.
   [[nodiscard]] uint64_t HeardLogOf(const Uuid& member) const { return heard_logs_.Find(member); }
 
  private:
@@ -73,7 +72,8 @@ class PeerIncarnations {
   Effects& effects_;
   PeerOutbox& outbox_;
   std::optional<topology::IncarnationTable> incarnations_;  // nullopt until Start().
-  HeardLogs heard_logs_;  // Peers' log lengths, covering every write acknowledged to this shard.
+  // How long each peer said its log is. This includes every write it acknowledged to this shard.
+  HeardLogs heard_logs_;
   std::vector<std::pair<NodeId, Frame>> held_back_;
   std::set<NodeId> too_old_;  // Peers already logged as too old on their current link.
 };

@@ -1,8 +1,8 @@
 // The outgoing messages of a shard: one frame per peer, which collects messages until it is sent,
 // and messages to the other shards of the node.
 //
-// A frame that holds only beat replies waits for the node's next heartbeat, unless the peer asked
-// for an immediate reply. This halves the number of frames.
+// A frame that holds only replies to Raft heartbeats waits for this node's next heartbeat, unless
+// the peer asked for an immediate reply. This halves the number of frames.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -22,7 +22,6 @@ class PeerOutbox {
  public:
   PeerOutbox(const Context& context, Effects& effects) : context_(context), effects_(effects) {}
 
-  // The frame that is being filled for `peer`.
   [[nodiscard]] Frame& FrameTo(NodeId peer) { return frames_[peer]; }
 
   // The pending membership messages for `node`. Those for this node go to its shard 0.
@@ -37,7 +36,6 @@ class PeerOutbox {
   // Sends replies to Raft heartbeats to `peer` without waiting for this node's next heartbeat.
   void AnswerSoon(NodeId peer) { answer_now_.insert(peer); }
 
-  // Discards the pending frame when the link to `peer` goes down.
   void Drop(NodeId peer) { frames_.erase(peer); }
 
   // Discards the pending Raft messages of a group whose local replica was removed.

@@ -80,7 +80,7 @@ bool Peers::OnFrame(NodeId peer, const Incarnation& incarnation,
   if (it == peers_.end()) return false;
   const auto before = std::exchange(it->second.incarnation, incarnation);
   const bool is_restarted = before && *before != incarnation;
-  // A restarted peer may have another shard count, so old heartbeats might never be replaced.
+  // Forget the old run's heartbeats: if the peer now has fewer shards, some would stay forever.
   if (is_restarted) it->second.told.clear();
   detector_.Heard(peer, now);
   if (heartbeat) {
@@ -99,7 +99,8 @@ bool Peers::OnFrame(NodeId peer, const Incarnation& incarnation,
   return is_restarted;
 }
 
-// Feeds the pacer. Pauses apply between equal shards, so a peer with another shard count gets none.
+// Passes a heartbeat to the pacer. Heartbeat pauses are agreed between two shards that have the
+// same index and shard count, so a peer with another shard count is granted no pause.
 void Peers::NotePace(NodeId peer, const Heartbeat& heartbeat, Instant now) {
   if (heartbeat.shard == shard_) pacer_.OnGrant(peer, heartbeat.grant, now);
   if (heartbeat.shard.count != shard_.count) pacer_.Watch(peer, now);
@@ -112,10 +113,11 @@ void Peers::OnTraffic(NodeId peer, const Frame& frame, Instant now) {
   if (!frame.raft.empty()) pacer_.OnSharedGroup(peer, now);
 }
 
-// Updates the round-trip estimate. A sample is the echoed timestamp's age minus the time the peer
-// held it. A lower one is adopted at once; a higher one, maybe due to a busy machine, is smoothed.
+// Updates the round-trip estimate. The peer echoes a timestamp of ours; its age, minus the time
+// that the peer held it, is one sample. A sample below the estimate replaces it. A higher one
+// raises it only a little, because the cause may be a busy machine.
 void Peers::NoteRoundTrip(NodeId id, Peer& peer, const Heartbeat& heartbeat, Instant now) {
-  constexpr Duration kFarthest = std::chrono::seconds(1);  // Caps implausible samples.
+  constexpr Duration kFarthest = std::chrono::seconds(1);
   const auto stamp = static_cast<uint64_t>(now.time_since_epoch().count());
   if (heartbeat.seen == 0 || heartbeat.seen > stamp || !heartbeat.seen_ago) return;
   const Duration since(stamp - heartbeat.seen);
@@ -140,7 +142,8 @@ std::map<NodeId, Duration> Peers::RoundTrips() const {
   return far;
 }
 
-// Notes the peers missing from `reporter`'s `hears`, which omits itself. Old releases send none.
+// Tells the failure detector which peers `reporter` does not hear. `hears` lists the members that
+// it does hear, without itself. An empty list is ignored, because old releases send none.
 void Peers::Confirm(NodeId reporter, const std::vector<NodeId>& hears, Instant now) {
   if (hears.empty()) return;
   for (const auto& [id, peer] : peers_) {
@@ -176,7 +179,7 @@ bool Peers::IsTimeToBeat(Instant now, bool awake) {
   if (now + early < beat_at_) return false;
   if (!peers_.empty()) lateness_.Note(now - beat_at_, now);
   beat_at_ = std::min(beat_at_, now) + options_.heartbeat_interval;
-  // Skip missed heartbeats. Two in a row would distort the peer's estimate of the interval.
+  // Do not make up for missed heartbeats: a burst would skew the peer's estimate of the interval.
   if (beat_at_ <= now) beat_at_ = now + options_.heartbeat_interval;
   return true;
 }
@@ -255,7 +258,7 @@ std::vector<NodeId> Peers::Heard(Instant now) const {
   return heard;
 }
 
-// Ignores a report from before this node lost contact with `peer`, which may have failed since.
+// A report from before this node lost contact with `peer` is ignored: `peer` may have failed since.
 bool Peers::IsReachableBy(NodeId by, NodeId peer) const {
   const auto lost = peers_.find(peer);
   if (lost == peers_.end() || !IsReachable(by)) return false;
@@ -311,7 +314,8 @@ void Peers::Stamp(NodeId peer, Instant led_since, Instant now, Heartbeat& heartb
   if (it == peers_.end()) return;
   const Peer& to = it->second;
   const bool divided_as_here = IsDividedAsHere(to);
-  // kvd's first release, recognized by an empty `hears`, would apply `seen` to all its shards.
+  // Echo nothing to a peer with another shard count that runs kvd's first release (it sends no
+  // `hears`). It would wrongly take this shard's echo as valid for all of its own shards.
   if (!divided_as_here && to.hears.empty()) return;
   for (const auto& [stamp, arrived] : to.stamps) {
     heartbeat.seen = stamp;
@@ -320,7 +324,8 @@ void Peers::Stamp(NodeId peer, Instant led_since, Instant now, Heartbeat& heartb
   }
 }
 
-// Whether `peer` has our shard count. Only then do timestamps and Raft beats cover the same groups.
+// Whether `peer` has as many shards as this node. Only then does one of its shards hold the same
+// groups as this shard, so that a heartbeat's timestamps hold for all of those groups.
 bool Peers::IsDividedAsHere(const Peer& peer) const {
   return !peer.told.empty() && peer.told.begin()->second.shard.count == shard_.count;
 }

@@ -33,13 +33,12 @@ class Peers {
     Duration down_after = std::chrono::milliseconds(1000);
     heartbeat::FailureDetector::Options detector;
 
-    // Heartbeat pauses (heartbeat::Pacer) are used only in clusters with more members than this.
+    // Idle nodes send fewer heartbeats (heartbeat::Pacer) only if there are more members than this.
     size_t few_members = heartbeat::kFewMembers;
   };
 
   Peers(Options options, Shard shard, const topology::Topology& topology, NodeId self, Instant now);
 
-  // Starts watching new members and forgets removed ones.
   void SetMembers(const topology::Topology& topology, NodeId self, Instant now);
 
   void OnLinkUp(NodeId peer);
@@ -53,7 +52,7 @@ class Peers {
   [[nodiscard]] bool OnFrame(NodeId peer, const Incarnation& incarnation,
                              const std::optional<Heartbeat>& heartbeat, Instant now);
 
-  // Records a frame to or from `peer`. A frame that carries work suspends heartbeat pauses.
+  // Records a frame to or from `peer`. If it carries work, the peer may not pause its heartbeats.
   void OnTraffic(NodeId peer, const Frame& frame, Instant now);
 
   [[nodiscard]] heartbeat::Pacer& pacer() { return pacer_; }
@@ -65,9 +64,9 @@ class Peers {
   };
   [[nodiscard]] Changes Advance(Instant now);
 
-  // Returns true once per heartbeat interval, when heartbeats are due. `awake`: a peer's heartbeat
-  // has just woken this node, so half an interval is enough. This aligns the heartbeats of nodes
-  // and saves wakeups.
+  // Returns true once per heartbeat interval, when heartbeats are due. If a peer's heartbeat has
+  // just woken this node (`awake`), they are due up to half an interval early. Nodes thus come to
+  // send at the same moments, and wake up less often.
   [[nodiscard]] bool IsTimeToBeat(Instant now, bool awake = false);
 
   // Time since `peer` was last heard, not counting a granted pause; nullopt: never heard.
@@ -81,7 +80,7 @@ class Peers {
   // The reachable peers that show no sign of failure. Heartbeats carry this list.
   [[nodiscard]] std::vector<NodeId> Heard(Instant now) const;
 
-  // Whether `by` has reported that it reaches `peer`, since this node lost contact with `peer`.
+  // Whether the node `by` says that it reaches `peer`, in a report made after we lost `peer`.
   [[nodiscard]] bool IsReachableBy(NodeId by, NodeId peer) const;
 
   // False if `peer` has sent no heartbeat yet, or reports that it is draining or unfit to lead.
@@ -101,7 +100,6 @@ class Peers {
   // The lag of this node's replicas, according to the peers' latest heartbeats.
   [[nodiscard]] raft::Lag OwnLag() const;
 
-  // Sums the latest Heartbeat::weakened of all reachable peers.
   [[nodiscard]] Weakened SumOfWeakened() const;
 
   // Why `peer` is unreachable, for error messages: "connection refused", "silent" and the like.
@@ -141,11 +139,13 @@ class Peers {
     bool linked = false;
     Instant lost_at = Instant::min();             // When the peer last became unreachable.
     std::optional<Incarnation> incarnation = {};  // The incarnation in its latest frame.
-    std::map<uint32_t, Heartbeat> told = {};      // Latest heartbeat by shard, of this incarnation.
-    std::vector<NodeId> hears = {};               // Members that it last reported reaching; sorted.
-    Instant told_at = Instant::min();             // When the latest heartbeat arrived.
+    // The latest heartbeat from each of the peer's shards. Cleared when the peer restarts.
+    std::map<uint32_t, Heartbeat> told = {};
+    std::vector<NodeId> hears = {};    // Members that it last reported reaching; sorted.
+    Instant told_at = Instant::min();  // When the latest heartbeat arrived.
     uint64_t suspicions = 0;
-    std::deque<std::pair<uint64_t, Instant>> stamps = {};  // Recent Heartbeat::sent, and arrival.
+    // The Heartbeat::sent values of the peer's recent heartbeats, each with its local arrival time.
+    std::deque<std::pair<uint64_t, Instant>> stamps = {};
     std::optional<Duration> round_trip = {};
   };
 

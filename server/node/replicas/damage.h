@@ -29,7 +29,7 @@ inline constexpr uint32_t kReplicasToRenew = 3;
 
 class Damage {
  public:
-  // How long a node announces its damage before renewal, so that no two nodes are renewed at once.
+  // How long a node reports its damage before it wipes its data, so that no two do so at once.
   static constexpr Duration kAnnouncedFor = std::chrono::seconds(3);
 
   Damage(const Context& context, Effects& effects, PeerOutbox& outbox)
@@ -44,9 +44,10 @@ class Damage {
   // Whether corrupt data was found on this node. Once true, stays true until the process ends.
   [[nodiscard]] bool is_found() const { return found_at_.has_value(); }
 
-  // Requests a restart with empty data if all other nodes are up and caught up, no job runs, every
-  // partition keeps a healthy replica, and no damaged node precedes this one in `view`. Otherwise
-  // logs the obstacle once. REQUIRES: is_found(), the cluster is founded, this node leads no group.
+  // Requests a restart with empty data, or logs once why it must wait. It waits until all other
+  // nodes are up and caught up, no job runs, and every partition has a healthy replica. Damaged
+  // nodes go one at a time, in their order in `view`. REQUIRES: is_found(), the cluster is founded,
+  // and this node leads no group.
   void Tend(const ClusterView& view);
 
  private:

@@ -18,14 +18,14 @@ bool NeedsSpace(const Operation& operation) {
                              [](const KeyWrite& write) { return write.traits().may_grow; });
 }
 
-// Builds the refusal of a write for lack of space. `node` names the node whose disk is full.
 Refusal DiskFull(PartitionId partition, const std::string& node, std::string message) {
   return {.reason = Reason::kDiskFull,
           .message = std::move(message),
           .metadata = {{"partition", fmt::to_string(partition.value)}, {"node", node}}};
 }
 
-// Whether `member` can catch up from the log and, if `has_committed`, has all committed entries.
+// Whether `member` can catch up from the leader's log, without a snapshot. If `has_committed` is
+// set, the member must also have all committed entries already.
 bool IsNear(const raft::Replica& leader, ReplicaId member, bool has_committed) {
   const auto progress = leader.ProgressOf(member);
   if (!progress) return false;
@@ -83,7 +83,7 @@ std::optional<Refusal> DiskSpace::Refuse(const Request& request, Instant now) co
   const auto has_space = [&](NodeId id) { return TakesOf(partition, id) == Takes::kAll; };
   const auto counts = [&](NodeId id) { return is_up(id) && has_space(id); };
   if (replica.HasMajority(counts)) return std::nullopt;
-  if (!replica.HasMajority(is_up)) return std::nullopt;  // No majority, full disks or not.
+  if (!replica.HasMajority(is_up)) return std::nullopt;  // Full disks are not the cause.
   const auto members = replica.raft().configuration().All();
   const auto full = std::ranges::find_if(members, [&](const raft::ReplicaDescriptor& each) {
     return each.node != context_.self && is_up(each.node) && !has_space(each.node);
@@ -106,9 +106,9 @@ DiskSpace::Takes DiskSpace::TakesOf(PartitionId partition, NodeId peer) const {
   return *most > 0 ? Takes::kNeeded : Takes::kNewest;
 }
 
-// Pauses replication to peers with full disks, which would otherwise fill up until the peer stops.
-// A peer catches up when it has space again. Until then it still gets the partitions that have
-// become small enough to fit, so that deletes reach it.
+// Pauses replication to peers whose disks are full, because more data would make them stop. Such a
+// peer catches up when it has space again. Until then, it still gets the entries of any partition
+// that has shrunk enough to fit, so that deletes reach it.
 void DiskSpace::SpareFullDisks(Instant now) {
   const std::vector<NodeId> peers = peers_->ids();
   const bool before = std::exchange(spares_, std::ranges::any_of(peers, [this](NodeId peer) {

@@ -36,12 +36,10 @@ class DiskSpace {
   [[nodiscard]] bool OnMeasured(uint64_t used_bytes, const topology::Disk& disk,
                                 const Headroom& headroom);
 
-  // The disk usage that was last passed to OnMeasured().
   [[nodiscard]] uint64_t used_bytes() const { return used_bytes_; }
   [[nodiscard]] const topology::Disk& disk() const { return disk_; }
   [[nodiscard]] const Headroom& headroom() const { return headroom_; }
 
-  // Whether the request is a write that needs space, and the local disk is full.
   [[nodiscard]] bool LacksSpaceFor(const Request& request) const;
 
   // Refuses a write to a partition led here if committing it needs a node whose disk is full.
@@ -52,8 +50,9 @@ class DiskSpace {
   void SpareFullDisks(Instant now);
 
  private:
-  // Which entries of a partition a peer has space for. kNeeded: only entries that the group cannot
-  // commit without the peer. kNewest: the same, but only if the peer has all committed entries.
+  // What a leader may send to a peer, given the peer's free space. kAll: everything. kNeeded:
+  // entries only while the group has no majority without the peer. kNewest: like kNeeded, but only
+  // if the peer already has all committed entries.
   enum class Takes : uint8_t { kAll, kNeeded, kNewest };
 
   [[nodiscard]] Takes TakesOf(PartitionId partition, NodeId peer) const;

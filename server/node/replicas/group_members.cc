@@ -51,8 +51,8 @@ StepRefused ReasonOf(raft::Replica::ChangeRefused why) {
   return StepRefused::kMalformed;
 }
 
-// A leader that the step removes transfers leadership first, and the step is requested again from
-// its successor. If no remaining member can vote yet, the leader makes the change itself.
+// If `step` removes the leader, starts a leadership transfer and returns true; the step is later
+// requested from the successor. If no voter can take over, the leader makes the change itself.
 bool HandOver(Replicas& replicas, const LocalReplica& leader, const Step& step, Instant now) {
   if (IsIn(step.voters, leader.raft().self().id) || leader.raft().IsTransferring()) return false;
   const auto next = leader.NextLeader(
@@ -146,8 +146,9 @@ std::optional<Removal> AnswerTo(const Replicas& replicas, const Inquiry& inquiry
                  .term = leader->TermAt(leader->commit()).value_or(0)};
 }
 
-// Compares the removal's log position with the replica's last entry, as an election does. Entries
-// above that position can no longer commit; those below committed without it or before its removal.
+// The removal counts only if its (term, index) is at least that of the replica's last entry, as in
+// an election. The group then needs none of the replica's entries. Those beyond the removal's index
+// can no longer commit, and the others committed without this replica or before it was removed.
 bool IsProof(const Replicas& replicas, const Removal& removal) {
   if (!replicas.Holds(removal.group, removal.replica)) return false;
   const raft::Replica& replica = *replicas.Find(PartitionOf(removal.group));

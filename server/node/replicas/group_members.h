@@ -24,8 +24,8 @@ namespace kvd::node {
 // Whether the current configuration is committed and not joint.
 [[nodiscard]] bool IsSettled(const raft::Replica& replica);
 
-// Returns a Create if the replica that `peer` lacks is a learner of a group that this node leads,
-// and otherwise nullopt.
+// Answers `peer`'s report that it lacks a replica. Returns the order to create the replica if it is
+// a learner in a group that this node leads, and otherwise nullopt.
 [[nodiscard]] std::optional<Create> AnswerTo(const Replicas& replicas, NodeId peer,
                                              const NotHere& not_here);
 

@@ -25,8 +25,8 @@ void LeaderSelection::CampaignWhereLeaderless(const IsAlive& may_lead, Instant n
   }
 }
 
-// The delay lets each preferred replica request all votes before the next one starts. Unfit
-// replicas campaign after all fit ones, one at a time.
+// Schedules a campaign, late enough for each preferred replica to have requested its votes first. A
+// replica on a node that is unfit to lead waits for all fit ones, and for unfit ones ahead of it.
 void LeaderSelection::Campaign(const LocalReplica& replica, const IsAlive& may_lead, Instant now) {
   const NodeId self_node = replica.raft().self().node;
   const std::vector<raft::ReplicaDescriptor> ranked = replica.Ranked();

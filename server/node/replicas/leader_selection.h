@@ -1,7 +1,7 @@
-// Chooses the next leader of a group. If a leader is suspected, the local replicas campaign, each
-// after the replicas that are preferred to it. If this node should lead less, it transfers
-// leadership. A group's configuration determines which replicas can lead. The ring determines the
-// preference: its nodes come first, in ring order, then all other members.
+// Chooses the next leader of a group. When a leader is suspected, its followers campaign one after
+// another, in order of preference. This node also transfers away the leaderships that it should not
+// hold. Any voter can lead. The nodes to which the hash ring assigns the partition are preferred,
+// in ring order, and all other voters follow.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -19,8 +19,8 @@ namespace kvd::node {
 // `may_lead` tells whether a node is fit to lead. All methods REQUIRE that the cluster is founded.
 class LeaderSelection {
  public:
-  // `rank_delay`: the time between the campaigns of two consecutive replicas in ring order, in
-  // addition to the round trip to the earlier one.
+  // Before it campaigns, a replica waits `rank_delay` plus a round trip for each replica that is
+  // ahead of it in ring order.
   LeaderSelection(Duration rank_delay, std::optional<Replicas>& replicas)
       : rank_delay_(rank_delay), replicas_(replicas) {}
 
@@ -31,15 +31,14 @@ class LeaderSelection {
   // campaign first, in ring order.
   void OnSuspected(NodeId peer, const IsAlive& may_lead, Instant now);
 
-  // Starts a campaign in every leaderless group, delayed so that preferred replicas go first.
   void CampaignWhereLeaderless(const IsAlive& may_lead, Instant now);
 
   // Transfers the leadership of each group to its most up-to-date voter on a fit node. Groups that
   // cannot transfer now are retried by the next call.
   void GiveAway(const IsAlive& may_lead, Instant now);
 
-  // Transfers the leadership of each group to the fit node that comes first in ring order, if it
-  // comes before this one.
+  // For each group led here, transfers leadership to the first node in ring order that is fit to
+  // lead, unless this node is ahead of it in that order.
   void HandBack(const IsAlive& may_lead, Instant now);
 
  private:

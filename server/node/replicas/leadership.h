@@ -54,8 +54,8 @@ class Leadership {
         handback_(options.handback),
         hand_back_at_(now) {}
 
-  // Starts the settling period after founding. While the nodes arrive one by one, partitions are
-  // handed back more often, and a late node does not count as flapping.
+  // Starts a short period after founding, in which the nodes still arrive one by one. In it,
+  // leadership moves to preferred owners more often, and a late node is not treated as unstable.
   void OnFounded(Instant now);
 
   // Whether the cluster was just founded and some partition is not yet led by its preferred owner.
@@ -83,15 +83,15 @@ class Leadership {
   // True if this node leads no group, or no peer is able to take over.
   [[nodiscard]] bool HasHandedOver() const;
 
-  // Start campaigns in the groups whose leader is on a peer that is suspected, or that restarted
-  // too fast to be suspected. When a peer is reachable again, do so in all leaderless groups.
+  // When a peer is suspected, or has restarted too fast to be suspected, these start campaigns in
+  // the groups that it led. When a peer is reachable again, all leaderless groups campaign.
   void OnHealth(const heartbeat::HealthChange& change, Instant now);
   void OnRestart(NodeId peer, Instant now);
   void OnLinkUp(Instant now);
 
  private:
-  // Selects the nodes that take turns to campaign: reachable peers, and this node if it is fit. An
-  // unfit node campaigns after them.
+  // Selects the nodes that take turns to campaign: reachable peers, and this node unless it is
+  // draining or its disk is full, stalled or damaged. In that case it campaigns after the others.
   [[nodiscard]] IsAlive Campaigners(Instant now) const;
   void NoteStall(Instant now);
 

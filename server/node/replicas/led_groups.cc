@@ -18,9 +18,10 @@ void LedGroups::Remove(const LocalReplica& replica) {
   std::erase(leaders_, &replica);
 }
 
-// An idle group adds its Raft heartbeat to only every fourth frame, because hundreds of groups
-// dominate an idle node's cost; followers campaign only after ten intervals. Few groups all use the
-// same frame, which is cheapest. Many are spread over all four, so that no frame takes long.
+// An idle group adds its Raft heartbeat to only every fourth frame, because the heartbeats of
+// hundreds of groups are most of an idle node's work. That is safe: followers campaign only after
+// ten heartbeat intervals. If there are few groups, all use the same frame, which is cheapest. If
+// there are many, they are spread over the four frames, so that no frame takes long to handle.
 bool LedGroups::Beat(NodeId peer, Frame& frame, bool of_all) {
   constexpr uint32_t kTurns = 4;
   constexpr size_t kFew = 200;

@@ -34,7 +34,7 @@ bool LocalReplica::Step(const raft::Message& message, NodeId peer, Instant settl
       as_of_at_ = {beat->commit, settled};
     }
   }
-  // Skip collecting effects after a no-op heartbeat reply, an idle node's most common message.
+  // Most messages on an idle node are heartbeat replies that change nothing. Report no effects.
   const bool is_quiet_answer = std::holds_alternative<raft::BeatReply>(message.body) &&
                                leader == leader_ && raft_.IsServing() == serving_ &&
                                !raft_.HasEffects();
@@ -163,7 +163,8 @@ bool LocalReplica::IsLeaderless(const IsAlive& is_alive) const {
 bool LocalReplica::IsChangingHands(const IsAlive& is_alive, Instant now) const {
   constexpr Duration kHandover = std::chrono::milliseconds(250);
   if (raft_.leader()) return false;
-  const NodeId last = leader_ ? leader_->node : last_leader_;  // `leader_` may be out of date.
+  // `leader_` is still the old leader if NoteLeader() has not run since that leader was lost.
+  const NodeId last = leader_ ? leader_->node : last_leader_;
   const bool is_recent = leader_ || now < last_leader_until_ + kHandover;
   return is_recent && (last == raft_.self().node || is_alive(last)) && HasMajority(is_alive);
 }

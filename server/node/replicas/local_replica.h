@@ -29,7 +29,6 @@ using IsAlive = std::function<bool(NodeId)>;
 
 class LocalReplica {
  public:
-  // The size of the partition in the store.
   struct Size {
     uint64_t keys = 0;
     uint64_t bytes = 0;  // Keys plus values.
@@ -52,15 +51,15 @@ class LocalReplica {
 
   [[nodiscard]] Index applied() const { return applied_; }
 
-  // Maps times to log indexes. After a snapshot, empty until an entry or a Timeline::Landmark().
+  // Maps times to log indexes. Installing a snapshot empties it.
   [[nodiscard]] const Timeline& timeline() const { return timeline_; }
   [[nodiscard]] Timeline& timeline() { return timeline_; }
 
-  // The group's first configuration.
   [[nodiscard]] const raft::Configuration& initial() const { return initial_; }
 
-  // Handles a Raft message from `peer`. A leader's message reflects its state at the local time
-  // `settled` or later (Instant::min(): unknown). Returns false if there are no effects to collect.
+  // Handles a Raft message from `peer`. If it is from the leader, it shows the leader's state as of
+  // `settled` or later, by this node's clock (Instant::min(): unknown). Returns false if there are
+  // no effects to collect.
   bool Step(const raft::Message& message, NodeId peer, Instant settled, Instant now);
 
   [[nodiscard]] std::variant<raft::Replica::Proposed, raft::Replica::Refused> Propose(
@@ -71,8 +70,8 @@ class LocalReplica {
     return proposals_.Find(index);
   }
 
-  // See the same methods of raft::Replica. A snapshot point without a configuration precedes the
-  // group's first membership change, so the initial configuration applies.
+  // These call the raft::Replica methods of the same names. OnSnapshotSent() fills in the initial
+  // configuration if the snapshot has none, which means that it predates all membership changes.
   void OnDurable(uint64_t number, Instant now);
   void OnApplied(LogTime applied);
   void OnSnapshotSent(ReplicaId follower, std::optional<raft::SnapshotPoint> sent);
@@ -92,13 +91,12 @@ class LocalReplica {
   // Returns the previous configuration if a new one has been committed since the last call.
   [[nodiscard]] std::optional<raft::Configuration> TakeReplaced();
 
-  // Marks the group as active: until it is idle again, each node heartbeat carries its Raft beat.
+  // Makes every node heartbeat carry this group's Raft heartbeat, until the group is idle again.
   void SetBusy() { busy_ = true; }
 
-  // Adds this leader's Raft heartbeat to the frame for `peer`; if idle, only when `is_turn`.
+  // Adds this leader's Raft heartbeat to `frame`. An idle group adds it only if `is_turn` is set.
   void Beat(NodeId peer, bool is_turn, Frame& frame);
 
-  // How far the replica on `peer` is behind this leader.
   [[nodiscard]] raft::Lag LagOn(NodeId peer) const {
     return busy_ ? raft_.LagOn(peer) : raft::Lag{};
   }
@@ -106,11 +104,11 @@ class LocalReplica {
   // Whether this replica was the leader at the last NoteLeader().
   [[nodiscard]] bool Leads() const { return leader_ == raft_.self(); }
 
-  // On a follower, the applied state is at least as fresh as this time; nullopt: unknown.
+  // A time such that this follower has applied all entries committed before it; nullopt: unknown.
   [[nodiscard]] std::optional<Instant> applied_as_of() const { return as_of_; }
 
-  // Whether this replica serves stale reads as a follower. A voter that does not know the age of
-  // its data serves them only if no majority is alive.
+  // Whether this follower may serve stale reads. It normally must know how old its data is. A voter
+  // that does not know serves them anyway if no majority of its group is alive.
   [[nodiscard]] bool ServesStaleReads(const IsAlive& is_alive) const {
     return as_of_ || (Votes() && !HasMajority(is_alive));
   }
@@ -124,11 +122,10 @@ class LocalReplica {
   // Whether this replica is a voter in the last committed configuration.
   [[nodiscard]] bool Votes() const;
 
-  // Whether the group has no leader, or one that is not alive.
   [[nodiscard]] bool IsLeaderless(const IsAlive& is_alive) const;
 
-  // Whether the group lost its leader a moment ago and that leader is alive. This indicates a
-  // handover, for which requests wait.
+  // Whether leadership is probably being transferred: the group lost its leader a moment ago, yet
+  // that node is alive. Requests then wait for the new leader.
   [[nodiscard]] bool IsChangingHands(const IsAlive& is_alive, Instant now) const;
 
   // Whether this node and the nodes for which `is_alive` holds are a majority in this replica's
@@ -138,11 +135,11 @@ class LocalReplica {
   // For a leader: whether the group has as many voters as it should, and none lags far behind.
   [[nodiscard]] bool HasAllVoters() const;
 
-  // The voters in the order in which they should lead. Those placed by the ring come first.
+  // The voters, best candidate for leader first: those in `order_`, in that order, then the rest.
   [[nodiscard]] std::vector<raft::ReplicaDescriptor> Ranked() const;
 
-  // For a leader: the most up-to-date of the other live voters for which `may_lead` holds. Ties are
-  // broken by rank. nullopt: there is none.
+  // For a leader: its best successor, or nullopt. That is the live voter with the most entries
+  // among those that `may_lead` accepts. In a tie, the one earlier in Ranked() wins.
   [[nodiscard]] std::optional<ReplicaId> NextLeader(
       const std::function<bool(const raft::ReplicaDescriptor&)>& may_lead) const;
 
@@ -166,8 +163,9 @@ class LocalReplica {
   Index applied_;
   Timeline timeline_;
   Size size_;
-  std::optional<Instant> as_of_;                       // See applied_as_of().
-  std::optional<std::pair<Index, Instant>> as_of_at_;  // applied_as_of() once the index is applied.
+  std::optional<Instant> as_of_;
+  // A commit index not applied yet, and the time that `as_of_` becomes once it is applied.
+  std::optional<std::pair<Index, Instant>> as_of_at_;
   std::optional<raft::ReplicaDescriptor> leader_;
   NodeId last_leader_;  // The node that led before `leader_`.
   Instant last_leader_until_ = Instant::min();

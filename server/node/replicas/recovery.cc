@@ -42,7 +42,7 @@ StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines
       if (extent.replica == ReplicaId{}) continue;
     }
     storage::AppliedRecord applied = machines.applied(partition);
-    // The store has no record of an empty replica, whose log starts after the group's first index.
+    // A replica that has applied nothing has no record in the store. It starts at the first index.
     if (applied.index == 0 && extent.first > 1) {
       applied.index = recovery.topology->FirstIndexOf(extent.group);
     }

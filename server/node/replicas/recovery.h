@@ -19,15 +19,15 @@
 
 namespace kvd::node {
 
-// A replica as found on disk at startup.
 struct RecoveredReplica {
   PartitionId partition;
-  ReplicaId id;                 // The replica's id; 0: created at founding, id not recorded yet.
-  raft::Configuration initial;  // The group's first members. If no voters: see the ring of epoch 1.
+  ReplicaId id;  // The replica's id; 0: created at founding, id not recorded yet.
+  // The group's first members. Empty if `id` is 0; the founding topology then determines them.
+  raft::Configuration initial;
   raft::Restored restored;
   uint64_t keys = 0;
   UnixMillis time = 0;
-  Index first_index = 0;  // The index at which the group's empty log ends. Set at replica start.
+  Index first_index = 0;  // The group's log starts after this index. Not set by Recover().
 };
 
 struct Recovery {

@@ -37,8 +37,9 @@ class ReplicaRegistry {
   // Starts removing the local replica, and returns the tombstone write. REQUIRES: it exists.
   [[nodiscard]] raft::Write End(PartitionId partition);
 
-  // The outcome of OnDurable(). `created`: the new replica may start. `removed`: drop the replica's
-  // data, then call OnDropped(). Neither: the write came from a running replica.
+  // What a durable log write has completed. If `created` is set, start the new replica. If
+  // `removed` is set, delete the replica's data, then call OnDropped(). If neither is set, it was
+  // an ordinary write of a running replica.
   struct Durable {
     std::optional<Create> created = {};
     bool removed = false;
@@ -47,7 +48,8 @@ class ReplicaRegistry {
   void OnDropped(PartitionId partition);
 
  private:
-  // The write number of a tombstone, higher than any number that a replica uses.
+  // A replica numbers its log writes, and OnDurable() reports the last durable one. The write of a
+  // tombstone gets this number, so that it cannot be confused with a write of the removed replica.
   static constexpr uint64_t kLastWrite = std::numeric_limits<uint64_t>::max();
 
   struct Place {

@@ -30,12 +30,12 @@ class Replicas {
   struct Options {
     Duration election_timeout = std::chrono::seconds(1);
 
-    // The time between the campaigns of two consecutive replicas in ring order, in addition to the
-    // round trip to the earlier one.
+    // Replicas campaign one after another, in ring order. Each waits this long, plus a round trip,
+    // for every replica ahead of it.
     Duration rank_delay = std::chrono::milliseconds(50);
 
-    // Timers due within this time are recomputed early, because heartbeats have postponed most of
-    // them and they would wake the node for nothing. Longer than the heartbeat interval.
+    // Advance() also refreshes the timers due within this time. Heartbeats have postponed most of
+    // them, so they would wake the node for nothing. It must exceed the heartbeat interval.
     Duration look_ahead = std::chrono::milliseconds(150);
 
     // How often leadership is handed back to preferred owners.
@@ -48,7 +48,7 @@ class Replicas {
     // that a follower that was briefly offline needs no snapshot.
     size_t flushes_kept = 4;
 
-    // Replaces `flushes_kept` while a follower catches up: it needs the entries after its snapshot.
+    // The limit used instead while a follower catches up and needs the entries after its snapshot.
     size_t flushes_kept_at_most = 64;
 
     uint64_t seed = 0;
@@ -65,7 +65,8 @@ class Replicas {
   struct Happened {
     std::vector<std::pair<PartitionId, raft::ConfirmedRead>> reads;
     std::vector<raft::ReadId> lost_reads;
-    std::vector<PartitionId> leader_changed;  // Groups whose leader changed, left, or now serves.
+    // Groups whose leader changed, or whose local leader became able or unable to serve.
+    std::vector<PartitionId> leader_changed;
     std::vector<std::pair<PartitionId, raft::ReplicaDescriptor>> snapshots_wanted;
   };
 
@@ -95,7 +96,6 @@ class Replicas {
   [[nodiscard]] const LedGroups& led() const { return led_; }
   [[nodiscard]] LedGroups& led() { return led_; }
 
-  // Whether the local replica of `group` exists and has the id `replica`.
   [[nodiscard]] bool Holds(GroupId group, ReplicaId replica) const;
 
   // A replica is in touch if it leads or has recently heard from its leader. OutOfTouch() returns
@@ -116,18 +116,20 @@ class Replicas {
 
   void OnLinkDown(NodeId peer);
 
-  // Pass the store's reports (entries applied, data size, data flushed) to the partition's replica,
-  // if it still exists. Collect() need not follow. See LocalReplica::OnFlushed().
+  // These pass the store's reports to the LocalReplica methods of the same names, if the replica
+  // still exists. They produce no effects for Collect().
   void OnApplied(PartitionId partition, LogTime applied);
   void SetSize(PartitionId partition, LocalReplica::Size size);
   [[nodiscard]] Index OnFlushed(PartitionId partition, Index through, bool is_disk_full);
 
-  // Each calls the raft::Replica method of its name. REQUIRES: the partition has a local replica.
+  // These call OnLeaderSuspected(), Transfer() and HoldBack() of the partition's raft::Replica.
+  // REQUIRES: the partition has a local replica.
   void Campaign(PartitionId partition, Duration delay, Instant now);
   bool Transfer(PartitionId partition, ReplicaId to, Instant now);
   bool HoldBack(PartitionId partition, NodeId member, bool held);
 
-  // ReadIndex; `thrifty`: ask the nearest majority until AskAllVoters(). REQUIRES: a local replica.
+  // Starts a Raft ReadIndex check. If `thrifty`, only the nearest majority of the voters is asked,
+  // until AskAllVoters() is called. REQUIRES: the partition has a local replica.
   [[nodiscard]] bool Read(PartitionId partition, raft::ReadId id, bool thrifty);
   void AskAllVoters();
 
@@ -177,7 +179,8 @@ class Replicas {
   std::vector<Slot> slots_;  // The scheduling state of each group, indexed by group id.
   LedGroups led_;
   std::vector<PartitionId> touched_;  // Replicas that may have effects; no duplicates.
-  std::set<std::pair<Instant, PartitionId>> wakes_;  // Each replica's timer; early or on time.
+  // When to wake each replica. An entry may be earlier than the replica needs, but never later.
+  std::set<std::pair<Instant, PartitionId>> wakes_;
   Duration longest_round_trip_{};
   Instant now_{};
   UnixMillis wall_clock_ = 0;

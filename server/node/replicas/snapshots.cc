@@ -37,7 +37,7 @@ void Snapshots::OnChunkRead(StreamId stream, StatusOr<partition::Transfers::Chun
                             Instant now) {
   const auto at = outgoing_.find(stream);
   if (at == outgoing_.end()) {
-    closes_.push_back(stream);  // The stream was cancelled, and this read has reopened it.
+    closes_.push_back(stream);  // This read reopened a cancelled stream, so close it again.
     return;
   }
   Outgoing& outgoing = at->second;

@@ -42,13 +42,11 @@ class Snapshots {
   // Queues a snapshot from replica `from` to `to`. No-op if one is already queued or in progress.
   void Want(PartitionId partition, ReplicaId from, const raft::ReplicaDescriptor& to, Instant now);
 
-  // Completes a ChunkRead effect.
   void OnChunkRead(partition::StreamId stream, StatusOr<partition::Transfers::Chunk> chunk,
                    Instant now);
 
   void OnAck(NodeId peer, const SnapshotAck& ack, Instant now);
 
-  // Handle a chunk from `peer` for a local replica, and the completion of its write.
   void OnChunk(NodeId peer, SnapshotChunk chunk);
   void OnChunkWritten(partition::StreamId stream, NodeId peer, bool ok);
 
@@ -89,7 +87,8 @@ class Snapshots {
   const uint32_t shards_;
   uint64_t next_stream_;
   std::map<partition::StreamId, Outgoing> outgoing_;
-  std::map<std::pair<NodeId, partition::StreamId>, uint32_t> incoming_;  // Chunk being written.
+  // For each incoming stream, the sequence number of the chunk that is being written to disk.
+  std::map<std::pair<NodeId, partition::StreamId>, uint32_t> incoming_;
   std::vector<ChunkRead> reads_;
   std::vector<ChunkWrite> writes_;
   std::vector<partition::StreamId> closes_;

@@ -6,10 +6,11 @@
 namespace kvd::node {
 namespace {
 
-// At this many points (8 seconds at full resolution), every other point of the older half is cut.
+// When the timeline reaches this many points, every other point of its older half is dropped. At
+// full resolution, this many points cover 8 seconds.
 constexpr size_t kMaxPoints = 64;
 
-// The age of Landmark(): a client uses a request base for 10 s, and may then retry for 5 s more.
+// The minimum age of Landmark(). A client uses one base time for 10 s, and may retry for 5 s more.
 constexpr UnixMillis kLandmarkAgeMs = 16'000;
 
 }  // namespace

@@ -1,8 +1,8 @@
 // Maps a partition's time to log indexes, so that an owner can convert a request base from a time
 // to an index (request_base.h). Recent times have a finer resolution.
 //
-// A timeline is kept in memory and starts empty after a restart or a snapshot. A client's base may
-// be older than that, so replicas send one of their older points with every vote.
+// A timeline is kept in memory and starts empty after a restart or a snapshot. A new leader may
+// thus get a base that predates its timeline, so voters send it an older point with their votes.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -28,7 +28,8 @@ class Timeline {
   // The index of the latest known entry whose partition time is before `time`; 0: none is known.
   [[nodiscard]] Index IndexBefore(UnixMillis time) const;
 
-  // The point to send with votes: the latest that predates all request bases in use, or the oldest.
+  // The point to send with votes: the newest one that is older than any base time that clients may
+  // still use in request ids. If no point is that old, returns the oldest.
   [[nodiscard]] LogTime Landmark(UnixMillis now) const;
 
   [[nodiscard]] bool empty() const { return points_.empty(); }

@@ -93,7 +93,7 @@ std::optional<Refusal> RefuseName(std::string_view field, const std::string& tex
   return BadRequest(field, fmt::format("{} is not UTF-8 of at most {} bytes", field, most));
 }
 
-// A job would wait for ever for a node whose name is invalid.
+// Refuses an invalid name for a new node. No node can have it, so the join would wait forever.
 std::optional<Refusal> RefuseNewcomer(std::string_view field, const std::string& name) {
   if (IsNodeName(name)) return std::nullopt;
   return BadRequest(field, fmt::format("{} is no name of a node: 1 to 63 of a-z, 0-9 and '-', not "
@@ -153,7 +153,7 @@ std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t in
   }
   if (auto refusal = RefuseSizes(operation)) return refusal;
   if (auto refusal = RefuseTooNew(operation, *context_.topology)) return refusal;
-  // An idle shard admits any size, because its share of the limit may be below one operation.
+  // An idle shard accepts an operation of any size, since one may exceed its share of the limit.
   const uint64_t most = limits_.max_inflight_bytes / context_.shard.count;
   const bool is_alone = in_flight == 0;
   if (is_alone || in_flight + SizeOf(operation) <= most) return std::nullopt;

@@ -44,7 +44,6 @@ class Admission {
   // operations.
   [[nodiscard]] std::optional<Refusal> Refuse(const Operation& operation, uint64_t in_flight) const;
 
-  // Checks an operation that `peer` has forwarded, including its partition.
   [[nodiscard]] std::optional<Refusal> Refuse(NodeId peer, const Forward& forward,
                                               uint64_t in_flight) const;
 

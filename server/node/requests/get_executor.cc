@@ -59,12 +59,13 @@ void GetExecutor::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredVa
   router_.Finish(ticket, Found{.value = std::move(found.value), .version = found.version});
 }
 
-// Answers a get whose value has an expiry time. The wall clock may delay a read but never decides
-// its result. If it has passed the expiry time and the partition's time has not, the owner advances
-// that time and rereads. Once is enough: a value found then was written during this call.
+// Answers a get whose value has an expiry time. Only the timestamps in the log decide whether a key
+// has expired. If the clocks have passed the expiry time but the log has not, the owner appends an
+// entry with a newer timestamp and reads again. It does so only once, because a value that is still
+// found then was written during this call.
 //
-// Expiry is checked against the partition's time from before the read. By a later time, the key may
-// already have been renewed.
+// Expiry is checked against the log's timestamp from before the read. A later timestamp could come
+// from after a write that extended the key's life.
 void GetExecutor::OnReadExpiring(Ticket ticket, storage::StoredValue found) {
   Request& request = *requests_.Find(ticket);
   const UnixMillis end = found.expires_at;

@@ -52,7 +52,7 @@ class GetExecutor final : public Executor {
   RequestRouter& router_;
   RequestTable& requests_;
   ReadConfirmations confirmations_;
-  // Gets whose leadership check has passed, by partition and by the index to be applied first.
+  // Gets for which leadership is confirmed, by partition and by the index they wait to see applied.
   LookupMap<PartitionId, std::multimap<Index, Ticket>> confirmed_;
 };
 

@@ -11,7 +11,6 @@ constexpr Duration kGatherFor = std::chrono::milliseconds(2);
 
 }  // namespace
 
-// Allows the next round after kGatherFor even if this round is still unanswered by then.
 std::vector<Ticket> ReadConfirmations::Begin(Instant now) {
   begun_ = now;
   begin_at_ = now + kGatherFor;

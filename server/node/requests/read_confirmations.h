@@ -2,8 +2,9 @@
 // round of messages at a time confirms them, for all groups together: reads that arrive during a
 // round share the next one.
 //
-// Under load, a round is thrifty: it asks only a bare majority, which halves the frames with three
-// replicas. If those replies are late, all voters are asked, also for the next kAskAllFor.
+// Under load, a round is "thrifty": it asks only a bare majority of the voters, which halves the
+// number of frames with three replicas. If the replies are late, the other voters are asked too,
+// and all rounds in the next kAskAllFor ask every voter.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -47,7 +48,6 @@ class ReadConfirmations {
   // Removes a read that was confirmed or has failed. nullopt: it was removed before.
   [[nodiscard]] std::optional<Ticket> End(raft::ReadId id);
 
-  // Removes every read for which `is_over` returns true.
   template <typename Predicate>
   void Remove(const Predicate& is_over) {
     absl::erase_if(in_flight_, [&](const auto& each) { return is_over(each.second.read); });

@@ -16,7 +16,6 @@
 
 namespace kvd::node {
 
-// A refusal whose metadata names the partition.
 [[nodiscard]] Refusal RefusalOf(Reason reason, PartitionId partition, std::string message,
                                 std::map<std::string, std::string> metadata = {});
 
@@ -34,7 +33,8 @@ namespace kvd::node {
 [[nodiscard]] Refusal GaveUp(const Context& context, const RoutingTable& routes,
                              const Request& request);
 
-// The refusal for a call that reached the wrong shard before the node knew if keys have {tags}.
+// The refusal for a call that was given to the wrong shard. That happens if it arrived before the
+// node had a topology, which says whether a {tag} in a key decides the key's partition.
 [[nodiscard]] Refusal TooEarly(const Context& context);
 
 }  // namespace kvd::node

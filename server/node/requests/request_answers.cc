@@ -48,7 +48,8 @@ void RequestAnswers::GiveSystemGroup(const Request& request, const Result& resul
   const uint64_t number = std::get<SystemOrigin>(request.origin).number;
   if (request.is_write()) return system_.OnWritten(number, result, context_.now);
   system_.OnRead(number, result, *context_.topology, context_.now);
-  system_.OnAnnounced(context_.card, context_.now);  // Peers announce only themselves.
+  // Tell the system group's leader about this node too. No peer does that on its behalf.
+  system_.OnAnnounced(context_.card, context_.now);
 }
 
 void RequestAnswers::Advance(Instant now) {

@@ -10,7 +10,8 @@ namespace {
 constexpr uint64_t kBaseUnitMs = 128;
 constexpr uint64_t kBaseTimeMask = (uint64_t{1} << 38U) - 1;
 
-// Backdates a base, so that an owner whose clock is behind by less than this accepts it at once.
+// The time in a base lies this far in the past. An owner refuses a base that is in its future, so
+// this lets an owner whose clock is slightly behind accept a new base at once.
 constexpr uint64_t kBaseAgeMs = 500;
 
 uint64_t MarkOfCluster(const Uuid& cluster_id) {

@@ -1,13 +1,15 @@
-// Issues the base of a client's request ids (RequestId::base), via Ping. It fits every partition.
+// Issues the base that clients put in request ids (RequestId::base): a point that precedes the
+// request's first attempt. Clients get it from Ping, and it is valid for every partition.
 //
 // The state machine needs a base to be an index that is below every entry of the request
 // (partition/sessions.h). Clients are given a time instead, a little in the past:
 //
 //   0 | 1 | 24 bits of the cluster id's hash | 38 bits of the time, in units of 128 ms
 //
-// An owner proposes such a request only with a timestamp at or after the base. Every entry with an
-// earlier timestamp therefore precedes all entries of the request, and the owner logs the index of
-// one of them as the base (timeline.h). A wrong clock can get a write refused, but not repeated.
+// An owner proposes such a request only in an entry whose timestamp is at or after the base. So any
+// entry with an earlier timestamp precedes all attempts of the request, and the owner uses the
+// index of such an entry as the base (timeline.h). A wrong clock can therefore cause a write to be
+// refused, but never to be applied twice.
 //
 // Pure. Threading: no shared state.
 

@@ -15,9 +15,9 @@
 namespace kvd::node {
 namespace {
 
-// Whether another attempt may succeed, a little later or at another node.
 bool MayBeTriedAgain(const Request& request, Reason reason) {
-  // A scan's parts can overload a link. Retry just the refused part: a new scan would do so again.
+  // A scan requests many parts at once, which can overload a link. Retry only the refused part,
+  // because repeating the whole scan would overload the link again.
   if (reason == Reason::kOverloaded) return request.is_scan_part();
   return reason == Reason::kNotOwner || reason == Reason::kNodeDraining ||
          reason == Reason::kNodeJoining || reason == Reason::kNoMajority;
@@ -48,7 +48,8 @@ void RequestRouter::OnCall(CallId call, Operation operation, std::optional<Durat
   }
   request.partition = context_.PartitionFor(operation);
   if (!context_.shard.Holds(request.partition)) return answers_.Give(request, TooEarly(context_));
-  // Strip the flag bit that clients set in the base for a {tagged} key: nodes use the bare index.
+  // The base of a request id is a time or a log index. For a key with a {tag}, clients mark an
+  // index by setting its highest bit. Nodes use the plain index, so remove the mark.
   if (auto* command = std::get_if<Command>(&operation); command != nullptr && command->id) {
     Index& base = command->id->base;
     if (!IsIssuedBase(base)) {
@@ -71,7 +72,7 @@ void RequestRouter::OnForward(NodeId peer, Forward forward, Instant now) {
   if (auto refusal = admission_.Refuse(peer, forward, requests_.bytes())) {
     return answers_.Give(request, *std::move(refusal));
   }
-  // A peer that asks any member to find the owner does not know the replica's id.
+  // Check the replica id only if the sender named one and did not ask this node to relay.
   const bool is_for_any = forward.replica == ReplicaId{} || forward.relay;
   if (!is_for_any && !replicas_->Holds(GroupOf(forward.partition), forward.replica)) {
     return answers_.Give(request, routes_.NotOwner(forward.partition));
@@ -135,7 +136,8 @@ void RequestRouter::Wait(Ticket ticket, Instant now) {
   retry_at_ = std::min(retry_at_, now + options_.retry_every);
 }
 
-// The base for a request id made here: the applied index or, if that may be stale, a time.
+// The base of a request id that this node makes up: a point in the log before the first attempt. It
+// is the applied index, or a time if no local replica has recently heard from the leader.
 uint64_t RequestRouter::OwnBase(PartitionId partition) const {
   const uint64_t issued =
       replicas_->IsInTouch(partition, context_.now) ? 0 : IssueBase(context_, clocks_);
@@ -200,7 +202,7 @@ bool RequestRouter::TryAgain(Ticket ticket, const ForwardReply& reply, Instant n
   if (refusal->reason == Reason::kOutcomeUnknown && request.id() != nullptr) {
     request.maybe_applied = true;  // The request id makes a retry safe.
   } else if (refusal->reason == Reason::kBaseTooOld && request.own_id && !request.maybe_applied) {
-    // The write was never applied, so a later base is valid for it.
+    // No attempt was applied, so it is safe to resend with the newer base that the refusal names.
     const auto base = refusal->metadata.find("base");
     if (base == refusal->metadata.end()) return false;
     std::get<Command>(request.operation).id->base =

@@ -90,7 +90,6 @@ class RequestRouter {
   // For executors: the store could not be read. The request waits for another replica, if any.
   void OnDamaged(Ticket ticket, const Status& status);
 
-  // Routes the requests that are waiting for an owner: those of one partition, or all of them.
   void RouteWaiting(PartitionId partition, Instant now);
   void RouteWaiting(Instant now);
 

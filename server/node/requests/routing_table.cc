@@ -23,8 +23,8 @@ bool IsInCircles(const Request& request) {
 
 }  // namespace
 
-// The local replica forgets a leader that it cannot reach. Other nodes may still reach that leader,
-// so it is kept in hints_ too.
+// Uses the local replica's leader or the hint in hints_, whichever has the newer term. hints_ is
+// needed because the replica forgets a leader that it cannot reach, though other nodes still may.
 std::optional<OwnerHint> RoutingTable::OwnerOf(PartitionId partition) const {
   const auto told = hints_.find(partition);
   const raft::Replica* replica = replicas_->Find(partition);
@@ -43,7 +43,8 @@ void RoutingTable::Learn(PartitionId partition, const OwnerHint& hint) {
   if (hint.term >= known.term) known = hint;
 }
 
-// Forgets a hint if the node that it names refuses with NOT_OWNER and returns the same hint.
+// If `peer` refuses with NOT_OWNER and yet names itself as the owner, just as our hint does, then
+// the hint is outdated and is forgotten.
 void RoutingTable::OnReply(PartitionId partition, NodeId peer, const ForwardReply& reply) {
   const auto* refusal = std::get_if<Refusal>(&reply.result);
   const bool not_owner = refusal != nullptr && refusal->reason == Reason::kNotOwner;
@@ -56,8 +57,8 @@ void RoutingTable::OnReply(PartitionId partition, NodeId peer, const ForwardRepl
   }
 }
 
-// Only the node that the client called may use a relay (a peer that forwards to the owner), so
-// requests cannot loop. After a few failed attempts it uses any member as a relay, because the
+// A relay is a peer that passes a request on to the owner. Only the node that the client called may
+// use one, so requests cannot loop. Every fourth attempt may use any member as a relay, because the
 // nodes tried so far may be cut off from the nodes that know the owner.
 std::optional<RoutingTable::Way> RoutingTable::FindWay(const Request& request) const {
   const bool may_relay = !request.is_forward();
@@ -95,7 +96,8 @@ RoutingTable::Server RoutingTable::GuessServer(PartitionId partition, bool stale
   return on(ring.front().node);
 }
 
-// Does not use NextLeader(), because a newly elected owner has not heard from any follower yet.
+// LocalReplica::NextLeader() would not do here: it considers only followers that have replied, and
+// a newly elected owner has not heard from any follower yet.
 bool RoutingTable::HasSuccessor(PartitionId partition) const {
   const raft::Replica* replica = replicas_->Find(partition);
   const auto may_lead = [this](const raft::ReplicaDescriptor& voter) {
@@ -121,8 +123,8 @@ std::optional<NodeId> RoutingTable::FindRelay(NodeId owner, uint32_t turn) const
   return relays[turn % relays.size()];
 }
 
-// Picks a different node for each attempt: first the partition's nodes in the ring, then all
-// members, which may know where the partition has moved.
+// Picks a different reachable node for each attempt. It begins with the nodes on which the ring
+// places the partition, and goes on to all members, which may know where the partition has moved.
 std::optional<raft::ReplicaDescriptor> RoutingTable::AnyReplica(const Request& request) const {
   const auto& ring = context_.DesiredReplicas(request.partition);
   const auto& members = context_.topology->members;
@@ -138,8 +140,8 @@ std::optional<raft::ReplicaDescriptor> RoutingTable::AnyReplica(const Request& r
   return std::nullopt;
 }
 
-// Checks for a reachable majority among the voters that the local replica knows. Without a replica
-// in contact with the group, uses the partition's nodes in the ring, unless the owner is reachable.
+// If the local replica is in contact with its group, a majority of its voters must be reachable.
+// Otherwise the owner must be, or a majority of the nodes on which the ring places the partition.
 bool RoutingTable::IsHopeless(const Request& request, Instant now) const {
   if (request.maybe_applied || now - request.accepted < majority_timeout_) return false;
   const auto is_alive = [&](NodeId node) {

@@ -40,13 +40,11 @@ class RoutingTable {
         peers_(peers),
         replicas_(replicas) {}
 
-  // The last known owner; nullopt if none is known.
   [[nodiscard]] std::optional<OwnerHint> OwnerOf(PartitionId partition) const;
 
   // Records an owner named by another node or by the local replica.
   void Learn(PartitionId partition, const OwnerHint& hint);
 
-  // Updates the hints from `peer`'s reply to a forwarded request.
   void OnReply(PartitionId partition, NodeId peer, const ForwardReply& reply);
 
   // Returns nullopt if no node that could serve the request is known and reachable.
@@ -56,7 +54,7 @@ class RoutingTable {
   using Server = std::pair<NodeId, uint32_t>;
   [[nodiscard]] Server GuessServer(PartitionId partition, bool stale) const;
 
-  // Whether the replica here knows a voter elsewhere that is fit to own the partition.
+  // Whether the local replica knows a voter on another node that could take over as the owner.
   [[nodiscard]] bool HasSuccessor(PartitionId partition) const;
 
   // Whether a follower on this node answers stale reads of the partition.
@@ -65,13 +63,14 @@ class RoutingTable {
   // Whether to refuse the request: it has waited `majority_timeout`, and no majority is reachable.
   [[nodiscard]] bool IsHopeless(const Request& request, Instant now) const;
 
-  // Whether a replica of the partition is here, and requests cannot get to its owner.
+  // Whether this node has a replica of the partition but no way to send requests to its owner.
   [[nodiscard]] bool IsLeaderless(PartitionId partition) const;
 
   // As IsLeaderless(), but false during a leadership transfer that has just begun.
   [[nodiscard]] bool IsUnserved(PartitionId partition, Instant now) const;
 
-  // Build refusals: NotOwner() names the owner, if known; NoMajority() the unreachable replicas.
+  // NotOwner() builds a refusal that names the owner, if one is known. NoMajority() builds a
+  // refusal that names the unreachable replicas.
   [[nodiscard]] Refusal NotOwner(PartitionId partition) const;
   [[nodiscard]] Refusal NoMajority(PartitionId partition, bool is_write) const;
 

@@ -9,15 +9,14 @@
 namespace kvd::node {
 namespace {
 
-// The time that an operation spent in one stage.
 struct Stay {
   std::string_view field;
   std::string_view where;
   Duration took;
 };
 
-// If the write's log entry is known, its time in the log is split into disk, replication and apply.
-// Time spent on earlier proposals remains as "log_ms".
+// Returns the time per stage. For a write proposed here, the time since its last proposal is split
+// into disk, replication and apply time. Any other time in the Raft log is reported as "log_ms".
 std::vector<Stay> StaysOf(const SlowLog::Answered& answered, Instant now) {
   const Request& request = answered.request;
   const auto at = [&](Stage stage) { return request.TimeAt(stage, now); };

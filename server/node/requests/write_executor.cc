@@ -22,7 +22,6 @@ Refusal IdReused(PartitionId partition) {
                    {{"field", "request_id"}});
 }
 
-// Turns the outcome of an entry into the answer for its client.
 struct ToResult {
   PartitionId partition;
   Index index = 0;
@@ -42,7 +41,8 @@ struct ToResult {
                      {{"done_below", fmt::to_string(stale.done_below)}});
   }
   Result operator()(const partition::Reused&) const { return IdReused(partition); }
-  // Suggests the entry's index as new base: `old.floor` may rise before the client has resent.
+  // The refusal gives the client a new RequestId::base to retry with. It is the index of this entry
+  // rather than `old.floor`, because the floor may rise again before the retry arrives.
   Result operator()(const partition::BaseTooOld& old) const {
     return RefusalOf(
         Reason::kBaseTooOld, partition,
@@ -73,7 +73,8 @@ void WriteExecutor::Execute(Ticket ticket, Request& request) {
     return Refuse(ticket, request, *std::move(refusal));
   }
   command.now = expiry_.Now(partition);
-  // If this node made the request id, renew its base: the old one may come from a wrong clock.
+  // If this node generated the request id and no attempt can have been applied, set RequestId::base
+  // to the current applied index. The previous base may have come from a wrong clock.
   if (request.own_id && !request.maybe_applied) command.id->base = router_.AppliedOf(partition);
   if (command.id && IsIssuedBase(command.id->base)) {
     if (replicas_->Get(partition)->timeline().empty()) return router_.Wait(ticket, now);
@@ -114,7 +115,8 @@ void WriteExecutor::Refuse(Ticket ticket, const Request& request, Refusal why) {
   router_.Finish(ticket, std::move(why));
 }
 
-// Refuses a request whose time-based base is later than the command's timestamp (request_base.h).
+// A request id's base may be a time instead of a log index (request_base.h). Refuses the request if
+// that time is later than the command's timestamp.
 std::optional<Refusal> WriteExecutor::RefuseBase(const Request& request) const {
   const Command& command = std::get<Command>(request.operation);
   if (TimeOfBase(command.id->base, context_.topology->cluster_id) <= command.now) return {};
@@ -126,7 +128,8 @@ std::optional<Refusal> WriteExecutor::RefuseBase(const Request& request) const {
       {{"base", fmt::to_string(router_.AppliedOf(request.partition))}});
 }
 
-// Encodes `command`, with a time-based base as an index. `command` keeps the time for later owners.
+// Encodes `command`. If the base of its request id is a time, the log entry gets a log index in its
+// place. `command` itself keeps the time, because it may be retried at another owner.
 std::string WriteExecutor::EncodeForLog(Command& command, PartitionId partition) const {
   if (!command.id || !IsIssuedBase(command.id->base)) return partition::EncodeCommand(command);
   const UnixMillis time = TimeOfBase(command.id->base, context_.topology->cluster_id);
@@ -147,8 +150,9 @@ void WriteExecutor::OnApplied(const partition::Applied& applied) {
   }
 }
 
-// If another entry is applied at the index of a write, the write is applied nowhere and can be
-// retried. So can later writes of an older term, because the terms of a log never fall.
+// Answers the write that was proposed at the outcome's index. If an entry of another term was
+// applied there, the write was overwritten and can safely be retried. The same holds for all
+// pending writes of terms older than the outcome's, because terms never decrease along a log.
 void WriteExecutor::OnOutcome(PartitionId partition, Pending& pending,
                               const partition::Outcome& outcome) {
   auto& writes = pending.writes;

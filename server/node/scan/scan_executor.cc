@@ -69,7 +69,8 @@ std::optional<ScanExecutor::Source> ScanExecutor::Prepare(const ScanPart& asked,
     if (!asked.stale || !replica->ServesStaleReads(may_be_alive)) return std::nullopt;
     return Source{.partition = partition, .applied = router_.AppliedOf(partition)};
   }
-  // Omit partitions without a majority, to be retried alone: a refusal names only the first one.
+  // A refusal of this request would name only its first partition. So any other partition that
+  // lacks a majority is left out of the answer, which makes the sender retry it separately.
   const auto is_alive = [this](NodeId node) { return peers_->IsReachable(node); };
   if (partition != asked.partitions.front() && !replica->HasMajority(is_alive)) return std::nullopt;
   if (!replicas_->Read(partition, id, /*thrifty=*/false)) return std::nullopt;
@@ -113,7 +114,8 @@ bool ScanExecutor::TryRead(Part& part) {
     if (part.was_read) CatchUp(part);
     return false;
   }
-  // A follower cannot decide whether a key has expired, so reroute the part, as for a stale get.
+  // The first read found a key that may have expired. Only the owner can decide that, so if this
+  // replica does not lead, route the request elsewhere. Stale gets do the same.
   if (part.was_read && !IsReady(part.sources.front())) {
     request.awaited_expiry = part.sources.front().awaited;
     router_.RouteElsewhere(part.ticket, context_.now);
@@ -150,8 +152,9 @@ bool ScanExecutor::AwaitOverdue(Part& part, const partition::ScanRead& read) {
     return end != read.earliest_expiries.end() && end->second <= source.arrived;
   };
   if (std::ranges::none_of(part.sources, is_overdue)) return false;
-  // Each read may reach further and find expired keys in other partitions. After the second read,
-  // all owned partitions advance their time, so that the third read is the last.
+  // A repeated read skips expired keys, so it gets further and may find expired keys in other
+  // partitions. To make the third read the last, all partitions that this node owns advance their
+  // time after the second read.
   for (Source& source : part.sources) {
     if (is_overdue(source) || (part.was_read && source.term != 0)) source.awaited = source.arrived;
   }
@@ -161,7 +164,8 @@ bool ScanExecutor::AwaitOverdue(Part& part, const partition::ScanRead& read) {
   return true;
 }
 
-// Advances the partitions' times, at most once per instant, so that a refused proposal cannot loop.
+// Proposes entries that advance each partition's time to Source::awaited. Does so at most once per
+// value of `context_.now`, so that a refused proposal is not retried in an endless loop.
 void ScanExecutor::CatchUp(Part& part) {
   if (std::exchange(part.caught_up_at, context_.now) == context_.now) return;
   for (const Source& source : part.sources) {

@@ -1,9 +1,11 @@
-// Serves the parts of scans that were routed to this node. It confirms the leadership of their
-// partitions in one round, waits until the read indexes are applied, and requests the page. A
-// partition that this node does not own, or loses before the read, is left out of the answer.
+// Serves ScanParts: requests for one page of a scan from some of this node's partitions. It
+// confirms the leadership of all of them in one heartbeat round, waits until the read indexes are
+// applied, and has the page read. A partition that this node does not own, or loses before the
+// read, is left out of the answer.
 //
-// Only a partition's log time expires a key, never the clock. If the read finds a key that had
-// expired by the clock when the part arrived, the log time is advanced and the page is read again.
+// Keys expire by their partition's time, which is the latest timestamp applied from its log. If a
+// key in the page had expired by the clock when the request arrived, the partition's time is
+// advanced and the page is read again.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -43,7 +45,6 @@ class ScanExecutor final : public Executor {
 
   void OnPart(Ticket ticket);
 
-  // Whether a Raft read id belongs to a scan rather than to a get.
   [[nodiscard]] static bool IsOfScan(raft::ReadId id) { return id.value >= kFirstReadId; }
   void OnConfirmed(const raft::ConfirmedRead& read);
 
@@ -62,15 +63,15 @@ class ScanExecutor final : public Executor {
     PartitionId partition;
     Term term = 0;                      // The leader's term; 0 for a stale read on a follower.
     std::optional<Index> applied = {};  // The index to wait for; nullopt until confirmed.
-    UnixMillis arrived = 0;             // Expiry::NowForReads() when the part arrived.
-    UnixMillis awaited = 0;             // The partition time to wait for.
+    UnixMillis arrived = 0;             // The clock time at which the request arrived.
+    UnixMillis awaited = 0;             // Read only once the partition's time has reached this.
   };
   struct Part {
     Ticket ticket;
     std::vector<Source> sources = {};
-    size_t settled = 0;  // The number of leading sources that are ready or lost.
+    size_t settled = 0;  // The first `settled` sources need no more waiting.
     bool was_read = false;
-    Instant caught_up_at = Instant::min();  // When CatchUp() last proposed a later log time.
+    Instant caught_up_at = Instant::min();  // When CatchUp() last ran for this part.
   };
 
   [[nodiscard]] std::optional<Source> Prepare(const ScanPart& asked, PartitionId partition,
@@ -95,7 +96,8 @@ class ScanExecutor final : public Executor {
   RequestRouter& router_;
   ScanInbox& inbox_;
 
-  // Parts not ready to read, by the read id of their first partition; the others' ids follow it.
+  // The requests that are not ready to be read. Each has one Raft read id per partition. These ids
+  // are consecutive, and the first is the map's key.
   std::map<uint64_t, Part> waiting_;
   std::map<Ticket, Part> reading_;
   uint64_t next_read_id_ = kFirstReadId;

@@ -13,7 +13,8 @@ namespace {
 
 constexpr size_t kMaxPartsInFlight = 128;  // Limit on unanswered ScanParts per scan and shard.
 
-// If all keys of the range share a prefix with a complete {tag}, returns their partition.
+// Keys with the same {tag} in their name are in the same partition. If all keys of the range begin
+// with a prefix that contains a whole {tag}, returns that partition.
 std::optional<PartitionId> OnlyPartitionOf(const KeyRange& range, const KeyPlacement& placement) {
   const std::string_view start = range.start;
   const size_t close = start.find('}', start.find('{'));
@@ -23,8 +24,9 @@ std::optional<PartitionId> OnlyPartitionOf(const KeyRange& range, const KeyPlace
   return placement.PartitionOfPrefix(prefix);
 }
 
-// Scales the limits of a query down to `some` of `all` partitions: their mean share of the keys
-// plus three standard deviations, so that few pages end early because one part was too short.
+// Scales down the limits of a query that is sent to only `some` of `all` partitions. The key limit
+// is their expected share plus three standard deviations. The margin is needed because the merged
+// page must end where the first partial result was cut off.
 ScanQuery ShareOfQuery(ScanQuery query, uint64_t some, uint64_t all) {
   const uint64_t mean = query.limit * some / all;
   uint64_t deviation = 0;
@@ -32,7 +34,8 @@ ScanQuery ShareOfQuery(ScanQuery query, uint64_t some, uint64_t all) {
   query.limit = std::min(query.limit, static_cast<uint32_t>(mean + 3 * deviation + 8));
   query.max_bytes =
       std::min(query.max_bytes, static_cast<uint32_t>(2 * some * query.max_bytes / all));
-  // Fetch keys even for a count: merging needs them to cut all parts where the shortest one ends.
+  // Fetch keys even if only a count is wanted. The partial results may end at different keys, and
+  // merging must drop all keys beyond the earliest end.
   if (query.want == ScanWant::kCount) query.want = ScanWant::kKeys;
   return query;
 }
@@ -43,7 +46,6 @@ void PrepareForClient(Scan scan, ScanPage& page) {
   if (scan.query.want == ScanWant::kCount) page.count += std::exchange(page.entries, {}).size();
 }
 
-// Estimates the memory for the merged page plus the parts in flight.
 uint64_t MemoryOfScan(const Scan& scan) {
   return uint64_t{2} * scan.query.max_bytes;
 }
@@ -78,7 +80,8 @@ void ScanGatherer::StartWaiting() {
     for (const auto& [other, gathering] : running_) reserved += MemoryOfScan(gathering.order.scan);
     if (running_.size() == kMaxRunning || reserved + bytes > headroom) return;
     requests.Reserve(ticket, bytes);
-    requests.ClearDeadline(ticket);  // The parts time out instead, naming the late partition.
+    // The requests to the owners time out instead, and their error names the late partition.
+    requests.ClearDeadline(ticket);
     Start({ticket, scan, request.deadline});
   }
 }
@@ -131,7 +134,8 @@ void ScanGatherer::OnResult(ScanResult result) {
   if (found == running_.end()) return;  // The scan has already failed.
   Gathering& gathering = found->second;
   if (auto* page = std::get_if<ScanPage>(&result.result)) {
-    // Retry each omitted partition separately. That finds its owner, for later pages too.
+    // The answer omits partitions that its node could not serve. Each is retried in a request of
+    // its own, which is routed to its owner. Later pages then know that owner too.
     for (const PartitionId asked : result.asked) {
       if (!std::ranges::binary_search(page->partitions, asked))
         gathering.unasked.push_back({asked});

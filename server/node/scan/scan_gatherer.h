@@ -52,8 +52,9 @@ class ScanGatherer final : public Executor {
   struct Gathering {
     ScanOrder order;
     partition::PageBuilder page;
-    std::vector<std::vector<PartitionId>> unasked = {};  // Partitions to request, by ScanPart.
-    size_t in_flight = 0;                                // Pending parts and ScanOrders.
+    // Groups of partitions that have not been requested yet. Each group becomes one ScanPart.
+    std::vector<std::vector<PartitionId>> unasked = {};
+    size_t in_flight = 0;  // Unanswered requests to owners and to other shards.
   };
 
   void StartWaiting();

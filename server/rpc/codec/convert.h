@@ -60,7 +60,8 @@ using node::BadRequest;
 // REQUIRES: `out` is empty.
 void Write(node::Frame frame, peer_pb::Frame& out);
 
-// A parsed request: its operation, or BAD_REQUEST if none fits. FromProto() moves bytes from `in`.
+// The result of parsing a request: an operation, or a BAD_REQUEST refusal if the request is
+// invalid. The functions below move keys and values out of `in`.
 using Asked = std::variant<node::Operation, Refusal>;
 [[nodiscard]] Asked FromProto(pb::GetRequest& in);
 [[nodiscard]] Asked FromProto(pb::ScanRequest& in);

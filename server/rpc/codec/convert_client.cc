@@ -31,7 +31,7 @@ pb::NodeState StateToProto(node::NodeState state) {
   return pb::NODE_STATE_UNSPECIFIED;
 }
 
-// Rounds up, because a bound on staleness must not be too low.
+// Rounds up, because a client must never be told that a value is fresher than it is.
 uint64_t MillisecondsUp(Duration duration) {
   return static_cast<uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(duration).count());
 }

@@ -17,7 +17,7 @@ namespace kvd::rpc {
 [[nodiscard]] bool ReadUuid(const std::string& bytes, Uuid& out);
 [[nodiscard]] std::string WriteUuid(const Uuid& uuid);
 
-// nullopt, or false: the message is malformed, and the frame must be dropped.
+// These functions return nullopt or false if `in` is malformed. The frame must then be dropped.
 [[nodiscard]] std::optional<node::Forward> Read(peer_pb::Forward& in);
 [[nodiscard]] std::optional<node::Operation> ReadReleased(peer_pb::Forward& in);
 [[nodiscard]] std::optional<node::ForwardReply> Read(peer_pb::ForwardReply& in);
@@ -38,7 +38,8 @@ void Write(node::Forward in, peer_pb::Forward& out);
 void WriteScan(const node::ScanPart& in, peer_pb::ScanPart& out);
 void WriteScan(node::ScanPage in, peer_pb::ScanPage& out);
 
-// Write() encodes an operation as clients do; WriteReleased() for peers at feature level 1 or 2.
+// Write() encodes a forwarded operation in the format that clients use. WriteReleased() uses the
+// older format, for peers that run a release at feature level 1 or 2.
 void Write(node::Get in, pb::PipelineRequest::Operation& out);
 void Write(node::Command in, pb::PipelineRequest::Operation& out);
 void WriteReleased(node::Get in, peer_pb::Forward& out);

@@ -109,7 +109,8 @@ void Write(const node::StepAnswer& in, peer_pb::StepAnswer& out) {
   out.set_refused(static_cast<peer_pb::StepRefused>(reason));
 }
 
-// A year in nanoseconds. Caps how long a peer may report a node as silent, to prevent overflow.
+// The longest time, in nanoseconds, that a peer may report not having heard from a node. Longer
+// times are cut to this (a year), to prevent overflow.
 constexpr uint64_t kLongest = 365ULL * 24 * 3600 * 1'000'000'000;
 
 node::LivenessReport Read(const peer_pb::Witness& in) {

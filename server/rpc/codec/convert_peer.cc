@@ -155,7 +155,8 @@ void Write(node::SnapshotChunk in, peer_pb::SnapshotChunk& out) {
   out.set_bytes(std::move(in.bytes));
 }
 
-// Reads how far the sender's log is durable, and any report that the receiver has lost log writes.
+// Reads how many log batches the sender has synced. The message may also report that this node has
+// lost writes that it had synced.
 void Read(const peer_pb::LogReach& in, node::Frame& out) {
   if (in.has_synced()) out.log = {.synced = in.synced(), .at_opening = in.at_opening()};
   if (!in.has_forgotten()) return;

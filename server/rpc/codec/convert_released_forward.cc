@@ -12,7 +12,7 @@ namespace {
 
 using node::KeyWrite;
 
-// `Message` is a Forward, or an item of its batch. nullopt: it is neither a put nor a deletion.
+// Reads the put or deletion in `in`, a Forward or an item of its batch; nullopt if it is neither.
 template <typename Message>
 std::optional<KeyWrite> ReadPutOrDelete(Message& in) {
   if (!in.has_put() && !in.has_delete_()) return std::nullopt;

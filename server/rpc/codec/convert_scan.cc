@@ -1,4 +1,4 @@
-// Scans of clients, and their parts between nodes, as protocol buffers.
+// Converts the scan messages of clients, and the partial scans that nodes forward to each other.
 
 #include <optional>
 #include <utility>

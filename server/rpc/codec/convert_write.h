@@ -11,7 +11,8 @@
 
 namespace kvd::rpc {
 
-// Both functions move values out of `in` and ignore the key. Reading may fail with BAD_REQUEST.
+// Both functions move values out of `in`, and do not convert the key. ReadKeyWrite() returns a
+// BAD_REQUEST refusal if `in` is invalid.
 [[nodiscard]] std::optional<Refusal> ReadKeyWrite(v1::KeyWrite& in, partition::KeyWrite& out);
 void WriteKeyWrite(partition::KeyWrite& in, v1::KeyWrite& out);
 

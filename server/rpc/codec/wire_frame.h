@@ -1,6 +1,5 @@
-// A frame between nodes as Protocol Buffers, whose memory is allocated and freed as one block. A
-// frame has hundreds of small parts, and allocating each of them costs more than the work that is
-// done with it.
+// The protobuf form of a frame (a batch of messages between nodes), allocated in an arena. A frame
+// has hundreds of small parts, and allocating each separately would cost more than processing it.
 //
 // Threading: confined to its owner.
 #pragma once

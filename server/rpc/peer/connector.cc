@@ -26,8 +26,8 @@ Connector::~Connector() {
   thread_.join();
 }
 
-// Reconnects whenever the link is down. The first retries come quickly, because a dying process
-// closes its links before its port, so a probe in between still connects.
+// Reconnects whenever the link is down. A dying process closes its links before its listening port,
+// so the first probe may still connect. Quick first retries then detect its death early.
 void Connector::Run() {
   runtime::NameThread("kvd-link");
   uint64_t opened = 0;
@@ -36,7 +36,8 @@ void Connector::Run() {
     const auto found = FindAnyone();
     if (found && peer_->target().dial) Dial(*found);
     const uint64_t before = std::exchange(opened, peer_->opened());
-    // Probe a listening peer less often: it is busy, and must later accept each probe's connection.
+    // If the peer listens but no link opens, it is probably busy. Probe it less often, because it
+    // must later accept the connection of every probe.
     const Duration longest = found ? options_.redial_every : options_.retry_every;
     pause = opened != before ? options_.retry_soon : std::min(2 * pause, longest);
     if (opened != before) timeout_ = options_.first_look;
@@ -47,8 +48,8 @@ void Connector::Run() {
 
 // Waits until a link opens, the peer is retired, `dialled` has ended, or `timeout` has passed.
 void Connector::AwaitSettledOr(Duration timeout, Link* dialled) const {
-  // Polls, because Abseil's timed waits use the wall clock. The interval grows, because a node may
-  // wait for all its peers at once.
+  // Polls, because Abseil's timed waits are disturbed by changes of the wall clock. The interval
+  // grows to save CPU time, because a node may be waiting for all its peers at once.
   constexpr Duration kShortestStep = std::chrono::milliseconds(5);
   constexpr Duration kLongestStep = std::chrono::milliseconds(50);
   const uint64_t opened = peer_->opened();
@@ -101,7 +102,7 @@ void Connector::Dial(const std::string& grpc_target) {
                                       .from = options_.self.ToString(),
                                       .to = target.uuid.ToString()},
                                      loop_);
-  // Also stop waiting if the call fails early, as it does when a dying process accepted it.
+  // Also stop waiting if the call fails early, which happens if the peer's process is just dying.
   AwaitSettledOr(options_.connect_timeout, link.get());
   peer_->AwaitEndOf(*link);
   link->Cancel();
@@ -109,8 +110,8 @@ void Connector::Dial(const std::string& grpc_target) {
   NoteRefusal(link->status());
 }
 
-// Logs the peer's refusal of a link, which may be transient: nodes learn of membership changes at
-// different times. A status without details is no refusal, but gRPC's report of a lost connection.
+// Logs that the peer refused a link. A refusal may be transient, because nodes learn of membership
+// changes at different times. A status without details only reports a lost connection.
 void Connector::NoteRefusal(const grpc::Status& status) {
   if (status.error_details().empty()) return;
   const uint64_t opened = std::exchange(refused_after_, peer_->opened());

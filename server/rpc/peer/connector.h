@@ -33,7 +33,7 @@ class Connector {
     Duration connect_timeout;
 
     // The timeout of the first probe. It doubles with each further probe, up to `connect_timeout`.
-    // It starts short because a peer that moved may be at its other address.
+    // It is short so that, for a peer that has moved, the second address is tried soon.
     Duration first_look = std::chrono::milliseconds(500);
 
     // The pause between attempts starts at `retry_soon` and doubles up to `retry_every`, or up to

@@ -51,7 +51,6 @@ Refusal QueueFull() {
           .retry_after = std::chrono::milliseconds(50)};
 }
 
-// Moves messages from `from` to `to` until the frame holds `max` bytes.
 template <typename T>
 void Fill(std::deque<T>& from, std::vector<T>& to, uint64_t max, uint64_t& bytes) {
   to.reserve(std::min(from.size(), max / kOverhead));
@@ -70,7 +69,7 @@ bool FrameQueue::ReserveSpace(uint64_t bytes) {
   return true;
 }
 
-// Queues the kinds of membership messages of which only the newest needs to be sent.
+// Queues the membership messages that replace any queued message of the same kind.
 void FrameQueue::TakeNewer(node::Membership& from) {
   if (from.poll) {
     membership_.poll = from.poll;
@@ -83,7 +82,8 @@ void FrameQueue::TakeNewer(node::Membership& from) {
   if (from.forgotten) membership_.forgotten = from.forgotten;
 }
 
-// Queues a heartbeat, clearing `settled` lest the shard's queued Raft messages seem too fresh.
+// Queues a heartbeat. Its `settled` timestamp vouches for the freshness of the Raft messages sent
+// with it. It is cleared if older Raft messages of the same shard are still queued.
 void FrameQueue::TakeNewer(node::Heartbeat heartbeat) {
   const node::Shard shard = heartbeat.shard;
   if (std::ranges::any_of(raft_, [&](const node::GroupMessage& message) {
@@ -103,7 +103,8 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
   }
   for (node::ForwardReply& reply : frame.replies) {
     if (!ReserveSpace(SizeOf(reply))) {
-      // The queue is full. Refuse only reads: a successful write must not be reported as refused.
+      // The queue is full, so replace a reply that carries data by a refusal. Other replies are
+      // kept, because a successful write must not be reported as refused.
       if (node::DataBytesOf(reply.result) > 0) reply.result = QueueFull();
       queued_bytes_ += SizeOf(reply);
     }
@@ -119,7 +120,7 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
   Append(membership_.announced, frame.membership.announced);
   Append(membership_.join_answers, frame.membership.join_answers);
   TakeNewer(frame.membership);
-  // Chunks and acks need no limit, because only one chunk per peer is in flight.
+  // Snapshot chunks and their acks need no limit: only one chunk per peer is in flight.
   for (const node::SnapshotAck& ack : frame.chunk_acks) {
     queued_bytes_ += SizeOf(ack);
     chunk_acks_.push_back(ack);

@@ -18,7 +18,8 @@ class FrameQueue {
  public:
   struct Options {
     uint64_t max_frame_bytes = 256U << 10U;  // A frame is closed once it holds this much.
-    uint64_t max_queued_bytes = 4U << 20U;   // Size limit, without heartbeats. One message fits.
+    // The queue's size limit, not counting heartbeats. An empty queue takes a message of any size.
+    uint64_t max_queued_bytes = 4U << 20U;
   };
 
   explicit FrameQueue(Options options) : options_(options) {}

@@ -91,7 +91,7 @@ std::optional<Refusal> HelloClient::Call::WhyNotHeard() const {
     return Refusal{.reason = Reason::kPermissionDenied,
                    .message = fmt::format("{} refuses this node: {}", address, why)};
   }
-  // gRPC reveals TLS failures only in its error text. An absent node produces other texts.
+  // gRPC reveals TLS failures only in its error text. None of these texts occurs if a node is down.
   const auto mentions = [&](const char* words) { return why.find(words) != std::string::npos; };
   if (!credentials.has_tls()) return std::nullopt;
   if (mentions("wrong version number")) {
@@ -153,7 +153,8 @@ void HelloClient::SendHello(const topology::FoundingEffects::Hello& hello) {
     if (last != nullptr && last->is_in_flight) return;
     previous = std::exchange(last, call);
   }
-  // Reuse only a successful channel. A failed one would back off, or may have stale certificates.
+  // Reuse the previous channel only if its call succeeded. After a failure, gRPC would delay
+  // reconnecting, and the channel may still use outdated certificates.
   const bool is_connected =
       previous != nullptr && previous->is_welcome && previous->target == *target;
   call->channel =

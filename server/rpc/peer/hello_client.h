@@ -3,8 +3,8 @@
 // as a refusal: the address is not a peer port, a certificate is not trusted, or the host name does
 // not resolve.
 //
-// A node without a topology calls its peers ten times a second, so it keeps the connections of
-// successful calls. A member closes each connection after the call.
+// A node that is not yet a cluster member calls its peers ten times a second, so it keeps the
+// connections of successful calls. A member closes each connection after the call.
 //
 // Threading: thread-safe; answers come on the event loop.
 #pragma once
@@ -54,7 +54,8 @@ class HelloClient {
   EventLoop& loop_;
   runtime::Runtime& runtime_;
   absl::Mutex mu_;
-  std::map<std::string, std::shared_ptr<Call>> calls_ ABSL_GUARDED_BY(mu_);  // Each node's latest.
+  // The latest call to each node, by node name.
+  std::map<std::string, std::shared_ptr<Call>> calls_ ABSL_GUARDED_BY(mu_);
   Directory directory_ ABSL_GUARDED_BY(mu_);
   bool is_member_ ABSL_GUARDED_BY(mu_) = false;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;

@@ -8,7 +8,7 @@
 namespace kvd::rpc {
 namespace {
 
-// The metadata key that shows a link was accepted. gRPC reports a refused call as started too.
+// The accepting node sends this metadata key, because gRPC reports even a refused call as started.
 constexpr char kAccepted[] = "kvd-accepted";
 
 }  // namespace
@@ -111,8 +111,9 @@ void Link::Read(bool ok) {
   if (end_now) StartEnd(&finished_);
 }
 
-// Drops `self_` before it wakes the thread that waits for a dialled link. That thread should be the
-// one to destroy the link, which may hold the last reference to the channel.
+// Called when gRPC has released the link. Gives up `self_`, and wakes the thread that dialled the
+// link, if any. That thread should be the one to destroy the link, because the link may hold the
+// last reference to the gRPC channel.
 void Link::Done() {
   const auto self = std::move(self_);
   runtime::EffectLock lock(&mu_);

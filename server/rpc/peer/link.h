@@ -52,7 +52,7 @@ class LinkListener {
                        ReadToken token) = 0;
   virtual void OnClosed(const std::shared_ptr<Link>& link) = 0;
 
-  // How far this node's log is durable now. Called on any thread that writes a frame.
+  // Returns how many batches this node's log has synced. Called on any thread that writes a frame.
   [[nodiscard]] virtual storage::LogReach LogNow() const = 0;
 };
 
@@ -65,7 +65,6 @@ struct Introduction {
   Proof proof = {};  // Not sent; derived from the dialing node's certificate.
 };
 
-// The ids of the forwarded requests in `frame`.
 [[nodiscard]] std::vector<uint64_t> ForwardsOf(const node::Frame& frame);
 
 class Link {
@@ -92,7 +91,7 @@ class Link {
  protected:
   explicit Link(std::shared_ptr<LinkListener> listener);
 
-  // Completes the opening of the stream, which carries frames if `ok` and otherwise ends.
+  // Called when opening the stream has succeeded (`ok`) or failed. After a failure the link ends.
   void Opened(bool ok);
 
   // Each starts one gRPC operation, whose completion is reported to `tag`.
@@ -117,8 +116,8 @@ class Link {
   Tag read_{[this](bool ok) { Read(ok); }};
   Tag written_{[this](bool ok) { Written(ok); }};
   Tag finished_{[this](bool) { Done(); }};
-  WireFrame reading_;  // The buffer of the read in flight.
-  WireFrame writing_;  // The buffer of the write in flight.
+  WireFrame reading_;
+  WireFrame writing_;
   absl::Mutex mu_;
   FrameQueue queue_ ABSL_GUARDED_BY(mu_);
   bool sending_ ABSL_GUARDED_BY(mu_) = false;
@@ -131,7 +130,6 @@ class Link {
 // A link that the peer dialled.
 class AcceptedLink final : public Link {
  public:
-  // An incoming call of Peer.Link.
   struct Call {
     grpc::ServerContext context;
     grpc::ServerAsyncReaderWriter<::kvd::peer::v1::Frame, ::kvd::peer::v1::Frame> stream{&context};

@@ -39,8 +39,8 @@ Links::~Links() {
   Stop();
 }
 
-// Retire() is called without the lock, because the events that it posts may run inline. A retired
-// peer is reported as down before its successor with the same id is added.
+// Calls Retire() without the lock, because Retire() posts events that may run on this thread. If a
+// peer is replaced by one with the same id, the old one is reported as down first.
 void Links::SetTargets(node::LinkSet links) {
   std::vector<std::shared_ptr<PeerLink>> gone;
   std::vector<Peer> ended;
@@ -132,7 +132,7 @@ std::variant<std::shared_ptr<PeerLink>, Refusal> Links::Recognise(
     return each.uuid.ToString() == introduction.from;
   });
   if (const std::string ours = cluster_id_.ToString(); introduction.cluster_id != ours) {
-    // Disaster recovery changes the cluster id, so a node removed by it still has the old id.
+    // A node that disaster recovery removed still has the cluster id from before the recovery.
     if (removed != removed_.end()) return WasRemoved(*removed);
     return Mismatch(Reason::kWrongCluster, "belongs to cluster", ours, introduction.cluster_id);
   }

@@ -51,8 +51,8 @@ class Links {
   // Waits until what is queued for peers was sent, or `timeout` passed.
   void Drain(Duration timeout) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Closes all links, and stops connecting and accepting. REQUIRES: not on the event loop's thread,
-  // which has to finish the links.
+  // Closes all links, and stops connecting and accepting. REQUIRES: not called on the event loop's
+  // thread, because Stop() waits for that thread to finish the links.
   void Stop() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:

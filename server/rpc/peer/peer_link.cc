@@ -110,7 +110,7 @@ void PeerLink::OnFrame(const std::shared_ptr<Link>& link, peer_pb::Frame& frame,
     if (retired_ || link_ != link) return;
   }
   if (auto read = Take(frame)) return PostFrame(*std::move(read), std::move(token));
-  // Drop the frame and cancel the link, so that the frame's requests fail at once on both sides.
+  // The frame is malformed. Cancel the link, so that the requests in it fail at once on both nodes.
   logger_.Write({LogLevel::kWarn,
                  "rpc",
                  "malformed peer frame, link broken off: is the peer of the same release?",

@@ -28,10 +28,8 @@ class PeerLink final : public LinkListener, public std::enable_shared_from_this<
 
   [[nodiscard]] const node::LinkTarget& target() const { return target_; }
 
-  // The open link, or nullptr.
   [[nodiscard]] std::shared_ptr<Link> link() const ABSL_LOCKS_EXCLUDED(mu_);
 
-  // The number of links opened so far.
   [[nodiscard]] uint64_t opened() const ABSL_LOCKS_EXCLUDED(mu_);
 
   // Call when the peer was removed or no longer matches target(). Cancels its link and accepts no
@@ -42,10 +40,10 @@ class PeerLink final : public LinkListener, public std::enable_shared_from_this<
   // Tells the node that the peer's host refuses connections. No-op once retired.
   void ReportRefused() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // True if a link is open or the peer is retired.
+  // True if there is no need to connect, because a link is open or Retire() was called.
   [[nodiscard]] bool IsSettled() const ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Waits until there is no link. Returns false if the peer is retired.
+  // Waits until no link is open. Returns false if Retire() was called.
   [[nodiscard]] bool AwaitDown() const ABSL_LOCKS_EXCLUDED(mu_);
 
   // Waits until `link` is not the peer's link, or the peer is retired.
@@ -70,7 +68,9 @@ class PeerLink final : public LinkListener, public std::enable_shared_from_this<
   bool retired_ ABSL_GUARDED_BY(mu_) = false;
   std::shared_ptr<Link> link_ ABSL_GUARDED_BY(mu_);
   uint64_t opened_ ABSL_GUARDED_BY(mu_) = 0;
-  std::vector<uint64_t> told_ ABSL_GUARDED_BY(mu_);  // Per shard: opened_ last reported; 0: down.
+  // For each shard, the value of `opened_` when the shard was last told that a link is up; 0 if the
+  // shard believes that the link is down.
+  std::vector<uint64_t> told_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace kvd::rpc

@@ -15,7 +15,7 @@ ProbeResult FromErrno(int error) {
   return error == ECONNREFUSED ? ProbeResult::kRefused : ProbeResult::kUnreachable;
 }
 
-// Returns whether the connection attempt has finished, successfully or not.
+// Waits for the connection attempt on `fd`. Returns whether it has finished, successfully or not.
 bool AwaitDecision(int fd, Duration timeout, const std::function<bool()>& is_over) {
   constexpr Duration kStep = std::chrono::milliseconds(50);
   pollfd waiting{.fd = fd, .events = POLLOUT, .revents = 0};

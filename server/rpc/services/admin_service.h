@@ -19,7 +19,7 @@ class AdminService {
  public:
   // The settings of this node that operators may change at run time.
   struct Tuning {
-    std::string node;  // The name of this node.
+    std::string node;
 
     // Sets the log level and returns the previous one. Called on the event loop. `asked_by` names
     // the operator in the log.

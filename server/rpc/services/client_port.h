@@ -1,4 +1,4 @@
-// What the services of the port for clients share: the gateway, and what gRPC adds to it.
+// The objects that all gRPC services on the client port share.
 //
 // Threading: thread-safe.
 #pragma once
@@ -25,7 +25,8 @@ struct ClientPort {
     return security::IdentityOf(UrisOf(*call.auth_context()), credentials.uri_prefix());
   }
 
-  // Returns why a request is refused, if so, as Gateway::Admit(). Counts unparsable requests too.
+  // Returns the refusal for a request that is malformed or that Gateway::Admit() rejects, or
+  // nullopt. Both kinds of refusal are counted in the metrics.
   [[nodiscard]] std::optional<Refusal> Admit(const Caller& caller, Asked& asked) const {
     auto* operation = std::get_if<node::Operation>(&asked);
     if (operation != nullptr) return gateway.Admit(caller, *operation);

@@ -21,7 +21,6 @@ class OperationCall final : public UnaryCall<Api, Request, Response>, public Gat
   using Base = UnaryCall<Api, Request, Response>;
   using Method = typename Base::Method;
 
-  // Converts a request to an operation, or to a refusal if it is malformed.
   using Parse = Asked (*)(Request& request);
 
   static void New(const Method& method, Parse parse, ClientPort& port) {
@@ -83,8 +82,8 @@ class OperationCall final : public UnaryCall<Api, Request, Response>, public Gat
 
   const Parse parse_;
   ClientPort& port_;
-  std::optional<ResponseBudget::Reader> reader_;  // The call's budget account, if it reads values.
-  ResponseBudget::Share share_;  // The answer's part of the response budget, held until deletion.
+  std::optional<ResponseBudget::Reader> reader_;  // Counts response memory. Set only for reads.
+  ResponseBudget::Share share_;  // Reserves the answer's memory until this call is deleted.
 };
 
 }  // namespace kvd::rpc

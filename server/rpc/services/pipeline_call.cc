@@ -29,7 +29,6 @@ void AddRefusal(PipelineFlow& flow, uint64_t tag, const Refusal& refusal) {
 
 }  // namespace
 
-// One operation of the stream, from posting to its answer.
 class PipelineCall::Operation final : public Gateway::Call {
  public:
   Operation(PipelineCall& stream, const Request::Operation& asked)

@@ -82,10 +82,10 @@ class PipelineCall final : public Gateway::Batch {
   Tag written_{[this](bool ok) { Written(ok); }};
   Tag end_{[this](bool) { Finished(); }};
   Caller caller_;
-  std::optional<ResponseBudget::Reader> reader_;  // The stream's account in the response budget.
+  std::optional<ResponseBudget::Reader> reader_;  // Counts the memory of unread responses.
   grpc::ByteBuffer bytes_;                        // The buffer of the pending read.
   PipelineFlow::Message writing_;                 // The message of the pending write.
-  grpc::Status status_;                           // The final status of the stream.
+  grpc::Status status_;
   absl::Mutex mu_;
   PipelineFlow flow_ ABSL_GUARDED_BY(mu_);
 };

@@ -4,8 +4,8 @@
 // Reading pauses while too many operations are in flight. A client that sends faster than it is
 // served, or does not read its answers, is thus slowed down by HTTP/2's flow control.
 //
-// Several threads start steps on the stream. Each calls Enter(), and then Next() until it returns
-// kNone or kFinish. The stream ends only when no such thread is left.
+// Several threads may start reads and writes. Each calls Enter(), and then Next() until it returns
+// kNone or kFinish. Next() returns kFinish only when no other thread is in such a sequence.
 //
 // Threading: confined to its owner's lock.
 #pragma once
@@ -62,12 +62,12 @@ class PipelineFlow {
   // Stops reading. Returns false if reading had already stopped.
   bool StopReading();
 
-  // Begin() counts operations as in flight when they are posted, End() as answered.
+  // Call Begin() when operations are posted to the node, and End() when they are answered.
   void Begin(uint64_t operations) { in_flight_ += operations; }
   void End(uint64_t operations) { in_flight_ -= operations; }
 
-  // Adds an answer, which `fill` writes in place. `share` is the part of the response budget that
-  // its values use.
+  // Adds an answer, which `fill` writes in place. `share` reserves memory for the answer's values,
+  // out of the node's limit for responses that clients have not read yet.
   void Add(absl::FunctionRef<void(::kvd::v1::PipelineResponse::Answer&)> fill,
            gateway::ResponseBudget::Share share = {});
 

@@ -13,7 +13,7 @@ std::shared_ptr<grpc::Channel> NewPeerChannel(
   // old channel's dead connection and its backoff.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Ignore proxies named in the environment.
-  // Keepalive only reaps dead TCP connections; liveness comes from heartbeats.
+  // Keepalive pings only close dead TCP connections. kvd's heartbeats detect failed nodes.
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 10000);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 3000);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);

@@ -11,7 +11,7 @@
 
 namespace kvd::rpc {
 
-// The largest message that either side accepts: a batch of 4 MiB plus its frame.
+// The largest gRPC message that either side accepts. It fits a batch of 4 MiB plus overhead.
 inline constexpr int kMaxMessageBytes = 5 << 20;
 
 // Returns a channel that shares its connection with no other channel. `connect_timeout` limits the

@@ -260,7 +260,8 @@ bool ConnectionLimiter::HasCapacityNow(const std::string& from) const {
          std::ranges::count(connections_, from, &Connection::from) < int64_t{most_of_one};
 }
 
-// Whether `from` may connect. If not, drops closed connections, at most once per kRecheckEvery.
+// Whether the address `from` may open another connection. At the limit, first stops counting the
+// connections that gRPC has closed, but looks for them at most once per kRecheckEvery.
 bool ConnectionLimiter::HasCapacity(const std::string& from) {
   if (HasCapacityNow(from)) return true;
   const Instant now = runtime::SteadyClock().Now();

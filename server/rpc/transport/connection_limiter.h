@@ -71,8 +71,8 @@ class ConnectionLimiter {
   void SetMaxConnections(uint32_t most) { max_connections_.store(most); }
 
  private:
-  // A socket that was passed to gRPC. gRPC may have closed it and `fd` may have been reused, which
-  // `inode` detects.
+  // A socket that was passed to gRPC. gRPC closes it without notice, after which `fd` may refer to
+  // another file. Comparing the inode of `fd` with `inode` detects this.
   struct Connection {
     int fd = -1;
     ino_t inode = 0;
@@ -90,7 +90,7 @@ class ConnectionLimiter {
   void ForgetClosed();
 
   const Refusals::Port kind_;
-  const std::shared_ptr<Refusals> refusals_;  // Logs refusals. Connections may outlive `this`.
+  const std::shared_ptr<Refusals> refusals_;  // Shared with connections that outlive `this`.
   std::atomic<uint32_t> max_connections_;
   std::vector<int> listeners_;
   int stop_ = -1;  // An eventfd that becomes readable to stop the thread.

@@ -28,9 +28,10 @@ class MetricsPage;
 
 namespace kvd::rpc {
 
-// The node names that the certificate of a connection's remote side proves.
+// The node names in the certificate that the other side of a connection has presented.
 struct Proof {
-  std::optional<std::vector<std::string>> nodes = std::nullopt;  // nullopt: no TLS, so any name.
+  // nullopt without TLS, in which case the other side may claim any name.
+  std::optional<std::vector<std::string>> nodes = std::nullopt;
 
   [[nodiscard]] bool IsOf(const std::string& node) const;
   [[nodiscard]] bool IsOfSome() const { return !nodes || !nodes->empty(); }
@@ -74,7 +75,6 @@ class Credentials {
 
   [[nodiscard]] bool has_tls() const { return tls_; }
 
-  // Whether clients must present a certificate.
   [[nodiscard]] bool asks_clients() const { return tls_ && asks_clients_; }
   [[nodiscard]] const std::string& uri_prefix() const { return uri_prefix_; }
 
@@ -93,10 +93,9 @@ class Credentials {
   std::shared_ptr<const security::Certificates> certificates_ ABSL_GUARDED_BY(mu_);
 };
 
-// The refusal for a caller that lacks the right certificate. `as`: "node n2" or "a node".
+// The refusal for a caller whose certificate does not identify it as `as`, such as "node n2".
 [[nodiscard]] Refusal NotCertified(const std::string& as);
 
-// The URIs in the certificate of the connection's remote side.
 [[nodiscard]] std::vector<std::string> UrisOf(const grpc::AuthContext& other_end);
 
 }  // namespace kvd::rpc

@@ -19,7 +19,6 @@ constexpr int kMaxEventsPerRound = 64;
 // The completion queue to register with the server that this thread is building.
 thread_local grpc::ServerCompletionQueue* queue_to_share = nullptr;
 
-// The loop that runs on this thread, if any.
 thread_local const EventLoop* current = nullptr;
 
 // Registers the event loop's completion queue with a server. gRPC's builder gives every server its
@@ -53,8 +52,8 @@ struct Posted final : Completion {
   grpc::Alarm alarm;
 };
 
-// gRPC's monotonic clock may have another origin than kvd's (5 s ahead in current versions). gRPC
-// rounds its sleeps up to whole milliseconds.
+// Converts `instant` to a gRPC deadline by way of the time left, because gRPC's monotonic clock has
+// another origin (5 s ahead in current versions). gRPC rounds sleeps up to milliseconds.
 gpr_timespec ToGrpc(Instant instant) {
   if (instant == Instant::max()) return gpr_inf_future(GPR_CLOCK_MONOTONIC);
   const Instant now = runtime::SteadyClock().Now();
@@ -120,7 +119,8 @@ EventLoop::Next EventLoop::Await(gpr_timespec deadline) {
   return {status, static_cast<Completion*>(tag), ok};
 }
 
-// Handles all ready events, then runs the node once: cheaper than a run, with its frames, for each.
+// Handles the gRPC events that are ready, and then runs the node once for all of them. That is
+// cheaper than running the node, and sending frames, after each event.
 void EventLoop::HandleReadyEvents(Next next) {
   const bool gathers = rounds_.Gather();
   next.completion->Proceed(next.ok);

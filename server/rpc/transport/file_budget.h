@@ -12,7 +12,6 @@
 
 namespace kvd::rpc {
 
-// The current limit on open files of this process (RLIMIT_NOFILE).
 [[nodiscard]] uint64_t FilesAllowed();
 
 // The connection limit of a port: half of `files` for clients, a quarter for nodes.

@@ -15,7 +15,8 @@ class Server {
 
 namespace kvd::rpc {
 
-// Runs in an alarm callback, because gRPC's core works only inside gRPC's own calls.
+// Calls gRPC's internal method from an alarm callback, because gRPC's internals work only on a
+// thread that is inside a call of gRPC.
 void SendGoaways(grpc::Server& server) {
   auto* core = reinterpret_cast<grpc_core::Server*>(server.c_server());
   absl::Notification sent;

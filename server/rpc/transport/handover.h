@@ -1,8 +1,8 @@
 // Matches a TLS handshake to its connection, so that a failure can be logged with the address.
 //
-// gRPC gives OpenSSL no socket, and current versions start the handshake on another thread than the
-// one that passed the socket. So a port passes one connection at a time, and the next handshake at
-// that port belongs to that connection.
+// Neither the socket nor the thread identifies the connection: gRPC does not give the socket to
+// OpenSSL, and may start the handshake on another thread. So each port passes one socket to gRPC at
+// a time and waits. The next handshake on that port must belong to that socket.
 //
 // Threading: Pass() is called by the thread that accepts, Take() by any thread.
 #pragma once

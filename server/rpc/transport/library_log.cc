@@ -18,7 +18,7 @@ using std::chrono::steady_clock;
 // Global, because both libraries take a plain function as their log handler.
 std::atomic<Logger*> destination = nullptr;
 
-// Rate limit of protobuf's lines: when the next is allowed, and how many were suppressed.
+// When the next protobuf error may be logged, and how many were suppressed since the last one.
 std::atomic<steady_clock::rep> silent_until = steady_clock::duration::min().count();
 std::atomic<uint64_t> left_out = 0;
 

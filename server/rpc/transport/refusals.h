@@ -35,7 +35,8 @@ class Refusals {
   // REQUIRES: `logger` and `clock` outlive this object and every accepted connection.
   Refusals(Logger& logger, const Clock& clock) : logger_(logger), clock_(clock) {}
 
-  // Logs `line`, rate-limited by the key `same`. Drops it if `most` other keys were logged lately.
+  // Logs `line`, unless a line with the same key `same` was logged within kPause, or lines with
+  // `most` other keys were.
   void Tell(const std::string& same, LogLine line, size_t most = kMost) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Logs and counts a caller at the address `from` that failed authentication.

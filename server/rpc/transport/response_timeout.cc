@@ -58,7 +58,7 @@ void ResponseTimeout::Proceed(bool) {
   Arm();
 }
 
-// The calls stay valid outside the lock, because they are destroyed only on this thread.
+// Using the calls after releasing the lock is safe, because only this thread destroys them.
 void ResponseTimeout::CancelLateCalls() {
   std::vector<grpc::ServerContext*> late;
   {

@@ -1,8 +1,9 @@
 // Limits how long a response waits for its client to read it: 10 s, plus one second per 128 KiB.
 // After that the call is cancelled and the client is logged, because unread responses use up the
-// memory for other clients' responses (see ResponseBudget). The client is also logged if its
-// connection breaks after 10 s. That happens first if even its operating system accepts no data
-// (see ConnectionLimiter).
+// memory for other clients' responses (see ResponseBudget). A client is also logged if its
+// connection breaks after a response has waited 10 s. This covers a client whose operating system
+// accepts no data, since ConnectionLimiter closes such a connection before the timeout here
+// expires.
 //
 // Owns: an alarm of the event loop, every second. Threading: Start() and Stop() are called by one
 // thread, the rest by any thread.
@@ -58,7 +59,9 @@ class ResponseTimeout final : private Completion {
   struct Write {
     Instant since;
     Instant until;
-    std::string client;  // The client's address, saved once slow; gRPC forgets it on disconnect.
+    // The client's address. It is saved when the write becomes slow, because gRPC no longer knows
+    // it after a disconnect.
+    std::string client;
   };
 
   void Proceed(bool ok) override;

@@ -1,5 +1,5 @@
-// One call of a unary method on the event loop, from requesting it from gRPC until its response is
-// sent. When the call arrives, it requests the next one.
+// Serves one call of a unary method. The object asks gRPC for an incoming call. When one arrives,
+// it creates another object to wait for the next call, and lives until its response is sent.
 //
 // Threading: confined to the event loop, except that any thread may call Finish().
 #pragma once
@@ -12,14 +12,13 @@
 
 namespace kvd::rpc {
 
-// How many calls per method are requested from gRPC at any time. Further calls wait in gRPC.
+// How many objects wait for incoming calls of each method. Further calls queue in gRPC.
 inline constexpr int kAnnounced = 8;
 
 // Owns itself, and is deleted when its response is sent or its server shuts down.
 template <typename Api, typename Request, typename Response>
 class UnaryCall : public Completion {
  public:
-  // What all calls of a method share.
   struct Method {
     BytesService<Api>& service;
     int index;  // See BytesService::IndexOf().

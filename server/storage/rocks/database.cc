@@ -30,15 +30,17 @@ StatusCode CodeOf(const rocksdb::Status& status) {
   return StatusCode::kInternal;
 }
 
-// Converts a RocksDB error and appends `remedy`, except to corruption: the daemon advises on that.
+// Converts a RocksDB error to a Status, and appends `remedy` as advice for the operator. Corruption
+// gets no advice here, because the daemon adds its own.
 Status Convert(const rocksdb::Status& status, std::string_view doing, std::string_view remedy) {
   std::string message = fmt::format("{}: {}", doing, status.ToString());
   if (!status.IsCorruption()) message += fmt::format("; {}", remedy);
   return MakeStatus(CodeOf(status), std::move(message));
 }
 
-// Added to SstFileManager's space limit and set as its compaction buffer. RocksDB then never fails
-// for reaching that limit, but still postpones compactions that would come within the buffer of it.
+// SstFileManager fails the database when the files reach its space limit, and postpones compactions
+// that would come within its "compaction buffer" of that limit. We want only the postponing. So
+// this huge value is both added to the limit and used as the buffer.
 constexpr uint64_t kBeyondAnyDisk = uint64_t{1} << 60U;
 
 uint64_t IntProperty(rocksdb::DB& db, const std::string& property) {
@@ -151,7 +153,8 @@ rocksdb::Options SafeOptions(bool must_exist) {
   options.wal_compression = rocksdb::kNoCompression;
   // The default mode silently drops everything after the first damaged batch.
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
-  // ~Database() flushes. RocksDB's shutdown flush waits for compactions, forever on a full disk.
+  // RocksDB's flush at shutdown waits for compactions, which never run on a full disk. ~Database()
+  // therefore does the flush itself.
   options.avoid_flush_during_shutdown = true;
   // kvd does not read RocksDB's periodic statistics, and they would need a timer thread.
   options.stats_dump_period_sec = 0;
@@ -373,7 +376,8 @@ Status Database::Merge(const std::string& from, const std::string& to) {
   return merged.IsCorruption() ? ReadError(merged) : Fatal(merged, "merge files of");
 }
 
-// After a compaction has found corruption, compactions get no space: they would fail repeatedly.
+// Once a compaction has found corruption, this grants no space at all. That stops compactions,
+// which would otherwise fail again and again.
 void Database::SetCompactionSpace(uint64_t bytes) {
   if (errors_->has_merge_failed) bytes = 0;
   files_->SetMaxAllowedSpaceUsage(files_->GetTotalSize() + bytes + kBeyondAnyDisk);

@@ -30,7 +30,6 @@ namespace kvd::storage {
 // Records the first fatal error and the first corruption.
 class Errors;
 
-// Counts flushes, compactions and write stalls.
 class EventCounters;
 
 class Database {
@@ -77,7 +76,6 @@ class Database {
   };
   [[nodiscard]] std::optional<Known> Peek(const std::string& key) const;
 
-  // The first record in [from, to).
   [[nodiscard]] StatusOr<std::optional<Record>> First(const std::string& from,
                                                       const std::string& to) const;
 
@@ -106,12 +104,12 @@ class Database {
     const rocksdb::Snapshot* const snapshot_;
   };
 
-  // Like Visit() above, but reads from the snapshot `moment`.
   [[nodiscard]] Status Visit(const Moment& moment, const std::string& from, const std::string& to,
                              const Visitor& visit) const;
 
-  // Like Visit(), but does not fill the block cache. Stops after `max_skips` consecutive deleted or
-  // overwritten records, and then returns a key below which all records were visited.
+  // Like Visit(), but does not fill the block cache, and stops early after skipping `max_skips`
+  // deleted or overwritten records in a row. If it stops early, it returns the key at which to
+  // resume: all records below that key were visited.
   [[nodiscard]] StatusOr<std::optional<std::string>> VisitUncached(const Moment& moment,
                                                                    const std::string& from,
                                                                    const std::string& to,
@@ -133,17 +131,18 @@ class Database {
   // more is postponed, because running out of space would make the database fail.
   void SetCompactionSpace(uint64_t bytes);
 
-  // The sequence number of the latest write.
   [[nodiscard]] uint64_t sequence() const;
 
-  // Whether a snapshot older than sequence number `write` exists. Compactions keep its data.
+  // Whether a snapshot older than sequence number `write` exists. Compactions cannot drop the data
+  // that such a snapshot sees.
   [[nodiscard]] bool HasMomentBefore(uint64_t write) const;
 
   // Cancels running and future calls of Merge().
   void StopMerging();
 
   [[nodiscard]] uint64_t disk_bytes() const;
-  [[nodiscard]] uint64_t passing_bytes() const;  // Size of obsolete or not yet live files.
+  // The size of the SST files that are obsolete or still being written.
+  [[nodiscard]] uint64_t passing_bytes() const;
   [[nodiscard]] uint64_t flushed_bytes() const;
   [[nodiscard]] RocksFigures figures() const;
 

@@ -33,7 +33,8 @@ rocksdb::Status FirstBlocks::Check(rocksdb::DB& db, rocksdb::Iterator& used, std
   return status;
 }
 
-// Lists the SST files as of super-version `version` or later: those compacted since were readable.
+// Lists the SST files as of RocksDB's super-version `version` or later. A later list is good
+// enough: a file that is missing from it has been compacted, which proves that it was readable.
 std::shared_ptr<const FirstBlocks::Files> FirstBlocks::FilesOf(rocksdb::DB& db, uint64_t version) {
   {
     const absl::MutexLock lock(&mu_);

@@ -1,7 +1,7 @@
-// RocksDB 7.8 drops the error when an iterator steps into a file whose first block cannot be read,
-// and goes on without the rest of that level (rocksdb#11782). Keys are then missing, or show old
-// values. A seek to the first key of the file reports the error, unless the disk error was
-// transient. Private to rocks/.
+// Works around a bug of RocksDB 7.8 (rocksdb#11782). When an iterator steps into a file whose first
+// block cannot be read, it drops the error and skips the rest of that level. Keys are then missing,
+// or show old values. So after an iteration, FirstBlocks seeks to the first key of each file in the
+// range. That reports the error, unless the disk error was transient. Private to rocks/.
 //
 // Threading: thread-safe.
 #pragma once
@@ -28,7 +28,8 @@ class FirstBlocks {
 
  private:
   struct Files {
-    uint64_t version = 0;                 // `first_keys` is at least as new as this super-version.
+    // A RocksDB super-version number. `first_keys` was listed at that version or later.
+    uint64_t version = 0;
     std::vector<std::string> first_keys;  // The first key of each SST file beyond level 0, sorted.
   };
 

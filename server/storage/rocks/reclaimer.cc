@@ -117,7 +117,7 @@ StatusOr<std::optional<Reclaimer::Stretch>> Reclaimer::WorstStretch() {
   return *std::ranges::max_element(stretches, {}, &Stretch::garbage);
 }
 
-// Estimates the garbage bytes in `stretch`. `bytes_on_disk` is the result of db_.BytesOnDisk().
+// `bytes_on_disk` is the compression ratio, from db_.BytesOnDisk().
 StatusOr<uint64_t> Reclaimer::GarbageIn(const Stretch& stretch, double bytes_on_disk) const {
   const auto& applied = stretch.applied;
   const Generation generation = applied ? applied->generation : 0;

@@ -1,11 +1,11 @@
 // Frees the disk space of deleted and overwritten data. RocksDB drops such data only in
 // compactions, which new files trigger. After a large deletion there may be no new files.
 //
-// After each flush the garbage of every partition is estimated: its bytes in files minus the size
-// in its applied record. This is skipped if so much was written that RocksDB will compact soon
-// anyway. If more than a quarter is garbage, and more than a few MiB in all, the partition with the
-// most garbage is compacted, and the estimate is repeated. Freeing a byte thus rewrites at most
-// three others, and data mistaken for garbage is rewritten only once. Compactions wait for
+// After each flush, the garbage of every partition is estimated as its size in the files minus its
+// live size (AppliedRecord). This is skipped if so much was written that RocksDB will compact soon
+// anyway. Only partitions that are more than a quarter garbage count, so freeing a byte rewrites at
+// most three others. While they hold more than a few MiB of garbage in all, the worst one is
+// compacted. Data that is mistaken for garbage is rewritten only once. Compactions wait for
 // snapshots that still see the garbage, such as those of a backup.
 //
 // Owns: a thread, because a compaction takes as long as writing the data. Threading: thread-safe.
@@ -39,12 +39,13 @@ class Reclaimer {
   Reclaimer(const Reclaimer&) = delete;
   Reclaimer& operator=(const Reclaimer&) = delete;
 
-  // A mass expiry (kMassExpiry or more removals between two flushes) takes minutes. Its garbage is
-  // compacted once at the end instead of after each flush, or else after kMaxPostponed flushes.
+  // If at least kMassExpiry keys expire between two flushes, the expiry may go on for minutes. The
+  // search for garbage then waits until it is over, but for at most kMaxPostponed flushes.
   static constexpr uint64_t kMassExpiry = 50'000;  // Entries removed from expiry indexes.
   static constexpr int kMaxPostponed = 10;
 
-  // Call for each written batch, with its bytes of keys and values and its expiry index removals.
+  // Call for each written batch. `put_bytes` is the size of its keys and values. `removed_due` is
+  // the number of entries that it removes from expiry indexes.
   void OnWritten(uint64_t put_bytes, uint64_t removed_due) {
     put_bytes_ += put_bytes;
     removed_due_ += removed_due;
@@ -74,7 +75,8 @@ class Reclaimer {
   Database& db_;
   const uint64_t busy_bytes_;
 
-  // Per partition: supposed garbage bytes that a compaction did not free. Used only by `thread_`.
+  // For each partition, the bytes that still looked like garbage after its last compaction. They
+  // are subtracted from later estimates. Used only by `thread_`.
   std::map<PartitionId, uint64_t> stays_;
 
   std::atomic<uint64_t> flushed_sequence_ = 0;
@@ -83,7 +85,7 @@ class Reclaimer {
 
   absl::Mutex mu_;
   uint64_t flushed_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // db_.flushed_bytes() at the last OnFlushed().
-  bool changed_ ABSL_GUARDED_BY(mu_) = true;         // Flushed data awaits a search for garbage.
+  bool changed_ ABSL_GUARDED_BY(mu_) = true;         // Data was flushed since the last search.
   int postponed_ ABSL_GUARDED_BY(mu_) = 0;
   bool asked_ ABSL_GUARDED_BY(mu_) = false;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;

@@ -39,7 +39,7 @@ Status RocksRange::Visit(Generation generation, const Visitor& visit) const {
                          db_.VisitUncached(*moment_, from, end, max_skips, show));
     if (!stopped) break;
     if (*stopped <= unseen) {
-      max_skips *= 2;  // All skipped records were versions of one key.
+      max_skips *= 2;  // No progress: one key has more old versions than `max_skips`.
       continue;
     }
     unseen = *stopped;

@@ -31,11 +31,12 @@ constexpr uint32_t kTableFormat = 5;
 constexpr double kFilterBitsPerKey = 10;
 constexpr double kMemtableFilterShare = 0.02;
 
-// Few cache shards: earlier releases wrote a file's index as one block, which must fit in a shard.
+// The block cache has few, and thus large, shards. Earlier releases wrote each file's index as a
+// single block, and that block must fit into one shard.
 constexpr int kCacheShardBits = 2;
-constexpr double kCacheShareOfIndexes = 0.75;  // Data blocks cannot evict indexes from this share.
+// The share of the block cache in which data blocks cannot evict index blocks.
+constexpr double kCacheShareOfIndexes = 0.75;
 
-// Translates the changes of a StoreBatch into a rocksdb::WriteBatch.
 class BatchBuilder {
  public:
   void operator()(const StoreBatch::Put& put) {
@@ -118,7 +119,7 @@ struct Place {
   Generation generation = 0;
 };
 
-// Calls db.Visit() on the snapshot `moment`, or on the current state if `moment` is null.
+// Reads the current state if `moment` is null.
 Status VisitAt(const Database& db, const Database::Moment* moment, const std::string& from,
                const std::string& to, const Database::Visitor& visit) {
   return moment == nullptr ? db.Visit(from, to, visit) : db.Visit(*moment, from, to, visit);
@@ -341,8 +342,8 @@ rocksdb::Options StoreOptions(const RocksStoreOptions& options) {
   rocksdb::Options rocks = SafeOptions(options.must_exist);
   rocks.write_buffer_size = options.sizing.write_buffer_bytes;
   rocks.compression = CompressionType(options.compression);
-  // Each added or removed replica causes a small flush. Each level-0 file costs every read a filter
-  // check, but compacting these files rewrites level 1. The triggers balance the two costs.
+  // Small level-0 files are common, because adding or removing a replica causes a flush. Each such
+  // file slows down every read, but compacting them rewrites level 1. The triggers balance the two.
   rocks.level0_file_num_compaction_trigger = options.sizing.merge_after;
   rocks.level0_slowdown_writes_trigger = options.sizing.slow_after;
   // Never stop writes: compactions are postponed on a full disk, and deletes must still proceed.

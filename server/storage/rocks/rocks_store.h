@@ -37,7 +37,7 @@ struct RocksStoreOptions {
 
 class StoreOnDisk : public Store {
  public:
-  // Returns RocksDB's statistics. Thread-safe. Never blocks on the disk.
+  // Thread-safe. Never blocks on the disk.
   [[nodiscard]] virtual RocksFigures figures() const = 0;
 
   // The first corruption that a read or a compaction found, or OK. Once a compaction has found

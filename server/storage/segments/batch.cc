@@ -112,7 +112,8 @@ SegmentScan ScanSegment(std::string_view segment, uint64_t salt, std::optional<u
   }
   if (scan.end >= segment.size()) return scan;
   scan.begun = !IsZero(segment.substr(scan.end, kBatchHeaderBytes));
-  // A batch is written only once the previous one is durable, so a later batch header means damage.
+  // Look for a later batch header. A batch is written only once the previous one is durable, so
+  // finding one proves that the bytes at `end` are damaged, not torn by a crash.
   scan.stray_batch = FindHeader(segment, scan.end + 1, salt);
   return scan;
 }

@@ -62,10 +62,11 @@ struct LogBatch {
                                                 uint64_t salt);
 
 struct SegmentScan {
-  std::vector<LogBatch> batches;        // The segment's intact, consecutively numbered batches.
-  uint64_t end = kSegmentHeaderBytes;   // The offset after the last intact batch.
-  bool begun = false;                   // Nonzero bytes follow `end`: a torn write or damage.
-  std::optional<uint64_t> stray_batch;  // The number of an intact but out-of-sequence batch header.
+  std::vector<LogBatch> batches;       // The segment's intact, consecutively numbered batches.
+  uint64_t end = kSegmentHeaderBytes;  // The offset after the last intact batch.
+  bool begun = false;                  // Nonzero bytes follow `end`: a torn write or damage.
+  // The number in an intact batch header that is out of sequence or follows the damage at `end`.
+  std::optional<uint64_t> stray_batch;
 };
 
 // Finds the batches in `segment`. `expected` is the required number of the first batch; nullopt

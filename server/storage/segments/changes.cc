@@ -33,7 +33,6 @@ GroupExtent ReadExtent(ByteReader& reader) {
   return extent;
 }
 
-// Decodes a list of group extents from `reader`, calling `read` to decode each one.
 template <typename Read>
 StatusOr<std::vector<GroupExtent>> ReadExtents(ByteReader& reader, Read read) {
   std::vector<GroupExtent> extents;

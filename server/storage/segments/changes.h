@@ -16,9 +16,9 @@
 namespace kvd::storage {
 
 enum class ChangeKind : uint8_t {
-  kCheckpoint = 'x',    // The extents of all groups before this batch. First in every segment.
+  kCheckpoint = 'x',    // Starts every segment. Holds the GroupExtent (log.h) of every group.
   kPlainExtents = 'k',  // An older checkpoint format without replica ids. Read, never written.
-  kRemove = 'd',        // A tombstone. Deletes all other state of the group.
+  kRemove = 'd',        // Deletes the group's replica, and leaves only a tombstone with its id.
   kCreate = 'r',        // Creates the group's replica on this node.
   kHardState = 'h',     // The group's term and vote.
   kReset = 's',         // Deletes all entries of the group. Holds its new LogStart.
@@ -47,7 +47,6 @@ class ChangeReader {
   // Returns the next change; nullopt at the end of the batch body, or if that change is malformed.
   [[nodiscard]] std::optional<LogChange> Next();
 
-  // True if every byte was read.
   [[nodiscard]] bool exhausted() const { return at_ == body_.size(); }
 
  private:
@@ -62,7 +61,6 @@ class ChangeReader {
 [[nodiscard]] StatusOr<std::vector<GroupExtent>> DecodeCheckpoint(std::string_view bytes);
 [[nodiscard]] StatusOr<std::vector<GroupExtent>> DecodePlainExtents(std::string_view bytes);
 
-// Appends the changes of `write` to `body`.
 void AddWrite(std::string& body, const GroupWrite& write);
 
 // The bytes that a log entry takes in a batch body in addition to its payload.

@@ -1,5 +1,5 @@
-// The in-memory index of the log: the extent of every group, and the location of each entry. It is
-// built by applying batches in order, in the same way for new writes and during recovery.
+// The in-memory index of the log. It holds each group's extent (index range, term and vote) and
+// each entry's location. It is built by applying batches in order, both on writes and in recovery.
 //
 // Pure. Threading: confined to its owner.
 #pragma once
@@ -37,12 +37,13 @@ class LogIndex {
   LogIndex(LogIndex&&) = default;
   LogIndex& operator=(LogIndex&&) = default;
 
-  // Applies `batch` of segment `segment`. The first batch must begin with a checkpoint, whose
-  // entries count as missing until they are moved or deleted. A later checkpoint must match the
-  // index. DATA_LOSS if the batch contradicts earlier batches; the index is then unusable.
+  // Updates the index with `batch`, which is in `segment`. The first batch must begin with a
+  // checkpoint. The entries listed there were in segments that are gone, so they count as Missing()
+  // until a later batch copies or deletes them. Later checkpoints must match the index. DATA_LOSS
+  // if the batch contradicts earlier ones; the index is then unusable.
   [[nodiscard]] Status Apply(const LogBatch& batch, SegmentNumber segment);
 
-  // Whether the last batch was a clean stop.
+  // Whether the last batch records a clean shutdown.
   [[nodiscard]] bool stopped() const { return stopped_; }
 
   // The extent of `group`; nullptr if the log stores nothing for that group.
@@ -54,7 +55,7 @@ class LogIndex {
   // The location of entry `index` of `group`; nullptr if `index` is not within the group's extent.
   [[nodiscard]] const Slot* At(GroupId group, Index index) const;
 
-  // Missing() returns an entry that is within its group's extent but in no segment, if any.
+  // Missing() returns an entry that its group should have but that no segment holds, if any.
   struct EntryName {
     GroupId group;
     Index index = 0;
@@ -91,7 +92,7 @@ class LogIndex {
   void Leave(const Slot& slot);
 
   LookupMap<GroupId, Group> groups_;
-  Group* last_used_ = nullptr;              // Caches the last lookup, which the next often repeats.
+  Group* last_used_ = nullptr;              // The group that was looked up last, as a cache.
   std::map<SegmentNumber, uint64_t> live_;  // Live entries per segment; no key if there are none.
   uint64_t live_bytes_ = 0;
   bool started_ = false;

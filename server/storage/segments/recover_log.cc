@@ -175,8 +175,9 @@ Status Recovery::CheckWhole() const {
                              log_.last_batch));
 }
 
-// The previous process may have crashed before syncing the last batch or a rename, so readable data
-// may not be on disk. The batch is rewritten, because pages whose sync failed are marked clean.
+// Makes the recovered log durable. The previous process may have crashed before it synced the last
+// batch or a rename, so they may be only in the page cache. Syncing the batch is not enough: after
+// a failed sync the kernel marks the pages clean. The batch is therefore written again.
 Status Recovery::SecureLastBatch() const {
   KVD_RETURN_IF_ERROR(SyncFolder(path_));
   if (log_.segments.empty()) return OkStatus();

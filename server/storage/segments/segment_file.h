@@ -55,7 +55,6 @@ class SegmentFile {
   // Reads `bytes` bytes at `offset`. DATA_LOSS if the file ends before `offset + bytes`.
   [[nodiscard]] StatusOr<std::string> Read(uint64_t offset, uint64_t bytes) const;
 
-  // Writes `bytes` at `offset`, durable on return.
   [[nodiscard]] Status WriteSynced(uint64_t offset, std::string_view bytes) const;
 
  private:

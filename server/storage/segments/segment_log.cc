@@ -34,7 +34,8 @@ namespace {
 // The first segment is small, because filling it delays the node's first start.
 constexpr uint64_t kFirstSegmentBytes = uint64_t{1} << 20U;
 
-// Each batch copies up to about max(this, its own size) bytes of entries out of the oldest segment.
+// To free the oldest segment, its needed entries are copied into new batches. A batch takes about
+// this many bytes of them, or as many bytes as its own changes have, if that is more.
 constexpr uint64_t kMoveBytes = uint64_t{64} << 10U;
 
 constexpr std::string_view kMustStop = "kvd must stop: check the disk and its free space";
@@ -116,8 +117,8 @@ class SegmentLog : public Log {
   // Entries still to be copied out of the oldest segment, to free it. Writer thread only.
   std::vector<LogIndex::EntryName> to_move_;
 
-  // Guards `index_` and `segments_`, which only the writer changes. Not an absl::Mutex, with which
-  // the log takes 7 % more instructions per put (tests/bench/instructions).
+  // Guards `index_` and `segments_`, which only the writer thread changes. An absl::Mutex here
+  // would cost the log 7 % more instructions per put (tests/bench/instructions).
   mutable std::shared_mutex mu_;
   LogIndex index_;
   std::map<SegmentNumber, Segment> segments_;
@@ -305,7 +306,7 @@ Segment SegmentLog::LastSegment() const {
   return segments_.rbegin()->second;
 }
 
-// The capacity of a segment. An unfilled file may grow to `segment_bytes_`.
+// A file that was not filled with zeros in advance may grow to `segment_bytes_`.
 uint64_t SegmentLog::CapacityOf(const SegmentFile& file) const {
   const uint64_t filled = file.header().filled_bytes;
   return filled > 0 ? filled : segment_bytes_;

@@ -1,10 +1,10 @@
 // The log on disk: batches of all groups, one after another, in files that are written in order and
 // dropped in order. A batch is one write and one fdatasync.
 //
-// Each segment begins with the extents of all groups. The segments before it can therefore be
-// dropped as soon as no needed entry is in them. A few entries of a quiet group can keep old
-// segments alive. If the segments take more than twice the space of their entries, those entries
-// are written again with the next batches.
+// Each file (segment) begins with the index range, term and vote of every group. The segments
+// before it can therefore be dropped as soon as they hold no needed entry. A few entries of a quiet
+// group could keep old segments alive. So if the segments take more than twice the space of the
+// needed entries, the entries of the oldest segment are copied into the next batches.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,8 @@
 namespace kvd::storage {
 
 struct SegmentLogOptions {
-  // Whether the node last stopped cleanly. If so, an incomplete last batch is damage, not torn.
+  // Whether the node last stopped cleanly. If so, an incomplete last batch cannot be the result of
+  // a crash, and is reported as damage.
   bool last_stop_was_clean = false;
 
   // Fail instead of creating an empty log. Set once the node is in a cluster and may have voted.

@@ -93,7 +93,7 @@ void SegmentSupply::Run() {
 }
 
 Status SegmentSupply::Put(const std::shared_ptr<SegmentFile>& file) {
-  // A file that a reader still has open is not recycled. Unlinking it keeps its bytes readable.
+  // A file that a reader still has open must not be overwritten, so it is unlinked, not recycled.
   const bool recycle = spares_.size() < kMaxSpares && file.use_count() == 1 &&
                        file->header().filled_bytes >= segment_bytes_;
   if (!recycle) return RemoveFile(file->path());

@@ -1,5 +1,5 @@
-// Prepares the next segment of the log before it is needed, from a segment that is no longer needed
-// if there is one. Filling, syncing and renaming files takes longer than an append may wait.
+// Prepares the next segment file of the log in advance, recycling an obsolete segment if there is
+// one. Filling, syncing and renaming a file takes too long to do during an append.
 //
 // Owns: a thread, because this work consists of waiting for the disk. If the appending thread did
 // it in pieces, it would delay acknowledgements.
@@ -42,8 +42,8 @@ class SegmentSupply {
   // Starts preparing segment `number`. No-op if it was already requested.
   void Prepare(SegmentNumber number);
 
-  // Waits for segment `number` and returns it. An incomplete zero-fill is abandoned, so an append
-  // waits for at most one 512 KiB piece.
+  // Waits for segment `number` and returns it. If the file is still being filled with zeros, the
+  // filling is abandoned after the current 512 KiB, so that the append does not wait long.
   [[nodiscard]] StatusOr<std::shared_ptr<SegmentFile>> Take(SegmentNumber number);
 
   // Keeps a segment that the log no longer needs as a spare, or removes it. Segments are retired in
@@ -74,7 +74,6 @@ class SegmentSupply {
   std::thread thread_;  // Declared last, because the thread uses the other members.
 };
 
-// A header for a new segment, with a random salt.
 [[nodiscard]] SegmentHeader NewSegmentHeader(SegmentNumber number, uint64_t bytes);
 
 }  // namespace kvd::storage
