@@ -26,6 +26,11 @@ std::string Compared(const char* expression, const A& a, const B& b) {
       ::kvd::internal::CheckFailed(__FILE__, __LINE__, std::string(#condition ": ") + (what)); \
   } while (false)
 
+// KVD_UNREACHABLE("what must hold") aborts. Unlike after KVD_CHECK(false, ...), a g++ that does not
+// optimize knows that no return statement is needed.
+#define KVD_UNREACHABLE(what) \
+  ::kvd::internal::CheckFailed(__FILE__, __LINE__, std::string("unreachable: ") + (what))
+
 // KVD_CHECK_OP(==, a, b) aborts unless `a == b`, printing both.
 #define KVD_CHECK_OP(op, a, b)                                                                  \
   do {                                                                                          \

@@ -87,7 +87,7 @@ class CoreServerCredentials final : public grpc::ServerCredentials {
   }
 
   void SetAuthMetadataProcessor(const std::shared_ptr<grpc::AuthMetadataProcessor>&) override {
-    KVD_CHECK(false, "callers are known by their certificates only");
+    KVD_UNREACHABLE("callers are known by their certificates only");
   }
 
  private:

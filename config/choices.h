@@ -79,7 +79,7 @@ template <typename T, size_t N>
   for (const NamedValue<T>& each : choices) {
     if (each.value == value) return each.name;
   }
-  KVD_CHECK(false, "an enumerator without a name");
+  KVD_UNREACHABLE("an enumerator without a name");
   return {};
 }
 

@@ -74,7 +74,7 @@ Kind Mix::Pick(Random& random) const {
     if (left < share(kind)) return kind;
     left -= share(kind);
   }
-  KVD_CHECK(false, "the shares sum to 100");
+  KVD_UNREACHABLE("the shares sum to 100");
   return Kind::kRead;
 }
 

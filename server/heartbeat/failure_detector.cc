@@ -15,7 +15,7 @@ std::string_view SuspicionName(Suspicion suspicion) {
     case Suspicion::kDoesNotHearUs:
       return "does not hear us";
   }
-  KVD_CHECK(false, "a suspicion of no known kind");
+  KVD_UNREACHABLE("a suspicion of no known kind");
 }
 
 FailureDetector::FailureDetector(Options options) : options_(options) {

@@ -43,7 +43,7 @@ void Reroute::FollowToSpareQuota() {
     if (HasSpareQuota(member) || BorrowQuota(member)) return Apply(member);
     ExpandMember(member);
   }
-  KVD_CHECK(false, "fair shares can always be met");
+  KVD_UNREACHABLE("fair shares can always be met");
 }
 
 bool Reroute::HasSpareQuota(MemberIndex member) const {

@@ -43,7 +43,7 @@ void StoreMemory::Write(StoreBatch& batch) {
     if constexpr (requires { Keep(kept, change); }) {
       Keep(kept, change);
     } else {
-      KVD_CHECK(false, "a drop is for the store behind");
+      KVD_UNREACHABLE("a drop is for the store behind");
     }
     const bool is_listed = !overfull_.empty() && overfull_.back() == change.partition;
     if (!is_listed && IsOverfull(kept)) overfull_.push_back(change.partition);

@@ -53,7 +53,7 @@ Refusal RemovedBefore(const Rejection& rejection, const Topology& now) {
                                    "as new, with an empty data directory",
                                    removed.name, removed.at.value, now.epoch.value)};
   }
-  KVD_CHECK(false, "a rejection names who was removed");
+  KVD_UNREACHABLE("a rejection names who was removed");
 }
 
 Refusal Unsafe(std::string message) {
@@ -126,7 +126,7 @@ Refusal Explain(const Rejection& rejection, const Topology& now) {
     case Rejection::Why::kNothingToDo:
       return Bad("there is nothing to do");
   }
-  KVD_CHECK(false, "every rejection is explained");
+  KVD_UNREACHABLE("every rejection is explained");
 }
 
 }  // namespace kvd::topology

@@ -102,7 +102,7 @@ std::string Describe(const RemovalHalted& halted, const Topology& topology) {
       return fmt::format("replicas of {} cannot be rebuilt yet: the disk of {} is not known", node,
                          other);
   }
-  KVD_CHECK(false, "every reason is described");
+  KVD_UNREACHABLE("every reason is described");
 }
 
 ReturnDecision DecideReturn(const Topology& topology, const NodeCard& card,

@@ -283,7 +283,7 @@ void ToProto(node::Answer answer, pb::PipelineRequest::Operation::RequestCase as
     case pb::PipelineRequest::Operation::REQUEST_NOT_SET:
       break;
   }
-  KVD_CHECK(false, "what has no request is refused before it reaches the node");
+  KVD_UNREACHABLE("what has no request is refused before it reaches the node");
 }
 
 void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {

@@ -35,7 +35,7 @@ struct WriteOperation {
 
   void operator()(node::Administer& asked) const { WriteAdmin(asked, *out.mutable_administer()); }
   void operator()(node::ScanPart& part) const { WriteScan(part, *out.mutable_scan()); }
-  void operator()(node::Scan&) const { KVD_CHECK(false, "only the parts of a scan are forwarded"); }
+  void operator()(node::Scan&) const { KVD_UNREACHABLE("only the parts of a scan are forwarded"); }
 
   template <typename OfClients>
   void operator()(OfClients& asked) const {

@@ -73,7 +73,7 @@ void WriteAction(KeyWrite& in, pb::KeyWrite& out) {
       out.mutable_check();
       return;
     case KeyWrite::Action::kExpire:
-      KVD_CHECK(false, "only an owner lets keys expire, so that is never forwarded");
+      KVD_UNREACHABLE("only an owner lets keys expire, so that is never forwarded");
   }
 }
 

@@ -51,7 +51,7 @@ grpc::StatusCode CodeOf(Reason reason) {
     case Reason::kInternal:
       return grpc::StatusCode::INTERNAL;
   }
-  KVD_CHECK(false, "every reason has a code");
+  KVD_UNREACHABLE("every reason has a code");
 }
 
 // Clamps to between zero and a year, so that a bogus value from a peer cannot overflow.

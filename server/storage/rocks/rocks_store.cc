@@ -335,7 +335,7 @@ rocksdb::CompressionType CompressionType(Compression compression) {
     case Compression::kSnappy:
       return rocksdb::kSnappyCompression;
   }
-  KVD_CHECK(false, "unknown compression");
+  KVD_UNREACHABLE("unknown compression");
 }
 
 rocksdb::Options StoreOptions(const RocksStoreOptions& options) {

@@ -322,7 +322,7 @@ std::string_view NemesisName(NemesisKind nemesis) {
     case NemesisKind::kMembers:
       return "members";
   }
-  KVD_CHECK(false, "every nemesis has a name");
+  KVD_UNREACHABLE("every nemesis has a name");
 }
 
 void Break(Sabotage sabotage) {
