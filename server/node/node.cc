@@ -261,7 +261,7 @@ void Node::OnFrame(NodeId peer, Frame frame, Instant now) {
   for (ForwardReply& reply : frame.replies) requests_.OnForwardReply(peer, std::move(reply), now);
   for (const SnapshotAck& ack : frame.chunk_acks) snapshots_.OnAck(peer, ack, now);
   for (SnapshotChunk& chunk : frame.chunks) {
-    if (replicas_->Holds(chunk.group, chunk.to)) {
+    if (replicas_->Holds(chunk.group, chunk.to) && !disk_.LacksSpaceFor(chunk)) {
       snapshots_.OnChunk(peer, std::move(chunk));
     } else {
       snapshots_.Refuse(peer, chunk);

@@ -23,12 +23,17 @@ uint64_t Sizing::needed_bytes() const {
 
 // A snapshot larger than the data it replaces would fill the disk, so `partition_bytes` caps the
 // result. The old data stays until a compaction, so the result also shrinks with the free space.
-uint64_t Sizing::TakesUpTo(uint64_t partition_bytes, uint64_t free_bytes) const {
+//
+// Each received byte takes free space and also enlarges the next compaction. If that compaction no
+// longer fits, no space is ever freed again. The margin covers what arrives until the next
+// measurement.
+uint64_t Sizing::TakesUpTo(uint64_t partition_bytes, uint64_t free_bytes,
+                           uint64_t unmerged_bytes) const {
   const uint64_t to_merge = needed_bytes() - flush_bytes();
   const uint64_t left = std::min(free_bytes - std::min(free_bytes, flush_bytes()), to_merge);
+  const uint64_t spare = left - std::min(left, unmerged_bytes + to_merge / 8);
   const double share = static_cast<double>(left) / static_cast<double>(to_merge);
-  return static_cast<uint64_t>(static_cast<double>(std::min(partition_bytes, to_merge / 2)) *
-                               share);
+  return std::min(static_cast<uint64_t>(static_cast<double>(partition_bytes) * share), spare / 2);
 }
 
 Sizing SizeFor(uint64_t disk_bytes, uint64_t write_buffer_bytes, uint64_t max_value_bytes) {

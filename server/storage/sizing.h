@@ -33,8 +33,10 @@ struct Sizing {
   [[nodiscard]] uint64_t needed_bytes() const;
 
   // The size of the largest partition whose snapshot a node still accepts when it has less than
-  // needed_bytes() free. `partition_bytes` is the average size of this node's partitions.
-  [[nodiscard]] uint64_t TakesUpTo(uint64_t partition_bytes, uint64_t free_bytes) const;
+  // needed_bytes() free. `partition_bytes` is the average size of this node's partitions, and
+  // `unmerged_bytes` is the input of the next compaction.
+  [[nodiscard]] uint64_t TakesUpTo(uint64_t partition_bytes, uint64_t free_bytes,
+                                   uint64_t unmerged_bytes) const;
 };
 
 // Computes the Sizing for a disk. The configured `write_buffer_bytes` is reduced on a small disk.

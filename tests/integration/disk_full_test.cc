@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include <filesystem>
 #include "common/random.h"
 #include "tests/integration/support/logs.h"
 #include "tests/support/cluster.h"
@@ -27,6 +28,16 @@ std::string RandomBytes(size_t bytes) {
   std::string value(bytes, '\0');
   for (char& byte : value) byte = static_cast<char>(random.Next());
   return value;
+}
+
+std::string FilesIn(const std::filesystem::path& folder) {
+  std::string list;
+  for (const auto& file : std::filesystem::recursive_directory_iterator(folder)) {
+    std::error_code gone;
+    const uint64_t bytes = file.file_size(gone);
+    if (!gone) list += file.path().filename().string() + " " + std::to_string(bytes) + "\n";
+  }
+  return list;
 }
 
 // One node on a disk of its own.
@@ -142,7 +153,8 @@ TEST(SmallerDiskTest, TheOthersGoOnAndItsNodeCatchesUpWhenThereIsRoom) {
   EXPECT_EQ(cluster.process(3).Wait(Duration::zero()), std::nullopt) << "it runs";
 
   for (int i = 0; i < kKeys; ++i) ASSERT_TRUE(client.Delete(std::to_string(i)).ok()) << i;
-  EXPECT_TRUE(Eventually([&] { return cluster.Kvctl({"status"}).code == 0; }));
+  EXPECT_TRUE(Eventually([&] { return cluster.Kvctl({"status"}).code == 0; }))
+      << cluster.Kvctl({"status"}) << FilesIn(cluster.data_dir(3));
   EXPECT_EQ(cluster.Stop(3), 0);
 }
 

@@ -61,10 +61,11 @@ bool DiskMonitor::HasSpaceFor(uint64_t bytes) const {
   return free_bytes_ >= kept_bytes_ + bytes;
 }
 
-node::Headroom DiskMonitor::HeadroomFor(uint64_t partition_bytes) const {
-  node::Headroom headroom{.full = is_full_};
-  if (is_cramped_) headroom.takes_up_to = sizing_.TakesUpTo(partition_bytes, free_bytes_);
-  return headroom;
+node::Headroom DiskMonitor::HeadroomFor(uint64_t partition_bytes,
+                                        const storage::StoreOnDisk& store) const {
+  if (!is_cramped_) return {.full = is_full_};
+  return {.full = is_full_,
+          .takes_up_to = sizing_.TakesUpTo(partition_bytes, free_bytes_, store.unmerged_bytes())};
 }
 
 // Releases the reserved disk space if the disk is full, so that Raft votes and deletions can still

@@ -15,6 +15,7 @@
 #include "server/node/core/messages.h"
 #include "server/storage/files.h"
 #include "server/storage/reserve.h"
+#include "server/storage/rocks/rocks_store.h"
 #include "server/storage/sizing.h"
 
 namespace kvd::daemon {
@@ -35,7 +36,8 @@ class DiskMonitor {
   [[nodiscard]] bool HasSpaceFor(uint64_t bytes) const;
 
   // Returns which writes the node can still accept, given the average size of a partition.
-  [[nodiscard]] node::Headroom HeadroomFor(uint64_t partition_bytes) const;
+  [[nodiscard]] node::Headroom HeadroomFor(uint64_t partition_bytes,
+                                           const storage::StoreOnDisk& store) const;
 
   // Measures the disk again; a failure changes nothing. `passing_bytes` is used space that is about
   // to be freed.

@@ -167,7 +167,7 @@ runtime::DiskUsage NodeData::Measure() {
   CheckDiskSpeedOnce();
   disk_->Measure(on_disk_->passing_bytes());
   const storage::Volume& disk = disk_->volume();
-  const node::Headroom headroom = disk_->HeadroomFor(machines_->average_bytes());
+  const node::Headroom headroom = disk_->HeadroomFor(machines_->average_bytes(), *on_disk_);
   on_disk_->SetFreeSpace(disk.free_bytes);
   const StorageMetrics::Disk found{.log_bytes = log_->disk_bytes(),
                                    .data_bytes = store_->disk_bytes(),

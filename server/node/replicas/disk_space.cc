@@ -64,6 +64,14 @@ bool DiskSpace::LacksSpaceFor(const Request& request) const {
   return headroom_.full && !request.is_system() && NeedsSpace(request.operation);
 }
 
+// Owners learn of the free space only with the next heartbeat, and a small disk fills faster than
+// that. The snapshot of an emptied partition is always taken, because it frees space.
+bool DiskSpace::LacksSpaceFor(const SnapshotChunk& chunk) const {
+  constexpr size_t kNextToNothing = size_t{64} << 10U;
+  return headroom_.takes_up_to == 0U && chunk.bytes.size() > kNextToNothing &&
+         PartitionOf(chunk.group) != topology::kSystemPartition;
+}
+
 std::optional<Refusal> DiskSpace::Refuse(const Request& request, Instant now) const {
   if (request.is_system() || !NeedsSpace(request.operation)) return std::nullopt;
   const PartitionId partition = request.partition;

@@ -41,6 +41,7 @@ class DiskSpace {
   [[nodiscard]] const Headroom& headroom() const { return headroom_; }
 
   [[nodiscard]] bool LacksSpaceFor(const Request& request) const;
+  [[nodiscard]] bool LacksSpaceFor(const SnapshotChunk& chunk) const;
 
   // Refuses a write to a partition led here if committing it needs a node whose disk is full.
   [[nodiscard]] std::optional<Refusal> Refuse(const Request& request, Instant now) const;

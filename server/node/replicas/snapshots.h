@@ -50,7 +50,7 @@ class Snapshots {
   void OnChunk(NodeId peer, SnapshotChunk chunk);
   void OnChunkWritten(partition::StreamId stream, NodeId peer, bool ok);
 
-  // Rejects a chunk for a missing replica, so that the sender can start its next stream.
+  // Rejects a chunk that cannot be stored, so that the sender can start its next stream.
   void Refuse(NodeId peer, const SnapshotChunk& chunk) {
     acks_.emplace_back(peer, SnapshotAck{.stream = chunk.stream, .sequence = chunk.sequence});
   }

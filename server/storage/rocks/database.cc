@@ -403,6 +403,12 @@ uint64_t Database::passing_bytes() const {
   return all - std::min(all, live);
 }
 
+uint64_t Database::unmerged_bytes() const {
+  rocksdb::ColumnFamilyMetaData files;
+  db_->GetColumnFamilyMetaData(&files);
+  return files.levels.at(0).size + files.levels.at(1).size;
+}
+
 uint64_t Database::flushed_bytes() const {
   return event_counters_->flushed_bytes();
 }

@@ -143,6 +143,8 @@ class Database {
   [[nodiscard]] uint64_t disk_bytes() const;
   // The size of the SST files that are obsolete or still being written.
   [[nodiscard]] uint64_t passing_bytes() const;
+  // The size of levels 0 and 1, which are the input of the largest compaction.
+  [[nodiscard]] uint64_t unmerged_bytes() const;
   [[nodiscard]] uint64_t flushed_bytes() const;
   [[nodiscard]] RocksFigures figures() const;
 

@@ -234,6 +234,7 @@ class RocksStore : public StoreOnDisk {
     db_->SetCompactionSpace(free_bytes - std::min(free_bytes, sizing_.flush_bytes()));
   }
   [[nodiscard]] uint64_t passing_bytes() const override { return db_->passing_bytes(); }
+  [[nodiscard]] uint64_t unmerged_bytes() const override { return db_->unmerged_bytes(); }
 
  private:
   const Sizing sizing_;

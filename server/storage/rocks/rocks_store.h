@@ -49,6 +49,9 @@ class StoreOnDisk : public Store {
 
   // The part of disk_bytes() that is freed when the running compactions finish.
   [[nodiscard]] virtual uint64_t passing_bytes() const = 0;
+
+  // The size of the files that the largest compaction would read now.
+  [[nodiscard]] virtual uint64_t unmerged_bytes() const = 0;
 };
 
 // Opens the store in the folder `path`, creating it (its parent must exist). Destroying it flushes.

@@ -159,6 +159,24 @@ TEST_F(SnapshotTransferTest, AChunkThatNoReplicaTakesIsRefusedAtOnce) {
   EXPECT_LE(world_.PassUntil([this] { return IsCaughtUp(); }), Duration(3s));
 }
 
+TEST_F(SnapshotTransferTest, ANodeWithoutRoomToMergeRefusesItBeforeTheOwnerKnows) {
+  MissMuch();
+  const std::string large(size_t{100} << 10U, 'v');
+  ASSERT_THAT(world_.InTime(world_.Put(kN2, key_, large)), StartsWith("written"));
+  world_.SetFilter([](World::Sent& sent) {
+    if (sent.frame.heartbeat) sent.frame.heartbeat->takes_up_to.reset();
+    return true;
+  });
+  world_.HoldNetwork();
+  world_.Restart(kN3);
+  world_.SetHeadroom(kN3, {.full = true, .takes_up_to = 0});
+  world_.ReleaseNetwork();
+  world_.Pass(2s);
+  EXPECT_FALSE(IsCaughtUp());
+  world_.SetHeadroom(kN3, {});
+  EXPECT_LE(world_.PassUntil([this] { return IsCaughtUp(); }), Duration(2s));
+}
+
 TEST_F(SnapshotTransferTest, TheLogIsKeptForItUpToABound) {
   MissMuch();
   StallTransfers();

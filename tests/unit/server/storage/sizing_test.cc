@@ -36,11 +36,25 @@ TEST(SizingTest, APartitionIsTakenIfItReplacesAsMuchAndThereIsRoomToMergeIt) {
   const Sizing sizing = SizeOf(kGiB);
   const uint64_t needed = sizing.needed_bytes();
   const uint64_t middle = (needed + sizing.flush_bytes()) / 2;
-  EXPECT_EQ(sizing.TakesUpTo(kMiB, needed), kMiB);
-  EXPECT_EQ(sizing.TakesUpTo(kMiB, middle), kMiB / 2);
-  EXPECT_EQ(sizing.TakesUpTo(kMiB, sizing.flush_bytes()), 0U);
-  EXPECT_EQ(sizing.TakesUpTo(kMiB, 0), 0U);
-  EXPECT_LT(sizing.TakesUpTo(kGiB, needed), needed / 2) << "both are there for a while";
+  EXPECT_EQ(sizing.TakesUpTo(kMiB, needed, 0), kMiB);
+  EXPECT_EQ(sizing.TakesUpTo(kMiB, middle, 0), kMiB / 2);
+  EXPECT_EQ(sizing.TakesUpTo(kMiB, sizing.flush_bytes(), 0), 0U);
+  EXPECT_EQ(sizing.TakesUpTo(kMiB, 0, 0), 0U);
+  EXPECT_LT(sizing.TakesUpTo(kGiB, needed, 0), needed / 2) << "both are there for a while";
+}
+
+TEST(SizingTest, HoweverManySnapshotsArriveTheNextMergeStillFits) {
+  for (const uint64_t disk : {128 * kMiB, kGiB, 100 * kGiB}) {
+    const Sizing sizing = SizeOf(disk);
+    uint64_t free = sizing.needed_bytes();
+    uint64_t unmerged = sizing.level_bytes;
+    while (const uint64_t taken = sizing.TakesUpTo(disk / 128, free, unmerged)) {
+      free -= taken;
+      unmerged += taken;
+    }
+    EXPECT_GT(unmerged, sizing.level_bytes) << disk;
+    EXPECT_GE(free, sizing.flush_bytes() + unmerged) << disk;
+  }
 }
 
 }  // namespace
