@@ -21,7 +21,7 @@
 namespace kvd {
 
 // The highest feature level that this build supports. Each release raises it by at most one.
-inline constexpr uint32_t kFeatureLevel = 5;
+inline constexpr uint32_t kFeatureLevel = 6;
 
 // The feature level of the first release. Its nodes report their level, but do not check others'.
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -38,6 +38,7 @@ enum class Feature : uint32_t {
   kReadPartition = 4,      // A partition can be read page by page from a single snapshot.
   kHeartbeatPauses = 4,    // Heartbeats between idle nodes may be paused; see heartbeat/pacer.h.
   kIssuedBase = 5,         // A request id's `base` may be a time from a node; see request_base.h.
+  kWatch = 6,              // Nodes ask each other for the changes of keys.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

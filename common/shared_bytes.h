@@ -19,20 +19,24 @@ class SharedBytes {
 
   // Implicit, so that a string can be passed as SharedBytes.
   SharedBytes(std::string bytes) : size_(bytes.size()) {
-    if (bytes.empty()) return;
     // Copy a short string, so that its bytes and the reference count share one allocation. The copy
     // is cheaper than freeing a second allocation on another thread.
     constexpr size_t kFew = 4096;
     if (size_ <= kFew) {
-      const auto held = std::make_shared_for_overwrite<char[]>(size_);
-      bytes.copy(held.get(), size_);
-      bytes_ = std::shared_ptr<const char>(held, held.get());
+      bytes_ = Duplicate(bytes);
     } else {
       const auto held = std::make_shared<const std::string>(std::move(bytes));
       bytes_ = std::shared_ptr<const char>(held, held->data());
     }
   }
   SharedBytes(const char* bytes) : SharedBytes(std::string(bytes)) {}
+
+  [[nodiscard]] static SharedBytes CopyOf(std::string_view bytes) {
+    SharedBytes copy;
+    copy.bytes_ = Duplicate(bytes);
+    copy.size_ = bytes.size();
+    return copy;
+  }
 
   // Shares `part`, which must point into these bytes. The result keeps the entire buffer alive.
   [[nodiscard]] SharedBytes Part(std::string_view part) const {
@@ -61,6 +65,13 @@ class SharedBytes {
   }
 
  private:
+  static std::shared_ptr<const char> Duplicate(std::string_view bytes) {
+    if (bytes.empty()) return nullptr;
+    const auto held = std::make_shared_for_overwrite<char[]>(bytes.size());
+    bytes.copy(held.get(), bytes.size());
+    return {held, held.get()};
+  }
+
   std::shared_ptr<const char> bytes_;  // Null if empty.
   size_t size_ = 0;
 };

@@ -119,6 +119,7 @@ struct LimitSettings {
   uint64_t max_value_bytes = kMiB;
   uint64_t max_inflight_bytes = 256 * kMiB;
   uint32_t max_connections = 4096;
+  uint32_t max_watches = 20000;
 
   friend bool operator==(const LimitSettings&, const LimitSettings&) = default;
 };

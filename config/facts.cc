@@ -104,6 +104,7 @@ void AddTuning(std::vector<Fact>& out, const ClusterFile& file) {
   out.push_back({"limits.max_value_bytes", FormatSize(file.limits.max_value_bytes)});
   out.push_back({"limits.max_inflight_bytes", FormatSize(file.limits.max_inflight_bytes)});
   out.push_back({"limits.max_connections", fmt::format("{}", file.limits.max_connections)});
+  out.push_back({"limits.max_watches", fmt::format("{}", file.limits.max_watches)});
   out.push_back({"timeouts.request", FormatDuration(file.timeouts.request)});
   out.push_back({"timeouts.request_max", FormatDuration(file.timeouts.request_max)});
   out.push_back({"timeouts.peer_connect", FormatDuration(file.timeouts.peer_connect)});

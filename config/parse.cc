@@ -194,6 +194,7 @@ void ReadLimits(Section in, LimitSettings& out) {
   Set(out.max_value_bytes, in.Size("max_value_bytes", {1, 4 * kMiB}));
   Set(out.max_inflight_bytes, in.Size("max_inflight_bytes", {8 * kMiB, kTiB}));
   Set(out.max_connections, in.Number("max_connections", {1, 1'000'000}));
+  Set(out.max_watches, in.Number("max_watches", {0, 1'000'000}));
   in.End();
 }
 

@@ -72,6 +72,7 @@ limits:
   max_value_bytes: 1MiB          # 4MiB at most
   max_inflight_bytes: 256MiB     # above it requests are refused as OVERLOADED, with a time to wait
   max_connections: 4096          # of clients, 7/8 at most of one address; one more is closed
+  max_watches: 20000             # open at one node; one more is refused as OVERLOADED
 
 timeouts:
   request: 2s                    # when a client sends no deadline

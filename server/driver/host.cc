@@ -32,6 +32,7 @@ void CarryOutOnDisk(std::span<node::Effects> all, Host& host) {
   if (!IsEmpty(jobs)) host.Work(std::move(jobs));
   for (node::Effects& effects : all) {
     for (node::ScanJob& job : effects.scans) host.Scan(std::move(job));
+    for (node::EventsJob& job : effects.event_reads) host.Scan(std::move(job));
   }
   auto truncations = Collect(all, &node::Effects::truncations);
   if (!truncations.empty()) host.Write(std::move(truncations));
@@ -56,6 +57,8 @@ void CarryOut(std::span<node::Effects> all, Host& host, Transport& transport) {
       transport.AnswerHello(id, std::move(response));
     }
   }
+  auto updates = Collect(all, &node::Effects::updates);
+  if (!updates.empty()) transport.SendUpdates(std::move(updates));
   auto answers = Collect(all, &node::Effects::answers);
   if (!answers.empty()) transport.AnswerCalls(std::move(answers));
   for (const node::Effects& effects : all) {

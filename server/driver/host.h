@@ -26,6 +26,7 @@ class Host {
   virtual void Write(LogJob job) = 0;
   virtual void Work(node::DiskJobs jobs) = 0;
   virtual void Scan(node::ScanJob job) = 0;
+  virtual void Scan(node::EventsJob job) = 0;
 
   // Queues a call of Node::OnShardMessage().
   virtual void SendToShard(uint32_t shard, node::ShardMessage message) = 0;

@@ -15,6 +15,7 @@ struct Addressee {
   uint32_t operator()(const Stored&) const { return node::kFirstShard; }
   uint32_t operator()(const ReadResult& read) const { return ByNumber(read.ticket.value); }
   uint32_t operator()(const ScanResult& scan) const { return ByNumber(scan.ticket.value); }
+  uint32_t operator()(const EventsResult& read) const { return ByNumber(read.ticket.value); }
   uint32_t operator()(const ChunkResult& read) const { return ByNumber(read.stream.value); }
   template <typename OfPartition>
   uint32_t operator()(const OfPartition& result) const {
@@ -40,6 +41,9 @@ struct Delivery {
   void operator()(ReadResult& read) const { node.OnRead(read.ticket, std::move(read.value), now); }
   void operator()(ScanResult& scan) const {
     node.OnScanned(scan.ticket, std::move(scan.read), now);
+  }
+  void operator()(EventsResult& read) const {
+    node.OnEventsRead(read.ticket, std::move(read.read), now);
   }
   void operator()(FetchResult& fetch) const {
     node.OnFetched(fetch.partition, fetch.follower, std::move(fetch.entries), now);

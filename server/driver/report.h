@@ -37,6 +37,11 @@ struct ScanResult {
   StatusOr<partition::ScanRead> read;
 };
 
+struct EventsResult {
+  node::Ticket ticket;
+  StatusOr<partition::WatchPage> read;
+};
+
 struct FetchResult {
   PartitionId partition;
   ReplicaId follower;
@@ -73,9 +78,9 @@ struct DropResult {
 
 using Flushed = partition::StateMachines::Truncation;
 
-using Report =
-    std::variant<Durable, Stored, partition::Applied, ReadResult, ScanResult, FetchResult,
-                 ChunkResult, WriteResult, InstallResult, SweepResult, DropResult, Flushed>;
+using Report = std::variant<Durable, Stored, partition::Applied, ReadResult, ScanResult,
+                            EventsResult, FetchResult, ChunkResult, WriteResult, InstallResult,
+                            SweepResult, DropResult, Flushed>;
 using Reports = std::vector<Report>;
 
 // The shard that the report is for, in a node of `shards` shards.

@@ -11,7 +11,7 @@
 namespace kvd::driver {
 
 // Sends a node's messages. The methods are called on a shard's thread and never block. Only shard 0
-// calls SetLinks() and SendHello().
+// calls SetLinks(), SendHello() and SendUpdates().
 class Transport {
  public:
   virtual ~Transport() = default;
@@ -29,6 +29,7 @@ class Transport {
 
   virtual void AnswerHello(topology::HelloId id, topology::HelloResponse response) = 0;
   virtual void AnswerCalls(std::vector<node::CallAnswer> answers) = 0;
+  virtual void SendUpdates(std::vector<node::WatchUpdate> updates) = 0;
 };
 
 }  // namespace kvd::driver

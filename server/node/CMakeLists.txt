@@ -4,7 +4,7 @@ kvd_module(server/node
           cluster/cluster_membership.cc cluster/job_watch.cc cluster/system_group.cc
           cluster/system_group_client.cc cluster/transfer_budget.cc
           core/context.cc core/liveness_reports.cc core/operation.cc core/request_table.cc
-          core/scan.cc core/shard.cc core/validation.cc core/view.cc
+          core/scan.cc core/shard.cc core/validation.cc core/view.cc core/watch.cc
           expiry/expiry.cc
           peers/clocks.cc peers/cut_links.cc peers/heard_logs.cc peers/peer_incarnations.cc
           peers/peer_outbox.cc peers/peers.cc
@@ -16,6 +16,8 @@ kvd_module(server/node
           requests/request_answers.cc requests/request_base.cc requests/get_executor.cc requests/write_executor.cc
           requests/request_router.cc requests/routing_table.cc requests/slow_log.cc
           scan/scan_executor.cc scan/scan_gatherer.cc
+          watch/lane.cc watch/poll_executor.cc watch/recent_events.cc watch/shared_polls.cc
+          watch/watch_token.cc watch/watcher.cc watch/watches.cc
   DEPS kvd::common kvd::heartbeat kvd::partition kvd::raft kvd::storage kvd::topology
        absl::btree absl::inlined_vector
   PRIVATE fmt::fmt)

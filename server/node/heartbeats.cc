@@ -12,7 +12,7 @@ auto NewsIn(const Heartbeat& heartbeat) {
   return std::tuple(heartbeat.draining, heartbeat.unfit, heartbeat.weakened,
                     heartbeat.takes_up_to.has_value(), heartbeat.load.disk_stalled,
                     heartbeat.load.disk_full, heartbeat.load.damaged,
-                    IsCaughtUp(heartbeat.load.lag));
+                    IsCaughtUp(heartbeat.load.lag), heartbeat.watched);
 }
 
 }  // namespace
@@ -58,7 +58,8 @@ void Heartbeats::Refresh(Instant now) {
              .unfit = !leadership_.IsFit(now),
              .takes_up_to = disk_.headroom().takes_up_to,
              .weakened = replicas_->led().FindWeakened(),
-             .hears = peers_->Heard(now)};
+             .hears = peers_->Heard(now),
+             .watched = recent_.is_polled()};
   clocks_.AddTo(common_);
   if (!peers_->pacer().is_enabled()) return;
   // A reachable member that seems silent has only paused its heartbeats. It reports its own clock.

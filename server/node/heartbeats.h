@@ -18,6 +18,7 @@
 #include "server/node/replicas/disk_space.h"
 #include "server/node/replicas/leadership.h"
 #include "server/node/replicas/replicas.h"
+#include "server/node/watch/recent_events.h"
 
 namespace kvd::node {
 
@@ -25,7 +26,7 @@ class Heartbeats {
  public:
   Heartbeats(Instant now, const Context& context, PeerOutbox& outbox, std::optional<Peers>& peers,
              std::optional<Replicas>& replicas, const DiskSpace& disk, const Damage& damage,
-             const Leadership& leadership, const Clocks& clocks)
+             const Leadership& leadership, const Clocks& clocks, const RecentEvents& recent)
       : started_at_(now),
         context_(context),
         outbox_(outbox),
@@ -34,7 +35,8 @@ class Heartbeats {
         disk_(disk),
         damage_(damage),
         leadership_(leadership),
-        clocks_(clocks) {}
+        clocks_(clocks),
+        recent_(recent) {}
 
   // Sends the periodic heartbeats, except to peers that granted a pause. REQUIRES: founded.
   void Send(Instant now);
@@ -67,6 +69,7 @@ class Heartbeats {
   const Damage& damage_;
   const Leadership& leadership_;
   const Clocks& clocks_;
+  const RecentEvents& recent_;
   Heartbeat common_;  // The fields that are the same for all peers, as last sent.
 };
 

@@ -47,7 +47,8 @@ Node::Node(Options options, Instant now)
                   now, context_, effects_, peers_, replicas_, disk_, damage_),
       clocks_(context_),
       expiry_(context_, effects_, replicas_, clocks_),
-      heartbeats_(now, context_, outbox_, peers_, replicas_, disk_, damage_, leadership_, clocks_),
+      heartbeats_(now, context_, outbox_, peers_, replicas_, disk_, damage_, leadership_, clocks_,
+                  recent_),
       admission_(options_.limits, context_, founding_),
       table_(context_.shard, LastNumber(context_)),
       requests_({.retry_every = options_.retry_every, .client_id = ClientId(context_)}, context_,
@@ -58,7 +59,7 @@ Node::Node(Options options, Instant now)
       system_client_(context_, outbox_, peers_, replicas_, disk_, founding_, system_),
       membership_(options_.founding.peers, now, context_, effects_, outbox_, peers_, founding_,
                   system_client_) {
-  requests_.SetExecutors({&gets_, &writes_, &admin_, &scan_gatherer_, &scan_executor_});
+  requests_.SetExecutors({&gets_, &writes_, &admin_, &scan_gatherer_, &scan_executor_, &polls_});
   if (founding_.topology() != nullptr) Adopt(now);
   membership_.TakeFoundingEffects();
   effects_.shard_messages.clear();  // The other shards load the topology from disk.
@@ -78,6 +79,8 @@ void Node::Advance(Instant now) {
   replicas_->Advance(now);
   snapshots_.Advance(now);
   expiry_.Advance();
+  polls_.Advance();
+  watches_.Advance();
   if (!context_.departed.empty()) membership_.ForgetDeparted(now);
   requests_.Retry(now);
   if (peers_->IsTimeToBeat(now)) Beat(now);
@@ -95,11 +98,15 @@ Instant Node::NextWakeAt() const {
   if (context_.shard.is_first()) wake = std::min(wake, founding_.NextWakeAt());
   if (!peers_) return wake;
   return std::min({wake, peers_->NextWakeAt(), replicas_->NextWakeAt(), snapshots_.NextWakeAt(),
-                   system_.NextWakeAt(), expiry_.NextWakeAt()});
+                   system_.NextWakeAt(), expiry_.NextWakeAt(), polls_.NextWakeAt(),
+                   watches_.NextWakeAt()});
 }
 
 Effects Node::TakeEffects() {
   Settle();
+  if (recent_.is_recording()) {
+    for (partition::ApplyJob& job : effects_.applies) job.is_watched = true;
+  }
   outbox_.Send();
   for (const auto& [peer, frame] : effects_.frames) peers_->OnTraffic(peer, frame, context_.now);
   // This runs for every batch of events, and does half the work of std::exchange(effects_, {}).
@@ -144,6 +151,8 @@ void Node::OnShardMessage(ShardMessage message, Instant now) {
   if (message.damaged) damage_.OnTold();
   for (ScanOrder& order : message.scan_orders) scan_gatherer_.OnOrder(std::move(order));
   for (ScanResult& result : message.scan_results) scan_gatherer_.OnResult(std::move(result));
+  for (PollOrder& order : message.poll_orders) requests_.AskForWatch(std::move(order));
+  for (PollResult& result : message.poll_results) watches_.OnResult(std::move(result));
   if (membership_.has_left()) return;
   KVD_CHECK(peers_.has_value(), "the topology comes before what depends on it");
   if (message.incarnations) {
@@ -244,6 +253,7 @@ void Node::OnFrame(NodeId peer, Frame frame, Instant now) {
   if (frame.heartbeat) {
     clocks_.OnHeartbeat(peer, envelope.from_incarnation, *frame.heartbeat);
     cut_links_.OnHeartbeat(peer, *frame.heartbeat);
+    if (frame.heartbeat->watched) recent_.OnWatchedPeer();
   }
   peers_->OnTraffic(peer, frame, now);
   if (frame.reply_now) outbox_.AnswerSoon(peer);
@@ -295,6 +305,21 @@ void Node::OnCall(CallId call, Operation operation, std::optional<Duration> budg
   requests_.OnCall(call, std::move(operation), budget, now, waited);
 }
 
+void Node::OnWatch(WatchId id, const WatchRequest& request, Instant now) {
+  context_.now = now;
+  watches_.Open(id, request);
+}
+
+void Node::OnWatchSent(WatchId id, Instant now) {
+  context_.now = now;
+  watches_.OnSent(id);
+}
+
+void Node::OnWatchClosed(WatchId id, Instant now) {
+  context_.now = now;
+  watches_.Close(id);
+}
+
 void Node::OnNotSent(const std::vector<uint64_t>& forward_ids, Instant now) {
   context_.now = now;
   requests_.OnNotSent(forward_ids, now);
@@ -313,6 +338,7 @@ void Node::OnApplied(const partition::Applied& applied, Instant now) {
   writes_.OnApplied(applied);
   KVD_CHECK(!applied.outcomes.empty(), "a job applies at least one entry");
   const Index index = applied.outcomes.back().index;
+  polls_.OnApplied(applied);
   replicas_->OnApplied(applied.partition, {index, applied.time});
   gets_.OnApplied(applied.partition, index);
   if (has_caught_up) requests_.RouteWaiting(applied.partition, now);
@@ -328,6 +354,12 @@ void Node::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read, Instant 
   context_.now = now;
   damage_.Note(read.status());
   scan_executor_.OnScanned(ticket, std::move(read));
+}
+
+void Node::OnEventsRead(Ticket ticket, StatusOr<WatchPage> read, Instant now) {
+  context_.now = now;
+  damage_.Note(read.status());
+  polls_.OnEventsRead(ticket, std::move(read));
 }
 
 void Node::OnFetched(PartitionId partition, ReplicaId follower,
@@ -373,6 +405,7 @@ void Node::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapsho
   if (!keys.ok()) return replica->raft().OnInstallFailed();
   replica->SetSize({.keys = *keys, .bytes = replica->size().bytes});
   expiry_.OnInstalled(partition);
+  recent_.Forget(partition);
   replica->OnInstalled(snapshot);
   writes_.OnInstalled(partition, snapshot);
   effects_.log.push_back(
@@ -438,7 +471,9 @@ void Node::Settle() {
     }
     SettleSystemGroup();
     SettleScans();
-  } while (replicas_->HasEffects() || gets_.MayConfirm() || !scans_.empty());
+    SettleWatches();
+  } while (replicas_->HasEffects() || gets_.MayConfirm() || !scans_.empty() || polls_.HasWork() ||
+           answers_.has_poll_results());
 }
 
 void Node::SettleReplicas() {
@@ -448,6 +483,8 @@ void Node::SettleReplicas() {
   for (const auto& [partition, read] : happened.reads) {
     if (ScanExecutor::IsOfScan(read.id)) {
       scan_executor_.OnConfirmed(read);
+    } else if (PollExecutor::IsOfPoll(read.id)) {
+      polls_.OnConfirmed(read);
     } else {
       gets_.OnConfirmed(partition, read);
     }
@@ -462,6 +499,7 @@ void Node::SettleReplicas() {
                     {.term = replica.term(), .node = leader->node, .replica = leader->id});
     }
     if (partition == topology::kSystemPartition) system_client_.OnLeaderChanged();
+    polls_.OnLeaderChanged(partition);
     requests_.RouteWaiting(partition, context_.now);
   }
   for (const auto& [partition, follower] : happened.snapshots_wanted) {
@@ -478,6 +516,12 @@ void Node::SettleScans() {
     for (const Ticket part : inbox.parts) scan_executor_.OnPart(part);
   }
   scan_executor_.ReadReady();
+}
+
+void Node::SettleWatches() {
+  polls_.Settle();
+  for (PollResult& result : answers_.TakePollResults()) watches_.OnResult(std::move(result));
+  watches_.Settle();
 }
 
 void Node::SettleSystemGroup() {

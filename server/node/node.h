@@ -7,6 +7,7 @@
 //   requests               Admission, RequestTable, RequestRouter, RoutingTable, RequestAnswers
 //   executing them         GetExecutor, WriteExecutor, AdminExecutor
 //   scans                  ScanGatherer for clients, ScanExecutor as an owner
+//   watches                Watches for clients; PollExecutor and RecentEvents as an owner
 //   who is in the cluster  ClusterMembership, SystemGroupClient; SystemGroup, if it is led here
 //   the replicas here      Replicas, ReplicaLifecycle, Snapshots
 //   peers                  Peers (who is reachable), CutLinks, PeerIncarnations, PeerOutbox,
@@ -61,6 +62,9 @@
 #include "server/node/requests/write_executor.h"
 #include "server/node/scan/scan_executor.h"
 #include "server/node/scan/scan_gatherer.h"
+#include "server/node/watch/poll_executor.h"
+#include "server/node/watch/recent_events.h"
+#include "server/node/watch/watches.h"
 #include "server/partition/state_machines.h"
 #include "server/topology/founding.h"
 #include "server/topology/incarnation_table.h"
@@ -94,6 +98,9 @@ class Node {
     // How often a replica that has lost contact with its group asks whether it is still a member.
     Duration inquire_every = std::chrono::seconds(1);
 
+    // The memory for recent changes, while the cluster is watched. Split among the shards.
+    uint64_t recent_event_bytes = 32U << 20U;
+
     // What start-up found on the disk; replicas and tombstones of this shard only.
     std::vector<RecoveredReplica> recovered;
     std::map<PartitionId, ReplicaId> tombstones;
@@ -115,6 +122,13 @@ class Node {
   // A client's request. `budget`: its timeout, if any. `waited`: the time that it was queued.
   void OnCall(CallId call, Operation operation, std::optional<Duration> budget, Instant now,
               Duration waited = {});
+
+  // A client's watch, which only the first shard gets. Effects::updates has what is to be sent.
+  // OnWatchSent(): the client's connection has taken the last update. OnWatchClosed() must follow
+  // every OnWatch(), also if the node has ended the watch.
+  void OnWatch(WatchId id, const WatchRequest& request, Instant now);
+  void OnWatchSent(WatchId id, Instant now);
+  void OnWatchClosed(WatchId id, Instant now);
 
   void OnShardMessage(ShardMessage message, Instant now);
 
@@ -140,6 +154,7 @@ class Node {
   void OnApplied(const partition::Applied& applied, Instant now);
   void OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value, Instant now);
   void OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read, Instant now);
+  void OnEventsRead(Ticket ticket, StatusOr<WatchPage> read, Instant now);
   void OnFetched(PartitionId partition, ReplicaId follower, std::vector<storage::LogEntry> entries,
                  Instant now);
   void OnFlushed(const std::vector<partition::StateMachines::Truncation>& flushed, Instant now);
@@ -180,7 +195,7 @@ class Node {
   void StopAccepting() { admission_.Close(); }
   void GiveUp(Instant now);
 
-  [[nodiscard]] bool IsIdle() const { return table_.empty(); }
+  [[nodiscard]] bool IsIdle() const { return table_.IsIdle(); }
 
   // True if this node leads no partition that another node could lead.
   [[nodiscard]] bool HasHandedOver() const { return leadership_.HasHandedOver(); }
@@ -222,6 +237,7 @@ class Node {
   void SettleReplicas();
   void SettleSystemGroup();
   void SettleScans();
+  void SettleWatches();
 
   Options options_;
   Context context_;
@@ -239,6 +255,7 @@ class Node {
   Leadership leadership_;
   Clocks clocks_;
   Expiry expiry_;
+  RecentEvents recent_{context_, options_.recent_event_bytes / context_.shard.count};
   Heartbeats heartbeats_;
   Admission admission_;
   RequestTable table_;
@@ -255,6 +272,8 @@ class Node {
   AdminExecutor admin_{context_, system_, requests_};
   ScanGatherer scan_gatherer_{context_, effects_, routes_, admission_, requests_, scans_};
   ScanExecutor scan_executor_{context_, effects_, peers_, replicas_, expiry_, requests_, scans_};
+  PollExecutor polls_{context_, effects_, replicas_, expiry_, recent_, requests_};
+  Watches watches_{context_, effects_, admission_, requests_};
 };
 
 // Splits the options of a whole node into those for each of its `count` shards.

@@ -122,6 +122,8 @@ Counts Node::CountsAt(Instant now) const {
   expiry_.AddTo(counts);
   counts.scan_records = scan_executor_.records();
   counts.scans_waiting = scan_gatherer_.waiting();
+  watches_.AddTo(counts);
+  counts.watch_recent_bytes = recent_.bytes();
   return counts;
 }
 

@@ -39,11 +39,12 @@ void Explain(Decision decision, Index index, const Mutation& mutation, Outcome& 
 class Run {
  public:
   Run(PartitionId partition, storage::AppliedRecord applied, Sessions& sessions, ExpiryIndex& index,
-      const storage::Store& store, const AfterExpiredKey& after_key)
+      const storage::Store& store, const AfterExpiredKey& after_key,
+      std::vector<WatchEvent>* events)
       : partition_(partition),
         applied_(std::move(applied)),
         sessions_(sessions),
-        keys_(partition, applied_, index, store, after_key) {}
+        keys_(partition, applied_, index, store, after_key, events) {}
 
   StatusOr<Outcome> Step(const storage::LogEntry& entry) {
     KVD_CHECK_OP(==, entry.index, applied_.index + 1);
@@ -119,8 +120,9 @@ Applier::Applier(PartitionId partition, storage::AppliedRecord applied, Sessions
 StatusOr<std::vector<Outcome>> Applier::Apply(std::span<const storage::LogEntry> entries,
                                               const storage::Store& store,
                                               storage::StoreBatch& batch,
-                                              const AfterExpiredKey& after_key) {
-  Run run(partition_, applied_, sessions_, index_, store, after_key);
+                                              const AfterExpiredKey& after_key,
+                                              std::vector<WatchEvent>* events) {
+  Run run(partition_, applied_, sessions_, index_, store, after_key, events);
   std::vector<Outcome> outcomes;
   outcomes.reserve(entries.size());
   for (const storage::LogEntry& entry : entries) {

@@ -36,11 +36,13 @@ class Applier {
   // adds nothing, and the applier must not be used again. REQUIRES: `entries` follow the last
   // applied entry without a gap.
   //
-  // Stops early, with fewer outcomes, once it has touched kEnoughTouchedBytes.
+  // Stops early, with fewer outcomes, once it has touched kEnoughTouchedBytes. Adds each change of
+  // a key to `events`, unless that is null.
   [[nodiscard]] StatusOr<std::vector<Outcome>> Apply(std::span<const storage::LogEntry> entries,
                                                      const storage::Store& store,
                                                      storage::StoreBatch& batch,
-                                                     const AfterExpiredKey& after_key = {});
+                                                     const AfterExpiredKey& after_key = {},
+                                                     std::vector<WatchEvent>* events = nullptr);
 
   [[nodiscard]] const storage::AppliedRecord& applied() const { return applied_; }
   [[nodiscard]] const Sessions& sessions() const { return sessions_; }

@@ -8,10 +8,12 @@
 #include <optional>
 #include <string>
 
+#include <vector>
 #include "common/clock.h"
 #include "common/status.h"
 #include "common/types.h"
 #include "server/partition/expiry_index.h"
+#include "server/partition/watch.h"
 #include "server/storage/store.h"
 
 namespace kvd::partition {
@@ -38,14 +40,17 @@ class KeySpace {
     [[nodiscard]] UnixMillis end() const { return exists ? stored->expires_at : 0; }
   };
 
-  // All reference arguments must outlive this object.
+  // All reference arguments must outlive this object. Changes are added to `events`, unless it is
+  // null.
   KeySpace(PartitionId partition, storage::AppliedRecord& applied, ExpiryIndex& index,
-           const storage::Store& store, const AfterExpiredKey& after_key)
+           const storage::Store& store, const AfterExpiredKey& after_key,
+           std::vector<WatchEvent>* events)
       : partition_(partition),
         applied_(applied),
         index_(index),
         store_(store),
-        after_key_(after_key) {}
+        after_key_(after_key),
+        events_(events) {}
 
   [[nodiscard]] UnixMillis time() const { return applied_.time; }
 
@@ -70,6 +75,7 @@ class KeySpace {
   ExpiryIndex& index_;
   const storage::Store& store_;
   const AfterExpiredKey& after_key_;
+  std::vector<WatchEvent>* const events_;
   std::map<std::string, std::optional<storage::StoredValue>> changed_;
   storage::StoreBatch index_changes_;
   RunCounts counts_;

@@ -38,12 +38,15 @@ std::vector<storage::LogEntry> Join(std::span<const ApplyJob* const> jobs) {
 // Applies `entries` in one or more batches. Each batch is written to the store at once, while its
 // keys and values are still in the CPU cache.
 Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, storage::Store& store,
-                const AfterExpiredKey& after_key, Applied& done) {
+                const AfterExpiredKey& after_key, bool is_watched, Applied& done) {
+  const auto events = is_watched ? std::make_shared<std::vector<WatchEvent>>() : nullptr;
+  if (events) events->reserve(entries.size());
   do {
     storage::StoreBatch batch;
     // Expect one change per entry, plus one for a client session and one for the applied record.
     batch.changes().reserve(entries.size() + 2);
-    KVD_ASSIGN_OR_RETURN(auto outcomes, applier.Apply(entries, store, batch, after_key));
+    KVD_ASSIGN_OR_RETURN(auto outcomes,
+                         applier.Apply(entries, store, batch, after_key, events.get()));
     KVD_RETURN_IF_ERROR(store.Write(std::move(batch)));
     entries = entries.subspan(outcomes.size());
     if (done.outcomes.empty()) done.outcomes.swap(outcomes);
@@ -53,6 +56,7 @@ Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, st
     done.touched_bytes += applier.counts().touched_bytes;
   } while (!entries.empty());
   const storage::DataSize held = applier.applied().size_estimate.total();
+  done.events = events;
   done.keys = held.keys;
   done.bytes = held.bytes;
   done.time = applier.applied().time;
@@ -149,8 +153,8 @@ StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jo
     std::vector<storage::LogEntry> joined;
     if (of_one.size() > 1) entries = joined = Join(of_one);
     done.push_back({.partition = partition, .outcomes = {}});
-    KVD_RETURN_IF_ERROR(
-        ApplyAll(entries, ApplierOf(*of_one.front()), store_, after_key, done.back()));
+    KVD_RETURN_IF_ERROR(ApplyAll(entries, ApplierOf(*of_one.front()), store_, after_key,
+                                 of_one.back()->is_watched, done.back()));
   }
   return done;
 }

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include <memory>
 #include "common/lookup_map.h"
 #include "common/status.h"
 #include "common/types.h"
@@ -29,6 +30,7 @@ struct ApplyJob {
   // For a new partition, the index after which its log begins. It becomes the initial applied index
   // and the initial Sessions::floor().
   Index first_index = 0;
+  bool is_watched = false;  // Applied::events is wanted.
 };
 
 struct Applied {
@@ -41,6 +43,9 @@ struct Applied {
   uint64_t expired = 0;               // See RunCounts for `expired`, `touched_bytes` and `filed`.
   uint64_t touched_bytes = 0;
   uint64_t filed = 0;
+
+  // The changes of keys, in order; null unless a job was watched.
+  std::shared_ptr<const std::vector<WatchEvent>> events = {};
 };
 
 class StateMachines {

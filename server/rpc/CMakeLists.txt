@@ -3,11 +3,12 @@ kvd_module(server/rpc
           codec/convert_admin.cc codec/convert_client.cc codec/convert_forward.cc
           codec/convert_membership.cc codec/convert_peer.cc codec/convert_raft.cc
           codec/convert_released_forward.cc codec/convert_scan.cc codec/convert_write.cc
-          codec/errors.cc
+          codec/convert_watch.cc codec/errors.cc
           peer/connector.cc peer/directory.cc peer/frame_queue.cc peer/hello_client.cc
           peer/link.cc peer/links.cc peer/peer_link.cc peer/peer_service.cc peer/probe.cc
           services/admin_service.cc services/cluster_service.cc services/health_service.cc
           services/kv_service.cc services/pipeline_call.cc services/pipeline_flow.cc
+          services/watch_call.cc
           transport/channel.cc transport/connection_limiter.cc transport/credentials.cc
           transport/event_loop.cc transport/file_budget.cc transport/goaway.cc
           transport/handover.cc transport/library_log.cc transport/refusals.cc

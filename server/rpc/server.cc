@@ -40,8 +40,6 @@ void Configure(grpc::ServerBuilder& builder) {
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, 5000);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 2);
   builder.AddChannelArgument(GRPC_ARG_ENABLE_CHANNELZ, 0);  // Channelz is unused and slows calls.
-  builder.SetMaxReceiveMessageSize(kMaxMessageBytes);
-  builder.SetMaxSendMessageSize(kMaxMessageBytes);
 }
 
 Status CannotListen(const std::string& address, std::string_view key) {
@@ -65,9 +63,10 @@ Server::Server(const Options& options, Credentials& credentials, runtime::Runtim
           [this](const std::string& key, LogLine line) { refusals_->Tell(key, std::move(line)); }),
       response_timeout_(loop_, logger),
       gateway_(runtime, authorizer_, options.response_budget_bytes),
+      watches_(runtime, authorizer_, gateway_.metrics()),
       port_{gateway_, credentials, response_timeout_},
       health_(loop_),
-      kv_(loop_, port_),
+      kv_(loop_, port_, watches_),
       admin_(loop_, port_, options.tuning),
       cluster_(loop_, runtime, port_),
       links_({.credentials = credentials,
@@ -123,6 +122,7 @@ Status Server::StartClientServer() {
   // This limit is above kvd's own, so that a slightly oversized message reaches BytesService and
   // gets a helpful refusal. Beyond this limit, gRPC stops decompressing and rejects the message.
   builder.SetMaxReceiveMessageSize(4 * kMaxMessageBytes);
+  builder.SetMaxSendMessageSize(kMaxMessageBytes);
   if (!limiter_.Open(options_.listen, builder, credentials_.ForClients()).ok()) {
     return CannotListen(options_.listen, "listen");
   }
@@ -138,6 +138,8 @@ Status Server::StartClientServer() {
 Status Server::StartPeerServer() {
   grpc::ServerBuilder builder;
   Configure(builder);
+  builder.SetMaxReceiveMessageSize(kMaxFrameBytes);
+  builder.SetMaxSendMessageSize(kMaxFrameBytes);
   if (!peer_limiter_.Open(options_.peer_listen, builder, credentials_.ForNodes()).ok()) {
     return CannotListen(options_.peer_listen, "peer_listen");
   }
@@ -145,6 +147,11 @@ Status Server::StartPeerServer() {
   peer_server_ = loop_.Serve(builder);
   if (peer_server_ == nullptr) return CannotListen(options_.peer_listen, "peer_listen");
   return OkStatus();
+}
+
+void Server::SetRules(std::vector<config::AuthRule> rules) {
+  authorizer_.SetRules(std::move(rules));
+  loop_.Post([this] { watches_.CheckRights(); });
 }
 
 void Server::SetServing(bool serving) {
@@ -208,6 +215,12 @@ void Server::AnswerHello(topology::HelloId id, topology::HelloResponse response)
 
 void Server::AnswerCalls(std::vector<node::CallAnswer> answers) {
   gateway_.Answer(std::move(answers));
+}
+
+void Server::SendUpdates(std::vector<node::WatchUpdate> updates) {
+  if (loop_.IsCurrent()) return watches_.Deliver(std::move(updates));
+  loop_.PostAtOnce(
+      [this, updates = std::move(updates)]() mutable { watches_.Deliver(std::move(updates)); });
 }
 
 }  // namespace kvd::rpc

@@ -18,6 +18,7 @@
 #include "server/driver/transport.h"
 #include "server/gateway/authorizer.h"
 #include "server/gateway/gateway.h"
+#include "server/gateway/watch_gateway.h"
 #include "server/observability/metrics_page.h"
 #include "server/rpc/peer/hello_client.h"
 #include "server/rpc/peer/links.h"
@@ -60,8 +61,9 @@ class Server final : public driver::Transport {
   // Sets the status of grpc.health.v1. It becomes true automatically once the node has a topology.
   void SetServing(bool serving);
 
-  // Replaces the authorization rules. Thread-safe.
-  void SetRules(std::vector<config::AuthRule> rules) { authorizer_.SetRules(std::move(rules)); }
+  // Replaces the authorization rules, and ends the watches that they do not allow. Thread-safe.
+  // REQUIRES: started.
+  void SetRules(std::vector<config::AuthRule> rules);
 
   // Adds the metrics of requests, refusals and the certificate. Thread-safe.
   void AddMetrics(observability::MetricsPage& page) {
@@ -88,6 +90,7 @@ class Server final : public driver::Transport {
   void SendHello(topology::FoundingEffects::Hello hello) override;
   void AnswerHello(topology::HelloId id, topology::HelloResponse response) override;
   void AnswerCalls(std::vector<node::CallAnswer> answers) override;
+  void SendUpdates(std::vector<node::WatchUpdate> updates) override;
 
  private:
   [[nodiscard]] Status StartClientServer();
@@ -101,6 +104,7 @@ class Server final : public driver::Transport {
   gateway::Authorizer authorizer_;
   ResponseTimeout response_timeout_;
   Gateway gateway_;
+  gateway::WatchGateway watches_;  // Used only on the event loop.
   ClientPort port_;
   HealthService health_;
   KvService kv_;

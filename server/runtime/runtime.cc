@@ -51,13 +51,12 @@ void Runtime::Start(driver::Transport& transport) {
                            .on_fatal = std::bind_front(&Runtime::Fatal, this)});
   applier_ = std::make_unique<ApplierThread>(machines_, log_, clock_, options_.flush_every,
                                              ApplierCallbacks());
-  scanner_ = std::make_unique<ScanThread>(
-      machines_.store(), clock_, disk_full_,
-      [this](node::Ticket ticket, StatusOr<partition::ScanRead> read) {
-        driver::Reports reports;
-        reports.emplace_back(driver::ScanResult{ticket, std::move(read)});
-        Deliver(std::move(reports));
-      });
+  scanner_ = std::make_unique<ScanThread>(machines_.store(), log_, clock_, disk_full_,
+                                          [this](driver::Report report) {
+                                            driver::Reports reports;
+                                            reports.push_back(std::move(report));
+                                            Deliver(std::move(reports));
+                                          });
   auto divided = node::Divide(std::move(options_.node), shards());
   // Create all nodes before starting any thread, because shards post to each other.
   for (uint32_t i = 0; i < shards(); ++i) {

@@ -181,6 +181,7 @@ class Runtime final : public RoundRunner, private driver::Host {
   void Write(driver::LogJob job) override;
   void Work(node::DiskJobs jobs) override { applier_->Do(std::move(jobs)); }
   void Scan(node::ScanJob job) override { scanner_->Do(std::move(job)); }
+  void Scan(node::EventsJob job) override { scanner_->Do(std::move(job)); }
   void SendToShard(uint32_t shard, node::ShardMessage message) override;
   void OnCondemned(const std::string& why) override;
   void OnRemoved() override;

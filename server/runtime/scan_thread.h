@@ -1,5 +1,5 @@
-// The thread that reads the pages of scans, one after the other, so that they delay neither the
-// shards nor the applier.
+// The thread that reads the pages of scans and of watchers that catch up, one after the other, so
+// that they delay neither the shards nor the applier.
 //
 // Owns: its thread. Threading: thread-safe.
 #pragma once
@@ -10,12 +10,15 @@
 #include <thread>
 #include <utility>
 
+#include <variant>
 #include "common/clock.h"
 #include "common/status.h"
+#include "server/driver/report.h"
 #include "server/node/core/scan_work.h"
 #include "server/partition/scan_read.h"
 #include "server/partition/scan_snapshots.h"
 #include "server/runtime/queue.h"
+#include "server/storage/log.h"
 #include "server/storage/store.h"
 
 namespace kvd::runtime {
@@ -26,26 +29,31 @@ class ScanThread {
   static constexpr Duration kTimePerPage = std::chrono::milliseconds(50);
 
   // Receives the result of each job, once, on the scan thread.
-  using OnDone = std::function<void(node::Ticket, StatusOr<partition::ScanRead>)>;
+  using OnDone = std::function<void(driver::Report)>;
+  using Job = std::variant<node::ScanJob, node::EventsJob>;
 
   // All reference arguments must outlive this object.
-  ScanThread(const storage::Store& store, const Clock& clock, const std::atomic<bool>& disk_full,
-             OnDone on_done);
+  ScanThread(const storage::Store& store, const storage::Log& log, const Clock& clock,
+             const std::atomic<bool>& disk_full, OnDone on_done);
 
   // Drops what is queued, and ends the thread.
   ~ScanThread();
 
-  void Do(node::ScanJob job) { jobs_.Push(std::move(job)); }
+  void Do(Job job) { jobs_.Push(std::move(job)); }
 
  private:
   void Run();
-  [[nodiscard]] StatusOr<partition::ScanRead> Read(const node::ScanJob& job);
+  [[nodiscard]] driver::Report Read(node::ScanJob& job);
+  [[nodiscard]] driver::Report Read(node::EventsJob& job);
+  [[nodiscard]] partition::ScanPace PaceFor(Instant deadline) const;
 
+  const storage::Store& store_;
+  const storage::Log& log_;
   partition::ScanSnapshots snapshots_;  // Used only by the scan thread.
   const Clock& clock_;
   const std::atomic<bool>& disk_full_;
   const OnDone on_done_;
-  Queue<node::ScanJob> jobs_;
+  Queue<Job> jobs_;
   std::atomic<bool> stopping_ = false;
   std::thread thread_;
 };

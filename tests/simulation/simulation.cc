@@ -17,6 +17,7 @@
 #include "tests/simulation/actors/overload.h"
 #include "tests/simulation/actors/scanner.h"
 #include "tests/simulation/actors/trials.h"
+#include "tests/simulation/actors/watchers.h"
 #include "tests/simulation/leftovers.h"
 #include "tests/simulation/machine/machine.h"
 #include "tests/simulation/oracle.h"
@@ -65,6 +66,10 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
   const bool forgets = options.sabotage == Sabotage::kForgetPurposes;
   if (options.seed % 4 == 0) swarm.max_shards = 3;
   swarm.pauses_heartbeats = options.seed >= kFirstPausingSeed && options.seed % 7 == 0;
+  swarm.watches =
+      (options.seed >= kFirstWatchedSeed && options.seed % 3 == 0) ||
+      (options.sabotage >= Sabotage::kLoseChange && options.sabotage <= Sabotage::kCatchUpTooSoon);
+  if (swarm.watches && options.seed % 9 < 3) swarm.recent_event_bytes = 2000;
   swarm.begins_old = options.seed % 5 == 1 || forgets;
   if (!swarm.begins_old || forgets) swarm.reused_ppm = 100'000;
   if (swarm.is_aged()) swarm.reused_ppm = 0;  // A forgotten id may be used again.
@@ -91,6 +96,7 @@ class Simulation {
     Recover();
     ReadEverything();
     scanner_.Mirror();
+    watchers_.Finish();
     UnderTrial();
     return Judge();
   }
@@ -163,6 +169,7 @@ class Simulation {
     operator_.Start();
     clients_.Start();
     scanner_.Start();
+    watchers_.Start();
     world_.RunFor(swarm_.safety_phase);
     clients_.Stop();
     scanner_.Stop();
@@ -312,6 +319,7 @@ class Simulation {
   std::vector<std::unique_ptr<Machine>> machines_;
   Clients clients_{around_, machines_};
   Scanner scanner_{around_, machines_, options_.seed};
+  Watchers watchers_{around_, machines_, options_.seed};
   Overload overload_{around_, machines_};
   Nemesis nemesis_{around_, machines_, overload_};
   Oracle oracle_{around_, machines_};

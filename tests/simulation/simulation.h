@@ -16,6 +16,9 @@ namespace kvd::simulation {
 // From this seed on, every seventh one lets heartbeats pause as in a large cluster.
 inline constexpr uint64_t kFirstPausingSeed = 1001;
 
+// From this seed on, every third one has watchers.
+inline constexpr uint64_t kFirstWatchedSeed = 1002;
+
 struct RunOptions {
   uint64_t seed = 0;
   NemesisKind nemesis = NemesisKind::kFaults;

@@ -69,6 +69,18 @@ TEST(SimulationTest, TheFirstSeedsAreCleanWhileHeartbeatsPause) {
   }
 }
 
+TEST(SimulationTest, WatchersMissNothingUnderAnyNemesis) {
+  for (const auto nemesis :
+       {NemesisKind::kFaults, NemesisKind::kReconfigure, NemesisKind::kMembers}) {
+    for (uint64_t i = 0; i < (nemesis == NemesisKind::kMembers ? 3 : 12); ++i) {
+      const uint64_t seed = kFirstWatchedSeed + 3 * i;
+      const SweepOptions options{.from = seed, .to = seed, .nemesis = nemesis};
+      for (const SeedFailure& failure : Sweep(options).failures)
+        ADD_FAILURE() << Line(failure, options);
+    }
+  }
+}
+
 TEST(SimulationTest, ASeedDecidesEverything) {
   const RunReport report = simulation::Run({.seed = 3});
   EXPECT_EQ(report.digest, simulation::Run({.seed = 3}).digest);

@@ -9,3 +9,7 @@ target_compile_definitions(kvd_test_support PRIVATE
   KVD_BUILT_KVD="$<TARGET_FILE:kvd>"
   KVD_BUILT_KVCTL="$<TARGET_FILE:kvctl>"
   KVD_BUILT_EXAMPLE="$<TARGET_FILE:kvd_example>")
+
+# The judge of watches, for the simulator and for real processes.
+add_library(kvd_watch_history STATIC watch_history.cc)
+target_link_libraries(kvd_watch_history PUBLIC kvd::common PRIVATE fmt::fmt kvd_options)

@@ -78,6 +78,19 @@ void AddGroups(MetricsPage& page, const node::Counts& counts) {
                     counts.groups.commits);
 }
 
+void AddWatches(MetricsPage& page, const node::Counts& counts) {
+  AddGauge(page, "kvd_node_watches", "Watches that clients have open at this node.",
+           counts.watches);
+  AddCounter(page, "kvd_node_watch_events_total", "Events sent to watchers.", counts.watch_events);
+  AddCounter(page, "kvd_node_watch_restarts_total",
+             "Ranges of keys sent anew to watchers that were further behind than the log reaches.",
+             counts.watch_restarts);
+  AddGauge(page, "kvd_node_watch_unread_bytes", "Events that watchers have yet to read.",
+           counts.watch_unread_bytes);
+  AddGauge(page, "kvd_node_watch_recent_bytes", "Recent changes that are kept for watchers.",
+           counts.watch_recent_bytes);
+}
+
 void AddCounts(MetricsPage& page, const node::Counts& counts) {
   AddCounter(page, "kvd_node_forwards_total",
              "Times that an operation was sent to its owner on another node.", counts.forwards);
@@ -85,6 +98,7 @@ void AddCounts(MetricsPage& page, const node::Counts& counts) {
              counts.scan_records);
   page.AddGauge("kvd_node_scans_waiting", "Scans of clients that wait behind other scans.",
                 static_cast<double>(counts.scans_waiting));
+  AddWatches(page, counts);
   AddCounter(page, "kvd_partition_duplicates_total",
              "Entries applied here that did nothing, because their request had been decided.",
              counts.duplicates);

@@ -45,6 +45,7 @@ node::RequestLimits LimitsOf(const config::ClusterFile& file) {
   return {.max_key_bytes = file.limits.max_key_bytes,
           .max_value_bytes = file.limits.max_value_bytes,
           .max_inflight_bytes = file.limits.max_inflight_bytes,
+          .max_watches = file.limits.max_watches,
           .request_default = file.timeouts.request,
           .request_max = file.timeouts.request_max,
           .slow = file.log.slow};

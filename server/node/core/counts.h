@@ -39,6 +39,12 @@ struct Counts {
 
   uint64_t scan_records = 0;   // Records that scans examined.
   uint64_t scans_waiting = 0;  // Scans that are queued now.
+
+  uint64_t watches = 0;             // Watches of clients that are open now.
+  uint64_t watch_events = 0;        // Events sent to them.
+  uint64_t watch_restarts = 0;      // Those events that restart a range of keys.
+  uint64_t watch_unread_bytes = 0;  // Events that they have yet to read.
+  uint64_t watch_recent_bytes = 0;  // The memory of RecentEvents.
 };
 
 inline void Merge(Counts& first, const Counts& other) {
@@ -51,6 +57,11 @@ inline void Merge(Counts& first, const Counts& other) {
   first.led += other.led;
   first.scan_records += other.scan_records;
   first.scans_waiting += other.scans_waiting;
+  first.watches += other.watches;
+  first.watch_events += other.watch_events;
+  first.watch_restarts += other.watch_restarts;
+  first.watch_unread_bytes += other.watch_unread_bytes;
+  first.watch_recent_bytes += other.watch_recent_bytes;
   first.late = std::max(first.late, other.late);
   first.expired += other.expired;
   first.expiry_backlog_ms = std::max(first.expiry_backlog_ms, other.expiry_backlog_ms);

@@ -15,6 +15,7 @@
 #include "server/node/core/messages.h"
 #include "server/node/core/request_table.h"
 #include "server/node/core/scan_work.h"
+#include "server/node/core/watch_work.h"
 #include "server/partition/state_machines.h"
 #include "server/partition/transfers.h"
 #include "server/raft/replica.h"
@@ -83,6 +84,8 @@ struct ShardMessage {
   bool damaged = false;  // The node's data is corrupt; see the class Damage.
   std::vector<ScanOrder> scan_orders = {};
   std::vector<ScanResult> scan_results = {};
+  std::vector<PollOrder> poll_orders = {};
+  std::vector<PollResult> poll_results = {};
 };
 
 using CallAnswer = std::pair<CallId, Answer>;
@@ -104,8 +107,10 @@ struct Effects : DiskJobs {
   // Raft log writes, to be made durable in order. OnDurable() reports each group's last one.
   std::vector<raft::Write> appends;
 
-  // Range reads for scans. They need no ordering with any other disk work.
+  // Range reads for scans, and reads for watchers that catch up. They need no ordering with any
+  // other disk work.
   std::vector<ScanJob> scans;
+  std::vector<EventsJob> event_reads;
 
   // The group leaders' replies to the membership changes that this node requested.
   std::vector<StepAnswer> step_answers;
@@ -114,6 +119,7 @@ struct Effects : DiskJobs {
   std::vector<storage::Log::Prefix> truncations;
 
   std::vector<CallAnswer> answers;
+  std::vector<WatchUpdate> updates;
   std::vector<std::pair<NodeId, Frame>> frames;
 
   // The I/O for founding or joining a cluster: Hello messages to send, and records to store. The

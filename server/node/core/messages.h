@@ -160,6 +160,8 @@ struct Heartbeat {
   // that the sender has not heard for half their failure timeout. See heartbeat::Pacer.
   Duration grant{};
   std::vector<NodeId> missed = {};
+
+  bool watched = false;  // The sender has served a watch lately; see the class RecentEvents.
 };
 
 // A point in a partition's log: after the entry at `index`, the partition's time was `time`.

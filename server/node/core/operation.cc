@@ -31,6 +31,11 @@ struct FitsTo {
     return page != nullptr && IsPageOf(part, *page);
   }
 
+  bool operator()(const WatchPoll& poll) const {
+    const auto* page = std::get_if<WatchPage>(&result);
+    return page != nullptr && IsPageOf(poll, *page);
+  }
+
   bool operator()(const Administer& asked) const {
     if (std::holds_alternative<PlanChange>(asked.request)) {
       return std::holds_alternative<PlanView>(result);
@@ -52,7 +57,8 @@ Kind KindOf(const Operation& operation) {
   if (std::holds_alternative<Get>(operation)) return Kind::kGet;
   if (std::holds_alternative<Administer>(operation)) return Kind::kAdmin;
   const auto* command = std::get_if<Command>(&operation);
-  if (command == nullptr) return Kind::kScan;
+  if (command == nullptr)
+    return std::holds_alternative<WatchPoll>(operation) ? Kind::kWatch : Kind::kScan;
   if (command->mutation.is_batch) return Kind::kBatch;
   const KeyWrite& write = command->mutation.writes.front();
   if (!write.is_plain) return Kind::kWrite;
@@ -81,6 +87,9 @@ uint64_t SizeOf(const Operation& operation) {
   if (const auto* scan = std::get_if<Scan>(&operation)) return of_query(scan->query);
   if (const auto* part = std::get_if<ScanPart>(&operation)) {
     return of_query(part->query) + sizeof(PartitionId) * part->partitions.size();
+  }
+  if (const auto* poll = std::get_if<WatchPoll>(&operation)) {
+    return kOverhead + poll->query.key.size() + sizeof(WatchCursor) * poll->cursors.size();
   }
   uint64_t bytes = 0;
   for (const KeyWrite& write : WritesOf(operation)) bytes += kOverhead + write.bytes();

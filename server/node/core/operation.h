@@ -17,6 +17,7 @@
 #include "common/types.h"
 #include "server/node/core/admin.h"
 #include "server/node/core/scan.h"
+#include "server/node/core/watch.h"
 #include "server/partition/command.h"
 #include "server/partition/outcome.h"
 
@@ -46,12 +47,22 @@ struct Get {
   friend bool operator==(const Get&, const Get&) = default;
 };
 
-using Operation = std::variant<Get, Command, Administer, Scan, ScanPart>;
+using Operation = std::variant<Get, Command, Administer, Scan, ScanPart, WatchPoll>;
 
 // How metrics and the slow log name an operation. The names are a stable interface.
-enum class Kind : uint8_t { kGet, kPut, kDelete, kIncrement, kBatch, kWrite, kScan, kAdmin };
-inline constexpr std::array<std::string_view, 8> kKindNames = {
-    "get", "put", "delete", "increment", "batch", "write", "scan", "admin"};
+enum class Kind : uint8_t {
+  kGet,
+  kPut,
+  kDelete,
+  kIncrement,
+  kBatch,
+  kWrite,
+  kScan,
+  kAdmin,
+  kWatch
+};
+inline constexpr std::array<std::string_view, 9> kKindNames = {
+    "get", "put", "delete", "increment", "batch", "write", "scan", "admin", "watch"};
 
 [[nodiscard]] Kind KindOf(const Operation& operation);
 [[nodiscard]] inline std::string_view NameOf(Kind kind) {
@@ -61,19 +72,20 @@ inline constexpr std::array<std::string_view, 8> kKindNames = {
 // The writes of `operation`; empty unless it is a Command.
 [[nodiscard]] std::span<const KeyWrite> WritesOf(const Operation& operation);
 
-// The first key, which decides the partition. Empty for scans and admin requests.
+// The first key, which decides the partition. Empty for scans, polls and admin requests.
 [[nodiscard]] std::string_view KeyOf(const Operation& operation);
 
 // An estimate of the memory that an operation holds while it is in flight.
 [[nodiscard]] uint64_t SizeOf(const Operation& operation);
 
 // PlanChange is answered with a PlanView, ListGroups with Groups, other admin requests with Jobs.
-using Result =
-    std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView, Jobs, Groups, ScanPage>;
+using Result = std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView, Jobs, Groups,
+                            ScanPage, WatchPage>;
 
 // The bytes of stored data that a result carries. They count toward queue and memory limits.
 [[nodiscard]] inline uint64_t DataBytesOf(const Result& result) {
   if (const auto* found = std::get_if<Found>(&result)) return found->value.size();
+  if (const auto* events = std::get_if<WatchPage>(&result)) return events->bytes();
   const auto* page = std::get_if<ScanPage>(&result);
   return page != nullptr ? page->bytes() : 0;
 }

@@ -16,6 +16,7 @@ Ticket RequestTable::Add(Request request) {
   const Ticket ticket{next_ticket_};
   next_ticket_ += shards_;
   bytes_ += request.bytes;
+  if (request.is_poll()) ++polls_;
   deadlines_.emplace_hint(deadlines_.end(), request.deadline, ticket);
   request.stage = Stage::kWaiting;
   request.since = request.accepted;
@@ -61,6 +62,7 @@ std::optional<Request> RequestTable::Take(Ticket ticket) {
   if (!taken) return std::nullopt;
   const Request& request = taken.mapped();
   bytes_ -= request.bytes;
+  if (request.is_poll()) --polls_;
   deadlines_.erase({request.deadline, ticket});
   waiting_.erase({request.partition, ticket});
   if (const auto own = own_ids_.extract(ticket)) own_sequences_.erase(own.mapped());

@@ -44,6 +44,11 @@ struct ScanOrigin {
   Ticket scan;
 };
 
+// The request is a poll for this node's watches.
+struct PollOrigin {
+  uint64_t number = 0;
+};
+
 enum class Stage : uint8_t {
   kWaiting,     // No node that can serve the request is known and reachable; retried soon.
   kForwarded,   // Sent to the presumed owner.
@@ -54,7 +59,7 @@ enum class Stage : uint8_t {
 inline constexpr size_t kStages = static_cast<size_t>(Stage::kReading) + 1;
 
 struct Request {
-  std::variant<CallId, ForwardOrigin, SystemOrigin, ScanOrigin> origin;
+  std::variant<CallId, ForwardOrigin, SystemOrigin, ScanOrigin, PollOrigin> origin;
   Operation operation;
   PartitionId partition{};
   uint64_t bytes = 0;
@@ -85,6 +90,7 @@ struct Request {
   [[nodiscard]] bool is_write() const { return std::holds_alternative<Command>(operation); }
   [[nodiscard]] bool is_scan() const { return std::holds_alternative<Scan>(operation); }
   [[nodiscard]] bool is_scan_part() const { return std::holds_alternative<ScanPart>(operation); }
+  [[nodiscard]] bool is_poll() const { return std::holds_alternative<WatchPoll>(operation); }
   [[nodiscard]] bool is_stale_read() const {
     if (const auto* part = std::get_if<ScanPart>(&operation)) return part->stale;
     const auto* get = std::get_if<Get>(&operation);
@@ -157,7 +163,9 @@ class RequestTable {
   [[nodiscard]] std::vector<Ticket> ForwardedTo(NodeId peer) const;
 
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
-  [[nodiscard]] bool empty() const { return requests_.empty(); }
+
+  // Whether there are no requests but polls, which may wait for as long as nothing changes.
+  [[nodiscard]] bool IsIdle() const { return requests_.size() == polls_; }
 
   // The earliest deadline of any request; Instant::max() if no request has one.
   [[nodiscard]] Instant NextDeadline() const;
@@ -170,6 +178,7 @@ class RequestTable {
   std::set<uint64_t> own_sequences_;
   uint64_t next_sequence_ = 1;
   uint64_t bytes_ = 0;
+  size_t polls_ = 0;
   const uint32_t shards_;
   uint64_t next_ticket_;
 };

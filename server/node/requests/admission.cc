@@ -138,7 +138,7 @@ std::optional<Refusal> RefuseNames(const Administer& asked) {
 
 }  // namespace
 
-std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t in_flight) const {
+std::optional<Refusal> Admission::RefuseAll() const {
   const std::string& self = context_.card.name;
   if (!is_open_) {
     return Refusal{.reason = Reason::kNodeDraining,
@@ -151,12 +151,33 @@ std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t in
         .message = fmt::format("{} does not serve yet: {}", self, founding_.WaitingFor()),
         .metadata = {{"node", self}}};
   }
+  return std::nullopt;
+}
+
+std::optional<Refusal> Admission::Refuse(const WatchQuery& query) const {
+  if (auto refusal = RefuseAll()) return refusal;
+  if (!context_.topology->Permits(Feature::kWatch)) {
+    return Refusal{.reason = Reason::kNodeTooOld,
+                   .message =
+                       "watches are refused until every node runs a release that has them; "
+                       "finish the upgrade"};
+  }
+  return query.is_prefix && query.key.empty() ? std::nullopt : RefuseKey(query.key, limits_);
+}
+
+std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t in_flight) const {
+  if (!is_open_ || context_.topology == nullptr) return RefuseAll();
+  // The node that has a watch limits the memory of its polls.
+  if (const auto* poll = std::get_if<WatchPoll>(&operation)) {
+    return RefusePoll(*poll, *context_.topology);
+  }
   if (auto refusal = RefuseSizes(operation)) return refusal;
   if (auto refusal = RefuseTooNew(operation, *context_.topology)) return refusal;
   // An idle shard accepts an operation of any size, since one may exceed its share of the limit.
   const uint64_t most = limits_.max_inflight_bytes / context_.shard.count;
   const bool is_alone = in_flight == 0;
   if (is_alone || in_flight + SizeOf(operation) <= most) return std::nullopt;
+  const std::string& self = context_.card.name;
   constexpr auto kRetryAfter = std::chrono::milliseconds(50);
   return Refusal{.reason = Reason::kOverloaded,
                  .message = fmt::format("{} is overloaded, {} of requests are underway "

@@ -22,6 +22,7 @@ struct RequestLimits {
   uint64_t max_key_bytes = 4096;
   uint64_t max_value_bytes = 1U << 20U;
   uint64_t max_inflight_bytes = 256U << 20U;  // Split evenly among the shards.
+  uint32_t max_watches = 20000;
   Duration request_default = std::chrono::seconds(2);
   Duration request_max = std::chrono::seconds(30);
 
@@ -44,10 +45,14 @@ class Admission {
   // operations.
   [[nodiscard]] std::optional<Refusal> Refuse(const Operation& operation, uint64_t in_flight) const;
 
+  // Returns a refusal if the node does not serve, or the cluster has no watches or no such keys.
+  [[nodiscard]] std::optional<Refusal> Refuse(const WatchQuery& query) const;
+
   [[nodiscard]] std::optional<Refusal> Refuse(NodeId peer, const Forward& forward,
                                               uint64_t in_flight) const;
 
  private:
+  [[nodiscard]] std::optional<Refusal> RefuseAll() const;
   [[nodiscard]] std::optional<Refusal> RefuseSizes(const Operation& operation) const;
 
   RequestLimits limits_;

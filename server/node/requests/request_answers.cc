@@ -26,7 +26,12 @@ void RequestAnswers::Give(const Request& request, Result result) {
     const auto& asked = std::get<ScanPart>(request.operation).partitions;
     return scans_.results.push_back({origin->scan, std::move(result), asked});
   }
-  if (admission_.limits().slow != Duration::zero()) NoteSlow(request, result);
+  if (const auto* origin = std::get_if<PollOrigin>(&request.origin)) {
+    auto& results =
+        context_.shard.is_first() ? polls_ : effects_.shard_messages[kFirstShard].poll_results;
+    return results.push_back({origin->number, std::move(result)});
+  }
+  if (admission_.limits().slow != Duration::zero() && !request.is_poll()) NoteSlow(request, result);
   if (const auto* origin = std::get_if<ForwardOrigin>(&request.origin)) {
     ForwardReply reply{.id = origin->id, .result = std::move(result), .stale_by = request.stale_by};
     if (context_.topology != nullptr) reply.owner = routes_.OwnerOf(request.partition);

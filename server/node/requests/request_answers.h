@@ -1,11 +1,13 @@
 // Delivers each result to the origin of its request: a client, the node that forwarded it, a scan,
-// or the leader of the system group. Also logs slow operations.
+// a watch, or the leader of the system group. Also logs slow operations.
 //
 // Pure. Threading: confined to the node.
 #pragma once
 
 #include <optional>
 
+#include <utility>
+#include <vector>
 #include "common/clock.h"
 #include "server/node/cluster/system_group.h"
 #include "server/node/core/context.h"
@@ -36,6 +38,10 @@ class RequestAnswers {
   // Answers a request, unless Request::answered is set.
   void Give(const Request& request, Result result);
 
+  // The results of this node's own polls. They are queued, so that Watches is never re-entered.
+  [[nodiscard]] bool has_poll_results() const { return !polls_.empty(); }
+  [[nodiscard]] std::vector<PollResult> TakePollResults() { return std::exchange(polls_, {}); }
+
   // Logs the number of slow operations whose lines were suppressed, if that is due.
   void Advance(Instant now);
 
@@ -51,6 +57,7 @@ class RequestAnswers {
   const Admission& admission_;
   SystemGroup& system_;
   ScanInbox& scans_;
+  std::vector<PollResult> polls_;
   SlowLog slow_log_;
 };
 

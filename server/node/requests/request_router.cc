@@ -17,8 +17,8 @@ namespace {
 
 bool MayBeTriedAgain(const Request& request, Reason reason) {
   // A scan requests many parts at once, which can overload a link. Retry only the refused part,
-  // because repeating the whole scan would overload the link again.
-  if (reason == Reason::kOverloaded) return request.is_scan_part();
+  // because repeating the whole scan would overload the link again. Polls are many too.
+  if (reason == Reason::kOverloaded) return request.is_scan_part() || request.is_poll();
   return reason == Reason::kNotOwner || reason == Reason::kNodeDraining ||
          reason == Reason::kNodeJoining || reason == Reason::kNoMajority;
 }
@@ -61,10 +61,12 @@ void RequestRouter::OnCall(CallId call, Operation operation, std::optional<Durat
 }
 
 void RequestRouter::OnForward(NodeId peer, Forward forward, Instant now) {
+  // Polls wait for long, and must not take the memory of other requests.
+  const bool is_poll = std::holds_alternative<WatchPoll>(forward.operation);
   Request request{.origin = ForwardOrigin{peer, forward.id, forward.relay},
                   .operation = {},
                   .partition = forward.partition,
-                  .bytes = SizeOf(forward.operation),
+                  .bytes = is_poll ? 0 : SizeOf(forward.operation),
                   .budget = forward.remaining,
                   .accepted = now,
                   .deadline = now + std::min(forward.remaining, admission_.limits().request_max)};
@@ -89,7 +91,7 @@ void RequestRouter::Route(Ticket ticket, Instant now) {
   const raft::Replica* replica = replicas_->Find(request.partition);
   if (replica != nullptr && replica->role() == raft::Role::kLeader) {
     request.owner = context_.self;
-    expiry_.OnRequest();
+    if (!request.is_poll()) expiry_.OnRequest();
     return executor.Execute(ticket, request);
   }
   if (request.is_system()) return Finish(ticket, routes_.NotOwner(request.partition));
@@ -259,6 +261,20 @@ void RequestRouter::AskForScan(Ticket scan, ScanPart part, Instant deadline) {
                   .accepted = context_.now,
                   .deadline = deadline};
   // Pass 0 bytes in flight, because the scan has already reserved the memory for its parts.
+  if (auto refusal = admission_.Refuse(request.operation, /*in_flight=*/0)) {
+    return answers_.Give(request, *std::move(refusal));
+  }
+  request.partition = context_.PartitionFor(request.operation);
+  Route(requests_.Add(std::move(request)), context_.now);
+}
+
+void RequestRouter::AskForWatch(PollOrder order) {
+  const Duration budget = order.poll.wait + admission_.limits().request_default;
+  Request request{.origin = PollOrigin{order.number},
+                  .operation = std::move(order.poll),
+                  .budget = budget,
+                  .accepted = context_.now,
+                  .deadline = context_.now + budget};
   if (auto refusal = admission_.Refuse(request.operation, /*in_flight=*/0)) {
     return answers_.Give(request, *std::move(refusal));
   }

@@ -80,6 +80,9 @@ class RequestRouter {
   // Routes a part of a scan that this node gathers. Its result goes to the ScanInbox.
   void AskForScan(Ticket scan, ScanPart part, Instant deadline);
 
+  // Routes a poll for this node's watches. Its result goes to RequestAnswers::TakePollResults().
+  void AskForWatch(PollOrder order);
+
   // For executors: answers a request, if it is still in the table.
   void Finish(Ticket ticket, Result result);
 

@@ -5,6 +5,7 @@
 #include "common/check.h"
 #include "server/node/core/validation.h"
 #include "server/rpc/codec/convert_frame.h"
+#include "server/rpc/codec/convert_watch.h"
 
 namespace kvd::rpc {
 namespace {
@@ -21,6 +22,7 @@ std::optional<Duration> StaleBy(const peer_pb::ForwardReply& in) {
 std::optional<node::Operation> ReadOperation(peer_pb::Forward& in) {
   if (in.has_administer()) return ReadAdmin(in.administer());
   if (in.has_scan()) return ReadScan(in.scan());
+  if (in.has_watch()) return ReadWatch(in.watch());
   if (!in.has_request()) return ReadReleased(in);
   if (in.request().has_scan()) return std::nullopt;  // Scans are forwarded only in parts.
   Asked asked = FromProto(*in.mutable_request());
@@ -35,6 +37,7 @@ struct WriteOperation {
 
   void operator()(node::Administer& asked) const { WriteAdmin(asked, *out.mutable_administer()); }
   void operator()(node::ScanPart& part) const { WriteScan(part, *out.mutable_scan()); }
+  void operator()(node::WatchPoll& poll) const { WriteWatch(poll, *out.mutable_watch()); }
   void operator()(node::Scan&) const { KVD_UNREACHABLE("only the parts of a scan are forwarded"); }
 
   template <typename OfClients>
@@ -74,6 +77,7 @@ struct WriteResult {
   void operator()(const node::Jobs& jobs) const { WriteAdmin(jobs, *out.mutable_jobs()); }
   void operator()(const node::Groups& groups) const { WriteAdmin(groups, *out.mutable_groups()); }
   void operator()(node::ScanPage& page) const { WriteScan(std::move(page), *out.mutable_page()); }
+  void operator()(const node::WatchPage& page) const { WriteWatch(page, *out.mutable_watch()); }
 };
 
 std::optional<node::Result> ReadResult(peer_pb::ForwardReply& in) {
@@ -105,6 +109,9 @@ std::optional<node::Result> ReadResult(peer_pb::ForwardReply& in) {
       return std::nullopt;
     case peer_pb::ForwardReply::kPage:
       return ReadScan(*in.mutable_page());
+    case peer_pb::ForwardReply::kWatch:
+      if (auto page = ReadWatch(*in.mutable_watch())) return *std::move(page);
+      return std::nullopt;
     case peer_pb::ForwardReply::RESULT_NOT_SET:
       return std::nullopt;
   }

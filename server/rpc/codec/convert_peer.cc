@@ -79,6 +79,7 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
   for (const uint32_t node : in.hears()) out.hears.push_back(NodeId{node});
   out.grant = FromMilliseconds(in.grant_ms());
   for (const uint32_t node : in.missed()) out.missed.push_back(NodeId{node});
+  out.watched = in.watched();
   out.clock = in.clock_ms();
   for (const auto& clock : in.silent_clocks()) {
     out.silent_clocks.emplace_back(NodeId{clock.node()}, clock.ms());
@@ -119,6 +120,7 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   for (const NodeId node : in.hears) out.add_hears(node.value);
   out.set_grant_ms(ToMilliseconds(in.grant));
   for (const NodeId node : in.missed) out.add_missed(node.value);
+  out.set_watched(in.watched);
   out.set_clock_ms(in.clock);
   for (const auto& [member, time] : in.silent_clocks) {
     auto& clock = *out.add_silent_clocks();

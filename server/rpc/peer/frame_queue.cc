@@ -102,7 +102,8 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
     if (ReserveSpace(SizeOf(message))) raft_.push_back(std::move(message));
   }
   for (node::ForwardReply& reply : frame.replies) {
-    if (!ReserveSpace(SizeOf(reply))) {
+    if (MustYield(std::holds_alternative<node::WatchPage>(reply.result)) ||
+        !ReserveSpace(SizeOf(reply))) {
       // The queue is full, so replace a reply that carries data by a refusal. Other replies are
       // kept, because a successful write must not be reported as refused.
       if (node::DataBytesOf(reply.result) > 0) reply.result = QueueFull();
@@ -131,7 +132,8 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
   }
   std::vector<uint64_t> refused;
   for (node::Forward& forward : frame.forwards) {
-    if (ReserveSpace(SizeOf(forward))) {
+    if (!MustYield(std::holds_alternative<node::WatchPoll>(forward.operation)) &&
+        ReserveSpace(SizeOf(forward))) {
       forwards_.push_back(std::move(forward));
     } else {
       refused.push_back(forward.id);

@@ -35,6 +35,11 @@ class FrameQueue {
 
  private:
   [[nodiscard]] bool ReserveSpace(uint64_t bytes);
+
+  // Watches can send thousands of messages at once, and leave half of the queue to the others.
+  [[nodiscard]] bool MustYield(bool is_of_watch) const {
+    return is_of_watch && queued_bytes_ > options_.max_queued_bytes / 2;
+  }
   void TakeNewer(node::Membership& from);
   void TakeNewer(node::Heartbeat heartbeat);
 

@@ -2,6 +2,7 @@
 
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/services/operation_call.h"
+#include "server/rpc/services/watch_call.h"
 
 namespace kvd::rpc {
 namespace {
@@ -34,13 +35,17 @@ void KvService::Start() {
     KvCall<pb::BatchRequest, pb::BatchResponse>::New({service_, service_.IndexOf("Batch"), loop_},
                                                      &FromProto, port_);
   }
-  for (int i = 0; i < kStreamsAnnounced; ++i) PipelineCall::New(service_, pipelines_);
+  for (int i = 0; i < kStreamsAnnounced; ++i) {
+    PipelineCall::New(service_, pipelines_);
+    WatchCall::New({service_, loop_, port_, watches_});
+  }
 }
 
 void KvService::Stop() {
   loop_.Post([this] {
     pipelines_.stopping = true;
     for (PipelineCall* call : pipelines_.open) call->Stop();
+    watches_.Stop();
   });
 }
 

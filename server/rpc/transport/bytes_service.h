@@ -28,7 +28,7 @@ namespace kvd::rpc {
 template <typename Api>
 class BytesService : public Api::AsyncService {
  public:
-  // Returns the index of `method` for RequestUnary() and RequestStream().
+  // Returns the index of `method` for the functions below.
   [[nodiscard]] static int IndexOf(const std::string& method) {
     const auto* api = google::protobuf::DescriptorPool::generated_pool()->FindServiceByName(
         Api::service_full_name());
@@ -42,6 +42,11 @@ class BytesService : public Api::AsyncService {
                     grpc::internal::ServerAsyncStreamingInterface* answer,
                     grpc::ServerCompletionQueue* queue, void* tag) {
     this->RequestAsyncUnary(method, context, request, answer, queue, queue, tag);
+  }
+  void RequestServerStream(int method, grpc::ServerContext* context, grpc::ByteBuffer* request,
+                           grpc::internal::ServerAsyncStreamingInterface* stream,
+                           grpc::ServerCompletionQueue* queue, void* tag) {
+    this->RequestAsyncServerStreaming(method, context, request, stream, queue, queue, tag);
   }
   void RequestStream(int method, grpc::ServerContext* context,
                      grpc::internal::ServerAsyncStreamingInterface* stream,

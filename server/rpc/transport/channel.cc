@@ -23,8 +23,8 @@ std::shared_ptr<grpc::Channel> NewPeerChannel(
   // Despite its name, this is the connect timeout for TCP, TLS and HTTP/2 together.
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS,
                    static_cast<int>(Milliseconds(connect_timeout)));
-  arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);
-  arguments.SetMaxSendMessageSize(kMaxMessageBytes);
+  arguments.SetMaxReceiveMessageSize(kMaxFrameBytes);
+  arguments.SetMaxSendMessageSize(kMaxFrameBytes);
   return grpc::CreateCustomChannel(address, credentials, arguments);
 }
 

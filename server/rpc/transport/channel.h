@@ -11,8 +11,11 @@
 
 namespace kvd::rpc {
 
-// The largest gRPC message that either side accepts. It fits a batch of 4 MiB plus overhead.
+// The largest gRPC message to or from a client. It fits a batch of 4 MiB plus overhead.
 inline constexpr int kMaxMessageBytes = 5 << 20;
+
+// The largest one between nodes. It fits the events of a batch that writes 4 MiB and touches 4 MiB.
+inline constexpr int kMaxFrameBytes = 2 * kMaxMessageBytes;
 
 // Returns a channel that shares its connection with no other channel. `connect_timeout` limits the
 // time until the channel can carry calls.

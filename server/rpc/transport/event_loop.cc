@@ -134,10 +134,18 @@ void EventLoop::HandleReadyEvents(Next next) {
 }
 
 void EventLoop::Post(std::function<void()> function) {
+  PostAt(gpr_now(GPR_CLOCK_REALTIME), std::move(function));
+}
+
+void EventLoop::PostAtOnce(std::function<void()> function) {
+  PostAt(gpr_inf_past(GPR_CLOCK_MONOTONIC), std::move(function));
+}
+
+void EventLoop::PostAt(gpr_timespec time, std::function<void()> function) {
   const runtime::EffectLock lock(&mu_);
   if (stopped_) return;
   auto* posted = new Posted(std::move(function));
-  posted->alarm.Set(queue_.get(), gpr_now(GPR_CLOCK_REALTIME), static_cast<Completion*>(posted));
+  posted->alarm.Set(queue_.get(), time, static_cast<Completion*>(posted));
 }
 
 bool EventLoop::IsCurrent() const {

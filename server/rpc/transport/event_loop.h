@@ -62,6 +62,9 @@ class EventLoop {
   // Runs `function` on the loop's thread, soon; drops it once Stop() was called.
   void Post(std::function<void()> function) ABSL_LOCKS_EXCLUDED(mu_);
 
+  // Like Post(), but does not wait for the next millisecond of gRPC's timer.
+  void PostAtOnce(std::function<void()> function) ABSL_LOCKS_EXCLUDED(mu_);
+
   // Whether the caller runs on the loop's thread, which must not block.
   [[nodiscard]] bool IsCurrent() const;
 
@@ -82,6 +85,7 @@ class EventLoop {
     bool ok;
   };
 
+  void PostAt(gpr_timespec time, std::function<void()> function) ABSL_LOCKS_EXCLUDED(mu_);
   void Run();
   Next Await(gpr_timespec deadline);
   void HandleReadyEvents(Next next);

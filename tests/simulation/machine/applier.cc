@@ -118,8 +118,12 @@ StatusOr<std::vector<partition::Applied>> Applier::Apply(
     all.partition = job.partition;
     all.entries.insert(all.entries.end(), job.entries.begin(), job.entries.end());
   }
-  for (const partition::Applied& one : applied)
+  for (partition::Applied& one : applied) {
     callbacks_.on_applied(merged.at(one.partition), one);
+    if (around_.sabotage != Sabotage::kLoseChange || !one.events) continue;
+    if (around_.world.random().Chance(50'000))
+      one.events = std::make_shared<std::vector<partition::WatchEvent>>();
+  }
   return applied;
 }
 

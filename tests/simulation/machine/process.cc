@@ -59,6 +59,7 @@ std::unique_ptr<Process> Process::Start(const Surroundings& around, Options opti
 
 Process::~Process() {
   for (auto& [id, call] : std::exchange(calls_, {})) call.done(std::nullopt);
+  for (auto& [id, on_update] : std::exchange(watches_, {})) on_update(std::nullopt);
 }
 
 Status Process::Recover() {
@@ -100,6 +101,7 @@ node::Node::Options Process::NodeOptions() {
                               .tombstones = recovery_.tombstones,
                               .incarnations = std::move(incarnations_)};
   if (swarm.pauses_heartbeats) options.peers.few_members = 0;
+  options.recent_event_bytes = swarm.recent_event_bytes;
   options.stall_pause = swarm.stall_pause;
   options.system.reconciles = !swarm.steps.strikes();  // The oracle says who is where.
   options.system.removal.remove_after = swarm.remove_after;
@@ -204,6 +206,29 @@ void Process::Call(node::Operation operation, Duration budget, CallDone done) {
     calls_.at(id).bytes = node::SizeOf(operation);
     node.OnCall(id, operation, budget, now);
   });
+}
+
+node::WatchId Process::Watch(const node::WatchRequest& request, OnUpdate on_update) {
+  const node::WatchId id{++last_id_};
+  watches_.emplace(id, std::move(on_update));
+  PostToFirst([id, request](node::Node& node, Instant now) { node.OnWatch(id, request, now); });
+  return id;
+}
+
+void Process::OnWatchSent(node::WatchId id) {
+  PostToFirst([id](node::Node& node, Instant now) { node.OnWatchSent(id, now); });
+}
+
+void Process::CloseWatch(node::WatchId id) {
+  watches_.erase(id);
+  PostToFirst([id](node::Node& node, Instant now) { node.OnWatchClosed(id, now); });
+}
+
+void Process::SendUpdates(std::vector<node::WatchUpdate> updates) {
+  for (node::WatchUpdate& update : updates) {
+    const auto watch = watches_.find(update.id);
+    if (watch != watches_.end()) OnUpdate(watch->second)(std::move(update));  // It may close.
+  }
 }
 
 void Process::Hello(const topology::HelloRequest& request, HelloDone done) {
@@ -413,6 +438,13 @@ void Process::Scan(node::ScanJob job) {
   life_.After(around_.DrawWriteTime(), [this, due = std::move(job)] {
     Deliver({driver::ScanResult{due.ticket,
                                 ReadScanJob(around_, disk_.store(), scan_snapshots_, due)}});
+  });
+}
+
+void Process::Scan(node::EventsJob job) {
+  life_.After(around_.DrawWriteTime(), [this, due = std::move(job)] {
+    Deliver({driver::EventsResult{due.ticket,
+                                  ReadEventsJob(around_, disk_.store(), disk_.log(), due)}});
   });
 }
 

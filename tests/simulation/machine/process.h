@@ -40,6 +40,9 @@ struct LocalClock {
 // How a client's call ended: answered, or the connection was reset (nullopt).
 using CallDone = std::function<void(std::optional<node::Answer>)>;
 
+// Gets the updates of a watch; nullopt: the connection was reset.
+using OnUpdate = std::function<void(std::optional<node::WatchUpdate>)>;
+
 // Sends a Hello to a node, by name.
 using HelloSender = std::function<void(const topology::FoundingEffects::Hello&)>;
 
@@ -73,6 +76,9 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   ~Process() override;
 
   void Call(node::Operation operation, Duration budget, CallDone done);
+  [[nodiscard]] node::WatchId Watch(const node::WatchRequest& request, OnUpdate on_update);
+  void OnWatchSent(node::WatchId id);
+  void CloseWatch(node::WatchId id);
   void Hello(const topology::HelloRequest& request, HelloDone done);
   void HelloAnswer(const std::string& name, const topology::HelloResponse& response);
   void TellReports();  // Of the groups led here, to the reconciler.
@@ -156,6 +162,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   void Write(driver::LogJob job) override;
   void Work(node::DiskJobs jobs) override { applier_->Do(std::move(jobs)); }
   void Scan(node::ScanJob job) override;
+  void Scan(node::EventsJob job) override;
   void SendToShard(uint32_t shard, node::ShardMessage message) override;
   void OnCondemned(const std::string& /*why*/) override { options_.on_condemned(); }
   void OnRemoved() override { options_.on_removed(); }
@@ -169,6 +176,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   void SendHello(topology::FoundingEffects::Hello hello) override { options_.send_hello(hello); }
   void AnswerHello(topology::HelloId id, topology::HelloResponse response) override;
   void AnswerCalls(std::vector<node::CallAnswer> answers) override;
+  void SendUpdates(std::vector<node::WatchUpdate> updates) override;
 
   const Surroundings& around_;
   Options options_;
@@ -186,6 +194,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   Epoch shown_{};  // The last one that was.
   uint64_t last_id_ = 0;
   std::map<node::CallId, PendingCall> calls_;
+  std::map<node::WatchId, OnUpdate> watches_;
   std::map<topology::HelloId, HelloDone> hellos_;
 
   Life life_;

@@ -5,8 +5,11 @@
 
 #include "common/status.h"
 #include "server/node/core/scan_work.h"
+#include "server/node/core/watch_work.h"
 #include "server/partition/scan_read.h"
 #include "server/partition/scan_snapshots.h"
+#include "server/partition/watch_read.h"
+#include "server/storage/log.h"
 #include "server/storage/store.h"
 #include "tests/simulation/machine/surroundings.h"
 
@@ -26,6 +29,22 @@ namespace kvd::simulation {
   }
   auto read = snapshots.Read(job.query, job.sources, pace, Instant(around.world.now()));
   if (read.ok() && around.sabotage == Sabotage::kScanPastShortPart) read->page.next.clear();
+  return read;
+}
+
+[[nodiscard]] inline StatusOr<partition::WatchPage> ReadEventsJob(const Surroundings& around,
+                                                                  const storage::Store& store,
+                                                                  const storage::Log& log,
+                                                                  const node::EventsJob& job) {
+  using Kind = partition::WatchEvent::Kind;
+  const partition::ScanPace pace{.is_late = [&] { return around.world.random().Chance(100'000); },
+                                 .min_steps = 2};
+  auto read = partition::ReadEvents(store, log, job.query, job.cursors, job.max_bytes, pace);
+  if (!read.ok()) return read;
+  std::erase_if(read->events, [&](const partition::WatchEvent& event) {
+    return (around.sabotage == Sabotage::kLoseDeletions && event.kind == Kind::kDeleted) ||
+           (around.sabotage == Sabotage::kRestartInSilence && event.kind == Kind::kRestart);
+  });
   return read;
 }
 

@@ -134,11 +134,14 @@ void Truth::PassTime(PartitionId id, Partition& partition, UnixMillis time, Inde
   }
   for (const std::string& key : ended) {
     world_.Trace("truth", fmt::format("{} expires at entry {}", Quoted(key), index));
-    Set(partition, key, index, {});
+    Set(partition, key, index, {}, /*by_time=*/true);
   }
 }
 
-void Truth::Set(Partition& partition, const std::string& key, Index index, const KeyState& state) {
+void Truth::Set(Partition& partition, const std::string& key, Index index, const KeyState& state,
+                bool by_time) {
+  partition.changes[key].push_back(
+      {index, state.version != 0 ? std::optional(state.value) : std::nullopt, by_time});
   partition.keys[key].emplace_back(index, state);
   partition.present.erase(key);
   if (state.version != 0) partition.present.emplace(key, state);
@@ -147,6 +150,16 @@ void Truth::Set(Partition& partition, const std::string& key, Index index, const
 std::vector<std::string> Truth::Keys(PartitionId partition) const {
   std::vector<std::string> keys;
   for (const auto& [key, states] : At(partition).keys) keys.push_back(key);
+  return keys;
+}
+
+testing::TrueKeys Truth::History(const node::WatchQuery& query, uint32_t partitions) const {
+  testing::TrueKeys keys;
+  for (uint32_t p = 0; p < partitions; ++p) {
+    for (const auto& [key, changes] : At(PartitionId{p}).changes) {
+      if (query.Matches(key)) keys[key] = {PartitionId{p}, changes};
+    }
+  }
   return keys;
 }
 

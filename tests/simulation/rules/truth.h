@@ -23,6 +23,7 @@
 #include "tests/simulation/rules/key_rules.h"
 #include "tests/simulation/world/wall_clocks.h"
 #include "tests/simulation/world/world.h"
+#include "tests/support/watch_history.h"
 
 namespace kvd::simulation {
 
@@ -61,6 +62,9 @@ class Truth {
   // All keys that were ever written, in order.
   [[nodiscard]] std::vector<std::string> Keys(PartitionId partition) const;
 
+  // All that happened to the keys of `partitions` partitions that `query` matches.
+  [[nodiscard]] testing::TrueKeys History(const node::WatchQuery& query, uint32_t partitions) const;
+
   // Whether `fits` holds for the state of `key` at some index in [from, to].
   [[nodiscard]] bool Was(PartitionId partition, const std::string& key, Index from, Index to,
                          const std::function<bool(const KeyState&)>& fits) const;
@@ -81,6 +85,7 @@ class Truth {
     std::vector<Entry> entries;  // From index 1.
     std::map<std::string, std::vector<std::pair<Index, KeyState>>> keys;
     KeyStates present;
+    std::map<std::string, std::vector<testing::TrueChange>> changes;
     UnixMillis time = 0;
     std::map<std::pair<uint64_t, uint64_t>, What> decided;  // By client and sequence.
     std::map<Index, uint64_t> digests;
@@ -91,7 +96,8 @@ class Truth {
   void Execute(PartitionId id, Partition& partition, const Entry& entry);
   void Judge(PartitionId id, Partition& partition, const Entry& entry);
   void PassTime(PartitionId id, Partition& partition, UnixMillis time, Index index);
-  static void Set(Partition& partition, const std::string& key, Index index, const KeyState& state);
+  static void Set(Partition& partition, const std::string& key, Index index, const KeyState& state,
+                  bool by_time = false);
   [[nodiscard]] const Partition& At(PartitionId partition) const;
   void JudgeLag(const node::Operation& operation, UnixMillis arrived, const node::Answer& answer);
   [[nodiscard]] bool FitsWrite(const Partition& partition, const node::Operation& operation,

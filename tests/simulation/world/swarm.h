@@ -73,6 +73,8 @@ struct Swarm {
   // The nodes. A process has as many shards as it drew when it started.
   uint32_t max_shards = 1;
   bool pauses_heartbeats = false;  // As in a large cluster, however few the nodes are.
+  bool watches = false;
+  uint64_t recent_event_bytes = 32U << 20U;
   bool begins_old = false;  // The founders run the first release until they are started again.
   heartbeat::Handback::Options handback = {};
   Duration stall_pause{};
@@ -171,6 +173,14 @@ enum class Sabotage : uint8_t {
   kReadyBeforeSnapshots,  // Nodes are not told that they need snapshots.
   kReadyWithCutLink,      // The operator takes a node for whole that knows of a cut link.
   kRenewBase,             // A client repeats a write with a new base.
+
+  // Rules of watches.
+  kLoseChange,        // The applier now and then does not record a change.
+  kLoseDeletions,     // A watcher that catches up is not told of deleted keys.
+  kRestartInSilence,  // A watcher is not told that a partition begins anew.
+  kResumeTooEarly,    // A client resumes from the token before its last.
+  kSplitUpdates,      // Each event is an update of its own.
+  kCatchUpTooSoon,    // Every update says that it has caught up.
 
   // Rules of expiry.
   kExpireWithoutLog,    // The owner deletes expired keys from its own store, and proposes nothing.

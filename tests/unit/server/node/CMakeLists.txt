@@ -9,5 +9,5 @@ kvd_test(node_test
           request_base_test.cc
           requests_test.cc routing_test.cc scan_test.cc shard_test.cc slow_log_test.cc
           snapshot_transfer_test.cc sweep_pace_test.cc system_changes_test.cc system_group_test.cc
-          view_test.cc world.cc writes_test.cc
+          view_test.cc watch_test.cc world.cc writes_test.cc
   DEPS kvd::driver kvd::node kvd::partition kvd::storage kvd::topology kvd_memory_storage)

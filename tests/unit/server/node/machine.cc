@@ -1,6 +1,7 @@
 #include "tests/unit/server/node/machine.h"
 
 #include "common/check.h"
+#include "server/partition/watch_read.h"
 
 namespace kvd::node {
 
@@ -18,6 +19,7 @@ void Machine::Crash() {
   log_jobs_.clear();
   disk_jobs_ = {};
   scans_.clear();
+  event_reads_.clear();
 }
 
 // A topology counts as stored at once, also while the log is held.
@@ -29,6 +31,10 @@ void Machine::Write(driver::LogJob job) {
 void Machine::Send(std::vector<std::pair<NodeId, Frame>> sent) {
   frames = std::move(sent);
   for (auto& [peer, frame] : frames) frame.log = log->reach();
+}
+
+void Machine::SendUpdates(std::vector<WatchUpdate> sent) {
+  for (WatchUpdate& update : sent) updates[update.id].push_back(std::move(update));
 }
 
 bool Machine::WorkLog() {
@@ -48,13 +54,19 @@ bool Machine::WorkLog() {
 }
 
 bool Machine::WorkStore() {
-  if (applier_held || (driver::IsEmpty(disk_jobs_) && scans_.empty())) return false;
+  if (applier_held || (driver::IsEmpty(disk_jobs_) && scans_.empty() && event_reads_.empty()))
+    return false;
   DiskJobs jobs = std::exchange(disk_jobs_, {});
   for (ChunkRead& job : jobs.chunk_reads) job.max_bytes = 1000;  // So that there are several.
   auto [done, after_flush] = worker->Work(jobs).value();
   for (const ScanJob& job : std::exchange(scans_, {})) {
     done.emplace_back(
         driver::ScanResult{job.ticket, scan_snapshots->Read(job.query, job.sources, {}, now_)});
+  }
+  for (const EventsJob& job : std::exchange(event_reads_, {})) {
+    done.emplace_back(driver::EventsResult{
+        job.ticket,
+        partition::ReadEvents(*store, *log, job.query, job.cursors, job.max_bytes, {})});
   }
   for (const partition::SweepJob& job : jobs.sweeps) done.emplace_back(worker->Sweep(job));
   Deliver(std::move(done));

@@ -44,6 +44,7 @@ class Machine final : driver::Host, driver::Transport {
   uint64_t batches = 0;
   std::vector<std::pair<NodeId, Frame>> frames;
   std::vector<CallAnswer> answers;
+  std::map<WatchId, std::vector<WatchUpdate>> updates;
   std::vector<StepAnswer> step_answers;
   std::vector<LogLine> lines;
   bool is_removed = false;
@@ -55,6 +56,7 @@ class Machine final : driver::Host, driver::Transport {
   void Write(driver::LogJob job) override;
   void Work(DiskJobs jobs) override { driver::MoveJobs(jobs, disk_jobs_); }
   void Scan(ScanJob job) override { scans_.push_back(std::move(job)); }
+  void Scan(EventsJob job) override { event_reads_.push_back(std::move(job)); }
   void SendToShard(uint32_t /*shard*/, ShardMessage /*message*/) override {}
   void OnCondemned(const std::string& why) override { condemned = why; }
   void OnRemoved() override { is_removed = true; }
@@ -66,6 +68,7 @@ class Machine final : driver::Host, driver::Transport {
   void SendHello(topology::FoundingEffects::Hello /*hello*/) override {}
   void AnswerHello(topology::HelloId /*id*/, topology::HelloResponse /*response*/) override {}
   void AnswerCalls(std::vector<CallAnswer> given) override { answers = std::move(given); }
+  void SendUpdates(std::vector<WatchUpdate> sent) override;
 
   bool WorkLog();
   bool WorkStore();
@@ -75,6 +78,7 @@ class Machine final : driver::Host, driver::Transport {
   std::vector<driver::LogJob> log_jobs_;
   DiskJobs disk_jobs_;
   std::vector<ScanJob> scans_;
+  std::vector<EventsJob> event_reads_;
 };
 
 }  // namespace kvd::node

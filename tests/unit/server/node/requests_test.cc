@@ -50,7 +50,7 @@ class RequestsTest : public ::testing::Test {
 };
 
 TEST_F(RequestsTest, NothingIsEmpty) {
-  EXPECT_TRUE(requests_.empty());
+  EXPECT_TRUE(requests_.IsIdle());
   EXPECT_EQ(requests_.bytes(), 0U);
   EXPECT_EQ(requests_.NextDeadline(), Instant::max());
   EXPECT_THAT(requests_.Expire(At(1000)), IsEmpty());
@@ -67,7 +67,7 @@ TEST_F(RequestsTest, BytesAreCountedUntilTaken) {
   EXPECT_FALSE(requests_.Take(a)) << "it is taken once";
   EXPECT_TRUE(requests_.Take(b));
   EXPECT_EQ(requests_.bytes(), 0U);
-  EXPECT_TRUE(requests_.empty());
+  EXPECT_TRUE(requests_.IsIdle());
 }
 
 TEST_F(RequestsTest, EarliestDeadlineIsNext) {
@@ -101,7 +101,7 @@ TEST_F(RequestsTest, WhatTheDiskIsAtIsCountedUntilItIsDone) {
     ASSERT_THAT(expired, SizeIs(1));
     EXPECT_FALSE(expired[0].answered) << "it is to be answered now";
     EXPECT_EQ(requests_.bytes(), 100U);
-    EXPECT_FALSE(requests_.empty());
+    EXPECT_FALSE(requests_.IsIdle());
     EXPECT_THAT(requests_.Expire(At(20)), IsEmpty());
     const auto taken = requests_.Take(ticket);
     ASSERT_TRUE(taken);
@@ -114,7 +114,7 @@ TEST_F(RequestsTest, WhatWaitsOrIsElsewhereIsGoneWhenItExpires) {
   for (const Stage stage : {Stage::kWaiting, Stage::kForwarded}) {
     const Ticket ticket = AddIn(stage, CallDue(1, 10), kN2);
     EXPECT_THAT(requests_.Expire(At(10)), ElementsAre(IsCall(1)));
-    EXPECT_TRUE(requests_.empty());
+    EXPECT_TRUE(requests_.IsIdle());
     EXPECT_EQ(requests_.bytes(), 0U);
     EXPECT_EQ(requests_.Find(ticket), nullptr);
     EXPECT_TRUE(requests_.Waiting().empty());

@@ -49,6 +49,7 @@ struct Shown {
   std::string operator()(const Groups& groups) const {
     return std::to_string(groups.groups.size()) + " groups";
   }
+  std::string operator()(const WatchPage& /*page*/) const { return "events"; }
   std::string operator()(const ScanPage& page) const {
     std::string shown = "page";
     for (const ScanEntry& entry : page.entries) shown += " " + entry.key;
@@ -109,6 +110,7 @@ Node::Options World::OptionsOf(NodeId node) const {
     options.founding.peers.push_back({member.card.name, member.card.peer_address});
   }
   options.limits = options_.limits;
+  options.recent_event_bytes = options_.recent_event_bytes;
   return options;
 }
 

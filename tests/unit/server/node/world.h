@@ -51,6 +51,7 @@ class World {
     Duration remove_after = std::chrono::minutes(5);
     uint8_t old_nodes = 0;  // The last ones run the first release, until Upgrade().
     Index first_index = 0;
+    uint64_t recent_event_bytes = 32U << 20U;
     bool linked = true;  // False: it begins before any node has heard another.
   };
 
@@ -94,6 +95,11 @@ class World {
   std::string InTime(CallId call) {
     (void)Await(call);
     return OutcomeOf(call);
+  }
+
+  // What a node has sent to a watcher since the last call.
+  [[nodiscard]] std::vector<WatchUpdate> TakeUpdates(NodeId node, WatchId watch) {
+    return std::exchange(machines_.at(node).updates[watch], {});
   }
 
   // Keys and places: the `n`th key whose preferred owner is `node`, the `n`th of a partition.

@@ -297,5 +297,14 @@ TEST_F(FrameQueueTest, HeartbeatAlwaysHasRoom) {
   EXPECT_EQ(queue_.Take()->heartbeat->load.keys, 3U);
 }
 
+TEST(FrameQueueTest, WatchesLeaveHalfOfTheQueueToOthers) {
+  FrameQueue queue({.max_frame_bytes = 100 * kKiB, .max_queued_bytes = 10 * kKiB});
+  const node::ForwardReply events{.id = 2, .result = node::WatchPage{{{.key = "k"}}}};
+  EXPECT_THAT(queue.Add(FrameOf({}, {FoundOf(1, 6 * kKiB), events, FoundOf(3, kKiB)})), IsEmpty());
+  const std::vector<node::ForwardReply> replies = queue.Take().value().replies;
+  EXPECT_EQ(std::get<Refusal>(replies.at(1).result).reason, Reason::kOverloaded);
+  EXPECT_TRUE(std::holds_alternative<node::Found>(replies.at(2).result));
+}
+
 }  // namespace
 }  // namespace kvd::rpc

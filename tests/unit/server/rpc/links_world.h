@@ -135,6 +135,7 @@ class LinksWorld {
     void SendHello(topology::FoundingEffects::Hello) override {}
     void AnswerHello(topology::HelloId, topology::HelloResponse) override {}
     void AnswerCalls(std::vector<node::CallAnswer>) override {}
+    void SendUpdates(std::vector<node::WatchUpdate>) override {}
 
    private:
     Links& links_;

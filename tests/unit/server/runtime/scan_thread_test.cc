@@ -6,6 +6,7 @@
 #include <future>
 #include <string>
 
+#include "tests/support/storage/memory_log.h"
 #include "tests/support/storage/memory_store.h"
 
 namespace kvd::runtime {
@@ -33,11 +34,12 @@ partition::ScanPage ScanHundredKeys(Duration step, Instant deadline) {
   std::promise<partition::ScanPage> page;
   auto result = page.get_future();
   const std::atomic<bool> disk_full = false;
-  ScanThread thread(store, clock, disk_full,
-                    [&](node::Ticket, const StatusOr<partition::ScanRead>& done) {
-                      page.set_value(done.value().page);
-                    });
-  thread.Do({node::Ticket{1}, {.limit = 1000, .max_bytes = 1000}, {{PartitionId{0}, 0}}, deadline});
+  const storage::MemoryLog log;
+  ScanThread thread(store, log, clock, disk_full, [&](const driver::Report& done) {
+    page.set_value(std::get<driver::ScanResult>(done).read.value().page);
+  });
+  thread.Do(node::ScanJob{
+      node::Ticket{1}, {.limit = 1000, .max_bytes = 1000}, {{PartitionId{0}, 0}}, deadline});
   return result.get();
 }
 

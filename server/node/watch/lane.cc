@@ -1,0 +1,93 @@
+#include "server/node/watch/lane.h"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <map>
+#include <utility>
+
+#include "common/bytes.h"
+#include "server/node/core/shard.h"
+#include "server/node/watch/recent_events.h"
+
+namespace kvd::node {
+namespace {
+
+// Polls must come often enough to keep the owners recording.
+constexpr Duration kLongestWait = RecentEvents::kWatchedFor / 2;
+
+LanePtr MakeLane(WatchPoll poll, WatchId only_for) {
+  if (!poll.confirm) only_for = {};
+  std::string cursors = partition::EncodeCursors(poll.cursors);
+  ByteWriter name;
+  name.Reserve(cursors.size() + poll.query.key.size() + 32);
+  name.U64(only_for.value).U64(static_cast<uint64_t>(poll.wait.count()));
+  for (const bool flag :
+       {poll.query.is_prefix, poll.query.omit_values, poll.confirm, poll.catch_up}) {
+    name.U8(flag ? 1 : 0);
+  }
+  name.String(poll.query.key).Raw(cursors);
+  return std::make_shared<const Lane>(
+      Lane{std::move(poll), only_for, std::move(cursors), name.Take()});
+}
+
+// A poll like that of `lane`, for other cursors.
+WatchPoll PollLike(const Lane& lane, std::vector<WatchCursor> cursors) {
+  return {.query = lane.poll.query,
+          .cursors = std::move(cursors),
+          .confirm = lane.poll.confirm,
+          .catch_up = lane.poll.catch_up,
+          .wait = lane.poll.wait};
+}
+
+}  // namespace
+
+std::vector<LanePtr> FirstLanes(WatchId watch, const WatchRequest& request,
+                                std::vector<WatchCursor> cursors, uint32_t shards) {
+  std::map<uint32_t, std::vector<WatchCursor>> by_shard;
+  for (WatchCursor& cursor : cursors) {
+    by_shard[ShardOf(cursor.partition, shards)].push_back(std::move(cursor));
+  }
+  std::vector<LanePtr> lanes;
+  lanes.reserve(by_shard.size());
+  for (auto& [shard, of_shard] : by_shard) {
+    lanes.push_back(MakeLane({.query = request.query,
+                              .cursors = std::move(of_shard),
+                              .confirm = true,
+                              .catch_up = true,
+                              .wait = std::min(request.progress, kLongestWait)},
+                             watch));
+  }
+  return lanes;
+}
+
+LaneStep StepOf(const Lane& lane, WatchPage page) {
+  std::vector<WatchCursor> left_out;
+  std::ranges::set_difference(lane.poll.cursors, page.cursors, std::back_inserter(left_out), {},
+                              &WatchCursor::partition, &WatchCursor::partition);
+  const bool has_moved = !std::ranges::all_of(page.cursors, [&](const WatchCursor& cursor) {
+    return cursor == *std::ranges::lower_bound(lane.poll.cursors, cursor.partition, {},
+                                               &WatchCursor::partition);
+  });
+  WatchPoll next = PollLike(lane, std::exchange(page.cursors, {}));
+  next.confirm = next.confirm && page.behind;
+  next.catch_up = page.behind;
+  LaneStep step{.page = nullptr,
+                .bytes = page.bytes(),
+                .served = MakeLane(std::move(next), lane.only_for),
+                .left_out = nullptr,
+                .has_moved = has_moved};
+  step.page = std::make_shared<const WatchPage>(std::move(page));
+  if (!left_out.empty())
+    step.left_out = MakeLane(PollLike(lane, std::move(left_out)), lane.only_for);
+  return step;
+}
+
+LanePtr Join(const Lane& one, const Lane& other) {
+  std::vector<WatchCursor> cursors;
+  std::ranges::merge(one.poll.cursors, other.poll.cursors, std::back_inserter(cursors), {},
+                     &WatchCursor::partition, &WatchCursor::partition);
+  return MakeLane(PollLike(one, std::move(cursors)), WatchId{});
+}
+
+}  // namespace kvd::node

@@ -1,0 +1,238 @@
+#include "server/node/watch/poll_executor.h"
+
+#include <algorithm>
+#include <iterator>
+#include <variant>
+#include "server/node/watch/coarse_time.h"
+
+namespace kvd::node {
+namespace {
+
+// nullptr if none of `cursors` is of the partition.
+WatchCursor* CursorOf(PartitionId partition, std::vector<WatchCursor>& cursors) {
+  const auto found = std::ranges::lower_bound(cursors, partition, {}, &WatchCursor::partition);
+  return found != cursors.end() && found->partition == partition ? &*found : nullptr;
+}
+
+// Where to begin among the cursors. It varies, so that one busy partition cannot fill every page.
+size_t FirstTurn(const std::vector<WatchCursor>& cursors) {
+  Index sum = 0;
+  for (const WatchCursor& cursor : cursors) sum += cursor.index;
+  constexpr uint64_t kGoldenRatio = 0x9E3779B97F4A7C15;
+  return (sum * kGoldenRatio >> 32U) % cursors.size();
+}
+
+// Places a cursor in a log whose confirmed end is `applied`. A cursor beyond that end is from a
+// history that was lost, as when a cluster is started from old copies of its data.
+void Place(WatchCursor& cursor, Index applied) {
+  if (cursor.newest() > applied) cursor = {cursor.partition, WatchCursor::Phase::kRestart};
+  if (cursor.phase == WatchCursor::Phase::kNow) {
+    cursor = {cursor.partition, WatchCursor::Phase::kFollow, applied};
+  }
+}
+
+}  // namespace
+
+const WatchPoll& PollExecutor::PollOf(Ticket ticket) {
+  return std::get<WatchPoll>(router_.table().Find(ticket)->operation);
+}
+
+bool PollExecutor::Owns(PartitionId partition) const {
+  const raft::Replica* replica = replicas_->Find(partition);
+  return replica != nullptr && replica->role() == raft::Role::kLeader;
+}
+
+void PollExecutor::Execute(Ticket ticket, Request& /*request*/) {
+  recent_.OnPoll();
+  arrived_.push_back(ticket);
+  router_.table().Move(ticket, Stage::kReading, context_.now);
+}
+
+void PollExecutor::Settle() {
+  while (!woken_.empty()) EndWait(woken_.extract(woken_.begin()).value());
+  if (!arrived_.empty()) {
+    for (const Ticket ticket : std::exchange(arrived_, {})) Begin(ticket);
+  }
+  for (auto at = confirming_.begin(); at != confirming_.end();) {
+    at = TryServe(at->second) ? confirming_.erase(at) : std::next(at);
+  }
+}
+
+void PollExecutor::Begin(Ticket ticket) {
+  const WatchPoll& poll = PollOf(ticket);
+  std::vector<WatchCursor> cursors;
+  cursors.reserve(poll.cursors.size());
+  std::ranges::copy_if(poll.cursors, std::back_inserter(cursors),
+                       [this](const WatchCursor& cursor) { return Owns(cursor.partition); });
+  if (cursors.empty()) return router_.RouteElsewhere(ticket, context_.now);
+  const auto needs_disk = [this](const WatchCursor& cursor) {
+    return !recent_.Covers(cursor, router_.AppliedOf(cursor.partition));
+  };
+  if (poll.confirm || (poll.catch_up && std::ranges::any_of(cursors, needs_disk))) {
+    return Confirm({ticket, std::move(cursors)});
+  }
+  const bool has_all = cursors.size() == poll.cursors.size();
+  Serve(ticket, std::move(cursors), /*may_wait=*/has_all && poll.wait > Duration::zero());
+}
+
+void PollExecutor::Confirm(Confirming poll) {
+  const uint64_t first_id = next_read_id_;
+  for (const WatchCursor& cursor : poll.cursors) {
+    const raft::ReadId id{next_read_id_++};
+    const bool is_asked = replicas_->Read(cursor.partition, id, /*thrifty=*/false);
+    poll.confirmations.push_back({is_asked ? replicas_->Find(cursor.partition)->term() : 0});
+  }
+  confirming_.emplace(first_id, std::move(poll));
+}
+
+void PollExecutor::OnConfirmed(const raft::ConfirmedRead& read) {
+  const auto behind = confirming_.upper_bound(read.id.value);
+  if (behind == confirming_.begin()) return;
+  auto& [first_id, poll] = *std::prev(behind);
+  const uint64_t place = read.id.value - first_id;
+  if (place < poll.confirmations.size()) poll.confirmations[place].index = read.index;
+}
+
+bool PollExecutor::TryServe(Confirming& poll) {
+  const auto is_lost = [&](size_t i) {
+    const PartitionId partition = poll.cursors[i].partition;
+    return !Owns(partition) || replicas_->Find(partition)->term() != poll.confirmations[i].term;
+  };
+  const bool is_answered = router_.table().Find(poll.ticket)->answered;
+  for (size_t i = 0; i < poll.cursors.size() && !is_answered; ++i) {
+    const std::optional<Index>& index = poll.confirmations[i].index;
+    const bool is_applied = index && router_.AppliedOf(poll.cursors[i].partition) >= *index;
+    if (!is_applied && !is_lost(i)) return false;
+  }
+  std::vector<WatchCursor> cursors;
+  for (size_t i = 0; i < poll.cursors.size() && !is_answered; ++i) {
+    if (is_lost(i)) continue;
+    WatchCursor& cursor = cursors.emplace_back(std::move(poll.cursors[i]));
+    Place(cursor, router_.AppliedOf(cursor.partition));
+  }
+  if (cursors.empty()) {
+    router_.RouteElsewhere(poll.ticket, context_.now);
+  } else {
+    Serve(poll.ticket, std::move(cursors), /*may_wait=*/false);
+  }
+  return true;
+}
+
+void PollExecutor::Serve(Ticket ticket, std::vector<WatchCursor> cursors, bool may_wait) {
+  const WatchPoll& poll = PollOf(ticket);
+  WatchPage page;
+  uint64_t bytes = 0;
+  std::vector<WatchCursor> on_disk;
+  const size_t first = FirstTurn(cursors);
+  for (size_t turn = 0; turn < cursors.size(); ++turn) {
+    WatchCursor& cursor = cursors[(first + turn) % cursors.size()];
+    const Index applied = router_.AppliedOf(cursor.partition);
+    if (!recent_.Covers(cursor, applied)) {
+      on_disk.emplace_back(cursor).view = std::max(cursor.view, applied);
+    } else if (!recent_.Read(poll, applied, cursor, page.events, bytes)) {
+      page.behind = true;
+    }
+  }
+  const bool reads = !on_disk.empty() && poll.catch_up && bytes < poll.max_bytes;
+  page.behind = page.behind || (!on_disk.empty() && !reads);
+  if (may_wait && !reads && !page.behind && page.events.empty())
+    return Wait(ticket, std::move(cursors));
+  page.as_of = expiry_.Now(cursors.front().partition);
+  page.cursors = std::move(cursors);
+  if (!reads) return Answer(ticket, std::move(page));
+  effects_.event_reads.push_back({ticket, poll.query, std::move(on_disk), poll.max_bytes - bytes,
+                                  router_.table().Find(ticket)->deadline});
+  reading_.emplace(ticket, std::move(page));
+}
+
+void PollExecutor::OnEventsRead(Ticket ticket, StatusOr<WatchPage> read) {
+  WatchPage page = std::move(reading_.extract(ticket).mapped());
+  if (!read.ok()) return router_.OnDamaged(ticket, read.status());
+  std::ranges::move(read->events, std::back_inserter(page.events));
+  for (WatchCursor& moved : read->cursors) {
+    WatchCursor& cursor = *CursorOf(moved.partition, page.cursors);
+    cursor = std::move(moved);
+  }
+  page.behind = page.behind || read->behind;
+  Answer(ticket, std::move(page));
+}
+
+void PollExecutor::Answer(Ticket ticket, WatchPage page) {
+  page.node = context_.self;
+  page.shard = context_.shard.index;
+  router_.Finish(ticket, std::move(page));
+}
+
+// The wait ends well before the deadline, which the sender has too and which a retry does not
+// renew.
+void PollExecutor::Wait(Ticket ticket, std::vector<WatchCursor> cursors) {
+  const WatchPoll& poll = PollOf(ticket);
+  const Duration left = router_.table().Find(ticket)->deadline - context_.now;
+  const Duration wait = std::min(poll.wait, left * 3 / 4);
+  const Instant until = Coarse(context_.now + wait, wait);
+  waiting_.try_emplace(ticket, Waiting{std::move(cursors), until});
+  index_.Add(poll.query, ticket);
+  timeouts_.emplace(until, ticket);
+}
+
+void PollExecutor::OnApplied(const partition::Applied& applied) {
+  recent_.OnApplied(applied);
+  if (waiting_.empty()) return;
+  const PartitionId partition = applied.partition;
+  if (!applied.events) {
+    for (const auto& [until, ticket] : timeouts_) {
+      NoteChange(ticket, partition, applied.outcomes.front().index);
+    }
+    return;
+  }
+  // Leads() holds until OnLeaderChanged() has ended the polls that wait for the partition.
+  if (!Owns(partition) && !replicas_->Get(partition)->Leads()) return;
+  for (const WatchEvent& event : *applied.events) {
+    index_.ForEach(event.key, [&](Ticket ticket) { NoteChange(ticket, partition, event.version); });
+  }
+}
+
+// Entry `index` is the first of the partition that may concern the poll.
+void PollExecutor::NoteChange(Ticket ticket, PartitionId partition, Index index) {
+  Waiting& poll = waiting_.at(ticket);
+  WatchCursor* cursor = CursorOf(partition, poll.cursors);
+  if (cursor == nullptr || std::ranges::find(poll.changed, partition) != poll.changed.end()) return;
+  cursor->index = std::max(cursor->index, index - 1);
+  poll.changed.push_back(partition);
+  woken_.insert(ticket);
+}
+
+void PollExecutor::OnLeaderChanged(PartitionId partition) {
+  if (!Owns(partition)) WakeAllOf(partition);
+}
+
+void PollExecutor::OnReplicaRemoved(PartitionId partition) {
+  recent_.Forget(partition);
+  WakeAllOf(partition);
+}
+
+void PollExecutor::WakeAllOf(PartitionId partition) {
+  for (const auto& [until, ticket] : timeouts_) {
+    if (CursorOf(partition, waiting_.at(ticket).cursors) != nullptr) woken_.insert(ticket);
+  }
+}
+
+void PollExecutor::Advance() {
+  recent_.Advance();
+  for (auto at = timeouts_.begin(); at != timeouts_.end() && at->first <= context_.now; ++at) {
+    woken_.insert(at->second);
+  }
+}
+
+void PollExecutor::EndWait(Ticket ticket) {
+  Waiting poll = std::move(waiting_.extract(ticket).mapped());
+  index_.Remove(PollOf(ticket).query, ticket);
+  timeouts_.erase({poll.until, ticket});
+  for (WatchCursor& cursor : poll.cursors) {
+    if (std::ranges::find(poll.changed, cursor.partition) != poll.changed.end()) continue;
+    cursor.index = std::max(cursor.index, router_.AppliedOf(cursor.partition));
+  }
+  Serve(ticket, std::move(poll.cursors), /*may_wait=*/false);
+}
+
+}  // namespace kvd::node

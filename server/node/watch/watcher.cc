@@ -1,0 +1,69 @@
+#include "server/node/watch/watcher.h"
+
+#include <algorithm>
+
+#include "server/node/core/shard.h"
+#include "server/node/watch/watch_token.h"
+
+namespace kvd::node {
+
+Watcher::Watcher(const std::vector<LanePtr>& lanes, std::string token_head, uint32_t shards)
+    : token_head_(std::move(token_head)), shards_(shards) {
+  for (const LanePtr& lane : lanes) slots_.push_back({lane});
+}
+
+std::optional<size_t> Watcher::FindAsked(const Lane& lane) const {
+  for (size_t place = 0; place < slots_.size(); ++place) {
+    const Slot& slot = slots_[place];
+    if (slot.is_asked && (slot.lane.get() == &lane || slot.lane->name == lane.name)) return place;
+  }
+  return std::nullopt;
+}
+
+void Watcher::Take(size_t place, const LaneStep& step) {
+  const WatchPage& page = *step.page;
+  if (!page.events.empty()) pages_.push_back(step.page);
+  if (step.left_out) slots_.push_back({.lane = step.left_out, .as_of = slots_[place].as_of});
+  Slot& slot = slots_[place];
+  slot.lane = step.served;
+  slot.owner = {page.node, page.shard};
+  if (!page.behind) slot.as_of = std::max(slot.as_of, page.as_of);
+  JoinSameOwner(place);
+}
+
+// Owners hand over their partitions one by one, and each would otherwise keep a lane of its own.
+// The answer to a poll that the other slot waits for is ignored.
+void Watcher::JoinSameOwner(size_t place) {
+  Slot& slot = slots_[place];
+  if (!slot.lane->follows()) return;
+  const auto shard_of = [this](const Slot& one) {
+    return ShardOf(one.lane->poll.cursors.front().partition, shards_);
+  };
+  const auto other = std::ranges::find_if(slots_, [&](const Slot& each) {
+    return &each != &slot && each.owner == slot.owner && each.lane->follows() &&
+           shard_of(each) == shard_of(slot);
+  });
+  if (other == slots_.end()) return;
+  slot.lane = Join(*slot.lane, *other->lane);
+  slot.as_of = std::min(slot.as_of, other->as_of);
+  slots_.erase(other);
+}
+
+bool Watcher::IsCaughtUp() const {
+  return std::ranges::none_of(slots_, [](const Slot& slot) { return slot.lane->poll.confirm; });
+}
+
+WatchUpdate Watcher::TakeUpdate() {
+  std::string token = token_head_;
+  for (const Slot& slot : slots_) token += slot.lane->cursors;
+  was_caught_up_ = IsCaughtUp();
+  // The next update begins with another lane, so that a busy one cannot fill them all.
+  std::ranges::rotate(slots_, slots_.begin() + 1);
+  return {.id = {},
+          .pages = std::exchange(pages_, {}),
+          .token = EndToken(std::move(token)),
+          .caught_up = was_caught_up_,
+          .as_of = std::ranges::min_element(slots_, {}, &Slot::as_of)->as_of};
+}
+
+}  // namespace kvd::node

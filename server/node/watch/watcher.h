@@ -1,0 +1,58 @@
+// One watch of a client: its lanes, and the update that is being collected for it.
+//
+// Pure. Threading: confined to the node's first shard.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/node/watch/lane.h"
+
+namespace kvd::node {
+
+class Watcher {
+ public:
+  struct Slot {
+    LanePtr lane;
+    bool is_asked = false;                   // A poll is being made for the lane.
+    UnixMillis as_of = 0;                    // When the lane last had all events.
+    std::pair<NodeId, uint32_t> owner = {};  // The node and shard that served it last; 0: none.
+  };
+
+  // `token_head`: from BeginToken().
+  Watcher(const std::vector<LanePtr>& lanes, std::string token_head, uint32_t shards);
+
+  [[nodiscard]] std::vector<Slot>& slots() { return slots_; }
+
+  // The place in slots() that waits for the poll of `lane`; nullopt if the lane was joined since.
+  [[nodiscard]] std::optional<size_t> FindAsked(const Lane& lane) const;
+
+  // Moves the slot at `place` on, and adds the events to the next update. May add a slot at the
+  // end, or remove one.
+  void Take(size_t place, const LaneStep& step);
+
+  // Whether the client should be sent an update at once.
+  [[nodiscard]] bool HasNews() const {
+    return !pages_.empty() || (!was_caught_up_ && IsCaughtUp());
+  }
+
+  // Returns the next update, without its id and its cluster's.
+  [[nodiscard]] WatchUpdate TakeUpdate();
+
+ private:
+  [[nodiscard]] bool IsCaughtUp() const;
+  void JoinSameOwner(size_t place);
+
+  std::vector<Slot> slots_;
+  std::string token_head_;
+  uint32_t shards_;
+  std::vector<std::shared_ptr<const WatchPage>> pages_;
+  bool was_caught_up_ = false;
+};
+
+}  // namespace kvd::node

@@ -1,0 +1,216 @@
+#include "server/node/watch/watches.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <variant>
+
+#include "common/bytes.h"
+#include "server/node/watch/watch_token.h"
+
+namespace kvd::node {
+namespace {
+
+Refusal Busy(const Context& context, std::string message) {
+  return {.reason = Reason::kOverloaded,
+          .message = std::move(message),
+          .metadata = {{"node", context.card.name}},
+          .retry_after = std::chrono::seconds(1)};
+}
+
+}  // namespace
+
+std::optional<Refusal> Watches::RefuseOneMore() const {
+  const RequestLimits& limits = admission_.limits();
+  const std::string& self = context_.card.name;
+  if (watches_.size() >= limits.max_watches) {
+    return Busy(context_, fmt::format("{} has {} watches open (limits.max_watches); ask another "
+                                      "node, or watch one prefix instead of many keys",
+                                      self, watches_.size()));
+  }
+  // The polls of closed watches count until they are answered.
+  if (polls_.bytes() <= limits.max_inflight_bytes) return std::nullopt;
+  return Busy(context_, fmt::format("the watches at {} take {} (limits.max_inflight_bytes); ask "
+                                    "another node, or keep watches open instead of repeating them",
+                                    self, FormatBytes(polls_.bytes())));
+}
+
+void Watches::Open(WatchId id, const WatchRequest& request) {
+  const auto refuse = [&](Refusal why) {
+    effects_.updates.push_back({.id = id, .end = std::move(why)});
+  };
+  if (auto refusal = admission_.Refuse(request.query)) return refuse(*std::move(refusal));
+  auto cursors = FirstCursors(request, *context_.topology);
+  if (auto* refusal = std::get_if<Refusal>(&cursors)) return refuse(std::move(*refusal));
+  if (auto refusal = RefuseOneMore()) return refuse(*std::move(refusal));
+  const uint32_t shards = context_.shard.count;
+  Watcher watcher(FirstLanes(id, request, std::get<0>(std::move(cursors)), shards),
+                  BeginToken(request.query, *context_.topology), shards);
+  Watch& watch = watches_[id] = {std::move(watcher), request.progress, context_.now};
+  SetTimer(id, watch, context_.now);
+  MarkReady(id, watch);
+}
+
+void Watches::OnSent(WatchId id) {
+  const auto found = watches_.find(id);
+  if (found == watches_.end()) return;
+  Watch& watch = found->second;
+  unread_ -= std::exchange(watch.unread, 0);
+  watch.is_sending = false;
+  MarkReady(id, watch);
+}
+
+void Watches::Close(WatchId id) {
+  const auto closed = watches_.extract(id);
+  if (!closed) return;
+  unread_ -= closed.mapped().unread;
+  timers_.erase({closed.mapped().timer, id});
+}
+
+Watches::Watch* Watches::FindOpen(WatchId id) {
+  const auto found = watches_.find(id);
+  return found != watches_.end() && found->second.watcher ? &found->second : nullptr;
+}
+
+void Watches::MarkReady(WatchId id, Watch& watch) {
+  if (!std::exchange(watch.is_ready, true)) ready_.push_back(id);
+}
+
+void Watches::End(WatchId id, Watch& watch, Refusal why) {
+  watch.watcher.reset();
+  effects_.updates.push_back({.id = id, .end = std::move(why)});
+}
+
+void Watches::OnResult(PollResult result) {
+  const auto ended = polls_.OnResult(std::move(result));
+  if (!ended) return;
+  const auto* step = std::get_if<LaneStep>(&ended->result);
+  for (const WatchId id : ended->watches) {
+    Watch* watch = FindOpen(id);
+    const auto place = watch != nullptr ? watch->watcher->FindAsked(*ended->lane) : std::nullopt;
+    if (!place) continue;
+    if (step == nullptr) {
+      End(id, *watch, std::get<Refusal>(ended->result));
+      continue;
+    }
+    watch->watcher->slots()[*place].is_asked = false;
+    if (!step->has_moved) watch->watcher->Take(*place, *step);  // Serve() finds the others.
+    MarkReady(id, *watch);
+  }
+}
+
+void Watches::Settle() {
+  if (ready_.empty() && held_.empty() && polls_.bytes() == 0) return;
+  for (const WatchId id : ready_) {
+    Watch* watch = FindOpen(id);
+    if (watch == nullptr) continue;
+    watch->is_ready = false;
+    Serve(id, *watch);
+  }
+  ready_.clear();
+  while (!held_.empty() && unread_ < budget()) {
+    const WatchId id = held_.front();
+    held_.pop_front();
+    Watch* watch = FindOpen(id);
+    if (watch == nullptr) continue;
+    watch->is_held = false;
+    Serve(id, *watch);
+  }
+  polls_.SendQueued(PageBytes(), [this](WatchId id) { return FindOpen(id) != nullptr; });
+  polls_.Trim();
+}
+
+uint32_t Watches::PageBytes() const {
+  return unread_ < budget() / 2 ? kMaxPollBytes : SharedPolls::kSmallPageBytes;
+}
+
+// Takes the steps that are kept, and asks for the next ones before the update is sent.
+void Watches::Serve(WatchId id, Watch& watch) {
+  if (watch.is_sending) return;
+  std::vector<Watcher::Slot>& slots = watch.watcher->slots();
+  for (size_t place = 0; place < slots.size();) {
+    Watcher::Slot& slot = slots[place];
+    const LaneStep* step = slot.is_asked ? nullptr : polls_.Find(*slot.lane);
+    if (step == nullptr && !std::exchange(slot.is_asked, true)) polls_.Ask(slot.lane, id);
+    if (step == nullptr || !MayTake(id, watch, *step)) {
+      ++place;
+      continue;
+    }
+    watch.unread += step->bytes;
+    unread_ += step->bytes;
+    const size_t before = slots.size();
+    watch.watcher->Take(place, *step);
+    if (step->left_out || slots.size() != before) place = 0;
+  }
+  if (watch.watcher->HasNews()) Send(id, watch);
+}
+
+bool Watches::MayTake(WatchId id, Watch& watch, const LaneStep& step) {
+  if (watch.unread >= PageBytes()) return false;
+  if (step.bytes <= 2 * SharedPolls::kSmallPageBytes || unread_ < budget()) return true;
+  if (!std::exchange(watch.is_held, true)) held_.push_back(id);
+  end_unread_at_ = std::min(end_unread_at_, context_.now + kUnreadFor / 4);
+  return false;
+}
+
+void Watches::Send(WatchId id, Watch& watch) {
+  WatchUpdate update = watch.watcher->TakeUpdate();
+  update.id = id;
+  update.cluster_id = context_.topology->cluster_id;
+  for (const auto& page : update.pages) {
+    events_ += page->events.size();
+    if (!page->events.back().catching_up) continue;
+    restarts_ += std::ranges::count(page->events, WatchEvent::Kind::kRestart, &WatchEvent::kind);
+  }
+  effects_.updates.push_back(std::move(update));
+  watch.is_sending = true;
+  watch.sent_at = context_.now;
+}
+
+void Watches::SetTimer(WatchId id, Watch& watch, Instant from) {
+  watch.timer = watch.DueAfter(from);
+  timers_.emplace(watch.timer, id);
+}
+
+void Watches::Advance() {
+  polls_.Trim();
+  while (!timers_.empty() && timers_.begin()->first <= context_.now) {
+    const WatchId id = timers_.extract(timers_.begin()).value().second;
+    Watch* watch = FindOpen(id);
+    if (watch == nullptr) continue;
+    if (!watch->is_sending && watch->DueAfter(watch->sent_at) <= context_.now) Send(id, *watch);
+    SetTimer(id, *watch, watch->is_sending ? context_.now : watch->sent_at);
+  }
+  if (context_.now >= end_unread_at_) EndUnread();
+}
+
+void Watches::EndUnread() {
+  end_unread_at_ = held_.empty() ? Instant::max() : context_.now + kUnreadFor / 4;
+  if (held_.empty()) return;
+  for (const auto& [at, id] : timers_) {
+    Watch* watch = FindOpen(id);
+    if (watch == nullptr || !watch->is_sending || context_.now < watch->sent_at + kUnreadFor ||
+        watch->unread <= 2 * SharedPolls::kSmallPageBytes) {
+      continue;
+    }
+    End(id, *watch,
+        Busy(context_, fmt::format("the watcher does not read, and {} needs the memory for others; "
+                                   "resume with the last token",
+                                   context_.card.name)));
+  }
+}
+
+Instant Watches::NextWakeAt() const {
+  const Instant timer = timers_.empty() ? Instant::max() : timers_.begin()->first;
+  return std::min({timer, end_unread_at_, polls_.NextWakeAt()});
+}
+
+void Watches::AddTo(Counts& counts) const {
+  counts.watches = watches_.size();
+  counts.watch_events = events_;
+  counts.watch_restarts = restarts_;
+  counts.watch_unread_bytes = unread_;
+}
+
+}  // namespace kvd::node

@@ -1,0 +1,106 @@
+// What a watch consists of within a partition: the keys that it follows, its place in the log, and
+// its events. server/node/README.md explains how watches are served.
+//
+// Pure values.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/bytes.h"
+#include "common/clock.h"
+#include "common/key_range.h"
+#include "common/shared_bytes.h"
+#include "common/types.h"
+
+namespace kvd::partition {
+
+struct WatchQuery {
+  std::string key;
+  bool is_prefix = true;
+  bool omit_values = false;
+
+  [[nodiscard]] bool Matches(std::string_view other) const {
+    return is_prefix ? other.starts_with(key) : other == key;
+  }
+  [[nodiscard]] KeyRange range() const {
+    return is_prefix ? KeyRange::OfPrefix(key) : KeyRange{key, key + '\0'};
+  }
+
+  friend bool operator==(const WatchQuery&, const WatchQuery&) = default;
+};
+
+// As kvd.v1.WatchResponse.Event.
+struct WatchEvent {
+  enum class Kind : uint8_t { kPut, kDeleted, kExpired, kRestart };
+
+  Kind kind = Kind::kPut;
+  bool catching_up = false;
+  PartitionId partition = {};
+  Version version = 0;
+  std::string key = {};
+  SharedBytes value = {};  // For kRestart: the end of the range that begins at `key`.
+  UnixMillis expires_at = 0;
+
+  // Approximate size in memory, which is more than in a message.
+  [[nodiscard]] uint64_t bytes() const { return sizeof(WatchEvent) + key.size() + value.size(); }
+
+  friend bool operator==(const WatchEvent&, const WatchEvent&) = default;
+};
+
+// How far a watcher knows one partition. Log indexes are the same on all replicas, so any of them
+// can go on from a cursor.
+struct WatchCursor {
+  // Tokens hold these numbers.
+  enum class Phase : uint8_t {
+    kFollow = 0,   // The watcher knows all keys.
+    kNow = 1,      // The watcher wants no state, and has no index yet.
+    kState = 2,    // The watcher knows the keys below `next`, and no others.
+    kRestart = 3,  // Like kState, but the watcher has outdated keys from `next` on.
+  };
+
+  PartitionId partition;
+  Phase phase = Phase::kFollow;
+  Index index = 0;  // The entries up to this one are reported.
+
+  // If above `index`: the watcher was told of the stored state at this index. Until `index` gets
+  // there, it is served from states at least as new, since single changes would take it back.
+  Index view = 0;
+  std::string next = {};  // Empty: no key was read yet.
+
+  [[nodiscard]] bool reads_keys() const {
+    return phase == Phase::kState || phase == Phase::kRestart;
+  }
+  [[nodiscard]] Index newest() const { return std::max(index, view); }
+
+  friend bool operator==(const WatchCursor&, const WatchCursor&) = default;
+};
+
+// Some events, and the cursors behind them. The events of one log entry are never in two pages.
+struct WatchPage {
+  std::vector<WatchEvent> events = {};
+  std::vector<WatchCursor> cursors = {};  // In order of partition.
+  bool behind = false;                    // There are further events already.
+  UnixMillis as_of = 0;                   // The partitions' time when the page was begun.
+  NodeId node = {};                       // The node and the shard that made the page.
+  uint32_t shard = 0;
+
+  [[nodiscard]] uint64_t bytes() const;  // Of the events.
+
+  friend bool operator==(const WatchPage&, const WatchPage&) = default;
+};
+
+// Encodes cursors as varints: their number, and for each (partition - previous partition) << 3 |
+// has view << 2 | phase, the index, the view if it has one, and length and bytes of `next` if it
+// reads keys. Clients keep tokens in this format. REQUIRES: `cursors` is in order of partition.
+[[nodiscard]] std::string EncodeCursors(std::span<const WatchCursor> cursors);
+
+// Reads what one call of EncodeCursors() wrote. nullopt if that is malformed or empty.
+[[nodiscard]] std::optional<std::vector<WatchCursor>> DecodeCursors(ByteReader& in);
+
+}  // namespace kvd::partition

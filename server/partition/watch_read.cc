@@ -1,0 +1,219 @@
+#include "server/partition/watch_read.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "server/partition/command.h"
+#include "server/storage/range_reader.h"
+
+namespace kvd::partition {
+namespace {
+
+constexpr uint64_t kLogBytesAtATime = 256U << 10U;
+
+bool MayErase(const KeyWrite& write) {
+  return write.action == KeyWrite::Action::kDelete || write.action == KeyWrite::Action::kExpire ||
+         write.lifetime.kind == Lifetime::Kind::kUntil;
+}
+
+// The page that is being filled, and its limits.
+class EventPage {
+ public:
+  EventPage(const WatchQuery& query, uint64_t max_bytes, const ScanPace& pace)
+      : query_(query), max_bytes_(max_bytes), pace_(pace) {}
+
+  // Counts a step of work, and returns whether it may be done.
+  [[nodiscard]] bool MayGoOn() {
+    pace_.between_steps();
+    if (++steps_ > pace_.min_steps && !is_late_) {
+      steps_ = 1;
+      is_late_ = pace_.is_late();
+    }
+    return !is_late_ && bytes_ < max_bytes_;
+  }
+
+  void Add(WatchEvent event) {
+    event.catching_up = true;
+    bytes_ += event.bytes();
+    events_.push_back(std::move(event));
+  }
+
+  void AddPut(PartitionId partition, const storage::RangeRecord& record) {
+    Add({.partition = partition,
+         .version = record.head->version,
+         .key = std::string(record.key),
+         .value = SharedBytes::CopyOf(query_.omit_values ? std::string_view() : record.value),
+         .expires_at = record.head->expires_at});
+  }
+
+  [[nodiscard]] const WatchQuery& query() const { return query_; }
+  [[nodiscard]] std::vector<WatchEvent>& events() { return events_; }
+
+ private:
+  const WatchQuery& query_;
+  const uint64_t max_bytes_;
+  const ScanPace& pace_;
+  std::vector<WatchEvent> events_;
+  uint64_t bytes_ = 0;
+  uint64_t steps_ = 0;
+  bool is_late_ = false;
+};
+
+// Moves one cursor towards one snapshot of its partition.
+class CursorReader {
+ public:
+  CursorReader(const storage::PartitionSnapshot& snapshot, const storage::Log& log,
+               WatchCursor& cursor, EventPage& page)
+      : snapshot_(snapshot),
+        applied_(snapshot.applied()),
+        log_(log),
+        cursor_(cursor),
+        page_(page) {}
+
+  // Returns whether the watcher now knows all of the snapshot.
+  StatusOr<bool> Read() {
+    if (applied_.index < cursor_.newest()) return false;
+    if (cursor_.reads_keys() && cursor_.next.empty()) cursor_.index = applied_.index;
+    cursor_.view = applied_.index;
+    KVD_RETURN_IF_ERROR(ReadLog());
+    if (cursor_.index < applied_.index) return false;
+    cursor_.view = 0;
+    if (cursor_.reads_keys()) KVD_RETURN_IF_ERROR(ReadKeys());
+    return !cursor_.reads_keys();
+  }
+
+ private:
+  // Entries from before an installed snapshot may still be in the log, but were never committed.
+  Status ReadLog() {
+    while (cursor_.index < applied_.index) {
+      if (cursor_.index < applied_.snapshot_index) return Restart();
+      const auto entries = log_.Read(GroupOf(cursor_.partition), cursor_.index + 1, applied_.index,
+                                     kLogBytesAtATime);
+      if (entries.status().code() == StatusCode::kOutOfRange) return Restart();
+      KVD_RETURN_IF_ERROR(entries.status());
+      for (const storage::LogEntry& entry : *entries) {
+        KVD_RETURN_IF_ERROR(ReadEntry(entry));
+        cursor_.index = entry.index;
+        if (!page_.MayGoOn()) return OkStatus();
+      }
+    }
+    return OkStatus();
+  }
+
+  Status Restart() {
+    cursor_ = {cursor_.partition, WatchCursor::Phase::kRestart, applied_.index};
+    return OkStatus();
+  }
+
+  Status ReadEntry(const storage::LogEntry& entry) {
+    if (entry.kind != storage::EntryKind::kCommand || entry.payload.empty()) return OkStatus();
+    KVD_ASSIGN_OR_RETURN(const Command command, DecodeCommand(entry.payload));
+    for (const KeyWrite& write : command.mutation.writes) {
+      const bool is_known = !cursor_.reads_keys() || write.key < cursor_.next;
+      if (is_known && page_.query().Matches(write.key)) {
+        KVD_RETURN_IF_ERROR(ReadWrite(write, entry.index));
+      }
+    }
+    return OkStatus();
+  }
+
+  // The log does not say whether a write took effect. The snapshot does, if the key is there.
+  Status ReadWrite(const KeyWrite& write, Index index) {
+    const auto [seen, is_new] = due_.try_emplace(write.key);
+    std::optional<Version>& due = seen->second;
+    if (is_new || due == index) {
+      KVD_ASSIGN_OR_RETURN(due, AddIfWrittenAt(write.key, index));
+    }
+    if (due || !MayErase(write)) return OkStatus();
+    const bool expired = write.action == KeyWrite::Action::kExpire;
+    page_.Add({.kind = expired ? WatchEvent::Kind::kExpired : WatchEvent::Kind::kDeleted,
+               .partition = cursor_.partition,
+               .version = index,
+               .key = write.key});
+    due = index;
+    return OkStatus();
+  }
+
+  // Returns the version of `key`; nullopt if it is not stored.
+  StatusOr<std::optional<Version>> AddIfWrittenAt(const std::string& key, Index index) {
+    std::optional<Version> version;
+    const auto visit = [&](const storage::RangeRecord& record) {
+      if (!record.head) return true;
+      version = record.head->version;
+      if (version == index) page_.AddPut(cursor_.partition, record);
+      return false;
+    };
+    KVD_RETURN_IF_ERROR(snapshot_.OpenRange({key, key + '\0'})->Visit(applied_.generation, visit));
+    return version;
+  }
+
+  Status ReadKeys() {
+    const KeyRange range = page_.query().range().Intersect({.start = cursor_.next});
+    const size_t first = page_.events().size();
+    const bool restarts = cursor_.phase == WatchCursor::Phase::kRestart;
+    if (restarts) {
+      page_.Add(
+          {.kind = WatchEvent::Kind::kRestart, .partition = cursor_.partition, .key = range.start});
+    }
+    std::string stopped;
+    bool has_moved = false;
+    const auto visit = [&](const storage::RangeRecord& record) {
+      if (std::exchange(has_moved, true) && !page_.MayGoOn()) {
+        stopped = record.key;
+        return false;
+      }
+      if (record.head && !storage::HasExpired(record.head->expires_at, applied_.time)) {
+        page_.AddPut(cursor_.partition, record);
+      }
+      return true;
+    };
+    KVD_RETURN_IF_ERROR(snapshot_.OpenRange(range)->Visit(applied_.generation, visit));
+    if (restarts) page_.events()[first].value = stopped.empty() ? range.end : stopped;
+    if (stopped.empty()) cursor_.phase = WatchCursor::Phase::kFollow;
+    cursor_.next = std::move(stopped);
+    return OkStatus();
+  }
+
+  const storage::PartitionSnapshot& snapshot_;
+  const storage::AppliedRecord& applied_;
+  const storage::Log& log_;
+  WatchCursor& cursor_;
+  EventPage& page_;
+
+  // For each key that the log has named, the entry at which it is reported. nullopt: the key is
+  // absent, and waits for an entry that may have erased it.
+  std::map<std::string, std::optional<Version>> due_;
+};
+
+// Partitions that are known stay current, and one partition's keys are finished before the next
+// are begun. That keeps the former within the log, and tokens short.
+int TurnOf(const WatchCursor& cursor) {
+  if (!cursor.reads_keys()) return 0;
+  return cursor.next.empty() ? 2 : 1;
+}
+
+}  // namespace
+
+StatusOr<WatchPage> ReadEvents(const storage::Store& store, const storage::Log& log,
+                               const WatchQuery& query, std::vector<WatchCursor> cursors,
+                               uint64_t max_bytes, const ScanPace& pace) {
+  std::ranges::stable_sort(cursors, {}, TurnOf);
+  EventPage page(query, max_bytes, pace);
+  bool behind = false;
+  for (WatchCursor& cursor : cursors) {
+    if (!page.MayGoOn()) {
+      behind = true;
+      break;
+    }
+    KVD_ASSIGN_OR_RETURN(const auto snapshot, store.OpenSnapshot(cursor.partition));
+    KVD_ASSIGN_OR_RETURN(const bool is_done, CursorReader(*snapshot, log, cursor, page).Read());
+    behind = behind || !is_done;
+  }
+  return WatchPage{
+      .events = std::move(page.events()), .cursors = std::move(cursors), .behind = behind};
+}
+
+}  // namespace kvd::partition

@@ -1,0 +1,138 @@
+#include "server/rpc/codec/convert_watch.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <string>
+#include <vector>
+
+namespace kvd::rpc {
+namespace {
+
+using ProtoEvent = pb::WatchResponse::Event;
+
+// Indexed by node::WatchEvent::Kind.
+constexpr std::array kEventKinds = {ProtoEvent::KIND_PUT, ProtoEvent::KIND_DELETED,
+                                    ProtoEvent::KIND_EXPIRED, ProtoEvent::KIND_RESTART};
+
+void WriteEvent(const node::WatchEvent& in, ProtoEvent& out) {
+  out.set_kind(kEventKinds.at(static_cast<size_t>(in.kind)));
+  out.set_key(in.key);
+  out.set_version(in.version);
+  out.set_partition(in.partition.value);
+  out.set_catching_up(in.catching_up);
+  if (in.expires_at != 0) out.set_expires_at_ms(in.expires_at);
+  if (in.value.empty()) return;
+  const bool restarts = in.kind == node::WatchEvent::Kind::kRestart;
+  (restarts ? out.mutable_end() : out.mutable_value())->assign(in.value.view());
+}
+
+std::optional<node::WatchEvent> ReadEvent(ProtoEvent& in) {
+  const auto* kind = std::ranges::find(kEventKinds, in.kind());
+  if (kind == kEventKinds.end()) return std::nullopt;
+  return node::WatchEvent{
+      .kind = static_cast<node::WatchEvent::Kind>(kind - kEventKinds.begin()),
+      .catching_up = in.catching_up(),
+      .partition = PartitionId{in.partition()},
+      .version = in.version(),
+      .key = std::move(*in.mutable_key()),
+      .value = SharedBytes::CopyOf(*kind == ProtoEvent::KIND_RESTART ? in.end() : in.value()),
+      .expires_at = in.expires_at_ms()};
+}
+
+std::optional<std::vector<node::WatchCursor>> ReadCursors(const std::string& bytes) {
+  ByteReader in(bytes);
+  auto cursors = partition::DecodeCursors(in);
+  if (!in.exhausted()) return std::nullopt;
+  return cursors;
+}
+
+}  // namespace
+
+std::variant<node::WatchRequest, Refusal> WatchFromProto(pb::WatchRequest& in) {
+  constexpr uint32_t kLeastProgressMs = 100;
+  if (!pb::WatchRequest::From_IsValid(in.from())) {
+    return BadRequest("from", "from is of a later version than this node");
+  }
+  const bool is_prefix = in.key().empty();
+  if (!is_prefix && !in.prefix().empty()) {
+    return BadRequest("key", "a watch has a prefix or a key, not both");
+  }
+  if (in.progress_ms() != 0 && in.progress_ms() < kLeastProgressMs) {
+    return BadRequest("progress_ms", "progress_ms is below 100; give more, or 0 for a minute");
+  }
+  node::WatchRequest request{
+      .query = {.key = std::move(is_prefix ? *in.mutable_prefix() : *in.mutable_key()),
+                .is_prefix = is_prefix,
+                .omit_values = in.omit_values()},
+      .from_now = in.from() == pb::WatchRequest::FROM_NOW,
+      .resume = std::move(*in.mutable_resume())};
+  if (in.progress_ms() != 0) request.progress = std::chrono::milliseconds(in.progress_ms());
+  return request;
+}
+
+void UpdateWriter::WriteNext(pb::WatchResponse& out) {
+  uint64_t bytes = 0;
+  for (; page_ < update_.pages.size(); ++page_, event_ = 0) {
+    const std::vector<node::WatchEvent>& events = update_.pages[page_]->events;
+    for (; event_ < events.size(); ++event_) {
+      bytes += events[event_].bytes();
+      if (bytes > kResponseBytes && !out.events().empty()) return out.set_more(true);
+      WriteEvent(events[event_], *out.add_events());
+    }
+  }
+  out.set_resume(std::move(update_.token));
+  out.set_caught_up(update_.caught_up);
+  out.set_as_of_ms(update_.as_of);
+  out.set_cluster_id(update_.cluster_id.ToBytes());
+}
+
+std::optional<node::WatchPoll> ReadWatch(const peer_pb::WatchPoll& in) {
+  auto cursors = ReadCursors(in.cursors());
+  if (!cursors) return std::nullopt;
+  return node::WatchPoll{.query = {in.key(), in.is_prefix(), in.omit_values()},
+                         .cursors = *std::move(cursors),
+                         .max_bytes = in.max_bytes(),
+                         .confirm = in.confirm(),
+                         .catch_up = in.catch_up(),
+                         .wait = FromMilliseconds(in.wait_ms())};
+}
+
+void WriteWatch(const node::WatchPoll& in, peer_pb::WatchPoll& out) {
+  out.set_key(in.query.key);
+  out.set_is_prefix(in.query.is_prefix);
+  out.set_omit_values(in.query.omit_values);
+  out.set_cursors(partition::EncodeCursors(in.cursors));
+  out.set_max_bytes(in.max_bytes);
+  out.set_confirm(in.confirm);
+  out.set_catch_up(in.catch_up);
+  out.set_wait_ms(ToMilliseconds(in.wait));
+}
+
+std::optional<node::WatchPage> ReadWatch(peer_pb::WatchPage& in) {
+  auto cursors = ReadCursors(in.cursors());
+  if (!cursors) return std::nullopt;
+  node::WatchPage page{.cursors = *std::move(cursors),
+                       .behind = in.behind(),
+                       .as_of = in.as_of_ms(),
+                       .node = NodeId{in.node()},
+                       .shard = in.shard()};
+  page.events.reserve(static_cast<size_t>(in.events_size()));
+  for (ProtoEvent& each : *in.mutable_events()) {
+    auto event = ReadEvent(each);
+    if (!event) return std::nullopt;
+    page.events.push_back(*std::move(event));
+  }
+  return page;
+}
+
+void WriteWatch(const node::WatchPage& in, peer_pb::WatchPage& out) {
+  for (const node::WatchEvent& event : in.events) WriteEvent(event, *out.add_events());
+  out.set_cursors(partition::EncodeCursors(in.cursors));
+  out.set_behind(in.behind);
+  out.set_as_of_ms(in.as_of);
+  out.set_node(in.node.value);
+  out.set_shard(in.shard);
+}
+
+}  // namespace kvd::rpc
