@@ -1,12 +1,13 @@
 kvd_module(client
   SOURCES api/admin.cc api/answers.cc api/change.cc api/client.cc api/error.cc api/lock.cc
-          api/lock_keeper.cc api/operations.cc api/page_fetcher.cc api/partition_reader.cc
-          api/pipeline.cc api/request_id.cc api/scan.cc
+          api/lock_keeper.cc api/mirror.cc api/mirror_table.cc api/operations.cc api/page_fetcher.cc
+          api/partition_reader.cc api/pipeline.cc api/request_id.cc api/scan.cc api/watch.cc
           codec/decode.cc codec/from_proto.cc codec/op.cc codec/translate.cc
           codec/walk_position.cc
           engine/attempts.cc engine/bases.cc engine/caller.cc engine/core.cc
           engine/pipeline_core.cc engine/pipeline_stream.cc engine/pipeline_streams.cc
-          engine/retry.cc engine/routes.cc engine/write_ids.cc
+          engine/retry.cc engine/routes.cc engine/watch_session.cc engine/watch_stream.cc
+          engine/write_ids.cc
           net/connection.cc net/credentials.cc net/dial.cc net/failover.cc net/handshake.cc
   DEPS kvd::common kvd::config kvd::machine absl::any_invocable
   PRIVATE fmt::fmt absl::flat_hash_map absl::strings absl::synchronization kvd_proto

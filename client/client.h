@@ -242,6 +242,8 @@ class Client {
   friend class Lock;
   friend class PageFetcher;
   friend class PartitionReader;
+  friend class Watcher;
+  friend class Mirror;
 
   explicit Client(std::shared_ptr<Core> core);
 

@@ -51,4 +51,7 @@ struct Error {
   bool timed_out = false;
 };
 
+// Whether the cluster or the way to it is out of service, so that the same call may succeed later.
+[[nodiscard]] bool IsOutage(const Error& error);
+
 }  // namespace kvd::client

@@ -13,9 +13,9 @@
 // A process can be paused between held() and its next action. The protected resource should
 // therefore reject a token() that is lower than one it has seen.
 //
-// A lock needs write permission for its key, and waiting for it also needs read permission. It
-// shares the connections of a Client, and may outlive that Client. A partition that refuses puts
-// because of a full disk also refuses renewals.
+// A lock needs write permission for its key, and waiting for it, by a watch, also needs read
+// permission. It shares the connections of a Client, and may outlive that Client. A partition that
+// refuses puts because of a full disk also refuses renewals.
 #pragma once
 
 #include <chrono>

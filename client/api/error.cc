@@ -24,4 +24,11 @@ std::ostream& operator<<(std::ostream& out, ErrorKind kind) {
   return out << KindName(kind);
 }
 
+bool IsOutage(const Error& error) {
+  return error.kind == ErrorKind::kUnreachable || error.kind == ErrorKind::kTimedOut ||
+         error.kind == ErrorKind::kOutcomeUnknown || error.reason == Reason::kNoMajority ||
+         error.reason == Reason::kNodeDraining || error.reason == Reason::kNodeJoining ||
+         error.reason == Reason::kOverloaded;
+}
+
 }  // namespace kvd::client

@@ -9,6 +9,7 @@
 #include "client/api/lock_keeper.h"
 #include "client/codec/own_errors.h"
 #include "client/engine/write_ids.h"
+#include "client/watch.h"
 #include "common/bytes.h"
 #include "common/random.h"
 #include "config/units.h"
@@ -18,6 +19,7 @@ namespace {
 
 constexpr size_t kMaxHolderBytes = 1024;
 constexpr int kMostLateAnswers = 3;
+constexpr Duration kOutageAfter = std::chrono::seconds(1);
 
 Error TtlTooShort(const Lease& lease) {
   return {.kind = ErrorKind::kTimedOut,
@@ -25,13 +27,6 @@ Error TtlTooShort(const Lease& lease) {
                                  "{}; choose a longer TTL",
                                  Quoted(lease.key), config::FormatDuration(lease.ttl)),
           .timed_out = true};
-}
-
-bool IsOutage(const Error& error) {
-  return error.kind == ErrorKind::kUnreachable || error.kind == ErrorKind::kTimedOut ||
-         error.kind == ErrorKind::kOutcomeUnknown || error.reason == Reason::kNoMajority ||
-         error.reason == Reason::kNodeDraining || error.reason == Reason::kNodeJoining ||
-         error.reason == Reason::kOverloaded;
 }
 
 class Acquisition {
@@ -46,7 +41,6 @@ class Acquisition {
       if (late_answers_ == kMostLateAnswers) return TtlTooShort(lease_);
       if (taken.ok() ? *taken : !IsOutage(taken.error())) return taken;
       outage_ = taken.ok() ? std::nullopt : std::optional(taken.error());
-      may_be_own_ = may_be_own_ || outage_.has_value();
       const auto absent = AwaitAbsence();
       if (!absent.ok()) return absent.error();
       if (!*absent) return outage_ ? taken : Result<bool>(false);
@@ -72,33 +66,64 @@ class Acquisition {
     return false;
   }
 
-  // Polls until the lock's key is absent, and keeps polling while the cluster is unavailable.
-  // Returns false if the wait time is over first, or if `keep_waiting` returns false.
+  // Waits until the lock's key may be absent, also while the cluster is unavailable. Returns false
+  // if the wait time is over first, or if `keep_waiting` returns false.
   Result<bool> AwaitAbsence() {
-    Random random(DrawClientNumber());
+    watcher_.reset();
+    if (!polls_)
+      watcher_.emplace(client_, WatchedKeys{.key = lease_.key},
+                       WatchOptions{.timeout = kOutageAfter});
+    holder_.reset();
+    cluster_time_.reset();
     while (TimeLeft() > Duration::zero() && (!options_.keep_waiting || options_.keep_waiting())) {
       if (options_.on_wait) options_.on_wait(outage_);
-      const Duration pause = std::chrono::milliseconds(random.Between(20, 100));
-      std::this_thread::sleep_for(std::min(pause, TimeLeft()));
-      auto absent = IsAbsent();
+      const Duration pause =
+          std::min<Duration>(std::chrono::milliseconds(random_.Between(20, 100)), TimeLeft());
+      if (polls_ || outage_) std::this_thread::sleep_for(pause);
+      auto absent = polls_ ? Poll() : Watch(pause);
       if (absent.ok() ? *absent : !IsOutage(absent.error())) return absent;
-      outage_ = absent.ok() ? std::nullopt : std::optional(absent.error());
+      if (!absent.ok()) outage_ = absent.error();
     }
     return false;
   }
 
+  // Follows the lock's key for up to `wait`, and returns whether it is absent. Expired keys are
+  // removed a little late, so the expiry time counts too, by the cluster's clock.
+  Result<bool> Watch(Duration wait) {
+    const auto next = watcher_->NextWithin(wait);
+    if (!next.ok()) {
+      const std::optional<Reason> why = next.error().reason;
+      polls_ = why == Reason::kNodeTooOld || why == Reason::kOverloaded;
+      return polls_ ? Result<bool>(false) : next.error();
+    }
+    if (const std::optional<WatchUpdate>& update = *next) {
+      for (const WatchEvent& event : update->events) {
+        holder_ = event.kind == WatchEvent::Kind::kPut ? std::optional(event) : std::nullopt;
+      }
+      if (!update->caught_up) return false;
+      outage_.reset();
+      if (!holder_) return true;
+      if (holder_->value == lease_.value) return GiveBackOwn(holder_->version);
+      const Duration known = std::chrono::milliseconds(update->as_of_ms) - TimeSinceBoot();
+      cluster_time_ = std::max(known, cluster_time_.value_or(known));
+    }
+    if (!holder_ || holder_->expires_at_ms == 0 || !cluster_time_ || outage_) return false;
+    return *cluster_time_ + TimeSinceBoot() >= std::chrono::milliseconds(holder_->expires_at_ms);
+  }
+
   // Returns whether the lock's key is absent. It reads the key instead of retrying the conditional
   // put, because even a put whose condition fails adds an entry to the Raft log.
-  Result<bool> IsAbsent() {
-    if (!may_be_own_) {
-      const auto exists = client_.Exists(lease_.key, {.timeout = CallTimeout()});
-      if (!exists.ok()) return exists.error();
-      return !exists->version;
-    }
+  Result<bool> Poll() {
     const auto get = client_.Get(lease_.key, {.timeout = CallTimeout()});
     if (!get.ok()) return get.error();
+    outage_.reset();
     if (!get->entry || get->entry->value != lease_.value) return !get->entry;
-    const auto deleted = GiveBack(get->entry->version);
+    return GiveBackOwn(get->entry->version);
+  }
+
+  // Deletes the key that a put of unknown outcome has created after all.
+  Result<bool> GiveBackOwn(Version version) {
+    const auto deleted = GiveBack(version);
     if (!deleted.ok()) return deleted.error();
     return true;
   }
@@ -123,7 +148,11 @@ class Acquisition {
   const Duration began_ = TimeSinceBoot();
   int late_answers_ = 0;
   std::optional<Error> outage_;  // Set if the latest call failed because of an outage.
-  bool may_be_own_ = false;      // Our failed put may have been applied, so the key may be ours.
+  Random random_{DrawClientNumber()};
+  bool polls_ = false;  // The cluster has no watches yet, or too many.
+  std::optional<Watcher> watcher_;
+  std::optional<WatchEvent> holder_;      // The lock's key, as the watcher knows it.
+  std::optional<Duration> cluster_time_;  // The cluster's Unix time minus TimeSinceBoot().
 };
 
 }  // namespace

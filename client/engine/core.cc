@@ -56,6 +56,18 @@ Core::Core(Access access, const Options& options, const PipelineOptions& pipelin
       access_(std::move(access)),
       caller_({access_.endpoints, access_.credentials, options.timeout, options.try_timeout}) {}
 
+// A node takes 1024 calls at a time on one connection. Watches never end, so they have connections
+// of their own, and as many as they need.
+std::shared_ptr<Failover> Core::EndpointsForWatch() {
+  constexpr int64_t kWatchesPerConnection = 1000;
+  const std::lock_guard lock(watches_mu_);
+  for (const auto& endpoints : of_watches_) {
+    if (endpoints.use_count() <= kWatchesPerConnection) return endpoints;
+  }
+  return of_watches_.emplace_back(
+      std::make_shared<Failover>(access_.endpoints, access_.credentials));
+}
+
 Result<Caller::Answered> Core::Send(const Op& op, v1::PipelineResponse::Answer& message,
                                     const std::stop_token& stop) {
   auto answered =

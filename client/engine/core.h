@@ -12,6 +12,7 @@
 #include <type_traits>
 #include <utility>
 
+#include <vector>
 #include "client/client.h"
 #include "client/codec/decode.h"
 #include "client/codec/op.h"
@@ -94,6 +95,9 @@ class Core {
   [[nodiscard]] Duration timeout() const { return settings_.timeout; }
   void Learn(const Ring& ring) { caller_.Learn(ring); }
 
+  // The connections for one more watch, which keeps the result for as long as it lasts.
+  [[nodiscard]] std::shared_ptr<Failover> EndpointsForWatch();
+
  private:
   template <typename Stub, typename Request, typename Message>
   Result<Caller::Answered> Run(Method<Stub, Request, Message> method, const Request& request,
@@ -114,6 +118,8 @@ class Core {
   Caller caller_;
   std::once_flag streams_started_;
   std::optional<PipelineCore> streams_;
+  std::mutex watches_mu_;
+  std::vector<std::shared_ptr<Failover>> of_watches_;
 };
 
 }  // namespace kvd::client

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "client/pipeline.h"
+#include "client/watch.h"
 #include "kvd/peer/v1/peer.grpc.pb.h"
 #include "tests/integration/support/traffic.h"
 #include "tests/support/authority.h"
@@ -210,6 +211,24 @@ TEST_F(TlsTest, CertificatesAreReplacedUnderLoadAndABrokenOneDoesNoHarm) {
   EXPECT_EQ(expired.code, 78) << expired;
   EXPECT_THAT(expired.err, AllOf(HasSubstr("kvd: tls.cert_file: " + ours_.certificate("n1")),
                                  HasSubstr(": expired at ")));
+}
+
+TEST_F(TlsTest, NewRulesEndTheWatchesThatTheyDoNotAllow) {
+  Cluster cluster(
+      {.nodes = 1, .partitions = 16, .settings = Settings("mutual"), .tls = FilesOf("root")});
+  const auto alice = ClientAt(cluster.address(1), FilesOf("alice"));
+  client::Watcher of_app(alice, {.prefix = "app/"});
+  client::Watcher of_all(alice, {.prefix = "a"});
+  ASSERT_TRUE(of_app.Next().ok() && of_all.Next().ok());
+  const std::string rules =
+      "auth:\n  rules:\n"
+      "    - { identity: 'kvd://demo/client/*', allow: [read, write], prefix: 'app/' }\n";
+  WriteWholeFile(cluster.file(), cluster.FileText(Settings("mutual", rules)));
+  cluster.process(1).Signal(SIGHUP);
+  EXPECT_TRUE(Eventually([&] { return !of_all.Next().ok(); }));
+  EXPECT_THAT(of_all.Next().error().message, HasSubstr("client 'alice' may not watch"));
+  ASSERT_TRUE(alice.Put("app/k", "v").ok());
+  EXPECT_TRUE(Eventually([&] { return !of_app.Next()->events.empty(); }));
 }
 
 TEST_F(TlsTest, RulesSayWhatAClientMayDo) {

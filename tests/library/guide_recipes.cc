@@ -1,7 +1,10 @@
 // Runs the C++ recipes of client/guide.md against the node at argv[1]. guide_test.py starts it.
+#include <atomic>
 #include <cstdlib>
+#include <future>
 #include <iostream>
 #include <string_view>
+#include <thread>
 #include <vector>
 
 #include "guide_recipes.inc"  // The page's blocks of C++, written by CMakeLists.txt.
@@ -63,6 +66,37 @@ void CheckLock(const Client& client) {
   Expect(tokens.at(0) < tokens.at(1), "a later holder has a higher token");
 }
 
+// The test's time limit ends a wait in vain.
+void Await(const std::function<bool()>& holds) {
+  while (!holds()) std::this_thread::sleep_for(1ms);
+}
+
+void CheckLiveConfiguration(const Client& client) {
+  Expect(client.Put("settings/colour", "red").ok(), "a setting is a key");
+  std::atomic<int> changes = 0;
+  const auto settings = OpenSettings(client, [&](const std::string& /*key*/) { ++changes; });
+  Expect(changes == 1 && Setting(*settings, "colour", "") == "red", "the start has the settings");
+  Expect(client.Delete("settings/colour").ok(), "a setting is removed");
+  Await([&] { return changes == 2; });
+  Expect(Setting(*settings, "colour", "grey") == "grey", "an absent setting has its default");
+}
+
+void CheckLeaderElection(const Client& client) {
+  const auto election = Mirror::Open(client, "election/");
+  Expect(!LeaderOf(*election), "at first there is no leader");
+  std::atomic<int> leading = 0;
+  const auto campaign = [&](const std::string& address) {
+    return *Campaign(client, address, [&](kvd::Version /*token*/) {
+      Expect(++leading == 1, "there is one leader at a time");
+      Await([&] { return LeaderOf(*election) == address; });
+      --leading;
+      return false;
+    });
+  };
+  auto other = std::async(std::launch::async, campaign, "host b");
+  Expect(campaign("host a") && other.get(), "each candidate leads in its turn");
+}
+
 void CheckCompareAndSet(const Client& client) {
   const auto append_and_interfere = [&](const std::string& old) {
     if (old.size() < 2) Expect(client.Put("list", old + "a").ok(), "another writer comes first");
@@ -82,5 +116,7 @@ int main(int argc, char** argv) {
   CheckCounter(*client);
   CheckRateLimit(*client);
   CheckLock(*client);
+  CheckLiveConfiguration(*client);
+  CheckLeaderElection(*client);
   CheckCompareAndSet(*client);
 }

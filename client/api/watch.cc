@@ -1,0 +1,29 @@
+#include "client/watch.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/engine/core.h"
+#include "client/engine/watch_session.h"
+
+namespace kvd::client {
+
+Watcher::Watcher(const Client& client, WatchedKeys keys, WatchOptions options)
+    : session_(std::make_unique<WatchSession>(client.core_->EndpointsForWatch(), std::move(keys),
+                                              std::move(options), client.core_->timeout())) {}
+Watcher::Watcher(Watcher&&) noexcept = default;
+Watcher& Watcher::operator=(Watcher&&) noexcept = default;
+Watcher::~Watcher() = default;
+
+Result<WatchUpdate> Watcher::Next() {
+  auto next = session_->Next(Deadline::max());
+  if (!next.ok()) return next.error();
+  return **std::move(next);
+}
+
+Result<std::optional<WatchUpdate>> Watcher::NextWithin(Duration wait) {
+  const Deadline now = std::chrono::steady_clock::now();
+  return session_->Next(now + std::clamp(wait, Duration::zero(), Deadline::max() - now));
+}
+
+}  // namespace kvd::client

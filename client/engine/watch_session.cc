@@ -1,0 +1,133 @@
+#include "client/engine/watch_session.h"
+
+#include <algorithm>
+#include <chrono>
+#include <thread>
+#include <utility>
+
+#include "client/codec/own_errors.h"
+#include "client/engine/write_ids.h"
+
+namespace kvd::client {
+namespace {
+
+constexpr Duration kLeastProgress = std::chrono::milliseconds(100);
+constexpr Duration kMostProgress = std::chrono::hours(1);
+constexpr Duration kLeastSilence = std::chrono::seconds(3);
+constexpr Duration kConnectWithin = std::chrono::seconds(2);
+constexpr Duration kFirstWatchPause = std::chrono::milliseconds(50);
+constexpr Duration kLongestWatchPause = std::chrono::seconds(1);
+
+// A call that has lasted this long ends an outage, even if it is still catching up.
+constexpr Duration kSteadyAfter = std::chrono::seconds(5);
+
+Deadline SteadyNow() {
+  return std::chrono::steady_clock::now();
+}
+
+std::optional<Error> WhyInvalid(const WatchedKeys& keys, const WatchOptions& options) {
+  if (keys.key && keys.key->empty()) return BadRequest("the key to watch is empty");
+  if (keys.key && !keys.prefix.empty()) return BadRequest("watch a prefix or a key, not both");
+  if (options.progress < kLeastProgress || options.progress > kMostProgress) {
+    return BadRequest("the interval of progress is 100 ms to 1 hour");
+  }
+  return std::nullopt;
+}
+
+// Whether another node, or the same one later, may serve the watch.
+bool MayPass(const Error& error) {
+  return IsOutage(error) || error.kind == ErrorKind::kFault || error.reason == Reason::kDataDamaged;
+}
+
+}  // namespace
+
+WatchSession::WatchSession(std::shared_ptr<Failover> endpoints, WatchedKeys keys,
+                           WatchOptions options, Duration timeout)
+    : endpoints_(std::move(endpoints)),
+      timeout_(options.timeout.value_or(timeout)),
+      least_silence_(std::max(kLeastSilence, 3 * std::min(options.progress, kMostProgress))),
+      invalid_(WhyInvalid(keys, options)),
+      random_(DrawClientNumber()),
+      most_silence_(least_silence_) {
+  request_.set_prefix(std::move(keys.prefix));
+  request_.set_key(std::move(keys.key).value_or(""));
+  request_.set_from(options.from_now ? v1::WatchRequest::FROM_NOW : v1::WatchRequest::FROM_STATE);
+  request_.set_resume(std::move(options.resume));
+  request_.set_omit_values(options.omit_values);
+  request_.set_progress_ms(static_cast<uint32_t>(Milliseconds(options.progress)));
+}
+
+Result<std::optional<WatchUpdate>> WatchSession::Next(Deadline until) {
+  if (invalid_) return *invalid_;
+  do {
+    std::optional<Error> failure;
+    if (stream_) {
+      auto next = stream_->Next(std::min(until, SteadyNow() + most_silence_ - stream_->silence()));
+      if (next.ok() && *next) {
+        OnUpdate(**next);
+        return next;
+      }
+      failure = next.ok() ? CheckSilence() : next.error();
+    } else if (SteadyNow() < call_at_) {
+      std::this_thread::sleep_until(std::min(call_at_, until));
+    } else {
+      failure = Call();
+    }
+    if (failure) failure = OnFailure(*std::move(failure));
+    if (failure) return *std::move(failure);
+  } while (SteadyNow() < until);
+  return std::optional<WatchUpdate>();
+}
+
+std::optional<Error> WatchSession::Call() {
+  auto connected = endpoints_->Connect(passed_over_, SteadyNow() + kConnectWithin);
+  if (!connected.ok()) return connected.error();
+  stream_.emplace(*std::move(connected), request_);
+  called_at_ = SteadyNow();
+  return std::nullopt;
+}
+
+// The limit doubles, because a large update on a slow link looks like silence too.
+std::optional<Error> WatchSession::CheckSilence() {
+  if (stream_->silence() < most_silence_) return std::nullopt;
+  most_silence_ = std::min(2 * most_silence_, 16 * least_silence_);
+  const std::string& endpoint = stream_->connection()->name;
+  return Error{.kind = ErrorKind::kTimedOut,
+               .message = "no answer from " + endpoint,
+               .endpoint = endpoint,
+               .timed_out = true};
+}
+
+void WatchSession::OnUpdate(const WatchUpdate& update) {
+  request_.set_resume(update.token);
+  most_silence_ = least_silence_;
+  if (!outage_since_ || (!update.caught_up && SteadyNow() - called_at_ < kSteadyAfter)) return;
+  outage_since_.reset();
+  cause_.reset();
+  passed_over_.clear();
+  pause_ = {};
+}
+
+std::optional<Error> WatchSession::OnFailure(Error error) {
+  const Deadline now = SteadyNow();
+  if (!outage_since_)
+    outage_since_ = now - (stream_ && error.timed_out ? stream_->silence() : Duration());
+  if (stream_) {
+    passed_over_.insert(stream_->connection()->endpoint);
+    if (!error.reason) endpoints_->Forget(stream_->connection());
+  }
+  // The pause is drawn, so that the watchers of a node that has failed do not all return at once.
+  if (!stream_ || passed_over_.size() == endpoints_->size()) {
+    passed_over_.clear();
+    pause_ = std::clamp(2 * pause_, kFirstWatchPause, kLongestWatchPause);
+    call_at_ = now + pause_ / 100 * static_cast<int64_t>(random_.Between(50, 100));
+  }
+  stream_.reset();
+  if (!MayPass(error)) return error;
+  if (!cause_ || error.reason || !cause_->reason) cause_ = std::move(error);
+  if (timeout_ == Duration::zero() || now - *outage_since_ < timeout_) return std::nullopt;
+  outage_since_ = now;
+  return std::exchange(cause_, std::nullopt);
+}
+
+}  // namespace kvd::client

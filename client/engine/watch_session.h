@@ -1,0 +1,56 @@
+// Keeps a watch going: it calls one endpoint after the other with the last token, and tells an
+// outage that passes from one that has to be reported.
+//
+// Threading: confined to one thread at a time.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <set>
+
+#include "client/engine/watch_stream.h"
+#include "client/net/failover.h"
+#include "client/result.h"
+#include "client/watch.h"
+#include "common/random.h"
+
+namespace kvd::client {
+
+class WatchSession {
+ public:
+  // `timeout` is used unless `options` has one.
+  WatchSession(std::shared_ptr<Failover> endpoints, WatchedKeys keys, WatchOptions options,
+               Duration timeout);
+
+  // As Watcher::NextWithin().
+  Result<std::optional<WatchUpdate>> Next(Deadline until);
+
+ private:
+  // Each returns an error that ends the current attempt, or nullopt.
+  [[nodiscard]] std::optional<Error> Call();
+  [[nodiscard]] std::optional<Error> CheckSilence();
+
+  void OnUpdate(const WatchUpdate& update);
+
+  // Returns the error to report, or nullopt to try again.
+  [[nodiscard]] std::optional<Error> OnFailure(Error error);
+
+  const std::shared_ptr<Failover> endpoints_;
+  const Duration timeout_;
+  const Duration least_silence_;
+  std::optional<Error> invalid_;  // Why no node would accept the request.
+  v1::WatchRequest request_;
+  Random random_;
+
+  std::optional<WatchStream> stream_;
+  Deadline called_at_;
+  Duration most_silence_;
+  std::set<size_t> passed_over_;
+  Deadline call_at_ = {};  // When to call again after all endpoints have failed.
+  Duration pause_{};
+  std::optional<Deadline> outage_since_;
+  std::optional<Error> cause_;  // The most telling error of the outage.
+};
+
+}  // namespace kvd::client

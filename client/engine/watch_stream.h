@@ -1,0 +1,55 @@
+// One call of KV.Watch at one node. It joins the responses that were split, so that a call that
+// breaks off leaves no half of an update.
+//
+// Threading: confined to one thread at a time.
+#pragma once
+
+#include <grpcpp/client_context.h>
+#include <grpcpp/completion_queue.h>
+#include <grpcpp/support/async_stream.h>
+
+#include <memory>
+#include <optional>
+
+#include "client/net/connection.h"
+#include "client/result.h"
+#include "client/watch.h"
+
+namespace kvd::client {
+
+class WatchStream {
+ public:
+  WatchStream(std::shared_ptr<Connection> at, const v1::WatchRequest& request);
+
+  // Cancels the call.
+  ~WatchStream();
+  WatchStream(const WatchStream&) = delete;
+  WatchStream& operator=(const WatchStream&) = delete;
+
+  // Returns the next update, or nullopt at `until`. An error ends the stream.
+  Result<std::optional<WatchUpdate>> Next(Deadline until);
+
+  // How long Next() has waited since the last response.
+  [[nodiscard]] Duration silence() const { return silence_; }
+  [[nodiscard]] const std::shared_ptr<Connection>& connection() const { return at_; }
+
+ private:
+  enum class Pending : uint8_t { kStart, kRead, kFinish, kNothing };
+
+  // Waits for the pending operation, and returns whether it succeeded. nullopt: `until` has come.
+  std::optional<bool> Await(Deadline until);
+  [[nodiscard]] bool TakeResponse();
+  [[nodiscard]] Error WhyEnded() const;
+
+  const std::shared_ptr<Connection> at_;
+  grpc::CompletionQueue queue_;
+  grpc::ClientContext context_;
+  std::unique_ptr<grpc::ClientAsyncReader<v1::WatchResponse>> reader_;
+  Pending pending_ = Pending::kStart;
+  v1::WatchResponse response_;
+  grpc::Status status_;
+  WatchUpdate update_;
+  Duration silence_{};
+};
+
+}  // namespace kvd::client

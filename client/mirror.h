@@ -1,0 +1,68 @@
+// A map in memory that follows a prefix. Reading it never waits for a node.
+//
+//   auto settings = kvd::client::Mirror::Open(*client, "settings/");
+//   if (!settings.ok()) return Complain(settings.error());
+//   const auto colour = settings->Get("settings/colour");
+//
+// A mirror keeps its last state through any outage, and catches up by itself afterwards, also with
+// a cluster that was recovered or restored. While it keeps up, each partition is shown as it was at
+// one moment, so a batch is seen whole or not at all. A key whose time is up is not shown.
+//
+// A mirror needs what a Watcher needs (watch.h). It may outlive its Client.
+//
+// Threading: thread-safe. Owns a thread, on which the callbacks run. They may read the mirror, but
+// must not destroy it.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "client/answers.h"
+#include "client/client.h"
+#include "client/result.h"
+#include "common/clock.h"
+
+namespace kvd::client {
+
+struct MirrorOptions {
+  // Called for each key of the first state, before Open() returns, and then whenever a key has
+  // changed. `entry` is nullopt if the key is gone. The mirror does not go on until it returns.
+  std::function<void(const std::string& key, const std::optional<Entry>& entry)> on_change{};
+
+  // Called every few seconds while the mirror cannot follow, for example without a majority.
+  std::function<void(const Error& error)> on_error{};
+};
+
+class MirrorCore;
+
+class Mirror {
+ public:
+  // Returns once the mirror has every write that was acknowledged before the call. Fails as
+  // Watcher::Next() does.
+  static Result<Mirror> Open(const Client& client, std::string prefix, MirrorOptions options = {});
+
+  Mirror(Mirror&&) noexcept;
+  Mirror& operator=(Mirror&&) noexcept;
+  ~Mirror();
+
+  // `key` includes the prefix. nullopt: the key is absent.
+  [[nodiscard]] std::optional<Entry> Get(std::string_view key) const;
+
+  // A copy of all keys.
+  [[nodiscard]] std::map<std::string, Entry> All() const;
+
+  // How long ago the mirror last learned that it follows all partitions. Two seconds at most
+  // while all is well.
+  [[nodiscard]] Duration age() const;
+
+ private:
+  explicit Mirror(std::unique_ptr<MirrorCore> core);
+
+  std::unique_ptr<MirrorCore> core_;
+};
+
+}  // namespace kvd::client

@@ -1,0 +1,117 @@
+// Follows a prefix or one key: first the keys that exist, then their changes, without a gap. To
+// simply have the latest values in a map, use a Mirror (mirror.h).
+//
+//   kvd::client::Watcher watcher(*client, {.prefix = "jobs/"});
+//   while (true) {
+//     const auto update = watcher.Next();
+//     if (!update.ok()) return Complain(update.error());
+//     for (const auto& event : update->events) Handle(event);
+//   }
+//
+// When its node fails or falls silent, a watcher goes on at another endpoint, and neither repeats
+// nor skips an event. client/guide.md says what is promised about order and slow readers.
+//
+// A watcher needs read permission for all its keys. It is refused with NODE_TOO_OLD until every
+// node runs a release that has watches. It may outlive its Client.
+//
+// Threading: confined to one thread at a time. It has no thread of its own.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/client.h"
+#include "client/result.h"
+#include "common/clock.h"
+#include "common/types.h"
+#include "common/uuid.h"
+
+namespace kvd::client {
+
+// Set at most one of these. If none is set, all keys are watched.
+struct WatchedKeys {
+  std::string prefix{};
+  std::optional<std::string> key{};
+};
+
+struct WatchOptions {
+  // No state, only changes. All that begin after the first update with `caught_up` are reported.
+  bool from_now = false;
+
+  // WatchUpdate::token of an earlier watcher of the same keys, to continue behind that update. A
+  // token that cannot be used is refused with BAD_REQUEST, field "resume".
+  std::string resume{};
+
+  bool omit_values = false;
+
+  // An update comes at least this often, without events if there are none. A node that is silent
+  // for three times as long, and at least for three seconds, is given up. At least 100 ms.
+  Duration progress = std::chrono::seconds(1);
+
+  // How long an outage lasts before Next() reports it. nullopt: Options::timeout. Zero: no limit.
+  std::optional<Duration> timeout{};
+};
+
+struct WatchEvent {
+  enum class Kind : uint8_t {
+    kPut,
+    kDeleted,
+    kExpired,  // The key was removed because its time was up.
+
+    // The watcher was away for longer than the log of `partition` reaches. Forget the keys of that
+    // partition from `key` up to `end`. Those that still exist follow as puts in the same update.
+    kRestart,
+  };
+
+  Kind kind = Kind::kPut;
+  std::string key{};
+  std::string value{};
+  Version version = 0;           // Grows with each event of a key, except after kRestart.
+  UnixMillis expires_at_ms = 0;  // 0: the key does not expire.
+  PartitionId partition{};
+
+  // The event was read from the stored state: it is part of the first state or of a restart, or
+  // earlier changes of the key may be left out. Such a deletion may be of a key that was absent.
+  bool catching_up = false;
+  std::string end{};  // Only for kRestart. Exclusive; empty: no bound.
+};
+
+// Events in their order. Those of one batch are in one update, unless they are `catching_up`.
+struct WatchUpdate {
+  std::vector<WatchEvent> events{};
+  std::string token{};  // Opaque bytes for WatchOptions::resume. Save them after the events.
+
+  // Every write that was acknowledged before the watcher last connected has been reported.
+  bool caught_up = false;
+  UnixMillis as_of_ms = 0;  // The cluster's time up to which changes are reported. 0: not known.
+  Uuid cluster_id{};        // Another one than before means that all partitions restart.
+};
+
+class WatchSession;
+
+class Watcher {
+ public:
+  // Sends no request yet.
+  Watcher(const Client& client, WatchedKeys keys, WatchOptions options = {});
+
+  Watcher(Watcher&&) noexcept;
+  Watcher& operator=(Watcher&&) noexcept;
+  ~Watcher();
+
+  // Waits for the next update. Fails at once if a node refuses the watch for good, and with the
+  // latest cause if no node has served it for WatchOptions::timeout. After any error the next call
+  // goes on where the last update ended; IsOutage() says whether that is worth while.
+  Result<WatchUpdate> Next();
+
+  // Like Next(), but returns nullopt after `wait`. Connecting may take up to two seconds longer.
+  Result<std::optional<WatchUpdate>> NextWithin(Duration wait);
+
+ private:
+  std::unique_ptr<WatchSession> session_;
+};
+
+}  // namespace kvd::client

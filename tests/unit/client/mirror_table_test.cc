@@ -1,0 +1,68 @@
+#include "client/api/mirror_table.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace kvd::client {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+using ::testing::Key;
+
+class MirrorTableTest : public ::testing::Test {
+ protected:
+  static WatchEvent Held(std::string key, uint32_t partition = 0, UnixMillis expires_at = 0) {
+    return {.key = std::move(key),
+            .value = "v",
+            .version = 1,
+            .expires_at_ms = expires_at,
+            .partition = {partition}};
+  }
+
+  // Returns what is reported: "+key" or "-key".
+  std::vector<std::string> Apply(WatchUpdate update) {
+    MirrorTable::Changes changes;
+    table_.Apply(std::move(update), &changes);
+    std::vector<std::string> shown;
+    shown.reserve(changes.size());
+    for (const auto& [key, entry] : changes) shown.push_back((entry ? "+" : "-") + key);
+    return shown;
+  }
+
+  MirrorTable table_;
+};
+
+TEST_F(MirrorTableTest, ARestartRemovesTheKeysOfItsRangeAndPartitionThatDoNotComeAgain) {
+  (void)Apply({{Held("a"), Held("b"), Held("c"), Held("c2", 1), Held("d")}});
+  const WatchEvent restart{.kind = WatchEvent::Kind::kRestart, .key = "b", .end = "d"};
+  EXPECT_THAT(Apply({{restart, Held("b")}}), ElementsAre("-c"));
+  EXPECT_THAT(table_.All(), ElementsAre(Key("a"), Key("b"), Key("c2"), Key("d")));
+}
+
+TEST_F(MirrorTableTest, TheDeletionOfAnAbsentKeyIsNoChange) {
+  EXPECT_THAT(Apply({{{.kind = WatchEvent::Kind::kDeleted, .key = "a"}}}), IsEmpty());
+}
+
+TEST_F(MirrorTableTest, ANewWatchRemovesWhatItDoesNotBringOnceItHasCaughtUp) {
+  (void)Apply({{Held("a"), Held("b")}});
+  table_.BeginAnew();
+  EXPECT_THAT(Apply({{Held("a", 7)}}), IsEmpty());
+  EXPECT_THAT(Apply({.caught_up = true}), ElementsAre("-b"));
+  EXPECT_THAT(Apply({{{.kind = WatchEvent::Kind::kRestart, .partition = {7}}}}), ElementsAre("-a"));
+}
+
+TEST_F(MirrorTableTest, AKeyIsHiddenOnceTheClustersTimeHasReachedItsExpiry) {
+  (void)Apply({.events = {Held("a", 0, 1000)}, .as_of_ms = 999});
+  EXPECT_TRUE(table_.Get("a"));
+  (void)Apply({.as_of_ms = 1000});
+  EXPECT_FALSE(table_.Get("a"));
+  EXPECT_THAT(table_.All(), IsEmpty());
+}
+
+}  // namespace
+}  // namespace kvd::client
