@@ -18,14 +18,17 @@ endforeach()
 # The rest belongs to the system and names absolute paths: only the package brings it.
 set(service COMPONENT service EXCLUDE_FROM_ALL)
 install(FILES systemd/kvd@.service systemd/kvd-backup.service systemd/kvd-backup.timer
+  systemd/kvd-replicate.service
   DESTINATION /usr/lib/systemd/system ${service})
 install(FILES systemd/kvd.sysusers RENAME kvd.conf DESTINATION /usr/lib/sysusers.d ${service})
 install(FILES systemd/kvd.tmpfiles RENAME kvd.conf DESTINATION /usr/lib/tmpfiles.d ${service})
 install(FILES systemd/kvd.default RENAME kvd DESTINATION /etc/default ${service})
 install(FILES systemd/kvd-backup.default RENAME kvd-backup DESTINATION /etc/default ${service})
+install(FILES systemd/kvd-replicate.default RENAME kvd-replicate DESTINATION /etc/default ${service})
 install(FILES systemd/cluster.yaml DESTINATION /etc/kvd ${service})
 install(FILES debian/copyright operations.md backup.md recovery.md metrics.md errors.md releases.md
-  kvd.md moving.md from-redis ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/SECURITY.md
+  kvd.md moving.md replication.md from-redis
+  ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/SECURITY.md
   DESTINATION /usr/share/doc/kvd ${service})
 configure_file(debian/changelog.in changelog @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/changelog DESTINATION /usr/share/doc/kvd ${service})

@@ -2,14 +2,17 @@ kvd_module(client/kvctl
   SOURCES run.cc
           bench/bench_plan.cc bench/commands_bench.cc bench/render_bench.cc
           cli/arguments.cc cli/command_line.cc cli/contexts.cc cli/exit_code.cc cli/failure.cc
-          cli/grammar.cc cli/help.cc cli/live_line.cc cli/render_entry.cc cli/session.cc
-          cli/settings.cc cli/ttl.cc
+          cli/grammar.cc cli/help.cc cli/live_line.cc cli/render_entry.cc cli/replace_file.cc
+          cli/session.cc cli/settings.cc cli/ttl.cc
           jobs/commands_change.cc jobs/commands_jobs.cc jobs/follow.cc jobs/progress.cc
           jobs/refresh.cc jobs/render_jobs.cc jobs/render_plan.cc
           keys/bulk.cc keys/commands_batch.cc keys/commands_data.cc keys/commands_read.cc
           keys/commands_scan.cc keys/delete_prefix.cc
           lock/commands_lock.cc lock/descendants.cc lock/signal_relay.cc
           lock/supervised_command.cc lock/supervisor.cc
+          replicate/commands_replicate.cc replicate/copy_monitor.cc replicate/copy_report.cc
+          replicate/copy_state.cc replicate/replicator.cc replicate/sweep.cc
+          replicate/target_writer.cc
           shell/commands_completion.cc shell/commands_context.cc shell/commands_shell.cc
           shell/completion.cc shell/grouped_puts.cc shell/line_reader.cc shell/shell_syntax.cc
           status/commands_cluster.cc status/commands_node.cc status/commands_top.cc
@@ -20,6 +23,9 @@ kvd_module(client/kvctl
           transfer/commands_export.cc transfer/commands_import.cc transfer/commands_restore.cc
           transfer/export_file.cc transfer/export_format.cc transfer/import_writer.cc
           transfer/render_backup.cc
+          watch/commands_watch.cc watch/event_command.cc watch/outage_notes.cc
+          watch/patient_watch.cc watch/render_event.cc watch/resume_file.cc watch/state_file.cc
+          watch/wait_for_key.cc
   DEPS kvd::backup kvd::client kvd::common kvd::config kvd::files kvd::formats kvd::load
        nlohmann_json::nlohmann_json
   PRIVATE kvd::machine kvd::version absl::strings fmt::fmt PkgConfig::EDIT)

@@ -16,9 +16,11 @@
 #include "client/kvctl/jobs/commands.h"
 #include "client/kvctl/keys/commands.h"
 #include "client/kvctl/lock/commands.h"
+#include "client/kvctl/replicate/commands.h"
 #include "client/kvctl/shell/commands.h"
 #include "client/kvctl/status/commands.h"
 #include "client/kvctl/transfer/commands.h"
+#include "client/kvctl/watch/commands.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -31,8 +33,8 @@ std::vector<CommandSpec> MakeCommands() {
   add("Keys", KeyCommands());
   add("Keys", {BatchCommand(), LockCommand()});
   add("Many keys", ScanCommands());
-  add("Many keys", {ExportCommand(), ImportCommand()});
-  add("Backups", {BackupCommand(), RestoreCommand()});
+  add("Many keys", {WatchCommand(), ExportCommand(), ImportCommand()});
+  add("Backups", {BackupCommand(), RestoreCommand(), ReplicateCommand()});
   add("State of the cluster", StatusCommands());
   add("Changes of the cluster", ChangeCommands());
   add("Changes of the cluster", {JobsCommand()});

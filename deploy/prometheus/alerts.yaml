@@ -213,6 +213,28 @@ groups:
           next: >-
             Set up the nightly backup of deploy/backup.md, or look why it fails: journalctl -u kvd-backup.
             If it succeeds, give node_exporter or kube-state-metrics the same label "cluster" as the nodes.
+      - alert: KvdReplicateBehind
+        expr: kvd_replicate_lag_seconds > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "the copy at {{ $labels.target }} is {{ $value | humanizeDuration }} behind its source"
+          description: >-
+            A switch to the copy would lose what was written in that time.
+          next: >-
+            journalctl -u kvd-replicate says which cluster it waits for. If it is copying, the source is
+            written faster than the link or the target can follow, or the first copy is not finished.
+      - alert: KvdReplicateStopped
+        expr: time() - kvd_replicate_report_timestamp_seconds > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "kvctl replicate to {{ $labels.target }} last reported {{ $value | humanizeDuration }} ago"
+          description: >-
+            The copy gets no changes, and its lag is not known.
+          next: >-
+            journalctl -u kvd-replicate says why it has ended, and deploy/replication.md what to do. If the
+            copy is no longer wanted, remove its file of metrics.
 
       # Slower than it should be.
       - alert: KvdRequestsSlow

@@ -90,6 +90,22 @@ class BackupServiceTest(DeployTest):
                       self.service)
 
 
+class ReplicateServiceTest(DeployTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.service = self.root / "kvd-replicate.service"
+        text = (DEPLOY / "systemd" / self.service.name).read_text()
+        self.service.write_text(text.replace("/usr/bin/kvctl", KVD))  # Any program that exists.
+
+    def test_systemd_has_nothing_to_say_about_the_unit(self) -> None:
+        said = self.succeeds("systemd-analyze", "verify", "--man=no", self.service)
+        self.assertNotIn("kvd-replicate", said)
+
+    def test_a_copy_can_do_little_but_its_work(self) -> None:
+        self.succeeds("systemd-analyze", "security", "--offline=true", "--threshold=20",
+                      self.service)
+
+
 class UserTest(DeployTest):
     @unittest.skipUnless(os.geteuid() == 0, "only root gives files to others")
     def test_the_data_is_of_a_user_who_cannot_log_in(self):

@@ -364,3 +364,22 @@ tests:
             value: 1
           - labels: 'ALERTS{alertname="KvdBackupMissing", alertstate="firing", severity="warning", cluster="lost"}'
             value: 1
+
+  - name: a copy that falls behind, and one that has ended with a small lag; a short outage is no alert
+    interval: 1m
+    input_series:
+      - { series: 'kvd_replicate_lag_seconds{target="behind"}', values: "1+60x20 1x10" }
+      - { series: 'kvd_replicate_lag_seconds{target="brief"}', values: "1 61 121 181 1x26" }
+      - { series: 'kvd_replicate_lag_seconds{target="ended"}', values: "1x30" }
+      - { series: 'kvd_replicate_report_timestamp_seconds{target="behind"}', values: "0+60x30" }
+      - { series: 'kvd_replicate_report_timestamp_seconds{target="ended"}', values: "0x20 1260+60x10" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: [] }
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 10m
+        exp_samples:
+          - labels: 'ALERTS{alertname="KvdReplicateBehind", alertstate="firing", severity="warning", target="behind"}'
+            value: 1
+          - labels: 'ALERTS{alertname="KvdReplicateStopped", alertstate="firing", severity="warning", target="ended"}'
+            value: 1
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 25m, exp_samples: [] }

@@ -76,8 +76,9 @@ constexpr auto kCommandsElsewhere = std::to_array<Word>({
     {"multi", "did you mean 'batch'?"},
     {"dump", "did you mean 'export'?"},
     {"load", "did you mean 'import'?"},
-    {"watch", "changes of keys cannot be watched"},
-    {"subscribe", "changes of keys cannot be watched"},
+    {"subscribe", "did you mean 'watch'?"},
+    {"mirror", "did you mean 'replicate'?"},
+    {"make-mirror", "did you mean 'replicate'?"},
 });
 
 constexpr auto kOptionsElsewhere = std::to_array<Word>({
@@ -145,6 +146,7 @@ class Parser {
         OnShort(word.substr(1));
       }
     }
+    SettleKeyOfWait();
     if (!failure_ && !line_.WantsHelp() && !line_.Has("version")) CheckArguments();
     if (failure_) return *std::move(failure_);
     return std::move(line_);
@@ -156,7 +158,20 @@ class Parser {
            word.size() > 1 && std::isdigit(static_cast<unsigned char>(word[1])) != 0;
   }
 
+  [[nodiscard]] const OptionSpec& PrivateKeyOption() const {
+    return *std::ranges::find(global_, "key", &OptionSpec::name);
+  }
+
+  // `wait --ready` and `wait --job` watch no key, so their --key is the private key.
+  void SettleKeyOfWait() {
+    const auto watched = line_.options.find(kWatchedKey);
+    if (watched == line_.options.end() || (!line_.Has("ready") && !line_.Has("job"))) return;
+    line_.options["key"] = std::move(watched->second);
+    line_.options.erase(watched);
+  }
+
   void OnArgument(const std::string& word) {
+    last_option_ = {};
     if (line_.command != nullptr) {
       line_.arguments.push_back(word);
       return;
@@ -173,6 +188,7 @@ class Parser {
     const OptionSpec* option =
         Find([&](const OptionSpec& candidate) { return candidate.name == name; });
     if (option == nullptr) return FailUnknown("--" + name);
+    if (name == "key" && last_option_ == "cert") option = &PrivateKeyOption();
     if (equals == std::string::npos) return Set(*option, std::nullopt);
     if (option->value.empty()) {
       return Fail(fmt::format("--{} takes no value", name));
@@ -203,7 +219,9 @@ class Parser {
     if (option.once && line_.Has(option.name)) {
       return Fail(fmt::format("--{} is given twice; run the command once for each", option.name));
     }
-    std::string& held = line_.options[std::string(option.name)];
+    last_option_ = option.name;
+    const bool is_watched_key = option.name == "key" && &option != &PrivateKeyOption();
+    std::string& held = line_.options[std::string(is_watched_key ? kWatchedKey : option.name)];
     held = option.appends && !held.empty() ? held + "," + *value : value.value_or("");
   }
 
@@ -263,6 +281,7 @@ class Parser {
   const std::vector<std::string>& words_;
   const std::span<const OptionSpec> global_{};  // The global options; none for a batch item.
   size_t at_ = 0;
+  std::string_view last_option_;  // The option before the current word; empty after an argument.
   CommandLine line_;
   std::optional<Failure> failure_;
 };

@@ -38,6 +38,9 @@ struct CommandLine {
 // Options may stand anywhere, as --name=V, --name V, -xV, -x V, or flags together (-qv); after "--"
 // everything is an argument. The number of arguments is checked, unless help is asked for. Errors
 // say what is wrong and what was probably meant.
+//
+// In a command that has a --key of its own, --key still names the private key if it stands before
+// the command or directly after --cert FILE, and in `wait --ready` and `wait --job`.
 Result<CommandLine> ParseCommandLine(const std::vector<std::string>& words);
 
 // As ParseCommandLine(), for an item of a batch. An item has no global options.

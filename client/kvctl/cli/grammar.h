@@ -27,6 +27,10 @@ struct OptionSpec {
   bool once = false;           // Repeating the option is an error.
 };
 
+// The --key of watch and wait is stored under this name, because the global --key is the private
+// key of a certificate. command_line.h says which of the two is meant.
+inline constexpr std::string_view kWatchedKey = "watched-key";
+
 struct CommandSpec {
   static constexpr size_t kAnyNumber = 1'000'000;
 

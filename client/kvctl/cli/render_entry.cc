@@ -28,7 +28,26 @@ std::string ShowValue(std::string_view value, Format format) {
   return absl::StrReplaceAll(TextOnTerminal(value), {{"\n", "\n           "}});
 }
 
+std::string FieldInLine(std::string_view bytes, Format format,
+                        std::string (*escape)(std::string_view)) {
+  if (format == Format::kHex) return formats::ToHex(bytes);
+  if (format == Format::kBase64) return formats::ToBase64(bytes);
+  return format == Format::kRaw ? std::string(bytes) : escape(bytes);
+}
+
+std::string LineOnTerminal(std::string_view value) {
+  return TextOnTerminal(Visible(value));
+}
+
 }  // namespace
+
+std::string KeyInLine(std::string_view key, Format format, bool on_terminal) {
+  return FieldInLine(key, format, on_terminal ? KeyOnTerminal : EscapedKey);
+}
+
+std::string ValueInLine(std::string_view value, Format format, bool on_terminal) {
+  return FieldInLine(value, format, on_terminal ? LineOnTerminal : Visible);
+}
 
 ordered_json KeyObject(std::string_view key, std::optional<std::string_view> value) {
   const bool text = IsUtf8(key) && IsUtf8(value.value_or(""));

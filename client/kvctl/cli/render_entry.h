@@ -17,6 +17,11 @@ namespace kvd::kvctl {
 // newline if `as_line`. Hex and base64 always end in a newline.
 [[nodiscard]] std::string RenderValue(std::string_view value, Format format, bool as_line);
 
+// A key or a value as a field of a line whose fields are separated by tabs. Only the format raw can
+// break the line.
+[[nodiscard]] std::string KeyInLine(std::string_view key, Format format, bool on_terminal);
+[[nodiscard]] std::string ValueInLine(std::string_view value, Format format, bool on_terminal);
+
 // A key with its value and metadata. RenderMeta() prints one line for each field that is set.
 struct EntryView {
   std::string_view key;

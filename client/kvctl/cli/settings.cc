@@ -262,10 +262,35 @@ class SettingsMaker {
   std::optional<Failure> failure_;
 };
 
+// --to stands for --endpoints, and --to-NAME for --NAME. The variables of kvctl and the other
+// options describe the source, so none of them applies to the target.
+Result<client::Options> TargetOptionsOf(const CommandLine& line, Surroundings around) {
+  CommandLine of_target;
+  for (const auto& [name, value] : line.options) {
+    if (name == "to") of_target.options["endpoints"] = value;
+    if (name.starts_with("to-")) of_target.options[name.substr(3)] = value;
+  }
+  around.environment = [all = around.environment](std::string_view name) {
+    return name.starts_with("KVCTL_") ? std::nullopt : all(name);
+  };
+  const Result<Settings> target = SettingsMaker(of_target, around).Run();
+  if (!target.ok()) return UsageFailure("the target: " + target.status().message);
+  return target->client;
+}
+
+bool NamesTarget(const CommandLine& line) {
+  return line.command != nullptr && line.command->name == "replicate" &&
+         (line.Has("to") || line.Has("to-context") || line.Has("to-cluster-file"));
+}
+
 }  // namespace
 
 Result<Settings> MakeSettings(const CommandLine& line, const Surroundings& around) {
-  return SettingsMaker(line, around).Run();
+  KVD_ASSIGN_OR_RETURN(Settings settings, SettingsMaker(line, around).Run());
+  if (NamesTarget(line)) {
+    KVD_ASSIGN_OR_RETURN(settings.target, TargetOptionsOf(line, around));
+  }
+  return settings;
 }
 
 }  // namespace kvd::kvctl

@@ -23,6 +23,7 @@ enum class Format : uint8_t { kText, kJson, kTable, kRaw, kHex, kBase64 };
 struct Settings {
   client::Options client;      // Connection options. The timeout covers the whole command.
   bool timeout_given = false;  // The user set a timeout; only then does it limit long commands.
+  std::optional<client::Options> target;  // Of replicate: the cluster that its --to options name.
   Format output = Format::kText;
   bool out_colour = false;
   bool err_colour = false;

@@ -15,7 +15,6 @@
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/keys/commands.h"
-#include "client/kvctl/term/escape.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -31,24 +30,12 @@ struct ScanStyle {
   char end = '\n';
 };
 
-std::string ScanField(std::string_view bytes, Format format,
-                      std::string (*escape)(std::string_view)) {
-  if (format == Format::kHex) return formats::ToHex(bytes);
-  if (format == Format::kBase64) return formats::ToBase64(bytes);
-  return format == Format::kRaw ? std::string(bytes) : escape(bytes);
-}
-
-std::string LineOnTerminal(std::string_view value) {
-  return TextOnTerminal(Visible(value));
-}
-
 std::string ScanLine(const client::ScanEntry& entry, const ScanStyle& style) {
   const auto& [format, keys_only, on_terminal, end] = style;
   if (format != Format::kJson) {
-    const std::string key = ScanField(entry.key, format, on_terminal ? KeyOnTerminal : EscapedKey);
+    const std::string key = KeyInLine(entry.key, format, on_terminal);
     if (keys_only) return key + end;
-    return key + "\t" + ScanField(entry.value, format, on_terminal ? LineOnTerminal : Visible) +
-           end;
+    return key + "\t" + ValueInLine(entry.value, format, on_terminal) + end;
   }
   if (keys_only) return KeyObject(entry.key).dump() + "\n";
   nlohmann::ordered_json object = KeyObject(entry.key, entry.value);

@@ -2,14 +2,12 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstdint>
 #include <optional>
 #include <string>
 
-#include "client/files/file.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/result.h"
@@ -121,21 +119,14 @@ class WaitReporter {
   std::optional<bool> is_outage_;  // Whether the last note was about an outage; nullopt: none yet.
 };
 
-// Uses the exit codes of shells: 127 if the program is not found, else 126.
-Failure CannotRun(const std::string& program, int error) {
-  return {.exit_code = static_cast<ExitCode>(error == ENOENT ? 127 : 126),
-          .reason = "CANNOT_RUN",
-          .message = fmt::format("run {}: {}", program, Message(files::ErrnoStatus(error)))};
-}
-
 // Describes the user's command for the supervisor. A lock counts as lost when a tenth of its TTL is
 // left. SIGKILL follows SIGTERM after half of that time, so the command is dead before another
 // client can acquire the lock.
 SupervisedCommand LockedCommand(const Session& session, const CommandLine& line, Version token,
                                 Duration ttl) {
   return {.words = {line.arguments.begin() + 1, line.arguments.end()},
-          .variable = fmt::format("KVCTL_LOCK_TOKEN={}", token),
-          .reads_input = !session.in_script(),
+          .variables = {fmt::format("KVCTL_LOCK_TOKEN={}", token)},
+          .input = session.in_script() ? std::nullopt : std::optional(STDIN_FILENO),
           .grace = ttl / 20,
           .awaits_children = line.Has("wait-for-children")};
 }
@@ -162,13 +153,14 @@ Result<> RunAndRelease(Session& session, const CommandLine& line, std::optional<
   const auto time_to_run = [&] {
     return session.IsOutOfTime() ? Duration::zero() : std::min(lock->time_left(), ttl / 2);
   };
-  const auto [end, is_interrupted] =
+  const SupervisedEnd ran =
       RunSupervised(LockedCommand(session, line, lock->token(), ttl), time_to_run);
   const bool was_held = lock->held();
   const auto released = lock->Release();
   lock.reset();
-  if (is_interrupted) EndBySignal(SIGINT);
+  if (ran.is_interrupted) EndBySignal(SIGINT);
 
+  const CommandEnd& end = ran.end;
   if (end.kind == CommandEnd::Kind::kNotStarted) return CannotRun(line.arguments[1], end.number);
   const bool was_ended = end.kind == CommandEnd::Kind::kEnded;
   if (!was_held || (released.ok() && !*released)) return LockIsLost(lost, was_ended);

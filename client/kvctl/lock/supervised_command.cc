@@ -17,6 +17,7 @@
 #include <optional>
 
 #include "client/api/boot_time.h"
+#include "client/files/file.h"
 #include "client/kvctl/lock/descendants.h"
 #include "client/kvctl/term/interrupt.h"
 #include "config/units.h"
@@ -28,6 +29,7 @@ constexpr std::array kForwardedSignals = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGU
 
 std::atomic<int> supervisor_socket = -1;
 std::atomic<bool> has_got_sigint = false;
+std::atomic<int> last_ending_signal = 0;
 std::atomic<Duration::rep> ctrl_c_at = 0;  // Last Ctrl-C, as TimeSinceBoot(); 0: never.
 
 void SendOrder(int socket, SupervisorOrder order) {
@@ -37,6 +39,7 @@ void SendOrder(int socket, SupervisorOrder order) {
 void ForwardSignal(int signal, siginfo_t* info, void* /*context*/) {
   const int saved = errno;
   if (signal == SIGINT) has_got_sigint = true;
+  if (signal != SIGUSR1 && signal != SIGUSR2) last_ending_signal = signal;
   if (signal == SIGINT && info->si_code == SI_KERNEL) ctrl_c_at = client::TimeSinceBoot().count();
   SendOrder(supervisor_socket, {.signal = signal});
   errno = saved;
@@ -48,6 +51,7 @@ class SignalForwarding {
   explicit SignalForwarding(int socket) {
     supervisor_socket = socket;
     has_got_sigint = false;
+    last_ending_signal = 0;
     ctrl_c_at = 0;
     struct sigaction action {};
     action.sa_sigaction = ForwardSignal;
@@ -71,14 +75,16 @@ class SignalForwarding {
   std::array<struct sigaction, kForwardedSignals.size()> before_{};
 };
 
-// Returns the environment that kvctl was started with, plus `variable`. `environ` is not used,
+// Returns the environment that kvctl was started with, plus `added`. `environ` is not used,
 // because kvctl has added its own gRPC settings to it.
-std::vector<std::string> EnvironmentWith(const std::string& variable) {
-  const std::string name = variable.substr(0, variable.find('=') + 1);
-  std::vector<std::string> variables = {variable};
+std::vector<std::string> EnvironmentWith(const std::vector<std::string>& added) {
+  std::vector<std::string> variables = added;
   std::ifstream initial("/proc/self/environ");
   for (std::string each; std::getline(initial, each, '\0');) {
-    if (!each.starts_with(name)) variables.push_back(each);
+    const auto replaces_it = [&](std::string_view variable) {
+      return each.starts_with(variable.substr(0, variable.find('=') + 1));
+    };
+    if (std::ranges::none_of(added, replaces_it)) variables.push_back(each);
   }
   return variables;
 }
@@ -90,12 +96,14 @@ int SpawnSupervisor(const SupervisedCommand& command, int socket, pid_t& supervi
       config::FormatDuration(command.grace),
       std::string(command.awaits_children ? kAwaitChildrenWord : "command")};
   words.insert(words.end(), command.words.begin(), command.words.end());
-  std::vector<std::string> variables = EnvironmentWith(command.variable);
+  std::vector<std::string> variables = EnvironmentWith(command.variables);
 
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);
   posix_spawn_file_actions_adddup2(&files, socket, socket);  // Clears FD_CLOEXEC.
-  if (!command.reads_input) {
+  if (command.input) {
+    posix_spawn_file_actions_adddup2(&files, *command.input, STDIN_FILENO);
+  } else {
     posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
   }
   posix_spawnattr_t attributes;
@@ -185,7 +193,13 @@ SupervisedEnd RunSupervised(const SupervisedCommand& command, const TimeToRun& t
   }
   const CommandEnd end = RunOverSockets(command, sockets[0], sockets[1], time_to_run);
   close(sockets[0]);
-  return {end, IsInterrupted(end)};
+  return {end, IsInterrupted(end), last_ending_signal};
+}
+
+Failure CannotRun(const std::string& program, int error) {
+  return {.exit_code = static_cast<ExitCode>(error == ENOENT ? 127 : 126),
+          .reason = "CANNOT_RUN",
+          .message = "run " + program + ": " + Message(files::ErrnoStatus(error))};
 }
 
 }  // namespace kvd::kvctl

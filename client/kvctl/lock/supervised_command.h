@@ -4,9 +4,11 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "client/kvctl/cli/failure.h"
 #include "client/kvctl/lock/supervisor.h"
 #include "common/clock.h"
 
@@ -14,8 +16,8 @@ namespace kvd::kvctl {
 
 struct SupervisedCommand {
   std::vector<std::string> words{};
-  std::string variable{};        // NAME=VALUE to add to kvctl's initial environment.
-  bool reads_input = true;       // Whether it inherits standard input; else it gets /dev/null.
+  std::vector<std::string> variables{};  // Each NAME=VALUE, added to kvctl's initial environment.
+  std::optional<int> input{};    // The descriptor for its standard input; nullopt: /dev/null.
   Duration grace{};              // The time between SIGTERM and SIGKILL when it must be ended.
   bool awaits_children = false;  // Whether to also wait for all descendants of the command.
 };
@@ -26,6 +28,9 @@ struct SupervisedEnd {
   // Whether Ctrl-C or SIGINT ended the command. kvctl must then die of SIGINT too, or else a shell
   // script that called kvctl would continue.
   bool is_interrupted = false;
+
+  // The last of SIGHUP, SIGINT, SIGQUIT and SIGTERM that kvctl got and forwarded; 0: none.
+  int forwarded_signal = 0;
 };
 
 // Returns how much longer the command may safely run, even if kvctl is suspended from now on.
@@ -36,5 +41,9 @@ using TimeToRun = std::function<Duration()>;
 // REQUIRES: this program is kvctl.
 [[nodiscard]] SupervisedEnd RunSupervised(const SupervisedCommand& command,
                                           const TimeToRun& time_to_run);
+
+// The failure for CommandEnd::Kind::kNotStarted, with the exit codes of shells: 127 if the program
+// is not found, else 126.
+[[nodiscard]] Failure CannotRun(const std::string& program, int error);
 
 }  // namespace kvd::kvctl

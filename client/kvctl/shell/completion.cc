@@ -123,7 +123,8 @@ class Completer {
   void AddOptions(const std::string& begun) {
     for (const auto options : Options()) {
       for (const OptionSpec& option : options) {
-        Add("--" + std::string(option.name), begun, option.text);
+        const auto has_its_name = [&](const OptionSpec& o) { return o.name == option.name; };
+        if (Find(has_its_name) == &option) Add("--" + std::string(option.name), begun, option.text);
       }
     }
   }

@@ -20,6 +20,7 @@
 #include "client/kvctl/status/render_ring.h"
 #include "client/kvctl/status/render_status.h"
 #include "client/kvctl/term/layout.h"
+#include "client/kvctl/watch/commands.h"
 #include "config/units.h"
 
 namespace kvd::kvctl {
@@ -170,9 +171,12 @@ Result<> ShowRing(Session& session, const CommandLine& line) {
 }
 
 Result<> Wait(Session& session, const CommandLine& line) {
+  if (line.Has(kWatchedKey)) return WaitForKey(session, line);
   const std::string* job = line.Value("job");
-  if (line.Has("ready") == (job != nullptr)) {
-    return UsageFailure("wait: for what? kvctl wait --ready [--nodes N], or kvctl wait --job ID");
+  if (line.Has("ready") == (job != nullptr) || line.Has("value") || line.Has("absent")) {
+    return UsageFailure(
+        "wait: for what? kvctl wait --ready [--nodes N], kvctl wait --job ID, or kvctl wait --key "
+        "KEY [--value TEXT | --absent]");
   }
   if (job != nullptr) return WaitForJob(session, *job);
   uint64_t nodes = 1;
@@ -303,15 +307,24 @@ std::vector<CommandSpec> StatusCommands() {
       LogLevelCommand(),
       {.name = "wait",
        .run = Wait,
-       .usage = "--ready [--nodes N] | --job ID",
-       .text = "return once the cluster is healthy, or a job done",
+       .usage = "--ready [--nodes N] | --job ID | --key KEY [--value TEXT]",
+       .text = "return once the cluster is healthy, a job done, or a key there",
        .more = "Looks at the cluster every 100 ms until --timeout. Then rc 12 if it is not\n"
                "healthy, 5 if nobody answered. A job takes its time, unless --timeout is given:\n"
-               "rc 12 if it was aborted, or not done by then.",
-       .examples = {"kvctl wait --ready --nodes 3 --timeout 60s", "kvctl wait --job 1"},
+               "rc 12 if it was aborted, or not done by then.\n"
+               "\n"
+               "--key waits until the key exists, has a --value, or is --absent. It waits\n"
+               "through outages, and has no time limit unless --timeout is given: rc 12 if it is\n"
+               "over. The private key of a certificate then goes directly after --cert FILE.",
+       .examples = {"kvctl wait --ready --nodes 3 --timeout 60s", "kvctl wait --job 1",
+                    "kvctl wait --key config/mode --value live --timeout 10m"},
        .options = {{"ready", 0, "", "", "every node is up, with all its replicas"},
                    {"nodes", 0, "N", "", "and there are at least N"},
-                   {"job", 0, "ID", "", "the job has ended", false, "JOB"}}},
+                   {"job", 0, "ID", "", "the job has ended", false, "JOB"},
+                   {"key", 0, "KEY", "", "the key exists"},
+                   {"value", 0, "TEXT", "", "with --key: it has this value"},
+                   {"absent", 0, "", "", "with --key: it does not exist"},
+                   kKeyEncoding}},
   };
 }
 

@@ -53,6 +53,12 @@ Status StandardConsole::WriteOut(std::string_view bytes) {
   return Annotate(files::WriteAll(STDOUT_FILENO, bytes), "write standard output");
 }
 
+Console::Reader StandardConsole::AwaitReader(Duration time) {
+  pollfd out{.fd = STDOUT_FILENO, .events = POLLOUT, .revents = 0};
+  if (poll(&out, 1, static_cast<int>(Milliseconds(time))) <= 0) return Reader::kBusy;
+  return (out.revents & (POLLERR | POLLHUP)) != 0 ? Reader::kGone : Reader::kReady;
+}
+
 Status StandardConsole::FinishOut() {
   return files::FinishWriting(STDOUT_FILENO, "standard output");
 }

@@ -3,6 +3,7 @@
 // Threading: confined to the main thread.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,6 +20,11 @@ class Console {
 
   // Writes all of `bytes` or fails. kCancelled means that the reader has closed the pipe.
   [[nodiscard]] virtual Status WriteOut(std::string_view bytes) = 0;
+
+  // Waits up to `time` until PIPE_BUF bytes can be written without blocking. Returns early if a
+  // signal arrives.
+  enum class Reader : uint8_t { kReady, kBusy, kGone };
+  [[nodiscard]] virtual Reader AwaitReader(Duration /*time*/) { return Reader::kReady; }
 
   // Call after the last WriteOut() of data that must be durable; see files::FinishWriting().
   [[nodiscard]] virtual Status FinishOut() = 0;
@@ -53,6 +59,7 @@ class Console {
 class StandardConsole final : public Console {
  public:
   [[nodiscard]] Status WriteOut(std::string_view bytes) override;
+  [[nodiscard]] Reader AwaitReader(Duration time) override;
   [[nodiscard]] Status FinishOut() override;
   void WriteErr(std::string_view text) override;
   [[nodiscard]] StatusOr<std::string> ReadIn(size_t limit) override;

@@ -1,8 +1,6 @@
 // backup: create, list, verify, prune, pin and unpin.
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -16,9 +14,9 @@
 #include "client/backup/order.h"
 #include "client/backup/prune.h"
 #include "client/backup/verify.h"
-#include "client/files/file.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/cli/replace_file.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/cli/ttl.h"
 #include "client/kvctl/keys/bulk.h"
@@ -53,28 +51,9 @@ Result<> CheckBackupOutputs(Session& session, const CommandLine& line) {
   const std::string* metrics = line.Value("metrics-file");
   if (metrics == nullptr) return Ok();
   std::error_code ignored;
-  const auto status = std::filesystem::symlink_status(*metrics, ignored);
-  const bool is_special =
-      std::filesystem::exists(status) && !std::filesystem::is_regular_file(status);
   const auto folder = std::filesystem::absolute(*metrics, ignored).parent_path() / "";
   const bool will_be_made = folder == std::filesystem::absolute(line.arguments[1], ignored) / "";
-  const bool is_writable = will_be_made || access(folder.c_str(), W_OK) == 0;
-  if (is_writable && !is_special && !metrics->empty() && *metrics != "-") return Ok();
-  return UsageFailure(
-      fmt::format("--metrics-file: {} cannot be replaced; name a regular file in a writable folder",
-                  config::InQuotes(*metrics)));
-}
-
-// Writes the metrics file atomically and world-readable: its collector runs as another user.
-Status WriteBackupMetrics(const std::string& name, const backup::Manifest& manifest) {
-  const std::string temporary = name + ".tmp";
-  std::error_code ignored;
-  std::filesystem::remove(temporary, ignored);
-  files::File file;
-  KVD_RETURN_IF_ERROR(file.Open(temporary, O_WRONLY | O_CREAT | O_EXCL));
-  KVD_RETURN_IF_ERROR(file.MakeWorldReadable());
-  KVD_RETURN_IF_ERROR(file.Write(BackupMetrics(manifest)));
-  return file.CommitAs(name);
+  return CheckReplaceable("metrics-file", *metrics, will_be_made);
 }
 
 StatusOr<backup::Created> WriteBackup(Session& session, const std::string& place,
@@ -126,7 +105,8 @@ Result<> ReportCreated(Session& session, const CommandLine& line, const backup::
     NoteIfPattern(session, {.prefix = prefix});
   }
   if (const std::string* file = line.Value("metrics-file")) {
-    const Status written = WriteBackupMetrics(*file, created.backup.manifest);
+    const Status written =
+        ReplaceFile(*file, BackupMetrics(created.backup.manifest), FileReaders::kEverybody);
     KVD_RETURN_IF_ERROR(
         FromLocal(Annotate(written, "the backup is complete, but --metrics-file failed")));
   }

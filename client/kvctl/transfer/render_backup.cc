@@ -11,6 +11,7 @@
 #include "client/formats/encoding.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/ttl.h"
+#include "client/kvctl/transfer/metric_lines.h"
 #include "common/bytes.h"
 
 namespace kvd::kvctl {
@@ -43,11 +44,6 @@ ordered_json BackupObject(const backup::Backup& backup) {
           {"written_bytes", manifest.written_bytes},
           {"highest_index", manifest.highest_index()},
           {"pinned", backup.id.is_pinned}};
-}
-
-template <typename Number>
-std::string GaugeLines(std::string_view name, std::string_view help, Number value) {
-  return fmt::format("# HELP {0} {1}\n# TYPE {0} gauge\n{0} {2}\n", name, help, value);
 }
 
 }  // namespace

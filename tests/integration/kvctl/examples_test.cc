@@ -105,6 +105,18 @@ const std::vector<Step>& ManyKeys() {
   return steps;
 }
 
+const std::vector<Step>& Watches() {
+  static const std::vector<Step> steps = {
+      {"kvctl wait --key config/mode --value live --timeout 10m"},
+      {"kvctl watch config/"},
+      {"kvctl watch --key config/mode --from-now -o json"},
+      {"kvctl watch config/ --resume config.token --exec ./reload.sh"},
+      {"kvctl replicate --to 10.1.0.1:7400 config/"},
+      {"kvctl replicate --to-context standby user: --state user.json --once"},
+  };
+  return steps;
+}
+
 const std::vector<Step>& Looks() {
   static const std::vector<Step> steps = {
       {"kvctl wait --ready --nodes 3 --timeout 60s"},
@@ -199,6 +211,10 @@ class ExamplesTest : public ::testing::Test {
         bench) command kvctl "$@" --records 500 --duration 100ms ;;
         join | leave | replace) command kvctl "$@" --yes --wait ;;
         del) [[ $2 != --prefix ]] || set -- "$@" --yes; command kvctl "$@" ;;
+        replicate) command kvctl "${@/10.1.0.1:7400/$(<standby)}" --once ;;
+        watch) : >said; command kvctl "$@" &>said &
+          until grep -q 'caught.up' said; do kill -0 $! || return; sleep 0.05; done
+          kill $!; wait ;;
         top) KVCTL_TIMEOUT=3s command kvctl "$@" ;;
         *) [[ "$*" == *--watch ]] && export KVCTL_TIMEOUT=3s; command kvctl "$@" ;;
       esac
@@ -237,6 +253,18 @@ TEST_F(ExamplesTest, OfManyKeys) {
           cluster.endpoints());
   ASSERT_EQ(prepared.code, 0) << prepared;
   Tell(ManyKeys(), cluster);
+}
+
+TEST_F(ExamplesTest, OfWatches) {
+  Cluster cluster({.nodes = 1, .partitions = 16});
+  const Cluster standby({.nodes = 1, .partitions = 16});
+  WriteWholeFile(folder_.path() / "standby", standby.endpoints());
+  const Finished prepared =
+      Run("kvctl put config/mode live && kvctl context add standby -e $(<standby) && "
+          "ln -s /bin/true reload.sh",
+          cluster.endpoints());
+  ASSERT_EQ(prepared.code, 0) << prepared;
+  Tell(Watches(), cluster);
 }
 
 TEST_F(ExamplesTest, OfLooks) {
@@ -285,7 +313,8 @@ TEST_F(ExamplesTest, OfTheDaemon) {
 // What stands behind "$ " in the help is what the manual has.
 TEST_F(ExamplesTest, EveryOneIsInAStory) {
   std::set<std::string> told;
-  for (const auto* story : {&Values(), &ManyKeys(), &Looks(), &Changes(), &Replacement()}) {
+  for (const auto* story :
+       {&Values(), &ManyKeys(), &Watches(), &Looks(), &Changes(), &Replacement()}) {
     for (const Step& step : *story) told.insert(step.example);
   }
   std::istringstream commands(Run("kvctl __complete ''").out);

@@ -24,6 +24,19 @@ std::string Refused(const std::vector<std::string>& words) {
   return parsed.ok() ? "" : parsed.status().message;
 }
 
+TEST(CommandLineTest, KeyNamesThePrivateKeyWhereItCannotBeAWatchedOne) {
+  using Options = decltype(CommandLine::options);
+  const Options both = {{"cert", "c"}, {"key", "private"}, {"watched-key", "k"}};
+  EXPECT_EQ(Parsed({"--key", "private", "--cert", "c", "wait", "--key", "k"}).options, both);
+  EXPECT_EQ(Parsed({"wait", "--key", "k", "--cert", "c", "--key", "private"}).options, both);
+  EXPECT_EQ(Parsed({"wait", "--key", "private", "--ready"}).options,
+            (Options{{"key", "private"}, {"ready", ""}}));
+  EXPECT_EQ(Parsed({"watch", "a/", "--cert", "c", "--key", "private"}).options,
+            (Options{{"cert", "c"}, {"key", "private"}}));
+  EXPECT_EQ(Parsed({"--cert", "c", "watch", "--key", "k"}).options,
+            (Options{{"cert", "c"}, {"watched-key", ""}}));
+}
+
 TEST(CommandLineTest, ArgumentsPassThroughUntouched) {
   EXPECT_THAT(Parsed({"put", "[a,b]", "++"}).arguments, ElementsAre("[a,b]", "++"));
   EXPECT_THAT(Parsed({"put", "get", "ring"}).arguments, ElementsAre("get", "ring"));
@@ -70,7 +83,7 @@ TEST(CommandLineTest, MistakesAreNamedWithWhatWasProbablyMeant) {
   EXPECT_EQ(Refused({"get", "k", "--with-mata"}),
             "unknown option '--with-mata'; did you mean '--with-meta'?");
   EXPECT_THAT(Refused({"put", "k", "-5"}), HasSubstr("goes after --"));
-  EXPECT_THAT(Refused({"watch"}), HasSubstr("unknown command 'watch'"));
+  EXPECT_THAT(Refused({"subscribe"}), HasSubstr("did you mean 'watch'?"));
   EXPECT_THAT(Refused({"get", "k", "--out"}), HasSubstr("--out needs a value"));
   EXPECT_THAT(Refused({"get", "k", "--with-meta=yes"}), HasSubstr("takes no value"));
   EXPECT_THAT(Refused({}), HasSubstr("no command"));

@@ -1,0 +1,40 @@
+#include "client/kvctl/cli/replace_file.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <system_error>
+
+#include "client/files/file.h"
+#include "config/units.h"
+
+namespace kvd::kvctl {
+
+Result<> CheckReplaceable(std::string_view option, const std::string& name,
+                          bool folder_will_be_made) {
+  std::error_code ignored;
+  const auto status = std::filesystem::symlink_status(name, ignored);
+  const bool is_special =
+      std::filesystem::exists(status) && !std::filesystem::is_regular_file(status);
+  const auto folder = std::filesystem::absolute(name, ignored).parent_path() / "";
+  const bool is_writable = folder_will_be_made || access(folder.c_str(), W_OK) == 0;
+  if (is_writable && !is_special && !name.empty() && name != "-") return Ok();
+  return UsageFailure(
+      fmt::format("--{}: {} cannot be replaced; name a regular file in a writable folder", option,
+                  config::InQuotes(name)));
+}
+
+Status ReplaceFile(const std::string& name, std::string_view bytes, FileReaders readers) {
+  const std::string temporary = name + ".tmp";
+  std::error_code ignored;
+  std::filesystem::remove(temporary, ignored);
+  files::File file;
+  KVD_RETURN_IF_ERROR(file.Open(temporary, O_WRONLY | O_CREAT | O_EXCL));
+  if (readers == FileReaders::kEverybody) KVD_RETURN_IF_ERROR(file.MakeWorldReadable());
+  KVD_RETURN_IF_ERROR(file.Write(bytes));
+  return file.CommitAs(name);
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,198 @@
+// replicate: the options, and the checks before anything is written to the target.
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include "client/kvctl/cli/arguments.h"
+#include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/cli/replace_file.h"
+#include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/replicate/commands.h"
+#include "client/kvctl/replicate/replicator.h"
+#include "client/kvctl/term/interrupt.h"
+#include "common/hash.h"
+
+namespace kvd::kvctl {
+namespace {
+
+std::string NameOfTarget(const Session& session) {
+  return fmt::format("{}", fmt::join(session.settings().target->endpoints, ","));
+}
+
+// The default name does not depend on the source, so that another source is noticed.
+Result<std::string> CopyStateFileOf(const Session& session, const CommandLine& line,
+                                    const std::string& prefix) {
+  if (const std::string* name = line.Value("state")) return *name;
+  const auto folder = std::filesystem::path(session.settings().history_file).parent_path();
+  if (folder.empty()) return UsageFailure("replicate: HOME is not set; add --state FILE");
+  std::error_code ignored;  // StateFile::Open() reports a folder that is missing.
+  std::filesystem::create_directories(folder, ignored);
+  const uint64_t hash = Hash64(NameOfTarget(session) + " " + prefix);
+  return (folder / fmt::format("replicate-{:016x}.json", hash)).string();
+}
+
+// Returns nullopt before the first start.
+Result<std::optional<CopyState>> LoadCopyState(StateFile& file, const std::string& name,
+                                               const std::string& prefix) {
+  KVD_ASSIGN_OR_RETURN(const std::string text, file.Open("state", name));
+  if (text.empty()) return std::optional<CopyState>();
+  std::optional<CopyState> state = ParseCopyState(text);
+  if (!state) {
+    return UsageFailure(fmt::format(
+        "--state: {} is not what kvctl replicate wrote; name another file, or remove it", name));
+  }
+  if (state->prefix == prefix) return state;
+  return UsageFailure(fmt::format("--state: {} is of the prefix {}, not {}; name another file",
+                                  name, ShowKey(state->prefix), ShowKey(prefix)));
+}
+
+Result<CopyMonitor::Metrics> CopyMetricsOf(const Session& session, const CommandLine& line,
+                                           const std::string& prefix) {
+  const std::string* file = line.Value("metrics-file");
+  if (file == nullptr) return CopyMonitor::Metrics{};
+  KVD_RETURN_IF_ERROR(CheckReplaceable("metrics-file", *file));
+  return CopyMonitor::Metrics{.file = *file, .labels = CopyLabels(prefix, NameOfTarget(session))};
+}
+
+// Fails unless the target has nothing to lose, or the user consents.
+Result<> MayReplaceTarget(CopyMonitor& monitor, const CommandLine& line,
+                          const std::string& prefix) {
+  Session& session = monitor.source().session;
+  if (prefix.empty() || line.Has("confirm")) {
+    return ConfirmCluster(monitor.target().session, line,
+                          "an empty prefix replaces all keys of the target");
+  }
+  if (session.settings().yes) return Ok();
+  KVD_ASSIGN_OR_RETURN(const SweepPage page, ReadSweepPage(monitor, monitor.target(), prefix, ""));
+  if (page.keys.empty()) return Ok();
+  const std::string found = fmt::format("target has keys with the prefix {}, such as {}",
+                                        ShowKey(prefix), ShowKey(page.keys.front()));
+  if (!session.settings().may_ask) {
+    return UsageFailure(fmt::format(
+        "replicate: the {}; add --yes to overwrite them, and to delete those that the source lacks",
+        found));
+  }
+  monitor.EraseLine();
+  if (!session.Confirm(
+          fmt::format("The {}. Overwrite them, and delete those that the source lacks?", found))) {
+    return Failure{.reason = "DECLINED", .message = "nothing was copied or deleted"};
+  }
+  session.StartClock();
+  return Ok();
+}
+
+// Waits for both clusters, and returns the state to go on from, which `file` then holds.
+Result<CopyState> PrepareCopy(CopyMonitor& monitor, const CommandLine& line, StateFile& file,
+                              const std::string& prefix, const std::optional<CopyState>& saved) {
+  if (saved) monitor.OnCopied(saved->as_of_ms);
+  KVD_ASSIGN_OR_RETURN(const Uuid source, monitor.Identify(monitor.source()));
+  monitor.source().outage.OnSuccess();
+  if (saved) {
+    KVD_RETURN_IF_ERROR(CheckSameCluster("the source", saved->source, source, file.name()));
+  }
+  monitor.ReadSourceClock();
+  KVD_ASSIGN_OR_RETURN(const Uuid target, monitor.Identify(monitor.target()));
+  monitor.target().outage.OnSuccess();
+  if (source == target) {
+    return UsageFailure(fmt::format(
+        "replicate: the target is the source, the cluster {}; name another cluster with --to",
+        source.ToString()));
+  }
+  if (saved) {
+    KVD_RETURN_IF_ERROR(CheckSameCluster("the target", saved->target, target, file.name()));
+    return *saved;
+  }
+  KVD_RETURN_IF_ERROR(MayReplaceTarget(monitor, line, prefix));
+  const CopyState state{.source = source, .target = target, .prefix = prefix};
+  KVD_RETURN_IF_ERROR(file.Write(CopyStateText(state)));
+  return state;
+}
+
+Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
+                    const std::string& prefix) {
+  KVD_ASSIGN_OR_RETURN(CopyMonitor::Metrics metrics, CopyMetricsOf(session, line, prefix));
+  KVD_ASSIGN_OR_RETURN(const std::string name, CopyStateFileOf(session, line, prefix));
+  StateFile file;
+  KVD_ASSIGN_OR_RETURN(const std::optional<CopyState> saved, LoadCopyState(file, name, prefix));
+  CopyMonitor monitor(session, target, std::move(metrics));
+  KVD_ASSIGN_OR_RETURN(CopyState state, PrepareCopy(monitor, line, file, prefix, saved));
+  if (!saved) {
+    monitor.EraseLine();
+    session.Note("the state of this copy is kept in " + name);
+  }
+
+  const LastWords words(InterruptedText(session, "run it again to go on"));
+  Result<> ended = Replicator(monitor, file, std::move(state)).Run(line.Has("once"));
+  const CopyReport report = monitor.Finish();
+  const bool ends_in_step = session.IsOutOfTime() && ended.exit_code() == ExitCode::kDegraded &&
+                            report.phase == CopyPhase::kFollowing;
+  if (!ended.ok() && !ends_in_step) return ended;
+  if (report.written == 0) NoteIfPattern(session, {.prefix = prefix});
+  return PrintSummary(session, session.json()
+                                   ? CopyJson(report)
+                                   : fmt::format("the copy is complete: wrote {}, "
+                                                 "deleted {}\n",
+                                                 Plural(report.written, "key"), report.deleted));
+}
+
+Result<> Replicate(Session& session, const CommandLine& line) {
+  // A timeout from an environment variable is meant for commands that end by themselves.
+  if (!line.Has("timeout")) session.LiftTimeout();
+  if (!session.settings().target) {
+    return UsageFailure("replicate: to where? Add --to HOST:PORT, or --to-context NAME");
+  }
+  KVD_ASSIGN_OR_RETURN(const std::string prefix, KeyOf(line.arguments[0], line));
+  KVD_RETURN_IF_ERROR(session.Connect());
+  Settings of_target = session.settings();
+  of_target.client = *session.settings().target;
+  Session target(std::move(of_target), session.console());
+  target.LiftTimeout();
+  if (const Result<> opened = target.Connect(); !opened.ok()) {
+    return UsageFailure(
+        fmt::format("the target: {}. Its options begin with --to-", opened.status().message));
+  }
+  return CopyPrefix(session, target, line, prefix);
+}
+
+}  // namespace
+
+CommandSpec ReplicateCommand() {
+  return {.name = "replicate",
+          .run = Replicate,
+          .usage = "--to HOST:PORT[,..] PREFIX [--once]",
+          .text = "keep a copy of a prefix in another cluster",
+          .more =
+              "Copies the keys of PREFIX with their expiry times, and then their changes. Keys\n"
+              "of PREFIX that only the target has are deleted; the first start asks before\n"
+              "that. It shows the lag, goes on through outages, and resumes from its state\n"
+              "file, also after kill -9. Nobody else may write PREFIX in the target.\n"
+              "\n"
+              "The options of all commands name the source, and only the --to options name the\n"
+              "target. rc 10 if either is another cluster than at the first start. --timeout\n"
+              "ends it: rc 0 if the copy is complete, else 12. KVCTL_TIMEOUT does not.",
+          .examples = {"kvctl replicate --to 10.1.0.1:7400 config/",
+                       "kvctl replicate --to-context standby user: --state user.json --once"},
+          .min_arguments = 1,
+          .max_arguments = 1,
+          .choices = "KEY",
+          .options = {{"to", 0, "HOST:PORT[,..]", "", "nodes of the target", true},
+                      {"to-context", 0, "NAME", "", "or a saved context", false, "CONTEXT"},
+                      {"to-cluster-file", 0, "FILE", "", "or the cluster file of the target"},
+                      {"to-cacert", 0, "FILE", "", "use TLS to the target, trust this CA"},
+                      {"to-cert", 0, "FILE", "", "client certificate for the target"},
+                      {"to-key", 0, "FILE", "", "its private key"},
+                      {"to-insecure", 0, "", "", "plaintext to a target on other machines"},
+                      {"state", 0, "FILE", "", "default: a file in ~/.local/state/kvctl"},
+                      {"metrics-file", 0, "FILE", "", "the lag for Prometheus, every second"},
+                      {"once", 0, "", "", "end when the copy is complete"},
+                      {"confirm", 0, "CLUSTER", "", "the target's name, for an empty PREFIX"},
+                      kKeyEncoding}};
+}
+
+}  // namespace kvd::kvctl

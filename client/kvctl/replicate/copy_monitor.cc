@@ -1,0 +1,109 @@
+#include "client/kvctl/replicate/copy_monitor.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "client/kvctl/cli/replace_file.h"
+#include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/transfer/cluster_clock.h"
+
+namespace kvd::kvctl {
+namespace {
+
+constexpr Duration kCopyReportEvery = std::chrono::seconds(1);
+constexpr Duration kCopyLogEvery = std::chrono::minutes(1);
+constexpr Duration kCopyRetryPause = std::chrono::milliseconds(250);
+constexpr Duration kCopyCallLimit = std::chrono::seconds(10);
+
+}  // namespace
+
+CopyMonitor::CopyMonitor(Session& source, Session& target, Metrics metrics)
+    : session_(source),
+      source_{source, {source, "the source"}},
+      target_{target, {source, "the target"}},
+      metrics_(std::move(metrics)),
+      line_(source) {}
+
+Result<> CopyMonitor::Tick() {
+  source_.outage.WarnIfDue();
+  target_.outage.WarnIfDue();
+  if (session_.IsOutOfTime()) {
+    return WithSuffix(NotDoneInTime(), source_.outage.CauseSuffix() + target_.outage.CauseSuffix() +
+                                           "; run it again to go on");
+  }
+  if (age_.Elapsed() < report_at_) return Ok();
+  const CopyReport report = Report();
+  WriteMetrics(report);
+  report_at_ = age_.Elapsed() + kCopyReportEvery;
+  return Show(report);
+}
+
+CopyReport CopyMonitor::Finish() {
+  line_.Erase();
+  const CopyReport report = Report();
+  WriteMetrics(report);
+  return report;
+}
+
+Result<> CopyMonitor::OnError(CopySide& side, const client::Error& error) {
+  if (IsFinalRefusal(error)) {
+    Failure failure = BulkFailure(session_, error);
+    failure.message = side.outage.subject() + ": " + failure.message;
+    return failure;
+  }
+  side.outage.OnError(error);
+  Rest(session_, kCopyRetryPause);
+  return Tick();
+}
+
+Result<Uuid> CopyMonitor::Identify(CopySide& side) {
+  const auto identify = [&]() -> client::Result<Uuid> {
+    const auto ping = side.session.cluster().Ping({.timeout = PollTimeout(session_)});
+    if (!ping.ok()) return ping.error();
+    if (ping->cluster_id) return *ping->cluster_id;
+    return client::Error{.kind = client::ErrorKind::kRefused,
+                         .reason = Reason::kNodeJoining,
+                         .message = ping->endpoint + " is not in a founded cluster yet"};
+  };
+  return Persist<Uuid>(side, identify);
+}
+
+Duration CopyMonitor::CallTimeout() const {
+  return std::min(session_.TimeLeft().value_or(kCopyCallLimit), kCopyCallLimit);
+}
+
+void CopyMonitor::ReadSourceClock() {
+  const auto status = session_.cluster().GetStatus({.timeout = PollTimeout(session_)});
+  const std::optional<UnixMillis> time = status.ok() ? TimeOfCluster(*status) : std::nullopt;
+  if (time) lag_.OnSourceTime(*time, age_.Elapsed());
+}
+
+CopyReport CopyMonitor::Report() const {
+  CopyReport report = report_;
+  if (source_.outage.is_out() || target_.outage.is_out()) report.phase = CopyPhase::kWaiting;
+  report.lag = lag_.At(age_.Elapsed());
+  report.as_of_ms = lag_.as_of_ms();
+  return report;
+}
+
+Result<> CopyMonitor::Show(const CopyReport& report) {
+  if (session_.json()) return session_.PrintUnlessQuiet(CopyJson(report));
+  const bool is_due = logged_phase_ != report.phase || age_.Elapsed() >= log_at_;
+  if (is_due) log_at_ = age_.Elapsed() + kCopyLogEvery;
+  logged_phase_ = report.phase;
+  line_.Show(CopyLine(report), CopyLine(report), is_due);
+  return Ok();
+}
+
+// The copy matters more than its metrics, and an alert notices a file that is no longer written.
+void CopyMonitor::WriteMetrics(const CopyReport& report) {
+  if (metrics_.file.empty()) return;
+  const Status written = ReplaceFile(
+      metrics_.file, CopyMetrics(report, metrics_.labels, WallClockNow()), FileReaders::kEverybody);
+  if (!written.ok() && !metrics_fail_) {
+    session_.Warn("LOCAL_FILE", "--metrics-file: " + Message(written) + "; copying goes on");
+  }
+  metrics_fail_ = !written.ok();
+}
+
+}  // namespace kvd::kvctl

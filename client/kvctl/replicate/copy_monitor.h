@@ -1,0 +1,95 @@
+// Keeps `replicate` talking while it works or waits: it shows the lag, writes the metrics file,
+// reports outages, and retries calls until --timeout is over.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "client/kvctl/cli/live_line.h"
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/cli/session.h"
+#include "client/kvctl/jobs/follow.h"
+#include "client/kvctl/replicate/copy_report.h"
+#include "client/kvctl/watch/outage_notes.h"
+#include "client/result.h"
+#include "common/uuid.h"
+
+namespace kvd::kvctl {
+
+// One of the two clusters.
+struct CopySide {
+  Session& session;
+  OutageNotes outage;
+};
+
+class CopyMonitor {
+ public:
+  struct Metrics {
+    std::string file{};  // Empty: none is written.
+    std::string labels{};
+  };
+
+  // The session of the source is the command's own. REQUIRES: both sessions are connected.
+  CopyMonitor(Session& source, Session& target, Metrics metrics);
+  ~CopyMonitor() { line_.Erase(); }
+  CopyMonitor(const CopyMonitor&) = delete;
+  CopyMonitor& operator=(const CopyMonitor&) = delete;
+
+  [[nodiscard]] CopySide& source() { return source_; }
+  [[nodiscard]] CopySide& target() { return target_; }
+
+  // Reports if that is due. Call it several times a second. Fails when --timeout is over.
+  Result<> Tick();
+
+  // Writes the metrics file a last time, erases the line on the terminal, and returns the report.
+  CopyReport Finish();
+
+  // Returns the failure if `error` is final. Otherwise notes the outage and pauses before a retry.
+  Result<> OnError(CopySide& side, const client::Error& error);
+
+  // Calls `call` until it succeeds.
+  template <typename Answer, typename Call>
+  Result<Answer> Persist(CopySide& side, const Call& call) {
+    while (true) {
+      client::Result<Answer> answer = call();
+      if (answer.ok()) return *std::move(answer);
+      KVD_RETURN_IF_ERROR(OnError(side, answer.error()));
+    }
+  }
+
+  // Waits until a node of a founded cluster answers, and returns the id of that cluster.
+  Result<Uuid> Identify(CopySide& side);
+
+  // The time limit of one scan or write.
+  [[nodiscard]] Duration CallTimeout() const;
+
+  void ReadSourceClock();
+  void OnCopied(UnixMillis as_of_ms) { lag_.OnCopied(as_of_ms, age_.Elapsed()); }
+  void CountWrite(bool is_deletion) { ++(is_deletion ? report_.deleted : report_.written); }
+  void set_phase(CopyPhase phase) { report_.phase = phase; }
+  void EraseLine() { line_.Erase(); }
+
+  [[nodiscard]] CopyReport Report() const;
+
+ private:
+  Result<> Show(const CopyReport& report);
+  void WriteMetrics(const CopyReport& report);
+
+  Session& session_;
+  CopySide source_;
+  CopySide target_;
+  const Metrics metrics_;
+  LiveLine line_;
+  const Stopwatch age_;
+  CopyLag lag_;
+  CopyReport report_;
+  Duration report_at_{};  // The age at which the next report is due.
+  Duration log_at_{};     // Likewise for a line in a log, unless the phase changes earlier.
+  std::optional<CopyPhase> logged_phase_;
+  bool metrics_fail_ = false;
+};
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,33 @@
+// Writes changes to the target of a copy, and waits through its outages.
+//
+// A write of unknown outcome is repeated under its request id until the outcome is known. It can
+// therefore not be applied after a later write of the same key.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "client/kvctl/cli/result.h"
+#include "client/kvctl/replicate/copy_monitor.h"
+#include "common/clock.h"
+
+namespace kvd::kvctl {
+
+struct KeyChange {
+  std::optional<std::string> value{};  // nullopt: delete the key.
+  UnixMillis expires_at_ms = 0;        // 0: the key does not expire.
+};
+
+// One change per key, so that their order does not matter.
+using KeyChanges = std::map<std::string, KeyChange>;
+
+// Returns when all changes are applied. Calls `check_target` before each round of writes, also if
+// there are no changes. Fails if a write is refused for good; no key is ever skipped.
+Result<> WriteToTarget(CopyMonitor& monitor, const KeyChanges& changes,
+                       const std::function<Result<>()>& check_target);
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,198 @@
+// watch: prints the events of a prefix or a key, or runs a command for each.
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <climits>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "client/kvctl/cli/arguments.h"
+#include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/term/interrupt.h"
+#include "client/kvctl/watch/commands.h"
+#include "client/kvctl/watch/event_command.h"
+#include "client/kvctl/watch/patient_watch.h"
+#include "client/kvctl/watch/render_event.h"
+#include "client/kvctl/watch/resume_file.h"
+
+namespace kvd::kvctl {
+namespace {
+
+Result<client::WatchedKeys> WatchedKeysOf(const CommandLine& line) {
+  KVD_ASSIGN_OR_RETURN(std::string bytes,
+                       KeyOf(line.arguments.empty() ? "" : line.arguments[0], line));
+  if (!line.Has(kWatchedKey)) return client::WatchedKeys{.prefix = std::move(bytes)};
+  if (bytes.empty()) return UsageFailure("watch: --key needs a key: kvctl watch --key KEY");
+  return client::WatchedKeys{.key = std::move(bytes)};
+}
+
+EventStyle EventStyleOf(Session& session, const CommandLine& line) {
+  EventStyle style{.format = session.settings().output,
+                   .keys_only = line.Has("keys-only"),
+                   .on_terminal = session.console().out_is_terminal()};
+  if (style.on_terminal && style.format == Format::kRaw) style.format = Format::kText;
+  return style;
+}
+
+// The beginning of `lines` that a pipe takes in one write, in whole lines if possible.
+std::string_view PieceForPipe(std::string_view lines) {
+  const std::string_view piece = lines.substr(0, PIPE_BUF);
+  const size_t last = piece.rfind('\n');
+  return last == std::string_view::npos ? piece : piece.substr(0, last + 1);
+}
+
+// Hands each update to standard output or to the command, and then to the resume file.
+class WatchRun {
+ public:
+  // `resume` may be null.
+  WatchRun(Session& session, const CommandLine& line, client::WatchedKeys keys,
+           client::WatchOptions options, ResumeFile* resume)
+      : session_(session),
+        style_(EventStyleOf(session, line)),
+        command_(line.Value("exec")),
+        resume_(resume),
+        range_{.prefix = keys.prefix},
+        watch_(session, std::move(keys), std::move(options), outage_) {}
+
+  Result<> Run() {
+    Result<> ended = Follow();
+    const Result<> saved = resume_ != nullptr ? resume_->Save() : Ok();
+    if (interruption_.asked()) {
+      session_.Report(saved);
+      interruption_.EndProcess();
+    }
+    return saved.ok() ? ended : saved;
+  }
+
+ private:
+  [[nodiscard]] bool MustEnd() const { return interruption_.asked() || session_.IsOutOfTime(); }
+
+  Result<> Follow() {
+    while (!MustEnd()) {
+      KVD_ASSIGN_OR_RETURN(const std::optional<client::WatchUpdate> update, watch_.Next());
+      if (update) KVD_RETURN_IF_ERROR(Handle(*update));
+      was_caught_up_ = watch_.is_caught_up();
+      // Without this, `kvctl watch | head -1` would last until the next event.
+      if (command_ == nullptr && session_.console().AwaitReader({}) == Console::Reader::kGone) {
+        return ExitWith(ExitCode::kError);
+      }
+    }
+    if (was_caught_up_) return Ok();
+    return WithSuffix(NotDoneInTime(), ": the watch has not caught up" + outage_.CauseSuffix());
+  }
+
+  Result<> Handle(const client::WatchUpdate& update) {
+    const bool catches_up = update.caught_up && !was_caught_up_;
+    has_had_events_ |= !update.events.empty();
+    KVD_RETURN_IF_ERROR(command_ != nullptr ? RunCommands(update) : PrintLines(update, catches_up));
+    if (resume_ != nullptr) KVD_RETURN_IF_ERROR(resume_->OnHandled(update));
+    if (!catches_up || std::exchange(has_ever_caught_up_, true)) return Ok();
+    if (!has_had_events_) NoteIfPattern(session_, range_);
+    session_.Note("caught up; waiting for changes");
+    return Ok();
+  }
+
+  Result<> RunCommands(const client::WatchUpdate& update) {
+    const auto time_to_run = [&] {
+      const Duration unlimited = std::chrono::hours(24) * 365;
+      return MustEnd() ? Duration::zero() : session_.TimeLeft().value_or(unlimited);
+    };
+    for (const client::WatchEvent& event : update.events) {
+      KVD_RETURN_IF_ERROR(RunForEvent(*command_, event, time_to_run));
+    }
+    return Ok();
+  }
+
+  Result<> PrintLines(const client::WatchUpdate& update, bool catches_up) {
+    std::string lines;
+    for (const client::WatchEvent& event : update.events) lines += EventLine(event, style_);
+    if (catches_up && session_.json()) lines += CaughtUpJson();
+    return style_.on_terminal ? session_.Print(lines) : PrintWithoutBlocking(lines);
+  }
+
+  // A reader that does not read must not keep a signal or --timeout from ending the watch.
+  Result<> PrintWithoutBlocking(std::string_view lines) {
+    while (!lines.empty()) {
+      if (session_.console().AwaitReader(kWatchTick) == Console::Reader::kBusy) {
+        if (MustEnd()) return WithSuffix(NotDoneInTime(), ": standard output is not being read");
+        continue;
+      }
+      const std::string_view piece = PieceForPipe(lines);
+      KVD_RETURN_IF_ERROR(session_.Print(piece));
+      lines.remove_prefix(piece.size());
+    }
+    return Ok();
+  }
+
+  Session& session_;
+  const EventStyle style_;
+  const std::string* const command_;  // That of --exec, or null.
+  ResumeFile* const resume_;
+  const client::KeyRange range_;
+  const Interruption interruption_;
+  OutageNotes outage_{session_, "the cluster"};
+  PatientWatch watch_;
+  bool was_caught_up_ = false;
+  bool has_ever_caught_up_ = false;
+  bool has_had_events_ = false;
+};
+
+Result<> WatchKeys(Session& session, const CommandLine& line) {
+  // A timeout from an environment variable is meant for commands that end by themselves.
+  if (!line.Has("timeout")) session.LiftTimeout();
+  KVD_ASSIGN_OR_RETURN(client::WatchedKeys keys, WatchedKeysOf(line));
+  if (line.Has("exec") && line.Value("exec")->empty()) {
+    return UsageFailure("--exec: the command is empty; give one, as in --exec ./reload.sh");
+  }
+  KVD_RETURN_IF_ERROR(session.Connect());
+  client::WatchOptions options{.from_now = line.Has("from-now"),
+                               .omit_values = line.Has("keys-only")};
+  const std::string* name = line.Value("resume");
+  if (name == nullptr) return WatchRun(session, line, std::move(keys), options, nullptr).Run();
+
+  ResumeFile resume(session.console());
+  KVD_ASSIGN_OR_RETURN(options.resume, resume.Open(*name));
+  Result<> ended = WatchRun(session, line, std::move(keys), options, &resume).Run();
+  if (ended.ok() || !IsRefusedToken(ended.status())) return ended;
+  return WithSuffix(ended.status(), fmt::format(". To begin anew, remove {}", *name));
+}
+
+}  // namespace
+
+CommandSpec WatchCommand() {
+  return {.name = "watch",
+          .run = WatchKeys,
+          .usage = "[PREFIX | --key KEY] [--from-now] [--resume FILE]",
+          .text = "print keys, and then their changes",
+          .more =
+              "Prints a line per event: put, deleted or expired, a tab, the key, and for a put\n"
+              "a tab and the value. The keys that exist come first. A slow reader gets the\n"
+              "newest state of a key instead of every change. After a long absence, restart\n"
+              "names a partition and a range whose keys follow anew.\n"
+              "\n"
+              "--exec runs COMMAND with sh, once per event and in order. The value is on\n"
+              "standard input. KVCTL_WATCH_EVENT, KVCTL_WATCH_KEY and KVCTL_WATCH_VERSION have\n"
+              "the rest. A key with a NUL byte is in hex, and KVCTL_WATCH_ENCODING is then hex.\n"
+              "If COMMAND fails, the watch ends with its rc, and --resume repeats the event.\n"
+              "\n"
+              "The watch goes on through outages, and reports them on standard error. --timeout\n"
+              "ends it: rc 0 if it has caught up, else 12. KVCTL_TIMEOUT does not. The private\n"
+              "key of a certificate goes directly after --cert FILE.",
+          .examples = {"kvctl watch config/", "kvctl watch --key config/mode --from-now -o json",
+                       "kvctl watch config/ --resume config.token --exec ./reload.sh"},
+          .max_arguments = 1,
+          .prints_bytes = true,
+          .choices = "KEY",
+          .options = {{"key", 0, "", "", "the argument is one key, not a prefix"},
+                      {"from-now", 0, "", "", "only changes, not the keys that exist"},
+                      {"resume", 0, "FILE", "", "continue from this file, and keep it up to date"},
+                      {"keys-only", 0, "", "", "without the values"},
+                      {"exec", 0, "COMMAND", "", "run it for each event, and print no lines", false,
+                       "FILE", true},
+                      kKeyEncoding}};
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,245 @@
+// kvctl replicate between two clusters of real nodes, which differ in their number of partitions.
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <filesystem>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/pipeline.h"
+#include "client/scan.h"
+#include "tests/support/authority.h"
+#include "tests/support/binaries.h"
+#include "tests/support/cluster.h"
+#include "tests/support/eventually.h"
+
+namespace kvd::testing {
+namespace {
+
+using ::testing::HasSubstr;
+
+class ReplicateTest : public ::testing::Test {
+ protected:
+  // The value and the expiry time of each key.
+  using Keys = std::map<std::string, std::pair<std::string, UnixMillis>>;
+
+  explicit ReplicateTest(int source_nodes = 1)
+      : source_({.nodes = source_nodes, .partitions = 16}) {}
+
+  // Returns nullopt if the cluster does not serve.
+  static std::optional<Keys> KeysIn(const Cluster& cluster, const std::string& prefix = "a/") {
+    client::ScanIterator scan(cluster.ClientOf(cluster.size()), {.prefix = prefix});
+    for (Keys keys;;) {
+      const auto entry = scan.Next();
+      if (!entry.ok()) return std::nullopt;
+      if (!*entry) return keys;
+      keys[(*entry)->key] = {(*entry)->value, (*entry)->expires.value_or(client::Expires{}).at};
+    }
+  }
+
+  static void Put(const Cluster& cluster, const std::string& key, const std::string& value = "v") {
+    ASSERT_TRUE(cluster.ClientOf(cluster.size()).Put(key, value).ok());
+  }
+
+  // Puts the keys a/FROM, a/FROM+STEP, ... below a/END, or deletes them if `value` is nullopt.
+  static void WriteMany(const Cluster& cluster, int from, int end, int step,
+                        const std::optional<std::string>& value) {
+    auto pipeline = client::Pipeline::Open(
+        {.endpoints = {cluster.address(cluster.size())}, .timeout = kTimeout});
+    ASSERT_TRUE(pipeline.ok());
+    const auto expect_ok = [](const auto& answer) {
+      EXPECT_TRUE(answer.ok()) << answer.error().message;
+    };
+    for (int i = from; i < end; i += step) {
+      const std::string key = fmt::format("a/{}", i);
+      value ? pipeline->Put(key, *value, expect_ok) : pipeline->Delete(key, expect_ok);
+    }
+  }
+
+  static void Refound(Cluster& cluster) {
+    cluster.Kill(1);
+    std::filesystem::remove_all(cluster.data_dir(1));
+    cluster.Start(1);
+    cluster.AwaitReady();
+  }
+
+  [[nodiscard]] Process::Options Copy(std::vector<std::string> words) const {
+    return CopyTo(target_, std::move(words));
+  }
+  [[nodiscard]] Process::Options CopyTo(const Cluster& target,
+                                        std::vector<std::string> words) const {
+    words.insert(words.begin(), {KvctlBinary(), "-e", source_.address(1), "replicate", "--to",
+                                 target.endpoints(), "--state", state_});
+    return {.command = std::move(words)};
+  }
+
+  [[nodiscard]] bool BecomesEqual() const {
+    return Eventually([&] {
+      const std::optional<Keys> keys = KeysIn(source_);
+      return keys && keys == KeysIn(target_);
+    });
+  }
+
+  static bool Says(const Process& process, const std::string& text) {
+    return Eventually([&] { return process.err().find(text) != std::string::npos; });
+  }
+
+  Cluster source_;
+  Cluster target_{{.nodes = 1, .partitions = 32}};
+  const std::string state_ = target_.folder() / "copy.json";
+};
+
+class ReplicateFromThreeTest : public ReplicateTest {
+ protected:
+  ReplicateFromThreeTest() : ReplicateTest(/*source_nodes=*/3) {}
+};
+
+TEST_F(ReplicateFromThreeTest, TheCopyEqualsAScanAfterKillsOfItselfAndOfItsNode) {
+  WriteMany(source_, 0, 1500, 1, "first");
+  std::optional<Process> copy(std::in_place, Copy({"a/"}));
+  ASSERT_TRUE(Eventually([&] { return !KeysIn(target_).value_or(Keys()).empty(); }));
+  copy.reset();  // kill -9
+  WriteMany(source_, 0, 1500, 3, std::nullopt);
+
+  copy.emplace(Copy({"a/"}));
+  ASSERT_TRUE(Says(*copy, "following")) << copy->err();
+  source_.Kill(1);  // The only node that it was told of.
+  WriteMany(source_, 1, 1500, 3, "second");
+  WriteMany(source_, 2, 1500, 6, std::nullopt);
+  EXPECT_TRUE(BecomesEqual()) << copy->err();
+  EXPECT_EQ(KeysIn(target_).value_or(Keys()).size(), 750U);
+}
+
+TEST_F(ReplicateTest, ExpiryTimesAreCopiedAndOtherPrefixesAreNot) {
+  const client::WriteOptions in_a_day{.expiry = client::Expiry::Ttl(std::chrono::hours(24))};
+  ASSERT_TRUE(source_.ClientOf(1).Put("a/session", "v", in_a_day).ok());
+  Put(source_, "b/source");
+  Put(target_, "b/target");
+  const Finished copied = RunToEnd(Copy({"a/", "--once"}));
+  ASSERT_EQ(copied.code, 0) << copied;
+  EXPECT_EQ(KeysIn(target_), KeysIn(source_));
+  EXPECT_NE(KeysIn(target_).value().at("a/session").second, 0U);
+  EXPECT_EQ(KeysIn(target_, "b/"), (Keys{{"b/target", {"v", 0}}}));
+}
+
+TEST_F(ReplicateTest, KeysOfTheTargetAreDeletedOnlyWithConsent) {
+  WriteMany(source_, 0, 2400, 2, "source");
+  WriteMany(target_, 0, 3600, 3, "target");
+  const std::optional<Keys> before = KeysIn(target_);
+  const Finished unasked = RunToEnd(Copy({"a/", "--once"}));
+  EXPECT_EQ(unasked.code, 2) << unasked;
+  EXPECT_THAT(unasked.err, HasSubstr("--yes"));
+  const Finished all = RunToEnd(Copy({"", "--once", "--yes"}));
+  EXPECT_EQ(all.code, 2) << all;
+  EXPECT_THAT(all.err, HasSubstr("--confirm"));
+  EXPECT_TRUE(KeysIn(target_) == before);
+
+  const Finished copied = RunToEnd(Copy({"a/", "--once", "--yes"}));
+  EXPECT_EQ(copied.code, 0) << copied;
+  EXPECT_TRUE(KeysIn(target_) == KeysIn(source_));
+}
+
+// A token of another cluster restarts all partitions, as one does that is older than the log.
+TEST_F(ReplicateTest, DeletionsThatTheLogNoLongerHasAreSwept) {
+  WriteMany(source_, 0, 10, 1, "v");
+  ASSERT_EQ(RunToEnd(Copy({"a/", "--once"})).code, 0);
+  WriteMany(source_, 0, 10, 2, std::nullopt);
+
+  const Cluster other({.nodes = 1, .partitions = 16});
+  const std::string other_state = other.folder() / "copy.json";
+  const Cluster sink({.nodes = 1, .partitions = 16});
+  ASSERT_EQ(
+      other.Kvctl({"replicate", "--to", sink.endpoints(), "a/", "--state", other_state, "--once"})
+          .code,
+      0);
+  auto state = nlohmann::json::parse(ReadWholeFile(state_));
+  state["token"] = nlohmann::json::parse(ReadWholeFile(other_state))["token"];
+  WriteWholeFile(state_, state.dump());
+
+  const Finished copied = RunToEnd(Copy({"a/", "--once"}));
+  EXPECT_EQ(copied.code, 0) << copied;
+  EXPECT_EQ(KeysIn(target_), KeysIn(source_));
+}
+
+TEST_F(ReplicateTest, TheSourceIsRefusedAsItsOwnTarget) {
+  const Finished refused = RunToEnd(CopyTo(source_, {"a/", "--yes"}));
+  EXPECT_EQ(refused.code, 2) << refused;
+  EXPECT_THAT(refused.err, HasSubstr("the target is the source"));
+}
+
+TEST_F(ReplicateTest, ANewEmptySourceDoesNotEmptyTheCopy) {
+  Put(source_, "a/precious");
+  Process copy(Copy({"a/", "--yes"}));
+  ASSERT_TRUE(Says(copy, "following")) << copy.err();
+  Refound(source_);
+  EXPECT_EQ(copy.Wait(kTimeout), 10) << copy.err();
+  EXPECT_EQ(RunToEnd(Copy({"a/", "--yes"})).code, 10);
+  EXPECT_EQ(KeysIn(target_), (Keys{{"a/precious", {"v", 0}}}));
+}
+
+TEST_F(ReplicateTest, ANewTargetIsNotTakenForTheCopy) {
+  Process copy(Copy({"a/"}));
+  ASSERT_TRUE(Says(copy, "following")) << copy.err();
+  Refound(target_);
+  EXPECT_EQ(copy.Wait(kTimeout), 10) << copy.err();
+  EXPECT_THAT(copy.err(), HasSubstr("the target is now"));
+}
+
+TEST_F(ReplicateTest, TheLagGrowsWhileEitherClusterIsDown) {
+  const std::string metrics = target_.folder() / "copy.prom";
+  const auto lag = [&] {
+    const std::string text = ReadWholeFile(metrics);
+    return std::stod(text.substr(text.find("} ", text.find("\nkvd_replicate_lag_seconds{")) + 2));
+  };
+  const Process copy(Copy({"a/", "--metrics-file", metrics}));
+  ASSERT_TRUE(Says(copy, "following")) << copy.err();
+  target_.Kill(1);
+  Put(source_, "a/late");
+  ASSERT_TRUE(Eventually([&] { return lag() > 2; }));
+  ASSERT_TRUE(Says(copy, "waiting for the target"));
+  target_.Start(1);
+  ASSERT_TRUE(BecomesEqual()) << copy.err();
+  ASSERT_TRUE(Eventually([&] { return lag() < 2; }));
+  source_.Kill(1);
+  EXPECT_TRUE(Eventually([&] { return lag() > 2; }));
+}
+
+TEST_F(ReplicateTest, AValueThatTheTargetRefusesIsNeverSkipped) {
+  const Cluster small(
+      {.nodes = 1,
+       .partitions = 16,
+       .settings = std::string(Cluster::kQuickStop) + "limits: { max_value_bytes: 1KiB }\n"});
+  Put(source_, "a/large", std::string(2000, 'v'));
+  for (int run = 0; run < 2; ++run) {
+    const Finished refused = RunToEnd(CopyTo(small, {"a/", "--once"}));
+    EXPECT_EQ(refused.code, 9) << refused;
+    EXPECT_THAT(refused.err, HasSubstr("the target: key \"a/large\""));
+  }
+}
+
+TEST_F(ReplicateTest, TheTargetHasCertificatesOfItsOwn) {
+  const TempFolder folder;
+  const Authority authority(folder.path());
+  authority.Issue("node", "n1", "IP:127.0.0.1");
+  authority.Issue("admin", "root");
+  const client::Tls root{authority.ca(), authority.certificate("root"), authority.key("root")};
+  const std::string settings =
+      fmt::format("tls: {{ mode: mutual, ca_file: {}, cert_file: {}, key_file: {} }}\n",
+                  authority.ca(), authority.certificate("n1"), authority.key("n1"));
+  const Cluster secure({.nodes = 1, .partitions = 16, .settings = settings, .tls = root});
+  Put(source_, "a/1");
+  const Finished copied =
+      RunToEnd(CopyTo(secure, {"a/", "--once", "--to-cacert", root.ca_file, "--to-cert",
+                               root.cert_file, "--to-key", root.key_file}));
+  EXPECT_EQ(copied.code, 0) << copied;
+  EXPECT_EQ(secure.Kvctl({"wait", "--key", "a/1", "--value", "v"}).code, 0);
+}
+
+}  // namespace
+}  // namespace kvd::testing
