@@ -22,12 +22,14 @@ pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 add_executable(versus
   backup.cc comparison.cc contestants.cc echo.cc expiry.cc figure.cc findings.cc growth.cc
   itself.cc main.cc plot.cc scans.cc windows.cc ycsb.cc
-  load/cpu.cc load/load.cc load/turn.cc load/unary_load.cc
+  load/channel.cc load/cpu.cc load/load.cc load/memory.cc load/turn.cc load/unary_load.cc
   stores/etcd.cc stores/filled_stores.cc stores/kvd_nodes.cc stores/redis.cc
-  stores/redis_cluster.cc stores/redis_load.cc stores/redis_server.cc)
+  stores/redis_cluster.cc stores/redis_load.cc stores/redis_server.cc
+  watch/delivery.cc watch/idle.cc watch/stream.cc watch/unread.cc watch/watchers.cc)
 target_link_libraries(versus PRIVATE
-  kvd_etcd_proto kvd_proto kvd_test_support kvd::client kvd::common kvd::load CLI11::CLI11 fmt::fmt
-  GTest::gtest nlohmann_json::nlohmann_json PkgConfig::HIREDIS absl::synchronization kvd_options)
+  kvd_etcd_proto kvd_health_proto kvd_proto kvd_test_support kvd::client kvd::common kvd::load
+  CLI11::CLI11 fmt::fmt GTest::gtest nlohmann_json::nlohmann_json PkgConfig::HIREDIS
+  absl::synchronization kvd_options)
 # As kvd's. The load takes its part of the two cores: all contestants gain when it is cheap.
 if(NOT KVD_SANITIZE)
   find_library(KVD_TCMALLOC tcmalloc_minimal REQUIRED)

@@ -23,6 +23,9 @@
 #include "tests/bench/versus/itself.h"
 #include "tests/bench/versus/plot.h"
 #include "tests/bench/versus/scans.h"
+#include "tests/bench/versus/watch/delivery.h"
+#include "tests/bench/versus/watch/idle.h"
+#include "tests/bench/versus/watch/unread.h"
 #include "tests/bench/versus/ycsb.h"
 #include "tests/support/files.h"
 
@@ -36,6 +39,7 @@ struct Options {
   bool keys = false;
   bool ycsb = false;
   bool growth = false;
+  std::string watch;  // "all", or one part.
 
   // Numbers of keys, for a run each.
   std::vector<uint64_t> ttl;
@@ -62,6 +66,8 @@ void AddTo(CLI::App& app, Options& options) {
   app.add_flag("--keys", options.keys, "Only kvd with ten million keys beside kvd with few");
   app.add_flag("--ycsb", options.ycsb, "Only YCSB's workloads A to F, beside etcd and Redis");
   app.add_flag("--growth", options.growth, "Only CPU of 1 to 12 nodes at one rate, and of 16 idle");
+  app.add_flag("--watch{all}", options.watch, "Only watches; --watch=PART for one part")
+      ->check(CLI::IsMember({"all", "delivery", "idle", "unread"}));
   const auto add_sizes = [&](const char* name, std::vector<uint64_t>& sizes, const char* help) {
     app.add_option(name, sizes, help)
         ->delimiter(',')
@@ -93,6 +99,15 @@ bool CanWrite(const Options& options) {
   return false;
 }
 
+void MeasureWatches(const Options& options, Findings& findings) {
+  const auto has = [&](const char* part) {
+    return options.watch == "all" || options.watch == part;
+  };
+  if (has("delivery")) CompareDelivery(options.plan, findings);
+  if (has("idle")) MeasureIdleWatches(options.plan, findings);
+  if (has("unread")) MeasureUnreadWatches(options.plan, findings);
+}
+
 Findings MeasureAll(const Options& options) {
   Findings findings{.seconds = options.plan.seconds, .rounds = options.plan.rounds};
   if (options.ycsb) findings = CompareYcsb(options.plan);
@@ -103,6 +118,7 @@ Findings MeasureAll(const Options& options) {
     MeasureTombstoneScans(options.plan, keys, findings);
   for (const uint64_t keys : options.scans) CompareScans(options.plan, keys, findings);
   for (const uint64_t keys : options.backup) CompareBackups(options.plan, keys, findings);
+  MeasureWatches(options, findings);
   const bool all = !options.ycsb && !options.shards && !options.keys && findings.itself.empty();
   if (all) findings = Compare(options.plan);
   if (options.shards || (all && !options.quick)) CompareShards(options.plan, findings);

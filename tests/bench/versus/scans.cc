@@ -15,6 +15,7 @@
 #include "common/random.h"
 #include "etcd.grpc.pb.h"
 #include "tests/bench/versus/figure.h"
+#include "tests/bench/versus/load/memory.h"
 #include "tests/bench/versus/stores/filled_stores.h"
 #include "tests/bench/versus/stores/redis_server.h"
 
@@ -33,13 +34,8 @@ client::BatchItem OrderedPut(uint64_t number) {
 
 // Of the largest of these processes.
 uint64_t ResidentMiB(const std::vector<pid_t>& pids) {
-  const std::string field = "VmRSS:";
   uint64_t most_kib = 0;
-  for (const pid_t pid : pids) {
-    const std::string status = testing::ReadWholeFile(fmt::format("/proc/{}/status", pid));
-    most_kib =
-        std::max<uint64_t>(most_kib, std::stoull(status.substr(status.find(field) + field.size())));
-  }
+  for (const pid_t pid : pids) most_kib = std::max(most_kib, ResidentKiB({pid}));
   return most_kib / 1024;
 }
 

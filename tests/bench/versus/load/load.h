@@ -21,6 +21,7 @@ enum class Api : uint8_t { kKvd, kKvdPipeline, kEtcd };
 enum class Operation : uint8_t { kPut, kGet };
 
 inline constexpr size_t kValueBytes = 100;
+inline constexpr std::string_view kKeyPrefix = "key-";  // Of KeyAt() and KeyOf().
 
 // Where a record is in key order. Any first N records are spread evenly over all positions: no gap
 // is twice the mean.
@@ -51,6 +52,7 @@ struct LoadOptions {
   Work work;
   std::vector<std::string> endpoints{};
   int outstanding = 1;
+  bool stamps_values = false;  // See stamp.h. Not with kKvdPipeline.
 };
 
 struct LoadResult {

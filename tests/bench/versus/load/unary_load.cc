@@ -13,6 +13,8 @@
 #include "common/hash.h"
 #include "etcd.grpc.pb.h"
 #include "kvd/v1/kv.grpc.pb.h"
+#include "tests/bench/versus/load/channel.h"
+#include "tests/bench/versus/load/stamp.h"
 #include "tests/bench/versus/load/turn.h"
 
 namespace kvd::bench {
@@ -113,8 +115,9 @@ class Caller {
   using Stub = typename Store::Service::Stub;
   using Stubs = std::vector<std::unique_ptr<Stub>>;
 
-  Caller(const Stubs& stubs, Routes& routes, grpc::CompletionQueue& queue, Turn& turn)
-      : stubs_(stubs), routes_(routes), queue_(queue), turn_(turn) {}
+  Caller(const Stubs& stubs, Routes& routes, grpc::CompletionQueue& queue, Turn& turn,
+         bool stamps_values)
+      : stubs_(stubs), routes_(routes), queue_(queue), turn_(turn), stamps_values_(stamps_values) {}
 
   void Ask() {
     operation_ = turn_.Next();
@@ -155,6 +158,7 @@ class Caller {
     is_writing_ = true;
     put_.request.set_key(key_);
     put_.request.mutable_value()->assign(RandomValue(turn_.random()));
+    if (stamps_values_) SetStamp(*put_.request.mutable_value(), asked_at_);
     Send(&Stub::AsyncPut, put_);
   }
 
@@ -191,6 +195,7 @@ class Caller {
   Routes& routes_;
   grpc::CompletionQueue& queue_;
   Turn& turn_;
+  const bool stamps_values_;
   load::LoadOperation operation_;
   std::string key_;
   Turn::Time asked_at_;
@@ -203,17 +208,6 @@ class Caller {
   typename Store::Scan scan_;
 };
 
-std::shared_ptr<grpc::Channel> ConnectedChannel(const std::string& endpoint) {
-  grpc::ChannelArguments arguments;
-  // Both cost the caller CPU in every call.
-  arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
-  arguments.SetInt(GRPC_ARG_ENABLE_CHANNELZ, 0);
-  auto channel = grpc::CreateCustomChannel(endpoint, grpc::InsecureChannelCredentials(), arguments);
-  KVD_CHECK(channel->WaitForConnected(std::chrono::system_clock::now() + kCallTimeout),
-            "connect to " + endpoint);
-  return channel;
-}
-
 template <typename Store>
 LoadResult RunUnary(const LoadOptions& options) {
   typename Caller<Store>::Stubs stubs;
@@ -225,7 +219,8 @@ LoadResult RunUnary(const LoadOptions& options) {
   Turn turn(options.work);
   std::vector<std::unique_ptr<Caller<Store>>> callers;
   for (int i = 0; i < options.outstanding; ++i) {
-    callers.push_back(std::make_unique<Caller<Store>>(stubs, routes, queue, turn));
+    callers.push_back(
+        std::make_unique<Caller<Store>>(stubs, routes, queue, turn, options.stamps_values));
     callers.back()->Ask();
   }
   int outstanding = options.outstanding;
