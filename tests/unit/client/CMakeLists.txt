@@ -5,8 +5,8 @@ target_link_libraries(kvd_fake_cluster PUBLIC kvd::common PRIVATE kvd_proto kvd_
 
 kvd_test(client_test
   SOURCES admin_test.cc answer_time_test.cc client_test.cc dial_test.cc from_proto_test.cc hearing_test.cc
-          key_write_test.cc lock_test.cc pipeline_test.cc retry_test.cc routes_test.cc scan_test.cc
-          translate_test.cc write_ids_test.cc
+          key_write_test.cc lock_test.cc mirror_table_test.cc pipeline_test.cc retry_test.cc
+          routes_test.cc scan_test.cc translate_test.cc write_ids_test.cc
   DEPS kvd::client kvd_fake_cluster kvd_proto kvd_test_support)
 
 kvd_test(backup_files_test
@@ -36,5 +36,5 @@ kvd_test(kvctl_test
           kvctl/run_bench_test.cc kvctl/run_change_test.cc kvctl/run_context_test.cc
           kvctl/run_backup_test.cc kvctl/run_jobs_test.cc kvctl/run_shell_test.cc kvctl/run_test.cc
           kvctl/run_range_test.cc kvctl/run_transfer_test.cc kvctl/run_write_test.cc
-          kvctl/settings_test.cc kvctl/ttl_test.cc
+          kvctl/settings_test.cc kvctl/ttl_test.cc kvctl/render_event_test.cc kvctl/replicate_test.cc
   DEPS kvd::kvctl kvd::version kvd_fake_cluster kvd_test_support nlohmann_json::nlohmann_json)
