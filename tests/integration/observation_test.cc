@@ -232,7 +232,8 @@ std::set<std::string> NamesIn(const std::string& text) {
   std::istringstream lines(text);
   for (std::string line; std::getline(lines, line);) {
     if (!line.starts_with("| `kvd_") && !line.starts_with("| `process_")) continue;
-    if (line.starts_with("| `kvd_backup_")) continue;  // kvctl writes these.
+    // kvctl writes these.
+    if (line.starts_with("| `kvd_backup_") || line.starts_with("| `kvd_replicate_")) continue;
     names.insert(line.substr(3, line.find('`', 3) - 3));
   }
   return names;

@@ -79,8 +79,8 @@ Figure PutsInTurns(const Plan& plan, size_t callers, const KvdNodes& without,
 void MeasureIdleWatches(const Plan& plan, Findings& findings) {
   AddIdleCosts("health", IdleStreams(WatchApi::kHealth), plan.seconds, findings);
   IdleStreams watched(WatchApi::kKvd);
-  // With --quick that is 30 s, in which each watch is sent one response without events.
-  AddIdleCosts("watch", watched, 5 * plan.rounds * plan.seconds, findings);
+  // With --quick that is 60 s, in which each watch is sent one response without events.
+  AddIdleCosts("watch", watched, 10 * plan.rounds * plan.seconds, findings);
 
   // A second cluster, because nodes record changes for a minute after the last watch.
   const KvdNodes unwatched;
