@@ -297,7 +297,7 @@ TEST_F(FrameQueueTest, HeartbeatAlwaysHasRoom) {
   EXPECT_EQ(queue_.Take()->heartbeat->load.keys, 3U);
 }
 
-TEST(FrameQueueTest, WatchesLeaveHalfOfTheQueueToOthers) {
+TEST_F(FrameQueueTest, WatchesLeaveHalfOfTheQueueToOthers) {
   FrameQueue queue({.max_frame_bytes = 100 * kKiB, .max_queued_bytes = 10 * kKiB});
   const node::ForwardReply events{.id = 2, .result = node::WatchPage{{{.key = "k"}}}};
   EXPECT_THAT(queue.Add(FrameOf({}, {FoundOf(1, 6 * kKiB), events, FoundOf(3, kKiB)})), IsEmpty());
