@@ -11,8 +11,10 @@ std::optional<Refusal> WatchGateway::WhyNot(const Watch& watch) const {
     return Refusal{.reason = Reason::kNodeDraining, .message = "the node is stopping"};
   if (!watch.caller) return std::nullopt;
   static constexpr std::array kNeeds = {config::Permission::kRead};
-  return authorizer_.Authorize(*watch.caller,
-                               {.what = "watch", .needs = kNeeds, .range = &watch.range});
+  const node::WatchQuery& query = watch.query;
+  if (!query.is_prefix) return authorizer_.Authorize(*watch.caller, {"watch", kNeeds, query.key});
+  const KeyRange range = query.range();
+  return authorizer_.Authorize(*watch.caller, {.what = "watch", .needs = kNeeds, .range = &range});
 }
 
 WatchGateway::Watches::iterator WatchGateway::End(Watches::iterator watch, const Refusal& why) {
@@ -23,7 +25,7 @@ WatchGateway::Watches::iterator WatchGateway::End(Watches::iterator watch, const
 
 node::WatchId WatchGateway::Open(const Caller& caller, node::WatchRequest request, Stream& stream) {
   const node::WatchId id{++last_id_};
-  const auto watch = watches_.emplace(id, Watch{&stream, caller, request.query.range()}).first;
+  const auto watch = watches_.emplace(id, Watch{&stream, caller, request.query}).first;
   if (const auto refusal = WhyNot(watch->second)) {
     End(watch, *refusal);
     return id;

@@ -54,7 +54,7 @@ class WatchGateway {
   struct Watch {
     Stream* stream = nullptr;
     Caller caller;
-    KeyRange range;
+    node::WatchQuery query;
   };
   using Watches = std::map<node::WatchId, Watch>;
 
