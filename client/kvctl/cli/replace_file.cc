@@ -27,7 +27,7 @@ Result<> CheckReplaceable(std::string_view option, const std::string& name,
 }
 
 Status ReplaceFile(const std::string& name, std::string_view bytes, FileReaders readers) {
-  const std::string temporary = name + ".tmp";
+  const std::string temporary = name + ".kvctl-tmp";
   std::error_code ignored;
   std::filesystem::remove(temporary, ignored);
   files::File file;

@@ -20,7 +20,7 @@ Result<> CheckReplaceable(std::string_view option, const std::string& name,
 // A file of metrics is for everybody, because its collector runs as another user.
 enum class FileReaders : uint8_t { kOwner, kEverybody };
 
-// Writes and syncs NAME.tmp, and renames it to `name`.
+// Writes and syncs NAME.kvctl-tmp, and renames it to `name`.
 [[nodiscard]] Status ReplaceFile(const std::string& name, std::string_view bytes,
                                  FileReaders readers);
 

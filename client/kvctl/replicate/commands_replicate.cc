@@ -118,6 +118,11 @@ Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
                     const std::string& prefix) {
   KVD_ASSIGN_OR_RETURN(CopyMonitor::Metrics metrics, CopyMetricsOf(session, line, prefix));
   KVD_ASSIGN_OR_RETURN(const std::string name, CopyStateFileOf(session, line, prefix));
+  std::error_code ignored;
+  if (line.Has("metrics-file") && std::filesystem::weakly_canonical(name, ignored) ==
+                                      std::filesystem::weakly_canonical(metrics.file, ignored)) {
+    return UsageFailure("replicate: --metrics-file is the state file; name another file");
+  }
   StateFile file;
   KVD_ASSIGN_OR_RETURN(const std::optional<CopyState> saved, LoadCopyState(file, name, prefix));
   CopyMonitor monitor(session, target, std::move(metrics));
@@ -132,7 +137,12 @@ Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
   const CopyReport report = monitor.Finish();
   const bool ends_in_step = session.IsOutOfTime() && ended.exit_code() == ExitCode::kDegraded &&
                             report.phase == CopyPhase::kFollowing;
-  if (!ended.ok() && !ends_in_step) return ended;
+  const bool has_failed = !ended.ok() && !ends_in_step;
+  // The next start must ask again, because the target may get keys of its own until then.
+  if (has_failed && !saved && report.written == 0 && report.phase != CopyPhase::kFollowing) {
+    std::filesystem::remove(name, ignored);
+  }
+  if (has_failed) return ended;
   if (report.written == 0) NoteIfPattern(session, {.prefix = prefix});
   return PrintSummary(session, session.json()
                                    ? CopyJson(report)

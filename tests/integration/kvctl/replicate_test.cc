@@ -221,6 +221,8 @@ TEST_F(ReplicateTest, AValueThatTheTargetRefusesIsNeverSkipped) {
     EXPECT_EQ(refused.code, 9) << refused;
     EXPECT_THAT(refused.err, HasSubstr("the target: key \"a/large\""));
   }
+  Put(small, "a/own");
+  EXPECT_EQ(RunToEnd(CopyTo(small, {"a/", "--once"})).code, 2) << "a failed start is no consent";
 }
 
 TEST_F(ReplicateTest, TheTargetHasCertificatesOfItsOwn) {
