@@ -39,6 +39,7 @@ enum class Feature : uint32_t {
   kHeartbeatPauses = 4,    // Heartbeats between idle nodes may be paused; see heartbeat/pacer.h.
   kIssuedBase = 5,         // A request id's `base` may be a time from a node; see request_base.h.
   kWatch = 6,              // Nodes ask each other for the changes of keys.
+  kTransactions = 6,       // Transactions, atomic reads and cuts, with their entries and records.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

@@ -73,7 +73,8 @@ Status DiskWorker::Install(const node::InstallJob& job, Done& done) {
     return Annotate(keys.status(), "install a snapshot");
   }
   Reports& reports = keys.ok() ? done.after_flush : done.now;
-  reports.emplace_back(InstallResult{job.partition, job.snapshot, std::move(keys)});
+  reports.emplace_back(InstallResult{job.partition, job.snapshot, std::move(keys),
+                                     machines_.transactions(job.partition)});
   return OkStatus();
 }
 

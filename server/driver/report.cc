@@ -55,7 +55,8 @@ struct Delivery {
     node.OnChunkWritten(written.stream, written.peer, written.ok, now);
   }
   void operator()(InstallResult& installed) const {
-    node.OnInstalled(installed.partition, installed.snapshot, std::move(installed.keys), now);
+    node.OnInstalled(installed.partition, installed.snapshot, std::move(installed.keys), now,
+                     installed.transactions);
   }
   void operator()(SweepResult& sweep) const {
     node.OnSwept(sweep.partition, std::move(sweep.swept), sweep.took, now);

@@ -64,6 +64,7 @@ struct InstallResult {
   PartitionId partition;
   raft::SnapshotPoint snapshot;
   StatusOr<uint64_t> keys;
+  partition::SharedTransactions transactions = {};
 };
 
 struct SweepResult {

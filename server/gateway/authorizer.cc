@@ -50,8 +50,18 @@ std::optional<Refusal> CheckAccess(const node::Operation& operation, const WhyNo
   }
   if (const auto* get = std::get_if<node::Get>(&operation))
     return why_not({"get", kRead, get->key});
+  if (const auto* read = std::get_if<node::AtomicRead>(&operation)) {
+    for (const std::string& key : read->keys) {
+      if (auto refusal = why_not({"get", kRead, key})) return refusal;
+    }
+  }
+  if (std::holds_alternative<node::Cut>(operation)) {
+    const KeyRange all_keys;
+    return why_not({.what = "take a cut", .needs = kRead, .range = &all_keys});
+  }
   const node::Kind kind = KindOf(operation);
-  const std::string_view verb = NameOf(kind == node::Kind::kBatch ? node::Kind::kWrite : kind);
+  const bool has_items = kind == node::Kind::kBatch || kind == node::Kind::kTransact;
+  const std::string_view verb = NameOf(has_items ? node::Kind::kWrite : kind);
   for (const node::KeyWrite& write : WritesOf(operation)) {
     if (auto refusal = why_not(AccessFor(verb, write))) return refusal;
   }

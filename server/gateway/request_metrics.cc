@@ -38,7 +38,8 @@ Durations RequestMetrics::TookOf(bool writes) const {
   Durations all;
   for (size_t number = 0; number < kKinds; ++number) {
     const auto kind = static_cast<node::Kind>(number);
-    const bool is_read = kind == node::Kind::kGet || kind == node::Kind::kScan;
+    const bool is_read =
+        kind == node::Kind::kGet || kind == node::Kind::kScan || kind == node::Kind::kRead;
     if (kind != node::Kind::kAdmin && is_read != writes) all.Add(took_.at(number).value());
   }
   return all;

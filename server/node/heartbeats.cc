@@ -1,5 +1,6 @@
 #include "server/node/heartbeats.h"
 
+#include <chrono>
 #include <tuple>
 #include <vector>
 #include "common/release.h"
@@ -12,7 +13,8 @@ auto NewsIn(const Heartbeat& heartbeat) {
   return std::tuple(heartbeat.draining, heartbeat.unfit, heartbeat.weakened,
                     heartbeat.takes_up_to.has_value(), heartbeat.load.disk_stalled,
                     heartbeat.load.disk_full, heartbeat.load.damaged,
-                    IsCaughtUp(heartbeat.load.lag), heartbeat.watched);
+                    IsCaughtUp(heartbeat.load.lag), heartbeat.watched, heartbeat.load.locks.is_used,
+                    heartbeat.load.locks.oldest >= std::chrono::seconds(1));
 }
 
 }  // namespace
@@ -88,7 +90,8 @@ Load Heartbeats::LoadAt(Instant now) const {
           .disk_full = disk_.headroom().full,
           .largest = replicas_ ? replicas_->FindLargest() : PartitionKeys{},
           .damaged = damage_.is_found(),
-          .wall_clock_ahead = clocks_.WallClockLead()};
+          .wall_clock_ahead = clocks_.WallClockLead(),
+          .locks = locks_.Load()};
 }
 
 // Uses the count that this shard last sent to its peers, not a fresh one, so that all nodes show

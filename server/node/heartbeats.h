@@ -11,6 +11,7 @@
 #include "common/types.h"
 #include "server/node/core/context.h"
 #include "server/node/core/messages.h"
+#include "server/node/locks/lock_table.h"
 #include "server/node/peers/clocks.h"
 #include "server/node/peers/peer_outbox.h"
 #include "server/node/peers/peers.h"
@@ -26,7 +27,8 @@ class Heartbeats {
  public:
   Heartbeats(Instant now, const Context& context, PeerOutbox& outbox, std::optional<Peers>& peers,
              std::optional<Replicas>& replicas, const DiskSpace& disk, const Damage& damage,
-             const Leadership& leadership, const Clocks& clocks, const RecentEvents& recent)
+             const Leadership& leadership, const Clocks& clocks, const RecentEvents& recent,
+             const LockTable& locks)
       : started_at_(now),
         context_(context),
         outbox_(outbox),
@@ -36,7 +38,8 @@ class Heartbeats {
         damage_(damage),
         leadership_(leadership),
         clocks_(clocks),
-        recent_(recent) {}
+        recent_(recent),
+        locks_(locks) {}
 
   // Sends the periodic heartbeats, except to peers that granted a pause. REQUIRES: founded.
   void Send(Instant now);
@@ -70,6 +73,7 @@ class Heartbeats {
   const Leadership& leadership_;
   const Clocks& clocks_;
   const RecentEvents& recent_;
+  const LockTable& locks_;
   Heartbeat common_;  // The fields that are the same for all peers, as last sent.
 };
 

@@ -47,19 +47,21 @@ Node::Node(Options options, Instant now)
                   now, context_, effects_, peers_, replicas_, disk_, damage_),
       clocks_(context_),
       expiry_(context_, effects_, replicas_, clocks_),
-      heartbeats_(now, context_, outbox_, peers_, replicas_, disk_, damage_, leadership_, clocks_,
-                  recent_),
-      admission_(options_.limits, context_, founding_),
       table_(context_.shard, LastNumber(context_)),
+      heartbeats_(now, context_, outbox_, peers_, replicas_, disk_, damage_, leadership_, clocks_,
+                  recent_, locks_),
+      admission_(options_.limits, context_, founding_),
       requests_({.retry_every = options_.retry_every, .client_id = ClientId(context_)}, context_,
-                table_, answers_, outbox_, replicas_, routes_, admission_, clocks_, expiry_),
+                table_, answers_, outbox_, replicas_, routes_, admission_, clocks_, expiry_, cuts_),
       lifecycle_(
           {.inquire_every = options_.inquire_every, .reconciles = options_.system.reconciles}, now,
           context_, effects_, outbox_, peers_, replicas_, snapshots_, routes_, expiry_, requests_),
       system_client_(context_, outbox_, peers_, replicas_, disk_, founding_, system_),
       membership_(options_.founding.peers, now, context_, effects_, outbox_, peers_, founding_,
                   system_client_) {
-  requests_.SetExecutors({&gets_, &writes_, &admin_, &scan_gatherer_, &scan_executor_, &polls_});
+  requests_.SetExecutors({&gets_, &writes_, &admin_, &scan_gatherer_, &scan_executor_, &polls_,
+                          &transactions_.reader(), &transactions_.reader(), &transactions_},
+                         transactions_.coordinator());
   if (founding_.topology() != nullptr) Adopt(now);
   membership_.TakeFoundingEffects();
   effects_.shard_messages.clear();  // The other shards load the topology from disk.
@@ -81,6 +83,8 @@ void Node::Advance(Instant now) {
   expiry_.Advance();
   polls_.Advance();
   watches_.Advance();
+  transactions_.Advance();
+  cuts_.Advance(disk_.headroom().full);
   if (!context_.departed.empty()) membership_.ForgetDeparted(now);
   requests_.Retry(now);
   if (peers_->IsTimeToBeat(now)) Beat(now);
@@ -99,7 +103,7 @@ Instant Node::NextWakeAt() const {
   if (!peers_) return wake;
   return std::min({wake, peers_->NextWakeAt(), replicas_->NextWakeAt(), snapshots_.NextWakeAt(),
                    system_.NextWakeAt(), expiry_.NextWakeAt(), polls_.NextWakeAt(),
-                   watches_.NextWakeAt()});
+                   watches_.NextWakeAt(), transactions_.NextWakeAt(), cuts_.NextWakeAt()});
 }
 
 Effects Node::TakeEffects() {
@@ -153,7 +157,11 @@ void Node::OnShardMessage(ShardMessage message, Instant now) {
   for (ScanResult& result : message.scan_results) scan_gatherer_.OnResult(std::move(result));
   for (PollOrder& order : message.poll_orders) requests_.AskForWatch(std::move(order));
   for (PollResult& result : message.poll_results) watches_.OnResult(std::move(result));
-  if (membership_.has_left()) return;
+  for (ErrandOrder& order : message.errand_orders) requests_.AskForErrand(std::move(order));
+  for (ErrandResult& result : message.errand_results) transactions_.OnResult(std::move(result));
+  cuts_.Renew(message.cuts);
+  // Errands come from any shard, and may overtake the topology that the first one sends.
+  if (membership_.has_left() || (!peers_ && !message.errand_orders.empty())) return;
   KVD_CHECK(peers_.has_value(), "the topology comes before what depends on it");
   if (message.incarnations) {
     incarnations_.TakeOver(*std::move(message.incarnations));
@@ -184,6 +192,9 @@ void Node::Adopt(Instant now) {
   peers_.emplace(options_.peers, context_.shard, *context_.topology, context_.self, now);
   options_.replicas.seed ^= ClientId(context_);
   replicas_.emplace(options_.replicas, context_.self);
+  for (const RecoveredReplica& one : options_.recovered) {
+    locks_.OnReplaced(one.partition, one.transactions);
+  }
   lifecycle_.Start(std::exchange(options_.recovered, {}), options_.tombstones, now);
   membership_.Publish();
 }
@@ -269,6 +280,7 @@ void Node::OnFrame(NodeId peer, Frame frame, Instant now) {
   OnMembership(peer, envelope, frame.membership, now);
   for (Forward& forward : frame.forwards) requests_.OnForward(peer, std::move(forward), now);
   for (ForwardReply& reply : frame.replies) requests_.OnForwardReply(peer, std::move(reply), now);
+  cuts_.Renew(frame.cuts);
   for (const SnapshotAck& ack : frame.chunk_acks) snapshots_.OnAck(peer, ack, now);
   for (SnapshotChunk& chunk : frame.chunks) {
     if (replicas_->Holds(chunk.group, chunk.to) && !disk_.LacksSpaceFor(chunk)) {
@@ -335,18 +347,22 @@ void Node::OnApplied(const partition::Applied& applied, Instant now) {
   if (replicas_->Find(applied.partition) == nullptr) return;  // The replica was removed.
   replicas_->SetSize(applied.partition, {.keys = applied.keys, .bytes = applied.bytes});
   const bool has_caught_up = expiry_.OnApplied(applied);
+  locks_.OnApplied(applied.partition, applied.transactions);
+  for (const partition::CutState& cut : applied.cuts) cuts_.Keep(applied.partition, cut);
   writes_.OnApplied(applied);
   KVD_CHECK(!applied.outcomes.empty(), "a job applies at least one entry");
   const Index index = applied.outcomes.back().index;
   polls_.OnApplied(applied);
   replicas_->OnApplied(applied.partition, {index, applied.time});
   gets_.OnApplied(applied.partition, index);
+  transactions_.OnApplied(applied);
   if (has_caught_up) requests_.RouteWaiting(applied.partition, now);
 }
 
 void Node::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value, Instant now) {
   context_.now = now;
   damage_.Note(value.status());
+  if (Holds::IsOfHold(ticket)) return transactions_.holds().OnRead(ticket, std::move(value));
   gets_.OnRead(ticket, std::move(value));
 }
 
@@ -398,7 +414,8 @@ void Node::OnChunkWritten(partition::StreamId stream, NodeId peer, bool ok, Inst
 }
 
 void Node::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot,
-                       StatusOr<uint64_t> keys, Instant now) {
+                       StatusOr<uint64_t> keys, Instant now,
+                       const partition::SharedTransactions& open) {
   context_.now = now;
   LocalReplica* replica = replicas_->Change(partition);
   if (replica == nullptr) return;
@@ -406,6 +423,7 @@ void Node::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapsho
   replica->SetSize({.keys = *keys, .bytes = replica->size().bytes});
   expiry_.OnInstalled(partition);
   recent_.Forget(partition);
+  locks_.OnReplaced(partition, open);
   replica->OnInstalled(snapshot);
   writes_.OnInstalled(partition, snapshot);
   effects_.log.push_back(
@@ -470,10 +488,11 @@ void Node::Settle() {
       if (replica != nullptr) replica->OnSnapshotSent(follower, std::move(sent));
     }
     SettleSystemGroup();
+    if (transactions_.HasWork()) transactions_.Settle();
     SettleScans();
     SettleWatches();
   } while (replicas_->HasEffects() || gets_.MayConfirm() || !scans_.empty() || polls_.HasWork() ||
-           answers_.has_poll_results());
+           answers_.has_poll_results() || transactions_.HasWork());
 }
 
 void Node::SettleReplicas() {
@@ -500,12 +519,18 @@ void Node::SettleReplicas() {
     }
     if (partition == topology::kSystemPartition) system_client_.OnLeaderChanged();
     polls_.OnLeaderChanged(partition);
+    if (replica.role() != raft::Role::kLeader) OnOwnershipLost(partition);
     requests_.RouteWaiting(partition, context_.now);
   }
   for (const auto& [partition, follower] : happened.snapshots_wanted) {
     snapshots_.Want(partition, replicas_->Find(partition)->self().id, follower, context_.now);
   }
   if (!happened.leader_changed.empty()) disk_.SpareFullDisks(context_.now);
+}
+
+void Node::OnOwnershipLost(PartitionId partition) {
+  transactions_.OnOwnershipLost(partition);
+  gets_.OnOwnershipLost(partition);
 }
 
 void Node::SettleScans() {

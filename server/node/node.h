@@ -8,6 +8,7 @@
 //   executing them         GetExecutor, WriteExecutor, AdminExecutor
 //   scans                  ScanGatherer for clients, ScanExecutor as an owner
 //   watches                Watches for clients; PollExecutor and RecentEvents as an owner
+//   transactions           LockTable, TransactionService, KeptCuts
 //   who is in the cluster  ClusterMembership, SystemGroupClient; SystemGroup, if it is led here
 //   the replicas here      Replicas, ReplicaLifecycle, Snapshots
 //   peers                  Peers (who is reachable), CutLinks, PeerIncarnations, PeerOutbox,
@@ -43,6 +44,7 @@
 #include "server/node/core/view.h"
 #include "server/node/expiry/expiry.h"
 #include "server/node/heartbeats.h"
+#include "server/node/locks/lock_table.h"
 #include "server/node/peers/clocks.h"
 #include "server/node/peers/cut_links.h"
 #include "server/node/peers/peer_incarnations.h"
@@ -51,6 +53,7 @@
 #include "server/node/replica_lifecycle.h"
 #include "server/node/replicas/damage.h"
 #include "server/node/replicas/disk_space.h"
+#include "server/node/replicas/kept_cuts.h"
 #include "server/node/replicas/leadership.h"
 #include "server/node/replicas/replicas.h"
 #include "server/node/replicas/snapshots.h"
@@ -62,6 +65,7 @@
 #include "server/node/requests/write_executor.h"
 #include "server/node/scan/scan_executor.h"
 #include "server/node/scan/scan_gatherer.h"
+#include "server/node/transactions/transaction_service.h"
 #include "server/node/watch/poll_executor.h"
 #include "server/node/watch/recent_events.h"
 #include "server/node/watch/watches.h"
@@ -163,9 +167,10 @@ class Node {
   void OnChunkWritten(partition::StreamId stream, NodeId peer, bool ok, Instant now);
 
   // A snapshot install ended. `keys` is the partition's new key count, or an error if the snapshot
-  // that Raft asked to install has not been received in full.
+  // that Raft asked to install has not been received in full. `open`: its transactions.
   void OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot,
-                   StatusOr<uint64_t> keys, Instant now);
+                   StatusOr<uint64_t> keys, Instant now,
+                   const partition::SharedTransactions& open = nullptr);
 
   // A sweep for expired keys ended. `took`: the time that the applier thread spent on it.
   void OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took, Instant now);
@@ -235,6 +240,7 @@ class Node {
   // Passes pending work between the components until none is left.
   void Settle();
   void SettleReplicas();
+  void OnOwnershipLost(PartitionId partition);
   void SettleSystemGroup();
   void SettleScans();
   void SettleWatches();
@@ -256,9 +262,11 @@ class Node {
   Clocks clocks_;
   Expiry expiry_;
   RecentEvents recent_{context_, options_.recent_event_bytes / context_.shard.count};
+  RequestTable table_;
+  LockTable locks_{context_, table_, replicas_, clocks_};
+  KeptCuts cuts_{context_, outbox_, peers_};
   Heartbeats heartbeats_;
   Admission admission_;
-  RequestTable table_;
   ScanInbox scans_;
   RequestAnswers answers_{context_, effects_,   outbox_, replicas_,
                           routes_,  admission_, system_, scans_};
@@ -267,13 +275,18 @@ class Node {
   SystemGroupClient system_client_;
   ClusterMembership membership_;
   CutLinks cut_links_{context_, peers_};
-  GetExecutor gets_{context_, effects_, replicas_, expiry_, requests_};
-  WriteExecutor writes_{context_, replicas_, routes_, disk_, expiry_, requests_};
+  GetExecutor gets_{context_, effects_, replicas_, expiry_, locks_, requests_};
+  WriteExecutor writes_{context_, replicas_, routes_, disk_, expiry_, locks_, requests_};
   AdminExecutor admin_{context_, system_, requests_};
-  ScanGatherer scan_gatherer_{context_, effects_, routes_, admission_, requests_, scans_};
-  ScanExecutor scan_executor_{context_, effects_, peers_, replicas_, expiry_, requests_, scans_};
-  PollExecutor polls_{context_, effects_, replicas_, expiry_, recent_, requests_};
+  ScanGatherer scan_gatherer_{context_, effects_, routes_, admission_, cuts_, requests_, scans_};
+  ScanExecutor scan_executor_{context_, effects_, peers_,    replicas_, expiry_,
+                              locks_,   cuts_,    requests_, scans_};
+  PollExecutor polls_{context_, effects_, replicas_, expiry_, locks_, recent_, requests_};
   Watches watches_{context_, effects_, admission_, requests_};
+  TransactionService transactions_{
+      {context_, effects_, replicas_, routes_, expiry_, locks_, requests_, gets_},
+      answers_,
+      writes_};
 };
 
 // Splits the options of a whole node into those for each of its `count` shards.

@@ -124,6 +124,7 @@ Counts Node::CountsAt(Instant now) const {
   counts.scans_waiting = scan_gatherer_.waiting();
   watches_.AddTo(counts);
   counts.watch_recent_bytes = recent_.bytes();
+  transactions_.AddTo(counts);
   return counts;
 }
 

@@ -1,6 +1,10 @@
 kvd_module(server/partition
-  SOURCES applier.cc command.cc expiry_index.cc key_space.cc load_replica.cc mutate.cc
-          scan_page.cc scan_read.cc scan_snapshots.cc sessions.cc snapshot.cc snapshot_chunk.cc
-          state_machines.cc transfers.cc watch.cc watch_read.cc
+  SOURCES applier.cc command.cc expiry_index.cc key_space.cc load_replica.cc mutate.cc rules.cc
+          reads/scan_page.cc reads/scan_read.cc reads/scan_snapshots.cc sessions.cc snapshot.cc snapshot_chunk.cc
+          state_machines.cc transfers.cc watch.cc reads/watch_read.cc
+          phase.cc phase_applier.cc transactions.cc
   DEPS kvd::common kvd::raft kvd::storage
   PRIVATE fmt::fmt)
+
+# An object of its own, so that the linker leaves it out of the simulator.
+set_source_files_properties(rules.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -10,6 +10,8 @@
 #include "server/partition/command.h"
 #include "server/partition/key_space.h"
 #include "server/partition/mutate.h"
+#include "server/partition/phase_applier.h"
+#include "server/partition/rules.h"
 
 namespace kvd::partition {
 namespace {
@@ -18,6 +20,8 @@ namespace {
 void Explain(Decision decision, Index index, const Mutation& mutation, Outcome& outcome) {
   if (decision.kind == Decision::Kind::kAbsent) {
     outcome.what = Absent{};
+  } else if (decision.kind == Decision::Kind::kMismatch && !decision.bytes.empty()) {
+    outcome.what = Mismatch{std::move(decision.bytes), decision.value};
   } else if (decision.kind == Decision::Kind::kMismatch) {
     // For a retry, `decision` is the one recorded for the request id. The oldest releases (feature
     // level 1) let a client reuse an id for another mutation, so `item` may be out of range.
@@ -39,12 +43,14 @@ void Explain(Decision decision, Index index, const Mutation& mutation, Outcome& 
 class Run {
  public:
   Run(PartitionId partition, storage::AppliedRecord applied, Sessions& sessions, ExpiryIndex& index,
-      const storage::Store& store, const AfterExpiredKey& after_key,
+      Transactions& open, const storage::Store& store, const AfterExpiredKey& after_key,
       std::vector<WatchEvent>* events)
       : partition_(partition),
         applied_(std::move(applied)),
         sessions_(sessions),
-        keys_(partition, applied_, index, store, after_key, events) {}
+        open_(open),
+        keys_(partition, applied_, index, store, after_key, events),
+        phases_(partition, applied_, open, keys_) {}
 
   StatusOr<Outcome> Step(const storage::LogEntry& entry) {
     KVD_CHECK_OP(==, entry.index, applied_.index + 1);
@@ -56,7 +62,8 @@ class Run {
       auto command = DecodeCommand(entry.payload);
       if (!command.ok()) return command.status();
       applied_.time = std::max(applied_.time, command->now);
-      KVD_RETURN_IF_ERROR(Execute(*command, outcome));
+      KVD_RETURN_IF_ERROR(command->phase ? ExecutePhase(*command, outcome)
+                                         : Execute(*command, outcome));
     }
     applied_.index = entry.index;
     applied_.term = entry.term;
@@ -65,6 +72,7 @@ class Run {
 
   storage::AppliedRecord FlushTo(storage::StoreBatch& batch) {
     keys_.MoveChangesTo(batch);
+    has_changed_transactions_ = phases_.MoveChangesTo(batch);
     sessions_.AddChangesTo(batch, partition_, applied_.generation);
     applied_.floor = sessions_.floor();
     batch.Add(storage::StoreBatch::SetApplied{partition_, applied_});
@@ -72,15 +80,47 @@ class Run {
   }
 
   [[nodiscard]] const RunCounts& counts() const { return keys_.counts(); }
+  [[nodiscard]] bool has_changed_transactions() const { return has_changed_transactions_; }
+  [[nodiscard]] const std::optional<Mark>& mark() const { return mark_; }
 
  private:
   // Executes `command` and sets `outcome`. Moves the keys and values out of `command`.
   Status Execute(Command& command, Outcome& outcome) {
     if (command.id && !Admit(command, outcome)) return OkStatus();
+    if (open_.has_locks()) {
+      KVD_ASSIGN_OR_RETURN(const auto blocked, phases_.FindLock(command.mutation));
+      if (blocked) outcome.what = *blocked;
+      if (blocked) return OkStatus();
+    }
     KVD_ASSIGN_OR_RETURN(Decision decision, Mutate(command.mutation, outcome.index, keys_));
     if (command.id) sessions_.Record(*command.id, command.purpose, outcome.index, decision);
     Explain(std::move(decision), outcome.index, command.mutation, outcome);
     return OkStatus();
+  }
+
+  Status ExecutePhase(Command& command, Outcome& outcome) {
+    if (const auto* prepare = command.phase_as<Prepare>()) {
+      KVD_ASSIGN_OR_RETURN(outcome.what, phases_.Apply(*prepare, command.mutation, outcome.index));
+    }
+    if (const auto* finish = command.phase_as<Finish>())
+      return phases_.Apply(*finish, outcome.index);
+    if (const auto* decide = command.phase_as<Decide>()) return Execute(*decide, command, outcome);
+    if (const auto* forget = command.phase_as<Forget>()) phases_.Apply(forget->attempts);
+    if (const auto* mark = command.phase_as<Mark>()) mark_ = *mark;
+    return OkStatus();
+  }
+
+  // Only the first attempt of a request to be decided counts. Any other is aborted.
+  Status Execute(const Decide& decide, const Command& command, Outcome& outcome) {
+    const bool is_new = !command.id || Admit(command, outcome);
+    if (is_new) {
+      if (command.id)
+        sessions_.Record(*command.id, command.purpose, outcome.index, decide.decision);
+      Explain(decide.decision, outcome.index, command.mutation, outcome);
+    }
+    const bool counts = is_new || IsBroken(TransactionRule::kDecideIgnoresRequestId);
+    return phases_.Apply(decide, counts && decide.decision.kind == Decision::Kind::kWritten,
+                         outcome.index);
   }
 
   // Returns whether the command is new. If not, sets its outcome.
@@ -104,16 +144,22 @@ class Run {
   const PartitionId partition_;
   storage::AppliedRecord applied_;
   Sessions& sessions_;
+  const Transactions& open_;
   KeySpace keys_;
+  PhaseApplier phases_;
+  bool has_changed_transactions_ = false;
+  std::optional<Mark> mark_;
 };
 
 }  // namespace
 
-Applier::Applier(PartitionId partition, storage::AppliedRecord applied, Sessions sessions)
+Applier::Applier(PartitionId partition, storage::AppliedRecord applied, Sessions sessions,
+                 Transactions open)
     : partition_(partition),
       applied_(std::move(applied)),
       sessions_(std::move(sessions)),
-      index_(partition, applied_) {
+      index_(partition, applied_),
+      open_(std::move(open)) {
   KVD_CHECK_OP(==, applied_.floor, sessions_.floor());
 }
 
@@ -122,7 +168,7 @@ StatusOr<std::vector<Outcome>> Applier::Apply(std::span<const storage::LogEntry>
                                               storage::StoreBatch& batch,
                                               const AfterExpiredKey& after_key,
                                               std::vector<WatchEvent>* events) {
-  Run run(partition_, applied_, sessions_, index_, store, after_key, events);
+  Run run(partition_, applied_, sessions_, index_, open_, store, after_key, events);
   std::vector<Outcome> outcomes;
   outcomes.reserve(entries.size());
   for (const storage::LogEntry& entry : entries) {
@@ -132,10 +178,12 @@ StatusOr<std::vector<Outcome>> Applier::Apply(std::span<const storage::LogEntry>
                       fmt::format("apply partition {} index {}", partition_.value, entry.index));
     }
     outcomes.push_back(*std::move(outcome));
-    if (run.counts().touched_bytes >= kEnoughTouchedBytes) break;
+    if (run.counts().touched_bytes >= kEnoughTouchedBytes || run.mark()) break;
   }
   applied_ = run.FlushTo(batch);
   counts_ = run.counts();
+  has_changed_transactions_ = run.has_changed_transactions();
+  mark_ = run.mark();
   return outcomes;
 }
 

@@ -9,12 +9,14 @@
 #include <span>
 #include <vector>
 
+#include <optional>
 #include "common/status.h"
 #include "common/types.h"
 #include "server/partition/expiry_index.h"
 #include "server/partition/key_space.h"
 #include "server/partition/outcome.h"
 #include "server/partition/sessions.h"
+#include "server/partition/transactions.h"
 #include "server/storage/log.h"
 #include "server/storage/store.h"
 
@@ -27,8 +29,9 @@ class Applier {
   static constexpr uint64_t kEnoughTouchedBytes = uint64_t{4} << 20U;
 
   // `applied`: the partition's record in the store, or a default one if it was never applied.
-  // `sessions`: the sessions stored with that record.
-  Applier(PartitionId partition, storage::AppliedRecord applied, Sessions sessions = Sessions());
+  // `sessions` and `open`: what is stored with that record.
+  Applier(PartitionId partition, storage::AppliedRecord applied, Sessions sessions = Sessions(),
+          Transactions open = {});
 
   // Adds the effects of `entries` and the new applied record to `batch`, and returns one outcome
   // per entry. The caller writes `batch` before the next call and before it reveals an outcome. An
@@ -36,8 +39,8 @@ class Applier {
   // adds nothing, and the applier must not be used again. REQUIRES: `entries` follow the last
   // applied entry without a gap.
   //
-  // Stops early, with fewer outcomes, once it has touched kEnoughTouchedBytes. Adds each change of
-  // a key to `events`, unless that is null.
+  // Stops early, with fewer outcomes, once it has touched kEnoughTouchedBytes or applied a Mark.
+  // Adds each change of a key to `events`, unless that is null.
   [[nodiscard]] StatusOr<std::vector<Outcome>> Apply(std::span<const storage::LogEntry> entries,
                                                      const storage::Store& store,
                                                      storage::StoreBatch& batch,
@@ -48,14 +51,22 @@ class Applier {
   [[nodiscard]] const Sessions& sessions() const { return sessions_; }
   [[nodiscard]] ExpiryIndex& expiry_index() { return index_; }
 
+  [[nodiscard]] const Transactions& transactions() const { return open_; }
+
+  // Of the last Apply(): its counts, whether it changed transactions(), and the Mark that ended it.
   [[nodiscard]] const RunCounts& counts() const { return counts_; }
+  [[nodiscard]] bool has_changed_transactions() const { return has_changed_transactions_; }
+  [[nodiscard]] const std::optional<Mark>& mark() const { return mark_; }
 
  private:
   const PartitionId partition_;
   storage::AppliedRecord applied_;
   Sessions sessions_;
   ExpiryIndex index_;
+  Transactions open_;
   RunCounts counts_;
+  bool has_changed_transactions_ = false;
+  std::optional<Mark> mark_;
 };
 
 }  // namespace kvd::partition

@@ -16,7 +16,14 @@ constexpr uint8_t kFormatWithoutPurpose = 1;
 constexpr uint8_t kFormatWithPurpose = 2;
 constexpr uint8_t kFormatWithTime = 3;
 // The type tag of an encoded mutation. The first three encode writes with KeyWrite::is_plain.
-enum Kind : uint8_t { kPut = 1, kDelete = 2, kIncrement = 3, kBatch = 4, kKeyWrite = 5 };
+enum Kind : uint8_t {
+  kPut = 1,
+  kDelete = 2,
+  kIncrement = 3,
+  kBatch = 4,
+  kKeyWrite = 5,
+  kPhase = 6
+};
 
 using Action = KeyWrite::Action;
 
@@ -48,6 +55,7 @@ class Encoder {
                     command.id->base);
     }
     if (has_purpose) out_.U32(command.purpose.what).U32(command.purpose.who);
+    if (command.phase) EncodePhase(*command.phase, out_.U8(kPhase));
     const Mutation& mutation = command.mutation;
     if (mutation.is_batch) out_.U8(kBatch).U32(static_cast<uint32_t>(mutation.writes.size()));
     for (const KeyWrite& write : mutation.writes) {
@@ -109,7 +117,13 @@ class Decoder {
       command.purpose = {.what = in_.U32().value_or(0), .who = in_.U32().value_or(0)};
       canonical_ = canonical_ && command.id && command.purpose.what != 0;
     }
-    KVD_RETURN_IF_ERROR(Read(command.mutation));
+    uint8_t kind = in_.U8().value_or(0);
+    if (kind == kPhase) {
+      command.phase = DecodePhase(in_);
+      kind = in_.U8().value_or(0);
+      if (!command.phase || kind != kBatch) return Damaged();
+    }
+    KVD_RETURN_IF_ERROR(Read(kind, command.mutation));
     if (!in_.exhausted() || !canonical_) return Damaged();
     return command;
   }
@@ -126,8 +140,7 @@ class Decoder {
 
   // Decodes directly into `mutation` to avoid copies, as every replica does this for every write. A
   // batch's encoded count may be corrupt, so memory is allocated only for writes that are present.
-  Status Read(Mutation& mutation) {
-    const uint8_t kind = in_.U8().value_or(0);
+  Status Read(uint8_t kind, Mutation& mutation) {
     mutation.is_batch = kind == kBatch;
     if (!mutation.is_batch) return Read(kind, mutation.writes.emplace_back());
     const uint32_t count = in_.U32().value_or(0);
@@ -140,7 +153,7 @@ class Decoder {
   }
 
   Status Read(uint8_t kind, KeyWrite& write) {
-    if (kind > kKeyWrite) return TooNew("kind", kind, kKeyWrite);
+    if (kind > kPhase) return TooNew("kind", kind, kPhase);
     if (kind == kKeyWrite) return ReadFull(write);
     if (kind < kPut || kind > kIncrement) return Damaged();
     write.is_plain = true;

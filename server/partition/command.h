@@ -13,6 +13,7 @@
 #include "common/status.h"
 #include "common/types.h"
 #include "server/partition/operation.h"
+#include "server/partition/phase.h"
 #include "server/partition/request_id.h"
 
 namespace kvd::partition {
@@ -29,6 +30,18 @@ struct Command {
   // The owner's time when it proposed the command; 0 until Feature::kExpiry is permitted.
   UnixMillis now = 0;
 
+  // In a request, never in the log: the keys of `mutation` may be in several partitions.
+  bool is_transaction = false;
+
+  // In the log, never in a request: the entry is a step of a transaction. `mutation` then holds the
+  // items of a Prepare, or Intent::Names() for a Decide or Finish.
+  std::optional<Phase> phase = {};
+
+  template <typename T>
+  [[nodiscard]] const T* phase_as() const {
+    return phase ? std::get_if<T>(&*phase) : nullptr;
+  }
+
   friend bool operator==(const Command&, const Command&) = default;
 };
 
@@ -38,8 +51,8 @@ struct Command {
 
 // Encodes a command as: format byte, has-id flag, kind, fields. Each command has exactly one
 // encoding. The enclosing log record has the checksum. Format 1 has no purpose, format 2 has one
-// after the id, and format 3 is a timestamp followed by the command in format 1 or 2. REQUIRES: a
-// command with a purpose has an id.
+// after the id, and format 3 is a timestamp followed by the command in format 1 or 2. A phase
+// stands before the mutation, as a kind of its own. REQUIRES: a command with a purpose has an id.
 [[nodiscard]] std::string EncodeCommand(const Command& command);
 
 // Fails with DATA_LOSS if the bytes are malformed, and with FAILED_PRECONDITION if the format or

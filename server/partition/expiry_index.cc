@@ -47,7 +47,8 @@ void ExpiryIndex::Remove(storage::DueKey entry, storage::StoreBatch& batch) cons
 }
 
 StatusOr<Swept> ExpiryIndex::Sweep(const SweepJob& job, const storage::Store& store,
-                                   storage::StoreBatch& batch, const AfterExpiredKey& after_key) {
+                                   storage::StoreBatch& batch, const AfterExpiredKey& after_key,
+                                   const Transactions& open) {
   KVD_ASSIGN_OR_RETURN(const auto entries,
                        store.ScanDue(partition_, generation_, first_, job.now, kMaxEntries + 1));
   Swept swept;
@@ -64,11 +65,12 @@ StatusOr<Swept> ExpiryIndex::Sweep(const SweepJob& job, const storage::Store& st
     if (after_key) after_key();
     key_bytes += entry.key.size();
     value_bytes += head ? head->bytes : 0;
-    if (!head || !IsDueOf(entry.due, head->expires_at)) {
+    const bool has_expired = head && storage::HasExpired(head->expires_at, job.now);
+    const bool is_kept_by_lock = has_expired && open.LockOn(entry.key) != nullptr;
+    if (!head || !IsDueOf(entry.due, head->expires_at) || is_kept_by_lock) {
       Remove(entry, batch);
       continue;
     }
-    const bool has_expired = storage::HasExpired(head->expires_at, job.now);
     if (has_expired && !job.is_owner) break;
     if (has_expired) swept.expired.push_back(entry.key);
     storage::DueKey exact{.due = head->expires_at, .key = entry.key};

@@ -6,7 +6,8 @@
 // the TTL, so a constantly renewed key has at most 32 entries. A sweep moves a rounded entry to the
 // exact expiry time, and removes stale entries.
 //
-// Invariant: every stored value that expires has an entry at its exact or rounded expiry time.
+// Invariant: every stored value that expires has an entry at its exact or rounded expiry time,
+// unless it is past that time and locked. It gets a new entry when the lock ends.
 //
 // Pure except for reading the store. Threading: confined to the applier thread.
 #pragma once
@@ -20,6 +21,7 @@
 #include "common/clock.h"
 #include "common/status.h"
 #include "common/types.h"
+#include "server/partition/transactions.h"
 #include "server/storage/store.h"
 
 namespace kvd::partition {
@@ -60,7 +62,8 @@ class ExpiryIndex {
   // Finds expired keys, and adds index changes to `batch`, which the caller writes on success. The
   // entry of an expired key stays until the key is deleted.
   [[nodiscard]] StatusOr<Swept> Sweep(const SweepJob& job, const storage::Store& store,
-                                      storage::StoreBatch& batch, const AfterExpiredKey& after_key);
+                                      storage::StoreBatch& batch, const AfterExpiredKey& after_key,
+                                      const Transactions& open = {});
 
   // A lower bound on the due time of all entries.
   [[nodiscard]] UnixMillis next_due() const { return first_.due; }

@@ -55,6 +55,14 @@ void KeySpace::Expire(const std::string& key, const Before& before) {
   if (after_key_) after_key_();
 }
 
+Status KeySpace::IndexAgain(const std::string& key) {
+  KVD_ASSIGN_OR_RETURN(const Before now, Find(key, Need::kHead));
+  if (now.stored && now.stored->expires_at != 0) {
+    index_.Add({.due = now.stored->expires_at, .key = key}, index_changes_);
+  }
+  return OkStatus();
+}
+
 // `end` is the key's new expiry time, or 0 for none. If the key had no TTL and gets a short one,
 // the exact time is indexed, so that a sweep visits the key only once. Other times are rounded
 // down, so that repeated renewals share one index entry.
@@ -71,8 +79,8 @@ void KeySpace::UpdateExpiryIndex(const std::string& key, const Before& before, U
   // The key no longer expires. Its index entry is probably at the exact or the rounded old expiry
   // time, so remove both. If the entry is elsewhere, a sweep removes it when it is due.
   index_.Remove({.due = old_expiry, .key = key}, index_changes_);
-  if (before.exists)
-    index_.Remove({.due = RoundedDue(old_expiry, time()), .key = key}, index_changes_);
+  if (storage::HasExpired(old_expiry, time())) return;
+  index_.Remove({.due = RoundedDue(old_expiry, time()), .key = key}, index_changes_);
 }
 
 void KeySpace::MoveChangesTo(storage::StoreBatch& batch) {

@@ -20,7 +20,7 @@ namespace kvd::partition {
 
 struct RunCounts {
   uint64_t expired = 0;        // Expired keys that were deleted.
-  uint64_t touched_bytes = 0;  // Bytes of values rewritten only to change their expiry time.
+  uint64_t touched_bytes = 0;  // Bytes of values that were written, and are not in the entries.
   uint64_t filed = 0;          // Entries added to the expiry index.
 };
 
@@ -61,6 +61,9 @@ class KeySpace {
   void Erase(const std::string& key, const Before& before);
 
   void Expire(const std::string& key, const Before& before);
+
+  // Adds the key to the expiry index, if it is stored and has an expiry time.
+  [[nodiscard]] Status IndexAgain(const std::string& key);
 
   void CountTouched(uint64_t bytes) { counts_.touched_bytes += bytes; }
   [[nodiscard]] const RunCounts& counts() const { return counts_; }

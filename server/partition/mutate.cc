@@ -120,25 +120,6 @@ Decision Perform(KeyWrite& write, Before& before, Index index, KeySpace& keys) {
   return {.kind = Decision::Kind::kWritten};
 }
 
-// Returns why the batch must be rejected, or nullopt. It is rejected if a condition fails, or if
-// its touches (changes of expiry time, which rewrite the whole value) would rewrite too many bytes.
-StatusOr<std::optional<Decision>> WhyNotWrite(const Mutation& batch, const KeySpace& keys) {
-  uint64_t touched_bytes = 0;
-  for (uint32_t item = 0; item < batch.writes.size(); ++item) {
-    const KeyWrite& write = batch.writes[item];
-    const bool is_touch = write.action == Action::kTouch;
-    if (!write.has_condition() && !is_touch) continue;
-    KVD_ASSIGN_OR_RETURN(const Before before, keys.Find(write.key, NeedOf(write)));
-    if (!ConditionsHold(write, before, keys.time()) || (is_touch && !before.exists)) {
-      return Decision{.kind = Decision::Kind::kMismatch, .item = item, .value = before.version()};
-    }
-    if (is_touch) touched_bytes += before.value.size();
-    if (touched_bytes > Mutation::kMaxBytes)
-      return Decision{.kind = Decision::Kind::kTouchesTooMuch};
-  }
-  return std::nullopt;
-}
-
 StatusOr<Decision> WriteBatch(Mutation& batch, Index index, KeySpace& keys) {
   KVD_ASSIGN_OR_RETURN(const auto why_not, WhyNotWrite(batch, keys));
   if (why_not) return *why_not;
@@ -160,6 +141,46 @@ StatusOr<Decision> WriteOne(KeyWrite& write, Index index, KeySpace& keys) {
 }
 
 }  // namespace
+
+StatusOr<std::optional<Decision>> WhyNotWrite(const Mutation& batch, const KeySpace& keys) {
+  uint64_t touched_bytes = 0;
+  for (uint32_t item = 0; item < batch.writes.size(); ++item) {
+    const KeyWrite& write = batch.writes[item];
+    const bool is_touch = write.action == Action::kTouch;
+    if (!write.has_condition() && !is_touch) continue;
+    KVD_ASSIGN_OR_RETURN(const Before before, keys.Find(write.key, NeedOf(write)));
+    if (!ConditionsHold(write, before, keys.time()) || (is_touch && !before.exists)) {
+      return Decision{.kind = Decision::Kind::kMismatch, .item = item, .value = before.version()};
+    }
+    if (is_touch) touched_bytes += before.value.size();
+    if (touched_bytes > Mutation::kMaxBytes)
+      return Decision{.kind = Decision::Kind::kTouchesTooMuch};
+  }
+  return std::nullopt;
+}
+
+Status WritePrepared(std::span<const KeyWrite> items, Index index, KeySpace& keys) {
+  for (const KeyWrite& item : items) {
+    if (!item.writes()) continue;
+    KVD_ASSIGN_OR_RETURN(Before before, keys.Find(item.key, NeedOf(item)));
+    before.exists = before.stored.has_value();
+    keys.CountTouched(item.value.size());  // The entry is tiny, as that of a touch is.
+    KeyWrite write = item;
+    (void)Perform(write, before, index, keys);
+  }
+  return OkStatus();
+}
+
+std::optional<storage::StoredValue> ValueAfter(const KeyWrite& item,
+                                               std::optional<storage::StoredValue> stored,
+                                               Index index, UnixMillis time) {
+  const bool is_touch = item.action == Action::kTouch;
+  if (item.action == Action::kDelete || (is_touch && !stored)) return std::nullopt;
+  const Before before{.stored = storage::HeadOf(stored), .exists = stored.has_value()};
+  storage::StoredValue after{index, item.value, ExpiryAfter(item, before, time)};
+  if (is_touch) after.value = std::move(stored->value);
+  return after;
+}
 
 StatusOr<Decision> Mutate(Mutation& mutation, Index index, KeySpace& keys) {
   if (mutation.is_batch) return WriteBatch(mutation, index, keys);

@@ -89,6 +89,7 @@ struct KeyWrite {
   bool is_plain = false;
 
   [[nodiscard]] const ActionTraits& traits() const { return kActions[static_cast<size_t>(action)]; }
+  [[nodiscard]] bool writes() const { return action != Action::kCheck; }
   [[nodiscard]] bool has_condition() const {
     return if_version || if_value || if_exists.has_value() || if_expiry != IfExpiry::kAny;
   }

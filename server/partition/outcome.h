@@ -63,7 +63,21 @@ struct Reused {
   friend bool operator==(const Reused&, const Reused&) = default;
 };
 
-// The entry holds no command: it is a new leader's empty entry, or a configuration.
+// Not executed, and not recorded: the intent of a transaction locks one of the keys.
+struct Blocked {
+  Index vote = 0;  // Names that intent.
+
+  friend bool operator==(const Blocked&, const Blocked&) = default;
+};
+
+// The conditions of a transaction hold in this partition, and its keys are locked.
+struct Prepared {
+  Index vote = 0;
+
+  friend bool operator==(const Prepared&, const Prepared&) = default;
+};
+
+// The entry has no result. A new leader's empty entry and a configuration are such entries.
 struct Nothing {
   friend bool operator==(const Nothing&, const Nothing&) = default;
 };
@@ -88,7 +102,8 @@ struct Decision {
   Kind kind = Kind::kWritten;
   uint32_t item = 0;   // For kMismatch: the position in the batch of the write that failed.
   uint64_t value = 0;  // For kMismatch: the key's version. For kComputed: the computed number.
-  // Extra result data, up to kMaxBytes. Releases before feature level 5 cannot decode it.
+  // Extra result data, up to kMaxBytes, such as the failed key of a transaction. Releases before
+  // feature level 5 cannot decode it.
   std::string bytes = {};
 
   [[nodiscard]] std::optional<Impossible> impossible() const {
@@ -98,7 +113,7 @@ struct Decision {
       case Kind::kOverflow:
         return Impossible{"by", "the sum does not fit a 64-bit number"};
       case Kind::kTouchesTooMuch:
-        return Impossible{"items", "a batch touches 4 MiB of values at most"};
+        return Impossible{"items", "the touched values of one partition may have 4 MiB at most"};
       default:
         return std::nullopt;
     }
@@ -108,11 +123,13 @@ struct Decision {
 };
 
 struct Outcome {
+  using What = std::variant<Nothing, Written, Absent, Mismatch, Impossible, Stale, BaseTooOld,
+                            Reused, Blocked, Prepared>;
+
   Index index = 0;
   Term term = 0;
   bool duplicate = false;  // The entry is a retry, and `what` is the original request's result.
-  std::variant<Nothing, Written, Absent, Mismatch, Impossible, Stale, BaseTooOld, Reused> what =
-      Nothing{};
+  What what = Nothing{};
   Version version = 0;  // The version that was written; 0 if nothing was written.
 
   friend bool operator==(const Outcome&, const Outcome&) = default;

@@ -9,6 +9,7 @@
 #include "common/bytes.h"
 #include "common/check.h"
 #include "common/hash.h"
+#include "server/partition/rules.h"
 
 namespace kvd::partition {
 namespace {
@@ -17,6 +18,10 @@ constexpr size_t kReadAtOnce = 64;  // Records per read. Kept low, as a value ma
 
 uint64_t SizeOf(const storage::StoredSession& session) {
   return 12 + session.state.size();
+}
+
+uint64_t SizeOf(const storage::StoredTransaction& transaction) {
+  return 12 + transaction.state.size();
 }
 
 uint64_t SizeOf(const storage::StoredKey& value) {
@@ -32,8 +37,16 @@ std::string After(std::string key) {
   return std::move(key) + '\0';
 }
 
+StatusOr<std::vector<storage::StoredTransaction>> TransactionsIn(
+    const storage::PartitionSnapshot& stored) {
+  if (!stored.applied().transactions) return std::vector<storage::StoredTransaction>();
+  return stored.OpenRange({})->Transactions(stored.applied().generation);
+}
+
 template <typename See>
 Status VisitAll(const storage::PartitionSnapshot& stored, See see) {
+  KVD_ASSIGN_OR_RETURN(const auto transactions, TransactionsIn(stored));
+  for (const storage::StoredTransaction& transaction : transactions) see(transaction);
   std::optional<uint64_t> client = 0;
   while (client) {
     KVD_ASSIGN_OR_RETURN(const auto sessions, stored.ScanSessions(*client, kReadAtOnce));
@@ -55,6 +68,9 @@ class Digest {
   void operator()(const storage::StoredSession& session) {
     Add(ByteWriter().U64(hash_).U64(session.client).String(session.state));
   }
+  void operator()(const storage::StoredTransaction& transaction) {
+    Add(ByteWriter().U64(hash_).U64(transaction.index).String(transaction.state));
+  }
   void operator()(const storage::StoredKey& value) {
     Add(ByteWriter()
             .U64(hash_)
@@ -69,6 +85,9 @@ class Digest {
     Add(ByteWriter().U64(hash_).U64(applied.index).U64(applied.term).U64(sample.keys));
     Add(ByteWriter().U64(hash_).U64(sample.bytes).U64(applied.floor).String(applied.configuration));
     Add(ByteWriter().U64(hash_).U64(applied.time));
+    if (const auto& open = applied.transactions) {
+      Add(ByteWriter().Integers(hash_, open->intents, open->records));
+    }
   }
 
   [[nodiscard]] uint64_t hash() const { return hash_; }
@@ -93,6 +112,14 @@ Status CheckComplete(PartitionId partition, const storage::AppliedRecord& applie
 SnapshotReader::SnapshotReader(PartitionId partition,
                                std::unique_ptr<storage::PartitionSnapshot> stored)
     : partition_(partition), stored_(std::move(stored)) {}
+
+StatusOr<bool> SnapshotReader::HasTransaction() {
+  if (!transactions_) {
+    KVD_ASSIGN_OR_RETURN(auto all, TransactionsIn(*stored_));
+    transactions_.emplace(std::make_move_iterator(all.begin()), std::make_move_iterator(all.end()));
+  }
+  return !transactions_->empty() && !IsBroken(TransactionRule::kSnapshotWithoutIntents);
+}
 
 StatusOr<bool> SnapshotReader::HasSession() {
   if (!sessions_.empty() || !next_client_) return !sessions_.empty();
@@ -123,6 +150,13 @@ StatusOr<std::string> SnapshotReader::Next(uint64_t max_bytes) {
     return std::exchange(bytes, with_it) == 0 || with_it <= max_bytes;
   };
   while (true) {
+    KVD_ASSIGN_OR_RETURN(const bool more, HasTransaction());
+    if (!more) break;
+    if (!fits(transactions_->front())) return EncodeChunk(chunk);
+    chunk.transactions.push_back(std::move(transactions_->front()));
+    transactions_->pop_front();
+  }
+  while (true) {
     KVD_ASSIGN_OR_RETURN(const bool more, HasSession());
     if (!more) break;
     if (!fits(sessions_.front())) return EncodeChunk(chunk);
@@ -145,7 +179,9 @@ StatusOr<std::string> SnapshotReader::Next(uint64_t max_bytes) {
                                  .sessions = sent_sessions_,
                                  .floor = point().floor,
                                  .configuration = point().configuration,
-                                 .time = point().time};
+                                 .time = point().time,
+                                 .transactions = point().transactions};
+  if (!transactions_->empty()) chunk.end->transactions.emplace();  // Only if the rule is broken.
   done_ = true;
   return EncodeChunk(chunk);
 }
@@ -212,6 +248,9 @@ void SnapshotWriter::Count(const ChunkContents& chunk) {
 }
 
 Status SnapshotWriter::CheckSums(const ChunkContents& chunk) const {
+  if (chunk.end->transactions.value_or(storage::TransactionCounts{}) != open_.counts()) {
+    return Refuse(chunk, "it ends with other transactions than have arrived");
+  }
   if (sums_.keys == chunk.end->keys && sums_.value_bytes == chunk.end->value_bytes &&
       sums_.sessions == chunk.end->sessions) {
     return OkStatus();
@@ -231,10 +270,18 @@ Status SnapshotWriter::Add(std::string_view bytes) {
     const Status sound = sessions_.Restore(session, chunk.index);
     if (!sound.ok()) return Refuse(chunk, Message(sound));
   }
+  for (const storage::StoredTransaction& transaction : chunk.transactions) {
+    const Status sound = open_.Restore(transaction);
+    if (!sound.ok()) return Refuse(chunk, Message(sound));
+  }
   Count(chunk);
   if (chunk.end) KVD_RETURN_IF_ERROR(CheckSums(chunk));
 
   storage::StoreBatch batch;
+  for (auto& [index, state] : chunk.transactions) {
+    batch.Add(
+        storage::StoreBatch::SetTransaction{partition_, generation_, index, std::move(state)});
+  }
   for (storage::StoredSession& session : chunk.sessions) {
     batch.Add(storage::StoreBatch::PutSession{partition_, generation_, std::move(session)});
   }
@@ -258,7 +305,8 @@ storage::AppliedRecord SnapshotWriter::received() const {
           .configuration = end_->configuration,
           .floor = end_->floor,
           .snapshot_index = index_,
-          .time = end_->time};
+          .time = end_->time,
+          .transactions = end_->transactions};
 }
 
 StatusOr<uint64_t> DigestOf(const storage::PartitionSnapshot& stored) {

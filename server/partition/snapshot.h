@@ -15,6 +15,9 @@
 // A chunk that contains a time has format 2: each value is followed by its expiry time u64, and the
 // configuration by the partition's time u64. The receiver builds its own expiry index.
 //
+// A chunk that speaks of transactions has format 3, which is format 2 with these additions. Before
+// the sessions: count u32, each index u64 | state. After the time: intents u32 | records u32.
+//
 // Pure except for access to the store.
 #pragma once
 
@@ -29,6 +32,7 @@
 #include "common/status.h"
 #include "common/types.h"
 #include "server/partition/sessions.h"
+#include "server/partition/transactions.h"
 #include "server/storage/store.h"
 
 namespace kvd::partition {
@@ -38,12 +42,14 @@ namespace kvd::partition {
 [[nodiscard]] Status CheckComplete(PartitionId partition, const storage::AppliedRecord& applied,
                                    const storage::KeyCount& found);
 
-// A decoded chunk. In a stream, all sessions come first, by client, then all values, by key.
+// A decoded chunk. A stream has all transactions, by index, then all sessions, by client, and then
+// all values, by key.
 struct ChunkContents {
   PartitionId partition;
   Index index = 0;  // The last log entry that the snapshot includes.
   Term term = 0;
   uint32_t sequence = 0;
+  std::vector<storage::StoredTransaction> transactions = {};
   std::vector<storage::StoredSession> sessions = {};
   std::vector<storage::StoredKey> values = {};
 
@@ -55,6 +61,7 @@ struct ChunkContents {
     Index floor = 0;
     std::string configuration = {};
     UnixMillis time = 0;
+    std::optional<storage::TransactionCounts> transactions = {};
 
     friend bool operator==(const End&, const End&) = default;
   };
@@ -82,7 +89,8 @@ class SnapshotReader {
   [[nodiscard]] bool done() const { return done_; }
 
  private:
-  // Whether another session or value is left to send. Refills the buffer from the store if needed.
+  // Whether another such record is left to send. Refills the buffer from the store if needed.
+  [[nodiscard]] StatusOr<bool> HasTransaction();
   [[nodiscard]] StatusOr<bool> HasSession();
   [[nodiscard]] StatusOr<bool> HasValue();
 
@@ -95,6 +103,7 @@ class SnapshotReader {
   bool done_ = false;
 
   // Records read but not yet sent, and the positions to read next (nullopt at the end).
+  std::optional<std::deque<storage::StoredTransaction>> transactions_;  // nullopt: not read yet.
   std::deque<storage::StoredSession> sessions_;
   std::deque<storage::StoredKey> values_;
   std::optional<uint64_t> next_client_ = 0;
@@ -139,14 +148,16 @@ class SnapshotWriter {
   uint32_t next_sequence_ = 0;
   ChunkContents::End sums_;
   storage::SizeEstimate size_estimate_;
-  Sessions sessions_;  // The received sessions, loaded only to validate them.
+  Sessions sessions_;  // This and `open_` are loaded only to validate what is received.
+  Transactions open_;
   std::optional<uint64_t> last_client_;
   std::optional<std::string> last_key_;
   std::optional<ChunkContents::End> end_;
 };
 
 // Returns a hash of a partition's replicated state: its applied record, values, versions, expiry
-// times and sessions. Barring collisions, two replicas are equal exactly if their hashes are.
+// times, sessions and transactions. Barring collisions, two replicas are equal exactly if their
+// hashes are.
 [[nodiscard]] StatusOr<uint64_t> DigestOf(const storage::PartitionSnapshot& stored);
 
 }  // namespace kvd::partition

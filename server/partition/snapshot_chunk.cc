@@ -13,7 +13,8 @@ namespace kvd::partition {
 namespace {
 
 constexpr uint8_t kChunkFormatWithoutTimes = 1;
-constexpr uint8_t kChunkFormat = 2;
+constexpr uint8_t kChunkFormatWithTimes = 2;
+constexpr uint8_t kChunkFormat = 3;
 constexpr size_t kChecksumBytes = 4;
 
 Status Damaged(std::string_view why) {
@@ -26,12 +27,25 @@ bool HasTimes(const ChunkContents& chunk) {
   return (chunk.end && chunk.end->time != 0) || std::ranges::any_of(chunk.values, expires);
 }
 
+// The oldest format that can hold the chunk, so that earlier releases can read it.
+uint8_t FormatFor(const ChunkContents& chunk) {
+  if (!chunk.transactions.empty() || (chunk.end && chunk.end->transactions)) return kChunkFormat;
+  return HasTimes(chunk) ? kChunkFormatWithTimes : kChunkFormatWithoutTimes;
+}
+
 // Counts are not trusted: memory is allocated only for records that are really present.
 void ReadSessions(ByteReader& in, ChunkContents& chunk) {
   const uint32_t count = in.U32().value_or(0);
   for (uint32_t i = 0; i < count && in.ok(); ++i) {
     const uint64_t client = in.U64().value_or(0);
     chunk.sessions.push_back({.client = client, .state = std::string(in.String().value_or(""))});
+  }
+}
+
+void ReadTransactions(ByteReader& in, ChunkContents& chunk) {
+  const uint32_t count = in.U32().value_or(0);
+  for (uint32_t i = 0; i < count && in.ok(); ++i) {
+    chunk.transactions.push_back({in.U64().value_or(0), std::string(in.String().value_or(""))});
   }
 }
 
@@ -47,14 +61,15 @@ void ReadValues(ByteReader& in, bool has_times, ChunkContents& chunk) {
   }
 }
 
-ChunkContents::End ReadEnd(ByteReader& in, bool has_times) {
+ChunkContents::End ReadEnd(ByteReader& in, uint8_t format) {
   ChunkContents::End end;
   end.keys = in.U64().value_or(0);
   end.value_bytes = in.U64().value_or(0);
   end.sessions = in.U64().value_or(0);
   end.floor = in.U64().value_or(0);
   end.configuration = in.String().value_or("");
-  if (has_times) end.time = in.U64().value_or(0);
+  if (format >= kChunkFormatWithTimes) end.time = in.U64().value_or(0);
+  if (format >= kChunkFormat) end.transactions = {in.U32().value_or(0), in.U32().value_or(0)};
   return end;
 }
 
@@ -62,10 +77,13 @@ ChunkContents::End ReadEnd(ByteReader& in, bool has_times) {
 
 std::string EncodeChunk(const ChunkContents& chunk) {
   ByteWriter out;
-  const bool has_times = HasTimes(chunk);
-  out.U8(has_times ? kChunkFormat : kChunkFormatWithoutTimes);
+  const uint8_t format = FormatFor(chunk);
+  const bool has_times = format >= kChunkFormatWithTimes;
+  out.U8(format);
   out.U32(chunk.partition.value).U64(chunk.index).U64(chunk.term);
   out.U32(chunk.sequence).U8(chunk.end ? 1 : 0);
+  if (format >= kChunkFormat) out.U32(static_cast<uint32_t>(chunk.transactions.size()));
+  for (const auto& [index, state] : chunk.transactions) out.U64(index).String(state);
   out.U32(static_cast<uint32_t>(chunk.sessions.size()));
   for (const auto& session : chunk.sessions) out.U64(session.client).String(session.state);
   out.U32(static_cast<uint32_t>(chunk.values.size()));
@@ -77,6 +95,7 @@ std::string EncodeChunk(const ChunkContents& chunk) {
     out.U64(end->keys).U64(end->value_bytes).U64(end->sessions).U64(end->floor);
     out.String(end->configuration);
     if (has_times) out.U64(end->time);
+    if (const auto& open = end->transactions) out.Integers(open->intents, open->records);
   }
   out.U32(Checksum32(out.bytes()));
   return out.Take();
@@ -88,13 +107,13 @@ StatusOr<ChunkContents> DecodeChunk(std::string_view bytes) {
   if (Checksum32(body) != *ByteReader(bytes.substr(body.size())).U32()) return Damaged("checksum");
 
   ByteReader in(body);
-  if (const uint8_t format = *in.U8(); format > kChunkFormat) {
+  const uint8_t format = *in.U8();
+  if (format == 0) return Damaged("format 0");
+  if (format > kChunkFormat) {
     return MakeStatus(StatusCode::kFailedPrecondition,
                       fmt::format("chunk of a snapshot: in format {}, this kvd reads up to format "
                                   "{}; upgrade this node",
                                   format, kChunkFormat));
-  } else if (format == 0) {
-    return Damaged("format 0");
   }
   ChunkContents chunk;
   chunk.partition.value = in.U32().value_or(0);
@@ -102,12 +121,12 @@ StatusOr<ChunkContents> DecodeChunk(std::string_view bytes) {
   chunk.term = in.U64().value_or(0);
   chunk.sequence = in.U32().value_or(0);
   const uint8_t last = in.U8().value_or(0);
+  if (format >= kChunkFormat) ReadTransactions(in, chunk);
   ReadSessions(in, chunk);
-  const bool has_times = body.front() == kChunkFormat;
-  ReadValues(in, has_times, chunk);
-  if (last == 1) chunk.end = ReadEnd(in, has_times);
+  ReadValues(in, format >= kChunkFormatWithTimes, chunk);
+  if (last == 1) chunk.end = ReadEnd(in, format);
   if (!in.exhausted() || last > 1) return Damaged("fields are missing or too many");
-  if (has_times != HasTimes(chunk)) return Damaged("format 2 without a time");
+  if (format != FormatFor(chunk)) return Damaged("a newer format than it needs");
   return chunk;
 }
 

@@ -41,6 +41,7 @@ Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, st
                 const AfterExpiredKey& after_key, bool is_watched, Applied& done) {
   const auto events = is_watched ? std::make_shared<std::vector<WatchEvent>>() : nullptr;
   if (events) events->reserve(entries.size());
+  bool has_changed_transactions = false;
   do {
     storage::StoreBatch batch;
     // Expect one change per entry, plus one for a client session and one for the applied record.
@@ -54,7 +55,15 @@ Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, st
     done.expired += applier.counts().expired;
     done.filed += applier.counts().filed;
     done.touched_bytes += applier.counts().touched_bytes;
+    has_changed_transactions = has_changed_transactions || applier.has_changed_transactions();
+    if (const std::optional<Mark>& mark = applier.mark()) {
+      KVD_ASSIGN_OR_RETURN(auto snapshot, store.OpenSnapshot(done.partition));
+      done.cuts.push_back({mark->cut, std::move(snapshot)});
+    }
   } while (!entries.empty());
+  if (has_changed_transactions) {
+    done.transactions = std::make_shared<const TransactionList>(applier.transactions().list());
+  }
   const storage::DataSize held = applier.applied().size_estimate.total();
   done.events = events;
   done.keys = held.keys;
@@ -85,12 +94,12 @@ StatusOr<std::vector<StateMachines::Opened>> StateMachines::Open(
       continue;
     }
     KVD_ASSIGN_OR_RETURN(auto record, store_.Applied(partition, storage::Store::Tier::kLatest));
-    auto sessions = LoadSessions(store_, partition, *record);
-    if (!sessions.ok()) {
-      return Annotate(sessions.status(), fmt::format("open partition {}", partition.value));
+    auto applier = Load(partition, *record);
+    if (!applier.ok()) {
+      return Annotate(applier.status(), fmt::format("open partition {}", partition.value));
     }
-    opened.push_back({.partition = partition, .clients = sessions->clients()});
-    AddApplier(partition, *std::move(record), *std::move(sessions));
+    opened.push_back({.partition = partition, .clients = applier->sessions().clients()});
+    appliers_.try_emplace(partition, *std::move(applier));
   }
   if (dropped) KVD_RETURN_IF_ERROR(store_.Flush());
   return opened;
@@ -100,6 +109,11 @@ const storage::AppliedRecord& StateMachines::applied(PartitionId partition) cons
   static const storage::AppliedRecord kNever;
   const auto it = appliers_.find(partition);
   return it == appliers_.end() ? kNever : it->second.applied();
+}
+
+SharedTransactions StateMachines::transactions(PartitionId partition) const {
+  if (!applied(partition).transactions) return nullptr;
+  return std::make_shared<const TransactionList>(appliers_.at(partition).transactions().list());
 }
 
 uint64_t StateMachines::average_bytes() const {
@@ -121,16 +135,26 @@ uint64_t StateMachines::session_bytes() const {
 Applier& StateMachines::ApplierOf(const ApplyJob& job) {
   const auto it = appliers_.find(job.partition);
   if (it != appliers_.end()) return it->second;
-  return AddApplier(job.partition, {.index = job.first_index, .floor = job.first_index},
-                    Sessions(job.first_index));
+  Applier blank = NewApplier(job.partition, {.index = job.first_index, .floor = job.first_index},
+                             Sessions(job.first_index), {});
+  return appliers_.try_emplace(job.partition, std::move(blank)).first->second;
 }
 
-Applier& StateMachines::AddApplier(PartitionId partition, storage::AppliedRecord record,
-                                   Sessions sessions) {
+StatusOr<Applier> StateMachines::Load(PartitionId partition,
+                                      const storage::AppliedRecord& record) const {
+  KVD_ASSIGN_OR_RETURN(Sessions sessions, LoadSessions(store_, partition, record));
+  Transactions open;
+  if (record.transactions) {
+    KVD_ASSIGN_OR_RETURN(const auto reader, store_.OpenRange(partition, {}));
+    KVD_ASSIGN_OR_RETURN(open, Transactions::Load(*reader, record));
+  }
+  return NewApplier(partition, record, std::move(sessions), std::move(open));
+}
+
+Applier StateMachines::NewApplier(PartitionId partition, storage::AppliedRecord record,
+                                  Sessions sessions, Transactions open) const {
   sessions.set_forget_after(forget_after_);
-  return appliers_
-      .try_emplace(partition, Applier(partition, std::move(record), std::move(sessions)))
-      .first->second;
+  return {partition, std::move(record), std::move(sessions), std::move(open)};
 }
 
 StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jobs,
@@ -163,7 +187,9 @@ StatusOr<Swept> StateMachines::Sweep(const SweepJob& job, const AfterExpiredKey&
   const auto it = appliers_.find(job.partition);
   if (it == appliers_.end()) return Swept{};
   storage::StoreBatch batch;
-  KVD_ASSIGN_OR_RETURN(Swept swept, it->second.expiry_index().Sweep(job, store_, batch, after_key));
+  Applier& applier = it->second;
+  KVD_ASSIGN_OR_RETURN(Swept swept, applier.expiry_index().Sweep(job, store_, batch, after_key,
+                                                                 applier.transactions()));
   if (!batch.empty()) KVD_RETURN_IF_ERROR(store_.Write(std::move(batch)));
   return swept;
 }
@@ -195,13 +221,13 @@ Status StateMachines::SwitchTo(PartitionId partition, const storage::AppliedReco
                                   partition.value, received.index, received.generation,
                                   before.index, before.generation));
   }
-  KVD_ASSIGN_OR_RETURN(Sessions sessions, LoadSessions(store_, partition, received));
+  KVD_ASSIGN_OR_RETURN(Applier applier, Load(partition, received));
   storage::StoreBatch batch;
   batch.Add(storage::StoreBatch::SetApplied{partition, received});
   batch.Add(storage::StoreBatch::DropGeneration{partition, before.generation});
   KVD_RETURN_IF_ERROR(store_.Write(std::move(batch)));
   appliers_.erase(partition);
-  AddApplier(partition, received, std::move(sessions));
+  appliers_.try_emplace(partition, std::move(applier));
   return OkStatus();
 }
 

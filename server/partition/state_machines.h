@@ -33,6 +33,12 @@ struct ApplyJob {
   bool is_watched = false;  // Applied::events is wanted.
 };
 
+// A partition's part of a cut: its state at a Mark.
+struct CutState {
+  uint64_t cut = 0;
+  std::shared_ptr<const storage::PartitionSnapshot> snapshot;
+};
+
 struct Applied {
   PartitionId partition;
   std::vector<Outcome> outcomes;
@@ -46,6 +52,9 @@ struct Applied {
 
   // The changes of keys, in order; null unless a job was watched.
   std::shared_ptr<const std::vector<WatchEvent>> events = {};
+
+  SharedTransactions transactions = {};  // The open ones afterwards; null if they did not change.
+  std::vector<CutState> cuts = {};       // One for each Mark.
 };
 
 class StateMachines {
@@ -91,6 +100,9 @@ class StateMachines {
   // The partition's applied record; a default record if the partition was never applied.
   [[nodiscard]] const storage::AppliedRecord& applied(PartitionId partition) const;
 
+  // The partition's open transactions; null if it has never taken part in one.
+  [[nodiscard]] SharedTransactions transactions(PartitionId partition) const;
+
   [[nodiscard]] uint64_t average_bytes() const;
 
   // Approximate memory used by the recorded outcomes of requests, in all partitions.
@@ -130,7 +142,10 @@ class StateMachines {
 
  private:
   [[nodiscard]] Applier& ApplierOf(const ApplyJob& job);
-  Applier& AddApplier(PartitionId partition, storage::AppliedRecord record, Sessions sessions);
+  [[nodiscard]] StatusOr<Applier> Load(PartitionId partition,
+                                       const storage::AppliedRecord& record) const;
+  [[nodiscard]] Applier NewApplier(PartitionId partition, storage::AppliedRecord record,
+                                   Sessions sessions, Transactions open) const;
 
   storage::Store& store_;
   const Index forget_after_;

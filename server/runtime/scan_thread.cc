@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/partition/watch_read.h"
+#include "server/partition/reads/watch_read.h"
 #include "server/runtime/thread_name.h"
 #include "server/runtime/yielder.h"
 

@@ -10,7 +10,7 @@ namespace {
 constexpr size_t kDataPrefixBytes = 12;
 
 // The kinds of records within one copy (generation) of a partition's data, in key order.
-enum class DataSpace : uint8_t { kSessions = 1, kValues = 2, kExpiryIndex = 3 };
+enum class DataSpace : uint8_t { kTransactions = 0, kSessions = 1, kValues = 2, kExpiryIndex = 3 };
 
 template <typename T>
 void AppendBigEndian(std::string& out, T value) {
@@ -57,6 +57,13 @@ std::string SessionKey(PartitionId partition, Generation generation, uint64_t cl
   return key;
 }
 
+std::string TransactionKey(PartitionId partition, Generation generation, Index index) {
+  CheckGeneration(generation);
+  std::string key = SpacePrefix(partition, generation, static_cast<int>(DataSpace::kTransactions));
+  AppendBigEndian(key, index);
+  return key;
+}
+
 std::string IndexKey(PartitionId partition, Generation generation, const DueKey& entry) {
   CheckGeneration(generation);
   std::string key = SpacePrefix(partition, generation, static_cast<int>(DataSpace::kExpiryIndex));
@@ -76,6 +83,11 @@ std::string EndOfPartition(PartitionId partition) {
 std::string BeginOfGeneration(PartitionId partition, Generation generation) {
   CheckGeneration(generation);
   return DataPrefix(partition, generation);
+}
+
+std::string EndOfTransactions(PartitionId partition, Generation generation) {
+  CheckGeneration(generation);
+  return SpacePrefix(partition, generation, static_cast<int>(DataSpace::kTransactions) + 1);
 }
 
 std::string EndOfSessions(PartitionId partition, Generation generation) {

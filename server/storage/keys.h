@@ -2,7 +2,7 @@
 // the order by bytes is the order by number. All data of one generation of a partition is thus one
 // contiguous range, which can be read and deleted as a whole.
 //
-//   data             partition u32 | generation u64 | space u8 | key, or client u64
+//   data             partition u32 | generation u64 | space u8 | key, client u64, or index u64
 //   expiry index     partition u32 | generation u64 | space u8 | due u64 | key
 //   applied record   partition u32 | generation 0, which no data has
 //
@@ -24,6 +24,7 @@ namespace kvd::storage {
 [[nodiscard]] std::string DataKey(PartitionId partition, Generation generation,
                                   std::string_view key);
 [[nodiscard]] std::string SessionKey(PartitionId partition, Generation generation, uint64_t client);
+[[nodiscard]] std::string TransactionKey(PartitionId partition, Generation generation, Index index);
 [[nodiscard]] std::string IndexKey(PartitionId partition, Generation generation,
                                    const DueKey& entry);
 [[nodiscard]] std::string AppliedKey(PartitionId partition);
@@ -33,6 +34,7 @@ namespace kvd::storage {
 
 // Bounds of the keys in one generation. The begin is inclusive, and the ends are exclusive.
 [[nodiscard]] std::string BeginOfGeneration(PartitionId partition, Generation generation);
+[[nodiscard]] std::string EndOfTransactions(PartitionId partition, Generation generation);
 [[nodiscard]] std::string EndOfSessions(PartitionId partition, Generation generation);
 [[nodiscard]] std::string EndOfValues(PartitionId partition, Generation generation);
 [[nodiscard]] std::string EndOfGeneration(PartitionId partition, Generation generation);

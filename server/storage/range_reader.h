@@ -9,6 +9,7 @@
 #include <optional>
 #include <string_view>
 
+#include <vector>
 #include "common/key_range.h"
 #include "common/status.h"
 #include "server/storage/store.h"
@@ -41,6 +42,10 @@ class RangeReader {
   // disk. REQUIRES: `generation` is the generation in Applied().
   using Visitor = std::function<bool(const RangeRecord&)>;
   [[nodiscard]] virtual Status Visit(Generation generation, const Visitor& visit) const = 0;
+
+  // All transactions of a generation, whatever the range is, in order of index.
+  [[nodiscard]] virtual StatusOr<std::vector<StoredTransaction>> Transactions(
+      Generation generation) const = 0;
 };
 
 }  // namespace kvd::storage

@@ -12,6 +12,8 @@ namespace {
 constexpr uint8_t kEntryFormat = 1;
 // The format of values that expire, and of applied records that have a time.
 constexpr uint8_t kFormatWithTime = 2;
+// The format of applied records that count transactions. They have a time too, which may be 0.
+constexpr uint8_t kFormatWithTransactions = 3;
 constexpr uint8_t kPlainBytes = 0;  // The only kind of value so far.
 constexpr size_t kChecksumBytes = 4;
 constexpr size_t kLeastBytes = 2 + kChecksumBytes;
@@ -236,8 +238,11 @@ SizeEstimate ReadSizeEstimate(const DataSize& total, ByteReader& fields) {
 }  // namespace
 
 std::string EncodeApplied(const AppliedRecord& record) {
-  ByteWriter writer = BeginRecord(RecordKind::kApplied, record.time != 0 ? kFormatWithTime : 1);
-  if (record.time != 0) writer.U64(record.time);
+  uint8_t format = record.time != 0 ? kFormatWithTime : 1;
+  if (record.transactions) format = kFormatWithTransactions;
+  ByteWriter writer = BeginRecord(RecordKind::kApplied, format);
+  if (format >= kFormatWithTime) writer.U64(record.time);
+  if (const auto& open = record.transactions) writer.Integers(open->intents, open->records);
   writer.U64(record.index).U64(record.term).U64(record.generation);
   const DataSize total = record.size_estimate.total();
   writer.U64(total.keys).U64(total.bytes).String(record.configuration);
@@ -248,12 +253,16 @@ std::string EncodeApplied(const AppliedRecord& record) {
 }
 
 StatusOr<AppliedRecord> DecodeApplied(PartitionId partition, std::string_view bytes) {
-  auto fields = Unseal(RecordKind::kApplied, bytes, kFormatWithTime);
+  auto fields = Unseal(RecordKind::kApplied, bytes, kFormatWithTransactions);
   if (!fields.ok()) return Annotate(fields.status(), AppliedName(partition));
   AppliedRecord record;
   if (bytes.front() == kFormatWithTime) {
     record.time = fields->U64().value_or(0);
     if (record.time == 0) return Annotate(MalformedRecord("time 0"), AppliedName(partition));
+  } else if (bytes.front() == kFormatWithTransactions) {
+    record.time = fields->U64().value_or(0);
+    record.transactions = {.intents = fields->U32().value_or(0),
+                           .records = fields->U32().value_or(0)};
   }
   record.index = fields->U64().value_or(0);
   record.term = fields->U64().value_or(0);
@@ -267,6 +276,21 @@ StatusOr<AppliedRecord> DecodeApplied(PartitionId partition, std::string_view by
     return Annotate(MalformedRecord("wrong length"), AppliedName(partition));
   }
   return record;
+}
+
+std::string EncodeTransaction(Index index, std::string_view state) {
+  ByteWriter record = BeginRecord(RecordKind::kTransaction);
+  record.U64(index).Raw(state);
+  return Seal(std::move(record));
+}
+
+StatusOr<StoredTransaction> DecodeTransaction(PartitionId partition, std::string_view bytes) {
+  const auto name = [&] { return fmt::format("transaction in partition {}", partition.value); };
+  auto fields = Unseal(RecordKind::kTransaction, bytes);
+  if (!fields.ok()) return Annotate(fields.status(), name());
+  const auto index = fields->U64();
+  if (!index) return Annotate(MalformedRecord("too short"), name());
+  return StoredTransaction{.index = *index, .state = std::string(fields->rest())};
 }
 
 std::string EncodeSession(const StoredSession& session) {

@@ -37,6 +37,7 @@ enum class RecordKind : uint8_t {
   kReplica = 'r',
   kTombstone = 't',
   kCheckpoint = 'x',
+  kTransaction = 'n',
 };
 
 // The first index of a group's truncated log, and the term of the entry before that index.
@@ -85,6 +86,10 @@ void WriteEntry(const LogEntry& entry, ByteWriter& out);
 // An applied record with a nonzero `time` has format 2, in which the time is the first field.
 [[nodiscard]] std::string EncodeApplied(const AppliedRecord& record);
 [[nodiscard]] StatusOr<AppliedRecord> DecodeApplied(PartitionId partition, std::string_view bytes);
+
+[[nodiscard]] std::string EncodeTransaction(Index index, std::string_view state);
+[[nodiscard]] StatusOr<StoredTransaction> DecodeTransaction(PartitionId partition,
+                                                            std::string_view bytes);
 
 [[nodiscard]] std::string EncodeSession(const StoredSession& session);
 [[nodiscard]] StatusOr<StoredSession> DecodeSession(PartitionId partition, uint64_t client,

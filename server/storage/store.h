@@ -63,6 +63,14 @@ constexpr bool HasExpired(UnixMillis expires_at, UnixMillis time) {
   return expires_at != 0 && expires_at <= time;
 }
 
+// How many StoredTransactions of each kind a partition has, see partition/transactions.h.
+struct TransactionCounts {
+  uint32_t intents = 0;
+  uint32_t records = 0;
+
+  friend bool operator==(const TransactionCounts&, const TransactionCounts&) = default;
+};
+
 // How far a partition's Raft log has been applied. Written atomically with the entries' effects.
 struct AppliedRecord {
   Index index = 0;
@@ -83,6 +91,9 @@ struct AppliedRecord {
   // The partition's time: the latest timestamp in any applied entry. It alone decides key expiry.
   UnixMillis time = 0;
 
+  // nullopt until the partition takes part in a transaction.
+  std::optional<TransactionCounts> transactions = {};
+
   friend bool operator==(const AppliedRecord&, const AppliedRecord&) = default;
 };
 
@@ -99,6 +110,14 @@ struct StoredSession {
   std::string state;
 
   friend bool operator==(const StoredSession&, const StoredSession&) = default;
+};
+
+// A partition's record of an open transaction. `state` is opaque; see partition/transactions.h.
+struct StoredTransaction {
+  Index index = 0;  // The log entry that created it.
+  std::string state;
+
+  friend bool operator==(const StoredTransaction&, const StoredTransaction&) = default;
 };
 
 // An entry of a partition's expiry index, see partition/expiry_index.h.
@@ -127,7 +146,7 @@ class StoreBatch {
     PartitionId partition;
     AppliedRecord record;
   };
-  // Deletes the keys, the sessions and the expiry index of a generation.
+  // Deletes all that a generation holds.
   struct DropGeneration {
     PartitionId partition;
     Generation generation;
@@ -153,8 +172,15 @@ class StoreBatch {
     DueKey entry;
     bool present = true;
   };
+  // Stores a StoredTransaction, or deletes it. REQUIRES: an index is stored only once.
+  struct SetTransaction {
+    PartitionId partition;
+    Generation generation;
+    Index index = 0;
+    std::optional<std::string> state = {};
+  };
   using Change = std::variant<Put, Delete, SetApplied, DropGeneration, PutSession, DeleteSession,
-                              DropPartition, SetDue>;
+                              DropPartition, SetDue, SetTransaction>;
 
   template <typename T>
   void Add(T change) {

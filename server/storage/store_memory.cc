@@ -77,6 +77,19 @@ void StoreMemory::Keep(Partition& kept, StoreBatch::SetDue& set) {
   bytes_.dirty += bytes;
 }
 
+// Most transactions end before they are handed on. They then leave no tombstone behind.
+void StoreMemory::Keep(Partition& kept, StoreBatch::SetTransaction& set) {
+  const auto size_of = [](const auto& state) { return kOverhead + (state ? state->size() : 0); };
+  if (const auto before = kept.transactions.extract({set.generation, set.index})) {
+    kept.other_bytes -= size_of(before.mapped());
+    bytes_.dirty -= size_of(before.mapped());
+    if (before.mapped() && !set.state) return;
+  }
+  kept.other_bytes += size_of(set.state);
+  bytes_.dirty += size_of(set.state);
+  kept.transactions.emplace(std::pair(set.generation, set.index), std::move(set.state));
+}
+
 void StoreMemory::Keep(Partition& kept, StoreBatch::SetApplied& set) {
   kept.applied = std::move(set.record);
 }
@@ -139,6 +152,9 @@ StoreBatch StoreMemory::TakeChanges(PartitionId partition) {
     } else {
       batch.Add(StoreBatch::DeleteSession{partition, client.first, client.second});
     }
+  }
+  for (auto& [name, state] : std::exchange(kept.transactions, {})) {
+    batch.Add(StoreBatch::SetTransaction{partition, name.first, name.second, std::move(state)});
   }
   for (auto& [generation, table] : kept.values) AddDirtyValues(partition, generation, table, batch);
   for (const auto& [entry, present] : std::exchange(kept.due, {})) {

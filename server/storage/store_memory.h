@@ -63,8 +63,9 @@ class StoreMemory {
     std::map<Generation, ValueTable> values;
     std::map<std::pair<Generation, uint64_t>, std::optional<std::string>> sessions;
     std::map<std::pair<Generation, DueKey>, bool> due;  // Expiry index: true adds, false removes.
+    std::map<std::pair<Generation, Index>, std::optional<std::string>> transactions;
     std::optional<AppliedRecord> applied;
-    uint64_t other_bytes = 0;  // Memory used by `sessions` and `due`.
+    uint64_t other_bytes = 0;  // Memory used by `sessions`, `due` and `transactions`.
     uint64_t removed_due = 0;
   };
 
@@ -73,6 +74,7 @@ class StoreMemory {
   void Keep(Partition& kept, StoreBatch::PutSession& put);
   void Keep(Partition& kept, const StoreBatch::DeleteSession& gone);
   void Keep(Partition& kept, StoreBatch::SetDue& set);
+  void Keep(Partition& kept, StoreBatch::SetTransaction& set);
   static void Keep(Partition& kept, StoreBatch::SetApplied& set);
   void KeepSession(Partition& kept, std::pair<Generation, uint64_t> client,
                    std::optional<std::string> state);

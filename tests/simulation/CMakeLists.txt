@@ -14,16 +14,17 @@ endforeach()
 add_library(kvd_simulation STATIC
   leftovers.cc oracle.cc simulation.cc sweep.cc wholeness.cc
   actors/clients.cc actors/expiring_keys.cc actors/nemesis.cc actors/operator.cc
-  actors/overload.cc actors/scanner.cc actors/trials.cc actors/watchers.cc
+  actors/overload.cc actors/scanner.cc actors/transaction_calls.cc actors/transactors.cc
+  actors/trials.cc actors/watchers.cc
   machine/applier.cc machine/log_writer.cc machine/machine.cc machine/process.cc
   rules/consensus.cc rules/electorate.cc rules/history.cc rules/key_rules.cc rules/ledger.cc
-  rules/truth.cc
+  rules/intents.cc rules/truth.cc
   world/disk.cc world/links.cc world/network.cc world/recovery.cc world/release.cc world/swarm.cc
   world/wall_clocks.cc world/world.cc)
 target_compile_definitions(kvd_simulation PRIVATE KVD_RAFT_BREAKABLE KVD_TOPOLOGY_BREAKABLE)
 target_link_libraries(kvd_simulation
   PUBLIC kvd::common kvd::driver kvd::node kvd::partition kvd::storage kvd::topology
-         kvd_memory_storage kvd_watch_history fmt::fmt
+         kvd_append_history kvd_memory_storage kvd_watch_history fmt::fmt
   PRIVATE kvd_options)
 
 add_executable(kvsim main.cc ${breakable})
@@ -31,7 +32,8 @@ target_link_libraries(kvsim PRIVATE kvd_simulation CLI11::CLI11 fmt::fmt kvd_opt
 kvd_build_for_long_tests(kvsim)
 
 kvd_test(simulation_test SEPARATE
-  SOURCES rules/history_test.cc rules/watch_history_test.cc world/links_test.cc simulation_test.cc
+  SOURCES rules/append_history_test.cc rules/history_test.cc rules/watch_history_test.cc
+          world/links_test.cc simulation_test.cc
   DEPS kvd_simulation
   LONG Further/*)
 kvd_long_test(sabotage_test SOURCES sabotage_test.cc ${breakable} DEPS kvd_simulation)

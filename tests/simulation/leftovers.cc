@@ -8,6 +8,11 @@ namespace kvd::simulation {
 namespace {
 
 std::string FindLeftoverIn(const Surroundings& around, Machine& machine, PartitionId partition) {
+  const auto& open = machine.process()->machines().applied(partition).transactions;
+  if (open && *open != storage::TransactionCounts{}) {
+    return fmt::format("{} intents and {} records are left", open->intents, open->records);
+  }
+  if (around.swarm.expiring_ppm == 0) return "";
   // A short TTL that is still running is waited for.
   const UnixMillis through =
       around.clocks.MustKeepTime(partition)
@@ -30,7 +35,6 @@ std::string FindLeftoverIn(const Surroundings& around, Machine& machine, Partiti
 }  // namespace
 
 std::string FindLeftover(const Surroundings& around, Machine& machine) {
-  if (around.swarm.expiring_ppm == 0) return "";
   for (uint32_t p = 0; p < around.swarm.partitions; ++p) {
     if (machine.FindReplica(PartitionId{p}) == nullptr) continue;
     const std::string left = FindLeftoverIn(around, machine, PartitionId{p});

@@ -16,6 +16,7 @@
 #include "tests/simulation/actors/operator.h"
 #include "tests/simulation/actors/overload.h"
 #include "tests/simulation/actors/scanner.h"
+#include "tests/simulation/actors/transactors.h"
 #include "tests/simulation/actors/trials.h"
 #include "tests/simulation/actors/watchers.h"
 #include "tests/simulation/leftovers.h"
@@ -49,6 +50,8 @@ std::string_view FaultFor(const RunOptions& options) {
       return "readiness";
     case Sabotage::kAssumeNeighbours:
       return "distance";
+    case Sabotage::kLockedKeyExpires:
+      return "expiry";
     case Sabotage::kRenewBase:
       return "aged";
     default:
@@ -70,7 +73,13 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
       (options.seed >= kFirstWatchedSeed && options.seed % 3 == 0) ||
       (options.sabotage >= Sabotage::kLoseChange && options.sabotage <= Sabotage::kCatchUpTooSoon);
   if (swarm.watches && options.seed % 9 < 3) swarm.recent_event_bytes = 2000;
-  swarm.begins_old = options.seed % 5 == 1 || forgets;
+  const bool breaks_transactions = options.sabotage >= Sabotage::kFinishIgnoresVote &&
+                                   options.sabotage <= Sabotage::kCutOmitsIntents;
+  swarm.transacts = options.seed >= kFirstTransactingSeed || breaks_transactions;
+  if (swarm.transacts && (options.seed % 2 == 1 || breaks_transactions)) {
+    swarm.late_errand_ppm = options.seed % 4 == 3 ? 200'000 : 500'000;
+  }
+  swarm.begins_old = (options.seed % 5 == 1 && !breaks_transactions) || forgets;
   if (!swarm.begins_old || forgets) swarm.reused_ppm = 100'000;
   if (swarm.is_aged()) swarm.reused_ppm = 0;  // A forgotten id may be used again.
   return swarm;
@@ -95,6 +104,7 @@ class Simulation {
     UnderFaults();
     Recover();
     ReadEverything();
+    if (transactors_.Finish()) Recover();
     scanner_.Mirror();
     watchers_.Finish();
     UnderTrial();
@@ -170,9 +180,11 @@ class Simulation {
     clients_.Start();
     scanner_.Start();
     watchers_.Start();
+    transactors_.Start();
     world_.RunFor(swarm_.safety_phase);
     clients_.Stop();
     scanner_.Stop();
+    transactors_.Stop();
     oracle_.Stop();
     operator_.Stop();
     nemesis_.Heal();
@@ -201,6 +213,7 @@ class Simulation {
   // Until the cluster is whole; empty if it is.
   std::string WhatIsMissing() {
     if (clients_.waiting() > 0) return "a client waits for an answer: " + clients_.last_refusal();
+    if (transactors_.is_waiting()) return "a transaction waits for an answer";
     std::string missing = wholeness_.WhatIsMissing();
     for (const auto& machine : machines_) {
       if (missing.empty()) missing = FindLeftover(around_, *machine);
@@ -270,6 +283,7 @@ class Simulation {
       report.open += op.state == OpState::kOpen ? 1 : 0;
       report.refused += op.state == OpState::kRefused ? 1 : 0;
     }
+    report.transactions = transactors_.done();
     report.steps = oracle_.steps();
     report.failure = world_.failure();
     report.digest = world_.digest();
@@ -320,6 +334,7 @@ class Simulation {
   Clients clients_{around_, machines_};
   Scanner scanner_{around_, machines_, options_.seed};
   Watchers watchers_{around_, machines_, options_.seed};
+  Transactors transactors_{around_, machines_, options_.seed};
   Overload overload_{around_, machines_};
   Nemesis nemesis_{around_, machines_, overload_};
   Oracle oracle_{around_, machines_};

@@ -81,6 +81,17 @@ TEST(SimulationTest, WatchersMissNothingUnderAnyNemesis) {
   }
 }
 
+TEST(SimulationTest, TransactionsAreStrictlySerializableUnderAnyNemesis) {
+  for (const auto nemesis :
+       {NemesisKind::kFaults, NemesisKind::kReconfigure, NemesisKind::kMembers}) {
+    const uint64_t seeds = nemesis == NemesisKind::kMembers ? 3 : 15;
+    const SweepReport report = SweepCleanly({.from = kFirstTransactingSeed,
+                                             .to = kFirstTransactingSeed + seeds - 1,
+                                             .nemesis = nemesis});
+    EXPECT_GT(report.transactions, report.runs * 20);
+  }
+}
+
 TEST(SimulationTest, ASeedDecidesEverything) {
   const RunReport report = simulation::Run({.seed = 3});
   EXPECT_EQ(report.digest, simulation::Run({.seed = 3}).digest);

@@ -24,6 +24,7 @@ struct SeedMessage {
   uint32_t open = 0;
   uint32_t refused = 0;
   uint32_t steps = 0;
+  uint32_t transactions = 0;
   uint32_t processes = 0;
   uint32_t too_hard = 0;
   int kind = 0;  // 0: no failure.
@@ -67,6 +68,7 @@ SeedMessage MessageOf(uint64_t seed, const RunReport& report) {
                       .open = report.open,
                       .refused = report.refused,
                       .steps = report.steps,
+                      .transactions = report.transactions,
                       .processes = report.processes,
                       .too_hard = report.too_hard};
   if (!report.failure) return message;
@@ -94,6 +96,7 @@ void Add(const SeedMessage& message, SweepReport& report) {
   report.open += message.open;
   report.refused += message.refused;
   report.steps += message.steps;
+  report.transactions += message.transactions;
   report.processes += message.processes;
   report.too_hard += message.too_hard;
   if (message.kind == 0) return;

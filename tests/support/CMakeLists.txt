@@ -13,3 +13,6 @@ target_compile_definitions(kvd_test_support PRIVATE
 # The judge of watches, for the simulator and for real processes.
 add_library(kvd_watch_history STATIC watch_history.cc)
 target_link_libraries(kvd_watch_history PUBLIC kvd::common PRIVATE fmt::fmt kvd_options)
+
+add_library(kvd_append_history STATIC append_history.cc)
+target_link_libraries(kvd_append_history PUBLIC kvd::common PRIVATE fmt::fmt kvd_options)

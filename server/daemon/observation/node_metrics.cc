@@ -91,6 +91,25 @@ void AddWatches(MetricsPage& page, const node::Counts& counts) {
            counts.watch_recent_bytes);
 }
 
+void AddTransactions(MetricsPage& page, const node::Counts& counts) {
+  AddCounter(page, "kvd_node_transactions_total",
+             "Transactions over several partitions that were committed with their home here.",
+             counts.transactions);
+  AddCounter(page, "kvd_node_transaction_yields_total",
+             "Times that a transaction began again, because an older request wanted a key of it.",
+             counts.transaction_yields);
+  const node::LockLoad& locks = counts.locks;
+  AddGauge(page, "kvd_node_intents",
+           "Parts of transactions that lock keys in partitions owned here.", locks.intents);
+  AddGauge(page, "kvd_node_lock_waiters", "Writes, atomic reads and scans that wait for a key.",
+           locks.waiters);
+  page.AddGauge("kvd_node_oldest_intent_seconds", "How long the oldest intent has locked its keys.",
+                std::chrono::duration<double>(locks.oldest).count());
+  page.AddGauge("kvd_node_oldest_intent_home",
+                "The partition that has to decide the oldest intent; -1 if there is none.",
+                locks.intents == 0 ? -1 : static_cast<double>(locks.home.value));
+}
+
 void AddCounts(MetricsPage& page, const node::Counts& counts) {
   AddCounter(page, "kvd_node_forwards_total",
              "Times that an operation was sent to its owner on another node.", counts.forwards);
@@ -99,6 +118,7 @@ void AddCounts(MetricsPage& page, const node::Counts& counts) {
   page.AddGauge("kvd_node_scans_waiting", "Scans of clients that wait behind other scans.",
                 static_cast<double>(counts.scans_waiting));
   AddWatches(page, counts);
+  AddTransactions(page, counts);
   AddCounter(page, "kvd_partition_duplicates_total",
              "Entries applied here that did nothing, because their request had been decided.",
              counts.duplicates);

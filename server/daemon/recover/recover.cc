@@ -157,13 +157,26 @@ Status Finish(const Gathered& gathered, const topology::Topology& topology) {
   return OkStatus();
 }
 
-Status CarryOut(const Gathered& gathered, const topology::Salvage& salvage) {
+std::map<PartitionId, partition::SharedTransactions> OpenTransactions(
+    const Gathered& gathered, const topology::Salvage& salvage) {
+  std::map<PartitionId, partition::SharedTransactions> open;
+  for (const topology::GroupSalvage& group : salvage.groups) {
+    const PartitionId partition = PartitionOf(group.group);
+    auto list = gathered.nodes.at(group.replica.node)->transactions(partition);
+    if (list) open.emplace(partition, std::move(list));
+  }
+  return open;
+}
+
+// Adds to `report` what shows only when the logs have been applied.
+Status CarryOut(const Gathered& gathered, const topology::Salvage& salvage, std::string& report) {
   for (const auto& [node, survivor] : gathered.nodes) {
     KVD_RETURN_IF_ERROR(Annotate(survivor->BindTo(salvage.topology.cluster_id), survivor->path()));
   }
   for (const auto& [node, survivor] : gathered.nodes) {
     KVD_RETURN_IF_ERROR(Annotate(survivor->Rewrite(salvage, node), survivor->path()));
   }
+  report += DescribeTorn(salvage, OpenTransactions(gathered, salvage));
   return Finish(gathered, salvage.topology);
 }
 
@@ -270,8 +283,8 @@ Ended Recover(const RecoverLine& line) {
   }
   // Write the new cluster id to the cluster file. After a crash here, a rerun writes another one.
   if (auto failure = Overwrite(line.config, std::get<std::string>(file))) return Refused(*failure);
-  const Status carried =
-      gathered.is_decided ? Finish(gathered, salvage.topology) : CarryOut(gathered, salvage);
+  const Status carried = gathered.is_decided ? Finish(gathered, salvage.topology)
+                                             : CarryOut(gathered, salvage, report);
   if (!carried.ok()) return Interrupted(std::move(report), carried);
   report += DescribeWhatNext(salvage.topology, PathsOf(gathered), line.config);
   return {.out = std::move(report), .error = {}};

@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 #include <vector>
+#include "common/bytes.h"
 
 namespace kvd::daemon {
 namespace {
@@ -113,6 +114,11 @@ std::string DescribeSalvage(const topology::Salvage& salvage, const topology::To
       salvage.Count(Loss::kEverything), newest.epoch.value);
   out += Lost(salvage) + AtRisk(salvage, newest);
   if (!given.outdated.empty()) out += "\nAn old copy does not count as a voter.\n";
+  if (!salvage.LosesNothing() && newest.Permits(Feature::kTransactions)) {
+    out +=
+        "\nA transaction may be left half done if one of its partitions loses writes. If programs\n"
+        "use transactions, only the restore of a backup gives a consistent state.\n";
+  }
   out += "\nThe nodes given go on as a cluster with a new id.\n";
   const bool is_any_lost = std::ranges::any_of(newest.members, [&](const topology::Member& member) {
     return !given.paths.contains(member.id);
@@ -134,6 +140,37 @@ std::string DescribeNoLoss(const topology::Topology& newest, const Given& given)
                    "; with these old copies {} would be refused: start with empty data "
                    "directories instead",
                    NamesOf(newest, given.outdated));
+}
+
+std::string DescribeTorn(const topology::Salvage& salvage,
+                         const std::map<PartitionId, partition::SharedTransactions>& open) {
+  const auto has_lost = [&](PartitionId partition) {
+    return salvage.groups[GroupOf(partition).value].loss != Loss::kNone;
+  };
+  std::set<partition::Attempt> at_risk;
+  for (const auto& [partition, list] : open) {
+    for (const auto& [vote, intent] : list->intents) {
+      if (has_lost(partition) || has_lost(intent->attempt.home)) at_risk.insert(intent->attempt);
+    }
+    for (const auto& [attempt, record] : list->records) {
+      if (std::ranges::any_of(record->votes, has_lost, &partition::Vote::partition))
+        at_risk.insert(attempt);
+    }
+  }
+  std::string keys;
+  for (const auto& [partition, list] : open) {
+    for (const auto& [vote, intent] : list->intents) {
+      if (!at_risk.contains(intent->attempt)) continue;
+      for (const partition::KeyWrite& item : intent->items) {
+        keys += fmt::format("  {}\n", Quoted(item.key, item.key.size()));
+      }
+    }
+  }
+  if (keys.empty()) return keys;
+  return "\nThese keys are in open transactions that may end half done. Finished transactions "
+         "leave\n"
+         "no trace, so the list is not complete:\n" +
+         keys;
 }
 
 std::string DescribeWhatNext(const topology::Topology& recovered,

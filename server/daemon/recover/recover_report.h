@@ -8,6 +8,7 @@
 #include <string>
 
 #include "common/types.h"
+#include "server/partition/transactions.h"
 #include "server/topology/salvage.h"
 
 namespace kvd::daemon {
@@ -25,6 +26,12 @@ struct Given {
 
 // The report if nothing needs recovering: which nodes to start, and how.
 [[nodiscard]] std::string DescribeNoLoss(const topology::Topology& newest, const Given& given);
+
+// Lists the keys of the open transactions that involve a partition which may have lost writes.
+// `open`: the transactions of the replicas that go on. Empty if there are no such keys.
+[[nodiscard]] std::string DescribeTorn(
+    const topology::Salvage& salvage,
+    const std::map<PartitionId, partition::SharedTransactions>& open);
 
 // Describes how to start the recovered cluster. `file` is the cluster file into which the new
 // cluster id has been written; empty if there is no such file.

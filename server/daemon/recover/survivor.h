@@ -63,6 +63,11 @@ class Survivor {
   // `salvage` was planned with Replicas().
   [[nodiscard]] Status Rewrite(const topology::Salvage& salvage, NodeId self);
 
+  // The partition's open transactions; null if it has no replica here, or never had any.
+  [[nodiscard]] partition::SharedTransactions transactions(PartitionId partition) const {
+    return machines_->transactions(partition);
+  }
+
   // Closes the log and the store, and writes the new topology.
   [[nodiscard]] Status Finish(const topology::Topology& topology);
 

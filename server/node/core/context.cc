@@ -27,6 +27,7 @@ PartitionId Context::PartitionFor(const Operation& operation) const {
   if (std::holds_alternative<Scan>(operation)) return PartitionId{0};  // Runs on shard 0.
   if (const auto* part = std::get_if<ScanPart>(&operation)) return part->partitions.front();
   if (const auto* poll = std::get_if<WatchPoll>(&operation)) return poll->cursors.front().partition;
+  if (const auto* errand = std::get_if<Errand>(&operation)) return errand->partition;
   return topology->key_placement().PartitionOf(KeyOf(operation));
 }
 

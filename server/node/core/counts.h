@@ -12,6 +12,7 @@
 #include "common/clock.h"
 #include "common/durations.h"
 #include "common/types.h"
+#include "server/node/core/transaction.h"
 #include "server/raft/replica.h"
 
 namespace kvd::node {
@@ -45,6 +46,10 @@ struct Counts {
   uint64_t watch_restarts = 0;      // Those events that restart a range of keys.
   uint64_t watch_unread_bytes = 0;  // Events that they have yet to read.
   uint64_t watch_recent_bytes = 0;  // The memory of RecentEvents.
+
+  uint64_t transactions = 0;        // Committed over several partitions, with their home here.
+  uint64_t transaction_yields = 0;  // Attempts that were aborted for an older request.
+  LockLoad locks;
 };
 
 inline void Merge(Counts& first, const Counts& other) {
@@ -62,6 +67,9 @@ inline void Merge(Counts& first, const Counts& other) {
   first.watch_restarts += other.watch_restarts;
   first.watch_unread_bytes += other.watch_unread_bytes;
   first.watch_recent_bytes += other.watch_recent_bytes;
+  first.transactions += other.transactions;
+  first.transaction_yields += other.transaction_yields;
+  first.locks.Add(other.locks);
   first.late = std::max(first.late, other.late);
   first.expired += other.expired;
   first.expiry_backlog_ms = std::max(first.expiry_backlog_ms, other.expiry_backlog_ms);

@@ -12,6 +12,7 @@
 
 #include "common/log.h"
 #include "common/types.h"
+#include "server/node/core/errand_work.h"
 #include "server/node/core/messages.h"
 #include "server/node/core/request_table.h"
 #include "server/node/core/scan_work.h"
@@ -86,6 +87,9 @@ struct ShardMessage {
   std::vector<ScanResult> scan_results = {};
   std::vector<PollOrder> poll_orders = {};
   std::vector<PollResult> poll_results = {};
+  std::vector<ErrandOrder> errand_orders = {};
+  std::vector<ErrandResult> errand_results = {};
+  std::vector<uint64_t> cuts = {};  // As in Frame.
 };
 
 using CallAnswer = std::pair<CallId, Answer>;

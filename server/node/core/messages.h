@@ -87,6 +87,7 @@ struct Load {
   // The node has found corruption in its data; see the class Damage.
   bool damaged = false;
   std::chrono::milliseconds wall_clock_ahead = {};  // Wall clock minus the node's clock (Clocks).
+  LockLoad locks = {};
 };
 
 // One of the `count` shards of a node, see shard.h. REQUIRES: index < count.
@@ -219,12 +220,13 @@ struct Frame {
   std::vector<SnapshotAck> chunk_acks;
   std::vector<SnapshotChunk> chunks;
   Membership membership;
+  std::vector<uint64_t> cuts = {};  // The ids of cuts that are being read, and must be kept.
 
   [[nodiscard]] bool empty() const { return raft.empty() && HasOnlyRaft(); }
 
   [[nodiscard]] bool HasOnlyRaft() const {
     return !heartbeat && forwards.empty() && replies.empty() && chunk_acks.empty() &&
-           chunks.empty() && membership.empty();
+           chunks.empty() && membership.empty() && cuts.empty();
   }
 };
 

@@ -36,6 +36,24 @@ struct FitsTo {
     return page != nullptr && IsPageOf(poll, *page);
   }
 
+  bool operator()(const AtomicRead&) const { return std::holds_alternative<Values>(result); }
+  bool operator()(const Cut&) const { return std::holds_alternative<CutTokens>(result); }
+
+  bool operator()(const Errand& errand) const {
+    const bool is_absent = std::holds_alternative<Absent>(result);
+    const auto* held = std::get_if<Held>(&result);
+    if (const auto* hold = std::get_if<Hold>(&errand.step)) {
+      if (held == nullptr) return is_absent;
+      return held->values.size() ==
+             (held->bytes > hold->max_bytes ? 0 : errand.items.writes.size());
+    }
+    if (std::holds_alternative<partition::Mark>(errand.step)) return held != nullptr || is_absent;
+    if (std::holds_alternative<Written>(result)) return true;
+    if (std::holds_alternative<partition::Finish>(errand.step)) return false;
+    const bool prepares = std::holds_alternative<partition::Prepare>(errand.step);
+    return prepares ? std::holds_alternative<Mismatch>(result) : is_absent;
+  }
+
   bool operator()(const Administer& asked) const {
     if (std::holds_alternative<PlanChange>(asked.request)) {
       return std::holds_alternative<PlanView>(result);
@@ -57,9 +75,12 @@ Kind KindOf(const Operation& operation) {
   if (std::holds_alternative<Get>(operation)) return Kind::kGet;
   if (std::holds_alternative<Administer>(operation)) return Kind::kAdmin;
   const auto* command = std::get_if<Command>(&operation);
-  if (command == nullptr)
+  if (command == nullptr) {
+    if (std::holds_alternative<AtomicRead>(operation)) return Kind::kRead;
+    if (std::holds_alternative<Errand>(operation)) return Kind::kTransact;
     return std::holds_alternative<WatchPoll>(operation) ? Kind::kWatch : Kind::kScan;
-  if (command->mutation.is_batch) return Kind::kBatch;
+  }
+  if (command->mutation.is_batch) return command->is_transaction ? Kind::kTransact : Kind::kBatch;
   const KeyWrite& write = command->mutation.writes.front();
   if (!write.is_plain) return Kind::kWrite;
   if (write.action == KeyWrite::Action::kPut) return Kind::kPut;
@@ -67,15 +88,17 @@ Kind KindOf(const Operation& operation) {
 }
 
 std::span<const KeyWrite> WritesOf(const Operation& operation) {
-  const auto* command = std::get_if<Command>(&operation);
-  if (command == nullptr) return {};
-  return command->mutation.writes;
+  if (const auto* command = std::get_if<Command>(&operation)) return command->mutation.writes;
+  if (const auto* errand = std::get_if<Errand>(&operation)) return errand->items.writes;
+  return {};
 }
 
 std::string_view KeyOf(const Operation& operation) {
   if (const auto* get = std::get_if<Get>(&operation)) return get->key;
   const auto writes = WritesOf(operation);
-  return writes.empty() ? std::string_view() : writes.front().key;
+  if (!writes.empty()) return writes.front().key;
+  const auto* read = std::get_if<AtomicRead>(&operation);
+  return read == nullptr || read->keys.empty() ? std::string_view() : read->keys.front();
 }
 
 uint64_t SizeOf(const Operation& operation) {
@@ -92,8 +115,18 @@ uint64_t SizeOf(const Operation& operation) {
     return kOverhead + poll->query.key.size() + sizeof(WatchCursor) * poll->cursors.size();
   }
   uint64_t bytes = 0;
+  if (const auto* read = std::get_if<AtomicRead>(&operation)) {
+    for (const std::string& key : read->keys) bytes += kOverhead + key.size();
+  }
   for (const KeyWrite& write : WritesOf(operation)) bytes += kOverhead + write.bytes();
   return std::max(bytes, kOverhead);
+}
+
+uint64_t DataBytesOf(std::span<const Found> values) {
+  constexpr uint64_t kPerValue = 32;
+  uint64_t bytes = 0;
+  for (const Found& found : values) bytes += kPerValue + found.value.size();
+  return bytes;
 }
 
 bool Fits(const Operation& operation, const Result& result) {

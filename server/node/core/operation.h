@@ -16,7 +16,9 @@
 #include "common/refusal.h"
 #include "common/types.h"
 #include "server/node/core/admin.h"
+#include "server/node/core/found.h"
 #include "server/node/core/scan.h"
+#include "server/node/core/transaction.h"
 #include "server/node/core/watch.h"
 #include "server/partition/command.h"
 #include "server/partition/outcome.h"
@@ -30,15 +32,6 @@ using partition::Mismatch;
 using partition::RequestId;
 using partition::Written;
 
-struct Found {
-  std::string value;
-  Version version = 0;
-  UnixMillis expires_at = 0;  // When the key expires; 0: never.
-  uint64_t expires_in_ms = 0;
-
-  friend bool operator==(const Found&, const Found&) = default;
-};
-
 struct Get {
   std::string key;
   bool omit_value = false;
@@ -47,7 +40,8 @@ struct Get {
   friend bool operator==(const Get&, const Get&) = default;
 };
 
-using Operation = std::variant<Get, Command, Administer, Scan, ScanPart, WatchPoll>;
+using Operation =
+    std::variant<Get, Command, Administer, Scan, ScanPart, WatchPoll, AtomicRead, Cut, Errand>;
 
 // How metrics and the slow log name an operation. The names are a stable interface.
 enum class Kind : uint8_t {
@@ -59,20 +53,23 @@ enum class Kind : uint8_t {
   kWrite,
   kScan,
   kAdmin,
-  kWatch
+  kWatch,
+  kTransact,
+  kRead
 };
-inline constexpr std::array<std::string_view, 9> kKindNames = {
-    "get", "put", "delete", "increment", "batch", "write", "scan", "admin", "watch"};
+inline constexpr std::array<std::string_view, 11> kKindNames = {
+    "get",  "put",   "delete", "increment", "batch", "write",
+    "scan", "admin", "watch",  "transact",  "read"};
 
 [[nodiscard]] Kind KindOf(const Operation& operation);
 [[nodiscard]] inline std::string_view NameOf(Kind kind) {
   return kKindNames.at(static_cast<size_t>(kind));
 }
 
-// The writes of `operation`; empty unless it is a Command.
+// The writes of `operation`; empty unless it is a Command or an Errand.
 [[nodiscard]] std::span<const KeyWrite> WritesOf(const Operation& operation);
 
-// The first key, which decides the partition. Empty for scans, polls and admin requests.
+// The first key, which decides the partition. Empty if the operation names no key.
 [[nodiscard]] std::string_view KeyOf(const Operation& operation);
 
 // An estimate of the memory that an operation holds while it is in flight.
@@ -80,12 +77,17 @@ inline constexpr std::array<std::string_view, 9> kKindNames = {
 
 // PlanChange is answered with a PlanView, ListGroups with Groups, other admin requests with Jobs.
 using Result = std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView, Jobs, Groups,
-                            ScanPage, WatchPage>;
+                            ScanPage, WatchPage, Values, CutTokens, Held>;
+
+[[nodiscard]] uint64_t DataBytesOf(std::span<const Found> values);
 
 // The bytes of stored data that a result carries. They count toward queue and memory limits.
 [[nodiscard]] inline uint64_t DataBytesOf(const Result& result) {
   if (const auto* found = std::get_if<Found>(&result)) return found->value.size();
   if (const auto* events = std::get_if<WatchPage>(&result)) return events->bytes();
+  if (std::holds_alternative<Written>(result)) return 0;
+  if (const auto* read = std::get_if<Values>(&result)) return DataBytesOf(read->values);
+  if (const auto* held = std::get_if<Held>(&result)) return DataBytesOf(held->values);
   const auto* page = std::get_if<ScanPage>(&result);
   return page != nullptr ? page->bytes() : 0;
 }

@@ -2,9 +2,17 @@
 
 #include <algorithm>
 
+#include <chrono>
 #include "common/check.h"
 
 namespace kvd::node {
+namespace {
+
+bool IsBackground(const Request& request) {
+  return request.is_poll() || std::holds_alternative<ErrandOrigin>(request.origin);
+}
+
+}  // namespace
 
 bool IsDecision(const Request& request, const Result& result) {
   const auto* refusal = std::get_if<Refusal>(&result);
@@ -16,7 +24,7 @@ Ticket RequestTable::Add(Request request) {
   const Ticket ticket{next_ticket_};
   next_ticket_ += shards_;
   bytes_ += request.bytes;
-  if (request.is_poll()) ++polls_;
+  if (IsBackground(request)) ++background_;
   deadlines_.emplace_hint(deadlines_.end(), request.deadline, ticket);
   request.stage = Stage::kWaiting;
   request.since = request.accepted;
@@ -46,6 +54,15 @@ void RequestTable::Reserve(Ticket ticket, uint64_t bytes) {
   bytes_ += bytes;
 }
 
+void RequestTable::Hurry(Ticket ticket, Duration round_trip, Instant now) {
+  constexpr Duration kMargin = std::chrono::milliseconds(20);
+  Request& request = requests_.at(ticket);
+  if (!request.is_forward() || std::exchange(request.is_hurried, true)) return;
+  if (deadlines_.erase({request.deadline, ticket}) == 0) return;
+  request.deadline -= std::min(round_trip + kMargin, (request.deadline - now) / 2);
+  deadlines_.emplace(request.deadline, ticket);
+}
+
 uint64_t RequestTable::DoneBelow() const {
   return own_sequences_.empty() ? next_sequence_ : *own_sequences_.begin();
 }
@@ -62,7 +79,7 @@ std::optional<Request> RequestTable::Take(Ticket ticket) {
   if (!taken) return std::nullopt;
   const Request& request = taken.mapped();
   bytes_ -= request.bytes;
-  if (request.is_poll()) --polls_;
+  if (IsBackground(request)) --background_;
   deadlines_.erase({request.deadline, ticket});
   waiting_.erase({request.partition, ticket});
   if (const auto own = own_ids_.extract(ticket)) own_sequences_.erase(own.mapped());
@@ -75,7 +92,8 @@ std::vector<Request> RequestTable::Expire(Instant now) {
   while (!deadlines_.empty() && NextDeadline() <= now && expired.size() < kAtATime) {
     const Ticket ticket = deadlines_.begin()->second;
     Request& request = requests_.at(ticket);
-    if (request.stage == Stage::kWaiting || request.stage == Stage::kForwarded) {
+    if (request.stage == Stage::kWaiting || request.stage == Stage::kForwarded ||
+        request.stage == Stage::kQueued) {
       expired.push_back(*Take(ticket));
       continue;
     }

@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include <memory>
 #include "absl/container/btree_set.h"
 #include "common/lookup_map.h"
 #include "common/types.h"
@@ -49,9 +50,16 @@ struct PollOrigin {
   uint64_t number = 0;
 };
 
+// The request is an errand of one of this node's shards.
+struct ErrandOrigin {
+  uint32_t shard = 0;
+  uint64_t number = 0;
+};
+
 enum class Stage : uint8_t {
   kWaiting,     // No node that can serve the request is known and reachable; retried soon.
   kForwarded,   // Sent to the presumed owner.
+  kQueued,      // Waits for a locked key, or for the other partitions of its transaction or read.
   kLog,         // Proposed to the local Raft log.
   kConfirming,  // A read waits for a majority to confirm this node's leadership.
   kReading,     // The store is being read.
@@ -59,7 +67,7 @@ enum class Stage : uint8_t {
 inline constexpr size_t kStages = static_cast<size_t>(Stage::kReading) + 1;
 
 struct Request {
-  std::variant<CallId, ForwardOrigin, SystemOrigin, ScanOrigin, PollOrigin> origin;
+  std::variant<CallId, ForwardOrigin, SystemOrigin, ScanOrigin, PollOrigin, ErrandOrigin> origin;
   Operation operation;
   PartitionId partition{};
   uint64_t bytes = 0;
@@ -87,10 +95,45 @@ struct Request {
   UnixMillis read_at = 0;
   UnixMillis awaited_expiry = 0;
 
+  Age age = {};                                  // Set when it first waits for a key.
+  std::optional<PartitionId> awaited_home = {};  // Of the transaction whose lock it has met.
+  bool is_hurried = false;                       // See RequestTable::Hurry().
+
+  // For an errand in kConfirming: its result, if this node turns out to own the partition in
+  // `term`.
+  struct IfOwner {
+    Term term = 0;
+    Result result;
+  };
+  std::shared_ptr<IfOwner> if_owner = {};
+
   [[nodiscard]] bool is_write() const { return std::holds_alternative<Command>(operation); }
   [[nodiscard]] bool is_scan() const { return std::holds_alternative<Scan>(operation); }
   [[nodiscard]] bool is_scan_part() const { return std::holds_alternative<ScanPart>(operation); }
   [[nodiscard]] bool is_poll() const { return std::holds_alternative<WatchPoll>(operation); }
+  [[nodiscard]] bool is_errand() const { return std::holds_alternative<Errand>(operation); }
+
+  // Whether any node serves it, by asking the owners of several partitions.
+  [[nodiscard]] bool is_gathered() const {
+    return is_scan() || std::holds_alternative<AtomicRead>(operation) ||
+           std::holds_alternative<Cut>(operation);
+  }
+
+  // Whether a refusal says that nothing was written, rather than read.
+  [[nodiscard]] bool would_write() const {
+    const auto* errand = std::get_if<Errand>(&operation);
+    return errand != nullptr ? std::holds_alternative<partition::Prepare>(errand->step)
+                             : is_write();
+  }
+
+  // The snapshot that a part of a scan reads, if that belongs to a cut; otherwise nullptr.
+  [[nodiscard]] const ScanSnapshot* cut() const {
+    const auto* part = std::get_if<ScanPart>(&operation);
+    const bool is_of_cut =
+        part != nullptr && part->query.snapshot && part->query.snapshot->cut != 0;
+    return is_of_cut ? &*part->query.snapshot : nullptr;
+  }
+
   [[nodiscard]] bool is_stale_read() const {
     if (const auto* part = std::get_if<ScanPart>(&operation)) return part->stale;
     const auto* get = std::get_if<Get>(&operation);
@@ -140,6 +183,10 @@ class RequestTable {
   // Exempts the request from Expire(). The caller must answer it in time.
   void ClearDeadline(Ticket ticket) { deadlines_.erase({requests_.at(ticket).deadline, ticket}); }
 
+  // Moves the deadline of a forwarded request forward, once, so that a refusal at the deadline
+  // reaches the sender before it gives up. `round_trip`: to that sender.
+  void Hurry(Ticket ticket, Duration round_trip, Instant now);
+
   // Allocates the sequence number of a request id that this node makes up for a write. Numbers
   // count up from 1. A number is in use until its request is removed from the table.
   [[nodiscard]] uint64_t UseOwnId(Ticket ticket);
@@ -152,8 +199,8 @@ class RequestTable {
   [[nodiscard]] std::optional<Request> Take(Ticket ticket);
 
   // Returns the next few requests whose deadline is at or before `now`, earliest first, for the
-  // caller to answer. Waiting and forwarded requests are removed. The others stay, marked as
-  // answered, until their local work is done, because their memory must still be counted.
+  // caller to answer. Waiting, queued and forwarded requests are removed. The others stay, marked
+  // as answered, until their local work is done, because their memory must still be counted.
   [[nodiscard]] std::vector<Request> Expire(Instant now);
 
   // The requests in the stage kWaiting, in ticket order: all, or those for one partition.
@@ -164,8 +211,9 @@ class RequestTable {
 
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
 
-  // Whether there are no requests but polls, which may wait for as long as nothing changes.
-  [[nodiscard]] bool IsIdle() const { return requests_.size() == polls_; }
+  // Whether there are no requests but polls and this node's own errands. Those may go on for as
+  // long as nothing changes, or another partition is down.
+  [[nodiscard]] bool IsIdle() const { return requests_.size() == background_; }
 
   // The earliest deadline of any request; Instant::max() if no request has one.
   [[nodiscard]] Instant NextDeadline() const;
@@ -178,7 +226,7 @@ class RequestTable {
   std::set<uint64_t> own_sequences_;
   uint64_t next_sequence_ = 1;
   uint64_t bytes_ = 0;
-  size_t polls_ = 0;
+  size_t background_ = 0;
   const uint32_t shards_;
   uint64_t next_ticket_;
 };

@@ -24,6 +24,10 @@ constexpr uint8_t kTokenFormat = 1;
 constexpr uint8_t kSnapshotTokenFormat = 2;
 constexpr size_t kTokenHeaderBytes = 9;
 
+// Cut token layout: format u8 | partition u32 | cut u64 | log index u64 | votes u64 | checksum u32.
+constexpr uint8_t kCutTokenFormat = 3;
+constexpr size_t kMaxCutTokenBytes = size_t{1} << 20U;
+
 std::optional<Refusal> RefuseBound(std::string_view field, std::string_view bound) {
   if (bound.size() <= kMaxBoundBytes) return std::nullopt;
   return BadRequest(field, fmt::format("{} is {} bytes, longer than any key; give at most {}",
@@ -64,10 +68,22 @@ bool ResumeAt(Scan& scan, std::string_view token) {
   if (token.size() <= header) return false;
   const std::string_view key = token.substr(header);
   if (key.size() > kMaxBoundBytes || !scan.query.range.Contains(key)) return false;
-  if (scan.query.snapshot)
+  if (scan.query.snapshot && scan.query.snapshot->cut == 0) {
     scan.query.snapshot->index = ByteReader(token.substr(kTokenHeaderBytes)).U64();
+  }
   scan.query.range.start = key;
   return token == ScanToken(scan, key);
+}
+
+// Makes `snapshot` the one that `token` names. Returns false if the token is invalid.
+bool ReadCutToken(std::string_view token, PartitionId partition, ScanSnapshot& snapshot) {
+  if (token.size() > kMaxCutTokenBytes) return false;
+  ByteReader in(token);
+  (void)in.Raw(sizeof(kCutTokenFormat) + sizeof(partition.value));
+  snapshot.cut = in.U64().value_or(0);
+  snapshot.index = in.U64().value_or(0);
+  while (const auto vote = in.U64()) snapshot.committed.push_back(*vote);
+  return snapshot.cut != 0 && token == CutToken(partition, snapshot);
 }
 
 bool Ascend(const std::vector<PartitionId>& partitions) {
@@ -91,6 +107,12 @@ std::variant<Scan, Refusal> MakeScan(const ScanRequest& request) {
     scan.query.max_bytes = kDefaultScanBytes;
   }
   scan.fingerprint = FingerprintOf(scan);
+  if (!request.cut.empty() && !ReadCutToken(request.cut, *scan.partition, *scan.query.snapshot)) {
+    return BadRequest("cut",
+                      fmt::format("the token of the cut is damaged, or not that of partition "
+                                  "{}; give each partition its own",
+                                  scan.partition->value));
+  }
   if (request.after.empty() || ResumeAt(scan, request.after)) return scan;
   return BadRequest("after",
                     "the token is of another scan, or damaged; repeat the prefix, start, end and "
@@ -106,9 +128,18 @@ std::string ScanToken(const Scan& scan, std::string_view key) {
   return token.U64(scan.fingerprint ^ Hash64(place.bytes())).Raw(place.bytes()).Take();
 }
 
+std::string CutToken(PartitionId partition, const ScanSnapshot& cut) {
+  ByteWriter token;
+  token.Integers(kCutTokenFormat, partition.value, cut.cut, cut.index.value_or(0));
+  for (const Index vote : cut.committed) token.U64(vote);
+  return token.U32(Checksum32(token.bytes())).Take();
+}
+
 std::optional<Refusal> RefuseScan(const Scan& scan, const topology::Topology& cluster) {
   // A release older than kReadPartition ignores `snapshot`, so its pages would not be consistent.
-  if (!cluster.Permits(scan.query.snapshot ? Feature::kReadPartition : Feature::kScan)) {
+  Feature needed = scan.query.snapshot ? Feature::kReadPartition : Feature::kScan;
+  if (scan.query.snapshot && scan.query.snapshot->cut != 0) needed = Feature::kTransactions;
+  if (!cluster.Permits(needed)) {
     return Refusal{
         .reason = Reason::kNodeTooOld,
         .message = fmt::format(

@@ -13,7 +13,7 @@
 
 #include "common/refusal.h"
 #include "common/types.h"
-#include "server/partition/scan_page.h"
+#include "server/partition/reads/scan_page.h"
 #include "server/topology/topology.h"
 
 namespace kvd::node {
@@ -43,6 +43,7 @@ struct ScanRequest {
   std::optional<PartitionId> partition = {};
   // Requires `partition`. When the scan is resumed, the token `after` holds the snapshot's index.
   std::optional<ScanSnapshot> snapshot = {};
+  std::string cut = {};  // Requires `snapshot`: a CutToken() of `partition`.
 };
 
 // A client's request for one page. In the response, `next` is a token, see ScanToken().
@@ -72,6 +73,9 @@ struct ScanPart {
 // tokens of other scans. The token is not secret: permissions are checked for every page. REQUIRES:
 // the snapshot of `scan`, if any, has an index.
 [[nodiscard]] std::string ScanToken(const Scan& scan, std::string_view key);
+
+// Returns the token by which a client reads the partition's part of a cut.
+[[nodiscard]] std::string CutToken(PartitionId partition, const ScanSnapshot& cut);
 
 // Returns why `cluster` cannot serve the scan, or nullopt if it can.
 [[nodiscard]] std::optional<Refusal> RefuseScan(const Scan& scan,

@@ -9,7 +9,7 @@
 #include "common/types.h"
 #include "server/node/core/operation.h"
 #include "server/node/core/request_table.h"
-#include "server/partition/scan_read.h"
+#include "server/partition/reads/scan_read.h"
 
 namespace kvd::node {
 

@@ -82,6 +82,9 @@ std::map<uint32_t, Frame> Split(Frame frame, uint32_t count) {
   Deal(frame.chunk_acks, of_ack, &Frame::chunk_acks, parts);
   Deal(frame.chunks, of_group, &Frame::chunks, parts);
   SplitMembership(frame.membership, count, parts);
+  for (uint32_t shard = 0; !frame.cuts.empty() && shard < count; ++shard) {
+    parts[shard].cuts = frame.cuts;
+  }
   for (auto& [shard, part] : parts) {
     part.envelope = frame.envelope;
     part.log = frame.log;

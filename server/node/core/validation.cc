@@ -73,11 +73,12 @@ std::optional<Refusal> Validate(const Operation& operation) {
   const auto* command = std::get_if<Command>(&operation);
   if (command == nullptr) return std::nullopt;
   const auto& [writes, is_batch] = command->mutation;
-  if (writes.empty()) return BadRequest("items", "the batch is empty");
+  const std::string_view whole = command->is_transaction ? "transaction" : "batch";
+  if (writes.empty()) return BadRequest("items", fmt::format("the {} is empty", whole));
   for (size_t i = 0; i < writes.size(); ++i) {
     auto refusal = ValidateWrite(writes[i], is_batch);
     if (!refusal) continue;
-    if (is_batch) refusal->message.insert(0, fmt::format("item {} of the batch: ", i));
+    if (is_batch) refusal->message.insert(0, fmt::format("item {} of the {}: ", i, whole));
     return refusal;
   }
   return command->id ? ValidateId(*command->id) : std::nullopt;

@@ -27,6 +27,7 @@ void Merge(ClusterView& first, const ClusterView& other) {
     if (!is_self || !to.load || !from.load) continue;
     to.load->keys += from.load->keys;
     to.load->largest = std::max(to.load->largest, from.load->largest);
+    to.load->locks.Add(from.load->locks);
     to.load->disk_stalled = to.load->disk_stalled || from.load->disk_stalled;
   }
 }

@@ -293,6 +293,7 @@ void Peers::Describe(NodeId peer, Instant now, NodeView& view) const {
   for (const auto& [shard, told] : it->second.told) {
     const uint64_t keys = view.load ? view.load->keys : 0;
     const bool stalled = view.load && view.load->disk_stalled;
+    if (view.load) view.load->locks.Add(told.load.locks);
     if (!view.load) view.load = told.load;
     view.load->keys = keys + told.load.keys;
     view.load->largest = std::max(view.load->largest, told.load.largest);

@@ -43,6 +43,7 @@ bool LocalReplica::Step(const raft::Message& message, NodeId peer, Instant settl
 
 std::variant<raft::Replica::Proposed, raft::Replica::Refused> LocalReplica::Propose(
     std::string payload, Instant now) {
+  if (now < paused_until_) return raft::Replica::Refused::kTransferring;
   const auto proposed = raft_.Propose(std::move(payload));
   if (const auto* at = std::get_if<raft::Replica::Proposed>(&proposed)) {
     proposals_.Add(at->index, now);

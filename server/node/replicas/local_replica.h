@@ -65,6 +65,15 @@ class LocalReplica {
   [[nodiscard]] std::variant<raft::Replica::Proposed, raft::Replica::Refused> Propose(
       std::string payload, Instant now);
 
+  // Makes Propose() refuse until `until`, as during a transfer of leadership.
+  void PauseUntil(Instant until) { paused_until_ = until; }
+
+  // Whether this replica leads, and has applied an entry of its own term. It then knows all that
+  // earlier leaders have committed.
+  [[nodiscard]] bool Reigns() const {
+    return raft_.role() == raft::Role::kLeader && raft_.TermAt(applied_) == raft_.term();
+  }
+
   // The timings of an entry that was proposed here and is not applied yet; nullopt: unknown.
   [[nodiscard]] std::optional<Proposals::One> Trace(Index index) const {
     return proposals_.Find(index);
@@ -169,6 +178,7 @@ class LocalReplica {
   std::optional<raft::ReplicaDescriptor> leader_;
   NodeId last_leader_;  // The node that led before `leader_`.
   Instant last_leader_until_ = Instant::min();
+  Instant paused_until_ = Instant::min();
   bool serving_ = false;
   bool busy_ = true;  // Some follower may not have acknowledged the leader's latest state.
   Instant heard_at_;  // When the leader was last heard.

@@ -61,7 +61,8 @@ StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines
                                  .initial = initial,
                                  .restored = std::move(loaded->restored),
                                  .keys = applied.size_estimate.total().keys,
-                                 .time = applied.time});
+                                 .time = applied.time,
+                                 .transactions = machines.transactions(partition)});
   }
   return recovery;
 }

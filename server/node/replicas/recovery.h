@@ -28,6 +28,7 @@ struct RecoveredReplica {
   uint64_t keys = 0;
   UnixMillis time = 0;
   Index first_index = 0;  // The group's log starts after this index. Not set by Recover().
+  partition::SharedTransactions transactions = {};
 };
 
 struct Recovery {

@@ -14,7 +14,6 @@ namespace kvd::node {
 namespace {
 
 constexpr uint64_t kMaxBatchBytes = partition::Mutation::kMaxBytes;
-constexpr size_t kMaxBatchItems = 1000;
 
 Refusal TooLarge(Reason reason, std::string_view what, uint64_t bytes, uint64_t limit) {
   return {.reason = reason,
@@ -37,41 +36,100 @@ std::optional<Refusal> RefuseValue(uint64_t bytes, const RequestLimits& limits) 
   return TooLarge(Reason::kValueTooLarge, "value", bytes, limits.max_value_bytes);
 }
 
+Refusal OfKey(std::string_view key, Refusal refusal) {
+  refusal.message = fmt::format("key {}: {}", Quoted(key), refusal.message);
+  return refusal;
+}
+
 Refusal InDifferentPartitions(std::string_view a, std::string_view b, KeyPlacement placement) {
   const std::string_view advice =
       placement.tags ? "give its keys one tag, as in {user:42}:cart and {user:42}:total"
-                     : "key tags need a cluster that was founded with them";
-  return BadRequest("items", fmt::format("keys {} and {} are in different partitions ({} and {}); "
-                                         "a batch is atomic within one partition only: {}",
-                                         Quoted(a), Quoted(b), placement.PartitionOf(a).value,
-                                         placement.PartitionOf(b).value, advice));
+                     : "key tags, which need a cluster that was founded with them";
+  return BadRequest(
+      "items",
+      fmt::format(
+          "keys {} and {} are in different partitions ({} and {}); "
+          "a batch is atomic within one partition only: use a transaction (kvctl txn), or {}",
+          Quoted(a), Quoted(b), placement.PartitionOf(a).value, placement.PartitionOf(b).value,
+          advice));
 }
 
-std::optional<Refusal> RefuseBatch(std::span<const KeyWrite> writes, KeyPlacement placement) {
-  if (writes.empty() || writes.size() > kMaxBatchItems) {
-    return BadRequest("items", fmt::format("a batch has 1 to {} items, this one has {}",
-                                           kMaxBatchItems, writes.size()));
+std::optional<Refusal> RefuseBatch(const Command& command, KeyPlacement placement) {
+  const std::vector<KeyWrite>& writes = command.mutation.writes;
+  const std::string_view whole = command.is_transaction ? "transaction" : "batch";
+  if (writes.empty() || writes.size() > kMaxItems) {
+    return BadRequest("items", fmt::format("a {} has 1 to {} items, this one has {}", whole,
+                                           kMaxItems, writes.size()));
   }
   const PartitionId partition = placement.PartitionOf(writes.front().key);
   std::set<std::string_view> distinct;
   uint64_t bytes = 0;
   for (const KeyWrite& write : writes) {
     if (!distinct.insert(write.key).second) {
-      return BadRequest("items", fmt::format("key {} is twice in the batch", Quoted(write.key)));
+      return BadRequest("items",
+                        fmt::format("key {} is twice in the {}", Quoted(write.key), whole));
     }
-    if (placement.PartitionOf(write.key) != partition) {
+    if (!command.is_transaction && placement.PartitionOf(write.key) != partition) {
       return InDifferentPartitions(writes.front().key, write.key, placement);
     }
     bytes += write.bytes();
   }
   if (bytes <= kMaxBatchBytes) return std::nullopt;
   return BadRequest(
-      "items", fmt::format("the batch is {}, the limit is {}",
+      "items", fmt::format("the {} is {}, the limit is {}", whole,
                            FormatBytesBeside(bytes, kMaxBatchBytes), FormatBytes(kMaxBatchBytes)));
+}
+
+std::optional<Refusal> RefuseRead(const AtomicRead& read, const RequestLimits& limits) {
+  if (read.keys.empty() || read.keys.size() > kMaxItems) {
+    return BadRequest("keys", fmt::format("an atomic read has 1 to {} keys, this one has {}",
+                                          kMaxItems, read.keys.size()));
+  }
+  std::set<std::string_view> distinct;
+  for (const std::string& key : read.keys) {
+    if (auto refusal = RefuseKey(key, limits)) return OfKey(key, *std::move(refusal));
+    if (distinct.insert(key).second) continue;
+    return BadRequest("keys", fmt::format("key {} is twice in the read", Quoted(key)));
+  }
+  return std::nullopt;
+}
+
+// The home has checked the limits, and the sender may know of a higher feature level already.
+std::optional<Refusal> RefuseErrand(const Errand& errand, const topology::Topology& topology) {
+  const std::vector<KeyWrite>& items = errand.items.writes;
+  const auto is_of_partition = [&](const KeyWrite& item) {
+    return !item.key.empty() && topology.key_placement().PartitionOf(item.key) == errand.partition;
+  };
+  const auto* prepare = std::get_if<partition::Prepare>(&errand.step);
+  const bool has_items = prepare != nullptr || std::holds_alternative<Hold>(errand.step);
+  const PartitionId home = prepare != nullptr ? prepare->attempt.home : errand.partition;
+  if (std::max(home, errand.partition).value < topology.partitions() && items.size() <= kMaxItems &&
+      has_items != items.empty() && std::ranges::all_of(items, is_of_partition)) {
+    return std::nullopt;
+  }
+  return BadRequest("errand", "a node sent a malformed step of a transaction; not done");
+}
+
+// What a client would call an operation that needs Feature::kTransactions; empty for all others.
+std::string_view NameIfOfTransactions(const Operation& operation) {
+  if (const auto* command = std::get_if<Command>(&operation)) {
+    return command->is_transaction ? "transactions" : "";
+  }
+  if (std::holds_alternative<AtomicRead>(operation)) return "atomic reads";
+  return std::holds_alternative<Cut>(operation) ? "backups of one moment" : "";
 }
 
 std::optional<Refusal> RefuseTooNew(const Operation& operation,
                                     const topology::Topology& topology) {
+  const std::string_view name = NameIfOfTransactions(operation);
+  if (!name.empty() && !topology.Permits(Feature::kTransactions)) {
+    return Refusal{
+        .reason = Reason::kNodeTooOld,
+        .message = fmt::format("{} are refused until every node runs a release that has "
+                               "them; finish the upgrade",
+                               name),
+        .metadata = {{"expected", fmt::to_string(static_cast<uint32_t>(Feature::kTransactions))}}};
+  }
   for (const KeyWrite& write : WritesOf(operation)) {
     const Feature feature = write.traits().feature;
     if (write.is_plain || topology.Permits(feature)) continue;
@@ -173,6 +231,8 @@ std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t in
   }
   if (auto refusal = RefuseSizes(operation)) return refusal;
   if (auto refusal = RefuseTooNew(operation, *context_.topology)) return refusal;
+  // Other errands free keys and memory, so they always pass.
+  if (std::holds_alternative<Errand>(operation) && WritesOf(operation).empty()) return std::nullopt;
   // An idle shard accepts an operation of any size, since one may exceed its share of the limit.
   const uint64_t most = limits_.max_inflight_bytes / context_.shard.count;
   const bool is_alone = in_flight == 0;
@@ -196,13 +256,20 @@ std::optional<Refusal> Admission::RefuseSizes(const Operation& operation) const 
     return RefuseScan(*part, *context_.topology);
   }
   if (const auto* get = std::get_if<Get>(&operation)) return RefuseKey(get->key, limits_);
-  const partition::Mutation& mutation = std::get<Command>(operation).mutation;
+  const auto* command = std::get_if<Command>(&operation);
+  if (command == nullptr) {
+    if (const auto* read = std::get_if<AtomicRead>(&operation)) return RefuseRead(*read, limits_);
+    const auto* errand = std::get_if<Errand>(&operation);
+    return errand != nullptr ? RefuseErrand(*errand, *context_.topology) : std::nullopt;
+  }
+  const partition::Mutation& mutation = command->mutation;
   for (const KeyWrite& write : mutation.writes) {
-    if (auto refusal = RefuseKey(write.key, limits_)) return refusal;
-    if (auto refusal = RefuseValue(write.value.size(), limits_)) return refusal;
+    auto refusal = RefuseKey(write.key, limits_);
+    if (!refusal) refusal = RefuseValue(write.value.size(), limits_);
+    if (refusal) return command->is_transaction ? OfKey(write.key, *std::move(refusal)) : refusal;
   }
   if (!mutation.is_batch) return std::nullopt;
-  return RefuseBatch(mutation.writes, context_.topology->key_placement());
+  return RefuseBatch(*command, context_.topology->key_placement());
 }
 
 std::optional<Refusal> Admission::Refuse(NodeId peer, const Forward& forward,

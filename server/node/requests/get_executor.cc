@@ -1,13 +1,24 @@
 #include "server/node/requests/get_executor.h"
 
+#include <algorithm>
+#include <memory>
 #include <utility>
 #include <vector>
+#include "server/partition/rules.h"
 
 namespace kvd::node {
 
 void GetExecutor::Execute(Ticket ticket, Request& request) {
   // A stale get that reaches the owner is served like any other get, so its staleness is zero.
   if (std::get<Get>(request.operation).stale) request.stale_by = Duration::zero();
+  confirmations_.Add(ticket);
+  requests_.Move(ticket, Stage::kConfirming, context_.now);
+}
+
+void GetExecutor::AnswerIfOwner(Ticket ticket, Result result) {
+  Request& request = *requests_.Find(ticket);
+  request.if_owner = std::make_shared<Request::IfOwner>(
+      Request::IfOwner{replicas_->Find(request.partition)->term(), std::move(result)});
   confirmations_.Add(ticket);
   requests_.Move(ticket, Stage::kConfirming, context_.now);
 }
@@ -31,8 +42,14 @@ void GetExecutor::ConfirmReads() {
 
 void GetExecutor::OnConfirmed(PartitionId partition, const raft::ConfirmedRead& read) {
   const auto ticket = confirmations_.End(read.id);
-  if (!ticket || requests_.Find(*ticket) == nullptr) return;
-  if (router_.AppliedOf(partition) >= read.index) return ReadHere(*ticket);
+  Request* request = ticket ? requests_.Find(*ticket) : nullptr;
+  if (request == nullptr) return;
+  if (const auto errand = std::move(request->if_owner)) {
+    const raft::Replica* replica = replicas_->Find(partition);
+    const bool is_owner = replica != nullptr && replica->term() == errand->term;
+    return router_.Finish(*ticket, is_owner ? std::move(errand->result) : Result(Absent{}));
+  }
+  if (router_.AppliedOf(partition) >= read.index) return ReadOrWait(*ticket, read.index);
   confirmed_[partition].emplace(read.index, *ticket);
 }
 
@@ -40,11 +57,60 @@ void GetExecutor::OnReadLost(raft::ReadId read) {
   if (const auto ticket = confirmations_.End(read)) router_.RouteElsewhere(*ticket, context_.now);
 }
 
+void GetExecutor::ReadOrWait(Ticket ticket, Index confirmed) {
+  if (locks_.empty()) return ReadHere(ticket);
+  Request& request = *requests_.Find(ticket);
+  const Get& get = std::get<Get>(request.operation);
+  const partition::Intent* writer = locks_.Of(request.partition).WriterOf(get.key);
+  if (writer == nullptr || writer->vote > confirmed || get.stale ||
+      partition::IsBroken(partition::TransactionRule::kGetIgnoresIntent)) {
+    return ReadHere(ticket);
+  }
+  if (!router_.Queue(ticket)) return;
+  request.awaited_home = writer->attempt.home;
+  std::vector<Ticket>& waiting = locked_[{request.partition, writer->vote}];
+  // An intent stays for as long as its home is down, while these gets time out one after another.
+  if (waiting.size() == waiting.capacity()) {
+    std::erase_if(waiting, [this](Ticket one) { return requests_.Find(one) == nullptr; });
+  }
+  waiting.push_back(ticket);
+}
+
+void GetExecutor::ReadUnlocked(PartitionId partition) {
+  const auto& intents = locks_.Of(partition).list().intents;
+  auto at = locked_.lower_bound({partition, 0});
+  while (at != locked_.end() && at->first.first == partition) {
+    if (intents.contains(at->first.second)) {
+      ++at;
+      continue;
+    }
+    for (const Ticket ticket : at->second) {
+      if (requests_.Find(ticket) != nullptr) ReadHere(ticket);
+    }
+    at = locked_.erase(at);
+  }
+}
+
+void GetExecutor::OnOwnershipLost(PartitionId partition) {
+  auto at = locked_.lower_bound({partition, 0});
+  while (at != locked_.end() && at->first.first == partition) {
+    const std::vector<Ticket> waiting = std::move(at->second);
+    at = locked_.erase(at);
+    for (const Ticket ticket : waiting) router_.RouteElsewhere(ticket, context_.now);
+  }
+}
+
 void GetExecutor::ReadHere(Ticket ticket) {
   Request& request = *requests_.Find(ticket);
   if (request.owner.value == 0) request.owner = context_.self;
   const Get& get = std::get<Get>(request.operation);
   request.read_at = expiry_.TimeOf(request.partition);
+  request.awaited_home.reset();
+  if (!locks_.empty()) {
+    const partition::Transactions& open = locks_.Of(request.partition);
+    if (const auto* lock = open.LockOn(get.key)) request.awaited_home = lock->attempt.home;
+    if (open.WriterOf(get.key) != nullptr) request.stale_by.reset();
+  }
   effects_.reads.push_back({ticket, request.partition, get.key, get.omit_value});
   requests_.Move(ticket, Stage::kReading, context_.now);
 }
@@ -69,7 +135,7 @@ void GetExecutor::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredVa
 void GetExecutor::OnReadExpiring(Ticket ticket, storage::StoredValue found) {
   Request& request = *requests_.Find(ticket);
   const UnixMillis end = found.expires_at;
-  if (storage::HasExpired(end, request.read_at)) return router_.Finish(ticket, Absent{});
+  if (storage::HasExpired(end, request.read_at)) return OnReadExpired(ticket, std::move(found));
   const raft::Replica* replica = replicas_->Find(request.partition);
   if (replica == nullptr || request.answered) return router_.RouteElsewhere(ticket, context_.now);
   const UnixMillis now = expiry_.NowForReads(request.partition);
@@ -87,15 +153,29 @@ void GetExecutor::OnReadExpiring(Ticket ticket, storage::StoredValue found) {
   router_.Wait(ticket, context_.now);
 }
 
+// A locked key does not expire. Whether it did is known when the lock ends.
+void GetExecutor::OnReadExpired(Ticket ticket, storage::StoredValue found) {
+  const Request& request = *requests_.Find(ticket);
+  if (!request.awaited_home || request.answered ||
+      partition::IsBroken(partition::TransactionRule::kLockedKeyExpires)) {
+    return router_.Finish(ticket, Absent{});
+  }
+  if (!request.is_stale_read()) return router_.Wait(ticket, context_.now);
+  router_.Finish(ticket, Found{std::move(found.value), found.version, found.expires_at, 1});
+}
+
 void GetExecutor::OnApplied(PartitionId partition, Index applied) {
   auto& confirmed = confirmed_[partition];
   while (!confirmed.empty() && confirmed.begin()->first <= applied) {
-    const Ticket ticket = confirmed.extract(confirmed.begin()).mapped();
-    if (requests_.Find(ticket) != nullptr) ReadHere(ticket);
+    const auto [index, ticket] = *confirmed.begin();
+    confirmed.erase(confirmed.begin());
+    if (requests_.Find(ticket) != nullptr) ReadOrWait(ticket, index);
   }
+  if (!locked_.empty()) ReadUnlocked(partition);
 }
 
 void GetExecutor::OnReplicaRemoved(PartitionId partition) {
+  OnOwnershipLost(partition);
   std::vector<Ticket> readers;
   for (const auto& [index, ticket] : confirmed_[partition]) readers.push_back(ticket);
   confirmed_.erase(partition);

@@ -1,15 +1,21 @@
 // Serves gets. An owner has its leadership confirmed (ReadConfirmations), waits until the confirmed
 // index is applied, and then reads the store. A stale get on a follower reads at once.
 //
+// A get waits for an intent that writes its key and is within the confirmed index, because that
+// transaction may be committed already. Later intents are of transactions that it may precede.
+//
 // Pure. Threading: confined to the node.
 #pragma once
 
 #include <map>
 #include <optional>
 
+#include <utility>
+#include <vector>
 #include "common/lookup_map.h"
 #include "server/node/core/effects.h"
 #include "server/node/expiry/expiry.h"
+#include "server/node/locks/lock_table.h"
 #include "server/node/requests/executor.h"
 #include "server/node/requests/read_confirmations.h"
 #include "server/node/requests/request_router.h"
@@ -19,17 +25,22 @@ namespace kvd::node {
 class GetExecutor final : public Executor {
  public:
   GetExecutor(const Context& context, Effects& effects, std::optional<Replicas>& replicas,
-              Expiry& expiry, RequestRouter& router)
+              Expiry& expiry, const LockTable& locks, RequestRouter& router)
       : context_(context),
         effects_(effects),
         replicas_(replicas),
         expiry_(expiry),
+        locks_(locks),
         router_(router),
         requests_(router.table()) {}
 
   void Execute(Ticket ticket, Request& request) override;
   void ExecuteStale(Ticket ticket, Request& /*request*/) override { ReadHere(ticket); }
   void OnReplicaRemoved(PartitionId partition) override;
+
+  // Answers an errand once a majority has confirmed the present term of this owner, in a round that
+  // it shares with the gets. Otherwise the errand is routed again.
+  void AnswerIfOwner(Ticket ticket, Result result);
 
   // Asks the voters to confirm this node's leadership for the waiting gets, if a round is due.
   void ConfirmReads();
@@ -41,19 +52,28 @@ class GetExecutor final : public Executor {
   void OnApplied(PartitionId partition, Index applied);
   void OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value);
 
+  // Routes the gets elsewhere that wait for an intent of the partition.
+  void OnOwnershipLost(PartitionId partition);
+
  private:
+  void ReadOrWait(Ticket ticket, Index confirmed);
+  void ReadUnlocked(PartitionId partition);
   void ReadHere(Ticket ticket);
   void OnReadExpiring(Ticket ticket, storage::StoredValue found);
+  void OnReadExpired(Ticket ticket, storage::StoredValue found);
 
   const Context& context_;
   Effects& effects_;
   std::optional<Replicas>& replicas_;
   Expiry& expiry_;
+  const LockTable& locks_;
   RequestRouter& router_;
   RequestTable& requests_;
   ReadConfirmations confirmations_;
   // Gets for which leadership is confirmed, by partition and by the index they wait to see applied.
   LookupMap<PartitionId, std::multimap<Index, Ticket>> confirmed_;
+  // Gets that wait for an intent, by partition and vote.
+  std::map<std::pair<PartitionId, Index>, std::vector<Ticket>> locked_;
 };
 
 }  // namespace kvd::node

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include "common/bytes.h"
 
 namespace kvd::node {
 namespace {
@@ -37,6 +38,11 @@ Refusal RefusalOf(Reason reason, PartitionId partition, std::string message,
   return {.reason = reason, .message = std::move(message), .metadata = std::move(metadata)};
 }
 
+Refusal RefusalOf(const partition::Impossible& impossible, PartitionId partition) {
+  return RefusalOf(Reason::kBadRequest, partition, fmt::format("{}; not written", impossible.why),
+                   {{"field", std::string(impossible.field)}});
+}
+
 Refusal TooLate(const Context& context) {
   const std::string& self = context.card.name;
   return {.reason = Reason::kOverloaded,
@@ -61,6 +67,25 @@ Refusal DoesNotFit(const Context& context, const Request& request, NodeId peer) 
           .metadata = {{"partition", fmt::to_string(request.partition.value)}}};
 }
 
+Refusal Busy(const Request& request) {
+  const uint32_t partition = request.partition.value;
+  const std::string_view key = KeyOf(request.operation);
+  std::string what = fmt::format("keys of partition {} stayed busy with transactions", partition);
+  if (request.awaited_home) {
+    const bool is_one = !key.empty() && WritesOf(request.operation).size() <= 1;
+    what = fmt::format(
+        "{} of partition {} is locked by a transaction that partition {} has to decide",
+        is_one ? "key " + Quoted(key) : "a key", partition, request.awaited_home->value);
+  }
+  Refusal refusal = RefusalOf(Reason::kOverloaded, request.partition,
+                              fmt::format("{}; not {}; try again, and if it lasts run kvctl doctor",
+                                          what, request.would_write() ? "written" : "read"),
+                              {{kBusy, fmt::to_string(partition)}});
+  if (request.awaited_home) refusal.metadata["home"] = fmt::to_string(request.awaited_home->value);
+  refusal.retry_after = std::chrono::milliseconds(50);
+  return refusal;
+}
+
 Refusal GaveUp(const Context& context, const RoutingTable& routes, const Request& request) {
   if (request.is_scan()) return BehindOtherScans(context, request);
   const bool tried = request.stage == Stage::kForwarded || request.stage == Stage::kLog;
@@ -76,7 +101,8 @@ Refusal GaveUp(const Context& context, const RoutingTable& routes, const Request
                           fmt::format("no answer from {} within {}", context.NameOf(request.owner),
                                       ForPeople(request.budget)));
   }
-  return routes.NoMajority(request.partition, request.is_write());
+  if (request.stage == Stage::kQueued || (request.awaited_home && !tried)) return Busy(request);
+  return routes.NoMajority(request.partition, request.would_write());
 }
 
 Refusal TooEarly(const Context& context) {

@@ -19,6 +19,8 @@ namespace kvd::node {
 [[nodiscard]] Refusal RefusalOf(Reason reason, PartitionId partition, std::string message,
                                 std::map<std::string, std::string> metadata = {});
 
+[[nodiscard]] Refusal RefusalOf(const partition::Impossible& impossible, PartitionId partition);
+
 // The refusal for a request whose caller's timeout had passed before it was accepted.
 [[nodiscard]] Refusal TooLate(const Context& context);
 
@@ -28,6 +30,9 @@ namespace kvd::node {
 
 // The error for a forwarded request that `peer` answered with a result of the wrong type.
 [[nodiscard]] Refusal DoesNotFit(const Context& context, const Request& request, NodeId peer);
+
+// The refusal for a request that has waited for locked keys until its deadline.
+[[nodiscard]] Refusal Busy(const Request& request);
 
 // The error for a request that has reached its deadline.
 [[nodiscard]] Refusal GaveUp(const Context& context, const RoutingTable& routes,

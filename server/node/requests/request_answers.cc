@@ -31,7 +31,13 @@ void RequestAnswers::Give(const Request& request, Result result) {
         context_.shard.is_first() ? polls_ : effects_.shard_messages[kFirstShard].poll_results;
     return results.push_back({origin->number, std::move(result)});
   }
-  if (admission_.limits().slow != Duration::zero() && !request.is_poll()) NoteSlow(request, result);
+  if (const auto* origin = std::get_if<ErrandOrigin>(&request.origin)) {
+    auto& results = origin->shard == context_.shard.index
+                        ? errands_
+                        : effects_.shard_messages[origin->shard].errand_results;
+    return results.push_back({origin->number, std::move(result)});
+  }
+  if (admission_.limits().slow != Duration::zero()) NoteSlow(request, result);
   if (const auto* origin = std::get_if<ForwardOrigin>(&request.origin)) {
     ForwardReply reply{.id = origin->id, .result = std::move(result), .stale_by = request.stale_by};
     if (context_.topology != nullptr) reply.owner = routes_.OwnerOf(request.partition);
@@ -63,6 +69,7 @@ void RequestAnswers::Advance(Instant now) {
 
 void RequestAnswers::NoteSlow(const Request& request, const Result& result) {
   if (request.waited + (context_.now - request.accepted) < admission_.limits().slow) return;
+  if (request.is_poll() || request.is_errand()) return;
   const auto* refusal = std::get_if<Refusal>(&result);
   const auto* origin = std::get_if<ForwardOrigin>(&request.origin);
   SlowLog::Answered answered{.request = request,

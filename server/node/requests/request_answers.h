@@ -1,5 +1,5 @@
 // Delivers each result to the origin of its request: a client, the node that forwarded it, a scan,
-// a watch, or the leader of the system group. Also logs slow operations.
+// a watch, an errand, or the leader of the system group. Also logs slow operations.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -42,6 +42,12 @@ class RequestAnswers {
   [[nodiscard]] bool has_poll_results() const { return !polls_.empty(); }
   [[nodiscard]] std::vector<PollResult> TakePollResults() { return std::exchange(polls_, {}); }
 
+  // Likewise, the results of this shard's own errands.
+  [[nodiscard]] bool has_errand_results() const { return !errands_.empty(); }
+  [[nodiscard]] std::vector<ErrandResult> TakeErrandResults() {
+    return std::exchange(errands_, {});
+  }
+
   // Logs the number of slow operations whose lines were suppressed, if that is due.
   void Advance(Instant now);
 
@@ -58,6 +64,7 @@ class RequestAnswers {
   SystemGroup& system_;
   ScanInbox& scans_;
   std::vector<PollResult> polls_;
+  std::vector<ErrandResult> errands_;
   SlowLog slow_log_;
 };
 

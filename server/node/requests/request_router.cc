@@ -8,6 +8,7 @@
 #include <utility>
 #include <variant>
 
+#include <array>
 #include "server/node/requests/refusals.h"
 #include "server/node/requests/request_base.h"
 #include "server/topology/reports.h"
@@ -19,8 +20,23 @@ bool MayBeTriedAgain(const Request& request, Reason reason) {
   // A scan requests many parts at once, which can overload a link. Retry only the refused part,
   // because repeating the whole scan would overload the link again. Polls are many too.
   if (reason == Reason::kOverloaded) return request.is_scan_part() || request.is_poll();
+  // Any replica may have a cut. This many attempts reach all of them.
+  constexpr uint32_t kTriesForCut = 10;
+  if (reason == Reason::kNotFound) return request.cut() != nullptr && request.tries < kTriesForCut;
   return reason == Reason::kNotOwner || reason == Reason::kNodeDraining ||
          reason == Reason::kNodeJoining || reason == Reason::kNoMajority;
+}
+
+// Whether the refusal is one that the owner has given for good.
+bool IsFinal(const Refusal& refusal) {
+  return std::ranges::any_of(std::array{+kClocksApart, kHeldSnapshots, kBusy, kParticipant},
+                             [&](const char* mark) { return refusal.metadata.contains(mark); });
+}
+
+bool SpansPartitions(const Command& command, const KeyPlacement& placement, PartitionId first) {
+  return std::ranges::any_of(command.mutation.writes, [&](const KeyWrite& write) {
+    return placement.PartitionOf(write.key) != first;
+  });
 }
 
 // How long the leader of the system group waits for reads and writes of its own group.
@@ -50,11 +66,17 @@ void RequestRouter::OnCall(CallId call, Operation operation, std::optional<Durat
   if (!context_.shard.Holds(request.partition)) return answers_.Give(request, TooEarly(context_));
   // The base of a request id is a time or a log index. For a key with a {tag}, clients mark an
   // index by setting its highest bit. Nodes use the plain index, so remove the mark.
-  if (auto* command = std::get_if<Command>(&operation); command != nullptr && command->id) {
+  auto* command = std::get_if<Command>(&operation);
+  if (command != nullptr && command->id) {
     Index& base = command->id->base;
     if (!IsIssuedBase(base)) {
       base = context_.topology->key_placement().IndexFromBase(KeyOf(operation), base);
     }
+  }
+  // A transaction within one partition is a batch.
+  if (command != nullptr && command->is_transaction) {
+    command->is_transaction =
+        SpansPartitions(*command, context_.topology->key_placement(), request.partition);
   }
   request.operation = std::move(operation);
   Route(requests_.Add(std::move(request)), now);
@@ -85,9 +107,13 @@ void RequestRouter::OnForward(NodeId peer, Forward forward, Instant now) {
 
 void RequestRouter::Route(Ticket ticket, Instant now) {
   Request& request = *requests_.Find(ticket);
-  Executor& executor = *executors_[request.operation.index()];
-  // Any node can gather a scan, so a scan is never forwarded.
-  if (request.is_scan()) return executor.Execute(ticket, request);
+  const auto* command = std::get_if<Command>(&request.operation);
+  const bool is_transaction = command != nullptr && command->is_transaction;
+  Executor& executor = is_transaction ? *coordinator_ : *executors_[request.operation.index()];
+  // An attempt may still commit after its owner has lost the partition, so all need one id.
+  if (is_transaction && !command->id) AssignId(ticket, request);
+  if (request.is_gathered()) return executor.Execute(ticket, request);
+  if (request.cut() != nullptr) return RoutePageOfCut(ticket, request, now);
   const raft::Replica* replica = replicas_->Find(request.partition);
   if (replica != nullptr && replica->role() == raft::Role::kLeader) {
     request.owner = context_.self;
@@ -111,6 +137,14 @@ void RequestRouter::Route(Ticket ticket, Instant now) {
   SendForward(ticket, *way, now);
 }
 
+// If no other node can be asked, the executor reports the cut as lost.
+void RequestRouter::RoutePageOfCut(Ticket ticket, Request& request, Instant now) {
+  const bool is_here = cuts_.Find(request.partition, *request.cut()) != nullptr;
+  const auto way = is_here || request.is_forward() ? std::nullopt : routes_.FindWay(request);
+  if (way) return SendForward(ticket, *way, now);
+  executors_[request.operation.index()]->Execute(ticket, request);
+}
+
 void RequestRouter::RouteAll(const std::vector<Ticket>& tickets, Instant now) {
   for (const Ticket ticket : tickets) {
     if (requests_.Find(ticket) != nullptr) Route(ticket, now);
@@ -124,15 +158,27 @@ void RequestRouter::RouteElsewhere(Ticket ticket, Instant now) {
     (void)requests_.Take(ticket);
     return;
   }
+  request->awaited_home.reset();
   requests_.Move(ticket, Stage::kWaiting, now);
   Route(ticket, now);
+}
+
+bool RequestRouter::Queue(Ticket ticket) {
+  const Request* request = requests_.Find(ticket);
+  if (request == nullptr || request->answered) {
+    (void)requests_.Take(ticket);
+    return false;
+  }
+  requests_.Move(ticket, Stage::kQueued, context_.now);
+  requests_.Hurry(ticket, replicas_->longest_round_trip(), context_.now);
+  return true;
 }
 
 void RequestRouter::Wait(Ticket ticket, Instant now) {
   const Request& request = *requests_.Find(ticket);
   if (request.is_system()) return Finish(ticket, routes_.NotOwner(request.partition));
   if (routes_.IsHopeless(request, now)) {
-    return Finish(ticket, routes_.NoMajority(request.partition, request.is_write()));
+    return Finish(ticket, routes_.NoMajority(request.partition, request.would_write()));
   }
   requests_.Move(ticket, Stage::kWaiting, now);
   retry_at_ = std::min(retry_at_, now + options_.retry_every);
@@ -146,17 +192,20 @@ uint64_t RequestRouter::OwnBase(PartitionId partition) const {
   return issued != 0 ? issued : AppliedOf(partition);
 }
 
+void RequestRouter::AssignId(Ticket ticket, Request& request) {
+  std::get<Command>(request.operation).id = RequestId{
+      .client = options_.client_id,
+      .sequence = requests_.UseOwnId(ticket),
+      .done_below = requests_.DoneBelow(),
+      .base = OwnBase(request.partition),
+  };
+  request.own_id = true;
+}
+
 void RequestRouter::SendForward(Ticket ticket, const RoutingTable::Way& way, Instant now) {
   Request& request = *requests_.Find(ticket);
   auto* command = std::get_if<Command>(&request.operation);
-  if (command != nullptr && !command->id) {
-    command->id = RequestId{
-        .client = options_.client_id,
-        .sequence = requests_.UseOwnId(ticket),
-        .base = OwnBase(request.partition),
-    };
-    request.own_id = true;
-  }
+  if (command != nullptr && !command->id) AssignId(ticket, request);
   if (request.own_id) command->id->done_below = requests_.DoneBelow();
   request.owner = way.to.node;
   request.relayed = way.relay;
@@ -209,9 +258,7 @@ bool RequestRouter::TryAgain(Ticket ticket, const ForwardReply& reply, Instant n
     if (base == refusal->metadata.end()) return false;
     std::get<Command>(request.operation).id->base =
         std::strtoull(base->second.c_str(), nullptr, 10);
-  } else if (!MayBeTriedAgain(request, refusal->reason) ||
-             refusal->metadata.contains(kClocksApart) ||
-             refusal->metadata.contains(kHeldSnapshots)) {
+  } else if (!MayBeTriedAgain(request, refusal->reason) || IsFinal(*refusal)) {
     return false;
   }
   const NodeId before = request.owner;
@@ -282,6 +329,18 @@ void RequestRouter::AskForWatch(PollOrder order) {
   Route(requests_.Add(std::move(request)), context_.now);
 }
 
+void RequestRouter::AskForErrand(ErrandOrder order) {
+  Request request{.origin = order.origin,
+                  .operation = {},
+                  .partition = order.errand.partition,
+                  .budget = order.deadline - context_.now,
+                  .accepted = context_.now,
+                  .deadline = order.deadline};
+  if (context_.topology == nullptr) return answers_.Give(request, TooEarly(context_));
+  request.operation = std::move(order.errand);
+  Route(requests_.Add(std::move(request)), context_.now);
+}
+
 void RequestRouter::OnDamaged(Ticket ticket, const Status& status) {
   Request& request = *requests_.Find(ticket);
   if (!request.answered && routes_.HasSuccessor(request.partition)) {
@@ -295,6 +354,7 @@ void RequestRouter::OnDamaged(Ticket ticket, const Status& status) {
 
 // Calls the executors in reverse order, so that writes are rerouted before reads.
 void RequestRouter::OnReplicaRemoved(PartitionId partition) {
+  coordinator_->OnReplicaRemoved(partition);
   for (auto executor = executors_.rbegin(); executor != executors_.rend(); ++executor) {
     (*executor)->OnReplicaRemoved(partition);
   }

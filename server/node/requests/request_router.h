@@ -19,11 +19,13 @@
 #include "common/types.h"
 #include "server/node/core/context.h"
 #include "server/node/core/counts.h"
+#include "server/node/core/errand_work.h"
 #include "server/node/core/messages.h"
 #include "server/node/core/request_table.h"
 #include "server/node/expiry/expiry.h"
 #include "server/node/peers/clocks.h"
 #include "server/node/peers/peer_outbox.h"
+#include "server/node/replicas/kept_cuts.h"
 #include "server/node/replicas/replicas.h"
 #include "server/node/requests/admission.h"
 #include "server/node/requests/executor.h"
@@ -45,7 +47,7 @@ class RequestRouter {
   RequestRouter(Options options, const Context& context, RequestTable& requests,
                 RequestAnswers& answers, PeerOutbox& outbox, std::optional<Replicas>& replicas,
                 RoutingTable& routes, const Admission& admission, const Clocks& clocks,
-                Expiry& expiry)
+                Expiry& expiry, const KeptCuts& cuts)
       : options_(options),
         context_(context),
         requests_(requests),
@@ -55,10 +57,15 @@ class RequestRouter {
         routes_(routes),
         admission_(admission),
         clocks_(clocks),
-        expiry_(expiry) {}
+        expiry_(expiry),
+        cuts_(cuts) {}
 
   // Sets the executors, which must stay alive while the router is used. Call before any request.
-  void SetExecutors(const Executors& executors) { executors_ = executors; }
+  // `coordinator` gets the writes that span partitions.
+  void SetExecutors(const Executors& executors, Executor& coordinator) {
+    executors_ = executors;
+    coordinator_ = &coordinator;
+  }
 
   void OnCall(CallId call, Operation operation, std::optional<Duration> budget, Instant now,
               Duration waited);
@@ -83,12 +90,20 @@ class RequestRouter {
   // Routes a poll for this node's watches. Its result goes to RequestAnswers::TakePollResults().
   void AskForWatch(PollOrder order);
 
+  // Routes an errand of this node. Its result goes to RequestAnswers::TakeErrandResults() of the
+  // shard that sent it. It is routed also while the node stops, to finish what has begun.
+  void AskForErrand(ErrandOrder order);
+
   // For executors: answers a request, if it is still in the table.
   void Finish(Ticket ticket, Result result);
 
   // For executors: routes a request again, at once or after a pause.
   void RouteElsewhere(Ticket ticket, Instant now);
   void Wait(Ticket ticket, Instant now);
+
+  // For executors: moves a request to the stage kQueued, in which its deadline removes it. Returns
+  // false if the deadline has passed already; the request is then gone.
+  [[nodiscard]] bool Queue(Ticket ticket);
 
   // For executors: the store could not be read. The request waits for another replica, if any.
   void OnDamaged(Ticket ticket, const Status& status);
@@ -117,6 +132,8 @@ class RequestRouter {
 
  private:
   void Route(Ticket ticket, Instant now);
+  void RoutePageOfCut(Ticket ticket, Request& request, Instant now);
+  void AssignId(Ticket ticket, Request& request);
   void RouteAll(const std::vector<Ticket>& tickets, Instant now);
   void SendForward(Ticket ticket, const RoutingTable::Way& way, Instant now);
   [[nodiscard]] bool TryAgain(Ticket ticket, const ForwardReply& reply, Instant now);
@@ -133,8 +150,10 @@ class RequestRouter {
   const Admission& admission_;
   const Clocks& clocks_;
   Expiry& expiry_;
+  const KeptCuts& cuts_;
 
   Executors executors_ = {};
+  Executor* coordinator_ = nullptr;
   Instant retry_at_ = Instant::max();
   Counts counts_;
 };

@@ -67,7 +67,7 @@ std::optional<RoutingTable::Way> RoutingTable::FindWay(const Request& request) c
     if (!replica) return std::nullopt;
     return Way{.to = *replica, .relay = may_relay && IsInCircles(request)};
   };
-  if (request.is_stale_read()) return any();
+  if (request.is_stale_read() || request.cut() != nullptr) return any();
   const auto owner = OwnerOf(request.partition);
   const bool knows = replicas_->IsInTouch(request.partition, context_.now);
   if (owner && owner->node != context_.self && (knows || !IsInCircles(request))) {
@@ -140,19 +140,22 @@ std::optional<raft::ReplicaDescriptor> RoutingTable::AnyReplica(const Request& r
   return std::nullopt;
 }
 
-// If the local replica is in contact with its group, a majority of its voters must be reachable.
-// Otherwise the owner must be, or a majority of the nodes on which the ring places the partition.
 bool RoutingTable::IsHopeless(const Request& request, Instant now) const {
   if (request.maybe_applied || now - request.accepted < majority_timeout_) return false;
+  return LacksMajority(request.partition, !request.is_relay(), now);
+}
+
+// If the local replica is in contact with its group, a majority of its voters must be reachable.
+// Otherwise the owner must be, or a majority of the nodes on which the ring places the partition.
+bool RoutingTable::LacksMajority(PartitionId partition, bool may_relay, Instant now) const {
   const auto is_alive = [&](NodeId node) {
-    return peers_->IsReachable(node) || (!request.is_relay() && FindRelay(node, 0));
+    return peers_->IsReachable(node) || (may_relay && FindRelay(node, 0));
   };
-  if (replicas_->IsInTouch(request.partition, now)) {
-    return !replicas_->Get(request.partition)->HasMajority(is_alive);
-  }
-  const auto owner = OwnerOf(request.partition);
+  if (replicas_->IsInTouch(partition, now))
+    return !replicas_->Get(partition)->HasMajority(is_alive);
+  const auto owner = OwnerOf(partition);
   if (owner && is_alive(owner->node)) return false;
-  const auto& ring = context_.DesiredReplicas(request.partition);
+  const auto& ring = context_.DesiredReplicas(partition);
   const auto up = std::ranges::count_if(ring, [&](const raft::ReplicaDescriptor& replica) {
     return replica.node == context_.self || is_alive(replica.node);
   });

@@ -63,6 +63,10 @@ class RoutingTable {
   // Whether to refuse the request: it has waited `majority_timeout`, and no majority is reachable.
   [[nodiscard]] bool IsHopeless(const Request& request, Instant now) const;
 
+  // Whether no majority of the partition is reachable; with `may_relay`, not by a relay either.
+  [[nodiscard]] bool LacksMajority(PartitionId partition, bool may_relay, Instant now) const;
+  [[nodiscard]] Duration majority_timeout() const { return majority_timeout_; }
+
   // Whether this node has a replica of the partition but no way to send requests to its owner.
   [[nodiscard]] bool IsLeaderless(PartitionId partition) const;
 

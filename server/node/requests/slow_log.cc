@@ -24,6 +24,7 @@ std::vector<Stay> StaysOf(const SlowLog::Answered& answered, Instant now) {
       {"turn_ms", "waiting in this node's queue", request.waited},
       {"search_ms", "waiting for an owner within reach", at(Stage::kWaiting)},
       {"owner_ms", "waiting for its owner", at(Stage::kForwarded)},
+      {"lock_ms", "waiting for a transaction or for other partitions", at(Stage::kQueued)},
       {"confirm_ms", "waiting for a majority to confirm the owner", at(Stage::kConfirming)},
       {"read_ms", "waiting to be read", at(Stage::kReading)}};
   Duration in_log = at(Stage::kLog);

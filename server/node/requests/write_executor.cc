@@ -29,9 +29,10 @@ struct ToResult {
   Result operator()(const partition::Nothing&) const {
     return RefusalOf(Reason::kInternal, partition, "the entry was empty; not written");
   }
+  Result operator()(const partition::Blocked&) const { return (*this)(partition::Nothing{}); }
+  Result operator()(const partition::Prepared&) const { return (*this)(partition::Nothing{}); }
   Result operator()(const partition::Impossible& impossible) const {
-    return RefusalOf(Reason::kBadRequest, partition, fmt::format("{}; not written", impossible.why),
-                     {{"field", std::string(impossible.field)}});
+    return RefusalOf(impossible, partition);
   }
   Result operator()(const partition::Stale& stale) const {
     return RefusalOf(Reason::kStaleRequest, partition,
@@ -61,42 +62,98 @@ struct ToResult {
 }  // namespace
 
 void WriteExecutor::Execute(Ticket ticket, Request& request) {
-  const PartitionId partition = request.partition;
-  const Instant now = context_.now;
-  if (disk_.LacksSpaceFor(request) && routes_.HasSuccessor(partition)) {
-    return router_.Wait(ticket, now);
-  }
-  if (auto refusal = disk_.Refuse(request, now))
-    return Refuse(ticket, request, *std::move(refusal));
   Command& command = std::get<Command>(request.operation);
-  if (auto refusal = expiry_.Refuse(partition, command.mutation)) {
-    return Refuse(ticket, request, *std::move(refusal));
+  if (!Admits(ticket, request, command.mutation)) return;
+  if (!locks_.empty() && locks_.IsInTheWay(request.partition, command.mutation.writes)) {
+    return AwaitLock(ticket, /*vote=*/0);
   }
+  if (Stamp(ticket, request)) Propose(ticket, request, command);
+}
+
+void WriteExecutor::AwaitLock(Ticket ticket, Index vote) {
+  if (!router_.Queue(ticket)) return;
+  const Request& request = *router_.table().Find(ticket);
+  if (replicas_->Find(request.partition)->role() != raft::Role::kLeader) {
+    return router_.RouteElsewhere(ticket, context_.now);
+  }
+  Claim claim = Claim::Of(Claim::Kind::kWrite, WritesOf(request.operation));
+  claim.blocked_by = vote;
+  locks_.Enqueue(request.partition, ticket, std::move(claim));
+}
+
+void WriteExecutor::OnTurn(Ticket ticket) {
+  Request& request = *router_.table().Find(ticket);
+  Command& command = std::get<Command>(request.operation);
+  locks_.Remove(request.partition, {request.age, ticket});
+  if (Admits(ticket, request, command.mutation) && Stamp(ticket, request)) {
+    Propose(ticket, request, command);
+  }
+}
+
+Index WriteExecutor::Decide(Ticket ticket, partition::Decide decide, partition::Mutation names) {
+  Request& request = *router_.table().Find(ticket);
+  if (!Stamp(ticket, request)) return 0;
+  const Command& asked = std::get<Command>(request.operation);
+  Command entry{.id = asked.id,
+                .mutation = std::move(names),
+                .purpose = asked.purpose,
+                .now = asked.now,
+                .phase = std::move(decide)};
+  return Propose(ticket, request, entry);
+}
+
+bool WriteExecutor::Admits(Ticket ticket, const Request& request,
+                           const partition::Mutation& mutation) {
+  if (disk_.LacksSpaceFor(request) && routes_.HasSuccessor(request.partition)) {
+    router_.Wait(ticket, context_.now);
+  } else if (auto no_space = disk_.Refuse(request, context_.now)) {
+    Refuse(ticket, request, *std::move(no_space));
+  } else if (auto no_time = expiry_.Refuse(request.partition, mutation)) {
+    Refuse(ticket, request, *std::move(no_time));
+  } else {
+    return true;
+  }
+  return false;
+}
+
+// Gives the request's command its time, base and purpose. False: the request is refused or waits.
+bool WriteExecutor::Stamp(Ticket ticket, Request& request) {
+  const PartitionId partition = request.partition;
+  Command& command = std::get<Command>(request.operation);
   command.now = expiry_.Now(partition);
   // If this node generated the request id and no attempt can have been applied, set RequestId::base
   // to the current applied index. The previous base may have come from a wrong clock.
   if (request.own_id && !request.maybe_applied) command.id->base = router_.AppliedOf(partition);
   if (command.id && IsIssuedBase(command.id->base)) {
-    if (replicas_->Get(partition)->timeline().empty()) return router_.Wait(ticket, now);
-    if (auto refusal = RefuseBase(request)) return Refuse(ticket, request, *std::move(refusal));
+    if (replicas_->Get(partition)->timeline().empty()) {
+      router_.Wait(ticket, context_.now);
+      return false;
+    }
+    if (auto refusal = RefuseBase(request)) {
+      Refuse(ticket, request, *std::move(refusal));
+      return false;
+    }
   }
   const bool has_purpose = command.id && context_.topology->Permits(Feature::kRequestPurpose);
   command.purpose.what = has_purpose ? partition::DigestOf(command.mutation) : 0;
-  Propose(ticket, request);
+  return true;
 }
 
-void WriteExecutor::Propose(Ticket ticket, Request& request) {
+// Returns the index of the entry, or 0 if the request was refused or waits.
+Index WriteExecutor::Propose(Ticket ticket, Request& request, Command& entry) {
   using raft::Replica;
   const PartitionId partition = request.partition;
-  const auto proposed = replicas_->Change(partition)->Propose(
-      EncodeForLog(std::get<Command>(request.operation), partition), context_.now);
+  const auto proposed =
+      replicas_->Change(partition)->Propose(EncodeForLog(entry, partition), context_.now);
   if (const auto* at = std::get_if<Replica::Proposed>(&proposed)) {
     pending_[partition].writes.emplace(at->index, Pending::Proposed{at->term, ticket});
     request.entry = at->index;
-    return router_.table().Move(ticket, Stage::kLog, context_.now);
+    router_.table().Move(ticket, Stage::kLog, context_.now);
+    return at->index;
   }
   if (std::get<Replica::Refused>(proposed) != Replica::Refused::kTooMuchUncommitted) {
-    return router_.Wait(ticket, context_.now);
+    router_.Wait(ticket, context_.now);
+    return 0;
   }
   constexpr auto kRetryAfter = std::chrono::milliseconds(50);
   Refusal refusal = RefusalOf(
@@ -107,9 +164,9 @@ void WriteExecutor::Propose(Ticket ticket, Request& request) {
       {{"node", context_.card.name}});
   refusal.retry_after = kRetryAfter;
   Refuse(ticket, request, std::move(refusal));
+  return 0;
 }
 
-// Refuses the write, or reports an unknown outcome if an earlier attempt may have been applied.
 void WriteExecutor::Refuse(Ticket ticket, const Request& request, Refusal why) {
   if (request.maybe_applied) why = OutcomeUnknown(context_, request, kOwnerLost);
   router_.Finish(ticket, std::move(why));
@@ -181,6 +238,9 @@ void WriteExecutor::Answer(Ticket ticket, PartitionId partition,
                            const partition::Outcome& outcome) {
   const Request* request = router_.table().Find(ticket);
   if (request == nullptr) return;
+  if (const auto* blocked = std::get_if<partition::Blocked>(&outcome.what)) {
+    return AwaitLock(ticket, blocked->vote);
+  }
   Result result = std::visit(ToResult{partition, outcome.index}, outcome.what);
   if (!Fits(request->operation, result)) result = IdReused(partition);
   if (request->maybe_applied && !IsDecision(*request, result)) {

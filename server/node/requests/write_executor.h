@@ -1,5 +1,6 @@
 // Proposes writes to the partitions that this node owns, and answers each when its entry is
-// applied. A write whose entry was lost to another leader is routed again.
+// applied. A write whose entry was lost to another leader is routed again. A write that meets a
+// lock waits in the LockTable.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -11,6 +12,7 @@
 #include "absl/container/btree_map.h"
 #include "common/lookup_map.h"
 #include "server/node/expiry/expiry.h"
+#include "server/node/locks/lock_table.h"
 #include "server/node/replicas/disk_space.h"
 #include "server/node/requests/executor.h"
 #include "server/node/requests/request_router.h"
@@ -22,16 +24,30 @@ class WriteExecutor final : public Executor {
  public:
   WriteExecutor(const Context& context, std::optional<Replicas>& replicas,
                 const RoutingTable& routes, const DiskSpace& disk, const Expiry& expiry,
-                RequestRouter& router)
+                LockTable& locks, RequestRouter& router)
       : context_(context),
         replicas_(replicas),
         routes_(routes),
         disk_(disk),
         expiry_(expiry),
+        locks_(locks),
         router_(router) {}
 
   void Execute(Ticket ticket, Request& request) override;
   void OnReplicaRemoved(PartitionId partition) override;
+
+  void OnTurn(Ticket ticket);
+
+  // Whether the disks and the clocks allow `mutation`. If not, the request is refused or waits.
+  [[nodiscard]] bool Admits(Ticket ticket, const Request& request,
+                            const partition::Mutation& mutation);
+
+  // Refuses the write, or reports an unknown outcome if an earlier attempt may have been applied.
+  void Refuse(Ticket ticket, const Request& request, Refusal why);
+
+  // Proposes the Decide of a transaction under its request id, and answers the request with that
+  // entry's outcome. Returns the entry's index, or 0 if the request was refused or waits.
+  [[nodiscard]] Index Decide(Ticket ticket, partition::Decide decide, partition::Mutation names);
 
   void OnApplied(const partition::Applied& applied);
   void OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot);
@@ -51,8 +67,9 @@ class WriteExecutor final : public Executor {
     Term applied_term = 0;                         // The term of the last applied entry.
   };
 
-  void Propose(Ticket ticket, Request& request);
-  void Refuse(Ticket ticket, const Request& request, Refusal why);
+  [[nodiscard]] bool Stamp(Ticket ticket, Request& request);
+  Index Propose(Ticket ticket, Request& request, Command& entry);
+  void AwaitLock(Ticket ticket, Index vote);
   [[nodiscard]] std::optional<Refusal> RefuseBase(const Request& request) const;
   [[nodiscard]] std::string EncodeForLog(Command& command, PartitionId partition) const;
   void OnOutcome(PartitionId partition, Pending& pending, const partition::Outcome& outcome);
@@ -65,6 +82,7 @@ class WriteExecutor final : public Executor {
   const RoutingTable& routes_;
   const DiskSpace& disk_;
   const Expiry& expiry_;
+  LockTable& locks_;
   RequestRouter& router_;
   LookupMap<PartitionId, Pending> pending_;
   uint64_t duplicates_ = 0;

@@ -9,7 +9,7 @@
 #include <utility>
 #include <variant>
 
-#include "server/partition/scan_snapshots.h"
+#include "server/partition/reads/scan_snapshots.h"
 
 namespace kvd::node {
 namespace {
@@ -62,6 +62,8 @@ void ScanExecutor::Wait(Part part) {
 
 std::optional<ScanExecutor::Source> ScanExecutor::Prepare(const ScanPart& asked,
                                                           PartitionId partition, raft::ReadId id) {
+  const auto& snapshot = asked.query.snapshot;
+  if (snapshot && snapshot->cut != 0) return Source{.partition = partition, .applied = 0};
   const LocalReplica* replica = replicas_->Get(partition);
   if (replica == nullptr) return std::nullopt;
   if (replica->raft().role() != raft::Role::kLeader) {
@@ -90,6 +92,12 @@ bool ScanExecutor::IsReady(const Source& source) const {
          expiry_.TimeOf(source.partition) >= source.awaited;
 }
 
+bool ScanExecutor::AwaitsLocks(const Part& part, const Source& source) const {
+  if (part.age.stamp == 0) return false;
+  const Claim* claim = locks_.Find(source.partition, {part.age, part.ticket});
+  return claim != nullptr && claim->state != Claim::State::kGranted;
+}
+
 bool ScanExecutor::IsLost(const Source& source) const {
   const raft::Replica* replica = replicas_->Find(source.partition);
   return replica == nullptr || replica->role() != raft::Role::kLeader ||
@@ -105,12 +113,13 @@ void ScanExecutor::ReadReady() {
 bool ScanExecutor::TryRead(Part& part) {
   Request& request = *router_.table().Find(part.ticket);
   if (request.answered) {
+    DropClaims(part);
     (void)router_.table().Take(part.ticket);
     return true;
   }
   for (; part.settled < part.sources.size(); ++part.settled) {
     const Source& source = part.sources[part.settled];
-    if (IsReady(source) || IsLost(source)) continue;
+    if ((IsReady(source) && !AwaitsLocks(part, source)) || IsLost(source)) continue;
     if (part.was_read) CatchUp(part);
     return false;
   }
@@ -118,23 +127,62 @@ bool ScanExecutor::TryRead(Part& part) {
   // replica does not lead, route the request elsewhere. Stale gets do the same.
   if (part.was_read && !IsReady(part.sources.front())) {
     request.awaited_expiry = part.sources.front().awaited;
+    DropClaims(part);
     router_.RouteElsewhere(part.ticket, context_.now);
     return true;
   }
   std::erase_if(part.sources, [this](const Source& source) { return !IsReady(source); });
-  ScanJob job{part.ticket, std::get<ScanPart>(request.operation).query, {}, request.deadline};
-  for (const Source& source : part.sources) {
-    job.sources.push_back({source.partition, router_.AppliedOf(source.partition)});
-  }
-  effects_.scans.push_back(std::move(job));
+  effects_.scans.push_back(JobFor(part, request));
   const Ticket ticket = part.ticket;
   reading_.emplace(ticket, std::move(part));
   return true;
 }
 
+// Of a snapshot, only the first page heeds locks, and does so for the whole range.
+ScanJob ScanExecutor::JobFor(const Part& part, const Request& request) const {
+  const ScanPart& asked = std::get<ScanPart>(request.operation);
+  ScanJob job{part.ticket, asked.query, {}, request.deadline};
+  const bool heeds_locks = !asked.stale && !(asked.query.snapshot && asked.query.snapshot->index);
+  for (const Source& source : part.sources) {
+    const PartitionId partition = source.partition;
+    job.sources.push_back(
+        request.cut() != nullptr
+            ? partition::ScanSource{.partition = partition,
+                                    .cut = cuts_.Find(partition, *request.cut())}
+            : partition::ScanSource{partition, router_.AppliedOf(partition), heeds_locks});
+  }
+  return job;
+}
+
+// A partition that has changed its owner is left out, because its claim could not be served.
+void ScanExecutor::ClaimRange(Part& part) {
+  const Request& request = *router_.table().Find(part.ticket);
+  std::erase_if(part.sources, [this](const Source& source) { return IsLost(source); });
+  for (const Source& source : part.sources) {
+    locks_.Enqueue(
+        source.partition, part.ticket,
+        {.kind = Claim::Kind::kScan, .range = std::get<ScanPart>(request.operation).query.range});
+  }
+  router_.table().Hurry(part.ticket, replicas_->longest_round_trip(), context_.now);
+  part.age = request.age;
+  part.settled = 0;
+  part.was_read = part.was_read && !part.sources.empty();
+}
+
+void ScanExecutor::DropClaims(const Part& part) {
+  if (part.age.stamp == 0) return;
+  for (const Source& source : part.sources)
+    locks_.Remove(source.partition, {part.age, part.ticket});
+}
+
 void ScanExecutor::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read) {
   Part part = std::move(reading_.at(ticket));
   reading_.erase(ticket);
+  if (read.ok() && read->obstacle == partition::ScanRead::Obstacle::kLocked) {
+    ClaimRange(part);
+    return Wait(std::move(part));
+  }
+  DropClaims(part);
   if (!read.ok()) return router_.OnDamaged(ticket, read.status());
   if (read->obstacle != partition::ScanRead::Obstacle::kNone) {
     return router_.Finish(ticket, SnapshotRefusal(read->obstacle, part.sources.front().partition,

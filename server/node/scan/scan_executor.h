@@ -7,6 +7,9 @@
 // key in the page had expired by the clock when the request arrived, the partition's time is
 // advanced and the page is read again.
 //
+// If a transaction has locked a key of the page, the part claims its range in all its partitions,
+// which keeps younger transactions out, and is read again when the locks are gone.
+//
 // Pure. Threading: confined to the node.
 #pragma once
 
@@ -20,23 +23,27 @@
 #include "server/node/core/context.h"
 #include "server/node/core/effects.h"
 #include "server/node/expiry/expiry.h"
+#include "server/node/locks/lock_table.h"
 #include "server/node/peers/peers.h"
+#include "server/node/replicas/kept_cuts.h"
 #include "server/node/replicas/replicas.h"
 #include "server/node/requests/request_router.h"
-#include "server/partition/scan_read.h"
+#include "server/partition/reads/scan_read.h"
 
 namespace kvd::node {
 
 class ScanExecutor final : public Executor {
  public:
   ScanExecutor(const Context& context, Effects& effects, const std::optional<Peers>& peers,
-               std::optional<Replicas>& replicas, Expiry& expiry, RequestRouter& router,
-               ScanInbox& inbox)
+               std::optional<Replicas>& replicas, Expiry& expiry, LockTable& locks,
+               const KeptCuts& cuts, RequestRouter& router, ScanInbox& inbox)
       : context_(context),
         effects_(effects),
         peers_(peers),
         replicas_(replicas),
         expiry_(expiry),
+        locks_(locks),
+        cuts_(cuts),
         router_(router),
         inbox_(inbox) {}
 
@@ -71,6 +78,7 @@ class ScanExecutor final : public Executor {
     std::vector<Source> sources = {};
     size_t settled = 0;  // The first `settled` sources need no more waiting.
     bool was_read = false;
+    Age age = {};                           // Set once it has claimed its range.
     Instant caught_up_at = Instant::min();  // When CatchUp() last ran for this part.
   };
 
@@ -78,6 +86,7 @@ class ScanExecutor final : public Executor {
                                               raft::ReadId id);
   void Wait(Part part);
   [[nodiscard]] bool IsReady(const Source& source) const;
+  [[nodiscard]] bool AwaitsLocks(const Part& part, const Source& source) const;
   [[nodiscard]] bool IsLost(const Source& source) const;
 
   // Starts the part's read, or reroutes or ends the part. Returns false if it still has to wait.
@@ -86,6 +95,9 @@ class ScanExecutor final : public Executor {
   // Returns whether the page has expired keys and must be read again. If so, sets Source::awaited.
   [[nodiscard]] static bool AwaitOverdue(Part& part, const partition::ScanRead& read);
   void CatchUp(Part& part);
+  void ClaimRange(Part& part);
+  void DropClaims(const Part& part);
+  [[nodiscard]] ScanJob JobFor(const Part& part, const Request& request) const;
   void SetTimesLeft(ScanPage& page) const;
 
   const Context& context_;
@@ -93,6 +105,8 @@ class ScanExecutor final : public Executor {
   const std::optional<Peers>& peers_;  // nullopt until the cluster is founded.
   std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
   Expiry& expiry_;
+  LockTable& locks_;
+  const KeptCuts& cuts_;
   RequestRouter& router_;
   ScanInbox& inbox_;
 

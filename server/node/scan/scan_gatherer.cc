@@ -88,6 +88,8 @@ void ScanGatherer::StartWaiting() {
 
 void ScanGatherer::Start(ScanOrder order) {
   const KeyRange& range = order.scan.query.range;
+  const auto& snapshot = order.scan.query.snapshot;
+  if (snapshot && snapshot->cut != 0) cuts_.OnRead(snapshot->cut);
   if (range.empty()) return router_.Finish(order.ticket, ScanPage{});
   if (!order.scan.partition) {
     order.scan.partition = OnlyPartitionOf(range, context_.topology->key_placement());

@@ -18,6 +18,7 @@
 #include "server/node/core/context.h"
 #include "server/node/core/effects.h"
 #include "server/node/core/scan_work.h"
+#include "server/node/replicas/kept_cuts.h"
 #include "server/node/requests/admission.h"
 #include "server/node/requests/request_router.h"
 #include "server/node/requests/routing_table.h"
@@ -29,11 +30,12 @@ class ScanGatherer final : public Executor {
   static constexpr size_t kMaxRunning = 4;
 
   ScanGatherer(const Context& context, Effects& effects, const RoutingTable& routes,
-               const Admission& admission, RequestRouter& router, ScanInbox& inbox)
+               const Admission& admission, KeptCuts& cuts, RequestRouter& router, ScanInbox& inbox)
       : context_(context),
         effects_(effects),
         routes_(routes),
         admission_(admission),
+        cuts_(cuts),
         router_(router),
         inbox_(inbox) {}
 
@@ -70,6 +72,7 @@ class ScanGatherer final : public Executor {
   Effects& effects_;
   const RoutingTable& routes_;
   const Admission& admission_;
+  KeptCuts& cuts_;
   RequestRouter& router_;
   ScanInbox& inbox_;
   std::deque<Ticket> waiting_;

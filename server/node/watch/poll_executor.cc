@@ -101,8 +101,10 @@ bool PollExecutor::TryServe(Confirming& poll) {
   const bool is_answered = router_.table().Find(poll.ticket)->answered;
   for (size_t i = 0; i < poll.cursors.size() && !is_answered; ++i) {
     const std::optional<Index>& index = poll.confirmations[i].index;
-    const bool is_applied = index && router_.AppliedOf(poll.cursors[i].partition) >= *index;
-    if (!is_applied && !is_lost(i)) return false;
+    const PartitionId partition = poll.cursors[i].partition;
+    const bool is_ready = index && router_.AppliedOf(partition) >= *index &&
+                          !AwaitsIntent(poll.ticket, partition, *index);
+    if (!is_ready && !is_lost(i)) return false;
   }
   std::vector<WatchCursor> cursors;
   for (size_t i = 0; i < poll.cursors.size() && !is_answered; ++i) {
@@ -116,6 +118,17 @@ bool PollExecutor::TryServe(Confirming& poll) {
     Serve(poll.ticket, std::move(cursors), /*may_wait=*/false);
   }
   return true;
+}
+
+// A transaction that was acknowledged before the watch began may not be finished here yet.
+bool PollExecutor::AwaitsIntent(Ticket ticket, PartitionId partition, Index confirmed) {
+  const partition::Transactions& open = locks_.Of(partition);
+  if (!open.has_locks() || !PollOf(ticket).confirm) return false;
+  bool awaits = false;
+  open.ForEachWriterIn(PollOf(ticket).query.range(), [&](std::string_view, const auto& intent) {
+    awaits = awaits || intent.vote <= confirmed;
+  });
+  return awaits;
 }
 
 void PollExecutor::Serve(Ticket ticket, std::vector<WatchCursor> cursors, bool may_wait) {

@@ -22,6 +22,7 @@
 #include "server/node/core/context.h"
 #include "server/node/core/effects.h"
 #include "server/node/expiry/expiry.h"
+#include "server/node/locks/lock_table.h"
 #include "server/node/replicas/replicas.h"
 #include "server/node/requests/request_router.h"
 #include "server/node/watch/query_index.h"
@@ -32,11 +33,13 @@ namespace kvd::node {
 class PollExecutor final : public Executor {
  public:
   PollExecutor(const Context& context, Effects& effects, std::optional<Replicas>& replicas,
-               const Expiry& expiry, RecentEvents& recent, RequestRouter& router)
+               const Expiry& expiry, const LockTable& locks, RecentEvents& recent,
+               RequestRouter& router)
       : context_(context),
         effects_(effects),
         replicas_(replicas),
         expiry_(expiry),
+        locks_(locks),
         recent_(recent),
         router_(router) {}
 
@@ -87,6 +90,7 @@ class PollExecutor final : public Executor {
 
   // Serves the poll or routes it elsewhere. Returns false if it still has to wait.
   [[nodiscard]] bool TryServe(Confirming& poll);
+  [[nodiscard]] bool AwaitsIntent(Ticket ticket, PartitionId partition, Index confirmed);
   void Serve(Ticket ticket, std::vector<WatchCursor> cursors, bool may_wait);
   void Wait(Ticket ticket, std::vector<WatchCursor> cursors);
   void NoteChange(Ticket ticket, PartitionId partition, Index index);
@@ -98,6 +102,7 @@ class PollExecutor final : public Executor {
   Effects& effects_;
   std::optional<Replicas>& replicas_;  // nullopt until the cluster is founded.
   const Expiry& expiry_;
+  const LockTable& locks_;
   RecentEvents& recent_;
   RequestRouter& router_;
 

@@ -8,6 +8,7 @@
 #include "common/check.h"
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/codec/convert_frame.h"
+#include "server/rpc/codec/convert_transaction.h"
 #include "server/rpc/codec/convert_write.h"
 
 namespace kvd::rpc {
@@ -178,6 +179,10 @@ Asked FromProto(pb::PipelineRequest::Operation& in) {
       return FromProto(*in.mutable_batch());
     case pb::PipelineRequest::Operation::kWrite:
       return FromProto(*in.mutable_write());
+    case pb::PipelineRequest::Operation::kTransact:
+      return FromProto(*in.mutable_transact());
+    case pb::PipelineRequest::Operation::kRead:
+      return FromProto(*in.mutable_read());
     case pb::PipelineRequest::Operation::REQUEST_NOT_SET:
       break;
   }
@@ -191,11 +196,16 @@ void Write(node::Get in, pb::PipelineRequest::Operation& out) {
   if (in.stale) request.set_consistency(pb::CONSISTENCY_STALE);
 }
 
+void WriteItems(partition::Mutation& items,
+                google::protobuf::RepeatedPtrField<pb::BatchItem>& out) {
+  for (KeyWrite& write : items.writes) WriteBatchItem(write, *out.Add());
+}
+
 void Write(node::Command in, pb::PipelineRequest::Operation& out) {
   if (in.mutation.is_batch) {
-    pb::BatchRequest& batch = WithId(in, out.mutable_batch());
-    for (KeyWrite& write : in.mutation.writes) WriteBatchItem(write, *batch.add_items());
-    return;
+    return WriteItems(in.mutation, in.is_transaction
+                                       ? *WithId(in, out.mutable_transact()).mutable_items()
+                                       : *WithId(in, out.mutable_batch()).mutable_items());
   }
   KeyWrite& write = in.mutation.writes.front();
   const auto with_key = [&](auto* request) -> auto& {
@@ -280,6 +290,10 @@ void ToProto(node::Answer answer, pb::PipelineRequest::Operation::RequestCase as
       return ToProto(std::move(answer), *out.mutable_batch());
     case pb::PipelineRequest::Operation::kWrite:
       return ToProto(std::move(answer), *out.mutable_write());
+    case pb::PipelineRequest::Operation::kTransact:
+      return ToProto(std::move(answer), *out.mutable_transact());
+    case pb::PipelineRequest::Operation::kRead:
+      return ToProto(std::move(answer), *out.mutable_read());
     case pb::PipelineRequest::Operation::REQUEST_NOT_SET:
       break;
   }
@@ -337,6 +351,8 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
     status.mutable_load()->set_awaited_snapshots(node.load->lag.snapshots);
     status.mutable_load()->set_damaged(node.load->damaged);
     status.mutable_load()->set_wall_clock_ahead_ms(node.load->wall_clock_ahead.count());
+    if (node.load->locks != node::LockLoad())
+      WriteLocks(node.load->locks, *status.mutable_load()->mutable_locks());
   }
 }
 

@@ -5,6 +5,7 @@
 #include "common/check.h"
 #include "server/node/core/validation.h"
 #include "server/rpc/codec/convert_frame.h"
+#include "server/rpc/codec/convert_transaction.h"
 #include "server/rpc/codec/convert_watch.h"
 
 namespace kvd::rpc {
@@ -23,8 +24,9 @@ std::optional<node::Operation> ReadOperation(peer_pb::Forward& in) {
   if (in.has_administer()) return ReadAdmin(in.administer());
   if (in.has_scan()) return ReadScan(in.scan());
   if (in.has_watch()) return ReadWatch(in.watch());
+  if (in.has_errand()) return ReadErrand(PartitionId{in.partition()}, *in.mutable_errand());
   if (!in.has_request()) return ReadReleased(in);
-  if (in.request().has_scan()) return std::nullopt;  // Scans are forwarded only in parts.
+  if (in.request().has_scan() || in.request().has_read()) return std::nullopt;  // Only their parts.
   Asked asked = FromProto(*in.mutable_request());
   auto* operation = std::get_if<node::Operation>(&asked);
   if (operation == nullptr || node::Validate(*operation)) return std::nullopt;
@@ -38,7 +40,12 @@ struct WriteOperation {
   void operator()(node::Administer& asked) const { WriteAdmin(asked, *out.mutable_administer()); }
   void operator()(node::ScanPart& part) const { WriteScan(part, *out.mutable_scan()); }
   void operator()(node::WatchPoll& poll) const { WriteWatch(poll, *out.mutable_watch()); }
+  void operator()(node::Errand& errand) const {
+    WriteErrand(std::move(errand), *out.mutable_errand());
+  }
   void operator()(node::Scan&) const { KVD_UNREACHABLE("only the parts of a scan are forwarded"); }
+  void operator()(node::AtomicRead&) const { KVD_UNREACHABLE("only its errands are forwarded"); }
+  void operator()(node::Cut&) const { KVD_UNREACHABLE("only its errands are forwarded"); }
 
   template <typename OfClients>
   void operator()(OfClients& asked) const {
@@ -52,10 +59,7 @@ struct WriteResult {
   std::optional<Duration> stale_by;
 
   void operator()(node::Found& found) const {
-    out.mutable_value()->set_value(std::move(found.value));
-    out.mutable_value()->set_version(found.version);
-    out.mutable_value()->set_expires_at_ms(found.expires_at);
-    out.mutable_value()->set_expires_in_ms(found.expires_in_ms);
+    WriteFound(std::move(found), *out.mutable_value());
     if (stale_by) out.mutable_value()->set_stale_by_ms(ToMilliseconds(*stale_by));
   }
   void operator()(node::Written& written) const {
@@ -78,15 +82,15 @@ struct WriteResult {
   void operator()(const node::Groups& groups) const { WriteAdmin(groups, *out.mutable_groups()); }
   void operator()(node::ScanPage& page) const { WriteScan(std::move(page), *out.mutable_page()); }
   void operator()(const node::WatchPage& page) const { WriteWatch(page, *out.mutable_watch()); }
+  void operator()(node::Held& held) const { WriteHeld(std::move(held), *out.mutable_held()); }
+  void operator()(const node::Values&) const { KVD_UNREACHABLE("a read is not forwarded"); }
+  void operator()(const node::CutTokens&) const { KVD_UNREACHABLE("a cut is not forwarded"); }
 };
 
 std::optional<node::Result> ReadResult(peer_pb::ForwardReply& in) {
   switch (in.result_case()) {
     case peer_pb::ForwardReply::kValue:
-      return node::Found{.value = std::move(*in.mutable_value()->mutable_value()),
-                         .version = in.value().version(),
-                         .expires_at = in.value().expires_at_ms(),
-                         .expires_in_ms = in.value().expires_in_ms()};
+      return ReadFound(*in.mutable_value());
     case peer_pb::ForwardReply::kWritten:
       return node::Written{.version = in.written().version(), .bytes = in.written_bytes()};
     case peer_pb::ForwardReply::kAbsent:
@@ -112,6 +116,8 @@ std::optional<node::Result> ReadResult(peer_pb::ForwardReply& in) {
     case peer_pb::ForwardReply::kWatch:
       if (auto page = ReadWatch(*in.mutable_watch())) return *std::move(page);
       return std::nullopt;
+    case peer_pb::ForwardReply::kHeld:
+      return ReadHeld(*in.mutable_held());
     case peer_pb::ForwardReply::RESULT_NOT_SET:
       return std::nullopt;
   }
@@ -119,6 +125,20 @@ std::optional<node::Result> ReadResult(peer_pb::ForwardReply& in) {
 }
 
 }  // namespace
+
+node::Found ReadFound(peer_pb::ForwardReply::Value& in) {
+  return {.value = std::move(*in.mutable_value()),
+          .version = in.version(),
+          .expires_at = in.expires_at_ms(),
+          .expires_in_ms = in.expires_in_ms()};
+}
+
+void WriteFound(node::Found in, peer_pb::ForwardReply::Value& out) {
+  out.set_value(std::move(in.value));
+  out.set_version(in.version);
+  out.set_expires_at_ms(in.expires_at);
+  out.set_expires_in_ms(in.expires_in_ms);
+}
 
 std::optional<node::Forward> Read(peer_pb::Forward& in) {
   auto operation = ReadOperation(in);

@@ -45,6 +45,12 @@ void Write(node::Command in, pb::PipelineRequest::Operation& out);
 void WriteReleased(node::Get in, peer_pb::Forward& out);
 void WriteReleased(node::Command in, peer_pb::Forward& out);
 
+// Moves the keys and values out of `items`.
+void WriteItems(partition::Mutation& items, google::protobuf::RepeatedPtrField<pb::BatchItem>& out);
+
+[[nodiscard]] node::Found ReadFound(peer_pb::ForwardReply::Value& in);
+void WriteFound(node::Found in, peer_pb::ForwardReply::Value& out);
+
 void Write(node::ForwardReply in, peer_pb::ForwardReply& out);
 void Write(node::GroupMessage in, peer_pb::Frame& out);
 void WriteAdmin(const node::Administer& in, peer_pb::Forward::Administer& out);

@@ -6,6 +6,7 @@
 #include "server/node/core/shard.h"
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/codec/convert_frame.h"
+#include "server/rpc/codec/convert_transaction.h"
 
 namespace kvd::rpc {
 namespace {
@@ -80,6 +81,7 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
   out.grant = FromMilliseconds(in.grant_ms());
   for (const uint32_t node : in.missed()) out.missed.push_back(NodeId{node});
   out.watched = in.watched();
+  out.load.locks = ReadLocks(in.locks());
   out.clock = in.clock_ms();
   for (const auto& clock : in.silent_clocks()) {
     out.silent_clocks.emplace_back(NodeId{clock.node()}, clock.ms());
@@ -121,6 +123,7 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   out.set_grant_ms(ToMilliseconds(in.grant));
   for (const NodeId node : in.missed) out.add_missed(node.value);
   out.set_watched(in.watched);
+  if (in.load.locks != node::LockLoad()) WriteLocks(in.load.locks, *out.mutable_locks());
   out.set_clock_ms(in.clock);
   for (const auto& [member, time] : in.silent_clocks) {
     auto& clock = *out.add_silent_clocks();
@@ -284,6 +287,7 @@ std::optional<node::Frame> Take(peer_pb::Frame& in) {
   auto membership = Read(in.membership());
   if (!membership) return std::nullopt;
   out.membership = *std::move(membership);
+  out.cuts.assign(in.cuts().begin(), in.cuts().end());
   if (in.has_log()) Read(in.log(), out);
   return out;
 }
@@ -298,6 +302,7 @@ void Write(node::Frame frame, peer_pb::Frame& out) {
   for (node::ForwardReply& reply : frame.replies) Write(std::move(reply), *out.add_replies());
   for (const node::SnapshotAck& ack : frame.chunk_acks) Write(ack, *out.add_chunk_acks());
   for (node::SnapshotChunk& chunk : frame.chunks) Write(std::move(chunk), *out.add_chunks());
+  for (const uint64_t cut : frame.cuts) out.add_cuts(cut);
   if (!frame.membership.empty()) Write(frame.membership, *out.mutable_membership());
 }
 

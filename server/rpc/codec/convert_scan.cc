@@ -93,13 +93,15 @@ Asked FromProto(pb::ReadPartitionRequest& in) {
                     .limit = node::kMaxScanLimit,
                     .max_bytes = in.max_bytes(),
                     .partition = PartitionId{in.partition()},
-                    .snapshot = node::ScanSnapshot{.known = in.known()}});
+                    .snapshot = node::ScanSnapshot{.known = in.known()},
+                    .cut = std::move(*in.mutable_cut())});
 }
 
 void ToProto(node::Answer answer, pb::ReadPartitionResponse& out) {
   auto& page = std::get<node::ScanPage>(answer.result);
   MoveScanEntries(page, *out.mutable_entries());
   out.set_index(page.index);
+  out.set_has_transactions(page.has_transactions);
   out.set_next(std::move(page.next));
 }
 
@@ -113,7 +115,10 @@ std::optional<node::ScanPart> ReadScan(const peer_pb::ScanPart& in) {
                       .stale = in.stale()};
   for (const uint32_t number : in.partitions()) part.partitions.push_back(PartitionId{number});
   if (!in.has_snapshot()) return part;
-  part.query.snapshot = {.known = in.snapshot().known()};
+  const auto& committed = in.snapshot().committed();
+  part.query.snapshot = {.known = in.snapshot().known(),
+                         .cut = in.snapshot().cut(),
+                         .committed = {committed.begin(), committed.end()}};
   if (in.snapshot().has_index()) part.query.snapshot->index = in.snapshot().index();
   return part;
 }
@@ -129,11 +134,16 @@ void WriteScan(const node::ScanPart& in, peer_pb::ScanPart& out) {
   const auto& snapshot = in.query.snapshot;
   if (!snapshot) return;
   out.mutable_snapshot()->set_known(snapshot->known);
+  out.mutable_snapshot()->set_cut(snapshot->cut);
+  for (const Index vote : snapshot->committed) out.mutable_snapshot()->add_committed(vote);
   if (snapshot->index) out.mutable_snapshot()->set_index(*snapshot->index);
 }
 
 node::ScanPage ReadScan(peer_pb::ScanPage& in) {
-  node::ScanPage page{.count = in.count(), .next = in.next(), .index = in.index()};
+  node::ScanPage page{.count = in.count(),
+                      .next = in.next(),
+                      .index = in.index(),
+                      .has_transactions = in.has_transactions()};
   page.entries.reserve(static_cast<size_t>(in.entries_size()));
   for (pb::ScanResponse::Entry& entry : *in.mutable_entries()) {
     page.entries.push_back({.key = std::move(*entry.mutable_key()),
@@ -152,6 +162,7 @@ void WriteScan(node::ScanPage in, peer_pb::ScanPage& out) {
   MoveScanEntries(in, *out.mutable_entries());
   out.set_count(in.count);
   out.set_index(in.index);
+  out.set_has_transactions(in.has_transactions);
   out.set_next(std::move(in.next));
   for (const PartitionId each : in.partitions) out.add_partitions(each.value);
 }

@@ -121,6 +121,7 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
   Append(membership_.announced, frame.membership.announced);
   Append(membership_.join_answers, frame.membership.join_answers);
   TakeNewer(frame.membership);
+  Append(cuts_, frame.cuts);
   // Snapshot chunks and their acks need no limit: only one chunk per peer is in flight.
   for (const node::SnapshotAck& ack : frame.chunk_acks) {
     queued_bytes_ += SizeOf(ack);
@@ -151,7 +152,8 @@ std::optional<node::Frame> FrameQueue::Take() {
                     .replies = {},
                     .chunk_acks = {},
                     .chunks = {},
-                    .membership = std::exchange(membership_, {})};
+                    .membership = std::exchange(membership_, {}),
+                    .cuts = std::exchange(cuts_, {})};
   if (auto first = heartbeats_.begin(); first != heartbeats_.end()) {
     frame.heartbeat = std::move(heartbeats_.extract(first).mapped());
   }

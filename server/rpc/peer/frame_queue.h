@@ -53,6 +53,7 @@ class FrameQueue {
   std::deque<node::SnapshotAck> chunk_acks_;
   std::deque<node::SnapshotChunk> chunks_;
   node::Membership membership_;
+  std::vector<uint64_t> cuts_;
   uint64_t queued_bytes_ = 0;
 };
 

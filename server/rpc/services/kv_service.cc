@@ -34,7 +34,13 @@ void KvService::Start() {
                                                      &FromProto, port_);
     KvCall<pb::BatchRequest, pb::BatchResponse>::New({service_, service_.IndexOf("Batch"), loop_},
                                                      &FromProto, port_);
+    KvCall<pb::TransactRequest, pb::TransactResponse>::New(
+        {service_, service_.IndexOf("Transact"), loop_}, &FromProto, port_);
+    KvCall<pb::ReadRequest, pb::ReadResponse>::New({service_, service_.IndexOf("Read"), loop_},
+                                                   &FromProto, port_);
   }
+  KvCall<pb::CutRequest, pb::CutResponse>::New({service_, service_.IndexOf("Cut"), loop_},
+                                               &FromProto, port_);
   for (int i = 0; i < kStreamsAnnounced; ++i) {
     PipelineCall::New(service_, pipelines_);
     WatchCall::New({service_, loop_, port_, watches_});

@@ -22,6 +22,17 @@ StatusOr<AppliedRecord> RocksRange::Applied() const {
   return DecodeApplied(partition_, *bytes);
 }
 
+StatusOr<std::vector<StoredTransaction>> RocksRange::Transactions(Generation generation) const {
+  std::vector<StoredTransaction> found;
+  const auto collect = [&](std::string_view /*key*/, std::string_view record) -> StatusOr<bool> {
+    KVD_ASSIGN_OR_RETURN(found.emplace_back(), DecodeTransaction(partition_, record));
+    return true;
+  };
+  KVD_RETURN_IF_ERROR(db_.Visit(*moment_, TransactionKey(partition_, generation, 0),
+                                EndOfTransactions(partition_, generation), collect));
+  return found;
+}
+
 Status RocksRange::Visit(Generation generation, const Visitor& visit) const {
   std::string unseen = DataKey(partition_, generation, range_.start);  // The next key to visit.
   const std::string end = range_.end.empty() ? EndOfValues(partition_, generation)

@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include <vector>
 #include "server/storage/range_reader.h"
 #include "server/storage/rocks/database.h"
 
@@ -19,6 +20,8 @@ class RocksRange final : public RangeReader {
 
   [[nodiscard]] StatusOr<AppliedRecord> Applied() const override;
   [[nodiscard]] Status Visit(Generation generation, const Visitor& visit) const override;
+  [[nodiscard]] StatusOr<std::vector<StoredTransaction>> Transactions(
+      Generation generation) const override;
 
  private:
   const Database& db_;

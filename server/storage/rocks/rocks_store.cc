@@ -71,6 +71,12 @@ class BatchBuilder {
     Expect(batch_.Delete(SessionKey(gone.partition, gone.generation, gone.client)));
   }
 
+  void operator()(const StoreBatch::SetTransaction& set) {
+    const std::string key = TransactionKey(set.partition, set.generation, set.index);
+    Expect(set.state ? batch_.Put(key, EncodeTransaction(set.index, *set.state))
+                     : batch_.Delete(key));
+  }
+
   void operator()(const StoreBatch::SetDue& set) {
     const std::string key = IndexKey(set.partition, set.generation, set.entry);
     Expect(set.present ? batch_.Put(key, "") : batch_.Delete(key));

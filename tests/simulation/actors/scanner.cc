@@ -87,7 +87,9 @@ std::string WhatIsWrongWithPage(const Surroundings& around, const node::Scan& sc
     for (Index back = 0; back <= last - first && !was_so; ++back) {
       const ScanEntries held = EntriesAt(around.truth, partition, last - back, scan.query);
       sizes.push_back(held.size());
-      was_so = !counts && held == shown[partition];
+      was_so = !counts && held == shown[partition] &&
+               (scan.stale ||
+                !around.truth.intents().WasWriting(partition, scan.query.range, last - back));
     }
     if (!counts && !was_so) {
       return fmt::format("shows what partition {} was at no index from {} to {}", p, first, last);

@@ -259,6 +259,7 @@ void Process::OnLinkUp(NodeId peer) {
 
 void Process::OnLinkDown(NodeId peer) {
   around_.world.Trace(name_, fmt::format("link to {} down", peer.value));
+  ++lost_links_[peer];
   PostToAll([peer](node::Node& node, Instant now) { node.OnLinkDown(peer, now); });
 }
 
@@ -271,9 +272,12 @@ void Process::OnFrame(NodeId peer, const node::Frame& frame) {
     around_.world.Fail(FailureKind::kWrong,
                        fmt::format("{} runs the first release and is sent {}", name_, newer));
   }
-  if (around_.sabotage == Sabotage::kNone) return PostFrame(peer, frame);
+  const bool delays =
+      around_.swarm.late_errand_ppm != 0 && !frame.forwards.empty() && !around_.network.is_calm();
+  if (around_.sabotage == Sabotage::kNone && !delays) return PostFrame(peer, frame);
   if (around_.sabotage == Sabotage::kIgnoreReplicaIds) return OnFrameForAnyone(peer, frame);
   node::Frame taken = frame;
+  if (delays) DelayErrands(peer, taken);
   if (around_.sabotage == Sabotage::kForwardOnce) {
     for (node::Forward& forward : taken.forwards) forward.relay = false;
   }
@@ -286,6 +290,27 @@ void Process::OnFrame(NodeId peer, const node::Frame& frame) {
   if (taken.heartbeat) TrustOwnClock(*taken.heartbeat);
   Abstain(taken);
   PostFrame(peer, taken);
+}
+
+// Some errands arrive late, or now and once more later, as when one copy has gone by a relay.
+void Process::DelayErrands(NodeId peer, node::Frame& frame) {
+  World& world = around_.world;
+  for (node::Forward& forward : std::exchange(frame.forwards, {})) {
+    if (std::holds_alternative<node::Errand>(forward.operation) &&
+        world.random().Chance(around_.swarm.late_errand_ppm)) {
+      node::Frame late;
+      late.envelope = frame.envelope;
+      late.forwards = {forward};
+      const Duration longest = world.random().Below(4) != 0 ? 10 * around_.swarm.delay_max
+                                                            : Duration(std::chrono::seconds(2));
+      life_.After(world.Between(Duration::zero(), longest),
+                  [this, peer, late, links = lost_links_[peer]] {
+                    if (lost_links_[peer] == links) PostFrame(peer, late);
+                  });
+      if (world.random().Below(2) == 0) continue;
+    }
+    frame.forwards.push_back(std::move(forward));
+  }
 }
 
 void Process::TrustOwnClock(node::Heartbeat& heartbeat) const {
@@ -435,7 +460,10 @@ void Process::Write(driver::LogJob job) {
 }
 
 void Process::Scan(node::ScanJob job) {
-  life_.After(around_.DrawWriteTime(), [this, due = std::move(job)] {
+  const bool is_late = around_.swarm.late_errand_ppm != 0 && !around_.network.is_calm() &&
+                       around_.world.random().Chance(around_.swarm.late_errand_ppm);
+  const Duration queued = is_late ? 10 * around_.swarm.delay_max : Duration::zero();
+  life_.After(queued + around_.DrawWriteTime(), [this, due = std::move(job)] {
     Deliver({driver::ScanResult{due.ticket,
                                 ReadScanJob(around_, disk_.store(), scan_snapshots_, due)}});
   });

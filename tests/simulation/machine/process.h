@@ -16,7 +16,7 @@
 #include "server/driver/host.h"
 #include "server/node/node.h"
 #include "server/node/replicas/recovery.h"
-#include "server/partition/scan_snapshots.h"
+#include "server/partition/reads/scan_snapshots.h"
 #include "tests/simulation/machine/applier.h"
 #include "tests/simulation/machine/log_writer.h"
 #include "tests/simulation/machine/surroundings.h"
@@ -143,6 +143,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   void MeasureDisk();
 
   void OnFrameForAnyone(NodeId peer, node::Frame frame);
+  void DelayErrands(NodeId peer, node::Frame& frame);
   void TrustOwnClock(node::Heartbeat& heartbeat) const;
   void Abstain(node::Frame& frame) const;
   void PostFrame(NodeId peer, const node::Frame& frame);
@@ -193,6 +194,7 @@ class Process final : public LinkUser, private driver::Host, private driver::Tra
   node::Headroom headroom_ = {};
   Epoch shown_{};  // The last one that was.
   uint64_t last_id_ = 0;
+  std::map<NodeId, uint32_t> lost_links_;
   std::map<node::CallId, PendingCall> calls_;
   std::map<node::WatchId, OnUpdate> watches_;
   std::map<topology::HelloId, HelloDone> hellos_;

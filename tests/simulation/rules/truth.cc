@@ -84,6 +84,12 @@ void Truth::Append(PartitionId partition, const storage::LogEntry& entry,
   }
   next.time = known.time;
   if (next.command) Execute(partition, known, next);
+  if (next.command && next.command->phase) {
+    // A Decide that was not the one of its request aborts its attempt.
+    const auto* decide = next.command->phase_as<partition::Decide>();
+    if (decide != nullptr) Finish(partition, known, next, {decide->attempt});
+    PassTime(partition, known, known.time, entry.index);  // For the keys that it has unlocked.
+  }
   known.entries.push_back(std::move(next));
 }
 
@@ -94,6 +100,11 @@ void Truth::Execute(PartitionId id, Partition& partition, const Entry& entry) {
                      std::holds_alternative<partition::BaseTooOld>(entry.outcome.what) ||
                      std::holds_alternative<partition::Reused>(entry.outcome.what);
   if (stale) return;
+  if (std::holds_alternative<partition::Blocked>(entry.outcome.what)) {
+    const auto is_locked = [&](const auto& write) { return intents_.Locks(id, write.key); };
+    if (std::ranges::any_of(entry.command->mutation.writes, is_locked)) return;
+    return Fail(id, fmt::format("entry {} is blocked by nothing", entry.entry.index));
+  }
   if (!request) return Judge(id, partition, entry);
   const std::pair name(request->client, request->sequence);
   const auto before = partition.decided.find(name);
@@ -114,7 +125,16 @@ void Truth::Execute(PartitionId id, Partition& partition, const Entry& entry) {
 }
 
 void Truth::Judge(PartitionId id, Partition& partition, const Entry& entry) {
+  const partition::Command& command = *entry.command;
+  if (command.phase_as<partition::Prepare>() != nullptr) return JudgePrepare(id, partition, entry);
+  if (command.phase_as<partition::Decide>() != nullptr) return JudgeDecide(id, partition, entry);
+  if (const auto* finish = command.phase_as<partition::Finish>())
+    return Finish(id, partition, entry, *finish);
+  if (command.phase) return;
   const Version version = entry.entry.index;
+  if (intents_.Conflicts(id, command.mutation)) {
+    return Fail(id, fmt::format("entry {} uses a locked key", version));
+  }
   const Expected expected = Expect(entry.command->mutation, partition.present, version, entry.time);
   if (entry.outcome.what != expected.what) {
     return Fail(id, fmt::format("entry {} does what it should not", version));
@@ -122,15 +142,65 @@ void Truth::Judge(PartitionId id, Partition& partition, const Entry& entry) {
   for (const auto& [key, state] : expected.changed) Set(partition, key, version, state);
 }
 
+void Truth::JudgePrepare(PartitionId id, Partition& partition, const Entry& entry) {
+  const Index index = entry.entry.index;
+  const partition::Mutation& items = entry.command->mutation;
+  const partition::Attempt& attempt = entry.command->phase_as<partition::Prepare>()->attempt;
+  What expected = Expect(items, partition.present, index, entry.time).what;
+  if (const Intents::Intent* known = intents_.Find(id, attempt)) {
+    expected = partition::Prepared{known->vote};
+  } else if (intents_.Conflicts(id, items)) {
+    expected = partition::Blocked{};
+  } else if (std::holds_alternative<partition::Written>(expected)) {
+    expected = partition::Prepared{index};
+    intents_.Add(id, {attempt, items, index});
+  }
+  if (entry.outcome.what != expected)
+    Fail(id, fmt::format("entry {} votes as it should not", index));
+}
+
+void Truth::JudgeDecide(PartitionId id, Partition& partition, const Entry& entry) {
+  const auto& decide = *entry.command->phase_as<partition::Decide>();
+  if (!std::holds_alternative<partition::Written>(entry.outcome.what)) return;
+  for (const auto& [of, vote] : decide.votes) {
+    Intents::Intent* intent = intents_.Find(of, decide.attempt);
+    if (intent == nullptr || intent->vote != vote) {
+      return Fail(id, fmt::format("entry {} commits what partition {} has aborted",
+                                  entry.entry.index, of.value));
+    }
+    intent->is_committed = true;
+    if (of == id) Finish(id, partition, entry, {decide.attempt, vote});
+  }
+}
+
+void Truth::Finish(PartitionId id, Partition& partition, const Entry& entry,
+                   const partition::Finish& finish) {
+  Intents::Intent* intent = intents_.Find(id, finish.attempt);
+  if (intent == nullptr) return;
+  const Index index = intent->finished = entry.entry.index;
+  if (intent->is_committed != (finish.vote == intent->vote)) {
+    return Fail(id, fmt::format("entry {} ends a transaction otherwise than its home", index));
+  }
+  if (!intent->is_committed) return;
+  const Expected expected = Expect(intent->items, partition.present, index, entry.time);
+  for (const auto& [key, state] : expected.changed) Set(partition, key, index, state);
+}
+
 void Truth::PassTime(PartitionId id, Partition& partition, UnixMillis time, Index index) {
-  if (clocks_.MustKeepTime(id) && time > clocks_.TrueTime() + clocks_.Drift()) {
+  if (time > partition.time && clocks_.MustKeepTime(id) &&
+      time > clocks_.TrueTime() + clocks_.Drift()) {
     Fail(id,
          fmt::format("entry {} is {} ms ahead of the true time", index, time - clocks_.TrueTime()));
   }
   partition.time = std::max(partition.time, time);
   std::vector<std::string> ended;
   for (const auto& [key, state] : partition.present) {
-    if (state.end != 0 && state.end <= partition.time) ended.push_back(key);
+    if (state.end == 0 || state.end > partition.time) continue;
+    if (!intents_.Locks(id, key)) {
+      ended.push_back(key);
+    } else if (!partition.changes[key].back().by_time) {
+      partition.changes[key].push_back({index, std::nullopt, true});  // For watchers it is gone.
+    }
   }
   for (const std::string& key : ended) {
     world_.Trace("truth", fmt::format("{} expires at entry {}", Quoted(key), index));
@@ -140,6 +210,7 @@ void Truth::PassTime(PartitionId id, Partition& partition, UnixMillis time, Inde
 
 void Truth::Set(Partition& partition, const std::string& key, Index index, const KeyState& state,
                 bool by_time) {
+  if (state.version == 0 && !partition.present.contains(key)) return;
   partition.changes[key].push_back(
       {index, state.version != 0 ? std::optional(state.value) : std::nullopt, by_time});
   partition.keys[key].emplace_back(index, state);

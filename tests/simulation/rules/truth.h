@@ -2,8 +2,8 @@
 // what every key was behind each of them. Applies commands by rules of its own, so that the
 // product's are checked, and compares every replica and every answer with it.
 //
-// A key is absent from the first entry whose time has reached its end, whenever it is cleared up.
-// The time of the entries is compared with the true time.
+// A key is absent from the first entry whose time has reached its end, whenever it is cleared up,
+// unless an intent locks it. The time of the entries is compared with the true time.
 //
 // Threading: one world, one thread.
 #pragma once
@@ -20,6 +20,7 @@
 #include "server/node/core/messages.h"
 #include "server/partition/command.h"
 #include "server/partition/state_machines.h"
+#include "tests/simulation/rules/intents.h"
 #include "tests/simulation/rules/key_rules.h"
 #include "tests/simulation/world/wall_clocks.h"
 #include "tests/simulation/world/world.h"
@@ -69,6 +70,8 @@ class Truth {
   [[nodiscard]] bool Was(PartitionId partition, const std::string& key, Index from, Index to,
                          const std::function<bool(const KeyState&)>& fits) const;
 
+  [[nodiscard]] const Intents& intents() const { return intents_; }
+
   // The decimal number, or 0, that `key` is behind everything applied.
   [[nodiscard]] int64_t NumberAt(PartitionId partition, const std::string& key) const;
 
@@ -95,6 +98,10 @@ class Truth {
               const partition::Outcome& outcome);
   void Execute(PartitionId id, Partition& partition, const Entry& entry);
   void Judge(PartitionId id, Partition& partition, const Entry& entry);
+  void JudgePrepare(PartitionId id, Partition& partition, const Entry& entry);
+  void JudgeDecide(PartitionId id, Partition& partition, const Entry& entry);
+  void Finish(PartitionId id, Partition& partition, const Entry& entry,
+              const partition::Finish& finish);
   void PassTime(PartitionId id, Partition& partition, UnixMillis time, Index index);
   static void Set(Partition& partition, const std::string& key, Index index, const KeyState& state,
                   bool by_time = false);
@@ -109,6 +116,7 @@ class Truth {
   World& world_;
   const WallClocks& clocks_;
   std::map<PartitionId, Partition> partitions_;
+  Intents intents_;
 };
 
 }  // namespace kvd::simulation

@@ -56,6 +56,7 @@ std::string BeyondFirstRelease(const node::Frame& frame) {
   }
   for (const node::Forward& forward : frame.forwards) {
     if (std::holds_alternative<node::WatchPoll>(forward.operation)) return "a poll of a watch";
+    if (std::holds_alternative<node::Errand>(forward.operation)) return "a step of a transaction";
     const bool is_admins = std::holds_alternative<node::Administer>(forward.operation);
     if (!is_admins && !forward.as_released) return "a request as clients send it";
     const auto* command = std::get_if<node::Command>(&forward.operation);

@@ -7,6 +7,7 @@
 
 #include "common/check.h"
 #include "common/hash.h"
+#include "server/partition/rules.h"
 #include "server/raft/rules.h"
 #include "server/topology/rules.h"
 
@@ -237,7 +238,8 @@ struct Named {
   Sabotage sabotage;
   std::string_view name;
   NemesisKind nemesis = NemesisKind::kFaults;  // Under which it is to be noticed.
-  std::variant<std::monostate, raft::RaftRule, topology::TopologyRule> rule = {};
+  std::variant<std::monostate, raft::RaftRule, topology::TopologyRule, partition::TransactionRule>
+      rule = {};
 };
 
 constexpr auto kFaultsAlone = NemesisKind::kFaults;
@@ -307,9 +309,37 @@ constexpr std::array kNames = {
           raft::RaftRule::kTwoChangesAtOnce},
     Named{Sabotage::kRaftPromoteUnfilled, "raft-promote-unfilled", kReconfigure,
           raft::RaftRule::kPromoteUnfilled},
+    Named{Sabotage::kFinishIgnoresVote, "finish-ignores-vote", kFaultsAlone,
+          partition::TransactionRule::kFinishIgnoresVote},
+    Named{Sabotage::kDeposedOwnerAborts, "deposed-owner-aborts", kReconfigure,
+          partition::TransactionRule::kDeposedOwnerAborts},
+    Named{Sabotage::kAnswerBeforeCaughtUp, "answer-before-caught-up", kReconfigure,
+          partition::TransactionRule::kAnswerBeforeCaughtUp},
+    Named{Sabotage::kForgetEarly, "forget-early", kFaultsAlone,
+          partition::TransactionRule::kForgetEarly},
+    Named{Sabotage::kDecideIgnoresRequestId, "decide-ignores-request-id", kFaultsAlone,
+          partition::TransactionRule::kDecideIgnoresRequestId},
+    Named{Sabotage::kCheckTakesNoLock, "check-takes-no-lock", kFaultsAlone,
+          partition::TransactionRule::kCheckTakesNoLock},
+    Named{Sabotage::kLocksOnlyAtProposal, "locks-only-at-proposal", kReconfigure,
+          partition::TransactionRule::kLocksOnlyAtProposal},
+    Named{Sabotage::kGetIgnoresIntent, "get-ignores-intent", kFaultsAlone,
+          partition::TransactionRule::kGetIgnoresIntent},
+    Named{Sabotage::kScanSkipsNewIntents, "scan-skips-new-intents", kFaultsAlone,
+          partition::TransactionRule::kScanSkipsNewIntents},
+    Named{Sabotage::kLockedKeyExpires, "locked-key-expires", kFaultsAlone,
+          partition::TransactionRule::kLockedKeyExpires},
+    Named{Sabotage::kReleaseIgnoresGrant, "release-ignores-grant", kFaultsAlone,
+          partition::TransactionRule::kReleaseIgnoresGrant},
+    Named{Sabotage::kSnapshotWithoutIntents, "snapshot-without-intents", kReconfigure,
+          partition::TransactionRule::kSnapshotWithoutIntents},
+    Named{Sabotage::kCutOmitsIntents, "cut-omits-intents", kFaultsAlone,
+          partition::TransactionRule::kCutOmitsIntents},
     Named{Sabotage::kTopologyRemoveWhoCounts, "topology-remove-who-counts", kMembers,
           topology::TopologyRule::kRemoveWhoCounts},
 };
+
+std::optional<partition::TransactionRule> broken_transaction_rule;
 
 const Named& Find(Sabotage sabotage) {
   const auto* found = std::ranges::find(kNames, sabotage, &Named::sabotage);
@@ -335,6 +365,9 @@ void Break(Sabotage sabotage) {
   raft::broken.clear();
   topology::broken.clear();
   const auto& rule = Find(sabotage).rule;
+  const auto* of_transactions = std::get_if<partition::TransactionRule>(&rule);
+  broken_transaction_rule =
+      of_transactions != nullptr ? std::optional(*of_transactions) : std::nullopt;
   if (const auto* of_raft = std::get_if<raft::RaftRule>(&rule)) raft::broken = {*of_raft};
   if (const auto* of_topology = std::get_if<topology::TopologyRule>(&rule)) {
     topology::broken = {*of_topology};
@@ -363,3 +396,8 @@ std::optional<Sabotage> ParseSabotage(std::string_view name) {
 }
 
 }  // namespace kvd::simulation
+
+// Takes the place of the one in server/partition/rules.cc.
+bool kvd::partition::IsBroken(TransactionRule rule) {
+  return simulation::broken_transaction_rule == rule;
+}

@@ -74,6 +74,8 @@ struct Swarm {
   uint32_t max_shards = 1;
   bool pauses_heartbeats = false;  // As in a large cluster, however few the nodes are.
   bool watches = false;
+  bool transacts = false;
+  uint32_t late_errand_ppm = 0;  // Steps of transactions that arrive late or twice, and late scans.
   uint64_t recent_event_bytes = 32U << 20U;
   bool begins_old = false;  // The founders run the first release until they are started again.
   heartbeat::Handback::Options handback = {};
@@ -202,6 +204,21 @@ enum class Sabotage : uint8_t {
   kRaftLearnerCounted,
   kRaftTwoChangesAtOnce,
   kRaftPromoteUnfilled,
+
+  // Rules of server/partition/rules.h.
+  kFinishIgnoresVote,
+  kDeposedOwnerAborts,
+  kAnswerBeforeCaughtUp,
+  kForgetEarly,
+  kDecideIgnoresRequestId,
+  kCheckTakesNoLock,
+  kLocksOnlyAtProposal,
+  kGetIgnoresIntent,
+  kScanSkipsNewIntents,
+  kLockedKeyExpires,
+  kReleaseIgnoresGrant,
+  kSnapshotWithoutIntents,
+  kCutOmitsIntents,
 
   // Rules of server/topology/rules.h.
   kTopologyRemoveWhoCounts,

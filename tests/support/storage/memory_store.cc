@@ -20,32 +20,6 @@ constexpr Generation kBeyond = std::numeric_limits<Generation>::max();
 
 constexpr uint64_t kBytesPerValue = 32;  // About what a record on disk adds to key and value.
 
-class MemoryRange final : public RangeReader {
- public:
-  MemoryRange(StatusOr<std::unique_ptr<PartitionSnapshot>> snapshot, KeyRange range)
-      : snapshot_(std::move(snapshot)), range_(std::move(range)) {}
-
-  [[nodiscard]] StatusOr<AppliedRecord> Applied() const override {
-    KVD_RETURN_IF_ERROR(snapshot_.status());
-    return (*snapshot_)->applied();
-  }
-
-  [[nodiscard]] Status Visit(Generation /*generation*/, const Visitor& visit) const override {
-    KVD_RETURN_IF_ERROR(snapshot_.status());
-    for (std::string from = range_.start;;) {
-      KVD_ASSIGN_OR_RETURN(const auto found, (*snapshot_)->Scan(from, 1));
-      if (found.empty()) return OkStatus();
-      const auto& [key, value] = found.front();
-      if (!range_.Contains(key) || !visit(RangeRecordOf(key, value))) return OkStatus();
-      from = key + '\0';
-    }
-  }
-
- private:
-  const StatusOr<std::unique_ptr<PartitionSnapshot>> snapshot_;
-  const KeyRange range_;
-};
-
 }  // namespace
 
 // Holds one partition's part of the state, copied.
@@ -72,10 +46,51 @@ class MemoryStore::Snapshot : public PartitionSnapshot {
     return *store_.OpenRange(partition_, range);
   }
 
+  [[nodiscard]] std::vector<StoredTransaction> Transactions(Generation generation) const {
+    const absl::ReaderMutexLock lock(&store_.mu_);
+    std::vector<StoredTransaction> found;
+    for (const auto& [place, state] : store_.latest_.transactions) {
+      if (std::get<1>(place) == generation) found.push_back({std::get<2>(place), state});
+    }
+    return found;
+  }
+
  private:
   const PartitionId partition_;
   const AppliedRecord applied_;
   MemoryStore store_;
+};
+
+class MemoryStore::Range final : public RangeReader {
+ public:
+  Range(StatusOr<std::unique_ptr<PartitionSnapshot>> snapshot, KeyRange range)
+      : snapshot_(std::move(snapshot)), range_(std::move(range)) {}
+
+  [[nodiscard]] StatusOr<AppliedRecord> Applied() const override {
+    KVD_RETURN_IF_ERROR(snapshot_.status());
+    return (*snapshot_)->applied();
+  }
+
+  [[nodiscard]] Status Visit(Generation /*generation*/, const Visitor& visit) const override {
+    KVD_RETURN_IF_ERROR(snapshot_.status());
+    for (std::string from = range_.start;;) {
+      KVD_ASSIGN_OR_RETURN(const auto found, (*snapshot_)->Scan(from, 1));
+      if (found.empty()) return OkStatus();
+      const auto& [key, value] = found.front();
+      if (!range_.Contains(key) || !visit(RangeRecordOf(key, value))) return OkStatus();
+      from = key + '\0';
+    }
+  }
+
+  [[nodiscard]] StatusOr<std::vector<StoredTransaction>> Transactions(
+      Generation generation) const override {
+    KVD_RETURN_IF_ERROR(snapshot_.status());
+    return dynamic_cast<const Snapshot&>(**snapshot_).Transactions(generation);
+  }
+
+ private:
+  const StatusOr<std::unique_ptr<PartitionSnapshot>> snapshot_;
+  const KeyRange range_;
 };
 
 void MemoryStore::Drop(State& state, const Place& from, const Place& to) {
@@ -87,8 +102,9 @@ void MemoryStore::Drop(State& state, const Place& from, const Place& to) {
   };
   state.due.erase(due(from), due(to));
   state.values.erase(state.values.lower_bound(from), state.values.lower_bound(to));
-  state.sessions.erase(state.sessions.lower_bound(session(from)),
-                       state.sessions.lower_bound(session(to)));
+  for (auto* records : {&state.sessions, &state.transactions}) {
+    records->erase(records->lower_bound(session(from)), records->lower_bound(session(to)));
+  }
 }
 
 void MemoryStore::Apply(State& state, const StoreBatch& batch) {
@@ -107,6 +123,10 @@ void MemoryStore::Apply(State& state, const StoreBatch& batch) {
                                             c.session.state);
           } else if constexpr (std::is_same_v<Change, StoreBatch::DeleteSession>) {
             state.sessions.erase({c.partition, c.generation, c.client});
+          } else if constexpr (std::is_same_v<Change, StoreBatch::SetTransaction>) {
+            const SessionPlace place(c.partition, c.generation, c.index);
+            state.transactions.erase(place);
+            if (c.state) state.transactions.emplace(place, *c.state);
           } else if constexpr (std::is_same_v<Change, StoreBatch::SetDue>) {
             state.due.erase({c.partition, c.generation, c.entry});
             if (c.present) state.due.emplace(c.partition, c.generation, c.entry);
@@ -222,6 +242,8 @@ StatusOr<std::unique_ptr<PartitionSnapshot>> MemoryStore::OpenSnapshot(
                   latest_.values.lower_bound({partition, kBeyond, ""})};
   state.sessions = {latest_.sessions.lower_bound({partition, 0, 0}),
                     latest_.sessions.lower_bound({partition, kBeyond, 0})};
+  state.transactions = {latest_.transactions.lower_bound({partition, 0, 0}),
+                        latest_.transactions.lower_bound({partition, kBeyond, 0})};
   const auto found = latest_.applied.find(partition);
   return std::make_unique<Snapshot>(
       partition, found == latest_.applied.end() ? AppliedRecord() : found->second, std::move(state),
@@ -244,7 +266,7 @@ StatusOr<std::vector<DueKey>> MemoryStore::ScanDue(PartitionId partition, Genera
 
 StatusOr<std::unique_ptr<RangeReader>> MemoryStore::OpenRange(PartitionId partition,
                                                               const KeyRange& range) const {
-  return std::make_unique<MemoryRange>(OpenSnapshot(partition), range);
+  return std::make_unique<Range>(OpenSnapshot(partition), range);
 }
 
 StatusOr<std::vector<PartitionId>> MemoryStore::Partitions() const {

@@ -67,6 +67,7 @@ class MemoryStore : public Store {
   void DamageValue(PartitionId partition, Generation generation, std::string_view key);
 
  private:
+  class Range;
   class Snapshot;
 
   using Place = std::tuple<PartitionId, Generation, std::string>;
@@ -76,13 +77,14 @@ class MemoryStore : public Store {
   struct State {
     std::map<Place, StoredValue> values;
     std::map<SessionPlace, std::string> sessions;
+    std::map<SessionPlace, std::string> transactions;
     std::set<DuePlace> due;
     std::map<PartitionId, AppliedRecord> applied;
   };
 
   static std::vector<StoredSession> SessionsOf(const State& state, const SessionPlace& from,
                                                size_t max_sessions);
-  // Of values, sessions and the expiry index, [from, to).
+  // Of all kinds of records, [from, to).
   static void Drop(State& state, const Place& from, const Place& to);
   static void Apply(State& state, const StoreBatch& batch);
 

@@ -375,6 +375,8 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
         return AnswerOne(&Services::Write, context, asked.write(), answer.mutable_write(), answer);
       case Operation::kScan:
         return AnswerOne(&Services::Scan, context, asked.scan(), answer.mutable_scan(), answer);
+      case Operation::kTransact:
+      case Operation::kRead:
       case Operation::REQUEST_NOT_SET:
         break;
     }

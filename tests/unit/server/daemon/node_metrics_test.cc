@@ -47,7 +47,8 @@ NodeFacts SomeFacts() {
   facts.view.nodes[0].suspicions = 5;
   facts.view.nodes[0].average_gap = 125ms;
   facts.under_replicated = 6;
-  facts.counts = {.forwards = 11, .duplicates = 12, .groups = {}, .led = 13, .late = 250ms};
+  facts.counts = {
+      .forwards = 11, .duplicates = 12, .groups = {}, .led = 13, .late = 250ms, .locks = {}};
   facts.counts.groups.elections = {1, 2, 3};
   facts.counts.groups.commits.Add(2ms);
   facts.jobs[{topology::JobKind::kReplace, topology::JobState::kAborting}] = 1;

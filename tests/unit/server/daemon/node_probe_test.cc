@@ -103,7 +103,8 @@ NodeFacts FactsOfShard(uint64_t seed) {
                   .duplicates = 2 * seed,
                   .groups = {.elections = {seed, 0, 3 * seed}, .commits = {}},
                   .led = static_cast<uint32_t>(4 * seed),
-                  .late = seed * 1ms};
+                  .late = seed * 1ms,
+                  .locks = {}};
   facts.counts.groups.commits.Add(seed * 1ms);
   facts.jobs[{topology::JobKind::kJoin, topology::JobState::kRunning}] = 1;
   return facts;

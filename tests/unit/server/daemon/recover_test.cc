@@ -11,6 +11,7 @@
 #include <sstream>
 #include <vector>
 
+#include <memory>
 #include "server/daemon/recover/recover_report.h"
 #include "tests/unit/server/topology/cards.h"
 
@@ -91,6 +92,21 @@ TEST(RecoverReportTest, SaysWhoIsLostAndWhatThatCosts) {
                     HasSubstr("The lost ones are removed")));
   EXPECT_THAT(report, Not(HasSubstr(salvage.topology.cluster_id.ToString())))
       << "each run draws another one: it counts once it is done";
+}
+
+TEST(RecoverReportTest, ListsTheKeysOfOpenTransactionsWhoseHomeHasLostWrites) {
+  auto salvage = topology::PlanSalvage(FoundedByThree(2), {NodeId{1}}, {}, topology::UuidOf(0xdd));
+  salvage.groups[GroupOf(PartitionId{0}).value].loss = topology::GroupSalvage::Loss::kNone;
+  partition::TransactionList open;
+  for (const uint32_t home : {0U, 1U}) {
+    open.intents[home] = std::make_shared<const partition::Intent>(
+        partition::Intent{.attempt = {PartitionId{home}},
+                          .age = {},
+                          .items = {{.key = "of\n" + std::to_string(home)}}});
+  }
+  EXPECT_THAT(DescribeTorn(salvage, {{PartitionId{0}, std::make_shared<decltype(open)>(open)}}),
+              ::testing::EndsWith("not complete:\n  \"of\\n1\"\n"));
+  EXPECT_EQ(DescribeTorn(salvage, {}), "");
 }
 
 TEST(RecoverReportTest, NamesNoLostNodesWhereAllAreGiven) {

@@ -78,6 +78,18 @@ TEST_F(AuthorizerTest, EveryKeyOfABatchIsLookedAt) {
   EXPECT_THAT(Refused(batch("r/c")), HasSubstr("may not write \"r/c\""));
 }
 
+TEST_F(AuthorizerTest, EveryKeyOfATransactionOrAnAtomicReadIsLookedAt) {
+  const partition::Batch items{{partition::Put{"w/a", ""}, partition::Put{"r/b", ""}}};
+  EXPECT_THAT(Refused(node::Command{.mutation = items, .is_transaction = true}),
+              HasSubstr("may not write \"r/b\""));
+  EXPECT_EQ(Refused(node::AtomicRead{{"r/a", "rw/b"}}), "");
+  EXPECT_THAT(Refused(node::AtomicRead{{"r/a", "w/b"}}), HasSubstr("may not get \"w/b\""));
+}
+
+TEST_F(AuthorizerTest, ACutTakesTheRightToReadAllKeys) {
+  EXPECT_THAT(Refused(node::Operation(node::Cut{})), HasSubstr("may not take a cut"));
+}
+
 TEST_F(AuthorizerTest, AScanTakesTheRightToReadItsWholeRange) {
   const auto scan = [&](const node::ScanRequest& request) {
     return Refused(std::get<node::Scan>(node::MakeScan(request)));

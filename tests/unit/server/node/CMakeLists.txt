@@ -10,4 +10,6 @@ kvd_test(node_test
           requests_test.cc routing_test.cc scan_test.cc shard_test.cc slow_log_test.cc
           snapshot_transfer_test.cc sweep_pace_test.cc system_changes_test.cc system_group_test.cc
           view_test.cc watch_test.cc world.cc writes_test.cc
+          transactions/commit_test.cc transactions/cut_test.cc transactions/locks_test.cc
+          transactions/read_test.cc
   DEPS kvd::driver kvd::node kvd::partition kvd::storage kvd::topology kvd_memory_storage)

@@ -33,7 +33,7 @@ TEST(KeyTagsTest, KeysOfOneTagAreWrittenInOneBatchAtAnyNode) {
 TEST(KeyTagsTest, ClusterWithAnOldFounderSaysThatItHasNone) {
   World world(World::Options{.old_nodes = 1});
   EXPECT_THAT(world.OutcomeOf(world.Call(kN1, BatchOfOneTag())),
-              HasSubstr("key tags need a cluster that was founded with them"));
+              HasSubstr("key tags, which need a cluster that was founded with them"));
 }
 
 TEST(KeyTagsTest, ForgottenRequestWithTheBaseOfAnotherPartitionIsNotAppliedAgain) {

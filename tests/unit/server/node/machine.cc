@@ -1,7 +1,7 @@
 #include "tests/unit/server/node/machine.h"
 
 #include "common/check.h"
-#include "server/partition/watch_read.h"
+#include "server/partition/reads/watch_read.h"
 
 namespace kvd::node {
 

@@ -14,7 +14,7 @@
 #include "server/driver/disk_worker.h"
 #include "server/driver/host.h"
 #include "server/node/node.h"
-#include "server/partition/scan_snapshots.h"
+#include "server/partition/reads/scan_snapshots.h"
 #include "tests/support/storage/memory_log.h"
 #include "tests/support/storage/memory_store.h"
 

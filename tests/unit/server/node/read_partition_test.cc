@@ -7,7 +7,7 @@
 #include <string>
 #include <variant>
 
-#include "server/partition/scan_snapshots.h"
+#include "server/partition/reads/scan_snapshots.h"
 #include "tests/unit/server/node/world.h"
 
 namespace kvd::node {

@@ -50,6 +50,13 @@ struct Shown {
     return std::to_string(groups.groups.size()) + " groups";
   }
   std::string operator()(const WatchPage& /*page*/) const { return "events"; }
+  std::string operator()(const Values& read) const {
+    std::string shown = "values";
+    for (const Found& found : read.values) shown += " " + (found.version == 0 ? "-" : found.value);
+    return shown;
+  }
+  std::string operator()(const CutTokens& /*cut*/) const { return "cut"; }
+  std::string operator()(const Held& /*held*/) const { return "held"; }
   std::string operator()(const ScanPage& page) const {
     std::string shown = "page";
     for (const ScanEntry& entry : page.entries) shown += " " + entry.key;

@@ -33,7 +33,7 @@ using partition::Mutation;
 using partition::Put;
 
 // A result as text: "written 3", "found \"v\" of version 3", "absent", "incremented to 5",
-// "mismatch at 3", "plan of 12 copies", "jobs 1 2", "OVERLOADED: ...".
+// "mismatch at 3", "plan of 12 copies", "jobs 1 2", "values v -", "OVERLOADED: ...".
 [[nodiscard]] std::string Show(const Result& result);
 
 // What a read of `value` shows.

@@ -148,14 +148,14 @@ TEST(CommandTest, UnknownFormatIsRefusedNamingBoth) {
 }
 
 TEST(CommandTest, UnknownKindIsRefusedNamingBoth) {
-  const Status status = DecodeCommand("\x01\0\x06\x01\0\0\0k"s).status();
+  const Status status = DecodeCommand("\x01\0\x07\x01\0\0\0k"s).status();
   EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition);
-  EXPECT_EQ(Message(status), "log entry has kind 6, this kvd knows up to 5; run a newer kvd");
+  EXPECT_EQ(Message(status), "log entry has kind 7, this kvd knows up to 6; run a newer kvd");
 }
 
 TEST(CommandTest, ABatchHoldsNoBatch) {
   EXPECT_EQ(CodeOf("\1\0\4\1\0\0\0\4\0\0\0\0"s), StatusCode::kDataLoss);
-  EXPECT_EQ(CodeOf("\1\0\4\1\0\0\0\6"s), StatusCode::kFailedPrecondition);
+  EXPECT_EQ(CodeOf("\1\0\4\1\0\0\0\7"s), StatusCode::kFailedPrecondition);
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "server/partition/scan_read.h"
+#include "server/partition/reads/scan_read.h"
 
 #include <gtest/gtest.h>
 

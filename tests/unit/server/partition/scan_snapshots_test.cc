@@ -1,4 +1,4 @@
-#include "server/partition/scan_snapshots.h"
+#include "server/partition/reads/scan_snapshots.h"
 
 #include <gtest/gtest.h>
 

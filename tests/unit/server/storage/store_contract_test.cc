@@ -59,6 +59,11 @@ class StoreContractTest : public ::testing::Test {
         StoreBatch::DeleteSession{.partition = kPartition, .generation = 1, .client = client});
     return *this;
   }
+  StoreContractTest& SetTransaction(Index index, const std::optional<std::string>& state,
+                                    Generation generation = 1) {
+    batch_.Add(StoreBatch::SetTransaction{kPartition, generation, index, state});
+    return *this;
+  }
 
   // Writes what was added since the last Write().
   void Write() {
@@ -267,6 +272,21 @@ TYPED_TEST(StoreContractTest, SessionsAreReplacedDeletedAndDroppedWithTheirGener
   this->Drop(1).Write();
   EXPECT_THAT(this->Clients(0), IsEmpty());
   EXPECT_THAT(this->Clients(0, 9, 2), ElementsAre(3));
+}
+
+TYPED_TEST(StoreContractTest, TransactionsAreListedByIndexAndGoWithTheirGeneration) {
+  const auto listed = [this](Generation generation) {
+    return this->store().OpenRange(kPartition, {}).value()->Transactions(generation).value();
+  };
+  this->SetTransaction(256, "b").SetTransaction(255, "a\0"s).SetTransaction(7, "gone");
+  this->SetTransaction(9, "later", 2).Put("a", 1, "").PutSession(1, "").SetApplied(1).Write();
+  this->SetTransaction(7, std::nullopt).Write();
+  EXPECT_THAT(listed(1), ElementsAre(StoredTransaction{255, "a\0"s}, StoredTransaction{256, "b"}));
+  EXPECT_THAT(this->Scan(""), ElementsAre("a"));
+  EXPECT_THAT(this->Clients(0), ElementsAre(1));
+  this->Drop(1).Write();
+  EXPECT_THAT(listed(1), IsEmpty());
+  EXPECT_THAT(listed(2), ElementsAre(StoredTransaction{9, "later"}));
 }
 
 TYPED_TEST(StoreContractTest, ACrashTakesSessionsAndValuesTogether) {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "common/status.h"
-#include "server/partition/scan_read.h"
+#include "server/partition/reads/scan_read.h"
 #include "server/partition/watch.h"
 #include "server/storage/log.h"
 #include "server/storage/store.h"

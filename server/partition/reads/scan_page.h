@@ -24,6 +24,11 @@ struct ScanSnapshot {
   // The client already has the values with versions up to this one, so it gets only their hashes.
   Index known = 0;
 
+  // Not 0: the snapshot is the partition's part of this cut, and `index` is that of its Mark. The
+  // intents with the votes `committed` count as written.
+  uint64_t cut = 0;
+  std::vector<Index> committed = {};
+
   friend bool operator==(const ScanSnapshot&, const ScanSnapshot&) = default;
 };
 
@@ -57,6 +62,7 @@ struct ScanPage {
   std::string next = {};                     // Where the next page begins; empty on the last page.
   std::vector<PartitionId> partitions = {};  // The partitions covered, in ascending order.
   Index index = 0;                           // The applied index of the snapshot, if one was read.
+  bool has_transactions = false;             // That snapshot's partition has taken part in one.
 
   // Approximate size in memory or in a message.
   [[nodiscard]] uint64_t bytes() const;
@@ -101,6 +107,7 @@ class PageBuilder {
   uint64_t bytes_ = 0;
   uint64_t count_ = 0;
   Index index_ = 0;
+  bool has_transactions_ = false;
   std::string next_;
 };
 

@@ -22,7 +22,7 @@
 #include "common/clock.h"
 #include "common/status.h"
 #include "common/types.h"
-#include "server/partition/scan_read.h"
+#include "server/partition/reads/scan_read.h"
 #include "server/storage/store.h"
 
 namespace kvd::partition {
@@ -57,7 +57,7 @@ class ScanSnapshots {
   };
 
   struct Held {
-    std::unique_ptr<storage::PartitionSnapshot> snapshot;
+    std::shared_ptr<const storage::PartitionSnapshot> snapshot;
     Instant opened;
     Instant until = {};
     std::map<uint64_t, Place> places = {};  // Readers, by hash of their next page's first key.
@@ -69,7 +69,7 @@ class ScanSnapshots {
 
   [[nodiscard]] StatusOr<ScanRead> OpenAndRead(const ScanQuery& query, const ScanSource& source,
                                                const ScanPace& pace, Instant now);
-  [[nodiscard]] static StatusOr<ScanRead> ReadFrom(Held& held, PartitionId partition,
+  [[nodiscard]] static StatusOr<ScanRead> ReadFrom(Held& held, const ScanSource& source,
                                                    const ScanQuery& query, const ScanPace& pace,
                                                    Instant now);
 

@@ -1,4 +1,4 @@
-#include "server/partition/watch_read.h"
+#include "server/partition/reads/watch_read.h"
 
 #include <algorithm>
 #include <map>
@@ -114,20 +114,22 @@ class CursorReader {
     for (const KeyWrite& write : command.mutation.writes) {
       const bool is_known = !cursor_.reads_keys() || write.key < cursor_.next;
       if (is_known && page_.query().Matches(write.key)) {
-        KVD_RETURN_IF_ERROR(ReadWrite(write, entry.index));
+        // A Prepare erases those of its keys that have expired.
+        const bool may_erase = MayErase(write) || command.phase_as<Prepare>() != nullptr;
+        KVD_RETURN_IF_ERROR(ReadWrite(write, may_erase, entry.index));
       }
     }
     return OkStatus();
   }
 
   // The log does not say whether a write took effect. The snapshot does, if the key is there.
-  Status ReadWrite(const KeyWrite& write, Index index) {
+  Status ReadWrite(const KeyWrite& write, bool may_erase, Index index) {
     const auto [seen, is_new] = due_.try_emplace(write.key);
     std::optional<Version>& due = seen->second;
     if (is_new || due == index) {
       KVD_ASSIGN_OR_RETURN(due, AddIfWrittenAt(write.key, index));
     }
-    if (due || !MayErase(write)) return OkStatus();
+    if (due || !may_erase) return OkStatus();
     const bool expired = write.action == KeyWrite::Action::kExpire;
     page_.Add({.kind = expired ? WatchEvent::Kind::kExpired : WatchEvent::Kind::kDeleted,
                .partition = cursor_.partition,

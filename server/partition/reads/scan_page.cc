@@ -1,4 +1,4 @@
-#include "server/partition/scan_page.h"
+#include "server/partition/reads/scan_page.h"
 
 #include <iterator>
 #include <utility>
@@ -38,11 +38,15 @@ void PageBuilder::Merge(ScanPage page) {
   CutAt(page.next);
   count_ += page.count;
   if (page.index != 0) index_ = page.index;
+  has_transactions_ = has_transactions_ || page.has_transactions;
   for (ScanEntry& entry : page.entries) Add(std::move(entry));
 }
 
 ScanPage PageBuilder::Build() && {
-  ScanPage page{.count = count_, .next = std::move(next_), .index = index_};
+  ScanPage page{.count = count_,
+                .next = std::move(next_),
+                .index = index_,
+                .has_transactions = has_transactions_};
   page.entries.reserve(entries_.size());
   while (!entries_.empty()) {
     page.entries.push_back(std::move(entries_.extract(entries_.begin()).value()));

@@ -1,4 +1,4 @@
-#include "server/partition/scan_snapshots.h"
+#include "server/partition/reads/scan_snapshots.h"
 
 #include <algorithm>
 #include <optional>
@@ -23,14 +23,17 @@ StatusOr<ScanRead> ScanSnapshots::Read(const ScanQuery& query, std::span<const S
   const std::optional<Index> index = query.snapshot->index;
   const auto found = index ? held_.find({partition, *index}) : held_.end();
   if (found == held_.end()) return OpenAndRead(query, sources.front(), pace, now);
-  return ReadFrom(found->second, partition, query, pace, now);
+  return ReadFrom(found->second, {partition}, query, pace, now);
 }
 
 // Opens a snapshot of the current state. If the query names a snapshot that is no longer held, the
 // new one can replace it only if the partition has applied nothing since.
 StatusOr<ScanRead> ScanSnapshots::OpenAndRead(const ScanQuery& query, const ScanSource& source,
                                               const ScanPace& pace, Instant now) {
-  KVD_ASSIGN_OR_RETURN(auto snapshot, store_.OpenSnapshot(source.partition));
+  std::shared_ptr<const storage::PartitionSnapshot> snapshot = source.cut;
+  if (!snapshot) {
+    KVD_ASSIGN_OR_RETURN(snapshot, store_.OpenSnapshot(source.partition));
+  }
   const Index index = snapshot->applied().index;
   if (index < source.applied) return ScanRead();
   if (query.snapshot->index.value_or(index) != index) {
@@ -38,29 +41,30 @@ StatusOr<ScanRead> ScanSnapshots::OpenAndRead(const ScanQuery& query, const Scan
   }
   if (const auto shared = held_.find({source.partition, index}); shared != held_.end()) {
     shared->second.opened = now;
-    return ReadFrom(shared->second, source.partition, query, pace, now);
+    return ReadFrom(shared->second, source, query, pace, now);
   }
 
   Held held{.snapshot = std::move(snapshot), .opened = now};
-  KVD_ASSIGN_OR_RETURN(ScanRead read, ReadFrom(held, source.partition, query, pace, now));
+  KVD_ASSIGN_OR_RETURN(ScanRead read, ReadFrom(held, source, query, pace, now));
   const bool is_only_page = !query.snapshot->index && read.page.next.empty();
-  if (is_only_page) return read;
+  if (is_only_page || read.obstacle != ScanRead::Obstacle::kNone) return read;
   if (!FreeSlot()) return ScanRead{.obstacle = ScanRead::Obstacle::kTooManySnapshots};
   held_.emplace(std::pair(source.partition, index), std::move(held));
   return read;
 }
 
-StatusOr<ScanRead> ScanSnapshots::ReadFrom(Held& held, PartitionId partition,
+StatusOr<ScanRead> ScanSnapshots::ReadFrom(Held& held, const ScanSource& source,
                                            const ScanQuery& query, const ScanPace& pace,
                                            Instant now) {
-  KVD_ASSIGN_OR_RETURN(ScanRead read, ReadPage(*held.snapshot, partition, query, pace));
+  KVD_ASSIGN_OR_RETURN(ScanRead read, ReadPage(*held.snapshot, source, query, pace));
+  if (read.obstacle != ScanRead::Obstacle::kNone) return read;
   const auto from = held.places.find(Hash64(query.range.start));
   std::optional<storage::KeyCount> found;
   if (from != held.places.end()) found = from->second.before;
   if (query.range.start.empty()) found.emplace();
   if (found) *found = {found->all + read.stored.all, found->sample + read.stored.sample};
   if (found && read.page.next.empty() && query.range.end.empty()) {
-    KVD_RETURN_IF_ERROR(CheckComplete(partition, held.snapshot->applied(), *found));
+    KVD_RETURN_IF_ERROR(CheckComplete(source.partition, held.snapshot->applied(), *found));
   }
 
   if (from != held.places.end() && --from->second.readers == 0) held.places.erase(from);

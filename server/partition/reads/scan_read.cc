@@ -1,11 +1,16 @@
-#include "server/partition/scan_read.h"
+#include "server/partition/reads/scan_read.h"
 
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <optional>
+#include <set>
 #include "common/hash.h"
+#include "server/partition/mutate.h"
+#include "server/partition/rules.h"
+#include "server/partition/transactions.h"
 #include "server/storage/range_reader.h"
 
 namespace kvd::partition {
@@ -25,7 +30,7 @@ ScanEntry ScanEntryOf(const storage::RangeRecord& record, ScanWant want, UnixMil
   entry.version = record.head->version;
   entry.value_bytes = record.head->bytes;
   entry.expires_at = record.head->expires_at;
-  if (entry.expires_at != 0) entry.expires_in_ms = entry.expires_at - time;
+  if (entry.expires_at != 0) entry.expires_in_ms = std::max(entry.expires_at, time + 1) - time;
   return entry;
 }
 
@@ -43,22 +48,69 @@ class PageReader {
     if (applied.index < source.applied) return OkStatus();
     partitions_.push_back(source.partition);
     steps_ = 0;
+    if (open_.has_locks()) open_ = {};
+    if (applied.transactions && applied.transactions->intents > 0) {
+      KVD_ASSIGN_OR_RETURN(open_, Transactions::Load(reader, applied));
+      NoteWriters(source);
+    }
     return reader.Visit(applied.generation, [&](const storage::RangeRecord& record) {
       Step(record);
-      if (record.head && page_.Reaches(record.key)) Take(source.partition, applied.time, record);
+      if (record.head && page_.Reaches(record.key)) Take(source, applied.time, record);
       if (!page_.Reaches(record.key)) return false;
       if (record.head && query_.snapshot) read_.stored.Add(record.key);
       return true;
     });
   }
 
+  // For a cut: adds what the committed intents write, in place of what is stored. Call it first.
+  Status AddCommitted(const storage::PartitionSnapshot& cut) {
+    KVD_ASSIGN_OR_RETURN(const Transactions open,
+                         Transactions::Load(*cut.OpenRange({}), cut.applied()));
+    for (const auto& [vote, intent] : open.list().intents) {
+      if (std::ranges::count(query_.snapshot->committed, vote) == 0) continue;
+      for (const KeyWrite& item : intent->items) {
+        if (item.writes() && query_.range.Contains(item.key)) {
+          KVD_RETURN_IF_ERROR(AddCommitted(item, cut));
+        }
+      }
+    }
+    return OkStatus();
+  }
+
   ScanRead Finish() && {
+    const bool is_locked = first_locked_ && (query_.snapshot || page_.Reaches(*first_locked_));
+    if (is_locked) return {.obstacle = ScanRead::Obstacle::kLocked};
     read_.page = std::move(page_).Build();
     read_.page.partitions = std::move(partitions_);
     return std::move(read_);
   }
 
  private:
+  Status AddCommitted(const KeyWrite& item, const storage::PartitionSnapshot& cut) {
+    KVD_ASSIGN_OR_RETURN(auto found, cut.Scan(item.key, 1));
+    std::optional<storage::StoredValue> stored;
+    if (!found.empty() && found.front().key == item.key) stored = std::move(found.front().value);
+    const UnixMillis time = cut.applied().time;
+    const auto value = ValueAfter(item, std::move(stored), cut.applied().index, time);
+    replaced_.insert(item.key);
+    if (value && !storage::HasExpired(value->expires_at, time)) {
+      page_.Add(SnapshotEntryOf(storage::RangeRecordOf(item.key, *value)));
+    }
+    return OkStatus();
+  }
+
+  void NoteWriters(const ScanSource& source) {
+    if (!source.heeds_locks) return;
+    open_.ForEachWriterIn(Wanted(), [&](std::string_view key, const Intent& intent) {
+      const bool is_new = intent.vote > source.applied;
+      if (!is_new || !IsBroken(TransactionRule::kScanSkipsNewIntents)) NoteLocked(key);
+    });
+  }
+
+  void NoteLocked(std::string_view key) {
+    if (!first_locked_ || key < *first_locked_) first_locked_ = key;
+  }
+
   void Step(const storage::RangeRecord& record) {
     pace_.between_steps();
     if (steps_ >= pace_.min_steps) {
@@ -68,13 +120,15 @@ class PageReader {
     steps_ += 1 + (record.head ? record.head->bytes / kValueBytesPerStep : 0);
   }
 
-  void Take(PartitionId partition, UnixMillis time, const storage::RangeRecord& record) {
+  void Take(const ScanSource& source, UnixMillis time, const storage::RangeRecord& record) {
     ++read_.records;
     const UnixMillis end = record.head->expires_at;
-    if (storage::HasExpired(end, time)) return;
+    const bool is_past = storage::HasExpired(end, time);
+    if (is_past && open_.LockOn(record.key) == nullptr) return;
+    if (is_past && source.heeds_locks) NoteLocked(record.key);
     if (query_.snapshot) return TakeOfSnapshot(record);
-    if (end != 0) {
-      UnixMillis& earliest = read_.earliest_expiries.try_emplace(partition, end).first->second;
+    if (end != 0 && !is_past) {
+      auto& earliest = read_.earliest_expiries.try_emplace(source.partition, end).first->second;
       earliest = std::min(earliest, end);
     }
     if (query_.want == ScanWant::kCount) return page_.Count();
@@ -82,7 +136,14 @@ class PageReader {
   }
 
   void TakeOfSnapshot(const storage::RangeRecord& record) {
+    if (replaced_.contains(record.key)) return;
     if (hashed_bytes_ > kHashedPerPageByte * query_.max_bytes) return page_.CutAt(record.key);
+    ScanEntry entry = SnapshotEntryOf(record);
+    if (entry.value_hash) hashed_bytes_ += entry.value_bytes;
+    page_.Add(std::move(entry));
+  }
+
+  [[nodiscard]] ScanEntry SnapshotEntryOf(const storage::RangeRecord& record) const {
     ScanEntry entry{.key = std::string(record.key),
                     .version = record.head->version,
                     .value_bytes = record.head->bytes,
@@ -91,9 +152,8 @@ class PageReader {
       entry.value = record.value;
     } else {
       entry.value_hash = Hash64(record.value);
-      hashed_bytes_ += entry.value_bytes;
     }
-    page_.Add(std::move(entry));
+    return entry;
   }
 
   const ScanQuery& query_;
@@ -102,6 +162,9 @@ class PageReader {
   std::vector<PartitionId> partitions_;
   uint64_t steps_ = 0;  // Steps in this partition since the last call of is_late().
   uint64_t hashed_bytes_ = 0;
+  Transactions open_;  // Of the partition that is being read.
+  std::optional<std::string> first_locked_;
+  std::set<std::string, std::less<>> replaced_;  // The keys that AddCommitted() has dealt with.
   ScanRead read_;
 };
 
@@ -117,12 +180,16 @@ StatusOr<ScanRead> ReadPage(const storage::Store& store, const ScanQuery& query,
   return std::move(reader).Finish();
 }
 
-StatusOr<ScanRead> ReadPage(const storage::PartitionSnapshot& snapshot, PartitionId partition,
+StatusOr<ScanRead> ReadPage(const storage::PartitionSnapshot& snapshot, const ScanSource& source,
                             const ScanQuery& query, const ScanPace& pace) {
   PageReader reader(query, pace);
-  KVD_RETURN_IF_ERROR(reader.Read(*snapshot.OpenRange(reader.Wanted()), {partition}));
+  if (!query.snapshot->committed.empty() && !IsBroken(TransactionRule::kCutOmitsIntents)) {
+    KVD_RETURN_IF_ERROR(reader.AddCommitted(snapshot));
+  }
+  KVD_RETURN_IF_ERROR(reader.Read(*snapshot.OpenRange(reader.Wanted()), source));
   ScanRead read = std::move(reader).Finish();
   read.page.index = snapshot.applied().index;
+  read.page.has_transactions = snapshot.applied().transactions.has_value();
   return read;
 }
 

@@ -1,5 +1,6 @@
 // Reads one page of a scan from the partitions of a store. A key is left out if it has expired
-// according to its partition's time, which is the latest timestamp applied from the log.
+// according to its partition's time, which is the latest timestamp applied from the log, unless
+// a transaction has locked it.
 //
 // Partitions are read one after the other, each from its own snapshot, and only up to the current
 // end of the page. A read thus holds one page and one iterator, however many partitions it covers.
@@ -13,10 +14,11 @@
 #include <map>
 #include <span>
 
+#include <memory>
 #include "common/clock.h"
 #include "common/status.h"
 #include "common/types.h"
-#include "server/partition/scan_page.h"
+#include "server/partition/reads/scan_page.h"
 #include "server/storage/store.h"
 
 namespace kvd::partition {
@@ -27,6 +29,12 @@ struct ScanSource {
   // The index that the replica had applied when the read was requested. If the store shows a lower
   // one, the replica has been deleted since, and the partition is skipped.
   Index applied = 0;
+
+  // Whether the read fails with Obstacle::kLocked, if a transaction may change a key of the page.
+  bool heeds_locks = false;
+
+  // The state to read, if the query names a cut.
+  std::shared_ptr<const storage::PartitionSnapshot> cut = {};
 };
 
 // Lets a read end its page early once is_late() returns true. So that each page makes progress, the
@@ -39,7 +47,7 @@ struct ScanPace {
 };
 
 struct ScanRead {
-  enum class Obstacle : uint8_t { kNone, kSnapshotLost, kTooManySnapshots };
+  enum class Obstacle : uint8_t { kNone, kSnapshotLost, kTooManySnapshots, kLocked };
 
   ScanPage page = {};
 
@@ -57,10 +65,10 @@ struct ScanRead {
                                           std::span<const ScanSource> sources,
                                           const ScanPace& pace);
 
-// Reads a page from a snapshot of `partition`. `earliest_expiries` stays empty, because the time of
-// a snapshot never advances. REQUIRES: query.snapshot is set.
+// Reads a page from a snapshot of the source. `earliest_expiries` stays empty, because the time of
+// a snapshot never advances. Locks are heeded in the whole range. REQUIRES: query.snapshot is set.
 [[nodiscard]] StatusOr<ScanRead> ReadPage(const storage::PartitionSnapshot& snapshot,
-                                          PartitionId partition, const ScanQuery& query,
+                                          const ScanSource& source, const ScanQuery& query,
                                           const ScanPace& pace);
 
 }  // namespace kvd::partition

@@ -1,0 +1,156 @@
+// The operations of atomic reads and cuts, and the errands by which nodes carry out these and
+// transactions. transactions/README.md explains the protocol.
+//
+// Pure values.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include <utility>
+#include "common/clock.h"
+#include "common/types.h"
+#include "server/node/core/found.h"
+#include "server/partition/operation.h"
+#include "server/partition/phase.h"
+
+namespace kvd::node {
+
+using partition::Age;
+using partition::Attempt;
+
+// The most items of a batch or a transaction, and the most keys of an atomic read.
+inline constexpr size_t kMaxItems = 1000;
+
+// The most bytes of values that an atomic read returns.
+inline constexpr uint32_t kMaxReadBytes = uint32_t{4} << 20U;
+
+// Metadata keys of refusals that nodes do not retry. Each has a partition as its value: the one
+// with the locked key, and the one of a transaction that has no majority.
+inline constexpr const char* kBusy = "busy";
+inline constexpr const char* kParticipant = "participant";
+
+// A client's request for the values of distinct keys at one moment.
+struct AtomicRead {
+  std::vector<std::string> keys;
+  bool omit_values = false;
+
+  friend bool operator==(const AtomicRead&, const AtomicRead&) = default;
+};
+
+// Its answer, in the order of the keys. An absent key has version 0.
+struct Values {
+  std::vector<Found> values;
+  std::vector<std::pair<PartitionId, std::string>> served = {};  // Of each, partition and owner.
+
+  friend bool operator==(const Values&, const Values&) = default;
+};
+
+// A client's request to have all partitions keep their state at one moment, and its answer.
+struct Cut {
+  friend bool operator==(const Cut&, const Cut&) = default;
+};
+struct CutTokens {
+  std::vector<std::string> tokens;  // By partition; see CutToken().
+
+  friend bool operator==(const CutTokens&, const CutTokens&) = default;
+};
+
+// Names one hold or pause at one owner. `number` 0: none.
+struct Grant {
+  Term term = 0;
+  uint64_t number = 0;
+
+  friend bool operator==(const Grant&, const Grant&) = default;
+};
+
+// Asks the home what became of an attempt that has an intent in the partition `from`.
+struct Ask {
+  Attempt attempt;
+  PartitionId from;
+  bool yield = false;  // An older request waits for the intent, so abort it if that is possible.
+
+  friend bool operator==(const Ask&, const Ask&) = default;
+};
+
+// Reads the errand's keys, and keeps younger writers from them for a moment.
+struct Hold {
+  Age age;
+  bool omit_values = false;
+  uint32_t max_bytes = 0;  // If the values are larger, only their size is returned.
+  bool is_alone = false;   // The read has no other partition, so no Release follows.
+
+  friend bool operator==(const Hold&, const Hold&) = default;
+};
+
+// End a hold, or the pause behind a Mark. Without a grant they cancel it.
+struct Release {
+  Age age;
+  Grant grant = {};
+
+  friend bool operator==(const Release&, const Release&) = default;
+};
+struct Resume {
+  uint64_t cut = 0;
+  Grant grant = {};
+
+  friend bool operator==(const Resume&, const Resume&) = default;
+};
+
+// A node's request to the owner of a partition. Each may be repeated, or arrive late.
+//
+//   step             result
+//   Prepare          Written with the vote as its version, or Mismatch
+//   Finish           Written
+//   Ask              Written with the vote that counts, 0 to abort; Absent if it is not decided
+//   Hold, Mark       Held; Absent if it was broken at once
+//   Release, Resume  Written if it was unbroken and the owner is confirmed, else Absent
+struct Errand {
+  using Step = std::variant<partition::Prepare, partition::Finish, Ask, Hold, Release,
+                            partition::Mark, Resume>;
+
+  PartitionId partition;
+  Step step;
+  partition::Mutation items = {};  // Of a Prepare. The keys of a Hold, as checks.
+
+  friend bool operator==(const Errand&, const Errand&) = default;
+};
+
+struct Held {
+  Grant grant = {};                // For a Mark, its number is the index of the entry.
+  std::vector<Found> values = {};  // As in Values. Empty if `bytes` exceeds Hold::max_bytes.
+  uint64_t bytes = 0;
+  NodeId owner = {};
+  std::vector<partition::Vote> votes = {};  // For a Mark: all that the partition's records name.
+
+  friend bool operator==(const Held&, const Held&) = default;
+};
+
+// What waits for transactions in the partitions that a node owns.
+struct LockLoad {
+  uint32_t intents = 0;
+  uint32_t waiters = 0;  // Requests that wait for a key.
+
+  // How long the oldest intent has been here, its partition, and the home that has to decide.
+  Duration oldest{};
+  PartitionId partition = {};
+  PartitionId home = {};
+
+  bool is_used = false;  // One of the node's replicas has ever taken part in a transaction.
+
+  void Add(const LockLoad& other) {
+    intents += other.intents;
+    waiters += other.waiters;
+    is_used = is_used || other.is_used;
+    if (other.oldest <= oldest) return;
+    oldest = other.oldest;
+    partition = other.partition;
+    home = other.home;
+  }
+
+  friend bool operator==(const LockLoad&, const LockLoad&) = default;
+};
+
+}  // namespace kvd::node

@@ -1,0 +1,54 @@
+// What a request wants of the keys of one partition, and how far it has come with that.
+//
+// Pure values.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "common/clock.h"
+#include "common/key_range.h"
+#include "common/types.h"
+#include "server/node/core/operation.h"
+
+namespace kvd::node {
+
+struct Claim {
+  enum class Kind : uint8_t {
+    kWrite,    // A write within the partition.
+    kPrepare,  // The part of a transaction.
+    kHold,     // The part of an atomic read.
+    kScan,     // A page. It conflicts only with transactions, which could keep it from being read.
+  };
+  enum class State : uint8_t {
+    kWaiting,
+    kProposed,  // A write or a Prepare has had its turn.
+    kDraining,  // A hold or a scan waits for the entries up to `barrier` to be applied.
+    kGranted,   // A hold or a scan keeps younger writers waiting.
+  };
+  struct Key {
+    std::string key;
+    bool writes = false;
+  };
+
+  [[nodiscard]] static Claim Of(Kind kind, std::span<const KeyWrite> items);
+
+  [[nodiscard]] bool only_reads() const { return kind == Kind::kHold || kind == Kind::kScan; }
+  [[nodiscard]] bool ConflictsWith(const Claim& other) const;
+
+  Kind kind = Kind::kWrite;
+  std::vector<Key> keys = {};  // Ascending.
+  KeyRange range = {};         // Of a scan.
+  Attempt attempt = {};        // Of a Prepare.
+  uint64_t bytes = 0;          // Of its items.
+  Index blocked_by = 0;        // The vote of an intent that it waits for, conflicting or not.
+
+  State state = State::kWaiting;
+  Index barrier = 0;
+  Instant until = Instant::max();  // When a grant lapses.
+  UnixMillis first_expiry = 0;     // Of the values that a hold has returned; 0: none expires.
+};
+
+}  // namespace kvd::node

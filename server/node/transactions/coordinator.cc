@@ -1,0 +1,229 @@
+#include "server/node/transactions/coordinator.h"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <iterator>
+#include <utility>
+#include <variant>
+
+#include "server/node/requests/refusals.h"
+#include "server/partition/rules.h"
+
+namespace kvd::node {
+namespace {
+
+std::map<PartitionId, partition::Mutation> PartsOf(const Command& command, KeyPlacement placement) {
+  std::map<PartitionId, partition::Mutation> parts;
+  for (const KeyWrite& item : command.mutation.writes) {
+    parts[placement.PartitionOf(item.key)].writes.push_back(item);
+  }
+  return parts;
+}
+
+// The answer of the whole transaction, if `vote` is one that its home has to record.
+std::optional<partition::Decision> RejectionIn(Result& vote) {
+  using Kind = partition::Decision::Kind;
+  if (auto* mismatch = std::get_if<Mismatch>(&vote)) {
+    return partition::Decision{
+        .kind = Kind::kMismatch, .value = mismatch->actual, .bytes = std::move(mismatch->key)};
+  }
+  const Refusal& refusal = std::get<Refusal>(vote);
+  const auto field = refusal.metadata.find("field");
+  if (field == refusal.metadata.end() || field->second != "items") return std::nullopt;
+  return partition::Decision{.kind = Kind::kTouchesTooMuch};
+}
+
+// Marks a participant's refusal, so that the asked node does not take it for one of the home.
+Refusal OfParticipant(Refusal refusal, PartitionId partition) {
+  refusal.metadata[kParticipant] = fmt::to_string(partition.value);
+  return refusal;
+}
+
+}  // namespace
+
+void Coordinator::Execute(Ticket ticket, Request& request) {
+  const PartitionId home = request.partition;
+  const Instant now = shard_.context.now;
+  if (!shard_.Reigns(home)) return shard_.router.Wait(ticket, now);
+  const Command& command = std::get<Command>(request.operation);
+  if (Running* running = FindRunning(home, *command.id)) {
+    if (shard_.router.Queue(ticket)) running->next.push_back(ticket);
+    return;
+  }
+  auto parts = PartsOf(command, shard_.context.topology->key_placement());
+  std::optional<Refusal> refusal = RefuseMore(home);
+  for (const auto& [partition, items] : parts) {
+    // Locks in the other partitions would be taken in vain.
+    if (refusal || !shard_.routes.LacksMajority(partition, /*may_relay=*/true, now)) continue;
+    if (partition == home || now - request.accepted < shard_.routes.majority_timeout()) {
+      return shard_.router.Wait(ticket, now);
+    }
+    refusal = OfParticipant(shard_.routes.NoMajority(partition, /*is_write=*/true), partition);
+  }
+  if (refusal) return writes_.Refuse(ticket, request, *std::move(refusal));
+  if (shard_.router.Queue(ticket)) Begin(ticket, request, std::move(parts));
+}
+
+Coordinator::Running* Coordinator::FindRunning(PartitionId home, const RequestId& id) {
+  for (auto at = attempts_.lower_bound({home}); at != attempts_.end() && at->first.home == home;
+       ++at) {
+    const RequestId& other = at->second.id;
+    if (other.client == id.client && other.sequence == id.sequence) return &at->second;
+  }
+  return nullptr;
+}
+
+std::optional<Refusal> Coordinator::RefuseMore(PartitionId home) const {
+  const auto running = std::distance(attempts_.lower_bound({home}),
+                                     attempts_.lower_bound({PartitionId{home.value + 1}}));
+  if (static_cast<size_t>(running) + shard_.locks.Of(home).counts().records < kMaxOpen) return {};
+  Refusal refusal = RefusalOf(
+      Reason::kOverloaded, home,
+      fmt::format("partition {} decides {} transactions that are not finished; not written; try "
+                  "again, and if it lasts run kvctl doctor",
+                  home.value, kMaxOpen));
+  refusal.retry_after = std::chrono::milliseconds(50);
+  return refusal;
+}
+
+void Coordinator::Begin(Ticket ticket, Request& request,
+                        std::map<PartitionId, partition::Mutation> parts) {
+  const PartitionId home = request.partition;
+  if (request.age.stamp == 0) request.age = shard_.locks.NewAge();
+  const Attempt attempt{home, shard_.router.AppliedOf(home), ++last_number_};
+  Running running{.ticket = ticket, .id = *request.id(), .term = shard_.TermOf(home)};
+  for (auto& part : parts) {
+    const PartitionId partition = part.first;
+    running.partitions.insert(partition);
+    errands_.Send({partition, partition::Prepare{attempt, request.age}, std::move(part.second)},
+                  shard_.DeadlineOfErrands(request), [this, attempt, partition](Result vote) {
+                    OnVote(attempt, partition, std::move(vote));
+                  });
+  }
+  attempts_.emplace(attempt, std::move(running));
+}
+
+void Coordinator::OnVote(const Attempt& attempt, PartitionId partition, Result result) {
+  const auto* vote = std::get_if<Written>(&result);
+  const auto at = attempts_.find(attempt);
+  // An attempt commits only with all votes, so one that went on without this vote is aborted.
+  if (at == attempts_.end() || at->second.state != State::kPreparing) {
+    if (vote != nullptr) errands_.Send({partition, partition::Finish{attempt}});
+    return;
+  }
+  Running& running = at->second;
+  const Request* request = shard_.Find(running.ticket);
+  if (request == nullptr) return Abort(at);
+  if (vote != nullptr) {
+    running.votes.push_back({partition, vote->version});
+    if (running.votes.size() == running.partitions.size()) Decide(at, {});
+    return;
+  }
+  if (auto rejection = RejectionIn(result)) return Decide(at, *std::move(rejection));
+  Refusal refusal = std::get<Refusal>(std::move(result));
+  if (partition != attempt.home) refusal = OfParticipant(std::move(refusal), partition);
+  writes_.Refuse(running.ticket, *request, std::move(refusal));
+  Abort(at);
+}
+
+void Coordinator::Decide(Attempts::iterator running, partition::Decision decision) {
+  auto& [attempt, state] = *running;
+  const PartitionId home = attempt.home;
+  if (!shard_.Reigns(home) || shard_.TermOf(home) != state.term) {
+    state.next.push_back(state.ticket);
+    return Abort(running);
+  }
+  const bool commits = decision.kind == partition::Decision::Kind::kWritten;
+  const partition::Intent* own = shard_.locks.Of(home).IntentOf(attempt);
+  partition::Decide entry{attempt, std::move(decision), {}, finisher_.TakeFinished(home)};
+  if (commits) entry.votes = state.votes;
+  state.decide = writes_.Decide(state.ticket, std::move(entry),
+                                commits && own != nullptr ? own->Names() : partition::Mutation());
+  if (state.decide != 0 && own != nullptr) state.partitions.erase(home);
+  if (state.decide == 0 || !commits) return Abort(running);
+  state.state = State::kDeciding;
+}
+
+void Coordinator::OnApplied(PartitionId home) {
+  if (attempts_.empty() || !shard_.Reigns(home)) return;
+  std::vector<Attempt> decided;
+  for (auto at = attempts_.lower_bound({home}); at != attempts_.end() && at->first.home == home;
+       ++at) {
+    const Running& running = at->second;
+    if (running.state == State::kDeciding && running.decide <= shard_.router.AppliedOf(home)) {
+      decided.push_back(at->first);
+    }
+  }
+  for (const Attempt& attempt : decided) {
+    const partition::Record* record = shard_.locks.Of(home).RecordOf(attempt);
+    if (record == nullptr) {
+      Abort(attempts_.find(attempt));  // Its request id was used before.
+      continue;
+    }
+    ++committed_;
+    finisher_.Pursue(*record);
+    End(attempts_.find(attempt));
+  }
+}
+
+// A further attempt begins only when this one is gone everywhere, or attempts would pile up.
+void Coordinator::Abort(Attempts::iterator running) {
+  const Attempt attempt = running->first;
+  running->second.state = State::kAborting;
+  if (running->second.partitions.empty()) return End(running);
+  for (const PartitionId partition : running->second.partitions) {
+    errands_.Send({partition, partition::Finish{attempt}},
+                  [this, attempt, partition](const Result&) { OnAborted(attempt, partition); });
+  }
+}
+
+void Coordinator::OnAborted(const Attempt& attempt, PartitionId partition) {
+  const auto running = attempts_.find(attempt);
+  if (running == attempts_.end()) return;
+  running->second.partitions.erase(partition);
+  if (running->second.partitions.empty()) End(running);
+}
+
+void Coordinator::End(Attempts::iterator running) {
+  const std::vector<Ticket> next = std::move(running->second.next);
+  attempts_.erase(running);
+  for (const Ticket ticket : next) shard_.router.RouteElsewhere(ticket, shard_.context.now);
+}
+
+Result Coordinator::Answer(const Ask& question) {
+  const Attempt& attempt = question.attempt;
+  if (attempt.index > shard_.router.AppliedOf(attempt.home)) return Absent{};  // Of a later owner.
+  const auto running = attempts_.find(attempt);
+  if (running == attempts_.end()) {
+    const partition::Record* record = shard_.locks.Of(attempt.home).RecordOf(attempt);
+    return Written{record != nullptr ? record->VoteOf(question.from) : 0};
+  }
+  if (running->second.state == State::kPreparing && question.yield) {
+    ++yields_;
+    running->second.next.push_back(running->second.ticket);
+    Abort(running);
+  }
+  return Absent{};
+}
+
+// Nobody is told to abort, because a Decide that was proposed may commit under the next owner.
+void Coordinator::OnOwnershipLost(PartitionId home) {
+  const bool aborts = partition::IsBroken(partition::TransactionRule::kDeposedOwnerAborts);
+  for (auto at = attempts_.lower_bound({home}); at != attempts_.end() && at->first.home == home;
+       at = attempts_.lower_bound({home})) {
+    Running& running = at->second;
+    if (running.state == State::kPreparing) running.next.push_back(running.ticket);
+    for (const PartitionId partition : running.partitions) {
+      if (aborts) errands_.Send({partition, partition::Finish{at->first}});
+    }
+    End(at);
+  }
+}
+
+void Coordinator::AddTo(Counts& counts) const {
+  counts.transactions = committed_;
+  counts.transaction_yields = yields_;
+}
+
+}  // namespace kvd::node

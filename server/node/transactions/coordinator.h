@@ -1,0 +1,77 @@
+// Runs the transactions whose home is owned here, up to their Decide, and tells participants what
+// became of an attempt. Attempts live in memory only. One that is neither here nor in a record of
+// the home is aborted, so a new owner needs to know nothing of them.
+//
+// Pure. Threading: confined to the node.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "server/node/core/counts.h"
+#include "server/node/requests/executor.h"
+#include "server/node/requests/write_executor.h"
+#include "server/node/transactions/errands.h"
+#include "server/node/transactions/finisher.h"
+#include "server/node/transactions/shard_parts.h"
+
+namespace kvd::node {
+
+class Coordinator final : public Executor {
+ public:
+  static constexpr size_t kMaxOpen = 1024;  // The attempts and records of one home.
+
+  Coordinator(const ShardParts& shard, Errands& errands, Finisher& finisher, WriteExecutor& writes)
+      : shard_(shard), errands_(errands), finisher_(finisher), writes_(writes) {}
+
+  void Execute(Ticket ticket, Request& request) override;
+  void OnReplicaRemoved(PartitionId partition) override { OnOwnershipLost(partition); }
+
+  // Answers an Ask. REQUIRES: this node reigns over the attempt's home.
+  [[nodiscard]] Result Answer(const Ask& question);
+
+  // Call when the LockTable has followed the entries.
+  void OnApplied(PartitionId home);
+  void OnOwnershipLost(PartitionId home);
+
+  void AddTo(Counts& counts) const;
+
+ private:
+  enum class State : uint8_t { kPreparing, kDeciding, kAborting };
+
+  struct Running {
+    Ticket ticket;
+    RequestId id;
+    Term term = 0;
+    State state = State::kPreparing;
+    std::set<PartitionId> partitions = {};  // Those that have an intent, or may get one.
+    std::vector<partition::Vote> votes = {};
+    Index decide = 0;
+    std::vector<Ticket> next = {};  // Requests with the same id, which go on when this has ended.
+  };
+  using Attempts = std::map<Attempt, Running>;
+
+  [[nodiscard]] Running* FindRunning(PartitionId home, const RequestId& id);
+  [[nodiscard]] std::optional<Refusal> RefuseMore(PartitionId home) const;
+  void Begin(Ticket ticket, Request& request, std::map<PartitionId, partition::Mutation> parts);
+  void OnVote(const Attempt& attempt, PartitionId partition, Result result);
+  void Decide(Attempts::iterator running, partition::Decision decision);
+  void Abort(Attempts::iterator running);
+  void OnAborted(const Attempt& attempt, PartitionId partition);
+  void End(Attempts::iterator running);
+
+  const ShardParts& shard_;
+  Errands& errands_;
+  Finisher& finisher_;
+  WriteExecutor& writes_;
+  Attempts attempts_;
+  uint64_t last_number_ = 0;
+  uint64_t committed_ = 0;
+  uint64_t yields_ = 0;
+};
+
+}  // namespace kvd::node

@@ -1,0 +1,169 @@
+#include "server/node/transactions/holds.h"
+
+#include <algorithm>
+#include <variant>
+#include <vector>
+
+#include "server/partition/rules.h"
+
+namespace kvd::node {
+namespace {
+
+// Of all holds together. Bounds what is read in vain, if values turn out to be too large.
+constexpr size_t kReadsAtATime = 32;
+
+const Errand& ErrandOf(const Request& request) {
+  return std::get<Errand>(request.operation);
+}
+
+const Hold& HoldOf(const Request& request) {
+  return std::get<Hold>(ErrandOf(request).step);
+}
+
+}  // namespace
+
+void Holds::OnHold(Ticket ticket, Request& request) {
+  request.age = HoldOf(request).age;
+  Enqueue(ticket, /*blocked_by=*/0);
+}
+
+void Holds::Enqueue(Ticket ticket, Index blocked_by) {
+  if (!shard_.router.Queue(ticket)) return;
+  const Errand& errand = ErrandOf(*shard_.Find(ticket));
+  Claim claim = Claim::Of(Claim::Kind::kHold, errand.items.writes);
+  claim.blocked_by = blocked_by;
+  shard_.locks.Enqueue(errand.partition, ticket, std::move(claim));
+}
+
+void Holds::OnTurn(Ticket ticket) {
+  const Errand& errand = ErrandOf(*shard_.Find(ticket));
+  shard_.router.table().Move(ticket, Stage::kReading, shard_.context.now);
+  Reading& reading = reading_[ticket];
+  reading.held.grant = {shard_.TermOf(errand.partition), ticket.value};
+  reading.held.owner = shard_.context.self;
+  reading.held.values.resize(errand.items.writes.size());
+  unread_.push_back(ticket);
+  ReadOn();
+}
+
+void Holds::ReadOn() {
+  while (!unread_.empty() && reads_.size() < kReadsAtATime) {
+    const Ticket ticket = unread_.front();
+    Reading& reading = reading_.at(ticket);
+    const Request& request = *shard_.Find(ticket);
+    const std::vector<KeyWrite>& keys = ErrandOf(request).items.writes;
+    const bool is_held = shard_.locks.Find(request.partition, {request.age, ticket}) != nullptr;
+    const bool goes_on = is_held && reading.status.ok() && reading.held.bytes <= kMaxReadBytes;
+    if (goes_on) {
+      const Ticket read{std::exchange(next_read_, next_read_ + shard_.context.shard.count)};
+      shard_.effects.reads.push_back(
+          {read, request.partition, keys[reading.asked].key, HoldOf(request).omit_values});
+      reads_.emplace(read, std::pair(ticket, reading.asked++));
+      ++reading.in_flight;
+    }
+    if (goes_on && reading.asked < keys.size()) continue;
+    unread_.pop_front();
+    reading.is_asked = true;
+    EndIfRead(ticket, reading);
+  }
+}
+
+void Holds::EndIfRead(Ticket ticket, const Reading& reading) {
+  if (!reading.is_asked || reading.in_flight > 0) return;
+  OnAllRead(ticket, std::move(reading_.extract(ticket).mapped()));
+}
+
+void Holds::OnRead(Ticket read, StatusOr<std::optional<storage::StoredValue>> value) {
+  const auto [ticket, item] = reads_.extract(read).mapped();
+  Reading& reading = reading_.at(ticket);
+  --reading.in_flight;
+  reading.status.Update(value.status());
+  if (value.ok() && value->has_value()) {
+    storage::StoredValue& stored = **value;
+    reading.held.bytes += stored.value.size();
+    if (reading.held.bytes > HoldOf(*shard_.Find(ticket)).max_bytes) stored.value = std::string();
+    reading.held.values[item] = {std::move(stored.value), stored.version, stored.expires_at};
+  }
+  EndIfRead(ticket, reading);
+  ReadOn();
+}
+
+void Holds::OnAllRead(Ticket ticket, Reading reading) {
+  const Request& request = *shard_.Find(ticket);
+  const Hold hold = HoldOf(request);
+  const LockTable::Place place(hold.age, ticket);
+  Claim* claim = shard_.locks.Find(request.partition, place);
+  if (claim == nullptr || !reading.status.ok() || request.answered) {
+    shard_.locks.Remove(request.partition, place);
+    if (!reading.status.ok()) return shard_.router.OnDamaged(ticket, reading.status);
+    return shard_.router.Finish(ticket, Absent{});
+  }
+  Held& held = reading.held;
+  if (held.bytes > hold.max_bytes) held.values.clear();
+  if (!JudgeExpiry(ticket, held, *claim)) return;
+  claim->until = shard_.context.now + shard_.locks.lapse();
+  if (!hold.is_alone) return shard_.router.Finish(ticket, std::move(held));
+  shard_.locks.Remove(request.partition, place);
+  shard_.gets.AnswerIfOwner(ticket, std::move(held));
+}
+
+// As for a get, only the log decides that a key has expired, and a locked key does not.
+bool Holds::JudgeExpiry(Ticket ticket, Held& held, Claim& claim) {
+  const Request& request = *shard_.Find(ticket);
+  const PartitionId partition = request.partition;
+  for (size_t item = 0; item < held.values.size(); ++item) {
+    Found& found = held.values[item];
+    const UnixMillis end = found.expires_at;
+    if (end == 0) continue;
+    if (const UnixMillis now = shard_.expiry.Now(partition); now < end) {
+      found.expires_in_ms = end - now;
+      claim.first_expiry = claim.first_expiry == 0 ? end : std::min(claim.first_expiry, end);
+    } else if (shard_.expiry.TimeOf(partition) < end) {
+      shard_.locks.Remove(partition, {request.age, ticket});
+      shard_.expiry.CatchUp(partition, end);
+      shard_.router.Wait(ticket, shard_.context.now);
+      return false;
+    } else if (const auto* lock =
+                   shard_.locks.Of(partition).LockOn(WritesOf(request.operation)[item].key)) {
+      Enqueue(ticket, lock->vote);
+      return false;
+    } else {
+      found = {};
+    }
+  }
+  return true;
+}
+
+// The hold may end at once: the moment of the read was before any Release was sent.
+void Holds::OnRelease(Ticket ticket, const Request& request) {
+  const PartitionId partition = request.partition;
+  const auto [age, grant] = std::get<Release>(ErrandOf(request).step);
+  const Claim* claim = shard_.locks.Find(partition, {age, Ticket{grant.number}});
+  bool is_unbroken = grant.term == shard_.TermOf(partition) && claim != nullptr &&
+                     !storage::HasExpired(claim->first_expiry, shard_.expiry.Now(partition));
+  if (partition::IsBroken(partition::TransactionRule::kReleaseIgnoresGrant)) {
+    const auto other = shard_.locks.QueueOf(partition).lower_bound({age, Ticket{}});
+    is_unbroken = other != shard_.locks.QueueOf(partition).end() && other->first.first == age;
+  }
+  Cancel(partition, age);
+  if (!is_unbroken) return shard_.router.Finish(ticket, Absent{});
+  shard_.gets.AnswerIfOwner(ticket, Written{});
+}
+
+// Ends all holds of a read, also the copies that a repeated errand has made.
+void Holds::Cancel(PartitionId partition, const Age& age) {
+  std::vector<Ticket> tickets;
+  const LockTable::Queue& queue = shard_.locks.QueueOf(partition);
+  for (auto at = queue.lower_bound({age, Ticket{}}); at != queue.end() && at->first.first == age;
+       ++at) {
+    if (at->second.kind == Claim::Kind::kHold) tickets.push_back(at->first.second);
+  }
+  for (const Ticket ticket : tickets) {
+    shard_.locks.Remove(partition, {age, ticket});
+    const Request* request = shard_.Find(ticket);
+    if (request != nullptr && request->stage == Stage::kQueued)
+      shard_.router.Finish(ticket, Absent{});
+  }
+}
+
+}  // namespace kvd::node

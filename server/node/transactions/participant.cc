@@ -1,0 +1,148 @@
+#include "server/node/transactions/participant.h"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <variant>
+#include <vector>
+
+#include "common/bytes.h"
+#include "server/node/requests/refusals.h"
+
+namespace kvd::node {
+
+void Participant::OnPrepare(Ticket ticket, Request& request) {
+  const Errand& errand = std::get<Errand>(request.operation);
+  const auto& prepare = std::get<partition::Prepare>(errand.step);
+  if (const auto* intent = shard_.locks.Of(errand.partition).IntentOf(prepare.attempt)) {
+    return shard_.router.Finish(ticket, Written{intent->vote});
+  }
+  if (!writes_.Admits(ticket, request, errand.items)) return;
+  if (auto refusal = RefuseMore(errand)) return shard_.router.Finish(ticket, *std::move(refusal));
+  request.age = prepare.age;
+  Enqueue(ticket, /*blocked_by=*/0);
+}
+
+std::optional<Refusal> Participant::RefuseMore(const Errand& errand) const {
+  const partition::Transactions& open = shard_.locks.Of(errand.partition);
+  size_t intents = open.counts().intents + 1;
+  uint64_t bytes = open.intent_bytes();
+  for (const KeyWrite& item : errand.items.writes) bytes += item.bytes();
+  for (const auto& [place, claim] : shard_.locks.QueueOf(errand.partition)) {
+    if (claim.kind != Claim::Kind::kPrepare) continue;
+    ++intents;
+    bytes += claim.bytes;
+  }
+  if (intents <= kMaxIntents && bytes <= kMaxIntentBytes) return std::nullopt;
+  Refusal refusal = RefusalOf(
+      Reason::kOverloaded, errand.partition,
+      fmt::format("partition {} has too many open transactions: the limit is {} of together {}; "
+                  "not written; try again in 50 ms",
+                  errand.partition.value, kMaxIntents, FormatBytes(kMaxIntentBytes)));
+  refusal.retry_after = std::chrono::milliseconds(50);
+  return refusal;
+}
+
+void Participant::Enqueue(Ticket ticket, Index blocked_by) {
+  if (!shard_.router.Queue(ticket)) return;
+  const Errand& errand = std::get<Errand>(shard_.Find(ticket)->operation);
+  Claim claim = Claim::Of(Claim::Kind::kPrepare, errand.items.writes);
+  claim.attempt = std::get<partition::Prepare>(errand.step).attempt;
+  claim.blocked_by = blocked_by;
+  shard_.locks.Enqueue(errand.partition, ticket, std::move(claim));
+}
+
+void Participant::OnTurn(Ticket ticket) {
+  const Errand& errand = std::get<Errand>(shard_.Find(ticket)->operation);
+  Propose(ticket, std::get<partition::Prepare>(errand.step), errand.items);
+}
+
+// Without an intent there is nothing to log. An owner that has been deposed may not know of the
+// vote yet, and must not say that it is finished.
+void Participant::OnFinish(Ticket ticket, const Request& request) {
+  const PartitionId partition = request.partition;
+  const auto finish = std::get<partition::Finish>(std::get<Errand>(request.operation).step);
+  if (shard_.router.AppliedOf(partition) < finish.vote) {
+    return shard_.router.Wait(ticket, shard_.context.now);
+  }
+  const bool is_proposed = Withdraw(partition, finish.attempt);
+  const partition::Intent* intent = shard_.locks.Of(partition).IntentOf(finish.attempt);
+  if (intent == nullptr && !is_proposed) return shard_.router.Finish(ticket, Written{});
+  const bool writes = intent != nullptr && intent->vote == finish.vote;
+  Propose(ticket, finish, writes ? intent->Names() : partition::Mutation());
+}
+
+bool Participant::Withdraw(PartitionId partition, const Attempt& attempt) {
+  bool is_proposed = false;
+  std::vector<LockTable::Place> waiting;
+  for (const auto& [place, claim] : shard_.locks.QueueOf(partition)) {
+    if (claim.kind != Claim::Kind::kPrepare || claim.attempt != attempt) continue;
+    if (claim.state == Claim::State::kWaiting) waiting.push_back(place);
+    is_proposed = is_proposed || claim.state == Claim::State::kProposed;
+  }
+  for (const LockTable::Place& place : waiting) {
+    shard_.locks.Remove(partition, place);
+    if (const Request* request = shard_.Find(place.second)) {
+      shard_.router.Finish(place.second, Busy(*request));
+    }
+  }
+  return is_proposed;
+}
+
+void Participant::Propose(Ticket ticket, partition::Phase phase, partition::Mutation mutation) {
+  const Request& request = *shard_.Find(ticket);
+  const PartitionId partition = request.partition;
+  const Index index = shard_.Propose(partition, std::move(phase), std::move(mutation));
+  if (index == 0) {
+    shard_.locks.Remove(partition, {request.age, ticket});
+    return shard_.router.Wait(ticket, shard_.context.now);
+  }
+  proposed_.emplace(std::pair(partition, index), ticket);
+  shard_.router.table().Move(ticket, Stage::kLog, shard_.context.now);
+}
+
+void Participant::OnApplied(const partition::Applied& applied) {
+  if (proposed_.empty() || !shard_.Reigns(applied.partition)) return;
+  for (const partition::Outcome& outcome : applied.outcomes) {
+    if (const auto own = proposed_.extract({applied.partition, outcome.index})) {
+      OnOutcome(own.mapped(), outcome);
+    }
+  }
+}
+
+void Participant::OnOutcome(Ticket ticket, const partition::Outcome& outcome) {
+  const Request& request = *shard_.Find(ticket);
+  shard_.locks.Remove(request.partition, {request.age, ticket});
+  if (const auto* blocked = std::get_if<partition::Blocked>(&outcome.what)) {
+    return Enqueue(ticket, blocked->vote);
+  }
+  Result result = Written{};
+  if (const auto* prepared = std::get_if<partition::Prepared>(&outcome.what)) {
+    result = Written{prepared->vote};
+  } else if (const auto* mismatch = std::get_if<Mismatch>(&outcome.what)) {
+    result = *mismatch;
+  } else if (const auto* impossible = std::get_if<partition::Impossible>(&outcome.what)) {
+    result = RefusalOf(*impossible, request.partition);
+  }
+  shard_.router.Finish(ticket, std::move(result));
+}
+
+// Errands may be repeated, so they need not wait to learn what became of their entries.
+void Participant::OnOwnershipLost(PartitionId partition) {
+  auto at = proposed_.lower_bound({partition, 0});
+  while (at != proposed_.end() && at->first.first == partition) {
+    const Ticket ticket = at->second;
+    at = proposed_.erase(at);
+    shard_.router.RouteElsewhere(ticket, shard_.context.now);
+  }
+}
+
+void Participant::AskHome(const Ask& question) {
+  errands_.Send({question.attempt.home, question}, [this, question](const Result& result) {
+    if (const auto* fate = std::get_if<Written>(&result)) {
+      errands_.Send({question.from, partition::Finish{question.attempt, fate->version}});
+    }
+  });
+}
+
+}  // namespace kvd::node

@@ -1,0 +1,52 @@
+// The parts of a shard that all classes of this folder work with.
+//
+// Pure. Threading: confined to the node.
+#pragma once
+
+#include <optional>
+
+#include "common/types.h"
+#include "server/node/core/context.h"
+#include "server/node/core/effects.h"
+#include "server/node/expiry/expiry.h"
+#include "server/node/locks/lock_table.h"
+#include "server/node/replicas/replicas.h"
+#include "server/node/requests/get_executor.h"
+#include "server/node/requests/request_router.h"
+#include "server/node/requests/routing_table.h"
+
+namespace kvd::node {
+
+struct ShardParts {
+  const Context& context;
+  Effects& effects;
+  std::optional<Replicas>& replicas;  // nullopt until the cluster is founded.
+  const RoutingTable& routes;
+  Expiry& expiry;
+  LockTable& locks;
+  RequestRouter& router;
+  GetExecutor& gets;
+
+  // nullptr if the request has been answered and removed.
+  [[nodiscard]] Request* Find(Ticket ticket) const { return router.table().Find(ticket); }
+
+  // See LocalReplica::Reigns(). An owner takes no step of a transaction before it reigns.
+  [[nodiscard]] bool Reigns(PartitionId partition) const {
+    const LocalReplica* replica = replicas->Get(partition);
+    return replica != nullptr && replica->Reigns();
+  }
+
+  // REQUIRES, for both: the partition has a replica here.
+  [[nodiscard]] Term TermOf(PartitionId partition) const {
+    return replicas->Find(partition)->term();
+  }
+
+  // Returns the index of the entry, or 0 if the partition takes none now.
+  [[nodiscard]] Index Propose(PartitionId partition, partition::Phase phase,
+                              partition::Mutation mutation = {}) const;
+
+  // A deadline for the errands of `request`, such that their refusals arrive before its own.
+  [[nodiscard]] Instant DeadlineOfErrands(const Request& request) const;
+};
+
+}  // namespace kvd::node

@@ -1,0 +1,92 @@
+#include "server/node/transactions/transaction_service.h"
+
+#include <chrono>
+#include <variant>
+
+#include <utility>
+#include "server/node/requests/refusals.h"
+#include "server/partition/rules.h"
+
+namespace kvd::node {
+
+void TransactionService::Execute(Ticket ticket, Request& request) {
+  const Errand::Step& step = std::get<Errand>(request.operation).step;
+  const auto* question = std::get_if<Ask>(&step);
+  const bool answers_early =
+      question != nullptr && partition::IsBroken(partition::TransactionRule::kAnswerBeforeCaughtUp);
+  if (!shard_.Reigns(request.partition) && !answers_early) {
+    return shard_.router.Wait(ticket, shard_.context.now);
+  }
+  if (question != nullptr) {
+    const bool is_home = question->attempt.home == request.partition;
+    return shard_.router.Finish(ticket, is_home ? coordinator_.Answer(*question) : Absent{});
+  }
+  if (std::holds_alternative<partition::Prepare>(step))
+    return participant_.OnPrepare(ticket, request);
+  if (std::holds_alternative<partition::Finish>(step))
+    return participant_.OnFinish(ticket, request);
+  if (std::holds_alternative<Hold>(step)) return holds_.OnHold(ticket, request);
+  if (std::holds_alternative<Release>(step)) return holds_.OnRelease(ticket, request);
+  if (std::holds_alternative<partition::Mark>(step)) return pauses_.OnMark(ticket, request);
+  pauses_.OnResume(ticket, request);
+}
+
+void TransactionService::OnApplied(const partition::Applied& applied) {
+  participant_.OnApplied(applied);
+  coordinator_.OnApplied(applied.partition);
+  if (!applied.cuts.empty()) pauses_.OnMarkApplied(applied.partition);
+}
+
+void TransactionService::OnOwnershipLost(PartitionId partition) {
+  for (const Ticket ticket : shard_.locks.Clear(partition)) {
+    shard_.router.RouteElsewhere(ticket, shard_.context.now);
+  }
+  participant_.OnOwnershipLost(partition);
+  coordinator_.OnOwnershipLost(partition);
+  pauses_.OnOwnershipLost(partition);
+}
+
+void TransactionService::OnReplicaRemoved(PartitionId partition) {
+  OnOwnershipLost(partition);
+  shard_.locks.OnReplaced(partition, nullptr);
+}
+
+void TransactionService::Settle() {
+  errands_.Settle();
+  for (const auto [kind, ticket] : shard_.locks.TakeTurns()) {
+    if (kind == Claim::Kind::kWrite) writes_.OnTurn(ticket);
+    if (kind == Claim::Kind::kPrepare) participant_.OnTurn(ticket);
+    if (kind == Claim::Kind::kHold) holds_.OnTurn(ticket);
+  }
+  for (const Ask& question : shard_.locks.TakeQuestions()) participant_.AskHome(question);
+}
+
+void TransactionService::Advance() {
+  constexpr Duration kTickEvery = std::chrono::milliseconds(50);
+  if (is_idle() || shard_.context.now < tick_at_) return;
+  tick_at_ = shard_.context.now + kTickEvery;
+  shard_.locks.Tick();
+  finisher_.Tick();
+  RefuseHopeless();
+}
+
+// A lock lasts for as long as its home has no majority. Who waits for it would lock further keys.
+void TransactionService::RefuseHopeless() {
+  const Instant now = shard_.context.now;
+  for (const auto& [partition, place] : shard_.locks.WaitingParts()) {
+    const Request* request = shard_.Find(place.second);
+    if (request == nullptr || !request->awaited_home) continue;
+    if (!shard_.routes.LacksMajority(*request->awaited_home, /*may_relay=*/true, now)) continue;
+    Refusal refusal = Busy(*request);
+    refusal.retry_after = shard_.routes.majority_timeout();
+    shard_.locks.Remove(partition, place);
+    shard_.router.Finish(place.second, std::move(refusal));
+  }
+}
+
+void TransactionService::AddTo(Counts& counts) const {
+  coordinator_.AddTo(counts);
+  counts.locks = shard_.locks.Load();
+}
+
+}  // namespace kvd::node

@@ -1,0 +1,28 @@
+// Switches that each break one rule of transactions, to prove that the simulator detects it.
+//
+// In kvd, IsBroken() is always false (rules.cc). The simulator links a definition of its own.
+#pragma once
+
+#include <cstdint>
+
+namespace kvd::partition {
+
+enum class TransactionRule : uint8_t {
+  kFinishIgnoresVote,       // A Finish commits any intent of its attempt.
+  kDeposedOwnerAborts,      // An owner that loses its partition aborts its attempts.
+  kAnswerBeforeCaughtUp,    // A new owner says what became of an attempt before it knows.
+  kForgetEarly,             // A record is deleted before all partitions have finished.
+  kDecideIgnoresRequestId,  // A repeated transaction commits again.
+  kCheckTakesNoLock,        // A key that is only checked may be written meanwhile.
+  kLocksOnlyAtProposal,     // The applier does not test for locks.
+  kGetIgnoresIntent,        // A get does not wait.
+  kScanSkipsNewIntents,     // A scan waits only for intents that are older than itself.
+  kLockedKeyExpires,        // A read finds a locked key expired.
+  kReleaseIgnoresGrant,     // Any hold of a read counts as the one that gave it its values.
+  kSnapshotWithoutIntents,  // A Raft snapshot leaves out the open transactions.
+  kCutOmitsIntents,         // A cut lacks the writes that are committed but not finished.
+};
+
+[[nodiscard]] bool IsBroken(TransactionRule rule);
+
+}  // namespace kvd::partition

@@ -1,0 +1,207 @@
+#include "server/rpc/codec/convert_transaction.h"
+
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "server/node/core/validation.h"
+#include "server/rpc/codec/convert_frame.h"
+
+namespace kvd::rpc {
+namespace {
+
+using ErrandProto = peer_pb::Errand;
+
+node::Attempt ReadField(const ErrandProto::Attempt& in) {
+  return {PartitionId{in.home()}, in.index(), in.number()};
+}
+node::Age ReadField(const ErrandProto::Age& in) {
+  return {in.stamp(), in.shard()};
+}
+node::Grant ReadField(const ErrandProto::Grant& in) {
+  return {in.term(), in.number()};
+}
+
+void WriteField(const node::Attempt& in, ErrandProto::Attempt* out) {
+  out->set_home(in.home.value);
+  out->set_index(in.index);
+  out->set_number(in.number);
+}
+void WriteField(const node::Age& in, ErrandProto::Age* out) {
+  out->set_stamp(in.stamp);
+  out->set_shard(in.shard);
+}
+void WriteField(const node::Grant& in, ErrandProto::Grant* out) {
+  out->set_term(in.term);
+  out->set_number(in.number);
+}
+
+std::optional<node::Errand> ReadPrepare(PartitionId partition, ErrandProto::Prepare& in) {
+  Asked batch = FromProto(*in.mutable_items());
+  auto* operation = std::get_if<node::Operation>(&batch);
+  if (operation == nullptr || node::Validate(*operation)) return std::nullopt;
+  return node::Errand{partition, partition::Prepare{ReadField(in.attempt()), ReadField(in.age())},
+                      std::move(std::get<node::Command>(*operation).mutation)};
+}
+
+node::Errand ReadHold(PartitionId partition, ErrandProto::Hold& in) {
+  node::Errand errand{
+      partition, node::Hold{ReadField(in.age()), in.omit_values(), in.max_bytes(), in.is_alone()}};
+  for (std::string& key : *in.mutable_keys()) {
+    errand.items.writes.push_back(
+        {.key = std::move(key), .action = node::KeyWrite::Action::kCheck});
+  }
+  return errand;
+}
+
+struct StepWriter {
+  partition::Mutation& items;
+  ErrandProto& out;
+
+  void operator()(const partition::Prepare& in) const {
+    WriteField(in.attempt, out.mutable_prepare()->mutable_attempt());
+    WriteField(in.age, out.mutable_prepare()->mutable_age());
+    WriteItems(items, *out.mutable_prepare()->mutable_items()->mutable_items());
+  }
+  void operator()(const partition::Finish& in) const {
+    WriteField(in.attempt, out.mutable_finish()->mutable_attempt());
+    out.mutable_finish()->set_vote(in.vote);
+  }
+  void operator()(const node::Ask& in) const {
+    WriteField(in.attempt, out.mutable_ask()->mutable_attempt());
+    out.mutable_ask()->set_from(in.from.value);
+    out.mutable_ask()->set_yield(in.yield);
+  }
+  void operator()(const node::Hold& in) const {
+    ErrandProto::Hold& hold = *out.mutable_hold();
+    WriteField(in.age, hold.mutable_age());
+    for (node::KeyWrite& item : items.writes) hold.add_keys(std::move(item.key));
+    hold.set_omit_values(in.omit_values);
+    hold.set_max_bytes(in.max_bytes);
+    hold.set_is_alone(in.is_alone);
+  }
+  void operator()(const node::Release& in) const {
+    WriteField(in.age, out.mutable_release()->mutable_age());
+    WriteField(in.grant, out.mutable_release()->mutable_grant());
+  }
+  void operator()(const partition::Mark& in) const { out.set_mark(in.cut); }
+  void operator()(const node::Resume& in) const {
+    out.mutable_resume()->set_cut(in.cut);
+    WriteField(in.grant, out.mutable_resume()->mutable_grant());
+  }
+};
+
+}  // namespace
+
+Asked FromProto(pb::TransactRequest& in) {
+  pb::BatchRequest batch;
+  batch.mutable_items()->Swap(in.mutable_items());
+  if (in.has_request_id()) *batch.mutable_request_id() = in.request_id();
+  Asked asked = FromProto(batch);
+  if (auto* operation = std::get_if<node::Operation>(&asked)) {
+    std::get<node::Command>(*operation).is_transaction = true;
+  }
+  return asked;
+}
+
+Asked FromProto(pb::ReadRequest& in) {
+  node::AtomicRead read{.keys = {}, .omit_values = in.omit_values()};
+  for (std::string& key : *in.mutable_keys()) read.keys.push_back(std::move(key));
+  return read;
+}
+
+Asked FromProto(pb::CutRequest& /*in*/) {
+  return node::Cut{};
+}
+
+void ToProto(node::Answer answer, pb::TransactResponse& out) {
+  pb::BatchResponse batch;
+  ToProto(std::move(answer), batch);
+  out.set_written(batch.written());
+  if (batch.has_actual_version()) out.set_actual_version(batch.actual_version());
+  out.set_failed_key(batch.failed_key());
+  *out.mutable_served() = batch.served();
+}
+
+void ToProto(node::Answer answer, pb::ReadResponse& out) {
+  auto& [values, served] = std::get<node::Values>(answer.result);
+  for (size_t i = 0; i < values.size(); ++i) {
+    node::Answer one{node::Absent{}, served[i].first, std::move(served[i].second)};
+    if (values[i].version != 0) one.result = std::move(values[i]);
+    ToProto(std::move(one), *out.add_values());
+  }
+}
+
+void ToProto(node::Answer answer, pb::CutResponse& out) {
+  for (std::string& token : std::get<node::CutTokens>(answer.result).tokens) {
+    out.add_tokens(std::move(token));
+  }
+}
+
+std::optional<node::Errand> ReadErrand(PartitionId partition, ErrandProto& in) {
+  const auto errand = [partition](auto step) { return node::Errand{partition, step}; };
+  switch (in.step_case()) {
+    case ErrandProto::kPrepare:
+      return ReadPrepare(partition, *in.mutable_prepare());
+    case ErrandProto::kFinish:
+      return errand(partition::Finish{ReadField(in.finish().attempt()), in.finish().vote()});
+    case ErrandProto::kAsk:
+      return errand(
+          node::Ask{ReadField(in.ask().attempt()), PartitionId{in.ask().from()}, in.ask().yield()});
+    case ErrandProto::kHold:
+      return ReadHold(partition, *in.mutable_hold());
+    case ErrandProto::kRelease:
+      return errand(node::Release{ReadField(in.release().age()), ReadField(in.release().grant())});
+    case ErrandProto::kMark:
+      return errand(partition::Mark{in.mark()});
+    case ErrandProto::kResume:
+      return errand(node::Resume{in.resume().cut(), ReadField(in.resume().grant())});
+    case ErrandProto::STEP_NOT_SET:
+      break;
+  }
+  return std::nullopt;
+}
+
+void WriteErrand(node::Errand in, ErrandProto& out) {
+  std::visit(StepWriter{in.items, out}, in.step);
+}
+
+node::Held ReadHeld(peer_pb::Held& in) {
+  node::Held held{.grant = ReadField(in.grant()), .bytes = in.bytes(), .owner = NodeId{in.owner()}};
+  for (auto& value : *in.mutable_values()) held.values.push_back(ReadFound(value));
+  for (const auto& vote : in.votes())
+    held.votes.push_back({PartitionId{vote.partition()}, vote.index()});
+  return held;
+}
+
+void WriteHeld(node::Held in, peer_pb::Held& out) {
+  WriteField(in.grant, out.mutable_grant());
+  for (node::Found& found : in.values) WriteFound(std::move(found), *out.add_values());
+  out.set_bytes(in.bytes);
+  out.set_owner(in.owner.value);
+  for (const partition::Vote& vote : in.votes) {
+    peer_pb::Held::Vote& written = *out.add_votes();
+    written.set_partition(vote.partition.value);
+    written.set_index(vote.index);
+  }
+}
+
+node::LockLoad ReadLocks(const pb::Locks& in) {
+  return {.intents = in.intents(),
+          .waiters = in.waiters(),
+          .oldest = FromMilliseconds(in.oldest_ms()),
+          .partition = PartitionId{in.partition()},
+          .home = PartitionId{in.home()},
+          .is_used = in.has_transactions()};
+}
+
+void WriteLocks(const node::LockLoad& in, pb::Locks& out) {
+  out.set_intents(in.intents);
+  out.set_waiters(in.waiters);
+  out.set_oldest_ms(ToMilliseconds(in.oldest));
+  out.set_partition(in.partition.value);
+  out.set_home(in.home.value);
+  out.set_has_transactions(in.is_used);
+}
+
+}  // namespace kvd::rpc

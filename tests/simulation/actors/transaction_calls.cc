@@ -1,0 +1,111 @@
+#include "tests/simulation/actors/transaction_calls.h"
+
+#include <chrono>
+#include <utility>
+#include <variant>
+
+namespace kvd::simulation {
+
+void TransactionCalls::Call(node::Operation operation,
+                            std::function<void(const node::Result&)> done) {
+  ++waiting_;
+  const auto reply = [this, then = std::move(done)](node::Result result) {
+    const bool is_lost =
+        !around_.network.is_calm() && random_.Chance(around_.swarm.lost_answer_ppm);
+    if (is_lost) result = Refusal{.reason = Reason::kOutcomeUnknown, .message = "no answer"};
+    around_.world.After(around_.network.DrawDelay(), [this, then, result] {
+      --waiting_;
+      if (const auto* refusal = std::get_if<Refusal>(&result)) Judge(*refusal);
+      then(result);
+    });
+  };
+  around_.world.After(around_.network.DrawDelay(),
+                      [this, sent = std::move(operation), reply] { Deliver(sent, reply); });
+}
+
+void TransactionCalls::Deliver(const node::Operation& operation,
+                               const std::function<void(node::Result)>& reply) {
+  Process* process = AnyProcess();
+  if (process == nullptr)
+    return reply(Refusal{.reason = Reason::kNodeJoining, .message = "it is off"});
+  const std::string key(KeyOf(operation));
+  const PartitionId partition = around_.ledger.key_placement().PartitionOf(key);
+  const Truth::Arrival arrival{around_.truth.committed(partition), around_.clocks.TrueTime()};
+  const Index owed = around_.truth.intents().OwedTo(partition, key);
+  process->Call(operation, DrawBudget(), [=, this](const std::optional<node::Answer>& answer) {
+    if (!answer) return reply(Refusal{.reason = Reason::kOutcomeUnknown, .message = "reset"});
+    if (std::holds_alternative<node::Get>(operation)) {
+      around_.truth.Answered(operation, arrival, *answer);
+      const bool is_read = !std::holds_alternative<Refusal>(answer->result);
+      if (is_read && owed != 0 && owed == around_.truth.intents().OwedTo(partition, key)) {
+        around_.world.Fail(FailureKind::kWrong, "a get misses a committed write of " + key);
+      }
+    }
+    reply(answer->result);
+  });
+  if (std::holds_alternative<node::Command>(operation)) PerhapsPauseOwnerOf(partition);
+}
+
+// Most calls have time for several commits.
+Duration TransactionCalls::DrawBudget() {
+  const Swarm& swarm = around_.swarm;
+  if (is_patient_) return std::chrono::seconds(30);
+  const Duration least = 48 * swarm.distance + (random_.Below(4) == 0 ? 0 : 60) * swarm.delay_max;
+  return least + around_.world.Between(std::chrono::milliseconds(5), swarm.budget_max);
+}
+
+// The nemesis rarely hits the short time between a decision and its end.
+void TransactionCalls::PerhapsPauseOwnerOf(PartitionId home) {
+  if (around_.swarm.late_errand_ppm == 0 || random_.Below(8) != 0) return;
+  World& world = around_.world;
+  world.After(world.Between(Duration::zero(), 8 * around_.swarm.delay_max), [this, home, &world] {
+    for (const auto& machine : machines_) {
+      if (around_.network.is_calm() || machine->process() == nullptr) continue;
+      const node::Replicas* replicas = machine->process()->NodeOf(home).replicas();
+      const raft::Replica* replica = replicas != nullptr ? replicas->Find(home) : nullptr;
+      if (replica == nullptr || replica->role() != raft::Role::kLeader) continue;
+      machine->Pause(world.Between(std::chrono::milliseconds(200), std::chrono::seconds(1)));
+    }
+  });
+}
+
+void TransactionCalls::Judge(const Refusal& refusal) {
+  last_refusal_ = refusal;
+  around_.world.Trace("transactor", refusal.message);
+  const Reason why = refusal.reason;
+  if (why == Reason::kInternal || why == Reason::kBadRequest || why == Reason::kNotOwner ||
+      why == Reason::kDataDamaged || why == Reason::kRequestIdReused ||
+      why == Reason::kStaleRequest || (why == Reason::kNodeTooOld && !around_.swarm.begins_old)) {
+    around_.world.Fail(FailureKind::kWrong, "a transaction is refused: " + refusal.message);
+  }
+  if (is_patient_ && around_.swarm.distance == Duration::zero() &&
+      refusal.metadata.contains(node::kBusy)) {
+    around_.world.Fail(FailureKind::kNoProgress, "after healing: " + refusal.message);
+  }
+}
+
+void TransactionCalls::Write(node::Command command, std::function<void(Outcome)> done) {
+  if (random_.Below(4) != 0) {
+    const Process* process = around_.swarm.is_aged() ? AnyProcess() : nullptr;
+    const uint64_t base = process != nullptr ? process->node().ViewCluster(process->Now()).base : 0;
+    command.id = node::RequestId{.client = random_.Next(), .sequence = 1, .base = base};
+  }
+  Repeat(command, 1, std::move(done));
+}
+
+// Only a decision settles a write of which one call may have been applied.
+void TransactionCalls::Repeat(const node::Command& command, uint32_t tries,
+                              std::function<void(Outcome)> done) {
+  constexpr uint32_t kMostTries = 5;
+  Call(command, [this, command, tries, then = std::move(done)](const node::Result& result) {
+    if (std::holds_alternative<node::Written>(result)) return then(Outcome::kCommitted);
+    const auto* refusal = std::get_if<Refusal>(&result);
+    if (refusal == nullptr || (tries == 1 && refusal->reason != Reason::kOutcomeUnknown)) {
+      return then(Outcome::kRefused);
+    }
+    if (!command.id || tries == kMostTries) return then(Outcome::kUnknown);
+    Repeat(command, tries + 1, then);
+  });
+}
+
+}  // namespace kvd::simulation

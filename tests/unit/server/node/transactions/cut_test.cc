@@ -1,0 +1,117 @@
+// Cuts: all partitions at one moment.
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "tests/unit/server/node/transactions/transacting.h"
+
+namespace kvd::node {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+
+class CutTest : public Transacting {
+ protected:
+  CutTokens TakeCut() {
+    const CallId call = world_.Call(kN3, Cut{});
+    EXPECT_EQ(world_.InTime(call), "cut");
+    return std::get<CutTokens>(world_.ResultOf(call));
+  }
+
+  static ScanRequest PageOf(PartitionId partition, const std::string& token) {
+    return {.partition = partition, .snapshot = ScanSnapshot{}, .cut = token};
+  }
+
+  // The value of the partition's first key in the cut, or the refusal.
+  std::string ValueIn(const CutTokens& cut, PartitionId partition) {
+    const ScanRequest request = PageOf(partition, cut.tokens.at(partition.value));
+    const CallId call = world_.Call(kN3, std::get<Scan>(MakeScan(request)));
+    std::string outcome = world_.InTime(call);
+    const auto* page = std::get_if<ScanPage>(&world_.ResultOf(call));
+    return page != nullptr && !page->entries.empty() ? page->entries.front().value : outcome;
+  }
+};
+
+TEST_F(CutTest, ACutHasAllOfACommittedTransactionAndNothingLater) {
+  ExpectWritten(SetBoth("old"));
+  CommitUnfinished("new");
+  const CutTokens cut = TakeCut();
+  LoseNothing();
+  ExpectWritten(SetBoth("later"));
+  EXPECT_EQ(ValueIn(cut, home_), "new");
+  EXPECT_EQ(ValueIn(cut, participant_), "new");
+}
+
+TEST_F(CutTest, ACutHasNothingOfAnUndecidedTransactionAndDoesNotWaitForIt) {
+  ExpectWritten(SetBoth("old"));
+  Lose<partition::Prepare>();
+  (void)SetBoth("new");
+  ASSERT_EQ(Locks().intents, 1U);
+  const CutTokens cut = TakeCut();
+  EXPECT_EQ(ValueIn(cut, home_), "old");
+  EXPECT_EQ(ValueIn(cut, participant_), "old");
+}
+
+TEST_F(CutTest, ACutOutlivesAnOwnerForAsLongAsAnyPartOfItIsRead) {
+  ExpectWritten(SetBoth("old"));
+  const CutTokens cut = TakeCut();
+  world_.Kill(kN1);
+  for (int i = 0; i < 5; ++i) {
+    world_.Pass(30s);
+    EXPECT_EQ(ValueIn(cut, participant_), "old");
+  }
+  EXPECT_EQ(ValueIn(cut, home_), "old");
+  world_.Pass(2min);
+  EXPECT_THAT(ValueIn(cut, home_), StartsWith("NOT_FOUND"));
+}
+
+TEST_F(CutTest, ANodeThatDiesDuringACutPausesWritesOnlyBriefly) {
+  Lose<Resume>();
+  (void)world_.Call(kN3, Cut{});
+  world_.Kill(kN3);
+  const CallId put = world_.Put(kN1, a_, "new");
+  EXPECT_EQ(world_.AnswerTo(put), nullptr);
+  EXPECT_LT(world_.Await(put), 500ms);
+  ExpectWritten(put);
+}
+
+TEST_F(CutTest, CutsComeAtMostEveryFiveSeconds) {
+  (void)TakeCut();
+  EXPECT_THAT(world_.InTime(world_.Call(kN2, Cut{})), HasSubstr("allowed once in 5 s"));
+  world_.Pass(5s);
+  (void)TakeCut();
+}
+
+TEST_F(CutTest, AfterAFailoverRefusedCutsNeitherDelayTheNextNorEndOneThatIsRead) {
+  ExpectWritten(SetBoth("old"));
+  const CutTokens first = TakeCut();
+  EXPECT_EQ(ValueIn(first, home_), "old");
+  world_.Kill(kN1);
+  for (const Duration pause : {1s, 2s}) {
+    world_.Pass(pause);
+    ASSERT_THAT(world_.InTime(world_.Call(kN3, Cut{})), StartsWith("OVERLOADED"));
+  }
+  world_.Pass(2s);
+  (void)TakeCut();
+  EXPECT_EQ(ValueIn(first, home_), "old");
+}
+
+TEST_F(CutTest, ATokenThatIsDamagedOrOfAnotherPartitionIsRefused) {
+  const std::string token = TakeCut().tokens.at(home_.value);
+  EXPECT_TRUE(std::holds_alternative<Refusal>(MakeScan(PageOf(participant_, token))));
+  for (size_t i = 0; i < token.size(); ++i) {
+    std::string damaged = token;
+    damaged[i] ^= 1;
+    EXPECT_TRUE(std::holds_alternative<Refusal>(MakeScan(PageOf(home_, damaged)))) << i;
+  }
+}
+
+}  // namespace
+}  // namespace kvd::node
