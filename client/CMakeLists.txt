@@ -1,7 +1,8 @@
 kvd_module(client
   SOURCES api/admin.cc api/answers.cc api/change.cc api/client.cc api/error.cc api/lock.cc
           api/lock_keeper.cc api/mirror.cc api/mirror_table.cc api/operations.cc api/page_fetcher.cc
-          api/partition_reader.cc api/pipeline.cc api/request_id.cc api/scan.cc api/watch.cc
+          api/partition_reader.cc api/pipeline.cc api/request_id.cc api/scan.cc
+          api/transaction.cc api/watch.cc
           codec/decode.cc codec/from_proto.cc codec/op.cc codec/translate.cc
           codec/walk_position.cc
           engine/attempts.cc engine/bases.cc engine/caller.cc engine/core.cc

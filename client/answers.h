@@ -89,6 +89,15 @@ struct BatchAnswer {
   [[nodiscard]] bool written() const { return !actual_version; }
 };
 
+// Has no version, because the keys of a transaction get one in each partition.
+struct TransactAnswer {
+  std::optional<Version> actual_version;  // Set only if the condition on `failed_key` failed.
+  std::string failed_key;
+  Served served;  // Of the first key. Not set if a function wrote nothing.
+
+  [[nodiscard]] bool written() const { return !actual_version; }
+};
+
 struct ScanEntry {
   std::string key;
   std::string value{};  // Filled only with Want::kValues.
@@ -130,6 +139,19 @@ struct PingAnswer {
   Duration took{};
 };
 
+// What waits for transactions in the partitions that a node owns.
+struct Locks {
+  uint32_t intents = 0;  // Parts of transactions that lock keys.
+  uint32_t waiters = 0;  // Requests that wait for keys.
+
+  // How long the oldest intent has been there, its partition, and the partition that has to decide.
+  Duration oldest{};
+  PartitionId partition{};
+  PartitionId home{};
+
+  bool has_transactions = false;  // One of the node's replicas has ever taken part in one.
+};
+
 struct NodeLoad {
   uint64_t keys = 0;
   uint64_t disk_bytes = 0;
@@ -151,6 +173,8 @@ struct NodeLoad {
 
   // How far the machine's wall clock is ahead of the clock that the node uses for expiry.
   std::chrono::milliseconds wall_clock_ahead = {};
+
+  Locks locks = {};
 
   // Returns the free share of the disk in percent, rounded down; nullopt: the capacity is unknown.
   [[nodiscard]] std::optional<uint64_t> disk_free_percent() const {

@@ -21,8 +21,8 @@
 // Keys and values are byte strings. A key has 1 byte to limits.max_key_bytes (4 KiB). A value has
 // at most limits.max_value_bytes (1 MiB by default; the cluster file can raise it to 4 MiB).
 //
-// Expiry, `if_value`, `if_exists`, Touch, Check and scans are refused with NODE_TOO_OLD until every
-// node of the cluster runs a release that supports them.
+// Expiry, `if_value`, `if_exists`, Touch, Check, scans and transactions are refused with
+// NODE_TOO_OLD until every node of the cluster runs a release that supports them.
 #pragma once
 
 #include <chrono>
@@ -32,6 +32,7 @@
 #include <string_view>
 #include <vector>
 
+#include <functional>
 #include "client/answers.h"
 #include "client/expiry.h"
 #include "client/request_id.h"
@@ -43,7 +44,8 @@ namespace kvd::client {
 // No cluster accepts a larger value, so the client rejects one without sending it.
 inline constexpr uint64_t kMaxValueBytes = uint64_t{4} << 20U;
 
-// Limits of one batch: the total size of its keys and values, and the number of its items.
+// Limits of one batch, transaction or atomic read: the size of its data, and the number of its
+// keys.
 inline constexpr uint64_t kMaxBatchBytes = uint64_t{4} << 20U;
 inline constexpr size_t kMaxBatchItems = 1000;
 
@@ -120,7 +122,7 @@ struct RepeatOptions {
   std::optional<RequestId> request_id{};
 };
 
-// One item of a batch. Conditions and expiry are as in WriteOptions.
+// One item of a batch or a transaction. Conditions and expiry are as in WriteOptions.
 struct BatchItem {
   enum class Action : uint8_t {
     kWrite,  // Puts `value`, or deletes the key.
@@ -164,6 +166,7 @@ struct ScanOptions {
 };
 
 class Core;
+class Transaction;
 
 // Threading: thread-safe. Concurrent calls share one connection. Calls block, but hold no lock
 // while they wait for a node.
@@ -214,6 +217,19 @@ class Client {
   Result<BatchAnswer> Batch(const std::vector<BatchItem>& items,
                             const RepeatOptions& options = {}) const;
 
+  // Like Batch(), but the keys may be in any partitions.
+  Result<TransactAnswer> Transact(const std::vector<BatchItem>& items,
+                                  const RepeatOptions& options = {}) const;
+
+  // Runs `function`, and commits its writes if nothing that it read has changed. Otherwise it runs
+  // `function` again, until the timeout. See transaction.h.
+  Result<TransactAnswer> Transact(const std::function<void(Transaction&)>& function,
+                                  CallOptions options = {}) const;
+
+  // Returns distinct keys of any partitions as they were at one moment, in the order of `keys`.
+  Result<std::vector<GetAnswer>> Read(const std::vector<std::string>& keys,
+                                      CallOptions options = {}) const;
+
   // Get or delete several keys, which may be in any partitions. The operations are not atomic
   // together. The results are in the order of `keys`. The first call opens an internal Pipeline.
   [[nodiscard]] std::vector<Result<GetAnswer>> GetMany(const std::vector<std::string>& keys,
@@ -242,6 +258,7 @@ class Client {
   friend class Lock;
   friend class PageFetcher;
   friend class PartitionReader;
+  friend class Transaction;
   friend class Watcher;
   friend class Mirror;
 

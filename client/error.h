@@ -19,7 +19,7 @@ enum class ErrorKind : uint8_t {
   kBadRequest,      // The options or arguments are invalid. Nothing was sent.
   kUnreachable,     // No endpoint could be reached. Nothing was sent.
   kRefused,         // A node refused; see Error::reason. Nothing was applied.
-  kTimedOut,        // A read got no response in time.
+  kTimedOut,        // A read got no response in time, or a write was not begun in time.
   kOutcomeUnknown,  // A write may or may not have been applied, or may still be applied.
   kFault,           // A node sent an invalid response. Nothing was applied.
 };

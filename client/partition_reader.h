@@ -6,6 +6,9 @@
 // requests the same page again. A node holds at most 64 snapshots, and refuses further ones with
 // OVERLOADED.
 //
+// To read all partitions at one moment, take a cut and give each reader its token. A cut outlives
+// the loss of an owner. If it is lost, all partitions must be read again from a new one.
+//
 // A reader needs read permission for the entire prefix. It shares the connections of a Client, and
 // may outlive that Client.
 //
@@ -40,6 +43,8 @@ struct PartitionPage {
   std::vector<PartitionEntry> entries{};  // May be empty.
   // The log index of the snapshot. It is the same in all pages, and no key has a higher version.
   Index index = 0;
+  // The partition has taken part in a transaction, of which only a cut never has just a part.
+  bool has_transactions = false;
 };
 
 struct PartitionReadOptions {
@@ -53,6 +58,7 @@ struct PartitionReadOptions {
   uint32_t max_bytes = 0;             // Page size limit; see ScanOptions::max_bytes.
   std::optional<Duration> timeout{};  // The timeout for fetching one page.
   std::stop_token stop{};             // Cancels the call in progress.
+  std::string cut{};                  // The partition's token from PartitionReader::TakeCut().
 };
 
 // Whether an error of NextPage() means that the partition must be read again from the start.
@@ -62,6 +68,11 @@ class PartitionReader {
  public:
   // Creates a reader of `partition`. No request is sent before the first NextPage().
   PartitionReader(const Client& client, PartitionId partition, PartitionReadOptions options = {});
+
+  // Has all partitions keep their state at one moment, and returns a token for each, by partition.
+  // Pauses all writes briefly, and needs read permission for all keys. A cut is lost when no page
+  // of it is requested for a minute, or when two newer ones are taken.
+  static Result<std::vector<std::string>> TakeCut(const Client& client, CallOptions options = {});
 
   // Returns the next page, or nullopt after the last one. Even an empty partition has one page.
   Result<std::optional<PartitionPage>> NextPage();

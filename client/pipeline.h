@@ -71,6 +71,10 @@ class Pipeline {
     IncrementWith(key, by, std::move(done), options);
   }
   void Touch(std::string_view key, Done<TouchAnswer> done, const WriteOptions& options);
+  void Transact(const std::vector<BatchItem>& items, Done<TransactAnswer> done,
+                const RepeatOptions& options = {});
+  void Read(const std::vector<std::string>& keys, Done<std::vector<GetAnswer>> done,
+            const CallOptions& options = {});
   void Scan(const KeyRange& range, Done<ScanPage> done, const ScanOptions& options = {});
 
   std::future<Result<GetAnswer>> Get(std::string_view key, const ReadOptions& options = {});
@@ -87,6 +91,10 @@ class Pipeline {
     return IncrementWith(key, by, options);
   }
   std::future<Result<TouchAnswer>> Touch(std::string_view key, const WriteOptions& options);
+  std::future<Result<TransactAnswer>> Transact(const std::vector<BatchItem>& items,
+                                               const RepeatOptions& options = {});
+  std::future<Result<std::vector<GetAnswer>>> Read(const std::vector<std::string>& keys,
+                                                   const CallOptions& options = {});
   std::future<Result<ScanPage>> Scan(const KeyRange& range, const ScanOptions& options = {});
 
   // Multi-key calls that block until all results are in. Do not call them from a Done callback.

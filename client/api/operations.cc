@@ -87,6 +87,16 @@ Result<BatchAnswer> Client::Batch(const std::vector<BatchItem>& items,
   return core_->Execute<BatchAnswer>(Op::Batch(items, options));
 }
 
+Result<TransactAnswer> Client::Transact(const std::vector<BatchItem>& items,
+                                        const RepeatOptions& options) const {
+  return core_->Execute<TransactAnswer>(Op::Transact(items, options));
+}
+
+Result<std::vector<GetAnswer>> Client::Read(const std::vector<std::string>& keys,
+                                            CallOptions options) const {
+  return core_->Execute<std::vector<GetAnswer>>(Op::Read(keys, /*omit_values=*/false, options));
+}
+
 Result<ScanPage> Client::Scan(const KeyRange& range, const ScanOptions& options) const {
   return core_->Execute<ScanPage>(Op::Scan(range, options));
 }
@@ -169,6 +179,28 @@ void Pipeline::Batch(const std::vector<BatchItem>& items, Done<BatchAnswer> done
 std::future<Result<BatchAnswer>> Pipeline::Batch(const std::vector<BatchItem>& items,
                                                  const RepeatOptions& options) {
   return SubmitForFuture<BatchAnswer>(*core_, Op::Batch(items, options));
+}
+
+void Pipeline::Transact(const std::vector<BatchItem>& items, Done<TransactAnswer> done,
+                        const RepeatOptions& options) {
+  core_->Submit<TransactAnswer>(Op::Transact(items, options), std::move(done));
+}
+
+std::future<Result<TransactAnswer>> Pipeline::Transact(const std::vector<BatchItem>& items,
+                                                       const RepeatOptions& options) {
+  return SubmitForFuture<TransactAnswer>(*core_, Op::Transact(items, options));
+}
+
+void Pipeline::Read(const std::vector<std::string>& keys, Done<std::vector<GetAnswer>> done,
+                    const CallOptions& options) {
+  core_->Submit<std::vector<GetAnswer>>(Op::Read(keys, /*omit_values=*/false, options),
+                                        std::move(done));
+}
+
+std::future<Result<std::vector<GetAnswer>>> Pipeline::Read(const std::vector<std::string>& keys,
+                                                           const CallOptions& options) {
+  return SubmitForFuture<std::vector<GetAnswer>>(*core_,
+                                                 Op::Read(keys, /*omit_values=*/false, options));
 }
 
 void Pipeline::Scan(const KeyRange& range, Done<ScanPage> done, const ScanOptions& options) {

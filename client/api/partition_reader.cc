@@ -34,6 +34,15 @@ PartitionReader::PartitionReader(const Client& client, PartitionId partition,
                                  PartitionReadOptions options)
     : core_(client.core_), partition_(partition), options_(std::move(options)) {}
 
+Result<std::vector<std::string>> PartitionReader::TakeCut(const Client& client,
+                                                          CallOptions options) {
+  const auto reply = client.core_->Call(
+      &v1::KV::Stub::Cut, {}, {.persistent = true, .timeout = options.timeout, .scans = true});
+  if (!reply.ok()) return ExplainUnimplemented(reply.error());
+  const auto& tokens = reply->response.tokens();
+  return std::vector<std::string>(tokens.begin(), tokens.end());
+}
+
 Result<std::optional<PartitionPage>> PartitionReader::NextPage() {
   if (index_ && after_.empty()) return std::optional<PartitionPage>();
   v1::ReadPartitionRequest request;
@@ -41,6 +50,7 @@ Result<std::optional<PartitionPage>> PartitionReader::NextPage() {
   request.set_prefix(options_.prefix);
   request.set_known(options_.known);
   request.set_after(after_);
+  request.set_cut(options_.cut);
   request.set_max_bytes(options_.max_bytes);
   auto reply = core_->Call(
       &v1::KV::Stub::ReadPartition, request,
@@ -48,7 +58,7 @@ Result<std::optional<PartitionPage>> PartitionReader::NextPage() {
   if (!reply.ok()) return ExplainUnimplemented(reply.error());
 
   v1::ReadPartitionResponse& response = reply->response;
-  PartitionPage page{.index = response.index()};
+  PartitionPage page{.index = response.index(), .has_transactions = response.has_transactions()};
   page.entries.reserve(static_cast<size_t>(response.entries_size()));
   for (auto& entry : *response.mutable_entries()) page.entries.push_back(TakePartitionEntry(entry));
   const bool moves_on = after_.empty() || response.next() != after_;

@@ -15,6 +15,9 @@
 
 namespace kvd::backup {
 
+// The code by which a Source says that it reads another moment now than for the partitions so far.
+inline constexpr StatusCode kStartOver = StatusCode::kOutOfRange;
+
 // Reads partitions from the cluster for a backup. Implementations wait, retry and limit the rate.
 class Source {
  public:
@@ -25,8 +28,11 @@ class Source {
   virtual void Begin(uint32_t partition, Index known) = 0;
 
   // Returns the next page, or nullopt at the end. Fails with kAborted if the node no longer has the
-  // snapshot; then start over with Begin().
+  // snapshot; then start over with Begin(). After kStartOver, begin with the first partition.
   [[nodiscard]] virtual StatusOr<std::optional<client::PartitionPage>> NextPage() = 0;
+
+  // Whether all partitions since the last kStartOver are of one moment.
+  [[nodiscard]] virtual bool is_one_moment() const { return false; }
 
   [[nodiscard]] virtual UnixMillis Now() const = 0;
 };

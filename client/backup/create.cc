@@ -32,10 +32,19 @@ class Creation {
 
   StatusOr<Created> Run() {
     KVD_RETURN_IF_ERROR(FindBases());
-    if (Status copied = CopyAll(); !copied.ok()) {
+    resumed_ = interrupted_.size();
+    Status copied = CopyAll();
+    while (copied.code() == kStartOver) {
+      interrupted_ = CopiedSoFar();
+      manifest_.partitions.clear();
+      created_.resumed_partitions = 0;
+      copied = CopyAll();
+    }
+    if (!copied.ok()) {
       if (!manifest_.partitions.empty()) Checkpoint().IgnoreError();
       return copied;
     }
+    manifest_.is_one_moment = source_.is_one_moment();
     manifest_.finished_at = source_.Now();
     manifest_.written_bytes = folder_.written_bytes();
     created_.backup = {folder_.NextId(manifest_.started_at), manifest_};
@@ -114,7 +123,7 @@ class Creation {
       return {};
     }
     if (*pieces > record.key_lists.size() * MaxPiecesPerKeyList(partition)) return {};
-    if (resumes) ++created_.resumed_partitions;
+    if (partition < resumed_) ++created_.resumed_partitions;
     return record;
   }
 
@@ -154,12 +163,16 @@ class Creation {
     return OkStatus();
   }
 
-  // Saves the finished partitions for resuming, including those of an earlier, interrupted run.
+  // The finished partitions, followed by those of an earlier, interrupted run.
+  [[nodiscard]] std::vector<PartitionRecord> CopiedSoFar() const {
+    std::vector<PartitionRecord> copied = manifest_.partitions;
+    for (size_t i = copied.size(); i < interrupted_.size(); ++i) copied.push_back(interrupted_[i]);
+    return copied;
+  }
+
   Status Checkpoint() {
     Manifest checkpoint = manifest_;
-    for (size_t i = checkpoint.partitions.size(); i < interrupted_.size(); ++i) {
-      checkpoint.partitions.push_back(interrupted_[i]);
-    }
+    checkpoint.partitions = CopiedSoFar();
     next_checkpoint_ = source_.Now() + kCheckpointEveryMillis;
     return folder_.WriteManifest(checkpoint_id_, checkpoint);
   }
@@ -171,6 +184,7 @@ class Creation {
   Manifest manifest_;
   std::vector<PartitionRecord> latest_;
   std::vector<PartitionRecord> interrupted_;
+  size_t resumed_ = 0;  // How many partitions the checkpoint of an earlier run has.
   UnixMillis next_checkpoint_ = 0;
   Created created_;
 };

@@ -11,8 +11,12 @@ namespace {
 
 constexpr uint32_t kMaxSlots = kMaxPieceBytes / sizeof(uint32_t);
 
-std::string Seal(std::string_view body) {
-  std::string bytes = ByteWriter().Raw(kMagic).U32(kFormat).Raw(body).Take();
+// Only the manifest of one moment has the newer format, so that earlier releases read all others.
+constexpr uint32_t kFirstFormat = 1;
+constexpr uint32_t kFormatOfOneMoment = 2;
+
+std::string Seal(std::string_view body, uint32_t format = kFirstFormat) {
+  std::string bytes = ByteWriter().Raw(kMagic).U32(format).Raw(body).Take();
   return bytes + DigestOf(bytes);
 }
 
@@ -24,11 +28,12 @@ StatusOr<ByteReader> Unseal(std::string_view bytes) {
   ByteReader in(covered);
   const uint32_t format = in.Raw(kMagic.size()) == kMagic ? in.U32().value_or(0) : 0;
   if (format == 0) return Damaged("bad header");
-  if (format == kFormat) return in;
+  if (format <= kFormat) return in;
   return MakeStatus(
       StatusCode::kUnimplemented,
-      fmt::format("the backup has format {}, and this kvctl reads format {}; use a newer kvctl",
-                  format, kFormat));
+      fmt::format(
+          "the backup has format {}, and this kvctl reads up to format {}; use a newer kvctl",
+          format, kFormat));
 }
 
 // Decodes a list. Stops at the end of the input, so a corrupt count cannot exhaust the memory.
@@ -108,19 +113,21 @@ std::string EncodeManifest(const Manifest& manifest) {
                manifest.partition_count);
   out.U32(static_cast<uint32_t>(manifest.partitions.size()));
   for (const PartitionRecord& partition : manifest.partitions) PutPartition(partition, out);
-  return Seal(out.bytes());
+  return Seal(out.bytes(), manifest.is_one_moment ? kFormatOfOneMoment : kFirstFormat);
 }
 
 StatusOr<Manifest> DecodeManifest(std::string_view bytes) {
   KVD_ASSIGN_OR_RETURN(ByteReader in, Unseal(bytes));
   const auto cluster_id = Uuid::FromBytes(in.Raw(sizeof(Uuid::bytes)).value_or(""));
-  Manifest manifest{.series = {cluster_id.value_or(Uuid{}), TakeString(in)},
-                    .cluster = TakeString(in),
-                    .started_at = in.U64().value_or(0),
-                    .finished_at = in.U64().value_or(0),
-                    .written_bytes = in.U64().value_or(0),
-                    .partition_count = in.U32().value_or(0),
-                    .partitions = TakeList(in, TakePartition)};
+  Manifest manifest{
+      .series = {cluster_id.value_or(Uuid{}), TakeString(in)},
+      .cluster = TakeString(in),
+      .started_at = in.U64().value_or(0),
+      .finished_at = in.U64().value_or(0),
+      .written_bytes = in.U64().value_or(0),
+      .partition_count = in.U32().value_or(0),
+      .partitions = TakeList(in, TakePartition),
+      .is_one_moment = ByteReader(bytes.substr(kMagic.size())).U32() == kFormatOfOneMoment};
   if (!in.exhausted() || manifest.partitions.size() > manifest.partition_count) {
     return Damaged("malformed manifest");
   }

@@ -20,7 +20,7 @@
 namespace kvd::backup {
 
 inline constexpr std::string_view kMagic = "KVDBACK\n";  // The first bytes of every manifest.
-inline constexpr uint32_t kFormat = 1;
+inline constexpr uint32_t kFormat = 2;                   // The newest format that this build reads.
 inline constexpr size_t kMaxManifestBytes = size_t{256} << 20U;
 
 // A series is all backups of one cluster and key prefix. Backups share stored values, and make
@@ -49,6 +49,7 @@ struct Manifest {
   uint64_t written_bytes = 0;  // The size of the pieces that this backup added.
   uint32_t partition_count = 0;
   std::vector<PartitionRecord> partitions{};  // Indexed by partition id.
+  bool is_one_moment = false;                 // All partitions are of one cut.
 
   [[nodiscard]] bool is_complete() const { return partitions.size() == partition_count; }
   [[nodiscard]] uint64_t keys() const;

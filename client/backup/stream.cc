@@ -5,6 +5,8 @@
 #include <string_view>
 #include <vector>
 
+#include <optional>
+#include <utility>
 #include "common/bytes.h"
 
 namespace kvd::backup {
@@ -38,14 +40,19 @@ StatusOr<Manifest> WriteStream(Source& source, Manifest manifest, const ByteSink
                                PieceSizes sizes) {
   sizes.values_of_key_list = sizes.values;  // Every key list has exactly one piece of values.
   // The header is held back until the first partition is ready, so a refused backup writes nothing.
-  std::string head = std::string(kStreamMagic) + Framed(EncodeManifest(manifest));
+  std::optional<Manifest> head = manifest;
   const ByteSink write = [&](std::string_view bytes) {
-    if (!head.empty()) KVD_RETURN_IF_ERROR(sink(std::exchange(head, {})));
+    if (auto unwritten = std::exchange(head, std::nullopt)) {
+      manifest.is_one_moment = unwritten->is_one_moment = source.is_one_moment();
+      KVD_RETURN_IF_ERROR(sink(std::string(kStreamMagic) + Framed(EncodeManifest(*unwritten))));
+    }
     return sink(bytes);
   };
   while (!manifest.is_complete()) {
     Status written = WritePartition(source, manifest, write, sizes);
-    if (!written.ok() && written.code() != StatusCode::kAborted) return written;
+    const bool may_repeat =
+        written.code() == StatusCode::kAborted || (written.code() == kStartOver && head);
+    if (!written.ok() && !may_repeat) return written;
   }
   manifest.finished_at = source.Now();
   KVD_RETURN_IF_ERROR(write(Framed(EncodeManifest(manifest))));

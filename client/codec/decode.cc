@@ -40,6 +40,14 @@ bool IsSoundPage(const v1::ScanRequest& request, const v1::ScanResponse& page) {
   return true;
 }
 
+void DecodeGet(v1::GetResponse& get, const Response& response, GetAnswer& answer) {
+  answer.stale_by = StaleBy(get);
+  answer.served = ServedOf({&get.served()}, response);
+  if (!get.found()) return;
+  answer.expires = ExpiresOf(get);
+  answer.entry = Entry{.value = std::move(*get.mutable_value()), .version = get.version()};
+}
+
 using RequestKind = Op::Request;
 using ResponseKind = v1::PipelineResponse::Answer;
 static_assert(int{RequestKind::kGet} == ResponseKind::kGet &&
@@ -52,6 +60,7 @@ Summary SummaryOf(const v1::PipelineResponse::Answer& message) {
   if (message.has_put()) return SummaryOfWrite(message.put());
   if (message.has_delete_()) return SummaryOfWrite(message.delete_());
   if (message.has_batch()) return SummaryOfWrite(message.batch());
+  if (message.has_transact()) return {&message.transact().served()};
   if (message.has_increment()) {
     const v1::IncrementResponse& sum = message.increment();
     return {&sum.served(), sum.version(), /*written=*/true, std::nullopt, sum.value()};
@@ -68,6 +77,9 @@ std::optional<Error> Misfit(const Op& op, const Response& response) {
                  .message = response.endpoint + " answered another operation than it was asked",
                  .endpoint = response.endpoint};
   }
+  if (op.request->read().keys_size() != response.message.read().values_size()) {
+    return Nonsense("an atomic read", response.endpoint);
+  }
   if (!op.scans() || IsSoundPage(op.request->scan(), response.message.scan())) return std::nullopt;
   return Nonsense("a page", response.endpoint);
 }
@@ -80,12 +92,20 @@ Served ServedOf(const Summary& summary, const Response& response) {
 }
 
 void DecodeInto(const Response& response, GetAnswer& answer) {
-  v1::GetResponse& get = *response.message.mutable_get();
-  answer.stale_by = StaleBy(get);
-  answer.served = ServedOf({&get.served()}, response);
-  if (!get.found()) return;
-  answer.expires = ExpiresOf(get);
-  answer.entry = Entry{.value = std::move(*get.mutable_value()), .version = get.version()};
+  DecodeGet(*response.message.mutable_get(), response, answer);
+}
+
+void DecodeInto(const Response& response, std::vector<GetAnswer>& answers) {
+  for (v1::GetResponse& get : *response.message.mutable_read()->mutable_values()) {
+    DecodeGet(get, response, answers.emplace_back());
+  }
+}
+
+void DecodeInto(const Response& response, TransactAnswer& answer) {
+  const v1::TransactResponse& message = response.message.transact();
+  if (!message.written()) answer.actual_version = message.actual_version();
+  answer.failed_key = message.failed_key();
+  answer.served = ServedOf({&message.served()}, response);
 }
 
 void DecodeInto(const Response& response, ExistsAnswer& answer) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include <vector>
 #include "client/answers.h"
 #include "client/codec/op.h"
 #include "client/result.h"
@@ -21,7 +22,8 @@ struct Response {
   Duration took{};  // Duration of the last attempt.
 };
 
-// The fields shared by the responses to gets and writes. For a scan, all keep their defaults.
+// The fields shared by the responses to gets and writes. For a scan or an atomic read, all keep
+// their defaults.
 struct Summary {
   const v1::Served* served = &v1::Served::default_instance();
   Version version = 0;
@@ -39,9 +41,11 @@ struct Summary {
 // These overloads move keys and values out of the response.
 void DecodeInto(const Response& response, GetAnswer& answer);
 void DecodeInto(const Response& response, ExistsAnswer& answer);
+void DecodeInto(const Response& response, std::vector<GetAnswer>& answers);
+void DecodeInto(const Response& response, TransactAnswer& answer);
 void DecodeInto(const Response& response, ScanPage& page);
 
-// For all writes: copies those fields of the Summary that `WriteAnswer` has.
+// For the other writes: copies those fields of the Summary that `WriteAnswer` has.
 template <typename WriteAnswer>
 void DecodeInto(const Response& response, WriteAnswer& answer) {
   const Summary summary = SummaryOf(response.message);

@@ -74,6 +74,13 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
                            .awaited_snapshots = node.load().awaited_snapshots(),
                            .damaged = node.load().damaged(),
                            .wall_clock_ahead = milliseconds(node.load().wall_clock_ahead_ms())};
+    const v1::Locks& locks = node.load().locks();
+    status.load->locks = {.intents = locks.intents(),
+                          .waiters = locks.waiters(),
+                          .oldest = FromMilliseconds(locks.oldest_ms()),
+                          .partition = PartitionId{locks.partition()},
+                          .home = PartitionId{locks.home()},
+                          .has_transactions = locks.has_transactions()};
   }
   return status;
 }

@@ -26,11 +26,15 @@ std::optional<Error> BadKey(std::string_view key) {
   return BadRequest("the key is empty; a key has at least 1 byte");
 }
 
-std::optional<Error> BadBatch(const std::vector<BatchItem>& items) {
-  if (items.empty()) return BadRequest("the batch is empty; it has 1 operation to 1000");
-  if (items.size() > kMaxBatchItems) {
+// `whole`: "batch" or "transaction".
+std::optional<Error> BadItems(std::string_view whole, const std::vector<BatchItem>& items) {
+  if (items.empty()) {
     return BadRequest(
-        fmt::format("the batch has {} operations, the limit is {}", items.size(), kMaxBatchItems));
+        fmt::format("the {} is empty; it has 1 operation to {}", whole, kMaxBatchItems));
+  }
+  if (items.size() > kMaxBatchItems) {
+    return BadRequest(fmt::format("the {} has {} operations, the limit is {}", whole, items.size(),
+                                  kMaxBatchItems));
   }
   uint64_t bytes = 0;
   for (const BatchItem& item : items) {
@@ -42,7 +46,7 @@ std::optional<Error> BadBatch(const std::vector<BatchItem>& items) {
   return Error{
       .kind = ErrorKind::kRefused,
       .reason = Reason::kValueTooLarge,
-      .message = fmt::format("batch is {}, the limit is {}",
+      .message = fmt::format("{} is {}, the limit is {}", whole,
                              FormatBytesBeside(bytes, kMaxBatchBytes), FormatBytes(kMaxBatchBytes)),
       .metadata = {{"field", "items"}, {"limit", std::to_string(kMaxBatchBytes)}}};
 }
@@ -178,13 +182,13 @@ Result<v1::KeyWrite> MakeKeyWrite(const BatchItem& item) {
   return WithTerms(std::move(action), item);
 }
 
-std::optional<Error> AddItem(const BatchItem& item, v1::BatchItem& added) {
+std::optional<Error> AddItem(std::string_view whole, const BatchItem& item, v1::BatchItem& added) {
   added.set_key(item.key);
   if (item.action != BatchItem::Action::kWrite || HasFurtherTerms(item)) {
     auto write = MakeKeyWrite(item);
     if (!write.ok()) {
       return BadRequest(
-          fmt::format("key {} of the batch: {}", Quoted(item.key), write.error().message));
+          fmt::format("key {} of the {}: {}", Quoted(item.key), whole, write.error().message));
     }
     *added.mutable_write() = *std::move(write);
     return std::nullopt;
@@ -198,6 +202,16 @@ std::optional<Error> AddItem(const BatchItem& item, v1::BatchItem& added) {
   return std::nullopt;
 }
 
+template <typename Request>
+std::optional<Error> AddItems(std::string_view whole, const std::vector<BatchItem>& items,
+                              Request& request) {
+  if (auto bad = BadItems(whole, items)) return bad;
+  for (const BatchItem& item : items) {
+    if (auto bad = AddItem(whole, item, *request.add_items())) return bad;
+  }
+  return std::nullopt;
+}
+
 Op WriteOpWith(const WriteOptions& options) {
   return {.options = {options.timeout, options.request_id}};
 }
@@ -207,6 +221,7 @@ v1::RequestId& IdIn(Op::Request& request) {
   if (request.has_delete_()) return *request.mutable_delete_()->mutable_request_id();
   if (request.has_increment()) return *request.mutable_increment()->mutable_request_id();
   if (request.has_batch()) return *request.mutable_batch()->mutable_request_id();
+  if (request.has_transact()) return *request.mutable_transact()->mutable_request_id();
   return *request.mutable_write()->mutable_request_id();
 }
 
@@ -282,10 +297,29 @@ Result<Op> Op::Write(std::string_view key, v1::KeyWrite write, const WriteOption
 }
 
 Result<Op> Op::Batch(const std::vector<BatchItem>& items, const RepeatOptions& options) {
-  if (auto bad = BadBatch(items)) return *std::move(bad);
   Op op{.options = options};
-  for (const BatchItem& item : items) {
-    if (auto bad = AddItem(item, *op.request->mutable_batch()->add_items())) return *std::move(bad);
+  if (auto bad = AddItems("batch", items, *op.request->mutable_batch())) return *std::move(bad);
+  return op;
+}
+
+Result<Op> Op::Transact(const std::vector<BatchItem>& items, const RepeatOptions& options) {
+  Op op{.options = options};
+  if (auto bad = AddItems("transaction", items, *op.request->mutable_transact()))
+    return *std::move(bad);
+  return op;
+}
+
+Result<Op> Op::Read(const std::vector<std::string>& keys, bool omit_values,
+                    const CallOptions& options) {
+  if (keys.empty() || keys.size() > kMaxBatchItems) {
+    return BadRequest(fmt::format("an atomic read has 1 to {} keys, this one has {}",
+                                  kMaxBatchItems, keys.size()));
+  }
+  Op op{.options = {options.timeout}};
+  op.request->mutable_read()->set_omit_values(omit_values);
+  for (const std::string& key : keys) {
+    if (auto bad = BadKey(key)) return *std::move(bad);
+    op.request->mutable_read()->add_keys(key);
   }
   return op;
 }
@@ -313,6 +347,8 @@ const std::string& Op::key() const {
   if (request->has_increment()) return request->increment().key();
   if (request->has_batch()) return request->batch().items(0).key();
   if (request->has_write()) return request->write().key();
+  if (request->has_transact()) return request->transact().items(0).key();
+  if (request->has_read()) return request->read().keys(0);
   // Any node can serve a scan. Routing by this key spreads scans over the nodes. If the scanned
   // keys share a {tag}, and thus a partition, it also sends the scan to that partition's owner.
   return request->scan().start().empty() ? request->scan().prefix() : request->scan().start();

@@ -29,13 +29,18 @@ struct Op {
   static Result<Op> Increment(std::string_view key, int64_t by, const WriteOptions& options);
   static Result<Op> Touch(std::string_view key, const WriteOptions& options);
   static Result<Op> Batch(const std::vector<BatchItem>& items, const RepeatOptions& options);
+  static Result<Op> Transact(const std::vector<BatchItem>& items, const RepeatOptions& options);
+  static Result<Op> Read(const std::vector<std::string>& keys, bool omit_values,
+                         const CallOptions& options);
   static Result<Op> Scan(const KeyRange& range, const ScanOptions& options);
 
   // Builds a write of one key as a KeyWrite. In `write`, set only the action, such as delete.
   static Result<Op> Write(std::string_view key, v1::KeyWrite write, const WriteOptions& options);
 
   [[nodiscard]] bool scans() const { return request->has_scan(); }
-  [[nodiscard]] bool writes() const { return !request->has_get() && !scans(); }
+  [[nodiscard]] bool writes() const {
+    return !request->has_get() && !request->has_read() && !scans();
+  }
 
   // The key that decides where the operation is sent.
   [[nodiscard]] const std::string& key() const;

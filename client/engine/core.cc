@@ -36,6 +36,8 @@ grpc::Status CallUnary(v1::KV::Stub& kv, grpc::ClientContext* context, const Op:
   if (in.has_increment()) return kv.Increment(context, in.increment(), out.mutable_increment());
   if (in.has_batch()) return kv.Batch(context, in.batch(), out.mutable_batch());
   if (in.has_write()) return kv.Write(context, in.write(), out.mutable_write());
+  if (in.has_transact()) return kv.Transact(context, in.transact(), out.mutable_transact());
+  if (in.has_read()) return kv.Read(context, in.read(), out.mutable_read());
   return kv.Scan(context, in.scan(), out.mutable_scan());
 }
 
@@ -83,7 +85,7 @@ Result<Caller::Answered> Core::Send(const Op& op, v1::PipelineResponse::Answer& 
                     return CallUnary(*at.kv, &context, *op.request, message);
                   });
   if (!answered.ok()) {
-    const bool first_release_lacks_it = op.request->has_write() || op.scans();
+    const bool first_release_lacks_it = op.request->request_case() >= Op::Request::kWrite;
     return first_release_lacks_it ? ExplainUnimplemented(answered.error()) : answered.error();
   }
   if (op.writes()) {

@@ -31,7 +31,7 @@ std::vector<CommandSpec> MakeCommands() {
     for (CommandSpec& command : commands) all.emplace_back(std::move(command)).group = group;
   };
   add("Keys", KeyCommands());
-  add("Keys", {BatchCommand(), LockCommand()});
+  add("Keys", {BatchCommand(), TxnCommand(), LockCommand()});
   add("Many keys", ScanCommands());
   add("Many keys", {WatchCommand(), ExportCommand(), ImportCommand()});
   add("Backups", {BackupCommand(), RestoreCommand(), ReplicateCommand()});

@@ -7,10 +7,10 @@ kvd_test(integration_test SEPARATE
           names_test.cc observation_test.cc partition_reader_test.cc pipeline_test.cc
           reasons_test.cc recover_test.cc refusal_test.cc reshaping_test.cc rolled_back_test.cc
           sample_test.cc scan_test.cc security_page_test.cc service_test.cc signals_test.cc
-          snapshot_test.cc tls_test.cc watch_test.cc
+          snapshot_test.cc tls_test.cc transaction_test.cc watch_test.cc
           kvctl/bench_test.cc kvctl/cluster_test.cc kvctl/data_test.cc kvctl/examples_test.cc
           kvctl/input_test.cc kvctl/lock_test.cc kvctl/range_test.cc kvctl/shell_test.cc
-          kvctl/replicate_test.cc kvctl/watch_test.cc
+          kvctl/replicate_test.cc kvctl/txn_test.cc kvctl/watch_test.cc
           support/backup_checker.cc support/backups.cc support/traffic.cc support/watching.cc
   DEPS kvd_test_support kvd_watch_history kvd::client kvd::common kvd_proto kvd::storage fmt::fmt
        nlohmann_json::nlohmann_json
@@ -19,7 +19,7 @@ kvd_test(integration_test SEPARATE
        ExpiryOnNodesTest.CountersStayExact* FailoverTest.*ARollingRestart
        FailoverTest.*DifferentlyManyShards* FailoverTest.*NodesFreeze GrowthTest.* HostsTest.*
        ReshapingTest.NobodyNotices* ScanClusterTest.UntouchedKeys* SignalTest.ACleanStopUnderWriters*
-       SmallerDiskTest.* TwoOfFiveTest.* WatchFaultsTest.*)
+       SmallerDiskTest.* TransactionFaultsTest.* TwoOfFiveTest.* WatchFaultsTest.*)
 
 find_library(KVD_FAKETIME libfaketimeMT.so.1 PATH_SUFFIXES faketime)
 set(why_no_faketime "")

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include <algorithm>
 #include "tests/support/binaries.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
@@ -186,6 +187,37 @@ TEST_F(HostsTest, APairThatIsCutApartCostsNobodyAnOperation) {
   hosts_->Deliver(2, 1);
   AwaitHealthy({1, 2, 3});
   for (int host = 1; host <= kMembers; ++host) ExpectAll({host}, "by n2");
+}
+
+// Each transaction gives all keys one value, so a read that shows two has seen a part of one.
+TEST_F(HostsTest, TransactionsStayWholeWhileHostsAreCutOff) {
+  const auto loop = [&](int host, const std::string& body) {
+    const std::string script = "while :; do ((++n)); " + body + "; echo; done 2>/dev/null";
+    return Process(
+        {.command = hosts_->On(0, {"bash", "-c", script, "bash", KvctlBinary(), "--insecure",
+                                   "--timeout", "1s", "-e", EndpointOf(host)})});
+  };
+  const std::string write = R"sh(printf "put %s $$.$n\n" {a..h} | "$@" txn -)sh";
+  const Process writers[] = {loop(1, write), loop(3, write)};
+  const Process reader =
+      loop(3, R"sh("$@" get --atomic {a..h} | awk '{print $NF}' | uniq | wc -l)sh");
+  const auto await_more = [&] {
+    for (const Process* process : {&writers[1], &reader}) {
+      const auto done = [&] {
+        return std::ranges::count(process->out(), process == &reader ? '1' : 'K');
+      };
+      EXPECT_TRUE(Eventually([&, until = done() + 10] { return done() >= until; }));
+    }
+  };
+  await_more();
+  hosts_->Unplug(1);
+  await_more();
+  hosts_->Plug(1);
+  AwaitHealthy({1, 2, 3});
+  hosts_->Lose(2, 1);
+  hosts_->Lose(2, 3);
+  await_more();
+  EXPECT_EQ(reader.out().find_first_not_of("01\n"), std::string::npos) << reader.out();
 }
 
 TEST_F(HostsTest, ANodeOfAnotherHostJoinsByTheAddressOfOne) {

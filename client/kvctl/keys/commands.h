@@ -20,6 +20,7 @@ namespace kvd::kvctl {
 [[nodiscard]] CommandSpec GetCommand();
 [[nodiscard]] CommandSpec ExistsCommand();
 [[nodiscard]] CommandSpec BatchCommand();
+[[nodiscard]] CommandSpec TxnCommand();
 [[nodiscard]] std::vector<CommandSpec> ScanCommands();
 
 Result<> DeletePrefix(Session& session, const CommandLine& line);

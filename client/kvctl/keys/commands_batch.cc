@@ -1,4 +1,4 @@
-// batch: several writes and checks in one partition, all or none.
+// batch, txn: several writes and checks, all or none.
 
 #include <fmt/format.h>
 
@@ -132,16 +132,16 @@ class BatchReader {
   [[nodiscard]] const std::vector<client::BatchItem>& items() const { return items_; }
 
  private:
-  static Result<> Placed(const std::string& place, const Result<>& added) {
+  [[nodiscard]] Result<> Placed(const std::string& place, const Result<>& added) const {
     if (added.ok()) return Ok();
     Failure failure = added.status();
-    failure.message = fmt::format("batch: {}: {}", place, failure.message);
+    failure.message = fmt::format("{}: {}: {}", batch_.command->name, place, failure.message);
     return failure;
   }
 
-  static Failure Unreadable(const std::string& file, const formats::Command& item) {
+  [[nodiscard]] Failure Unreadable(const std::string& file, const formats::Command& item) const {
     const std::string message =
-        fmt::format("batch: {}, {}", NameOfInput(file), item.flaw->ToString());
+        fmt::format("{}: {}, {}", batch_.command->name, NameOfInput(file), item.flaw->ToString());
     return item.is_no_line ? Failure{.reason = "LOCAL_FILE", .message = message}
                            : UsageFailure(message);
   }
@@ -185,8 +185,9 @@ class BatchReader {
       return Failure{
           .exit_code = ExitCode::kLimit,
           .reason = "BATCH_TOO_LARGE",
-          .message = fmt::format("a batch has at most {} items and {}; split it, or use import",
-                                 client::kMaxBatchItems, FormatBytes(client::kMaxBatchBytes))};
+          .message = fmt::format("a {} has at most {} items and {}; split it, or use import",
+                                 batch_.command->name, client::kMaxBatchItems,
+                                 FormatBytes(client::kMaxBatchBytes))};
     }
     items_.push_back(std::move(item));
     return Ok();
@@ -204,32 +205,30 @@ Result<> ReadBatch(Session& session, const CommandLine& line, BatchReader& reade
   if (file == nullptr && !dash) return reader.ReadArguments();
   if (dash || *file == "-") session.TakeInput();
   if (line.arguments.size() + line.options.count("file") > 1) {
-    return UsageFailure("batch: give the items in one way: as arguments, -, or --file FILE");
+    return UsageFailure(fmt::format(
+        "{}: give the items in one way: as arguments, -, or --file FILE", line.command->name));
   }
   return reader.ReadLines(session.console(), file != nullptr ? *file : "-");
 }
 
-Result<> ReportBatch(Session& session, const CommandLine& line,
-                     const std::vector<client::BatchItem>& items,
-                     const client::BatchAnswer& answer) {
-  session.Trace("batch", answer.served);
-  if (!answer.written()) {
-    client::WriteOptions wanted;
-    const auto item = std::ranges::find(items, answer.failed_key, &client::BatchItem::key);
-    if (item != items.end()) {
-      wanted = {.if_version = item->if_version, .if_value = item->if_value, .if_end = item->if_end};
-    }
-    Failure failure = NotWritten("written", answer.failed_key, wanted, *answer.actual_version);
-    const bool is_text = IsUtf8(answer.failed_key);
-    failure.metadata["failed_key"] =
-        is_text ? answer.failed_key : formats::ToBase64(answer.failed_key);
-    failure.metadata["encoding"] = is_text ? "utf-8" : "base64";
-    return failure;
+Failure FailedItem(const std::vector<client::BatchItem>& items, const std::string& key,
+                   Version actual) {
+  client::WriteOptions wanted;
+  const auto item = std::ranges::find(items, key, &client::BatchItem::key);
+  if (item != items.end()) {
+    wanted = {.if_version = item->if_version, .if_value = item->if_value, .if_end = item->if_end};
   }
+  Failure failure = NotWritten("written", key, wanted, actual);
+  failure.metadata["failed_key"] = IsUtf8(key) ? key : formats::ToBase64(key);
+  failure.metadata["encoding"] = IsUtf8(key) ? "utf-8" : "base64";
+  return failure;
+}
+
+Result<> ReportItems(Session& session, const CommandLine& line, size_t items,
+                     const client::BatchAnswer& answer) {
   const std::string done = fmt::format("the batch was written (version {})", answer.version);
   if (session.json()) {
-    nlohmann::ordered_json object{
-        {"written", true}, {"items", items.size()}, {"version", answer.version}};
+    nlohmann::ordered_json object{{"written", true}, {"items", items}, {"version", answer.version}};
     AddServed(object, answer.served);
     return session.Print(object.dump() + "\n", done);
   }
@@ -237,30 +236,48 @@ Result<> ReportBatch(Session& session, const CommandLine& line,
   return session.PrintUnlessQuiet("OK\n", done);
 }
 
-Result<> Batch(Session& session, const CommandLine& line) {
+Result<> ReportItems(Session& session, const CommandLine& /*line*/, size_t items,
+                     const client::TransactAnswer& answer) {
+  const std::string done = "the transaction was written";
+  if (!session.json()) return session.PrintUnlessQuiet("OK\n", done);
+  nlohmann::ordered_json object{{"written", true}, {"items", items}};
+  AddServed(object, answer.served);
+  return session.Print(object.dump() + "\n", done);
+}
+
+template <typename Answer>
+using SendItems = client::Result<Answer> (client::Client::*)(const std::vector<client::BatchItem>&,
+                                                             const client::RepeatOptions&) const;
+
+template <typename Answer, SendItems<Answer> kSend>
+Result<> WriteItems(Session& session, const CommandLine& line) {
   BatchReader reader(line, session.settings().home);
   KVD_RETURN_IF_ERROR(ReadBatch(session, line, reader));
-  if (reader.items().empty()) {
+  const std::vector<client::BatchItem>& items = reader.items();
+  if (items.empty()) {
     return UsageFailure(
-        "batch: no items; give them as arguments, or - for standard input, or --file FILE");
+        fmt::format("{}: no items; give them as arguments, or - for standard input, or --file FILE",
+                    line.command->name));
   }
   session.StartClock();
   KVD_ASSIGN_OR_RETURN(const client::WriteOptions write, PrepareWrite(session, line));
   const auto answer = SendWrite([&] {
-    return session.cluster().Batch(reader.items(),
-                                   {.timeout = write.timeout, .request_id = write.request_id});
+    return (session.cluster().*kSend)(items,
+                                      {.timeout = write.timeout, .request_id = write.request_id});
   });
   if (!answer.ok()) return answer.error();
-  return ReportBatch(session, line, reader.items(), *answer);
+  session.Trace(line.command->name, answer->served);
+  if (!answer->written()) return FailedItem(items, answer->failed_key, *answer->actual_version);
+  return ReportItems(session, line, items.size(), *answer);
 }
 
 }  // namespace
 
 CommandSpec BatchCommand() {
   return {.name = "batch",
-          .run = Batch,
+          .run = WriteItems<client::BatchAnswer, &client::Client::Batch>,
           .usage = "ITEM... | - | --file FILE",
-          .text = "write several keys, all or none",
+          .text = "write keys of one partition, all or none",
           .more =
               "Each argument, or each line of the file or of standard input (-), is one item:\n"
               "  put KEY VALUE       or --file, --empty; conditions and expiry as of kvctl put\n"
@@ -271,8 +288,8 @@ CommandSpec BatchCommand() {
               "Quotes and comments are those of shells.\n"
               "\n"
               "A batch has up to 1000 different keys of one partition. Keys share a partition\n"
-              "if they have the same tag in braces. rc 4 if a condition did not hold: then\n"
-              "nothing is written.",
+              "if they have the same tag in braces; for any keys, use kvctl txn. rc 4 if a\n"
+              "condition did not hold: then nothing is written.",
           .examples = {"kvctl batch \"put {u7}:cart book\" \"put {u7}:total 12\"",
                        "kvctl batch \"check {u7}:state --if-value paid\" \"del {u7}:cart\"",
                        R"(kvctl batch "put {u7}:cart '{\"item\": \"book\"}'")",
@@ -282,6 +299,24 @@ CommandSpec BatchCommand() {
                       {"print-version", 0, "", "", "print the version written, not OK"},
                       kRequestId,
                       kKeyEncoding}};
+}
+
+CommandSpec TxnCommand() {
+  return {
+      .name = "txn",
+      .run = WriteItems<client::TransactAnswer, &client::Client::Transact>,
+      .usage = "ITEM... | - | --file FILE",
+      .text = "write any keys, all or none",
+      .more =
+          "The items are those of kvctl batch: put, del, ttl and check, with conditions.\n"
+          "A transaction has up to 1000 different keys, in any partitions. rc 4 if a\n"
+          "condition did not hold: then nothing is written. kvctl get --atomic reads\n"
+          "several keys at one moment, and with --with-meta shows their versions.",
+      .examples = {"kvctl txn \"put alice 70\" \"put bob 30\"",
+                   "kvctl txn \"put alice 60 --if-value 70\" \"put bob 40 --if-value 30\"",
+                   "kvctl txn --file order.txt"},
+      .max_arguments = CommandSpec::kAnyNumber,
+      .options = {{"file", 0, "FILE", "", "an item per line; -: stdin"}, kRequestId, kKeyEncoding}};
 }
 
 }  // namespace kvd::kvctl

@@ -6,6 +6,8 @@
 #include <optional>
 #include <vector>
 
+#include <algorithm>
+#include <set>
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/cli/result.h"
@@ -53,26 +55,48 @@ Result<> WriteEntry(Session& session, const CommandLine& line, const EntryView& 
   return may_lack_newline ? session.PrintValue(value) : session.Print(value);
 }
 
-Result<> GetOne(Session& session, const CommandLine& line, const std::string& key) {
-  KVD_ASSIGN_OR_RETURN(const client::ReadOptions options, ReadOptionsOf(line, session.TimeLeft()));
-  const auto get = session.cluster().Get(key, options);
-  if (!get.ok()) return get.error();
-  session.Trace("get", get->served);
+Result<> ShowAnswer(Session& session, const CommandLine& line, const std::string& key,
+                    const client::GetAnswer& get) {
+  session.Trace("get", get.served);
   EntryView entry{.key = key,
                   .value = {},
                   .version = {},
-                  .stale_by = get->stale_by,
-                  .served = get->served,
-                  .expires = get->expires};
-  if (get->entry) {
-    entry.value = get->entry->value;
-    entry.version = get->entry->version;
+                  .stale_by = get.stale_by,
+                  .served = get.served,
+                  .expires = get.expires};
+  if (get.entry) {
+    entry.value = get.entry->value;
+    entry.version = get.entry->version;
   } else if (const std::string* text = line.Value("default")) {
     entry.value = *text;
   } else {
     return NotFound(key);
   }
   return WriteEntry(session, line, entry);
+}
+
+Result<> GetOne(Session& session, const CommandLine& line, const std::string& key) {
+  KVD_ASSIGN_OR_RETURN(const client::ReadOptions options, ReadOptionsOf(line, session.TimeLeft()));
+  const auto get = session.cluster().Get(key, options);
+  if (!get.ok()) return get.error();
+  return ShowAnswer(session, line, key, *get);
+}
+
+Result<> GetAtOnce(Session& session, const CommandLine& line,
+                   const std::vector<std::string>& keys) {
+  KVD_ASSIGN_OR_RETURN(const client::ReadOptions options, ReadOptionsOf(line, session.TimeLeft()));
+  if (options.consistency == client::Consistency::kStale) {
+    return UsageFailure(
+        "get: --atomic does not go with --consistency stale; leave one of them out");
+  }
+  const std::set<std::string> distinct(keys.begin(), keys.end());
+  const std::vector<std::string> asked(distinct.begin(), distinct.end());
+  const auto read = session.cluster().Read(asked, {options.timeout});
+  if (!read.ok()) return read.error();
+  return ForEachKey(session, keys, [&](const std::string& key) {
+    const auto at = static_cast<size_t>(std::ranges::lower_bound(asked, key) - asked.begin());
+    return ShowAnswer(session, line, key, (*read)[at]);
+  });
 }
 
 Result<> Get(Session& session, const CommandLine& line) {
@@ -82,6 +106,7 @@ Result<> Get(Session& session, const CommandLine& line) {
   }
   KVD_RETURN_IF_ERROR(session.Connect());
 
+  if (line.Has("atomic")) return GetAtOnce(session, line, keys);
   return ForEachKey(session, keys,
                     [&](const std::string& key) { return GetOne(session, line, key); });
 }
@@ -116,9 +141,9 @@ CommandSpec GetCommand() {
               "there. rc 3 if a key does not exist.\n"
               "Of several keys, and in a shell, each value ends in a newline; not with -o raw.\n"
               "A key that does not exist has no line, unless there is a --default.",
-          .examples = {"kvctl get greeting", "kvctl get a b c", "kvctl get photo:1 --out cat.jpg",
-                       "kvctl get greeting --with-meta", "kvctl get colour --default blue",
-                       "kvctl get greeting --consistency stale"},
+          .examples = {"kvctl get greeting", "kvctl get a b c", "kvctl get --atomic a b c",
+                       "kvctl get photo:1 --out cat.jpg", "kvctl get greeting --with-meta",
+                       "kvctl get colour --default blue", "kvctl get greeting --consistency stale"},
           .min_arguments = 1,
           .max_arguments = CommandSpec::kAnyNumber,
           .prints_bytes = true,
@@ -126,6 +151,7 @@ CommandSpec GetCommand() {
           .options = {{"out", 0, "FILE", "", "write the value to a file; -: to stdout"},
                       {"with-meta", 0, "", "", "version, expiry, partition and owner as well"},
                       {"default", 0, "TEXT", "", "the value of a key that does not exist"},
+                      {"atomic", 0, "", "", "all keys at one moment: up to 1000, and 4 MiB"},
                       kConsistency,
                       kKeyEncoding}};
 }

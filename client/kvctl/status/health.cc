@@ -7,6 +7,7 @@
 #include <iterator>
 #include <utility>
 
+#include <chrono>
 #include "client/kvctl/status/outlook.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
@@ -32,6 +33,12 @@ std::string Listed(const std::vector<std::string>& names) {
   }
   const std::vector<std::string> first(names.begin(), names.end() - 1);
   return fmt::format("{} and {}", fmt::join(first, ", "), names.back());
+}
+
+// A failover frees locked keys well within this time.
+bool HasStuckLocks(const NodeStatus& node) {
+  constexpr Duration kStuckAfter = std::chrono::seconds(3);
+  return node.state == NodeState::kUp && node.load && node.load->locks.oldest >= kStuckAfter;
 }
 
 // Suggests a name for a new node: "n4" after "n3".
@@ -67,6 +74,7 @@ class HealthCheck {
     CheckWeakened();
     CheckLinks();
     for (const NodeStatus& node : status_.nodes) CheckDisk(node);
+    for (const NodeStatus& node : status_.nodes) CheckLocks(node);
     if (!status_.halted.empty()) Add({}, status_.halted);
     if (!health_.problems.empty() || status_.nodes.empty()) {
       health_.state = Health::State::kDegraded;
@@ -90,6 +98,16 @@ class HealthCheck {
 
   void Add(const std::string& node, std::string message) {
     health_.problems.push_back({.node = node, .message = std::move(message)});
+  }
+
+  void CheckLocks(const NodeStatus& node) {
+    if (!HasStuckLocks(node)) return;
+    const client::Locks& locks = node.load->locks;
+    Add(node.name,
+        fmt::format("keys of partition {} on {} are locked for {} by a transaction that partition "
+                    "{} has to decide; {} open and {} waiting there",
+                    locks.partition.value, node.name, FormatAge(locks.oldest), locks.home.value,
+                    Plural(locks.intents, "transaction"), Plural(locks.waiters, "request")));
   }
 
   void CheckNode(const NodeStatus& node) {

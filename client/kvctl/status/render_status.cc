@@ -156,6 +156,13 @@ std::string NodesJson(const ClusterStatus& status) {
       object["disk_full"] = node.load->disk_full;
       object["disk_stalled"] = node.load->disk_stalled;
       object["damaged"] = node.load->damaged;
+      if (const client::Locks& locks = node.load->locks; locks.intents > 0) {
+        object["locks"] = {{"intents", locks.intents},
+                           {"waiters", locks.waiters},
+                           {"oldest_ms", Milliseconds(locks.oldest)},
+                           {"partition", locks.partition.value},
+                           {"home", locks.home.value}};
+      }
       object["awaited_snapshots"] = node.load->awaited_snapshots;
       object["uptime_ms"] = Milliseconds(node.load->uptime);
     }

@@ -30,29 +30,77 @@ constexpr Duration kBackupTick = std::chrono::milliseconds(100);
 constexpr Duration kMaxSnapshotIdle = std::chrono::seconds(20);
 
 // Without --timeout, a backup gives up if a partition is unavailable for this long, or if the
-// snapshot from which the partition is read was lost more than this many times.
+// snapshot from which the partition is read was lost more than this many times, or its cut.
 constexpr Duration kMaxOutage = std::chrono::minutes(5);
 constexpr uint32_t kMaxLostSnapshots = 50;
+constexpr uint32_t kMaxLostCuts = 10;
 
 }  // namespace
 
-BackupSource::BackupSource(Session& session, const backup::Manifest& head, uint64_t rate)
+BackupSource::BackupSource(Session& session, const backup::Manifest& head, uint64_t rate, Cut cut)
     : session_(session),
       prefix_(head.series.prefix),
       partition_count_(head.partition_count),
       rate_(rate),
-      progress_(session, "backing up") {}
+      progress_(session, "backing up"),
+      cut_(cut) {}
 
 void BackupSource::Begin(uint32_t partition, Index known) {
   if (std::exchange(partition_, partition) != partition) lost_snapshots_ = 0;
-  AwaitTurn(next_page_at_);
-  const uint64_t page = rate_ == 0 ? kMaxBackupPage : rate_ / kBackupPagesPerSecond;
-  const client::PartitionReadOptions options{
-      .prefix = prefix_,
-      .known = known,
-      .max_bytes = static_cast<uint32_t>(std::clamp(page, kMinBackupPage, kMaxBackupPage)),
-      .timeout = std::min(session_.TimeLeft().value_or(kBackupPageTimeout), kBackupPageTimeout)};
-  reader_.emplace(session_.cluster(), PartitionId{partition}, options);
+  if (tokens_.empty()) AwaitTurn(next_page_at_);  // A cut must not be left idle for so long.
+  known_ = known;
+  reader_.reset();
+}
+
+Duration BackupSource::CallTimeout() const {
+  return std::min(session_.TimeLeft().value_or(kBackupPageTimeout), kBackupPageTimeout);
+}
+
+std::optional<client::Error> BackupSource::TakeCut() {
+  auto tokens = client::PartitionReader::TakeCut(session_.cluster(), {CallTimeout()});
+  if (tokens.ok() && tokens->size() != partition_count_) {
+    return client::Error{.message = "the cut is of a cluster with other partitions"};
+  }
+  if (tokens.ok()) {
+    tokens_ = *std::move(tokens);
+    return std::nullopt;
+  }
+  if (cut_ == Cut::kAlways || tokens.error().reason != Reason::kPermissionDenied)
+    return tokens.error();
+  cut_ = Cut::kNever;
+  progress_.Erase();
+  session_.Warn("PERMISSION_DENIED",
+                "the backup may have parts of transactions, because a backup of one moment needs "
+                "the right to read all keys; grant that, or add --no-cut");
+  return std::nullopt;
+}
+
+client::Result<std::optional<client::PartitionPage>> BackupSource::ReadPage() {
+  if (cut_ >= Cut::kIfAllowed && tokens_.empty()) {
+    if (auto error = TakeCut()) return *std::move(error);
+  }
+  if (!reader_) {
+    const uint64_t page = rate_ == 0 ? kMaxBackupPage : rate_ / kBackupPagesPerSecond;
+    const client::PartitionReadOptions options{
+        .prefix = prefix_,
+        .known = known_,
+        .max_bytes = static_cast<uint32_t>(std::clamp(page, kMinBackupPage, kMaxBackupPage)),
+        .timeout = CallTimeout(),
+        .cut = tokens_.empty() ? "" : tokens_[partition_]};
+    reader_.emplace(session_.cluster(), PartitionId{partition_}, options);
+  }
+  return reader_->NextPage();
+}
+
+Status BackupSource::OnLost(const client::Error& error) {
+  if (tokens_.empty()) return MakeStatus(StatusCode::kAborted, error.message);
+  tokens_.clear();
+  keys_ = bytes_ = 0;
+  const std::string what =
+      fmt::format("the moment of the backup is lost in partition {}", partition_);
+  progress_.Erase();
+  session_.Note(what);
+  return MakeStatus(backup::kStartOver, what + "; run it again");
 }
 
 StatusOr<std::optional<client::PartitionPage>> BackupSource::NextPage() {
@@ -60,7 +108,13 @@ StatusOr<std::optional<client::PartitionPage>> BackupSource::NextPage() {
   KVD_RETURN_IF_ERROR(CheckTimeLeft(session_));
   const Time asked_at = steady_clock::now();
   for (bool is_first = true;; is_first = false) {
-    auto page = reader_->NextPage();
+    auto page = ReadPage();
+    if (page.ok() && *page && (*page)->has_transactions && cut_ == Cut::kIfNeeded) {
+      cut_ = Cut::kIfAllowed;
+      keys_ = bytes_ = 0;
+      return MakeStatus(backup::kStartOver,
+                        "the first transaction came during the backup; run it again");
+    }
     if (page.ok()) {
       if (*page) Count(**page, asked_at);
       return *std::move(page);
@@ -69,16 +123,18 @@ StatusOr<std::optional<client::PartitionPage>> BackupSource::NextPage() {
     const bool is_lost = client::IsSnapshotLost(error);
     if (!is_lost && (!IsTransient(error) || error.reason == Reason::kKeyTooLarge))
       return GiveUp(error);
-    if (is_lost) ++lost_snapshots_;
+    if (is_lost) ++(tokens_.empty() ? lost_snapshots_ : lost_cuts_);
     SleepUntil(steady_clock::now() + kBackupTick);
-    const bool is_hopeless =
-        lost_snapshots_ > kMaxLostSnapshots || steady_clock::now() - asked_at > kMaxOutage;
+    const bool is_hopeless = lost_snapshots_ > kMaxLostSnapshots || lost_cuts_ > kMaxLostCuts ||
+                             steady_clock::now() - asked_at > kMaxOutage;
     if (session_.settings().timeout_given ? session_.IsOutOfTime() : is_hopeless)
       return GiveUp(error);
-    if (is_lost) return MakeStatus(StatusCode::kAborted, error.message);
+    if (is_lost) return OnLost(error);
     if (!is_first) continue;
     progress_.Erase();
-    session_.Note(fmt::format("waiting for partition {}: {}", partition_, error.message));
+    const bool lacks_cut = cut_ >= Cut::kIfAllowed && tokens_.empty();
+    const std::string what = lacks_cut ? "a cut" : fmt::format("partition {}", partition_);
+    session_.Note(fmt::format("waiting for {}: {}", what, error.message));
   }
 }
 

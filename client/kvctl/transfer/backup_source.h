@@ -1,5 +1,6 @@
 // Reads the partitions of a cluster for a backup, one page at a time. It spaces the pages evenly,
-// waits for a partition that has no owner, and shows the progress.
+// waits for a partition that has no owner, and shows the progress. It takes a cut if the backup is
+// to be of one moment, and a new one if that is lost.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -9,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include <vector>
 #include "client/backup/copy.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/keys/bulk.h"
@@ -18,11 +20,16 @@ namespace kvd::kvctl {
 
 class BackupSource final : public backup::Source {
  public:
+  // When to take a cut. kIfNeeded: once a partition reports transactions. kIfAllowed: at once, but
+  // the backup goes on without one if the client lacks the right.
+  enum class Cut : uint8_t { kNever, kIfNeeded, kIfAllowed, kAlways };
+
   // `rate` is in bytes per second; 0: no limit. REQUIRES: the session is connected.
-  BackupSource(Session& session, const backup::Manifest& head, uint64_t rate);
+  BackupSource(Session& session, const backup::Manifest& head, uint64_t rate, Cut cut);
 
   void Begin(uint32_t partition, Index known) override;
   [[nodiscard]] StatusOr<std::optional<client::PartitionPage>> NextPage() override;
+  [[nodiscard]] bool is_one_moment() const override { return !tokens_.empty(); }
   [[nodiscard]] UnixMillis Now() const override { return WallClockNow(); }
 
   // Set if NextPage() gave up because of an error from the cluster.
@@ -31,6 +38,10 @@ class BackupSource final : public backup::Source {
  private:
   using Time = std::chrono::steady_clock::time_point;
 
+  [[nodiscard]] client::Result<std::optional<client::PartitionPage>> ReadPage();
+  [[nodiscard]] std::optional<client::Error> TakeCut();
+  [[nodiscard]] Status OnLost(const client::Error& error);
+  [[nodiscard]] Duration CallTimeout() const;
   void Count(const client::PartitionPage& page, Time asked_at);
   void AwaitTurn(Time turn);
   void SleepUntil(Time end);
@@ -41,9 +52,13 @@ class BackupSource final : public backup::Source {
   const uint32_t partition_count_;
   const uint64_t rate_;
   BulkProgress progress_;
+  Cut cut_;
+  std::vector<std::string> tokens_;  // Of the cut; empty without one.
   std::optional<client::PartitionReader> reader_;
   uint32_t partition_ = 0;
+  Index known_ = 0;
   uint32_t lost_snapshots_ = 0;  // How often the current partition's snapshot was lost.
+  uint32_t lost_cuts_ = 0;
   Time next_page_at_{};
   Duration held_back_{};  // The total delay that the rate limit has caused.
   uint64_t keys_ = 0;

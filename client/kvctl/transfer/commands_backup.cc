@@ -69,8 +69,18 @@ StatusOr<backup::Created> WriteBackup(Session& session, const std::string& place
   return backup::Create(folder, source, head);
 }
 
-Result<backup::Created> BackUpCluster(Session& session, const std::string& place,
+BackupSource::Cut CutOf(const CommandLine& line, const client::ClusterStatus& cluster) {
+  if (line.Has("cut")) return BackupSource::Cut::kAlways;
+  if (line.Has("no-cut")) return BackupSource::Cut::kNever;
+  const bool has_transactions = std::ranges::any_of(cluster.nodes, [](const auto& node) {
+    return node.load && node.load->locks.has_transactions;
+  });
+  return has_transactions ? BackupSource::Cut::kIfAllowed : BackupSource::Cut::kIfNeeded;
+}
+
+Result<backup::Created> BackUpCluster(Session& session, const CommandLine& line,
                                       const std::string& prefix, uint64_t rate) {
+  const std::string& place = line.arguments[1];
   const std::string advice = place == "-" ? "the backup is incomplete" : "run it again to resume";
   const LastWords words(InterruptedText(session, advice));
   KVD_ASSIGN_OR_RETURN(const ReachedCluster reached, ReachAllNodes(session));
@@ -85,7 +95,7 @@ Result<backup::Created> BackUpCluster(Session& session, const std::string& place
                               .cluster = cluster.cluster,
                               .started_at = WallClockNow(),
                               .partition_count = cluster.partitions};
-  BackupSource source(session, head, rate);
+  BackupSource source(session, head, rate, CutOf(line, cluster));
   auto created = WriteBackup(session, place, source, head);
   if (created.ok()) return *std::move(created);
   Failure failure = source.failure().value_or(BackupFailure(created.status()));
@@ -119,10 +129,12 @@ Result<> ReportCreated(Session& session, const CommandLine& line, const backup::
 Result<> CreateBackup(Session& session, const CommandLine& line) {
   KVD_ASSIGN_OR_RETURN(const std::string prefix, BackupPrefixOf(line));
   KVD_ASSIGN_OR_RETURN(const uint64_t rate, FromOption("rate", BackupRateOf(line)));
+  if (line.Has("cut") && line.Has("no-cut")) {
+    return UsageFailure("backup create: --cut does not go with --no-cut; give one of them");
+  }
   KVD_RETURN_IF_ERROR(CheckBackupOutputs(session, line));
   KVD_RETURN_IF_ERROR(session.Connect());
-  KVD_ASSIGN_OR_RETURN(const backup::Created created,
-                       BackUpCluster(session, line.arguments[1], prefix, rate));
+  KVD_ASSIGN_OR_RETURN(const backup::Created created, BackUpCluster(session, line, prefix, rate));
   return ReportCreated(session, line, created);
 }
 
@@ -253,11 +265,14 @@ struct BackupAction {
   std::string_view name;
   Result<> (*run)(Session&, const CommandLine&);
   bool takes_pipe = false;
-  std::array<std::string_view, 4> options{};
+  std::array<std::string_view, 6> options{};
 };
 
 constexpr std::array kBackupActions = std::to_array<BackupAction>({
-    {"create", CreateBackup, true, {"prefix", "key-encoding", "rate", "metrics-file"}},
+    {"create",
+     CreateBackup,
+     true,
+     {"prefix", "key-encoding", "rate", "metrics-file", "cut", "no-cut"}},
     {"list", ListBackups},
     {"verify", VerifyBackup, true, {"backup"}},
     {"prune", PruneBackups, false, {"keep", "keep-within"}},
@@ -305,10 +320,11 @@ CommandSpec BackupCommand() {
       .text = "back up a running cluster, and manage the backups",
       .more =
           "create adds a whole backup to DIR, and stores only values that DIR lacks. It has\n"
-          "every write that was acknowledged before the command began. Each partition is\n"
-          "exact at one moment, but the moments differ: of two writes during the backup, it\n"
-          "may have only the later one. A batch is never split. After an interruption, run\n"
-          "it again. It needs the right to read the whole prefix. - is a pipe.\n"
+          "every write that was acknowledged before the command began. With a cut it shows\n"
+          "one moment of the whole cluster; that is the default once transactions are used.\n"
+          "Without one, each partition has its own moment. A batch is never split. After an\n"
+          "interruption, run it again. It needs the right to read the whole prefix, and a\n"
+          "cut all keys. - is a pipe.\n"
           "\n"
           "The others need no cluster. verify names every damaged file: rc 11. prune keeps\n"
           "the latest N backups of each cluster and prefix, those of --keep-within, and\n"
@@ -327,6 +343,8 @@ CommandSpec BackupCommand() {
                    .choices = "KEY",
                    .once = true},
                   {"rate", 0, "SIZE", "", rate},
+                  {"cut", 0, "", "", "create: one moment; pauses all writes briefly"},
+                  {"no-cut", 0, "", "", "create: each partition at its own moment"},
                   {"metrics-file", 0, "FILE", "", "create: metrics of a success, for Prometheus"},
                   {"backup", 0, "NAME", "", "verify, pin, unpin: this backup"},
                   {"keep", 0, "N", "", "prune: how many backups stay, 1 or more"},

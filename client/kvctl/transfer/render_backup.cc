@@ -43,7 +43,8 @@ ordered_json BackupObject(const backup::Backup& backup) {
           {"bytes", manifest.bytes()},
           {"written_bytes", manifest.written_bytes},
           {"highest_index", manifest.highest_index()},
-          {"pinned", backup.id.is_pinned}};
+          {"pinned", backup.id.is_pinned},
+          {"cut", manifest.is_one_moment}};
 }
 
 }  // namespace
@@ -63,6 +64,8 @@ Failure BackupFailure(const Status& status) {
               Message(status) + "; free some space, and run it again"};
     case StatusCode::kInvalidArgument:
       return UsageFailure(Message(status));
+    case backup::kStartOver:
+      return {ExitCode::kRefused, "CUT_LOST", Message(status)};
     case StatusCode::kDeadlineExceeded:
       return NotDoneInTime();
     default:
@@ -138,6 +141,7 @@ std::string RenderCreated(const backup::Created& created, bool json) {
       fmt::format("backed up {} ({}){}, wrote {} in {}", Plural(manifest.keys(), "key"),
                   FormatBytes(manifest.bytes()), id.name == "-" ? "" : " as " + id.name,
                   FormatBytes(manifest.written_bytes), FormatAge(TimeTaken(manifest)));
+  if (manifest.is_one_moment) text += ", of one moment";
   if (created.resumed_partitions > 0)
     text += ", resumed " + Plural(created.resumed_partitions, "partition");
   return text + "\n";

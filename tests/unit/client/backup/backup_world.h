@@ -59,11 +59,13 @@ class MemorySource final : public Source {
   }
 
   [[nodiscard]] UnixMillis Now() const override { return head.started_at; }
+  [[nodiscard]] bool is_one_moment() const override { return has_cut; }
 
   Manifest head{.cluster = "demo", .started_at = 1'800'000'000'000, .partition_count = 2};
   std::map<std::string, client::PartitionEntry> entries;
   Index index = 0;
   size_t values_sent = 0;
+  bool has_cut = false;
   std::function<Status(uint32_t partition)> before_page;
 
  private:

@@ -58,6 +58,31 @@ TEST_F(BackupCreateTest, APieceThatIsGoneAtTheEndIsNoSuccess) {
   EXPECT_EQ(Read().value(), source_.contents());
 }
 
+TEST_F(BackupCreateTest, AfterALostCutAllPartitionsAreReadAgainAndStoredValuesAreReused) {
+  Fill(100);
+  source_.before_page = [&](uint32_t partition) {
+    if (partition == 0 || source_.has_cut) return OkStatus();
+    source_.has_cut = true;
+    source_.values_sent = 0;
+    Fill(10);
+    return MakeStatus(kStartOver, "lost");
+  };
+  const Created created = BackUp();
+  EXPECT_TRUE(created.backup.manifest.is_one_moment);
+  EXPECT_EQ(created.resumed_partitions, 0U);
+  EXPECT_LT(source_.values_sent, 75U);
+  EXPECT_EQ(Read().value(), source_.contents());
+}
+
+TEST_F(BackupCreateTest, OnlyABackupOfOneMomentHasTheSecondFormat) {
+  for (const bool has_cut : {false, true}) {
+    source_.has_cut = has_cut;
+    const std::string bytes = testing::ReadWholeFile(Folder(path_).PathOf(BackUp().backup.id));
+    EXPECT_EQ(bytes.substr(0, 9), has_cut ? "KVDBACK\n\x02" : "KVDBACK\n\x01");
+    EXPECT_EQ(DecodeManifest(bytes).value().is_one_moment, has_cut);
+  }
+}
+
 TEST_F(BackupCreateTest, AnEmptyClusterHasABackup) {
   EXPECT_EQ(BackUp().backup.id.name, "000001-20270115T080000Z");
   std::filesystem::remove(path_ + "/pieces");  // As after a copy that skips empty folders.

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include <utility>
 #include "tests/unit/client/backup/backup_world.h"
 
 namespace kvd::backup {
@@ -48,6 +49,20 @@ TEST_F(BackupStreamTest, HasNothingOfALostSnapshot) {
   };
   EXPECT_EQ(ReadStream(Write()), OkStatus());
   EXPECT_EQ(seen_, source_.contents());
+}
+
+TEST_F(BackupStreamTest, StartsOverOnlyBeforeItsFirstByte) {
+  Fill(10, 6);
+  for (const uint32_t lost_in : {0U, 1U}) {
+    bool is_lost = false;
+    source_.before_page = [&](uint32_t partition) {
+      if (partition != lost_in || std::exchange(is_lost, true)) return OkStatus();
+      return MakeStatus(kStartOver, "lost");
+    };
+    std::string bytes;
+    EXPECT_EQ(WriteStream(source_, source_.head, AppendTo(bytes), {}).ok(), lost_in == 0);
+    EXPECT_EQ(ReadStream(bytes).ok(), lost_in == 0);
+  }
 }
 
 TEST_F(BackupStreamTest, ACutOrAFlippedBitAnywhereIsAnErrorAndYieldsNoWrongValue) {
