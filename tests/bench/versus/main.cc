@@ -23,6 +23,7 @@
 #include "tests/bench/versus/itself.h"
 #include "tests/bench/versus/plot.h"
 #include "tests/bench/versus/scans.h"
+#include "tests/bench/versus/transactions.h"
 #include "tests/bench/versus/watch/delivery.h"
 #include "tests/bench/versus/watch/idle.h"
 #include "tests/bench/versus/watch/unread.h"
@@ -39,6 +40,7 @@ struct Options {
   bool keys = false;
   bool ycsb = false;
   bool growth = false;
+  bool transactions = false;
   std::string watch;  // "all", or one part.
 
   // Numbers of keys, for a run each.
@@ -66,6 +68,7 @@ void AddTo(CLI::App& app, Options& options) {
   app.add_flag("--keys", options.keys, "Only kvd with ten million keys beside kvd with few");
   app.add_flag("--ycsb", options.ycsb, "Only YCSB's workloads A to F, beside etcd and Redis");
   app.add_flag("--growth", options.growth, "Only CPU of 1 to 12 nodes at one rate, and of 16 idle");
+  app.add_flag("--transactions", options.transactions, "Only transfers beside etcd, and cuts");
   app.add_flag("--watch{all}", options.watch, "Only watches; --watch=PART for one part")
       ->check(CLI::IsMember({"all", "delivery", "idle", "unread"}));
   const auto add_sizes = [&](const char* name, std::vector<uint64_t>& sizes, const char* help) {
@@ -119,6 +122,7 @@ Findings MeasureAll(const Options& options) {
   for (const uint64_t keys : options.scans) CompareScans(options.plan, keys, findings);
   for (const uint64_t keys : options.backup) CompareBackups(options.plan, keys, findings);
   MeasureWatches(options, findings);
+  if (options.transactions) CompareTransactions(options.plan, findings);
   const bool all = !options.ycsb && !options.shards && !options.keys && findings.itself.empty();
   if (all) findings = Compare(options.plan);
   if (options.shards || (all && !options.quick)) CompareShards(options.plan, findings);

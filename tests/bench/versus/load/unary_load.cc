@@ -3,17 +3,14 @@
 #include <fmt/format.h>
 #include <grpcpp/grpcpp.h>
 
-#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <optional>
 
-#include "client/client.h"
-#include "common/check.h"
-#include "common/hash.h"
 #include "etcd.grpc.pb.h"
 #include "kvd/v1/kv.grpc.pb.h"
 #include "tests/bench/versus/load/channel.h"
+#include "tests/bench/versus/load/routes.h"
 #include "tests/bench/versus/load/stamp.h"
 #include "tests/bench/versus/load/turn.h"
 
@@ -21,26 +18,6 @@ namespace kvd::bench {
 namespace {
 
 constexpr auto kCallTimeout = std::chrono::seconds(10);
-
-// Where each operation is sent: by key to the owners that the ring names, or in turn.
-class Routes {
- public:
-  explicit Routes(size_t endpoints) : endpoints_(endpoints) {}
-
-  // Empty: in turn.
-  Routes(size_t endpoints, std::vector<size_t> owners)
-      : endpoints_(endpoints), owners_(std::move(owners)) {}
-
-  [[nodiscard]] size_t Of(const std::string& key) {
-    if (owners_.empty()) return turn_++ % endpoints_;
-    return owners_[PartitionOf(key, static_cast<uint32_t>(owners_.size())).value];
-  }
-
- private:
-  size_t endpoints_;
-  std::vector<size_t> owners_;
-  size_t turn_ = 0;
-};
 
 // Of one method. A caller reuses them, with their memory.
 template <typename Request, typename Response>
@@ -50,19 +27,7 @@ struct Messages {
 };
 
 struct Kvd {
-  static Routes RoutesOf(const LoadOptions& options) {
-    const auto client = client::Client::Open({.endpoints = options.endpoints});
-    KVD_CHECK(client.ok(), "open a client");
-    const auto ring = client->GetRing();
-    if (!ring.ok()) return Routes(options.endpoints.size());
-    std::vector<size_t> owners;
-    for (const client::RingPartition& partition : ring->partitions) {
-      const auto at = std::ranges::find(options.endpoints, ring->nodes[partition.owner].address);
-      if (at == options.endpoints.end()) return Routes(options.endpoints.size());
-      owners.push_back(static_cast<size_t>(at - options.endpoints.begin()));
-    }
-    return {options.endpoints.size(), std::move(owners)};
-  }
+  static constexpr auto kRoutes = Routes::ToOwners;
 
   using Service = v1::KV;
   using Put = Messages<v1::PutRequest, v1::PutResponse>;
@@ -89,7 +54,7 @@ struct Kvd {
 };
 
 struct Etcd {
-  static Routes RoutesOf(const LoadOptions& options) { return Routes(options.endpoints.size()); }
+  static constexpr auto kRoutes = Routes::InTurn;
 
   using Service = etcdserverpb::KV;
   using Put = Messages<etcdserverpb::PutRequest, etcdserverpb::PutResponse>;
@@ -214,7 +179,7 @@ LoadResult RunUnary(const LoadOptions& options) {
   for (const std::string& endpoint : options.endpoints) {
     stubs.push_back(Store::Service::NewStub(ConnectedChannel(endpoint)));
   }
-  Routes routes = Store::RoutesOf(options);
+  Routes routes = Store::kRoutes(options.endpoints);
   grpc::CompletionQueue queue;
   Turn turn(options.work);
   std::vector<std::unique_ptr<Caller<Store>>> callers;
