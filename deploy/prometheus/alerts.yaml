@@ -34,6 +34,18 @@ groups:
           next: >-
             Look whether its disk hangs or nobody reads its log. Then restart it: systemctl restart kvd@NODE,
             and kvctl wait --ready.
+      - alert: KvdKeysLocked
+        expr: kvd_node_oldest_intent_seconds > 10
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "a transaction has locked keys on {{ $labels.instance }} for {{ $value | humanizeDuration }}"
+          description: >-
+            Reads and writes of these keys wait, and then fail. All other keys are served.
+          next: >-
+            kvctl doctor names the partition that has to decide the transaction. The keys are free when it
+            has a majority again, and can reach this node.
+
       - alert: KvdDiskFull
         expr: sum by (cluster, instance) (rate(kvd_rpc_requests_total{reason="DISK_FULL"}[5m])) > 0
         for: 1m

@@ -106,6 +106,14 @@ void CheckCompareAndSet(const Client& client) {
   Expect(client.Get("list")->entry.value_or(kvd::client::Entry{}).value == "aab", "it is stored");
 }
 
+void CheckTransfer(const Client& client) {
+  Expect(client.Put("payer", "100").ok(), "the payer has money");
+  const auto pay = [&](const std::string& to) { return *Transfer(client, "payer", to, 60); };
+  auto other = std::async(std::launch::async, pay, "first payee");
+  Expect(pay("second payee") != other.get(), "the money is spent once");
+  Expect(client.Get("payer")->entry.value_or(kvd::client::Entry{}).value == "40", "it is gone");
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -119,4 +127,5 @@ int main(int argc, char** argv) {
   CheckLiveConfiguration(*client);
   CheckLeaderElection(*client);
   CheckCompareAndSet(*client);
+  CheckTransfer(*client);
 }

@@ -365,6 +365,19 @@ tests:
           - labels: 'ALERTS{alertname="KvdBackupMissing", alertstate="firing", severity="warning", cluster="lost"}'
             value: 1
 
+  - name: keys that stay locked; a failover is no alert
+    interval: 1m
+    input_series:
+      - { series: 'kvd_node_oldest_intent_seconds{instance="stuck"}', values: "0+60x5 0x5" }
+      - { series: 'kvd_node_oldest_intent_seconds{instance="failover"}', values: "0 1 0 2 0x6" }
+    promql_expr_test:
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 3m
+        exp_samples:
+          - labels: 'ALERTS{alertname="KvdKeysLocked", alertstate="firing", severity="critical", instance="stuck"}'
+            value: 1
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 8m, exp_samples: [] }
+
   - name: a copy that falls behind, and one that has ended with a small lag; a short outage is no alert
     interval: 1m
     input_series:

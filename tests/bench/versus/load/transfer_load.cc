@@ -1,0 +1,194 @@
+#include "tests/bench/versus/load/transfer_load.h"
+
+#include <grpcpp/grpcpp.h>
+
+#include <array>
+#include <chrono>
+#include <list>
+#include <memory>
+#include <optional>
+#include <random>
+#include <utility>
+
+#include "common/check.h"
+#include "common/random.h"
+#include "etcd.grpc.pb.h"
+#include "kvd/v1/kv.grpc.pb.h"
+#include "tests/bench/versus/figure.h"
+#include "tests/bench/versus/load/channel.h"
+#include "tests/bench/versus/load/routes.h"
+
+namespace kvd::bench {
+namespace {
+
+struct Account {
+  std::string key;
+  int64_t balance = 0;
+  std::optional<uint64_t> version = {};
+};
+using Pair = std::array<Account, 2>;
+
+struct KvdTransfers {
+  using Service = v1::KV;
+  using ReadResponse = v1::ReadResponse;
+  using WriteResponse = v1::TransactResponse;
+  static constexpr auto kRoutes = Routes::ToOwners;
+  static constexpr auto kRead = &Service::Stub::AsyncRead;
+  static constexpr auto kWrite = &Service::Stub::AsyncTransact;
+
+  static v1::ReadRequest ReadOf(const Pair& pair) {
+    v1::ReadRequest request;
+    for (const Account& account : pair) request.add_keys(account.key);
+    return request;
+  }
+  static void Take(const ReadResponse& response, int i, Account& account) {
+    account.balance = std::stoll(response.values(i).value());
+    account.version = response.values(i).version();
+  }
+  static v1::TransactRequest WriteOf(const Pair& pair) {
+    v1::TransactRequest request;
+    for (const Account& account : pair) {
+      v1::BatchItem& item = *request.add_items();
+      item.set_key(account.key);
+      item.mutable_put()->set_value(std::to_string(account.balance));
+      if (account.version) item.set_if_version(*account.version);
+    }
+    return request;
+  }
+  static bool IsWritten(const WriteResponse& response) { return response.written(); }
+};
+
+struct EtcdTransfers {
+  using Service = etcdserverpb::KV;
+  using ReadResponse = etcdserverpb::TxnResponse;
+  using WriteResponse = etcdserverpb::TxnResponse;
+  static constexpr auto kRoutes = Routes::InTurn;
+  static constexpr auto kRead = &Service::Stub::AsyncTxn;
+  static constexpr auto kWrite = kRead;
+
+  static etcdserverpb::TxnRequest ReadOf(const Pair& pair) {
+    etcdserverpb::TxnRequest request;
+    for (const Account& account : pair) {
+      request.add_success()->mutable_request_range()->set_key(account.key);
+    }
+    return request;
+  }
+  static void Take(const ReadResponse& response, int i, Account& account) {
+    const etcdserverpb::KeyValue& found = response.responses(i).response_range().kvs(0);
+    account.balance = std::stoll(found.value());
+    account.version = found.mod_revision();
+  }
+  static etcdserverpb::TxnRequest WriteOf(const Pair& pair) {
+    etcdserverpb::TxnRequest request;
+    for (const Account& account : pair) {
+      etcdserverpb::PutRequest& put = *request.add_success()->mutable_request_put();
+      put.set_key(account.key);
+      put.set_value(std::to_string(account.balance));
+      if (!account.version) continue;
+      etcdserverpb::Compare& compare = *request.add_compare();
+      compare.set_target(etcdserverpb::Compare::MOD);
+      compare.set_key(account.key);
+      compare.set_mod_revision(static_cast<int64_t>(*account.version));
+    }
+    return request;
+  }
+  static bool IsWritten(const WriteResponse& response) { return response.succeeded(); }
+};
+
+template <typename Store>
+class TransferLoad {
+ public:
+  explicit TransferLoad(const TransferOptions& options)
+      : options_(options), routes_(Store::kRoutes(options.endpoints)) {
+    for (const std::string& endpoint : options.endpoints) {
+      stubs_.push_back(Store::Service::NewStub(ConnectedChannel(endpoint)));
+    }
+  }
+
+  LoadResult Run() {
+    const auto began = std::chrono::steady_clock::now();
+    std::list<Teller> tellers(static_cast<size_t>(options_.callers));
+    for (Teller& teller : tellers) Begin(teller);
+    void* tag = nullptr;
+    bool ok = false;
+    for (size_t busy = tellers.size(); busy > 0 && queue_.Next(&tag, &ok);) {
+      Teller& teller = *static_cast<Teller*>(tag);
+      KVD_CHECK(teller.status.ok(), "a transfer: " + teller.status.error_message());
+      const bool is_done = teller.is_writing && Store::IsWritten(teller.written);
+      if (is_done) latencies_ms_.push_back(1000 * SecondsSince(teller.began));
+      if (SecondsSince(began) >= options_.seconds) {
+        --busy;
+      } else if (is_done) {
+        Begin(teller);
+      } else {
+        teller.is_writing ? Read(teller) : Move(teller);
+      }
+    }
+    queue_.Shutdown();
+    return Summarise(std::move(latencies_ms_), SecondsSince(began));
+  }
+
+ private:
+  struct Teller {
+    Pair pair;
+    std::chrono::steady_clock::time_point began;
+    bool is_writing = false;
+    std::optional<grpc::ClientContext> context;
+    grpc::Status status;
+    typename Store::ReadResponse read;
+    typename Store::WriteResponse written;
+  };
+
+  void Begin(Teller& teller) {
+    const uint64_t from = random_.Below(options_.accounts);
+    const uint64_t to = (from + random_.Between(1, options_.accounts - 1)) % options_.accounts;
+    teller.pair = {Account{EmptyAccount(from).key}, Account{EmptyAccount(to).key}};
+    teller.began = std::chrono::steady_clock::now();
+    options_.only_writes ? Write(teller) : Read(teller);
+  }
+
+  void Read(Teller& teller) {
+    teller.is_writing = false;
+    Send(teller, Store::kRead, Store::ReadOf(teller.pair), teller.read);
+  }
+
+  void Move(Teller& teller) {
+    Store::Take(teller.read, 0, teller.pair[0]);
+    Store::Take(teller.read, 1, teller.pair[1]);
+    --teller.pair[0].balance;
+    ++teller.pair[1].balance;
+    Write(teller);
+  }
+
+  void Write(Teller& teller) {
+    teller.is_writing = true;
+    Send(teller, Store::kWrite, Store::WriteOf(teller.pair), teller.written);
+  }
+
+  void Send(Teller& teller, auto method, const auto& request, auto& response) {
+    auto& stub = *stubs_[routes_.Of(teller.pair[0].key)];
+    teller.context.emplace();
+    teller.context->set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(10));
+    (stub.*method)(&*teller.context, request, &queue_)->Finish(&response, &teller.status, &teller);
+  }
+
+  const TransferOptions& options_;
+  Routes routes_;
+  std::vector<std::unique_ptr<typename Store::Service::Stub>> stubs_;
+  grpc::CompletionQueue queue_;
+  Random random_{std::random_device()()};
+  std::vector<double> latencies_ms_;
+};
+
+}  // namespace
+
+client::BatchItem EmptyAccount(uint64_t number) {
+  return {KeyAt(PositionOf(number)), "0"};
+}
+
+LoadResult RunTransfers(const TransferOptions& options) {
+  if (options.api == Api::kEtcd) return TransferLoad<EtcdTransfers>(options).Run();
+  return TransferLoad<KvdTransfers>(options).Run();
+}
+
+}  // namespace kvd::bench

@@ -1,0 +1,93 @@
+#include "tests/bench/versus/transactions.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <utility>
+#include "client/partition_reader.h"
+#include "common/check.h"
+#include "tests/bench/versus/load/transfer_load.h"
+#include "tests/bench/versus/stores/etcd.h"
+#include "tests/bench/versus/stores/kvd_nodes.h"
+
+namespace kvd::bench {
+namespace {
+
+constexpr uint64_t kAccounts = 100'000;
+
+class Banks {
+ public:
+  explicit Banks(double seconds) : seconds_(seconds) {
+    kvd_.Write(kAccounts, EmptyAccount);
+    etcd_.Fill(kAccounts, EmptyAccount);
+  }
+
+  [[nodiscard]] std::vector<Contestant> Under(TransferOptions load) const {
+    load.seconds = seconds_;
+    const auto contestant = [&](const char* name, Api api, std::vector<std::string> endpoints,
+                                std::vector<pid_t> pids) {
+      load.api = api;
+      load.endpoints = std::move(endpoints);
+      return Contestant{name, [load] { return RunTransfers(load); }, std::move(pids)};
+    };
+    return {contestant("kvd", Api::kKvd, kvd_.access().endpoints, kvd_.pids()),
+            contestant("etcd", Api::kEtcd, etcd_.endpoints(), etcd_.pids()),
+            contestant("etcd, leader", Api::kEtcd, {etcd_.AwaitLeader()}, etcd_.pids())};
+  }
+
+  // Its values are no numbers, so no transfer may follow.
+  [[nodiscard]] Contestant PutOfKvd() {
+    const LoadOptions put{.work = {UniformWorkload(Operation::kPut), records_, seconds_},
+                          .endpoints = kvd_.access().endpoints};
+    return {"kvd, one put", [put] { return RunLoad(put); }, kvd_.pids()};
+  }
+
+  // Writes pause only within the call, so its time is an upper bound.
+  [[nodiscard]] double LongestCutMs(int cuts) const {
+    double longest = 0;
+    for (int i = 0; i < cuts; ++i) {
+      if (i > 0) std::this_thread::sleep_for(std::chrono::milliseconds(5100));
+      const auto began = std::chrono::steady_clock::now();
+      const auto tokens = client::PartitionReader::TakeCut(kvd_.client());
+      KVD_CHECK(tokens.ok(), "take a cut: " + tokens.error().message);
+      longest = std::max(longest, 1000 * SecondsSince(began));
+    }
+    return longest;
+  }
+
+ private:
+  const double seconds_;
+  const KvdNodes kvd_;
+  const EtcdCluster etcd_;
+  load::RecordCount records_{kAccounts};
+};
+
+}  // namespace
+
+void CompareTransactions(const Plan& plan, Findings& findings) {
+  Banks banks(plan.seconds);
+  PrintHeader();
+  const auto measure = [&](const std::string& name, const std::vector<Contestant>& contestants) {
+    return AddFigure(findings, Measure(name, contestants, plan.rounds));
+  };
+  findings.ratios["etcd_transfer_64"] =
+      measure("transfer, 64", banks.Under({.accounts = kAccounts, .callers = 64})).RatioTo("etcd");
+  findings.ratios["etcd_transfer_64_of_10"] =
+      measure("of ten, 64", banks.Under({.accounts = 10, .callers = 64})).RatioTo("etcd");
+  findings.ratios["etcd_transfer_1"] =
+      measure("transfer, 1", banks.Under({.accounts = kAccounts})).RatioTo("etcd");
+
+  std::vector<Contestant> writers = banks.Under({.accounts = kAccounts, .only_writes = true});
+  writers.push_back(banks.PutOfKvd());
+  const Figure writes = measure("two puts, 1", writers);
+  findings.ratios["transact_latency_by_put"] =
+      writes.Of("kvd").typical.p50_ms / writes.Of("kvd, one put").typical.p50_ms;
+  findings.ratios["longest_cut_ms"] = banks.LongestCutMs(plan.rounds);
+}
+
+}  // namespace kvd::bench
