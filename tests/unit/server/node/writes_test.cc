@@ -126,7 +126,8 @@ TEST_F(WritesTest, BatchOfTwoPartitionsIsRefused) {
   EXPECT_EQ(world_.OutcomeOf(Write({PutItem(Key(0), "a"), PutItem(other, "b")})),
             "BAD_REQUEST: keys \"" + Key(0) + "\" and \"" + other +
                 "\" are in different partitions (5 and 6); a batch is atomic within one partition "
-                "only: use a transaction (kvctl txn), or give its keys one tag, as in {user:42}:cart and {user:42}:total");
+                "only: use a transaction (kvctl txn), or give its keys one tag, as in "
+                "{user:42}:cart and {user:42}:total");
   EXPECT_EQ(Read(Key(0)), "absent");
 }
 
