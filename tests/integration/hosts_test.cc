@@ -199,8 +199,7 @@ TEST_F(HostsTest, TransactionsStayWholeWhileHostsAreCutOff) {
   };
   const std::string write = R"sh(printf "put %s $$.$n\n" {a..h} | "$@" txn -)sh";
   const Process writers[] = {loop(1, write), loop(3, write)};
-  const Process reader =
-      loop(3, R"sh("$@" get --atomic {a..h} | awk '{print $NF}' | uniq | wc -l)sh");
+  const Process reader = loop(3, R"sh("$@" get --atomic {a..h} | uniq | wc -l)sh");
   const auto await_more = [&] {
     for (const Process* process : {&writers[1], &reader}) {
       const auto done = [&] {

@@ -83,7 +83,7 @@ class Bank {
 };
 
 int SumAfterRestore(const std::string& folder, const std::string& backup) {
-  const Cluster target({.nodes = 1, .partitions = 4});
+  const Cluster target({.nodes = 1, .partitions = 32});
   KvctlJson(target, {"restore", folder, "--backup", backup});
   const KeyValues contents = ContentsOf(target);
   EXPECT_GT(contents.size(), 2U);
@@ -171,7 +171,7 @@ TEST_F(TransactionFunctionTest, AFailedReadFailsItAndNothingIsWritten) {
     txn.Put("a", "1");
   });
   ASSERT_FALSE(done.ok());
-  EXPECT_EQ(done.error().reason, Reason::kBadRequest);
+  EXPECT_EQ(done.error().kind, client::ErrorKind::kBadRequest);
   EXPECT_TRUE(ContentsOf(cluster_).empty());
 }
 

@@ -78,6 +78,7 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
   swarm.transacts = options.seed >= kFirstTransactingSeed || breaks_transactions;
   if (swarm.transacts && (options.seed % 2 == 1 || breaks_transactions)) {
     swarm.late_errand_ppm = options.seed % 4 == 3 ? 200'000 : 500'000;
+    swarm.stalls_transactions = options.seed % 8 < 4;
   }
   swarm.begins_old = (options.seed % 5 == 1 && !breaks_transactions) || forgets;
   if (!swarm.begins_old || forgets) swarm.reused_ppm = 100'000;

@@ -3,9 +3,16 @@
 #include <utility>
 #include <variant>
 
+#include <chrono>
 #include "server/partition/rules.h"
 
 namespace kvd::node {
+namespace {
+
+// A finished record costs little, and an entry of its own a fifth of a transaction.
+constexpr Duration kForgetAfter = std::chrono::seconds(10);
+
+}  // namespace
 
 void Finisher::Pursue(const partition::Record& record) {
   const Attempt& attempt = record.attempt;
@@ -31,6 +38,7 @@ void Finisher::OnFinished(const Attempt& attempt, PartitionId partition) {
   if (found == records_.end()) return;
   std::erase_if(found->second.unfinished,
                 [partition](const partition::Vote& vote) { return vote.partition == partition; });
+  if (found->second.unfinished.empty()) found->second.again_at = shard_.context.now + kForgetAfter;
 }
 
 std::vector<Attempt> Finisher::TakeFinished(PartitionId home) {

@@ -48,7 +48,7 @@ TEST_F(KvctlTxnTest, ABackupTakesACutOnceTransactionsAreUsedUnlessToldOtherwise)
   KvctlJson(cluster_, {"txn", "put alice 70", "put bob 30"});
   EXPECT_EQ(KvctlJson(cluster_, {"backup", "create", folder_, "--no-cut"})["cut"], false);
   EXPECT_EQ(KvctlJson(cluster_, {"backup", "create", folder_})["cut"], true);
-  const Cluster target({.nodes = 1, .partitions = 4});
+  const Cluster target({.nodes = 1, .partitions = 32});
   KvctlJson(target, {"restore", folder_});
   EXPECT_EQ(ContentsOf(target), ContentsOf(cluster_));
 }

@@ -56,7 +56,7 @@ Duration TransactionCalls::DrawBudget() {
 
 // The nemesis rarely hits the short time between a decision and its end.
 void TransactionCalls::PerhapsPauseOwnerOf(PartitionId home) {
-  if (around_.swarm.late_errand_ppm == 0 || random_.Below(8) != 0) return;
+  if (!around_.swarm.stalls_transactions || random_.Below(8) != 0) return;
   World& world = around_.world;
   world.After(world.Between(Duration::zero(), 8 * around_.swarm.delay_max), [this, home, &world] {
     for (const auto& machine : machines_) {

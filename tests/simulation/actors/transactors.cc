@@ -79,7 +79,7 @@ void Transactors::ThinkAndAsk() {
 }
 
 void Transactors::AskSomething(const Then& then) {
-  if (around_.swarm.expiring_ppm != 0 && random_.Below(4) == 0) {
+  if (around_.swarm.expiring_ppm != 0 && (focus_ == Focus::kOneKey || random_.Below(4) == 0)) {
     return random_.Below(2) == 0 ? WriteExpiring(then) : Get(kFleetingKey, then);
   }
   const uint64_t dice = random_.Below(100);
@@ -174,11 +174,11 @@ void Transactors::WriteExpiring(const Then& then) {
       Kind::kTtl, random_.Below(static_cast<uint64_t>(Milliseconds(longest)) + 1) + 1};
   const std::string value = std::to_string(++last_number_);
   std::vector<node::KeyWrite> items = {{.key = kFleetingKey, .value = value, .lifetime = ttl}};
-  const uint64_t dice = random_.Below(8);
+  const uint64_t dice = random_.Below(10);
   if (dice < 2) return Write(std::move(items), then);
   if (dice == 2)
     items[0] = {.key = kFleetingKey, .action = node::KeyWrite::Action::kTouch, .lifetime = ttl};
-  if (dice == 3)
+  if (dice == 3 || dice > 7)
     items[0] = {.key = kFleetingKey, .action = node::KeyWrite::Action::kCheck, .if_exists = true};
   if (dice == 4) items[0].lifetime.kind = Kind::kTtlIfNew;
   if (dice == 5) items[0].lifetime = {Kind::kKeep};

@@ -301,8 +301,8 @@ void Process::DelayErrands(NodeId peer, node::Frame& frame) {
       node::Frame late;
       late.envelope = frame.envelope;
       late.forwards = {forward};
-      const Duration longest = world.random().Below(4) != 0 ? 10 * around_.swarm.delay_max
-                                                            : Duration(std::chrono::seconds(2));
+      const bool stalls = around_.swarm.stalls_transactions && world.random().Below(4) == 0;
+      const Duration longest = stalls ? std::chrono::seconds(2) : 10 * around_.swarm.delay_max;
       life_.After(world.Between(Duration::zero(), longest),
                   [this, peer, late, links = lost_links_[peer]] {
                     if (lost_links_[peer] == links) PostFrame(peer, late);

@@ -76,6 +76,7 @@ struct Swarm {
   bool watches = false;
   bool transacts = false;
   uint32_t late_errand_ppm = 0;  // Steps of transactions that arrive late or twice, and late scans.
+  bool stalls_transactions = false;  // Some of them by seconds, and owners pause when they decide.
   uint64_t recent_event_bytes = 32U << 20U;
   bool begins_old = false;  // The founders run the first release until they are started again.
   heartbeat::Handback::Options handback = {};

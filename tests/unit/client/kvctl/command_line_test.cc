@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <iomanip>
+#include <sstream>
 #include "client/kvctl/cli/help.h"
 
 namespace kvd::kvctl {
@@ -133,12 +135,8 @@ TEST(HelpTest, EveryExampleParses) {
       std::string rest(example.substr(example.find("kvctl ") + 6));
       for (const char* end : {" &&", " |", " <"})
         rest.resize(std::min(rest.find(end), rest.size()));
-      for (size_t at = 0; at != std::string::npos;) {
-        const bool quoted = rest[at] == '"';
-        const size_t end = rest.find(quoted ? '"' : ' ', at + 1);
-        words.push_back(rest.substr(at, end - at));
-        at = end == std::string::npos || end + 1 >= rest.size() ? std::string::npos : end + 1;
-      }
+      std::istringstream line(rest);
+      for (std::string word; line >> std::quoted(word);) words.push_back(word);
       EXPECT_TRUE(ParseCommandLine(words).ok()) << example;
     }
   }

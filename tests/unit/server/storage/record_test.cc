@@ -139,15 +139,24 @@ TEST(RecordTest, AnEndAndATimeAreKeptInTheSecondFormat) {
   EXPECT_EQ(DecodeApplied({}, EncodeApplied(applied)).value(), applied);
 }
 
+TEST(RecordTest, OnlyAPartitionThatHasSeenATransactionCountsThem) {
+  AppliedRecord applied = kApplied;
+  applied.transactions = {.intents = 2, .records = 0};
+  EXPECT_EQ(EncodeApplied(applied).front(), '\x03');
+  EXPECT_EQ(DecodeApplied({}, EncodeApplied(applied)).value(), applied);
+  EXPECT_EQ(DecodeTransaction({}, EncodeTransaction(9, "state")).value(),
+            (StoredTransaction{9, "state"}));
+}
+
 TEST(RecordTest, FutureFormatIsRefusedNamingBoth) {
   for (const Case& c : Cases()) {
     std::string body = c.bytes.substr(0, c.bytes.size() - 4);
-    body[0] = '\x03';
+    body[0] = '\x04';
     const Status status = c.decode(Sealed(body + "more fields"));
     EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition) << c.name;
     EXPECT_THAT(Message(status),
-                ::testing::AllOf(HasSubstr(c.name), HasSubstr("written in format 3")));
-    EXPECT_THAT(Message(status), ::testing::ContainsRegex("up to format [12]"));
+                ::testing::AllOf(HasSubstr(c.name), HasSubstr("written in format 4")));
+    EXPECT_THAT(Message(status), ::testing::ContainsRegex("up to format [1-3]"));
   }
 }
 
