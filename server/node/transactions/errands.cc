@@ -12,7 +12,7 @@ void Errands::Send(Errand errand, Instant deadline, Done done) {
   auto& orders =
       holder == here.index ? unsent_ : shard_.effects.shard_messages[holder].errand_orders;
   orders.push_back({{here.index, ++last_number_}, std::move(errand), deadline});
-  if (done) awaited_.try_emplace(last_number_, std::move(done));
+  if (done) awaited_[last_number_] = std::move(done);
 }
 
 void Errands::Send(Errand errand, Done done) {

@@ -58,7 +58,7 @@ WatchUpdate Watcher::TakeUpdate() {
   for (const Slot& slot : slots_) token += slot.lane->cursors;
   was_caught_up_ = IsCaughtUp();
   // The next update begins with another lane, so that a busy one cannot fill them all.
-  std::ranges::rotate(slots_, slots_.begin() + 1);
+  std::rotate(slots_.begin(), slots_.begin() + 1, slots_.end());
   return {.id = {},
           .pages = std::exchange(pages_, {}),
           .token = EndToken(std::move(token)),
