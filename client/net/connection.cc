@@ -79,6 +79,17 @@ std::optional<OpenedChannel> RaceAFreshChannel(const std::shared_ptr<grpc::Chann
   return std::nullopt;
 }
 
+OpenedChannel TryToOpen(const ConnectionOptions& options, Duration redial_after,
+                        Deadline deadline) {
+  const auto first = MakeChannel(options);
+  auto opened = AwaitHandshakes(first, options, FromNow(redial_after), deadline);
+  while (!opened && std::chrono::steady_clock::now() < deadline) {
+    opened = RaceAFreshChannel(first, options, FromNow(redial_after), deadline);
+  }
+  if (opened) return *std::move(opened);
+  return {.why = "connected, but no answer: frozen, or not kvd", .timed_out = true};
+}
+
 }  // namespace
 
 bool Connection::IsReady() const {
@@ -90,15 +101,14 @@ std::shared_ptr<grpc::Channel> MakeChannel(const ConnectionOptions& options) {
                                    Arguments(options));
 }
 
+// The endpoint may be a balancer with a lost target. gRPC before 1.61 may also take a good
+// connection for a failed one, because it reads errno too late (grpc/grpc#35064).
 OpenedChannel OpenChannel(const ConnectionOptions& options, Duration redial_after,
                           Deadline deadline) {
-  const auto first = MakeChannel(options);
-  auto opened = AwaitHandshakes(first, options, FromNow(redial_after), deadline);
-  while (!opened && std::chrono::steady_clock::now() < deadline) {
-    opened = RaceAFreshChannel(first, options, FromNow(redial_after), deadline);
-  }
-  if (opened) return *std::move(opened);
-  return {.why = "connected, but no answer: frozen, or not kvd", .timed_out = true};
+  OpenedChannel first = TryToOpen(options, redial_after, deadline);
+  if (!IsUnexplained(first.why)) return first;
+  OpenedChannel second = TryToOpen(options, redial_after, deadline);
+  return second.timed_out ? first : second;
 }
 
 }  // namespace kvd::client

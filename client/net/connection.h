@@ -53,6 +53,7 @@ struct OpenedChannel {
 
 // Does the TLS and HTTP/2 handshakes, blocking at most until the deadline. After each
 // `redial_after` without a response, it tries a fresh connection in parallel to the first one.
+// A connection that is closed for no known reason is tried once more.
 [[nodiscard]] OpenedChannel OpenChannel(const ConnectionOptions& options, Duration redial_after,
                                         Deadline deadline);
 

@@ -208,6 +208,10 @@ Trouble WhyNoHandshake(const std::string& target, const std::string& host,
               : "wants TLS; give the CA of the cluster with --cacert"};
 }
 
+bool IsUnexplained(const std::string& why) {
+  return why == kClosed;
+}
+
 Error NobodyAnswered(std::string whys, bool not_authenticated) {
   if (whys.empty()) whys = "out of time";
   if (!not_authenticated) {

@@ -23,6 +23,9 @@ struct Trouble {
 [[nodiscard]] Trouble WhyNoHandshake(const std::string& target, const std::string& host,
                                      const std::optional<Tls>& tls, Deadline deadline);
 
+// Whether `why` of a Trouble says only that the connection was closed.
+[[nodiscard]] bool IsUnexplained(const std::string& why);
+
 // Returns the error for a call that reached no endpoint. `whys` lists the failure of each endpoint
 // ("127.0.0.1:7400 connection refused, ..."), and is empty after a timeout. `not_authenticated`
 // says that some node could not authenticate this client.

@@ -31,7 +31,7 @@ bool Carry(int from, int to) {
 
 }  // namespace
 
-Balancer::Balancer(const std::string& target, int silent_connections)
+Balancer::Balancer(const std::string& target, int lost_connections, Lost how)
     : listener_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
   sockaddr_in address = LoopbackAt(0);
   socklen_t size = sizeof address;
@@ -40,7 +40,7 @@ Balancer::Balancer(const std::string& target, int silent_connections)
   port_ = ntohs(address.sin_port);
   listen(listener_, 16);
   thread_ = std::thread(&Balancer::Serve, this, std::stoi(target.substr(target.rfind(':') + 1)),
-                        silent_connections);
+                        lost_connections, how);
 }
 
 Balancer::~Balancer() {
@@ -49,7 +49,7 @@ Balancer::~Balancer() {
   close(listener_);
 }
 
-void Balancer::Serve(int target_port, int silent_connections) {
+void Balancer::Serve(int target_port, int lost_connections, Lost how) {
   std::vector<int> clients;
   std::vector<std::thread> relays;
   while (!stopping_) {
@@ -58,7 +58,11 @@ void Balancer::Serve(int target_port, int silent_connections) {
     const int client = accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC);
     if (client < 0) continue;
     clients.push_back(client);
-    if (silent_connections-- <= 0) relays.emplace_back(&Balancer::Relay, this, client, target_port);
+    if (lost_connections-- <= 0) {
+      relays.emplace_back(&Balancer::Relay, this, client, target_port);
+    } else if (how == Lost::kClosed) {
+      shutdown(client, SHUT_RDWR);
+    }
   }
   for (std::thread& relay : relays) relay.join();
   for (const int client : clients) close(client);

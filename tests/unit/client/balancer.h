@@ -1,10 +1,11 @@
-// A TCP balancer on 127.0.0.1 with a lost target: its first connections stay silent, and the later
-// ones lead to a server.
+// A TCP balancer on 127.0.0.1 with a lost target: its first connections stay silent or are closed,
+// and the later ones lead to a server.
 //
 // Threading: thread-safe.
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <string>
 #include <thread>
 
@@ -12,8 +13,10 @@ namespace kvd::client {
 
 class Balancer {
  public:
+  enum class Lost : uint8_t { kSilent, kClosed };
+
   // `target`: "127.0.0.1:PORT".
-  Balancer(const std::string& target, int silent_connections);
+  Balancer(const std::string& target, int lost_connections, Lost how);
   ~Balancer();
 
   Balancer(const Balancer&) = delete;
@@ -22,7 +25,7 @@ class Balancer {
   [[nodiscard]] std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
 
  private:
-  void Serve(int target_port, int silent_connections);
+  void Serve(int target_port, int lost_connections, Lost how);
   void Relay(int client, int target_port) const;
 
   int listener_ = -1;

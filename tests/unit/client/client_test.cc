@@ -46,7 +46,15 @@ TEST(ClientTest, KeysAndValuesAreBytes) {
 
 TEST(ClientTest, ALoneEndpointThatIsSilentIsDialledAgain) {
   const FakeKvd node;
-  const Balancer balancer(node.address(), /*silent_connections=*/3);
+  const Balancer balancer(node.address(), /*lost_connections=*/3, Balancer::Lost::kSilent);
+  const auto put = OpenAt({balancer.address()}, std::chrono::seconds(15)).Put("k", "v");
+  EXPECT_TRUE(put.ok()) << put.error().message;
+}
+
+TEST(ClientTest, ALoneEndpointThatClosesTheConnectionIsDialledAgain) {
+  const FakeKvd node;
+  // The client's first connection is only a probe.
+  const Balancer balancer(node.address(), /*lost_connections=*/2, Balancer::Lost::kClosed);
   const auto put = OpenAt({balancer.address()}, std::chrono::seconds(15)).Put("k", "v");
   EXPECT_TRUE(put.ok()) << put.error().message;
 }

@@ -40,7 +40,7 @@ void Warm(Pipeline& pipeline, const FakeKvd& node) {
 
 TEST(PipelineTest, ALoneEndpointThatIsSilentIsDialledAgain) {
   const FakeKvd node;
-  const Balancer balancer(node.address(), /*silent_connections=*/1);
+  const Balancer balancer(node.address(), /*lost_connections=*/1, Balancer::Lost::kSilent);
   const auto put =
       PipelineAt({balancer.address()}, {}, std::chrono::seconds(15)).Put("k", "v").get();
   EXPECT_TRUE(put.ok()) << put.error().message;
