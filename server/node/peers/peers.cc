@@ -63,9 +63,9 @@ void Peers::OnLinkUp(NodeId peer) {
 void Peers::OnLinkDown(NodeId peer, Instant now) {
   const auto it = peers_.find(peer);
   if (it == peers_.end()) return;
+  if (IsReachable(peer)) it->second.lost_at = now;
   it->second.linked = false;
   pacer_.OnLinkChanged(peer, now);
-  it->second.lost_at = now;
   it->second.stamps.clear();
   for (auto& [shard, heartbeat] : it->second.told) heartbeat.seen = 0;
 }

@@ -68,6 +68,14 @@ TEST_F(RelayTest, OneOfThemHandsTheOperationOnAndTheAnswerNamesTheOwner) {
   EXPECT_EQ(world_.AnswerTo(put)->hops, 2U);
 }
 
+TEST_F(RelayTest, TheRelayStaysInUseWhenTheSilentLinkBreaks) {
+  CutPair();
+  world_.Break(kN1, kN2);
+  const CallId put = world_.Put(kN1, key_, "v");
+  EXPECT_EQ(world_.Await(put), Duration::zero());
+  EXPECT_THAT(world_.OutcomeOf(put), StartsWith("written"));
+}
+
 TEST_F(RelayTest, NoPartitionCountsAsOneWithoutAnOwner) {
   CutPair();
   for (const NodeId node : world_.nodes()) {
