@@ -64,7 +64,7 @@ std::string Uuid::ToString() const {
 }
 
 std::string Uuid::ToBytes() const {
-  return {bytes.begin(), bytes.end()};
+  return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
 }
 
 }  // namespace kvd

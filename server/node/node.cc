@@ -545,7 +545,9 @@ void Node::SettleScans() {
 
 void Node::SettleWatches() {
   polls_.Settle();
-  for (PollResult& result : answers_.TakePollResults()) watches_.OnResult(std::move(result));
+  if (answers_.has_poll_results()) {
+    for (PollResult& result : answers_.TakePollResults()) watches_.OnResult(std::move(result));
+  }
   watches_.Settle();
 }
 

@@ -137,16 +137,17 @@ Instant Snapshots::NextWakeAt() const {
 std::vector<Snapshots::Ended> Snapshots::Collect(Effects& effects,
                                                  const std::function<Frame&(NodeId)>& frame_to) {
   const auto append = [](auto& to, auto& from) {
+    if (from.empty()) return;
     to.insert(to.end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
     from.clear();
   };
   append(effects.chunk_reads, reads_);
   append(effects.chunk_writes, writes_);
   append(effects.chunk_closes, closes_);
-  for (auto& [peer, chunk] : std::exchange(chunks_, {})) {
-    frame_to(peer).chunks.push_back(std::move(chunk));
-  }
-  for (auto& [peer, ack] : std::exchange(acks_, {})) frame_to(peer).chunk_acks.push_back(ack);
+  for (auto& [peer, chunk] : chunks_) frame_to(peer).chunks.push_back(std::move(chunk));
+  for (const auto& [peer, ack] : acks_) frame_to(peer).chunk_acks.push_back(ack);
+  chunks_.clear();
+  acks_.clear();
   return std::exchange(ended_, {});
 }
 

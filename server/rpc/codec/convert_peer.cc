@@ -284,9 +284,11 @@ std::optional<node::Frame> Take(peer_pb::Frame& in) {
   }
   for (const peer_pb::SnapshotAck& ack : in.chunk_acks()) out.chunk_acks.push_back(Read(ack));
   for (peer_pb::SnapshotChunk& chunk : *in.mutable_chunks()) out.chunks.push_back(Read(chunk));
-  auto membership = Read(in.membership());
-  if (!membership) return std::nullopt;
-  out.membership = *std::move(membership);
+  if (in.has_membership()) {
+    auto membership = Read(in.membership());
+    if (!membership) return std::nullopt;
+    out.membership = *std::move(membership);
+  }
   out.cuts.assign(in.cuts().begin(), in.cuts().end());
   if (in.has_log()) Read(in.log(), out);
   return out;
