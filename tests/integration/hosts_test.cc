@@ -189,21 +189,30 @@ TEST_F(HostsTest, APairThatIsCutApartCostsNobodyAnOperation) {
   for (int host = 1; host <= kMembers; ++host) ExpectAll({host}, "by n2");
 }
 
-// Each transaction gives all keys one value, so a read that shows two has seen a part of one.
-TEST_F(HostsTest, TransactionsStayWholeWhileHostsAreCutOff) {
+TEST_F(HostsTest, ABankKeepsItsSumWhileHostsAreCutOff) {
+  for (int account = 0; account < 8; ++account) {
+    ASSERT_EQ(Kvctl({1}, {"put", std::to_string(account), "100000"}).code, 0);
+  }
   const auto loop = [&](int host, const std::string& body) {
-    const std::string script = "while :; do ((++n)); " + body + "; echo; done 2>/dev/null";
+    const std::string script = "while :; do " + body + "; echo; done 2>/dev/null";
     return Process(
         {.command = hosts_->On(0, {"bash", "-c", script, "bash", KvctlBinary(), "--insecure",
                                    "--timeout", "1s", "-e", EndpointOf(host)})});
   };
-  const std::string write = R"sh(printf "put %s $$.$n\n" {a..h} | "$@" txn -)sh";
-  const Process writers[] = {loop(1, write), loop(3, write)};
-  const Process reader = loop(3, R"sh("$@" get --atomic {a..h} | uniq | wc -l)sh");
+  const std::string transfer = R"sh(
+    from=$((RANDOM % 8)) to=$(((from + 1 + RANDOM % 7) % 8))
+    has=($("$@" get --atomic $from $to)) &&
+      "$@" txn "put $from $((has[0] - 1)) --if-value ${has[0]}" \
+               "put $to $((has[1] + 1)) --if-value ${has[1]}")sh";
+  const std::string audit = R"sh(
+    all=$("$@" get --atomic {0..7}) && sum=$((${all//$'\n'/+})) &&
+      if ((sum == 800000)); then echo =; else echo $sum; fi)sh";
+  const Process writers[] = {loop(1, transfer), loop(3, transfer)};
+  const Process reader = loop(3, audit);
   const auto await_more = [&] {
     for (const Process* process : {&writers[1], &reader}) {
       const auto done = [&] {
-        return std::ranges::count(process->out(), process == &reader ? '1' : 'K');
+        return std::ranges::count(process->out(), process == &reader ? '=' : 'K');
       };
       EXPECT_TRUE(Eventually([&, until = done() + 10] { return done() >= until; }));
     }
@@ -216,7 +225,7 @@ TEST_F(HostsTest, TransactionsStayWholeWhileHostsAreCutOff) {
   hosts_->Lose(2, 1);
   hosts_->Lose(2, 3);
   await_more();
-  EXPECT_EQ(reader.out().find_first_not_of("01\n"), std::string::npos) << reader.out();
+  EXPECT_EQ(reader.out().find_first_not_of("=\n"), std::string::npos) << reader.out();
 }
 
 TEST_F(HostsTest, ANodeOfAnotherHostJoinsByTheAddressOfOne) {
