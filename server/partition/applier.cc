@@ -93,8 +93,7 @@ class Run {
       if (blocked) return OkStatus();
     }
     KVD_ASSIGN_OR_RETURN(Decision decision, Mutate(command.mutation, outcome.index, keys_));
-    if (command.id) sessions_.Record(*command.id, command.purpose, outcome.index, decision);
-    Explain(std::move(decision), outcome.index, command.mutation, outcome);
+    Conclude(command, std::move(decision), outcome);
     return OkStatus();
   }
 
@@ -111,16 +110,25 @@ class Run {
   }
 
   // Only the first attempt of a request to be decided counts. Any other is aborted.
-  Status Execute(const Decide& decide, const Command& command, Outcome& outcome) {
+  Status Execute(const Decide& decide, Command& command, Outcome& outcome) {
+    const auto abort = [&] { return phases_.Apply(decide, /*commits=*/false, outcome.index); };
     const bool is_new = !command.id || Admit(command, outcome);
-    if (is_new) {
-      if (command.id)
-        sessions_.Record(*command.id, command.purpose, outcome.index, decide.decision);
-      Explain(decide.decision, outcome.index, command.mutation, outcome);
+    if (!is_new && !IsBroken(TransactionRule::kDecideIgnoresRequestId)) return abort();
+    Decision decision = decide.decision;
+    if (decide.has_items()) {
+      KVD_ASSIGN_OR_RETURN(const auto blocked, phases_.FindLock(command.mutation));
+      if (blocked) outcome.what = *blocked;
+      if (blocked) return abort();
+      KVD_ASSIGN_OR_RETURN(decision, phases_.Write(command.mutation, outcome.index));
     }
-    const bool counts = is_new || IsBroken(TransactionRule::kDecideIgnoresRequestId);
-    return phases_.Apply(decide, counts && decide.decision.kind == Decision::Kind::kWritten,
-                         outcome.index);
+    const bool commits = decision.kind == Decision::Kind::kWritten;
+    if (is_new) Conclude(command, std::move(decision), outcome);
+    return phases_.Apply(decide, commits, outcome.index);
+  }
+
+  void Conclude(const Command& command, Decision&& decision, Outcome& outcome) {
+    if (command.id) sessions_.Record(*command.id, command.purpose, outcome.index, decision);
+    Explain(std::move(decision), outcome.index, command.mutation, outcome);
   }
 
   // Returns whether the command is new. If not, sets its outcome.

@@ -34,7 +34,7 @@ struct Command {
   bool is_transaction = false;
 
   // In the log, never in a request: the entry is a step of a transaction. `mutation` then holds the
-  // items of a Prepare, or Intent::Names() for a Decide or Finish.
+  // items of a Prepare or a Decide, or the Intent::Names() of the intent that the entry finishes.
   std::optional<Phase> phase = {};
 
   template <typename T>

@@ -1,5 +1,6 @@
 #include "server/partition/phase.h"
 
+#include <algorithm>
 #include <string>
 
 namespace kvd::partition {
@@ -68,6 +69,11 @@ std::optional<Phase> TakeDecide(ByteReader& in) {
 }
 
 }  // namespace
+
+bool Decide::has_items() const {
+  return decision.kind == Decision::Kind::kWritten &&
+         std::ranges::find(votes, attempt.home, &Vote::partition) == votes.end();
+}
 
 void EncodePhase(const Phase& phase, ByteWriter& out) {
   out.U8(static_cast<uint8_t>(phase.index()));

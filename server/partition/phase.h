@@ -54,8 +54,11 @@ struct Prepare {
 struct Decide {
   Attempt attempt;
   Decision decision;                 // kWritten commits. For kMismatch, `bytes` is the key.
-  std::vector<Vote> votes = {};      // Of all partitions, if it commits.
+  std::vector<Vote> votes = {};      // Of all partitions that have prepared, if it commits.
   std::vector<Attempt> forget = {};  // As in Forget.
+
+  // The home has not prepared. Its items are in this entry, which commits if they can be written.
+  [[nodiscard]] bool has_items() const;
 
   friend bool operator==(const Decide&, const Decide&) = default;
 };

@@ -50,6 +50,14 @@ StatusOr<bool> PhaseApplier::EraseExpired(std::span<const KeyWrite> items) {
   return any_expires;
 }
 
+StatusOr<Decision> PhaseApplier::Write(Mutation& items, Index index) {
+  KVD_ASSIGN_OR_RETURN(Decision decision, Mutate(items, index, keys_));
+  if (decision.kind == Decision::Kind::kMismatch) {
+    decision.bytes = items.writes[std::exchange(decision.item, 0)].key;
+  }
+  return decision;
+}
+
 Status PhaseApplier::Apply(const Decide& decide, bool commits, Index index) {
   Apply(decide.forget);
   if (!commits) return Apply(Finish{decide.attempt}, index);

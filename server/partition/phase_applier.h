@@ -32,6 +32,10 @@ class PhaseApplier {
   // Moves the items out of `items`, if it makes an intent of them.
   [[nodiscard]] StatusOr<Outcome::What> Apply(const Prepare& prepare, Mutation& items, Index index);
 
+  // Writes the items of a Decide like a batch. A mismatch names its key, because the entry of a
+  // repetition may lack the items.
+  [[nodiscard]] StatusOr<Decision> Write(Mutation& items, Index index);
+
   // `commits`: whether the attempt is the one that decides its request, and writes.
   [[nodiscard]] Status Apply(const Decide& decide, bool commits, Index index);
   [[nodiscard]] Status Apply(const Finish& finish, Index index);

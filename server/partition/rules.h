@@ -13,6 +13,7 @@ enum class TransactionRule : uint8_t {
   kAnswerBeforeCaughtUp,    // A new owner says what became of an attempt before it knows.
   kForgetEarly,             // A record is deleted before all partitions have finished.
   kDecideIgnoresRequestId,  // A repeated transaction commits again.
+  kDecideIgnoresHolds,      // A Decide writes the home's keys although a read holds them.
   kCheckTakesNoLock,        // A key that is only checked may be written meanwhile.
   kLocksOnlyAtProposal,     // The applier does not test for locks.
   kGetIgnoresIntent,        // A get does not wait.

@@ -41,7 +41,7 @@ struct Record {
   Index index = 0;  // Of its Decide entry.
   std::vector<Vote> votes;
 
-  // 0 if the partition takes no part.
+  // 0 if the partition has not prepared.
   [[nodiscard]] Index VoteOf(PartitionId partition) const;
 };
 

@@ -90,12 +90,12 @@ void WriteExecutor::OnTurn(Ticket ticket) {
   }
 }
 
-Index WriteExecutor::Decide(Ticket ticket, partition::Decide decide, partition::Mutation names) {
+Index WriteExecutor::Decide(Ticket ticket, partition::Decide decide, partition::Mutation items) {
   Request& request = *router_.table().Find(ticket);
   if (!Stamp(ticket, request)) return 0;
   const Command& asked = std::get<Command>(request.operation);
   Command entry{.id = asked.id,
-                .mutation = std::move(names),
+                .mutation = std::move(items),
                 .purpose = asked.purpose,
                 .now = asked.now,
                 .phase = std::move(decide)};
@@ -114,6 +114,12 @@ bool WriteExecutor::Admits(Ticket ticket, const Request& request,
     return true;
   }
   return false;
+}
+
+bool WriteExecutor::IsUnhindered(const Request& request,
+                                 const partition::Mutation& mutation) const {
+  return !locks_.IsInTheWay(request.partition, mutation.writes) &&
+         !disk_.Refuse(request, context_.now) && !expiry_.Refuse(request.partition, mutation);
 }
 
 // Gives the request's command its time, base and purpose. False: the request is refused or waits.
@@ -239,7 +245,9 @@ void WriteExecutor::Answer(Ticket ticket, PartitionId partition,
   const Request* request = router_.table().Find(ticket);
   if (request == nullptr) return;
   if (const auto* blocked = std::get_if<partition::Blocked>(&outcome.what)) {
-    return AwaitLock(ticket, blocked->vote);
+    const bool begins_anew = std::get<Command>(request->operation).is_transaction;
+    return begins_anew ? router_.RouteElsewhere(ticket, context_.now)
+                       : AwaitLock(ticket, blocked->vote);
   }
   Result result = std::visit(ToResult{partition, outcome.index}, outcome.what);
   if (!Fits(request->operation, result)) result = IdReused(partition);

@@ -42,12 +42,16 @@ class WriteExecutor final : public Executor {
   [[nodiscard]] bool Admits(Ticket ticket, const Request& request,
                             const partition::Mutation& mutation);
 
+  // Whether `mutation` could be proposed now, as far as locks, disks and clocks are concerned.
+  [[nodiscard]] bool IsUnhindered(const Request& request,
+                                  const partition::Mutation& mutation) const;
+
   // Refuses the write, or reports an unknown outcome if an earlier attempt may have been applied.
   void Refuse(Ticket ticket, const Request& request, Refusal why);
 
   // Proposes the Decide of a transaction under its request id, and answers the request with that
   // entry's outcome. Returns the entry's index, or 0 if the request was refused or waits.
-  [[nodiscard]] Index Decide(Ticket ticket, partition::Decide decide, partition::Mutation names);
+  [[nodiscard]] Index Decide(Ticket ticket, partition::Decide decide, partition::Mutation items);
 
   void OnApplied(const partition::Applied& applied);
   void OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot);

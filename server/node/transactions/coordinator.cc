@@ -87,21 +87,31 @@ std::optional<Refusal> Coordinator::RefuseMore(PartitionId home) const {
   return refusal;
 }
 
+// A home whose keys are free need not prepare, which spares an entry. Only a first attempt tries
+// that: an intent keeps a request's place among others that want the same keys.
 void Coordinator::Begin(Ticket ticket, Request& request,
                         std::map<PartitionId, partition::Mutation> parts) {
   const PartitionId home = request.partition;
-  if (request.age.stamp == 0) request.age = shard_.locks.NewAge();
-  const Attempt attempt{home, shard_.router.AppliedOf(home), ++last_number_};
+  const bool is_first = request.age.stamp == 0;
+  if (is_first) request.age = shard_.locks.NewAge();
   Running running{.ticket = ticket, .id = *request.id(), .term = shard_.TermOf(home)};
-  for (auto& part : parts) {
-    const PartitionId partition = part.first;
-    running.partitions.insert(partition);
-    errands_.Send({partition, partition::Prepare{attempt, request.age}, std::move(part.second)},
-                  shard_.DeadlineOfErrands(request), [this, attempt, partition](Result vote) {
-                    OnVote(attempt, partition, std::move(vote));
-                  });
+  if (is_first && writes_.IsUnhindered(request, parts.at(home))) {
+    running.unprepared = std::move(parts.extract(home).mapped());
   }
-  attempts_.emplace(attempt, std::move(running));
+  const Attempt attempt{home, shard_.router.AppliedOf(home), ++last_number_};
+  const auto at = attempts_.emplace(attempt, std::move(running)).first;
+  for (auto& [partition, items] : parts) Prepare(at, partition, std::move(items));
+}
+
+void Coordinator::Prepare(Attempts::iterator running, PartitionId partition,
+                          partition::Mutation items) {
+  const Attempt attempt = running->first;
+  const Request& request = *shard_.Find(running->second.ticket);
+  running->second.partitions.insert(partition);
+  errands_.Send({partition, partition::Prepare{attempt, request.age}, std::move(items)},
+                shard_.DeadlineOfErrands(request), [this, attempt, partition](Result vote) {
+                  OnVote(attempt, partition, std::move(vote));
+                });
 }
 
 void Coordinator::OnVote(const Attempt& attempt, PartitionId partition, Result result) {
@@ -117,7 +127,7 @@ void Coordinator::OnVote(const Attempt& attempt, PartitionId partition, Result r
   if (request == nullptr) return Abort(at);
   if (vote != nullptr) {
     running.votes.push_back({partition, vote->version});
-    if (running.votes.size() == running.partitions.size()) Decide(at, {});
+    if (running.votes.size() == running.partitions.size()) OnAllVotes(at, *request);
     return;
   }
   if (auto rejection = RejectionIn(result)) return Decide(at, *std::move(rejection));
@@ -125,6 +135,15 @@ void Coordinator::OnVote(const Attempt& attempt, PartitionId partition, Result r
   if (partition != attempt.home) refusal = OfParticipant(std::move(refusal), partition);
   writes_.Refuse(running.ticket, *request, std::move(refusal));
   Abort(at);
+}
+
+void Coordinator::OnAllVotes(Attempts::iterator running, const Request& request) {
+  std::optional<partition::Mutation>& items = running->second.unprepared;
+  if (!items || partition::IsBroken(partition::TransactionRule::kDecideIgnoresHolds) ||
+      writes_.IsUnhindered(request, *items)) {
+    return Decide(running, {});
+  }
+  Prepare(running, running->first.home, *std::exchange(items, std::nullopt));
 }
 
 void Coordinator::Decide(Attempts::iterator running, partition::Decision decision) {
@@ -137,9 +156,12 @@ void Coordinator::Decide(Attempts::iterator running, partition::Decision decisio
   const bool commits = decision.kind == partition::Decision::Kind::kWritten;
   const partition::Intent* own = shard_.locks.Of(home).IntentOf(attempt);
   partition::Decide entry{attempt, std::move(decision), {}, finisher_.TakeFinished(home)};
-  if (commits) entry.votes = state.votes;
-  state.decide = writes_.Decide(state.ticket, std::move(entry),
-                                commits && own != nullptr ? own->Names() : partition::Mutation());
+  partition::Mutation items;
+  if (commits) {
+    entry.votes = state.votes;
+    items = own != nullptr ? own->Names() : std::move(state.unprepared).value_or(items);
+  }
+  state.decide = writes_.Decide(state.ticket, std::move(entry), std::move(items));
   if (state.decide != 0 && own != nullptr) state.partitions.erase(home);
   if (state.decide == 0 || !commits) return Abort(running);
   state.state = State::kDeciding;
@@ -158,7 +180,7 @@ void Coordinator::OnApplied(PartitionId home) {
   for (const Attempt& attempt : decided) {
     const partition::Record* record = shard_.locks.Of(home).RecordOf(attempt);
     if (record == nullptr) {
-      Abort(attempts_.find(attempt));  // Its request id was used before.
+      Abort(attempts_.find(attempt));  // The Decide has not committed it.
       continue;
     }
     ++committed_;

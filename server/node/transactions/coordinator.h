@@ -50,6 +50,7 @@ class Coordinator final : public Executor {
     State state = State::kPreparing;
     std::set<PartitionId> partitions = {};  // Those that have an intent, or may get one.
     std::vector<partition::Vote> votes = {};
+    std::optional<partition::Mutation> unprepared = {};  // The home's items, kept for the Decide.
     Index decide = 0;
     std::vector<Ticket> next = {};  // Requests with the same id, which go on when this has ended.
   };
@@ -58,7 +59,9 @@ class Coordinator final : public Executor {
   [[nodiscard]] Running* FindRunning(PartitionId home, const RequestId& id);
   [[nodiscard]] std::optional<Refusal> RefuseMore(PartitionId home) const;
   void Begin(Ticket ticket, Request& request, std::map<PartitionId, partition::Mutation> parts);
+  void Prepare(Attempts::iterator running, PartitionId partition, partition::Mutation items);
   void OnVote(const Attempt& attempt, PartitionId partition, Result result);
+  void OnAllVotes(Attempts::iterator running, const Request& request);
   void Decide(Attempts::iterator running, partition::Decision decision);
   void Abort(Attempts::iterator running);
   void OnAborted(const Attempt& attempt, PartitionId partition);

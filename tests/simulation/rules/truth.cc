@@ -130,7 +130,11 @@ void Truth::Judge(PartitionId id, Partition& partition, const Entry& entry) {
   if (command.phase_as<partition::Decide>() != nullptr) return JudgeDecide(id, partition, entry);
   if (const auto* finish = command.phase_as<partition::Finish>())
     return Finish(id, partition, entry, *finish);
-  if (command.phase) return;
+  if (!command.phase) JudgeWrite(id, partition, entry);
+}
+
+void Truth::JudgeWrite(PartitionId id, Partition& partition, const Entry& entry) {
+  const partition::Command& command = *entry.command;
   const Version version = entry.entry.index;
   if (intents_.Conflicts(id, command.mutation)) {
     return Fail(id, fmt::format("entry {} uses a locked key", version));
@@ -161,6 +165,7 @@ void Truth::JudgePrepare(PartitionId id, Partition& partition, const Entry& entr
 
 void Truth::JudgeDecide(PartitionId id, Partition& partition, const Entry& entry) {
   const auto& decide = *entry.command->phase_as<partition::Decide>();
+  if (decide.has_items()) JudgeWrite(id, partition, entry);
   if (!std::holds_alternative<partition::Written>(entry.outcome.what)) return;
   for (const auto& [of, vote] : decide.votes) {
     Intents::Intent* intent = intents_.Find(of, decide.attempt);

@@ -319,6 +319,8 @@ constexpr std::array kNames = {
           partition::TransactionRule::kForgetEarly},
     Named{Sabotage::kDecideIgnoresRequestId, "decide-ignores-request-id", kFaultsAlone,
           partition::TransactionRule::kDecideIgnoresRequestId},
+    Named{Sabotage::kDecideIgnoresHolds, "decide-ignores-holds", kFaultsAlone,
+          partition::TransactionRule::kDecideIgnoresHolds},
     Named{Sabotage::kCheckTakesNoLock, "check-takes-no-lock", kFaultsAlone,
           partition::TransactionRule::kCheckTakesNoLock},
     Named{Sabotage::kLocksOnlyAtProposal, "locks-only-at-proposal", kReconfigure,

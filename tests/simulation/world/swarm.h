@@ -212,6 +212,7 @@ enum class Sabotage : uint8_t {
   kAnswerBeforeCaughtUp,
   kForgetEarly,
   kDecideIgnoresRequestId,
+  kDecideIgnoresHolds,
   kCheckTakesNoLock,
   kLocksOnlyAtProposal,
   kGetIgnoresIntent,

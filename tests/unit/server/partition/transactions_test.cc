@@ -56,6 +56,12 @@ class PhasesTest : public ::testing::Test {
     return Do({.id = kId, .mutation = {}, .phase = Decide{attempt, {}, {{kP3, vote}, {kP5, 99}}}});
   }
 
+  What CommitUnprepared(const Attempt& attempt, std::vector<KeyWrite> items) {
+    return Do({.id = kId,
+               .mutation = Mutation(std::move(items)),
+               .phase = Decide{attempt, {}, {{kP5, 99}}}});
+  }
+
   std::optional<storage::StoredValue> Stored(const std::string& key) {
     return machines_->Read(kP3, key).value();
   }
@@ -122,6 +128,31 @@ TEST_F(PhasesTest, ADecideCommitsOneAttemptOfARequestAndLeavesARecordUntilItIsFo
   EXPECT_EQ(Open().records.at(kFirst)->VoteOf(kP5), 99U);
   Do({.mutation = {}, .phase = Forget{{kFirst}}});
   EXPECT_THAT(Open().records, IsEmpty());
+}
+
+TEST_F(PhasesTest, ADecideWritesTheItemsOfAHomeThatHasNotPreparedOnce) {
+  EXPECT_EQ(CommitUnprepared(kFirst, {Set("a", "first"), Check("b", false)}), What(Written{1}));
+  EXPECT_EQ(CommitUnprepared(kSecond, {Set("a", "second")}), What(Written{1}));
+  EXPECT_EQ(Stored("a").value().value, "first");
+  ASSERT_THAT(Open().records, SizeIs(1));
+  EXPECT_EQ(Open().records.at(kFirst)->VoteOf(kP5), 99U);
+}
+
+TEST_F(PhasesTest, ADecideWhoseOwnConditionFailsAbortsAndIsRepeatedWithThatKey) {
+  EXPECT_EQ(CommitUnprepared(kFirst, {Set("a", "new"), Check("b", true)}), What(Mismatch{"b", 0}));
+  EXPECT_EQ(Commit(kSecond, VoteFor(kSecond, {Set("a", "new")})), What(Mismatch{"b", 0}));
+  EXPECT_FALSE(Stored("a"));
+  EXPECT_THAT(Open().records, IsEmpty());
+}
+
+TEST_F(PhasesTest, ADecideWhoseOwnKeyIsLockedAbortsAndLeavesItsRequestOpen) {
+  constexpr Attempt kOther{kP5, 1, 1};
+  const Index vote = VoteFor(kOther, {Check("a", false)});
+  EXPECT_EQ(CommitUnprepared(kFirst, {Set("a", "first")}), What(Blocked{vote}));
+  EXPECT_THAT(Open().records, IsEmpty());
+  End(kOther, vote);
+  CommitUnprepared(kSecond, {Set("a", "second")});
+  EXPECT_EQ(Stored("a").value().value, "second");
 }
 
 TEST_F(PhasesTest, AMismatchOfAnotherPartitionIsRepeatedWithItsKey) {

@@ -40,6 +40,20 @@ TEST_F(CommitTest, AFailedConditionIsNamedAndNothingIsWritten) {
   EXPECT_EQ(world_.InTime(ReadBoth()), "values - old");
 }
 
+TEST_F(CommitTest, AFailedConditionAtTheHomeFreesTheOtherKeys) {
+  const CallId call = Transact({{.key = a_, .value = "new", .if_exists = true}, Set(b_, "new")});
+  (void)world_.Await(call);
+  EXPECT_EQ(std::get<Mismatch>(world_.ResultOf(call)), (Mismatch{a_, 0}));
+  EXPECT_LT(AwaitUnlocked(), 50ms);
+  EXPECT_EQ(world_.InTime(ReadBoth()), "values - -");
+}
+
+TEST_F(CommitTest, AHomeWhoseKeysAreFreeLogsOneEntry) {
+  const Version before = world_.VersionOf(world_.Put(kN3, a_, "old"));
+  ExpectWritten(SetBoth("new"));
+  EXPECT_EQ(world_.InTime(world_.Get(kN3, a_)), FoundAt("new", before + 1));
+}
+
 TEST_F(CommitTest, ARepetitionGetsTheFirstAnswerAndAnotherTransactionMayNotUseItsId) {
   const RequestId id{.client = 7, .sequence = 1};
   const std::vector<KeyWrite> create = {Set(a_, "1"), {.key = b_, .value = "1", .if_version = 0}};
@@ -76,7 +90,7 @@ TEST_F(CommitTest, AnUndecidedAttemptEndsWithItsCoordinator) {
     return true;
   });
   (void)Transact({Set(a_, "new"), Set(b_, "new"), Set(c, "new")}, std::nullopt, kN1);
-  ASSERT_EQ(Locks().intents, 3U);
+  ASSERT_EQ(Locks().intents, 2U);
   world_.Kill(kN1);
   LoseNothing();
   EXPECT_EQ(world_.InTime(world_.Call(kN3, AtomicRead{{a_, b_, c}})), "values - - -");

@@ -52,7 +52,7 @@ TEST_F(CutTest, ACutHasAllOfACommittedTransactionAndNothingLater) {
 TEST_F(CutTest, ACutHasNothingOfAnUndecidedTransactionAndDoesNotWaitForIt) {
   ExpectWritten(SetBoth("old"));
   Lose<partition::Prepare>();
-  (void)SetBoth("new");
+  (void)Transact({Set(world_.KeyOf(kN1, 9), "new"), Set(a_, "new"), Set(b_, "new")});
   ASSERT_EQ(Locks().intents, 1U);
   const CutTokens cut = TakeCut();
   EXPECT_EQ(ValueIn(cut, home_), "old");

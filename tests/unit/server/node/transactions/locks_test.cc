@@ -87,6 +87,23 @@ TEST_F(LocksTest, TransactionsThatLockInOppositeOrdersAllFinish) {
             0U);
 }
 
+// The key is locked only for checks, but has expired, which only the applier sees.
+TEST_F(LocksTest, ATransactionWhoseDecideMeetsALockWaitsForIt) {
+  const std::string c = world_.KeyOf(kN3);
+  const KeyWrite b_exists{.key = b_, .action = KeyWrite::Action::kCheck, .if_exists = true};
+  ExpectWritten(Transact({{.key = b_, .lifetime = {partition::Lifetime::Kind::kTtl, 1000}}}));
+  Lose<partition::Finish, Ask>();
+  ExpectWritten(Transact({Set(a_, "new"), b_exists}));
+  world_.Pass(2s);
+  const CallId call = Transact({b_exists, Set(c, "new")});
+  world_.Pass(100ms);
+  EXPECT_EQ(world_.AnswerTo(call), nullptr);
+  LoseNothing();
+  (void)world_.Await(call);
+  EXPECT_EQ(std::get<Mismatch>(world_.ResultOf(call)), (Mismatch{b_, 0}));
+  EXPECT_EQ(world_.InTime(world_.Get(kN3, c)), "absent");
+}
+
 TEST_F(LocksTest, ALockedKeyDoesNotExpire) {
   const partition::Lifetime second{partition::Lifetime::Kind::kTtl, 1000};
   ExpectWritten(Transact({{.key = b_, .value = "old", .lifetime = second}}));
