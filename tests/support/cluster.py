@@ -58,12 +58,19 @@ class Cluster:
         self._ports = {node: (Port(), Port(), Port()) for node in nodes}
         self._running: dict[str, subprocess.Popen] = {}
         more = f", first_index: {first_index}" if first_index else ""
-        lines = ["version: 1", f"cluster: {{ name: {name}, partitions: {partitions}{more} }}",
-                 settings, "nodes:"]
-        for node, (client, peer, http) in self._ports.items():
-            lines.append(f'  - {{ name: {node}, address: "{client.address}", peer_address: '
-                         f'"{peer.address}", http_listen: "{http.address}" }}')
-        lines.append(f"defaults: {{ data_dir: '{folder}/${{node}}' }}")
+        self._head = ["version: 1", f"cluster: {{ name: {name}, partitions: {partitions}{more} }}",
+                      settings, "nodes:"]
+        self.write_file(dict.fromkeys(nodes, ""))
+
+    def write_file(self, listed: dict[str, str]) -> None:
+        """Lists these nodes, each with the address that it tells clients; "": where it listens."""
+        lines = list(self._head)
+        for node, address in listed.items():
+            client, peer, http = self._ports[node]
+            listen = f', listen: "{client.address}"' if address else ""
+            lines.append(f'  - {{ name: {node}, address: "{address or client.address}"{listen}, '
+                         f'peer_address: "{peer.address}", http_listen: "{http.address}" }}')
+        lines.append(f"defaults: {{ data_dir: '{self._folder}/${{node}}' }}")
         lines.append("timeouts: { drain_delay: 0s }")
         self._file.write_text("\n".join(lines) + "\n", encoding="utf-8")
 
@@ -93,6 +100,12 @@ class Cluster:
         process = self._running.pop(node)
         process.send_signal(signal.SIGKILL)
         process.wait()
+
+    def is_running(self, node: str) -> bool:
+        return node in self._running
+
+    def send_signal(self, node: str, number: int) -> None:
+        self._running[node].send_signal(number)
 
     def wipe(self, node: str) -> None:
         """Its machine gets a new disk."""

@@ -1,0 +1,161 @@
+"""Endpoints that fail, TLS, the environment, and nodes of other releases."""
+
+import re
+import subprocess
+from pathlib import Path
+
+from cluster import Port
+from driver import Json, Program
+from expect import expect, expect_equal, expect_fields
+from nodes import ROOT, Nodes
+from relay import EVERYTHING
+from stage import TIMEOUT_MS, Player, Stage, at_most, scenario
+
+
+def count(me: Player) -> int:
+    """In C++ this uses a Pipeline, because a Client does not learn other nodes."""
+    if me.name == "cpp":
+        return int(me.ok("increments", key="n", times=1)["sums"][0])
+    return int(me.ok("increment", key="n", by=1)["sum"])
+
+
+@scenario()
+def with_no_node_up_a_call_is_unreachable_and_a_later_one_works(stage: Stage) -> None:
+    stage.nodes.hide()
+    stage.open()
+
+    @stage.each
+    def _(me: Player) -> None:
+        with at_most(TIMEOUT_MS / 2000, "an error long before the deadline"):
+            me.send("put", key="k", value="v").error("unreachable", says=stage.nodes.endpoints()[0])
+
+    stage.nodes.heal()
+    stage.each(lambda me: expect_equal(me.value_of("k"), None))
+
+
+@scenario()
+def the_first_call_passes_a_dead_and_a_silent_endpoint(stage: Stage) -> None:
+    dead, silent = Port(), stage.relay(stage.nodes.endpoints()[0])
+    silent.lose(EVERYTHING)
+    stage.each(lambda me: me.open([dead.address, silent.address, stage.nodes.endpoints()[1]]))
+    stage.each(lambda me: me.ok("increment", key="n", by=1, timeout_ms=5000))
+
+
+@scenario()
+def a_client_goes_on_when_its_only_endpoint_is_lost(stage: Stage) -> None:
+    @stage.each
+    def _(me: Player) -> None:
+        only = stage.relay(stage.nodes.endpoints()[0])
+        me.open([only.address])
+        for _ in range(10):  # The client may ask for the other nodes beside its first calls.
+            count(me)
+        only.close()
+        expect_equal(count(me), 11)
+
+
+@scenario()
+def an_endpoint_may_be_a_balancer_with_a_dead_target(stage: Stage) -> None:
+    stage.nodes.hide()  # The nodes' own addresses are out of reach.
+
+    @stage.each
+    def _(me: Player) -> None:
+        balancer = stage.relay(stage.nodes.cluster.endpoints("n1"), dead_connections=2)
+        me.open([balancer.address], timeout_ms=10_000)
+        expect_fields(me.ok("increment", key="n", by=1), sum=1)
+        balancer.lose(EVERYTHING, new_connections_too=False)
+        expect_fields(me.ok("increment", key="n", by=1), sum=2)
+
+
+@scenario()
+def a_client_ignores_http_proxy(stage: Stage) -> None:
+    proxy = stage.relay(stage.nodes.endpoints()[0])
+    proxy.lose(EVERYTHING)
+    names = ("http_proxy", "https_proxy", "grpc_proxy", "HTTPS_PROXY")
+
+    @stage.each
+    def _(me: Player) -> None:
+        me = me.with_environment(**dict.fromkeys(names, f"http://{proxy.address}"))
+        me.open(stage.nodes.endpoints())
+        me.ok("put", key="k", value="v")
+        me.ok("mirror", prefix="")
+        expect_equal(proxy.connections, 0)
+
+
+def issue_certificates(folder: Path) -> None:
+    """With the commands of SECURITY.md, from a new authority."""
+    page = (ROOT / "SECURITY.md").read_text(encoding="utf-8")
+    script = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)[0]
+    (folder / "ca.key").unlink(missing_ok=True)
+    subprocess.run(["sh", "-euc", script + "issue node n1 IP:127.0.0.1; issue client app"],
+                   cwd=folder, check=True, capture_output=True)
+
+
+@scenario()
+def renewed_certificates_are_used_also_those_of_the_environment(stage: Stage) -> None:
+    issue_certificates(stage.folder)
+    ca, cert, key = (str(stage.folder / name) for name in ("ca.pem", "app.pem", "app.key"))
+    nodes = Nodes(stage.folder, ("n1",), kvctl_options=("--cacert", ca, "--cert", cert, "--key", key),
+                  settings=f"tls: {{ mode: mutual, ca_file: '{ca}', cert_file: "
+                           f"'{stage.folder}/n1.pem', key_file: '{stage.folder}/n1.key' }}")
+    stage.cleanup.callback(nodes.cluster.end)
+    nodes.found()
+
+    @stage.each
+    def users(me: Player) -> list[Player]:
+        me.open(nodes.endpoints(), client="anonymous", ca_file=ca, timeout_ms=1000)
+        me.send("put", client="anonymous", key="k", value="v").error("refused", "unreachable")
+        me.open(nodes.endpoints(), ca_file=ca, cert_file=cert, key_file=key)
+        if me.name == "cpp":  # Its library does not read the environment.
+            return [me]
+        other = me.with_environment(KVCTL_ENDPOINTS=nodes.endpoints()[0], KVCTL_CACERT=ca,
+                                    KVCTL_CERT=cert, KVCTL_KEY=key, KVCTL_TIMEOUT="20s")
+        other.ok("open")
+        return [me, other]
+
+    stage.each(lambda me: [user.ok("increment", key="n", by=1) for user in users[me]])
+    issue_certificates(stage.folder)
+    nodes.stop("n1")
+    nodes.heal()
+    stage.each(lambda me: [user.ok("increment", key="n", by=1) for user in users[me]])
+    stage.each(lambda me: expect_equal(nodes.value_of(me.space + "n"), str(2 * len(users[me]))))
+
+
+def start_mock(stage: Stage, kind: str) -> str:
+    """Debian's Python has the module grpc."""
+    mock = Program(["/usr/bin/python3", "-B", Path(__file__).with_name("mock_node.py"), kind], {})
+    stage.cleanup.callback(mock.end)
+    address = mock.stdout.readline().decode().strip()
+    expect(address, "the address of the mock node", None if address else mock.end())
+    return address
+
+
+@scenario()
+def an_older_cluster_is_named_as_too_old(stage: Stage) -> None:
+    mocks = {kind: start_mock(stage, kind) for kind in ("old", "upgrading")}
+    calls: list[Json] = [
+        {"op": "read", "keys": ["a", "b"]}, {"op": "watch", "prefix": ""},
+        {"op": "mirror", "prefix": ""}, {"op": "transfer", "from": "a", "to": "b", "amount": 1},
+        {"op": "transact", "items": [{"action": "delete", "key": "a"}]}]
+
+    @stage.each
+    def _(me: Player) -> None:
+        for kind, address in mocks.items():
+            me.open([address], client=kind)
+            me.ok("put", client=kind, key="k", value="v")
+            for group in [[call] for call in calls] + [calls[:1] * 5]:  # Alone, and in a pipeline.
+                for request in [me.send(client=kind, **call) for call in group]:
+                    expect_fields(request.error("refused", says="upgrade"), reason="NODE_TOO_OLD")
+
+
+@scenario()
+def versions_have_64_bits(stage: Stage) -> None:
+    address = start_mock(stage, "old")  # Real versions begin at 2^52 at most.
+
+    @stage.each
+    def _(me: Player) -> None:
+        me.open([address])
+        expect_fields(me.ok("get", key="k"), version=2**64 - 3)
+        expect_fields(me.ok("put", key="k", value="v"), version=2**64 - 3)
+        for version in (2**53 + 1, 2**63 + 1):
+            expect_fields(me.ok("put", key="k", value="v", if_version=version), written=False,
+                          actual_version=version + 2)
