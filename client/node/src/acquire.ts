@@ -1,0 +1,129 @@
+// Takes a lock, and waits while somebody else holds it or the cluster is away.
+
+import { randomBytes } from "node:crypto";
+import { Budget, between } from "./budget";
+import type { Engine } from "./engine";
+import { type KvdError, LockHeldError, TimeoutError, isOutage, quote, refusedWith } from "./errors";
+import { checkOptions, toBytes, toKey, toMilliseconds, toTtl } from "./input";
+import { type Lease, Lock, type LockOptions, stopwatch } from "./lock";
+import * as operations from "./operations";
+import type { Bytes, Entry } from "./types";
+import { warnOfOutage, watch } from "./watch";
+
+const MOST_LATE_ANSWERS = 3;
+
+export class Acquisition {
+  readonly #key: Buffer;
+  readonly #value: Buffer;
+  readonly #ttl: number;
+  readonly #wait: Budget;
+  #lateAnswers = 0;
+  #outage: KvdError | undefined;
+  /** The cluster has no watches yet, or too many. */
+  #polls = false;
+
+  constructor(
+    private readonly engine: Engine,
+    key: Bytes,
+    options: LockOptions,
+  ) {
+    checkOptions("a lock", options, ["ttl", "wait", "holder", "signal"]);
+    const holder = toBytes("the holder", options.holder ?? "");
+    if (holder.length > 1024) {
+      throw new RangeError(`the name of the holder is ${holder.length} bytes, the limit is 1 KiB`);
+    }
+    this.#key = toKey(key);
+    this.#value = Buffer.concat([holder, Buffer.from(` ${randomBytes(8).toString("hex")}`)]);
+    this.#ttl = Number(toTtl(options.ttl ?? 10_000));
+    const { signals } = engine.budget({ signal: options.signal });
+    this.#wait = new Budget(toMilliseconds("the wait", options.wait ?? Infinity), signals);
+  }
+
+  async run(): Promise<Lock> {
+    let mayBeFree = true;
+    do {
+      try {
+        const lease = mayBeFree ? await this.#take() : undefined;
+        if (lease) return new Lock(this.engine, lease);
+        mayBeFree = !this.#wait.isOver && (await this.#awaitAbsence());
+      } catch (error) {
+        this.#wait.aborted?.throwIfAborted();
+        this.#onError(error);
+        mayBeFree = false;
+      }
+      if (!mayBeFree) await this.#wait.sleep(between(20, 100));
+    } while (mayBeFree || !this.#wait.isOver);
+    this.#wait.aborted?.throwIfAborted();
+    const message = `the lock ${quote(this.#key)} is held by somebody else; wait longer for it`;
+    throw this.#outage ?? new LockHeldError(message);
+  }
+
+  #onError(error: unknown): void {
+    if (!isOutage(error) || this.#lateAnswers === MOST_LATE_ANSWERS) throw error;
+    if (!this.#outage && this.#wait.timeout === Infinity) warnOfOutage("a lock", error);
+    this.#outage = error;
+  }
+
+  /** One call does not run far past the end of the wait. */
+  async #call<T>(operation: operations.Operation<T>): Promise<T> {
+    const { timeout, left, signals } = this.#wait;
+    const limit =
+      timeout < 1000 ? this.engine.settings.timeout : Math.min(Math.max(left, 1e3), 5e3);
+    const result = await this.engine.run(operation, new Budget(limit, signals));
+    this.#outage = undefined;
+    return result;
+  }
+
+  /** Creates the key, unless it exists. A lease that is half over when it arrives is given back. */
+  async #take(): Promise<Lease | undefined> {
+    const [key, value, ttl] = [this.#key, this.#value, this.#ttl];
+    for (this.#lateAnswers = 0; this.#lateAnswers < MOST_LATE_ANSWERS; this.#lateAnswers++) {
+      const age = stopwatch();
+      const put = await this.#call(operations.put(key, value, { ifExists: false, ttl }));
+      if (!put.written) return undefined;
+      if (age() < ttl / 2) return { key, value, ttl, age, version: put.version };
+      await this.#call(operations.remove(key, { ifVersion: put.version }));
+    }
+    throw new TimeoutError(
+      `the cluster answers too slowly to keep the lock ${quote(key)} with a TTL of ${ttl} ms; ` +
+        "choose a longer TTL",
+    );
+  }
+
+  /** Whether the key is absent now. It reads, because even a failed put adds to the log. */
+  async #awaitAbsence(): Promise<boolean> {
+    if (this.#polls) return this.#isFree(await this.#call(operations.get(this.#key, {})));
+    const stop = new AbortController();
+    try {
+      return (await this.#wait.race(this.#watch(stop.signal))) ?? false;
+    } catch (error) {
+      if (!refusedWith(error, "NODE_TOO_OLD", "OVERLOADED")) throw error;
+      this.#polls = true;
+      return false;
+    } finally {
+      stop.abort();
+    }
+  }
+
+  async #watch(signal: AbortSignal): Promise<boolean> {
+    const onOutage = (error: KvdError) => {
+      throw error;
+    };
+    const options = { key: this.#key, signal, timeout: 1000, onOutage };
+    let holder: Entry | undefined;
+    for await (const { events, caughtUp } of watch(this.engine, options)) {
+      for (const event of events) holder = event.kind === "put" ? event : undefined;
+      if (!caughtUp) continue;
+      this.#outage = undefined;
+      if (await this.#isFree(holder)) return true;
+    }
+    return false;
+  }
+
+  /** Deletes a key that a put of unknown outcome has created after all. */
+  async #isFree(holder: Entry | undefined): Promise<boolean> {
+    if (!holder?.value.equals(this.#value)) return !holder;
+    await this.#call(operations.remove(this.#key, { ifVersion: holder.version }));
+    return true;
+  }
+}

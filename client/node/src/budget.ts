@@ -1,0 +1,85 @@
+// How long something may wait: until a deadline, and until one of some signals aborts.
+
+import { performance } from "node:perf_hooks";
+
+const LONGEST_TIMER = 2 ** 31 - 1;
+const listeners = new WeakMap<AbortSignal, Set<() => void>>();
+
+export const now = (): number => performance.now();
+
+export const between = (low: number, high: number): number => low + Math.random() * (high - low);
+
+/** Adds one listener to a signal however many calls share it, because Node warns of eleven. */
+function listenersOf(signal: AbortSignal): Set<() => void> {
+  const known = listeners.get(signal);
+  if (known) return known;
+  const all = new Set<() => void>();
+  listeners.set(signal, all);
+  signal.addEventListener("abort", () => {
+    for (const listener of all) listener();
+  });
+  return all;
+}
+
+export class Budget {
+  readonly deadline: number;
+
+  constructor(
+    readonly timeout: number,
+    readonly signals: readonly AbortSignal[],
+  ) {
+    this.deadline = now() + timeout;
+  }
+
+  get left(): number {
+    return this.deadline - now();
+  }
+
+  /** The signal that has aborted, if any. */
+  get aborted(): AbortSignal | undefined {
+    return this.signals.find((signal) => signal.aborted);
+  }
+
+  get isOver(): boolean {
+    return this.aborted !== undefined || this.left <= 0;
+  }
+
+  /** A part of this budget. */
+  atMost(timeout: number): Budget {
+    return new Budget(Math.min(timeout, this.left), this.signals);
+  }
+
+  /** As `promise`, but resolves to undefined when the budget is over. */
+  race<T>(promise: Promise<T>): Promise<T | undefined> {
+    return new Promise((resolve, reject) => {
+      const stop = this.#whenOver(resolve);
+      promise.then(resolve, reject).then(stop, stop);
+    });
+  }
+
+  /** Resolves early when the budget is over. */
+  sleep(milliseconds: number): Promise<void> {
+    return new Promise((resolve) => this.atMost(milliseconds).#whenOver(resolve));
+  }
+
+  /** Returns a function that calls the wait off. */
+  #whenOver(callback: (nothing: undefined) => void): () => void {
+    let timer: NodeJS.Timeout | undefined;
+    const stop = () => {
+      clearTimeout(timer);
+      for (const signal of this.signals) listenersOf(signal).delete(look);
+    };
+    // Timers can fire a millisecond early, and cannot last longer than 24 days.
+    const look = () => {
+      if (this.isOver) {
+        stop();
+        callback(undefined);
+      } else {
+        timer = setTimeout(look, Math.min(Math.ceil(this.left), LONGEST_TIMER));
+      }
+    };
+    for (const signal of this.signals) listenersOf(signal).add(look);
+    look();
+    return stop;
+  }
+}

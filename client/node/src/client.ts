@@ -1,0 +1,197 @@
+import { Acquisition } from "./acquire";
+import { Engine } from "./engine";
+import { CALL, checkFunction, checkOptions, toKeys } from "./input";
+import type { Lock, LockOptions } from "./lock";
+import { Mirror, type MirrorOptions } from "./mirror";
+import * as operations from "./operations";
+import { type ScanOptions, WANT_COUNT, WANT_KEYS, WANT_VALUES, pages } from "./scan";
+import { type ClientOptions, Settings } from "./settings";
+import { Transaction } from "./transaction";
+import type * as api from "./types";
+import type { Bytes, CallOptions, Entry, ReadOptions } from "./types";
+import { type WatchOptions, type WatchUpdate, watch } from "./watch";
+
+/**
+ * A client of one cluster. Make one, and share it: concurrent calls share its streams.
+ *
+ * Calls are retried, also at other nodes, until they are answered or their time is over. A write
+ * is applied at most once. An absent key and a failed condition are results, not errors.
+ */
+export class Client {
+  readonly #engine: Engine;
+
+  /** Checks the options and reads the TLS files. The first call connects. */
+  constructor(options: ClientOptions = {}) {
+    this.#engine = new Engine(new Settings(options, process.env));
+  }
+
+  /** The endpoints that were given, without the members that were learned. */
+  get endpoints(): string[] {
+    return this.#engine.settings.endpoints.map(({ address }) => address);
+  }
+
+  async get(key: Bytes, options: ReadOptions = {}): Promise<Buffer | undefined> {
+    return (await this.#run(operations.get(key, options), options))?.value;
+  }
+
+  /** The value, decoded as UTF-8. */
+  async getText(key: Bytes, options: ReadOptions = {}): Promise<string | undefined> {
+    return (await this.get(key, options))?.toString();
+  }
+
+  /** The value with its version and expiry time. */
+  async getEntry(key: Bytes, options: ReadOptions = {}): Promise<Entry | undefined> {
+    return this.#run(operations.get(key, options), options);
+  }
+
+  /** Does not transfer the value. */
+  async exists(key: Bytes, options: ReadOptions = {}): Promise<boolean> {
+    return (await this.#run(operations.get(key, options, true), options)) !== undefined;
+  }
+
+  /** Any number of keys, each at its own moment. The result has the order of `keys`. */
+  async getMany(keys: readonly Bytes[], options: ReadOptions = {}): Promise<(Entry | undefined)[]> {
+    return eachOf(toKeys(keys), (key) => this.getEntry(key, options));
+  }
+
+  /** Up to 1000 distinct keys as they were at one moment. The result has the order of `keys`. */
+  async read(keys: readonly Bytes[], options: CallOptions = {}): Promise<(Entry | undefined)[]> {
+    checkOptions("an atomic read", options, CALL);
+    return this.#run(operations.read(toKeys(keys)), options);
+  }
+
+  async put(key: Bytes, value: Bytes, options: api.WriteOptions = {}): Promise<api.WriteResult> {
+    return this.#run(operations.put(key, value, options), options);
+  }
+
+  async delete(key: Bytes, options: api.DeleteOptions = {}): Promise<api.WriteResult> {
+    return this.#run(operations.remove(key, options), options);
+  }
+
+  /** Returns how many of the keys existed. Not atomic: after an error, some may be deleted. */
+  async deleteMany(keys: readonly Bytes[], options: CallOptions = {}): Promise<number> {
+    checkOptions("deleteMany", options, CALL);
+    const results = await eachOf(toKeys(keys), (key) => this.delete(key, options));
+    return results.filter(({ written }) => written).length;
+  }
+
+  /** Adds to a decimal 64-bit integer. An absent key counts as 0. */
+  increment(
+    key: Bytes,
+    by?: bigint | number,
+    options?: api.WriteOptions & { [name in keyof api.Conditions]?: undefined },
+  ): Promise<api.Incremented>;
+  increment(
+    key: Bytes,
+    by: bigint | number,
+    options: api.WriteOptions,
+  ): Promise<api.Incremented | api.NotWritten>;
+  async increment(key: Bytes, by: bigint | number = 1n, options: api.WriteOptions = {}) {
+    return this.#run(operations.increment(key, by, options), options);
+  }
+
+  /** Sets the expiry time of an existing key, or without one removes it. Keeps the value. */
+  async touch(key: Bytes, options: api.TouchOptions = {}): Promise<api.WriteResult> {
+    return this.#run(operations.touch(key, options), options);
+  }
+
+  /** Writes all items or none. Their keys must be in one partition, so give them one {tag}. */
+  async batch(
+    items: readonly api.Item[],
+    options: api.RepeatOptions = {},
+  ): Promise<api.BatchResult> {
+    const batch = operations.atomic("batch", operations.toItems(items), options);
+    return this.#run(batch, options) as Promise<api.BatchResult>;
+  }
+
+  /** Writes all items or none, in any partitions. */
+  transact(items: readonly api.Item[], options?: api.RepeatOptions): Promise<api.TransactResult>;
+  /**
+   * Runs `body`, commits its writes if nothing that it read has changed, and returns its result.
+   * After a conflict `body` runs again, so it must have no other effects. After an error it does not.
+   */
+  transact<T>(body: (tx: Transaction) => T | Promise<T>, options?: CallOptions): Promise<T>;
+  async transact(
+    what: readonly api.Item[] | ((tx: Transaction) => unknown),
+    options: api.RepeatOptions = {},
+  ): Promise<unknown> {
+    if (typeof what !== "function") {
+      return this.#run(
+        operations.atomic("transaction", operations.toItems(what), options),
+        options,
+      );
+    }
+    checkOptions("a transaction function", options, CALL);
+    return Transaction.run(this.#engine, what, this.#engine.budget(options));
+  }
+
+  /** The entries of a range in key order. A scan is not a snapshot. */
+  async *scan(options: ScanOptions = {}): AsyncGenerator<Entry, void> {
+    for await (const { entries } of pages(this.#engine, options, WANT_VALUES)) {
+      for (const entry of entries) yield operations.toEntry(entry.key, entry);
+    }
+  }
+
+  /** As scan(), without transferring the values. */
+  async *keys(options: ScanOptions = {}): AsyncGenerator<Buffer, void> {
+    for await (const { entries } of pages(this.#engine, options, WANT_KEYS)) {
+      for (const { key } of entries) yield key;
+    }
+  }
+
+  async count(options: ScanOptions = {}): Promise<number> {
+    let count = 0;
+    for await (const page of pages(this.#engine, options, WANT_COUNT)) count += Number(page.count);
+    return count;
+  }
+
+  /** The keys that exist and then their changes, without a gap, through any outage. */
+  watch(options: WatchOptions = {}): AsyncGenerator<WatchUpdate, void> {
+    return watch(this.#engine, options);
+  }
+
+  /** A map that follows `prefix`. It has every write that was acknowledged before this call. */
+  async mirror(prefix: Bytes, options: MirrorOptions = {}): Promise<Mirror> {
+    return Mirror.open(this.#engine, prefix, options);
+  }
+
+  /** Takes a lock. Throws LockHeldError if somebody else still holds it after `wait`. */
+  async lock(key: Bytes, options: LockOptions = {}): Promise<Lock> {
+    return new Acquisition(this.#engine, key, options).run();
+  }
+
+  /** Runs `body` under a lock. Throws LockLostError if the lock did not last until its end. */
+  async withLock<T>(
+    key: Bytes,
+    body: (lock: Lock) => T | Promise<T>,
+    options: LockOptions = {},
+  ): Promise<T> {
+    checkFunction("the second argument of withLock", body);
+    const lock = await this.lock(key, options);
+    try {
+      const result = await body(lock);
+      lock.signal.throwIfAborted();
+      return result;
+    } finally {
+      await lock.release().catch(() => false); // The work is done, and the key expires by itself.
+    }
+  }
+
+  /** Ends all calls, watches and mirrors, and loses all locks. An idle client needs no close(). */
+  close(): void {
+    this.#engine.close();
+  }
+
+  #run<T>(operation: operations.Operation<T>, options: CallOptions): Promise<T> {
+    return this.#engine.run(operation, this.#engine.budget(options));
+  }
+}
+
+/** Works in slices, so that the timeout of a key does not run while it waits for its turn. */
+async function eachOf<T>(keys: Buffer[], call: (key: Buffer) => Promise<T>): Promise<T[]> {
+  const results: T[] = [];
+  for (let at = 0; at < keys.length; at += operations.MAX_ITEMS) {
+    results.push(...(await Promise.all(keys.slice(at, at + operations.MAX_ITEMS).map(call))));
+  }
+  return results;
+}

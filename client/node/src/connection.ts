@@ -1,0 +1,165 @@
+// One gRPC channel to one node. A connection is never repaired but replaced, so that each new one
+// resolves the name and reads the certificates again.
+
+import * as net from "node:net";
+import * as tls from "node:tls";
+import * as grpc from "@grpc/grpc-js";
+import { type Budget, now } from "./budget";
+import { GetRingResponse, PingResponse } from "./generated/kvd/v1/cluster";
+import {
+  PipelineRequest,
+  PipelineResponse,
+  WatchRequest,
+  WatchResponse,
+} from "./generated/kvd/v1/kv";
+import { EMPTY } from "./input";
+import { Pipeline } from "./pipeline";
+import type { Endpoint } from "./settings";
+
+const BASE_LIFETIME = 9000;
+const LEVEL_WITH_BASES = 5;
+
+const CHANNEL: grpc.ChannelOptions = {
+  "grpc.enable_channelz": 0,
+  "grpc.enable_http_proxy": 0,
+  "grpc.enable_retries": 0,
+  "grpc.keepalive_time_ms": 10_000,
+  "grpc.keepalive_timeout_ms": 5000,
+  "grpc.max_receive_message_length": 20 << 20,
+  "grpc.service_config_disable_resolution": 1,
+  "grpc.use_local_subchannel_pool": 1,
+  "grpc-node.flow_control_window": 1 << 20,
+};
+
+function encoder<T>(type: { encode(message: T): { finish(): Uint8Array } }) {
+  return (message: T) => {
+    const { buffer, byteOffset, byteLength } = type.encode(message).finish();
+    return Buffer.from(buffer, byteOffset, byteLength);
+  };
+}
+
+function decoder<T>(type: { decode(bytes: Uint8Array): T }) {
+  return (bytes: Buffer) => type.decode(bytes);
+}
+
+function openChannel({ address, host }: Endpoint, context?: tls.SecureContext): grpc.Client {
+  if (!context)
+    return new grpc.Client(`dns:${address}`, grpc.credentials.createInsecure(), CHANNEL);
+  const credentials = grpc.credentials.createFromSecureContext(context, {
+    checkServerIdentity: (_name, certificate) => tls.checkServerIdentity(host, certificate),
+  });
+  // gRPC would send an IP address as the server's name, which TLS forbids and Node warns of.
+  const name = net.isIP(host) ? { "grpc.ssl_target_name_override": "kvd.invalid" } : {};
+  return new grpc.Client(`dns:${address}`, credentials, { ...CHANNEL, ...name });
+}
+
+/**
+ * Resolves if the endpoint accepts connections. gRPC cannot abort a TCP or TLS handshake, so its
+ * socket to a machine that is down would keep the process alive for minutes. This socket does not.
+ */
+export async function probe(
+  { host, port }: Endpoint,
+  secureContext: tls.SecureContext | undefined,
+  budget: Budget,
+): Promise<void> {
+  const to = { host, port, autoSelectFamily: true };
+  const servername = net.isIP(host) ? undefined : host;
+  const socket = secureContext
+    ? tls.connect({ ...to, secureContext, servername, ALPNProtocols: ["h2"] })
+    : net.connect(to);
+  const connected = new Promise((resolve, reject) => {
+    socket.on("error", reject).on(secureContext ? "secureConnect" : "connect", () => {
+      resolve(true);
+    });
+  });
+  if (!(await budget.race(connected).finally(() => socket.destroy()))) throw new Error("ETIMEDOUT");
+}
+
+export class Connection {
+  readonly address: string;
+  readonly pipeline: Pipeline;
+  /** False once the connection takes no new calls. */
+  isOpen = true;
+  clusterId: Buffer = EMPTY;
+  ring: GetRingResponse | undefined;
+  /** For the ids of new writes, unless `isStale`. */
+  base = 0n;
+  readonly #channel: grpc.Client;
+  #freshUntil = 0;
+  #greeting: Promise<void> | undefined;
+
+  constructor(endpoint: Endpoint, context: tls.SecureContext | undefined) {
+    this.address = endpoint.address;
+    this.#channel = openChannel(endpoint, context);
+    const [encode, decode] = [encoder(PipelineRequest), decoder(PipelineResponse)];
+    this.pipeline = new Pipeline(
+      this.address,
+      () => this.#channel.makeBidiStreamRequest("/kvd.v1.KV/Pipeline", encode, decode),
+      () => {
+        this.retire();
+      },
+    );
+  }
+
+  get isStale(): boolean {
+    return now() >= this.#freshUntil;
+  }
+
+  /** Connects, and retires the connection as soon as gRPC loses it. */
+  async open(timeout: number): Promise<void> {
+    await this.greet(timeout);
+    const { READY } = grpc.connectivityState;
+    this.#channel.getChannel().watchConnectivityState(READY, Infinity, () => {
+      this.retire();
+    });
+    if (this.#channel.getChannel().getConnectivityState(false) !== READY) throw new Error("closed");
+  }
+
+  /** Asks the node for a base and for the members. Concurrent callers share one request. */
+  greet(timeout: number): Promise<void> {
+    return (this.#greeting ??= this.#greet(timeout).finally(() => (this.#greeting = undefined)));
+  }
+
+  watch(request: WatchRequest): grpc.ClientReadableStream<WatchResponse> {
+    const [encode, decode] = [encoder(WatchRequest), decoder(WatchResponse)];
+    return this.#channel.makeServerStreamRequest("/kvd.v1.KV/Watch", encode, decode, request);
+  }
+
+  /** Lets the calls in flight end, and then closes the socket. */
+  retire(): void {
+    if (!this.isOpen) return;
+    this.isOpen = false;
+    this.#channel.close();
+  }
+
+  async #greet(timeout: number): Promise<void> {
+    const askedAt = now();
+    const [ping, ring] = await Promise.all([
+      this.#ask("Ping", decoder(PingResponse), timeout),
+      // A node that is joining has no ring, and the client may lack the right to read it.
+      this.#ask("GetRing", decoder(GetRingResponse), timeout).catch(() => this.ring),
+    ]);
+    this.ring = ring;
+    this.base = ping.base;
+    this.clusterId = ping.clusterId;
+    const isJoining = ping.base === 0n && ping.featureLevel >= LEVEL_WITH_BASES;
+    if (!isJoining) this.#freshUntil = askedAt + BASE_LIFETIME;
+  }
+
+  #ask<T>(method: string, decode: (bytes: Buffer) => T, timeout: number): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const [path, limit] = [`/kvd.v1.Cluster/${method}`, { deadline: Date.now() + timeout }];
+      this.#channel.makeUnaryRequest(
+        path,
+        () => EMPTY,
+        decode,
+        null,
+        limit,
+        (error, answer) => {
+          if (error) reject(error);
+          else resolve(answer as T);
+        },
+      );
+    });
+  }
+}

@@ -1,0 +1,142 @@
+// Runs operations to their end: through failovers, under one deadline and one request id.
+
+import { Budget, now } from "./budget";
+import type { Connection } from "./connection";
+import { ClosedError, KvdError, refusedWith } from "./errors";
+import type { PipelineResponse_Answer as Answer, RequestId } from "./generated/kvd/v1/kv";
+import { toTimeout } from "./input";
+import { Nodes } from "./nodes";
+import type { Operation } from "./operations";
+import { RequestIds } from "./request-ids";
+import { Retry } from "./retry";
+import type { Settings } from "./settings";
+import type { CallOptions } from "./types";
+
+/** A partition remembers 1024 writes of a client. Further operations wait for their turn. */
+const MOST_IN_FLIGHT = 1000;
+
+/** A connection carries 1024 calls, and watches never end. */
+const WATCHES_PER_CONNECTION = 1000;
+
+export class Engine {
+  readonly nodes: Nodes;
+  readonly #closing = new AbortController();
+  readonly #ids = new RequestIds();
+  readonly #watchPools: { nodes: Nodes; watches: number }[] = [];
+  readonly #waiting = new Set<() => void>();
+  #inFlight = 0;
+
+  constructor(readonly settings: Settings) {
+    this.nodes = new Nodes(settings, this.#closing.signal);
+  }
+
+  /** Throws if the client is closed, or the signal has aborted. */
+  budget({ timeout, signal }: CallOptions): Budget {
+    const signals = signal ? [signal, this.#closing.signal] : [this.#closing.signal];
+    for (const each of signals) each.throwIfAborted();
+    return new Budget(timeout === undefined ? this.settings.timeout : toTimeout(timeout), signals);
+  }
+
+  async run<T>(operation: Operation<T>, budget: Budget): Promise<T> {
+    if (this.#inFlight < MOST_IN_FLIGHT) this.#inFlight++;
+    else await this.#awaitTurn(operation, budget);
+    const ownId = operation.write && !operation.givenId ? this.#ids.begin() : undefined;
+    const id = ownId ?? operation.givenId;
+    if (operation.write) operation.write.requestId = id;
+    const retry = new Retry(operation, id, budget);
+    let answer;
+    try {
+      while (!answer && retry.mayGoOn)
+        answer = await this.#attempt(operation, ownId, retry, budget);
+    } finally {
+      if (ownId && !answer && retry.isUnanswered) this.#ids.abandon(ownId);
+      else if (ownId) this.#ids.finish(ownId);
+      this.#passTurn();
+    }
+    if (!answer) throw retry.conclude();
+    return operation.result(answer);
+  }
+
+  /** The number of partitions. Undefined if no node tells it. */
+  async partitions(budget: Budget): Promise<number | undefined> {
+    if (!this.nodes.ring) await this.nodes.connect(new Set(), budget);
+    return this.nodes.ring?.partitions.length;
+  }
+
+  /** Connections for one more watch. The watch counts itself out when it ends. */
+  watchPool(): { nodes: Nodes; watches: number } {
+    let pool = this.#watchPools.find(({ watches }) => watches < WATCHES_PER_CONNECTION);
+    if (!pool) {
+      pool = { nodes: new Nodes(this.settings, this.#closing.signal), watches: 0 };
+      this.#watchPools.push(pool);
+    }
+    pool.nodes.learn(this.nodes.ring);
+    pool.watches++;
+    return pool;
+  }
+
+  close(): void {
+    this.#closing.abort(new ClosedError("the client is closed; make a new one"));
+    this.nodes.close();
+    for (const { nodes } of this.#watchPools) nodes.close();
+  }
+
+  /** Takes the next step towards an answer: connects, fetches a base, or sends. */
+  async #attempt(
+    operation: Operation,
+    ownId: RequestId | undefined,
+    retry: Retry,
+    budget: Budget,
+  ): Promise<Answer | undefined> {
+    const connection = this.nodes.pick(retry.passedOver) ?? (await this.#connect(retry, budget));
+    if (!connection) return undefined;
+    const needsBase = ownId?.base === 0n && !retry.isUnanswered;
+    if (connection.isStale) {
+      const greeted = this.#greet(connection, retry.limit);
+      if (needsBase) await budget.race(greeted);
+    }
+    if (!connection.isOpen || !retry.mayGoOn) return undefined;
+    if (needsBase) ownId.base = connection.base;
+    const sentAt = now();
+    try {
+      return await connection.pipeline.send(operation, retry.limit, budget);
+    } catch (error) {
+      if (!(error instanceof KvdError)) throw error;
+      if (refusedWith(error, "UNAUTHENTICATED")) connection.retire();
+      await budget.sleep(retry.onError(error, connection.address, now() - sentAt));
+      return undefined;
+    }
+  }
+
+  async #connect(retry: Retry, budget: Budget): Promise<Connection | undefined> {
+    const connection = await this.nodes.connect(retry.passedOver, budget);
+    if (connection) return connection;
+    await budget.sleep(retry.onRoundOver(this.nodes.unreachable(), this.nodes.isHopeless));
+    return undefined;
+  }
+
+  async #greet(connection: Connection, limit: number): Promise<void> {
+    try {
+      await connection.greet(limit + 2 * connection.pipeline.usualTime);
+      this.nodes.learn(connection.ring);
+    } catch {
+      connection.retire();
+    }
+  }
+
+  async #awaitTurn(operation: Operation, budget: Budget): Promise<void> {
+    let wake = (): void => undefined;
+    await budget.race(new Promise<void>((resolve) => this.#waiting.add((wake = resolve))));
+    if (this.#waiting.delete(wake))
+      throw new Retry(operation, operation.givenId, budget).conclude();
+  }
+
+  #passTurn(): void {
+    for (const wake of this.#waiting) {
+      this.#waiting.delete(wake);
+      wake();
+      return;
+    }
+    this.#inFlight--;
+  }
+}

@@ -1,0 +1,178 @@
+// A map in memory that follows a prefix.
+
+import { now } from "./budget";
+import type { Engine } from "./engine";
+import { ClosedError, KvdError, RefusedError } from "./errors";
+import { CALL, checkFunction, checkOptions, toBound, toKey } from "./input";
+import type { Bytes, CallOptions, Entry } from "./types";
+import { type WatchEvent, type WatchUpdate, warnOfOutage, watch } from "./watch";
+
+/** `timeout` and `signal` apply to opening the mirror. */
+export interface MirrorOptions extends CallOptions {
+  /** Called for each key of the first state, and after each change. Undefined: the key is gone. */
+  onChange?: ((key: Buffer, entry: Entry | undefined) => void) | undefined;
+  /** Called every few seconds while the mirror cannot follow. Default: a warning of the process. */
+  onError?: ((error: KvdError) => void) | undefined;
+}
+
+const PAUSE_AFTER_REFUSAL = 2000;
+
+const nameOf = (key: Buffer) => key.toString("latin1");
+
+/** Reading never waits. It keeps its state through outages, and the process alive until close(). */
+export class Mirror implements Iterable<Entry> {
+  readonly #held = new Map<string, { entry: Entry; partition: number }>();
+  readonly #stop = new AbortController();
+  readonly #engine: Engine;
+  readonly #prefix: Buffer;
+  readonly #options: MirrorOptions;
+  #resume: Buffer | undefined;
+  /** After a refused token: the keys that the new watch has not reported yet. */
+  #unconfirmed = new Set<string>();
+  #asOf = 0;
+  #currentAt = now();
+  #isOpen = false;
+  #hasWarned = false;
+
+  private constructor(engine: Engine, prefix: Buffer, options: MirrorOptions) {
+    this.#engine = engine;
+    this.#prefix = prefix;
+    this.#options = options;
+  }
+
+  /** @internal */
+  static async open(engine: Engine, prefix: Bytes, options: MirrorOptions): Promise<Mirror> {
+    checkOptions("a mirror", options, ["onChange", "onError", ...CALL]);
+    if (options.onChange !== undefined) checkFunction("onChange", options.onChange);
+    if (options.onError !== undefined) checkFunction("onError", options.onError);
+    const mirror = new Mirror(engine, toBound("the prefix", prefix), options);
+    const budget = engine.budget({ signal: options.signal, timeout: Infinity });
+    await budget.race(
+      new Promise<void>((opened, failed) => void mirror.#run(opened).catch(failed)),
+    );
+    if (budget.aborted) mirror.close();
+    budget.aborted?.throwIfAborted();
+    return mirror;
+  }
+
+  /** Milliseconds since the mirror last learned that it is up to date. 2000 at most if it is. */
+  get age(): number {
+    return now() - this.#currentAt;
+  }
+
+  /** `key` includes the prefix. The Buffer is the mirror's own, so do not change it. */
+  get(key: Bytes): Buffer | undefined {
+    return this.getEntry(key)?.value;
+  }
+
+  getText(key: Bytes): string | undefined {
+    return this.get(key)?.toString();
+  }
+
+  getEntry(key: Bytes): Entry | undefined {
+    const entry = this.#held.get(nameOf(toKey(key)))?.entry;
+    return entry && this.#isShown(entry) ? entry : undefined;
+  }
+
+  /** All entries, in no order. */
+  *[Symbol.iterator](): Iterator<Entry> {
+    for (const { entry } of this.#held.values()) if (this.#isShown(entry)) yield entry;
+  }
+
+  /** Stops following. The last state can still be read. */
+  close(): void {
+    this.#stop.abort(new ClosedError("the mirror is closed"));
+  }
+
+  #isShown({ expiresAt }: Entry): boolean {
+    return !expiresAt || expiresAt.getTime() > this.#asOf;
+  }
+
+  async #run(opened: () => void): Promise<void> {
+    const { signal } = this.#stop;
+    const budget = this.#engine.budget({ signal, timeout: Infinity });
+    const { timeout } = this.#options;
+    const options = { prefix: this.#prefix, signal, timeout, onOutage: this.#report };
+    while (!budget.aborted) {
+      try {
+        for await (const update of watch(this.#engine, { ...options, resume: this.#resume })) {
+          this.#apply(update);
+          this.#isOpen ||= update.caughtUp;
+          if (update.caughtUp) opened();
+        }
+      } catch (error) {
+        if (!this.#isOpen || error instanceof ClosedError) throw error;
+        if (error instanceof RefusedError && error.metadata.field === "resume") {
+          this.#resume = undefined;
+          this.#unconfirmed = new Set(this.#held.keys());
+        } else {
+          // A refusal may pass too: rights come back, and an upgrade is finished.
+          this.#report(error instanceof KvdError ? error : new KvdError(String(error)));
+          await budget.sleep(PAUSE_AFTER_REFUSAL);
+        }
+      }
+    }
+  }
+
+  readonly #report = (error: KvdError): void => {
+    if (!this.#isOpen) throw error;
+    const { onError } = this.#options;
+    if (onError) later(onError, error);
+    else if (!this.#hasWarned) warnOfOutage("a mirror", error);
+    this.#hasWarned = true;
+  };
+
+  #apply({ events, resume, caughtUp, asOf }: WatchUpdate): void {
+    const gone = new Set<string>(); // Unless a put follows.
+    for (const event of events) {
+      const name = nameOf(event.key);
+      if (event.kind === "put") {
+        gone.delete(name);
+        this.#unconfirmed.delete(name);
+        this.#put(name, event);
+      } else if (event.kind === "restart") {
+        for (const restarted of this.#namesIn(event)) gone.add(restarted);
+      } else {
+        this.#erase(name);
+      }
+    }
+    for (const name of caughtUp ? [...gone, ...this.#unconfirmed] : gone) this.#erase(name);
+    if (caughtUp) this.#unconfirmed.clear();
+    if (caughtUp && asOf?.getTime() !== this.#asOf) {
+      this.#currentAt = now();
+      this.#hasWarned = false;
+    }
+    this.#asOf = asOf?.getTime() ?? this.#asOf;
+    this.#resume = resume;
+  }
+
+  *#namesIn(restart: WatchEvent): Iterable<string> {
+    const [start, end] = [nameOf(restart.key), nameOf(restart.end)];
+    for (const [name, { partition }] of this.#held) {
+      if (partition === restart.partition && name >= start && (!end || name < end)) yield name;
+    }
+  }
+
+  #put(name: string, { key, value, version, expiresAt, partition }: WatchEvent): void {
+    const old = this.#held.get(name)?.entry;
+    const entry = { key, value, version, expiresAt };
+    this.#held.set(name, { entry, partition });
+    if (old?.version !== version || !old.value.equals(value)) {
+      later(this.#options.onChange, key, entry);
+    }
+  }
+
+  #erase(name: string): void {
+    const old = this.#held.get(name);
+    this.#held.delete(name);
+    if (old) later(this.#options.onChange, old.entry.key, undefined);
+  }
+}
+
+/** Calls back once the whole update is applied. What the callback throws is an uncaught error. */
+function later<A extends unknown[]>(callback: ((...args: A) => void) | undefined, ...args: A) {
+  if (!callback) return;
+  queueMicrotask(() => {
+    callback(...args);
+  });
+}

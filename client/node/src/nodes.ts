@@ -1,0 +1,145 @@
+// Knows the endpoints and the members of the cluster, and chooses the connection for an attempt.
+
+import { Budget, now } from "./budget";
+import { Connection, probe } from "./connection";
+import { UnreachableError } from "./errors";
+import type { GetRingResponse } from "./generated/kvd/v1/cluster";
+import type { Endpoint, Settings } from "./settings";
+import { NO_ANSWER, type Trouble, troubleOf } from "./status";
+
+/** How long an endpoint may take before the next one is dialled too. */
+const HEAD_START = 250;
+const FIRST_HANDSHAKE_LIMIT = 1000;
+const LONGEST_HANDSHAKE_LIMIT = 4000;
+
+/** While a node is connected, little time goes into finding another. */
+const SPARE_SEARCH_LIMIT = 400;
+const SPARE_REDIAL_AFTER = 500;
+const REDIAL_AFTER = 25;
+
+interface Place {
+  endpoint: Endpoint;
+  connection?: Connection | undefined;
+  dialling?: Promise<void> | undefined;
+  hasAccepted?: boolean;
+  failure?: (Trouble & { at: number; limit: number }) | undefined;
+}
+
+export class Nodes {
+  readonly #places = new Map<string, Place>();
+  #current: Connection | undefined;
+  #ring: GetRingResponse | undefined;
+
+  constructor(
+    private readonly settings: Settings,
+    private readonly closing: AbortSignal,
+  ) {
+    for (const endpoint of settings.endpoints) this.#places.set(endpoint.address, { endpoint });
+  }
+
+  /** Whether no node was ever reached, and trying again would not change that. */
+  get isHopeless(): boolean {
+    return !this.#current && [...this.#places.values()].every((at) => at.failure?.isLasting);
+  }
+
+  get ring(): GetRingResponse | undefined {
+    return this.#ring;
+  }
+
+  /** An open connection that is not in `passedOver`. The last one is preferred. */
+  pick(passedOver?: ReadonlySet<string>): Connection | undefined {
+    if (this.#current?.isOpen && !passedOver?.has(this.#current.address)) return this.#current;
+    for (const [address, { connection }] of this.#places) {
+      if (connection?.isOpen && !passedOver?.has(address)) return (this.#current = connection);
+    }
+    return undefined;
+  }
+
+  /** Dials in order, and returns the first connection. Undefined: see unreachable(). */
+  async connect(passedOver: ReadonlySet<string>, whole: Budget): Promise<Connection | undefined> {
+    const isSpare = [...this.#places.values()].some((at) => at.connection?.isOpen);
+    const budget = isSpare ? whole.atMost(SPARE_SEARCH_LIMIT) : whole;
+    const failedBefore = now() - (isSpare ? SPARE_REDIAL_AFTER : REDIAL_AFTER);
+    const dials = new Set<Promise<unknown>>();
+    for (const [address, place] of [...this.#places]) {
+      if (budget.isOver || this.pick(passedOver)) break;
+      if (passedOver.has(address) || (place.failure && place.failure.at > failedBefore)) continue;
+      place.dialling ??= this.#dial(place);
+      const dial: Promise<unknown> = place.dialling.then(() => dials.delete(dial));
+      dials.add(dial);
+      await budget.atMost(HEAD_START).race(Promise.race(dials));
+    }
+    while (dials.size > 0 && !budget.isOver && !this.pick(passedOver)) {
+      await budget.race(Promise.race(dials));
+    }
+    return this.pick(passedOver);
+  }
+
+  unreachable(): UnreachableError {
+    const whys = [...this.#places].map(([name, at]) => `${name} ${(at.failure ?? NO_ANSWER).why}`);
+    return new UnreachableError(`no endpoint answered: ${whys.join(", ")}`);
+  }
+
+  /** Takes the members of `ring` as further endpoints, in place of the earlier members. */
+  learn(ring: GetRingResponse | undefined): void {
+    if (!ring || ring === this.#ring) return;
+    this.#ring = ring;
+    const members = ring.nodes.map((node) => node.address);
+    for (const [address, place] of this.#places) {
+      const isInUse = place.connection?.isOpen === true || place.dialling !== undefined;
+      if (!members.includes(address) && !this.#isGiven(place) && !isInUse) {
+        this.#places.delete(address);
+      }
+    }
+    for (const address of members.filter((member) => !this.#places.has(member))) {
+      try {
+        this.#places.set(address, { endpoint: this.settings.parse(address) });
+      } catch {
+        // Plaintext to this member is not allowed.
+      }
+    }
+  }
+
+  close(): void {
+    for (const { connection } of this.#places.values()) connection?.retire();
+  }
+
+  #isGiven(place: Place): boolean {
+    return this.settings.endpoints.includes(place.endpoint);
+  }
+
+  async #dial(place: Place): Promise<void> {
+    const limit = place.failure?.limit ?? FIRST_HANDSHAKE_LIMIT;
+    const context = this.settings.secureContext();
+    const budget = new Budget(Infinity, [this.closing]);
+    let connection, trouble;
+    try {
+      if (!place.hasAccepted) await probe(place.endpoint, context, budget.atMost(limit));
+      place.hasAccepted = true;
+      connection = new Connection(place.endpoint, context);
+      await budget.race(connection.open(limit));
+      trouble = this.#troubleWith(place, connection);
+    } catch (error) {
+      trouble = troubleOf(error, context !== undefined);
+    }
+    place.dialling = undefined;
+    if (trouble) {
+      connection?.retire();
+      const next = trouble === NO_ANSWER ? Math.min(2 * limit, LONGEST_HANDSHAKE_LIMIT) : limit;
+      place.failure = { ...trouble, at: now(), limit: next };
+    } else {
+      place.connection = connection;
+      place.failure = undefined;
+      this.#current ??= connection;
+      this.learn(connection?.ring);
+    }
+  }
+
+  /** Seen from here, the address of a member may lead to another cluster, as 127.0.0.1 does. */
+  #troubleWith(place: Place, connection: Connection): Trouble | undefined {
+    if (this.closing.aborted) return NO_ANSWER;
+    if (this.#isGiven(place) || this.#ring?.clusterId.equals(connection.clusterId))
+      return undefined;
+    return { why: "belongs to another cluster", isLasting: true };
+  }
+}

@@ -1,0 +1,242 @@
+// Builds the request of each operation from the caller's arguments, and its result from the answer.
+
+import { KvdError, OutcomeUnknownError, quote } from "./errors";
+import * as pb from "./generated/kvd/v1/kv";
+import * as input from "./input";
+import { formatId, parseId } from "./request-ids";
+import type * as api from "./types";
+
+type Answer = pb.PipelineResponse_Answer;
+type Request = Omit<pb.PipelineRequest_Operation, "tag" | "timeoutMs">;
+type Terms = api.Conditions & api.Expiry & api.TouchTerms;
+type Write = Pick<pb.WriteRequest, "requestId">;
+
+export interface Operation<T = unknown> {
+  /** `name` and `key` begin the messages of errors. */
+  name: string;
+  key: Buffer;
+  request: Request;
+  /** About the size of the request. */
+  bytes: number;
+  /** Only for a write: the part of `request` that takes the id. */
+  write?: Write;
+  givenId?: pb.RequestId | undefined;
+  result(answer: Answer): T;
+}
+
+export const MAX_ITEMS = 1000;
+export const EXPIRY = ["ttl", "expiresAt", "keepTtl", "ttlIfNew"];
+const CONDITIONS = ["ifVersion", "ifValue", "ifExists"];
+const REPEAT = [...input.CALL, "requestId"];
+const READ = [...input.CALL, "stale"];
+const TERMS = {
+  put: [...CONDITIONS, ...EXPIRY],
+  increment: [...CONDITIONS, ...EXPIRY],
+  touch: [...CONDITIONS, "ttl", "expiresAt", "ifEnd"],
+  delete: CONDITIONS,
+  check: CONDITIONS,
+};
+const IF_END = [undefined, "none", "set", "before", "after"];
+
+export function consistencyOf(stale: unknown): pb.Consistency {
+  const { CONSISTENCY_STALE, CONSISTENCY_UNSPECIFIED } = pb.Consistency;
+  return input.toFlag("stale", stale) ? CONSISTENCY_STALE : CONSISTENCY_UNSPECIFIED;
+}
+
+export function toEntry(key: Buffer, found: pb.GetResponse | pb.ScanResponse_Entry): api.Entry {
+  const entry: api.Entry = { key, value: found.value, version: found.version };
+  if (found.expiresInMs !== undefined) entry.expiresIn = Number(found.expiresInMs);
+  if (found.expiresAtMs !== undefined) entry.expiresAt = new Date(Number(found.expiresAtMs));
+  return entry;
+}
+
+/** Throws if the node has answered another operation than it was asked for. */
+export function expect<T>(part: T | undefined, write?: Write): T {
+  if (part !== undefined) return part;
+  const message = "the node's answer does not fit the request; check that the endpoint is kvd";
+  if (!write?.requestId) throw new KvdError(message);
+  throw new OutcomeUnknownError(message, formatId(write.requestId));
+}
+
+export function get(
+  given: api.Bytes,
+  options: api.ReadOptions,
+  omitValue = false,
+): Operation<api.Entry | undefined> {
+  input.checkOptions("a get", options, READ);
+  const key = input.toKey(given);
+  const request = { get: { key, omitValue, consistency: consistencyOf(options.stale) } };
+  const result = (answer: Answer) => {
+    const got = expect(answer.get);
+    return got.found ? toEntry(key, got) : undefined;
+  };
+  return { name: "get", key, request, bytes: key.length, result };
+}
+
+export function read(keys: Buffer[], omitValues = false): Operation<(api.Entry | undefined)[]> {
+  const [key] = keys;
+  if (!key || keys.length > MAX_ITEMS) {
+    throw new RangeError(`an atomic read has 1 to ${MAX_ITEMS} keys, this one has ${keys.length}`);
+  }
+  const bytes = keys.reduce((sum, each) => sum + each.length, 0);
+  const result = (answer: Answer) =>
+    keys.map((each, at) => {
+      const got = expect(answer.read?.values[at]);
+      return got.found ? toEntry(each, got) : undefined;
+    });
+  return { name: "read", key, request: { read: { keys, omitValues } }, bytes, result };
+}
+
+function toValue(given: unknown): Buffer {
+  const value = input.toBytes("the value", given);
+  input.checkSize("the value", "value", value.length);
+  return value;
+}
+
+function toIfValue(given: unknown): Buffer {
+  const value = input.toBytes("ifValue", given);
+  if (value.length <= 4096) return value;
+  throw new RangeError(
+    `the value to compare is ${value.length} bytes, the limit is 4 KiB; compare the version instead`,
+  );
+}
+
+function touchOf({ ifEnd }: Terms): pb.KeyWrite {
+  const at = IF_END.indexOf(ifEnd);
+  if (at >= 0) return { touch: { ifEnd: at } };
+  throw new TypeError(`ifEnd is ${quote(String(ifEnd))}; give none, set, before or after`);
+}
+
+/** Adds the conditions and the expiry to `write`. */
+function withTerms(write: pb.KeyWrite, terms: Terms): pb.KeyWrite {
+  const { ifVersion, ifValue, ifExists, ttl, expiresAt, keepTtl, ttlIfNew } = terms;
+  if (ifVersion !== undefined) write.ifVersion = input.toVersion(ifVersion);
+  if (ifValue !== undefined) write.ifValue = toIfValue(ifValue);
+  if (ifExists !== undefined) write.ifExists = input.toFlag("ifExists", ifExists);
+  if (ttl !== undefined) write.ttlMs = input.toTtl(ttl);
+  if (expiresAt !== undefined) write.expiresAtMs = input.toEnd(expiresAt);
+  if (input.toFlag("keepTtl", keepTtl)) write.keepTtl = true;
+  if (ttlIfNew !== undefined) write.ttlIfNewMs = input.toTtl(ttlIfNew);
+  if ([ttl, expiresAt, write.keepTtl, ttlIfNew].filter((set) => set !== undefined).length > 1) {
+    throw new TypeError(`a write has one expiry; give only one of ${EXPIRY.join(", ")}`);
+  }
+  return write;
+}
+
+/** Whether the requests of the first release can express the write. Every cluster knows those. */
+function isPlain(write: pb.KeyWrite): boolean {
+  const { touch, check, ifValue, ifExists, ttlMs, expiresAtMs, keepTtl, ttlIfNewMs } = write;
+  const expiry = ttlMs ?? expiresAtMs ?? keepTtl ?? ttlIfNewMs;
+  return (touch ?? check ?? ifValue ?? ifExists ?? expiry) === undefined;
+}
+
+function requestFor(key: Buffer, write: pb.KeyWrite): Request {
+  const { put, increment, ifVersion } = write;
+  if (!isPlain(write) || (increment && ifVersion !== undefined)) return { write: { key, write } };
+  if (put) return { put: { key, value: put.value, ifVersion } };
+  return increment ? { increment: { key, by: increment.by } } : { delete: { key, ifVersion } };
+}
+
+function sizeOf(key: Buffer, write: pb.KeyWrite): number {
+  return key.length + (write.put?.value.length ?? 0) + (write.ifValue?.length ?? 0);
+}
+
+function givenIdOf({ requestId }: api.RepeatOptions): pb.RequestId | undefined {
+  return requestId === undefined ? undefined : parseId(requestId);
+}
+
+function keyWrite(
+  name: keyof typeof TERMS,
+  given: api.Bytes,
+  action: pb.KeyWrite,
+  options: api.RepeatOptions & Terms,
+): Operation<api.WriteResult | api.Incremented> {
+  input.checkOptions(name, options, [...TERMS[name], ...REPEAT]);
+  const key = input.toKey(given);
+  const request = requestFor(key, withTerms(action, options));
+  const write = expect(request.put ?? request.delete ?? request.increment ?? request.write);
+  const result = (answer: Answer): api.WriteResult | api.Incremented => {
+    if (answer.increment) {
+      return { written: true, version: answer.increment.version, value: answer.increment.value };
+    }
+    const got = expect(answer.put ?? answer.delete ?? answer.write, write);
+    if (!got.written) return { written: false, actualVersion: got.actualVersion ?? 0n };
+    if (!action.increment) return { written: true, version: got.version };
+    return { written: true, version: got.version, value: expect(answer.write?.sum, write) };
+  };
+  const bytes = sizeOf(key, action);
+  return { name, key, request, bytes, write, givenId: givenIdOf(options), result };
+}
+
+export function put(key: api.Bytes, value: api.Bytes, options: api.WriteOptions) {
+  return keyWrite("put", key, { put: { value: toValue(value) } }, options);
+}
+
+export function remove(key: api.Bytes, options: api.DeleteOptions) {
+  return keyWrite("delete", key, { delete: {} }, options);
+}
+
+export function touch(key: api.Bytes, options: api.TouchOptions) {
+  return keyWrite("touch", key, touchOf(options), options);
+}
+
+export function increment(key: api.Bytes, by: bigint | number, options: api.WriteOptions) {
+  return keyWrite("increment", key, { increment: { by: input.toAmount(by) } }, options);
+}
+
+function actionOf(item: api.Item): pb.KeyWrite {
+  switch (item.action) {
+    case "put":
+      return { put: { value: toValue(item.value) } };
+    case "touch":
+      return touchOf(item);
+    case "delete":
+      return { delete: {} };
+    case "check":
+      if ((item.ifVersion ?? item.ifValue ?? item.ifExists) !== undefined) return { check: {} };
+      throw new TypeError("the check has no condition; give it one at least");
+    default:
+      throw new TypeError("an item has no action; give put, delete, touch or check");
+  }
+}
+
+/** Checks an item, and copies its bytes. */
+export function toItem(item: api.Item): { key: Buffer; write: pb.KeyWrite } {
+  const action = actionOf(item);
+  const fields = action.put ? ["action", "key", "value"] : ["action", "key"];
+  input.checkOptions(`the item ${item.action}`, item, [...fields, ...TERMS[item.action]]);
+  return { key: input.toKey(item.key), write: withTerms(action, item) };
+}
+
+export function toItems(items: readonly api.Item[]): ReturnType<typeof toItem>[] {
+  return (input.toArray("the list of items", items) as api.Item[]).map(toItem);
+}
+
+export function atomic(
+  name: "batch" | "transaction",
+  writes: ReturnType<typeof toItem>[],
+  options: api.RepeatOptions,
+): Operation<api.TransactResult> {
+  input.checkOptions(`a ${name}`, options, REPEAT);
+  const key = writes[0]?.key;
+  if (!key) throw new RangeError(`the ${name} is empty; it has 1 operation to ${MAX_ITEMS}`);
+  if (writes.length > MAX_ITEMS) {
+    throw new RangeError(`the ${name} has ${writes.length} operations, the limit is ${MAX_ITEMS}`);
+  }
+  const bytes = writes.reduce((sum, item) => sum + sizeOf(item.key, item.write), 0);
+  input.checkSize(`the ${name}`, "items", bytes);
+  const write: pb.BatchRequest = {
+    items: writes.map((item) => (isPlain(item.write) ? { key: item.key, ...item.write } : item)),
+  };
+  const result = (answer: Answer): api.BatchResult | api.TransactResult => {
+    const {
+      written,
+      actualVersion = 0n,
+      failedKey,
+    } = expect(answer.batch ?? answer.transact, write);
+    if (!written) return { written, actualVersion, failedKey };
+    return answer.batch ? { written, version: answer.batch.version } : { written };
+  };
+  const request = name === "batch" ? { batch: write } : { transact: write };
+  return { name, key, request, bytes, write, givenId: givenIdOf(options), result };
+}

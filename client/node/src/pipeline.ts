@@ -1,0 +1,171 @@
+// Sends the attempts of all concurrent calls to one node on one stream, and notices when they get
+// no answer. An open stream keeps the process alive, so it is closed when it is idle.
+
+import type { ClientDuplexStream, StatusObject } from "@grpc/grpc-js";
+import { type Budget, now } from "./budget";
+import { type KvdError, TimeoutError, refusedWith } from "./errors";
+import type {
+  PipelineRequest,
+  PipelineRequest_Operation,
+  PipelineResponse,
+  PipelineResponse_Answer as Answer,
+} from "./generated/kvd/v1/kv";
+import type { Operation } from "./operations";
+import { brokenOff, fromCall, fromStatus } from "./status";
+
+type Stream = ClientDuplexStream<PipelineRequest, PipelineResponse>;
+
+const TICK = 20;
+const IDLE_AFTER = 100;
+const MESSAGE_OPERATIONS = 256;
+const MESSAGE_BYTES = 256 << 10;
+
+/** The node's own timeout is this much earlier, so that a refusal arrives before it is too late. */
+const GRACE = 2 * TICK;
+
+interface Attempt {
+  budget: Budget;
+  patience: number;
+  sentAt: number;
+  sentAtTick: number;
+  resolve: (answer: Answer) => void;
+  reject: (error: KvdError) => void;
+}
+
+export class Pipeline {
+  /** The shortest recent response time, which reflects the distance to the node. */
+  usualTime = 500;
+  readonly #attempts = new Map<bigint, Attempt>();
+  #stream: Stream | undefined;
+  #hasAnswered = false;
+  #tag = 0n;
+  #queue: PipelineRequest_Operation[] = [];
+  #queuedBytes = 0;
+  #ticker: NodeJS.Timeout | undefined;
+
+  // These count milliseconds in ticks, so that a blocked event loop does not look like silence.
+  #clock = 0;
+  #usedAt = 0;
+  #silence = 0;
+  #newestAnswered = 0;
+
+  constructor(
+    private readonly address: string,
+    private readonly openStream: () => Stream,
+    private readonly onBroken: () => void,
+  ) {}
+
+  /** Makes one attempt, which is lost if the node is silent for `limit` longer than usual. */
+  send(operation: Operation, limit: number, budget: Budget): Promise<Answer> {
+    const patience = limit + 2 * this.usualTime;
+    const [tag, sentAt] = [++this.#tag, now()];
+    const timeoutMs = Math.ceil(Math.max(1, Math.min(patience, budget.deadline - sentAt)));
+    this.#stream ??= this.#open();
+    this.#enqueue({ tag, timeoutMs, ...operation.request }, operation.bytes);
+    return new Promise((resolve, reject) => {
+      this.#attempts.set(tag, {
+        budget,
+        patience,
+        sentAt,
+        sentAtTick: this.#clock,
+        resolve,
+        reject,
+      });
+    });
+  }
+
+  #enqueue(operation: PipelineRequest_Operation, bytes: number): void {
+    const isFull =
+      this.#queue.length === MESSAGE_OPERATIONS || this.#queuedBytes + bytes > MESSAGE_BYTES;
+    if (isFull) this.#flush();
+    if (this.#queue.push(operation) === 1) setImmediate(this.#flush);
+    this.#queuedBytes += bytes;
+    this.#usedAt = this.#clock;
+  }
+
+  readonly #flush = (): void => {
+    if (this.#queue.length > 0) this.#stream?.write({ operations: this.#queue });
+    this.#queue = [];
+    this.#queuedBytes = 0;
+  };
+
+  #open(): Stream {
+    const stream = this.openStream();
+    stream.on("data", (response: PipelineResponse) => {
+      if (stream === this.#stream) this.#onAnswers(response.answers);
+    });
+    stream.on("error", () => undefined); // "status" follows.
+    stream.on("status", (status: StatusObject) => {
+      if (stream === this.#stream) this.#onEnd(status);
+    });
+    this.#hasAnswered = false;
+    // setImmediate() lets the answers that have arrived be read first.
+    this.#ticker = setInterval(() => setImmediate(this.#tick), TICK);
+    return stream;
+  }
+
+  #onAnswers(answers: Answer[]): void {
+    const time = now();
+    this.#hasAnswered = true;
+    this.#silence = 0;
+    for (const answer of answers) {
+      const attempt = this.#attempts.get(answer.tag);
+      if (!attempt) continue;
+      this.#attempts.delete(answer.tag);
+      this.#newestAnswered = Math.max(this.#newestAnswered, attempt.sentAtTick);
+      if (answer.refusal) {
+        attempt.reject(fromStatus(answer.refusal, this.address));
+      } else {
+        const longer = time - attempt.sentAt - this.usualTime;
+        this.usualTime += longer < 0 ? longer : longer / 16;
+        attempt.resolve(answer);
+      }
+    }
+  }
+
+  /** The status of a stream says nothing about its operations, unless it was refused as a whole. */
+  #onEnd(status: StatusObject): void {
+    const error = fromCall(status, this.address);
+    const wasRefused =
+      !this.#hasAnswered &&
+      refusedWith(error, "NODE_TOO_OLD", "UNAUTHENTICATED", "PERMISSION_DENIED");
+    this.#break(wasRefused ? error : brokenOff(this.address, status.details));
+  }
+
+  readonly #tick = (): void => {
+    this.#clock += TICK;
+    if (this.#attempts.size > 0) this.#silence += TICK;
+    else if (this.#clock - this.#usedAt >= IDLE_AFTER) this.#close();
+
+    for (const [tag, { budget, patience, sentAtTick, reject }] of this.#attempts) {
+      const limit = patience + GRACE;
+      const isOverdue = this.#clock - sentAtTick >= limit;
+      if (!isOverdue && !budget.isOver) continue;
+      // The silence adds up over attempts, so that calls with short timeouts leave a dead node too.
+      if (this.#silence >= limit) {
+        this.#break(this.#noAnswer());
+      } else if (budget.isOver || this.#newestAnswered - sentAtTick >= limit) {
+        this.#attempts.delete(tag);
+        reject(this.#noAnswer());
+      }
+    }
+  };
+
+  #noAnswer(): TimeoutError {
+    return new TimeoutError(`no answer from ${this.address}`);
+  }
+
+  #break(error: KvdError): void {
+    this.#close();
+    this.onBroken();
+    for (const { reject } of this.#attempts.values()) reject(error);
+    this.#attempts.clear();
+  }
+
+  #close(): void {
+    const stream = this.#stream;
+    this.#stream = undefined;
+    stream?.cancel();
+    clearInterval(this.#ticker);
+  }
+}

@@ -1,0 +1,126 @@
+// Decides from the failed attempts of one operation whether, where and when to try again, and
+// what the caller is told in the end. Does no I/O.
+
+import { type Budget, between } from "./budget";
+import {
+  type KvdError,
+  OutcomeUnknownError,
+  RefusedError,
+  TimeoutError,
+  UnreachableError,
+  isOutage,
+  messageOf,
+  quote,
+  refusedWith,
+} from "./errors";
+import type { RequestId } from "./generated/kvd/v1/kv";
+import type { Operation } from "./operations";
+import { formatId } from "./request-ids";
+
+/** A write that is cut short has an unknown outcome, so it is not tried again with less time. */
+export const LEAST_TIME = 50;
+
+export function firstLimit(operation: Operation): number {
+  return operation.request.scan ? 1500 : 300;
+}
+
+export class Retry {
+  readonly passedOver = new Set<string>();
+  /** How much longer than usual the next attempt may take. */
+  limit: number;
+  /** An attempt of the write may have been applied. */
+  isUnanswered = false;
+  #last: KvdError | undefined;
+  #refusal: RefusedError | undefined;
+  #isStopped = false;
+  #hasReconnected = false;
+  #pause = 5;
+
+  constructor(
+    private readonly operation: Operation,
+    private readonly id: RequestId | undefined,
+    private readonly budget: Budget,
+  ) {
+    this.limit = firstLimit(operation);
+  }
+
+  get mayGoOn(): boolean {
+    const least = this.id && this.#refusal && !this.isUnanswered ? LEAST_TIME : 0;
+    return !this.#isStopped && !this.budget.aborted && this.budget.left > least;
+  }
+
+  /** Returns the pause before the next attempt. `took`: how long this one has taken. */
+  onError(error: KvdError, address: string, took: number): number {
+    this.#last = error;
+    if (took > this.limit / 2) this.limit = Math.min(2 * this.limit, 20_000);
+    if (error instanceof RefusedError) return this.#onRefusal(error, address);
+    if (this.id) this.isUnanswered = true;
+    this.passedOver.add(address);
+    return 0;
+  }
+
+  /** Every node has failed. Returns the pause before they are tried again. */
+  onRoundOver(error: UnreachableError, isHopeless: boolean): number {
+    if (!this.#last || this.#last instanceof UnreachableError) this.#last = error;
+    this.#isStopped = isHopeless;
+    this.passedOver.clear();
+    const pause = between(this.#pause / 2, this.#pause);
+    this.#pause = Math.min(2 * this.#pause, 50);
+    return pause;
+  }
+
+  conclude(): unknown {
+    const what = `${this.operation.name} ${quote(this.operation.key)}`;
+    const isForgotten = refusedWith(this.#last, "BASE_TOO_OLD");
+    const wasSentBefore = this.operation.givenId && (!this.#isStopped || isForgotten);
+    if (this.id && (this.isUnanswered || wasSentBefore)) {
+      return this.#unknown(what, isForgotten ? undefined : formatId(this.id));
+    }
+    if (this.budget.aborted) return this.budget.aborted.reason;
+    if (this.#refusal) {
+      const { message, reason, metadata, retryAfter } = this.#refusal;
+      return new RefusedError(`${what}: ${message}`, reason, metadata, retryAfter);
+    }
+    if (this.#last instanceof UnreachableError) {
+      const advice = "check that kvd runs and that the endpoints are right";
+      return new UnreachableError(`${what}: ${this.#last.message}; ${advice}`);
+    }
+    return new TimeoutError(`${what}: ${this.#noAnswer()}; try again, or raise the timeout`);
+  }
+
+  #onRefusal(error: RefusedError, address: string): number {
+    this.#refusal = error;
+    if (error.reason === "OVERLOADED" && error.retryAfter !== undefined) return error.retryAfter;
+    if (
+      error.reason === "BASE_TOO_OLD" &&
+      this.id &&
+      !this.isUnanswered &&
+      !this.operation.givenId
+    ) {
+      const named = error.metadata.base ?? "";
+      const base = /^\d{1,20}$/.test(named) ? BigInt(named) : 0n;
+      if (base === 0n || base === this.id.base) this.passedOver.add(address);
+      this.id.base = base;
+    } else if (error.reason === "UNAUTHENTICATED" && !this.#hasReconnected) {
+      this.#hasReconnected = true; // A new connection may have a renewed certificate.
+    } else if (isOutage(error)) {
+      this.passedOver.add(address);
+    } else {
+      this.#isStopped = true;
+    }
+    return 0;
+  }
+
+  #noAnswer(): string {
+    const last = this.#last?.message ?? "not sent";
+    return `no answer after ${Math.round(this.budget.timeout)} ms (${last})`;
+  }
+
+  #unknown(what: string, requestId: string | undefined): OutcomeUnknownError {
+    const cause: unknown = this.budget.aborted?.reason ?? this.#last;
+    const why = this.budget.aborted || this.#isStopped ? messageOf(cause) : this.#noAnswer();
+    const advice = requestId ? `repeat it with requestId "${requestId}"` : "read the key";
+    const message = `${what}: ${why}; the write may or may not be applied; ${advice}`;
+    return new OutcomeUnknownError(message, requestId, { cause });
+  }
+}

@@ -1,0 +1,95 @@
+// Turns gRPC's statuses into errors.
+
+import { type StatusObject, status as Code } from "@grpc/grpc-js";
+import { type KvdError, RefusedError, TimeoutError, UnreachableError } from "./errors";
+import { ErrorInfo, RetryInfo } from "./generated/google/rpc/error_details";
+import { Status } from "./generated/google/rpc/status";
+
+const UNKNOWN_TO_NODE = /has no (request that|action) this node knows$/;
+
+function tooOld(address: string): RefusedError {
+  const message =
+    `${address} runs a release that does not know this operation or its options, and nothing ` +
+    "was written; upgrade kvd on every node";
+  return new RefusedError(message, "NODE_TOO_OLD");
+}
+
+/** The error of one attempt. Only a RefusedError says that the attempt applied nothing. */
+export function fromStatus({ code, message, details }: Status, address: string): KvdError {
+  const detail = (type: string) => details.find((any) => any.typeUrl.endsWith(type))?.value;
+  const packedInfo = detail("/google.rpc.ErrorInfo");
+  const info = packedInfo && ErrorInfo.decode(packedInfo);
+  if (info?.domain !== "kvd") return fromTransport(code, message, address);
+  if (info.reason === "OUTCOME_UNKNOWN") return new TimeoutError(message);
+  if (info.reason === "BAD_REQUEST" && UNKNOWN_TO_NODE.test(message)) return tooOld(address);
+  const packedRetry = detail("/google.rpc.RetryInfo");
+  const delay = packedRetry && RetryInfo.decode(packedRetry).retryDelay;
+  const retryAfter = delay && Number(delay.seconds) * 1000 + delay.nanos / 1e6;
+  return new RefusedError(message, info.reason, info.metadata, retryAfter);
+}
+
+/** The error with which a call or a stream has ended. */
+export function fromCall({ code, details, metadata }: StatusObject, address: string): KvdError {
+  const [packed] = metadata.get("grpc-status-details-bin");
+  try {
+    if (packed instanceof Buffer) return fromStatus(Status.decode(packed), address);
+  } catch {
+    // The details are not kvd's, so the code must do.
+  }
+  return fromTransport(code, details, address);
+}
+
+export function brokenOff(address: string, why: string): UnreachableError {
+  return new UnreachableError(`${address} broke off without an answer (${why})`);
+}
+
+function fromTransport(code: Code, message: string, address: string): KvdError {
+  switch (code) {
+    case Code.UNIMPLEMENTED:
+      return tooOld(address);
+    case Code.UNAUTHENTICATED:
+      return new RefusedError(`not authenticated: ${message}`, "UNAUTHENTICATED");
+    case Code.PERMISSION_DENIED:
+      return new RefusedError(`permission denied: ${message}`, "PERMISSION_DENIED");
+    case Code.DEADLINE_EXCEEDED:
+      return new TimeoutError(`no answer from ${address}`);
+    default:
+      return brokenOff(address, message);
+  }
+}
+
+/** Why a connection could not be made. `isLasting`: another try would end in the same way. */
+export interface Trouble {
+  why: string;
+  isLasting: boolean;
+}
+
+export const NO_ANSWER: Trouble = { why: "no answer", isLasting: false };
+
+const LASTING: [RegExp, string][] = [
+  [/ECONNREFUSED/, "connection refused"],
+  [/ENOTFOUND|Name resolution failed/, "has a name that is not known"],
+  [/altnames/, "has a certificate for another host; dial it by a name that is in the certificate"],
+  [/alert.*certificate|alert unknown ca/, "wants a client certificate of the cluster's authority"],
+  [/certificate has expired/, "has a certificate that has expired"],
+  [/certificate/, "has a certificate that the CA given (tls.caFile) did not sign"],
+  [/wrong version number/, "does not speak TLS; leave out tls and KVCTL_CACERT"],
+  [
+    /this port is for the nodes/,
+    "is the port between nodes; clients have another, as a rule the one below it",
+  ],
+  [/UNIMPLEMENTED/, "is not a node of kvd"],
+];
+
+/** gRPC passes on the errors of sockets only as text. */
+export function troubleOf(error: unknown, hasTls: boolean): Trouble {
+  const text = `${String((error as { code?: unknown }).code)} ${String(error)}`;
+  const why = LASTING.find(([pattern]) => pattern.test(text))?.[1];
+  if (why !== undefined) return { why, isLasting: true };
+  if (/DEADLINE_EXCEEDED|ETIMEDOUT|EAI_AGAIN/.test(text)) return NO_ANSWER;
+  if (/E(HOST|NET)UNREACH/.test(text)) return { why: "no route to host", isLasting: false };
+  const wish = hasTls
+    ? "a client certificate of the cluster's authority (tls.certFile, tls.keyFile)"
+    : "TLS (tls.caFile)";
+  return { why: `closes the connection: not kvd, stopping, or it wants ${wish}`, isLasting: false };
+}

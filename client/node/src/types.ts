@@ -1,0 +1,87 @@
+// The arguments and results of the operations on keys. All durations are in milliseconds.
+
+/** A key or a value. A string is taken as UTF-8. */
+export type Bytes = string | Uint8Array;
+
+export interface CallOptions {
+  /** The time for connecting and all attempts. 0 or Infinity: no limit. */
+  timeout?: number | undefined;
+  /** Rejects the call with the signal's reason, or a write in flight with OutcomeUnknownError. */
+  signal?: AbortSignal | undefined;
+}
+
+export interface ReadOptions extends CallOptions {
+  /** Lets any replica answer, even without a majority. The result may be out of date. */
+  stale?: boolean | undefined;
+}
+
+export interface RepeatOptions extends CallOptions {
+  /** OutcomeUnknownError.requestId, to repeat that write. It is applied at most once. */
+  requestId?: string | undefined;
+}
+
+/** A write is applied only if all of its conditions hold. */
+export interface Conditions {
+  /** The key has this version. 0n: it is absent. */
+  ifVersion?: bigint | undefined;
+  ifValue?: Bytes | undefined;
+  ifExists?: boolean | undefined;
+}
+
+/** Set one at most. Without any, a put removes the expiry time, and an increment keeps it. */
+export interface Expiry {
+  ttl?: number | undefined;
+  /** A Date or a Unix time in milliseconds. A time in the past deletes the key. */
+  expiresAt?: Date | number | undefined;
+  keepTtl?: boolean | undefined;
+  /** As `ttl` if the write creates the key, otherwise as `keepTtl`. */
+  ttlIfNew?: number | undefined;
+}
+
+export interface TouchTerms extends Conditions, Pick<Expiry, "ttl" | "expiresAt"> {
+  /** The key has no expiry time, has one, or has one before or after the new one. */
+  ifEnd?: "none" | "set" | "before" | "after" | undefined;
+}
+
+export interface WriteOptions extends RepeatOptions, Conditions, Expiry {}
+export interface DeleteOptions extends RepeatOptions, Conditions {}
+export interface TouchOptions extends RepeatOptions, TouchTerms {}
+
+/** One key of a batch or a transaction. */
+export type Item =
+  | ({ action: "put"; key: Bytes; value: Bytes } & Conditions & Expiry)
+  | ({ action: "delete" | "check"; key: Bytes } & Conditions)
+  | ({ action: "touch"; key: Bytes } & TouchTerms);
+
+export interface Entry {
+  key: Buffer;
+  value: Buffer;
+  version: bigint;
+  /** The time left when the key was read, by the cluster's clock. Not set in a Mirror. */
+  expiresIn?: number | undefined;
+  expiresAt?: Date | undefined;
+}
+
+export interface Written {
+  written: true;
+  version: bigint;
+}
+
+export interface Incremented extends Written {
+  value: bigint;
+}
+
+/** A condition failed, or the key to delete or touch is absent. */
+export interface NotWritten {
+  written: false;
+  /** The version that the key has. 0n: it is absent. */
+  actualVersion: bigint;
+}
+
+export interface ItemFailed extends NotWritten {
+  failedKey: Buffer;
+}
+
+export type WriteResult = Written | NotWritten;
+export type BatchResult = Written | ItemFailed;
+export type TransactResult = { written: true } | ItemFailed;

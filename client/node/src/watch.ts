@@ -1,0 +1,203 @@
+// Follows keys without a gap: when its node fails or falls silent, a watch resumes at another.
+
+import type { StatusObject } from "@grpc/grpc-js";
+import { type Budget, between, now } from "./budget";
+import type { Connection } from "./connection";
+import type { Engine } from "./engine";
+import { KvdError, RefusedError, TimeoutError, isOutage, refusedWith } from "./errors";
+import * as pb from "./generated/kvd/v1/kv";
+import { CALL, EMPTY, checkFunction, checkOptions, toBound, toBytes, toFlag, toKey } from "./input";
+import type { Nodes } from "./nodes";
+import { brokenOff, fromCall } from "./status";
+import type { Bytes } from "./types";
+
+export interface WatchOptions {
+  /** Give `prefix` or `key`. Without either, all keys are watched. */
+  prefix?: Bytes | undefined;
+  key?: Bytes | undefined;
+  /** No state, only changes. All that begin after the first `caughtUp` are reported. */
+  fromNow?: boolean | undefined;
+  /** WatchUpdate.resume of an earlier watch of the same keys, to go on behind that update. */
+  resume?: Uint8Array | undefined;
+  omitValues?: boolean | undefined;
+  /** Milliseconds of an outage after which `onOutage` is called, and called again. */
+  timeout?: number | undefined;
+  /** The watch goes on unless this throws. Default: one warning of the process for each outage. */
+  onOutage?: ((error: KvdError) => void) | undefined;
+  /** Ends the loop by throwing the signal's reason. */
+  signal?: AbortSignal | undefined;
+}
+
+export interface WatchEvent {
+  /** "restart": forget the keys of `partition` from `key` up to `end`. Those that exist follow. */
+  kind: "put" | "deleted" | "expired" | "restart";
+  key: Buffer;
+  value: Buffer;
+  version: bigint;
+  expiresAt: Date | undefined;
+  partition: number;
+  /** The event comes from the stored state, so earlier changes of the key may be left out. */
+  catchingUp: boolean;
+  /** Only for "restart". Exclusive; empty: no bound. */
+  end: Buffer;
+}
+
+/** Comes at least once a second, without events if there are none. */
+export interface WatchUpdate {
+  events: WatchEvent[];
+  resume: Buffer;
+  /** Every write that was acknowledged before the watch last connected has been reported. */
+  caughtUp: boolean;
+  /** The cluster's time up to which changes have been reported, if it is known. */
+  asOf: Date | undefined;
+}
+
+const OPTIONS = ["prefix", "key", "fromNow", "resume", "omitValues", "onOutage", ...CALL];
+const KINDS = [undefined, "put", "deleted", "expired", "restart"] as const;
+const PROGRESS = 1000;
+const LEAST_SILENCE = 3 * PROGRESS;
+const CONNECT_WITHIN = 2000;
+
+/** A call that has lasted this long ends an outage, even if it is still catching up. */
+const STEADY_AFTER = 5000;
+
+function requestOf(options: WatchOptions): pb.WatchRequest {
+  checkOptions("a watch", options, OPTIONS);
+  if (options.onOutage !== undefined) checkFunction("onOutage", options.onOutage);
+  const prefix = toBound("the prefix", options.prefix ?? EMPTY);
+  const key = options.key === undefined ? EMPTY : toKey(options.key);
+  if (key.length > 0 && prefix.length > 0) throw new TypeError("watch a prefix or a key, not both");
+  const { FROM_NOW, FROM_STATE } = pb.WatchRequest_From;
+  return {
+    prefix,
+    key,
+    from: toFlag("fromNow", options.fromNow) ? FROM_NOW : FROM_STATE,
+    resume: toBytes("resume", options.resume ?? EMPTY),
+    omitValues: toFlag("omitValues", options.omitValues) ?? false,
+    progressMs: PROGRESS,
+  };
+}
+
+function toEvent(event: pb.WatchResponse_Event): WatchEvent {
+  const { key, value, version, partition, catchingUp, end, expiresAtMs } = event;
+  const kind = KINDS[event.kind];
+  if (!kind)
+    throw new KvdError(`watch: an event is of the kind ${event.kind}; upgrade this client`);
+  const expiresAt = expiresAtMs === undefined ? undefined : new Date(Number(expiresAtMs));
+  return { kind, key, value, version, expiresAt, partition, catchingUp, end };
+}
+
+export async function* watch(
+  engine: Engine,
+  options: WatchOptions,
+): AsyncGenerator<WatchUpdate, void> {
+  const request = requestOf(options);
+  const { timeout } = engine.budget(options);
+  const budget = engine.budget({ signal: options.signal, timeout: Infinity });
+  const pool = engine.watchPool();
+  try {
+    yield* new Session(pool.nodes, request, budget, timeout, options.onOutage).run();
+  } finally {
+    pool.watches--;
+  }
+}
+
+class Session {
+  readonly #passedOver = new Set<string>();
+  #mostSilence = LEAST_SILENCE;
+  #pause = 0;
+  #outage: { since: number; cause: KvdError; isReported: boolean } | undefined;
+
+  constructor(
+    private readonly nodes: Nodes,
+    private readonly request: pb.WatchRequest,
+    private readonly budget: Budget,
+    private readonly timeout: number,
+    private readonly onOutage: WatchOptions["onOutage"],
+  ) {}
+
+  async *run(): AsyncGenerator<WatchUpdate, void> {
+    for (;;) {
+      const within = this.budget.atMost(CONNECT_WITHIN);
+      const connection = await this.nodes.connect(this.#passedOver, within);
+      this.budget.aborted?.throwIfAborted();
+      if (!connection) {
+        this.#onFailure(this.nodes.unreachable());
+        this.#passedOver.clear();
+        // The pause is random, so that the watchers of a failed node do not all return at once.
+        this.#pause = Math.min(Math.max(2 * this.#pause, 50), 1000);
+        await this.budget.sleep(between(this.#pause / 2, this.#pause));
+      } else if (connection.isOpen) {
+        const error = yield* this.#follow(connection);
+        this.#passedOver.add(connection.address);
+        if (!(error instanceof RefusedError) || error.reason === "UNAUTHENTICATED") {
+          connection.retire();
+        }
+        this.#onFailure(error);
+      }
+    }
+  }
+
+  /** Yields the updates of one call, and returns why it has ended. */
+  async *#follow(connection: Connection): AsyncGenerator<WatchUpdate, KvdError> {
+    const stream = connection.watch(this.request).on("error", () => undefined);
+    const responses = stream[Symbol.asyncIterator]() as AsyncIterator<pb.WatchResponse, undefined>;
+    const failed = (status: unknown) => fromCall(status as StatusObject, connection.address);
+    const calledAt = now();
+    // The stream must end with the client, even if nobody asks for the next update.
+    void this.budget.race(new Promise((ended) => stream.on("status", ended))).then(() => {
+      stream.cancel();
+    });
+    try {
+      for (let events: WatchEvent[] = []; ;) {
+        const next = await this.budget
+          .atMost(this.#mostSilence)
+          .race(responses.next().catch(failed));
+        this.budget.aborted?.throwIfAborted();
+        if (!next) return this.#onSilence(connection.address);
+        if (next instanceof KvdError) return next;
+        if (next.done) return brokenOff(connection.address, "the stream has ended");
+        for (const event of next.value.events) events.push(toEvent(event));
+        if (next.value.more) continue;
+        const { resume, caughtUp, asOfMs } = next.value;
+        this.#onUpdate(resume, caughtUp || now() - calledAt >= STEADY_AFTER);
+        yield { events, resume, caughtUp, asOf: asOfMs ? new Date(Number(asOfMs)) : undefined };
+        events = [];
+      }
+    } finally {
+      stream.cancel();
+    }
+  }
+
+  #onUpdate(resume: Buffer, isSteady: boolean): void {
+    this.request.resume = Buffer.from(resume);
+    this.#mostSilence = LEAST_SILENCE;
+    if (!isSteady) return;
+    this.#outage = undefined;
+    this.#passedOver.clear();
+    this.#pause = 0;
+  }
+
+  /** The limit doubles, because a large update on a slow link looks like silence too. */
+  #onSilence(address: string): KvdError {
+    this.#mostSilence = Math.min(2 * this.#mostSilence, 16 * LEAST_SILENCE);
+    return new TimeoutError(`no answer from ${address}`);
+  }
+
+  #onFailure(error: KvdError): void {
+    if (!refusedWith(error, "DATA_DAMAGED") && !isOutage(error)) throw error as KvdError;
+    const outage = (this.#outage ??= { since: now(), cause: error, isReported: false });
+    // A refusal says more than the silence of the other nodes.
+    if (error instanceof RefusedError || !(outage.cause instanceof RefusedError)) {
+      outage.cause = error;
+    }
+    if (now() - outage.since < this.timeout) return;
+    if (this.onOutage) this.onOutage(outage.cause);
+    else if (!outage.isReported) warnOfOutage("a watch", outage.cause);
+    this.#outage = { since: now(), cause: error, isReported: true };
+  }
+}
+
+export function warnOfOutage(what: string, error: Error): void {
+  process.emitWarning(`${what} waits for the cluster, and goes on: ${error.message}`, "KvdOutage");
+}

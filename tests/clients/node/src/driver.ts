@@ -1,0 +1,258 @@
+// The driver of the conformance suite. ../../README.md describes the requests.
+
+import { once } from "node:events";
+import { createInterface } from "node:readline";
+import * as kvd from "kvd-client";
+
+/** Has the fields of all requests. Each request uses only its own. */
+interface Request {
+  id: number;
+  op: string;
+  client: string;
+  target: number;
+  timeout_ms?: number;
+  endpoints?: string[];
+  ca_file?: string;
+  cert_file?: string;
+  key_file?: string;
+  action: kvd.Item["action"];
+  key?: string;
+  value?: string;
+  keys: string[];
+  items: Request[];
+  stale?: boolean;
+  by: string;
+  times: number;
+  if_version?: string;
+  if_value?: string;
+  if_exists?: boolean;
+  if_end?: kvd.TouchTerms["ifEnd"];
+  ttl_ms?: number;
+  expires_at_ms?: number;
+  keep_ttl?: boolean;
+  ttl_if_new_ms?: number;
+  request_id?: string;
+  from: string;
+  to: string;
+  amount: number;
+  gated?: boolean;
+  prefix?: string;
+  start?: string;
+  end?: string;
+  from_now?: boolean;
+  resume?: string;
+  wait_ms: number;
+  what: string;
+}
+
+interface Call {
+  cancel: AbortController;
+  proceed: AbortController;
+  lock?: kvd.Lock;
+}
+
+type Handler = (client: kvd.Client, request: Request, call: Call) => Promise<object>;
+
+const clients = new Map<string, kvd.Client>();
+const mirrors = new Map<string, kvd.Mirror>();
+const calls = new Map<number, Call>();
+
+const bytes = (text = "") => Buffer.from(text, "base64");
+const maybeBytes = (text?: string) => (text === undefined ? undefined : bytes(text));
+const text = (data: Buffer) => data.toString("base64");
+
+function print(line: object): void {
+  const replacer = (_: string, value: unknown) => (typeof value === "bigint" ? `${value}` : value);
+  process.stdout.write(`${JSON.stringify(line, replacer)}\n`);
+}
+
+async function aborted({ signal }: AbortController): Promise<void> {
+  if (!signal.aborted) await once(signal, "abort");
+}
+
+function limits(request: Request, call: Call): kvd.CallOptions {
+  return { timeout: request.timeout_ms, signal: call.cancel.signal };
+}
+
+function terms(request: Request) {
+  return {
+    ifVersion: request.if_version === undefined ? undefined : BigInt(request.if_version),
+    ifValue: maybeBytes(request.if_value),
+    ifExists: request.if_exists,
+    ifEnd: request.if_end,
+    ttl: request.ttl_ms,
+    expiresAt: request.expires_at_ms,
+    keepTtl: request.keep_ttl,
+    ttlIfNew: request.ttl_if_new_ms,
+  };
+}
+
+function options(request: Request, call: Call): kvd.WriteOptions {
+  return { ...limits(request, call), ...terms(request), requestId: request.request_id };
+}
+
+function items(request: Request): kvd.Item[] {
+  return request.items.map((item) => {
+    const fields = { action: item.action, key: bytes(item.key), value: maybeBytes(item.value) };
+    return { ...fields, ...terms(item) } as kvd.Item;
+  });
+}
+
+function entry(found: kvd.Entry | undefined): object {
+  if (!found) return { found: false };
+  const { key, value, version, expiresIn } = found;
+  return { found: true, key: text(key), value: text(value), version, expires_in_ms: expiresIn };
+}
+
+function outcome(result: kvd.WriteResult | kvd.Incremented | kvd.TransactResult): object {
+  if (result.written) return "value" in result ? { ...result, sum: result.value } : result;
+  const failed_key = "failedKey" in result ? text(result.failedKey) : undefined;
+  return { written: false, actual_version: result.actualVersion, failed_key };
+}
+
+const transfer: Handler = async (client, request, call) => {
+  const [from, to, amount] = [bytes(request.from), bytes(request.to), BigInt(request.amount)];
+  let run = 0;
+  const body = async (tx: kvd.Transaction) => {
+    const left = BigInt((await tx.getText(from)) ?? 0) - amount;
+    const sum = BigInt((await tx.getText(to)) ?? 0) + amount;
+    print({ id: request.id, note: { run: ++run } });
+    if (request.gated && run === 1) await aborted(call.proceed);
+    tx.put(from, `${left}`);
+    tx.put(to, `${sum}`);
+  };
+  await client.transact(body, limits(request, call));
+  return {};
+};
+
+const watch: Handler = async (client, request, call) => {
+  const updates = client.watch({
+    prefix: maybeBytes(request.prefix),
+    key: maybeBytes(request.key),
+    fromNow: request.from_now,
+    resume: maybeBytes(request.resume),
+    ...limits(request, call),
+  });
+  try {
+    for await (const update of updates) {
+      const events = update.events.map((event) => ({ kind: event.kind, ...entry(event) }));
+      const note = { events, caught_up: update.caughtUp, resume: text(update.resume) };
+      print({ id: request.id, note });
+    }
+  } catch (error) {
+    if (error !== call.cancel.signal.reason) throw error;
+  }
+  return {};
+};
+
+const lock: Handler = async (client, { id, key, ttl_ms: ttl, wait_ms: wait }, call) => {
+  try {
+    call.lock = await client.lock(bytes(key), { ttl, wait, signal: call.cancel.signal });
+  } catch (error) {
+    if (error instanceof kvd.LockHeldError) return { acquired: false };
+    throw error;
+  }
+  print({ id, note: { token: call.lock.token } });
+  const noteLoss = () => {
+    print({ id, note: { lost: true } });
+  };
+  if (call.lock.signal.aborted) noteLoss();
+  else call.lock.signal.addEventListener("abort", noteLoss);
+  await aborted(call.cancel);
+  await call.lock.release();
+  return { acquired: true };
+};
+
+const handlers: Record<string, Handler> = {
+  transfer,
+  watch,
+  lock,
+  get: async (client, r, call) =>
+    entry(await client.getEntry(bytes(r.key), { ...limits(r, call), stale: r.stale })),
+  put: async (client, r, call) =>
+    outcome(await client.put(bytes(r.key), bytes(r.value), options(r, call))),
+  delete: async (client, r, call) => outcome(await client.delete(bytes(r.key), options(r, call))),
+  touch: async (client, r, call) => outcome(await client.touch(bytes(r.key), options(r, call))),
+  increment: async (client, r, call) =>
+    outcome(await client.increment(bytes(r.key), BigInt(r.by), options(r, call))),
+  increments: async (client, r, call) => {
+    const one = async () => (await client.increment(bytes(r.key), 1, limits(r, call))).value;
+    return { sums: await Promise.all(Array.from({ length: r.times }, one)) };
+  },
+  get_many: async (client, r, call) => ({
+    entries: (await client.getMany(r.keys.map(bytes), limits(r, call))).map(entry),
+  }),
+  read: async (client, r, call) => ({
+    entries: (await client.read(r.keys.map(bytes), limits(r, call))).map(entry),
+  }),
+  delete_many: async (client, r, call) => ({
+    deleted: await client.deleteMany(r.keys.map(bytes), limits(r, call)),
+  }),
+  batch: async (client, r, call) => outcome(await client.batch(items(r), options(r, call))),
+  transact: async (client, r, call) => outcome(await client.transact(items(r), options(r, call))),
+  scan: async (client, r, call) => {
+    const range = { prefix: bytes(r.prefix), start: bytes(r.start), end: bytes(r.end) };
+    const entries = [];
+    for await (const each of client.scan({ ...range, ...limits(r, call) }))
+      entries.push(entry(each));
+    return { entries };
+  },
+  mirror: async (client, r, call) => {
+    mirrors.set(r.client, await client.mirror(bytes(r.prefix), limits(r, call)));
+    return {};
+  },
+  wrong_type: (client, { what }) => {
+    const seven = 7 as unknown as string;
+    return what === "key" ? client.put(seven, "v") : client.put("k", seven);
+  },
+};
+
+function open({ endpoints, timeout_ms, ca_file, cert_file, key_file }: Request): kvd.Client {
+  const hasTls = (ca_file ?? cert_file ?? key_file) !== undefined;
+  const tls = hasTls ? { caFile: ca_file, certFile: cert_file, keyFile: key_file } : undefined;
+  return new kvd.Client({ endpoints, timeout: timeout_ms, tls });
+}
+
+async function handle(request: Request, call: Call): Promise<object> {
+  const [client, handler] = [clients.get(request.client), handlers[request.op]];
+  const target = calls.get(request.target);
+  if (client && handler) return handler(client, request, call);
+  if (request.op === "held") return { held: target?.lock?.held ?? false };
+  if (request.op === "mirrored")
+    return { entries: [...(mirrors.get(request.client) ?? [])].map(entry) };
+  if (request.op === "open") clients.set(request.client, open(request));
+  else if (request.op === "close") client?.close();
+  else if (request.op === "cancel" || request.op === "proceed") target?.[request.op].abort();
+  else throw new Error(`unknown operation ${request.op}, or client ${request.client}`);
+  return {};
+}
+
+function failure(error: unknown, call: Call): object {
+  const message = error instanceof Error ? error.message : String(error);
+  if (error instanceof kvd.RefusedError) return { kind: "refused", message, reason: error.reason };
+  if (error instanceof kvd.OutcomeUnknownError) {
+    return { kind: "unknown", message, request_id: error.requestId };
+  }
+  if (error instanceof kvd.UnreachableError) return { kind: "unreachable", message };
+  if (error instanceof kvd.TimeoutError) return { kind: "timed_out", message };
+  if ([TypeError, RangeError, kvd.ClosedError].some((type) => error instanceof type)) {
+    return { kind: "bad_input", message };
+  }
+  return { kind: error === call.cancel.signal.reason ? "cancelled" : "fault", message };
+}
+
+async function serve(request: Request): Promise<void> {
+  const call = { cancel: new AbortController(), proceed: new AbortController() };
+  calls.set(request.id, call);
+  try {
+    print({ id: request.id, ok: await handle(request, call) });
+  } catch (error) {
+    print({ id: request.id, error: failure(error, call) });
+  }
+  calls.delete(request.id);
+}
+
+for await (const line of createInterface(process.stdin)) void serve(JSON.parse(line) as Request);
+
+// No process.exit(): the suite also proves that closed clients let the process end.
+for (const client of clients.values()) client.close();
