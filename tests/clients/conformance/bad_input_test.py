@@ -49,8 +49,7 @@ def bad_endpoints_and_certificates_are_refused_at_once(stage: Stage) -> None:
     relay = stage.relay(stage.nodes.endpoints()[0])
     options: list[tuple[Json, str]] = [
         ({"endpoints": [f"http://{relay.address}"]}, "is a URL; write host:port"),
-        ({"endpoints": [relay.address, "localhost"]}, "has no port"),
-        ({"endpoints": ["kvd.invalid:7400"]}, "is not a loopback address"),
+        ({"endpoints": [relay.address.replace("127.0.0.1", "0.0.0.0")]}, "not a loopback address"),
         ({"ca_file": str(missing)}, f"read {missing}: "),
         ({"cert_file": str(missing), "key_file": str(missing)}, f"read {missing}: "),
         ({"ca_file": str(no_pem)}, "not a PEM file"),

@@ -29,7 +29,7 @@ def expect_equal(found: object, expected: object) -> None:
         raise Failure(f"expected {short(expected)}, found {short(found)}")
 
 
-def expect_fields(found: dict[str, Any], **expected: object) -> None:
+def expect_fields(found: dict[str, Any], /, **expected: object) -> None:
     if any(found.get(name) != value for name, value in expected.items()):
         raise Failure(f"expected the fields {short(expected)}, found {short(found)}")
 

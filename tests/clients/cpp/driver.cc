@@ -1,0 +1,229 @@
+#include "tests/clients/cpp/driver.h"
+
+#include <chrono>
+#include <future>
+#include <iostream>
+#include <utility>
+#include <vector>
+
+#include "client/scan.h"
+#include "client/transaction.h"
+#include "client/watch.h"
+#include "common/check.h"
+
+namespace kvd::conformance {
+namespace {
+
+using client::Client;
+using client::Result;
+using std::chrono::milliseconds;
+
+Result<Json> Increments(client::Pipeline& pipeline, const Json& request) {
+  std::vector<std::future<Result<client::IncrementAnswer>>> calls(
+      request.at("times").get<size_t>());
+  for (auto& call : calls) call = pipeline.Increment(BytesOf(request, "key"));
+  Json sums = Json::array();
+  for (auto& call : calls) {
+    const auto answer = call.get();
+    if (!answer.ok()) return answer.error();
+    sums.push_back(std::to_string(answer->value));
+  }
+  return Json{{"sums", sums}};
+}
+
+Result<Json> GetMany(const Client& client, const Json& request) {
+  std::vector<client::GetAnswer> answers;
+  for (auto& answer : client.GetMany(KeysOf(request), {.timeout = TimeoutOf(request)})) {
+    if (!answer.ok()) return answer.error();
+    answers.push_back(*std::move(answer));
+  }
+  return ToJson(answers);
+}
+
+Result<Json> DeleteMany(const Client& client, const Json& request) {
+  int deleted = 0;
+  for (const auto& answer : client.DeleteMany(KeysOf(request), {.timeout = TimeoutOf(request)})) {
+    if (!answer.ok()) return answer.error();
+    if (answer->version) ++deleted;
+  }
+  return Json{{"deleted", deleted}};
+}
+
+Result<Json> Scan(const Client& client, const Json& request) {
+  const client::KeyRange range{.prefix = BytesOf(request, "prefix"),
+                               .start = BytesOf(request, "start"),
+                               .end = BytesOf(request, "end")};
+  client::ScanIterator scan(client, range, {.timeout = TimeoutOf(request)});
+  Json entries = Json::array();
+  while (true) {
+    const auto next = scan.Next();
+    if (!next.ok()) return next.error();
+    if (!*next) return Json{{"entries", entries}};
+    entries.push_back(ToJson((*next)->key, {(*next)->value, (*next)->version}));
+  }
+}
+
+Result<Json> OpenMirror(const Client& client, const Json& request,
+                        std::optional<client::Mirror>& mirror) {
+  auto opened = client::Mirror::Open(client, BytesOf(request, "prefix"));
+  if (!opened.ok()) return opened.error();
+  mirror = *std::move(opened);
+  return Json::object();
+}
+
+Json EntriesOf(const client::Mirror& mirror) {
+  Json entries = Json::array();
+  for (const auto& [key, entry] : mirror.All()) entries.push_back(ToJson(key, entry));
+  return {{"entries", entries}};
+}
+
+// The operations that are one call of a Client.
+Result<Json> Call(const Client& client, const std::string& op, const Json& request) {
+  const std::string key = BytesOf(request, "key");
+  const client::WriteOptions options = WriteOptionsOf(request);
+  const client::RepeatOptions repeat{.timeout = options.timeout, .request_id = options.request_id};
+  if (op == "get") {
+    using client::Consistency;
+    const bool stale = request.value("stale", false);
+    return ToJson(client.Get(
+        key, {options.timeout, stale ? Consistency::kStale : Consistency::kLinearizable}));
+  }
+  if (op == "put") return ToJson(client.Put(key, BytesOf(request, "value"), options));
+  if (op == "delete") return ToJson(client.Delete(key, options));
+  if (op == "touch") return ToJson(client.Touch(key, options));
+  if (op == "increment") {
+    return ToJson(client.Increment(key, std::stoll(request.at("by").get<std::string>()), options));
+  }
+  if (op == "read") return ToJson(client.Read(KeysOf(request), {options.timeout}));
+  if (op == "batch") return ToJson(client.Batch(ItemsOf(request), repeat));
+  KVD_CHECK(op == "transact", "the driver knows the operation " + op);
+  return ToJson(client.Transact(ItemsOf(request), repeat));
+}
+
+}  // namespace
+
+void Driver::Serve(const Json& request) {
+  const Answer answer = Execute(request);
+  answer.ok() ? Write(request, "ok", *answer) : Write(request, "error", ToJson(answer.error()));
+}
+
+Driver::Answer Driver::Execute(const Json& request) {
+  const std::string op = request.at("op");
+  if (op == "open") return Open(request);
+  if (op == "cancel" || op == "proceed") {
+    const std::lock_guard lock(mu_);
+    signalled_.insert(request.at("target").get<int64_t>());
+    signal_.notify_all();
+    return Json::object();
+  }
+  if (op == "held") {
+    const std::lock_guard lock(mu_);
+    return Json{{"held", locks_.at(request.at("target"))->held()}};
+  }
+  const std::shared_ptr<Session> session = SessionOf(request);
+  if (op == "close") {
+    const std::lock_guard lock(mu_);
+    sessions_.erase(request.at("client").get<std::string>());
+    return Json::object();
+  }
+  if (op == "increments") return Increments(session->pipeline, request);
+  if (op == "get_many") return GetMany(session->client, request);
+  if (op == "delete_many") return DeleteMany(session->client, request);
+  if (op == "scan") return Scan(session->client, request);
+  if (op == "mirror") return OpenMirror(session->client, request, session->mirror);
+  if (op == "mirrored") return EntriesOf(session->mirror.value());
+  if (op == "transfer") return Transfer(session->client, request);
+  if (op == "watch") return Watch(session->client, request);
+  if (op == "lock") return Hold(session->client, request);
+  return Call(session->client, op, request);
+}
+
+Driver::Answer Driver::Open(const Json& request) {
+  auto opened = Client::Open(OptionsOf(request));
+  if (!opened.ok()) return opened.error();
+  auto pipeline = client::Pipeline::Open(OptionsOf(request));
+  if (!pipeline.ok()) return pipeline.error();
+  const std::lock_guard lock(mu_);
+  sessions_[request.at("client")] =
+      std::make_shared<Session>(Session{*std::move(opened), *std::move(pipeline)});
+  return Json::object();
+}
+
+Driver::Answer Driver::Transfer(const Client& client, const Json& request) {
+  const std::string from = BytesOf(request, "from");
+  const std::string to = BytesOf(request, "to");
+  const int64_t amount = request.at("amount");
+  int runs = 0;
+  const auto function = [&](client::Transaction& transaction) {
+    const auto source = transaction.Get(from);
+    const auto target = transaction.Get(to);
+    if (!source.ok() || !target.ok()) return;
+    Write(request, "note", {{"run", ++runs}});
+    if (request.value("gated", false)) AwaitSignal(request);
+    transaction.Put(from, std::to_string(std::stoll(source->value_or("0")) - amount));
+    transaction.Put(to, std::to_string(std::stoll(target->value_or("0")) + amount));
+  };
+  return ToJson(client.Transact(function, {.timeout = TimeoutOf(request)}));
+}
+
+Driver::Answer Driver::Watch(const Client& client, const Json& request) {
+  client::WatchedKeys keys{.prefix = BytesOf(request, "prefix")};
+  if (request.contains("key")) keys.key = BytesOf(request, "key");
+  client::Watcher watcher(
+      client, keys,
+      {.from_now = request.value("from_now", false), .resume = BytesOf(request, "resume")});
+  while (!IsSignalled(request)) {
+    const auto update = watcher.NextWithin(milliseconds(50));
+    if (!update.ok() && !IsOutage(update.error())) return update.error();
+    if (update.ok() && *update) Write(request, "note", ToJson(**update));
+  }
+  return Json::object();
+}
+
+Driver::Answer Driver::Hold(const Client& client, const Json& request) {
+  const auto on_lost = [&](const std::string&) { Write(request, "note", {{"lost", true}}); };
+  auto taken = client::Lock::Acquire(client, BytesOf(request, "key"),
+                                     {.ttl = milliseconds(request.at("ttl_ms").get<int64_t>()),
+                                      .wait = milliseconds(request.at("wait_ms").get<int64_t>()),
+                                      .on_lost = on_lost});
+  if (!taken.ok()) return taken.error();
+  if (!*taken) return Json{{"acquired", false}};
+  client::Lock& held = **taken;
+  const int64_t id = request.at("id");
+  {
+    const std::lock_guard lock(mu_);
+    locks_[id] = &held;
+  }
+  Write(request, "note", {{"token", std::to_string(held.token())}});
+  AwaitSignal(request);
+  {
+    const std::lock_guard lock(mu_);
+    locks_.erase(id);
+  }
+  const auto released = held.Release();
+  if (!released.ok()) return released.error();
+  return Json{{"acquired", true}};
+}
+
+std::shared_ptr<Driver::Session> Driver::SessionOf(const Json& request) {
+  const std::lock_guard lock(mu_);
+  return sessions_.at(request.at("client"));
+}
+
+bool Driver::IsSignalled(const Json& request) {
+  const std::lock_guard lock(mu_);
+  return signalled_.contains(request.at("id").get<int64_t>());
+}
+
+void Driver::AwaitSignal(const Json& request) {
+  std::unique_lock lock(mu_);
+  signal_.wait(lock, [&] { return signalled_.contains(request.at("id").get<int64_t>()); });
+}
+
+void Driver::Write(const Json& request, const char* field, const Json& content) {
+  const std::string line = Json{{"id", request.at("id")}, {field, content}}.dump();
+  const std::lock_guard lock(output_mu_);
+  std::cout << line << std::endl;
+}
+
+}  // namespace kvd::conformance

@@ -1,0 +1,57 @@
+// Executes the requests of the driver protocol (tests/clients/README.md) with the C++ client.
+//
+// Threading: thread-safe. Each request runs on a thread of its own, and holds no lock in a call.
+#pragma once
+
+#include <condition_variable>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <string>
+
+#include "client/client.h"
+#include "client/lock.h"
+#include "client/mirror.h"
+#include "client/pipeline.h"
+#include "tests/clients/cpp/wire.h"
+
+namespace kvd::conformance {
+
+class Driver {
+ public:
+  // Writes the notes and the answer of `request` to stdout.
+  void Serve(const Json& request);
+
+ private:
+  using Answer = client::Result<Json>;
+
+  struct Session {
+    client::Client client;
+    client::Pipeline pipeline;
+    std::optional<client::Mirror> mirror{};
+  };
+
+  Answer Execute(const Json& request);
+  Answer Open(const Json& request);
+  Answer Transfer(const client::Client& client, const Json& request);
+  Answer Watch(const client::Client& client, const Json& request);
+  Answer Hold(const client::Client& client, const Json& request);
+  std::shared_ptr<Session> SessionOf(const Json& request);
+
+  // `cancel` and `proceed` both signal their target.
+  bool IsSignalled(const Json& request);
+  void AwaitSignal(const Json& request);
+
+  void Write(const Json& request, const char* field, const Json& content);
+
+  std::mutex output_mu_;
+  std::mutex mu_;  // Guards the members below.
+  std::condition_variable signal_;
+  std::set<int64_t> signalled_;
+  std::map<std::string, std::shared_ptr<Session>> sessions_;
+  std::map<int64_t, const client::Lock*> locks_;
+};
+
+}  // namespace kvd::conformance
