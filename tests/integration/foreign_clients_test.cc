@@ -3,8 +3,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <cstdlib>
-#include <sstream>
 #include <string>
 
 #include "tests/support/binaries.h"
@@ -26,37 +24,26 @@ TEST(ForeignClientTest, PythonTalksToTheProtocolAsWritten) {
   EXPECT_EQ(ran.code, 0) << ran.out << ran.err;
 }
 
-// Behind a proxy that lets nobody through, which gRPC would ask. KVD_EXAMPLES names the languages;
-// by default the one whose tools every developer has.
-TEST(ForeignClientTest, TheTourIsTheSameInEveryLanguage) {
-  const char* chosen = std::getenv("KVD_EXAMPLES");
+// Behind a proxy that lets nobody through, which gRPC would ask.
+TEST(ForeignClientTest, TheTourRunsFromTheProtoFilesAlone) {
   Cluster cluster;
   const ReservedPort nobody;
-  int tours = 0;
-  const auto tour_of = [&](const std::string& language) {
-    const Finished ran = RunToEnd({.command = {std::string(KVD_SOURCE_DIR) + "/client/example/run",
-                                               language, cluster.endpoints()},
-                                   .environment = {"grpc_proxy=http://" + nobody.address()}});
-    EXPECT_EQ(ran.code, 0) << language << ran;
+  for (int tours = 1; tours <= 2; ++tours) {
+    if (tours == 2) cluster.Kill(1);  // The first endpoint: the others do as well.
+    const Finished ran = RunToEnd(
+        {.command = {std::string(KVD_SOURCE_DIR) + "/client/example/run", cluster.endpoints()},
+         .environment = {"grpc_proxy=http://" + nobody.address()}});
+    EXPECT_EQ(ran.code, 0) << ran;
     EXPECT_THAT(ran.out, ContainsRegex("put       version ([0-9]+)\n"
                                        "get       12 bytes, version [0-9]+\n"
                                        "put       not written, the key is at version [0-9]+\n"
                                        "count     " +
-                                       std::to_string(++tours) +
+                                       std::to_string(tours) +
                                        "\n"
                                        "refused   BAD_REQUEST, field value\n"
                                        "pipeline  100 written, 100 read\n$"))
-        << language << ran;
-  };
-  std::string language;
-  for (std::istringstream all(chosen != nullptr ? chosen : "python"); all >> language;) {
-    tour_of(language);
-    cluster.Kill(1);  // The first endpoint: the others do as well.
-    tour_of(language);
-    cluster.Start(1);
-    cluster.AwaitReady();
+        << ran;
   }
-  EXPECT_GT(tours, 0);
 }
 
 TEST(ForeignClientTest, TheExampleOfTheLibraryRuns) {

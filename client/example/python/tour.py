@@ -1,7 +1,7 @@
 """A tour of kvd from Python: values that are bytes, a condition, a count that stays exact whatever
 breaks, a refusal, and a pipeline.
 
-    ../run python 127.0.0.1:7400,127.0.0.1:7410
+    ../run 127.0.0.1:7400,127.0.0.1:7410
 
 generates the modules imported below from the proto files, and runs this.
 """
