@@ -1,4 +1,4 @@
-"""flake8 and mypy read every Python file. Functions outside of tests/ need type annotations."""
+"""flake8 and mypy read the Python files. Functions outside of tests/ need type annotations."""
 
 import os
 import subprocess
@@ -7,6 +7,9 @@ import tempfile
 from pathlib import Path, PurePath
 
 from tree import Finding
+
+# tests/clients/python/check reads these, with stricter tools and with the package's dependencies.
+_OF_THE_CLIENT = ("client/python/", "tests/clients/python/")
 
 
 def _run(root: Path, where: str, tool: str, *arguments: str) -> list[Finding]:
@@ -20,14 +23,16 @@ def _run(root: Path, where: str, tool: str, *arguments: str) -> list[Finding]:
 
 def check(root: Path, texts: dict[str, str]) -> list[Finding]:
     scripts = [path for path, text in texts.items()
-               if path.endswith(".py") or text.startswith("#!/usr/bin/env python3")]
+               if (path.endswith(".py") or text.startswith("#!/usr/bin/env python3"))
+               and not path.startswith(_OF_THE_CLIENT)]
     folders: dict[str, list[str]] = {}
     for path in scripts:
         folders.setdefault(str(PurePath(path).parent), []).append(path)
     findings = _run(root, ".flake8", "flake8", *scripts)
     with tempfile.TemporaryDirectory() as cache:
         for folder, paths in folders.items():  # One by one: several have modules of the same name.
-            strict = [] if folder.startswith("tests/") else ["--disallow-untyped-defs"]
+            is_lax = folder.startswith("tests/") and not folder.startswith("tests/clients/")
+            strict = [] if is_lax else ["--disallow-untyped-defs"]
             findings += _run(root, folder, "mypy", "--ignore-missing-imports", *strict,
                              "--scripts-are-modules", f"--cache-dir={cache}", *paths)
     return findings

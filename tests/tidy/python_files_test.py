@@ -16,6 +16,12 @@ class PythonFilesTest(unittest.TestCase):
             found = python_files.check(root, texts)
         self.assertEqual([each.path for each in found], ["client/a", "tests/b"])
 
+    def test_the_suite_of_the_clients_needs_types_and_the_python_client_is_left_out(self):
+        texts = {"tests/clients/conformance/main.py": UNTYPED, "client/python/a.py": UNTYPED}
+        with checkout_of(texts) as root:
+            found = python_files.check(root, texts)
+        self.assertEqual([each.path for each in found], ["tests/clients/conformance"])
+
 
 if __name__ == "__main__":
     unittest.main()

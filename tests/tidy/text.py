@@ -17,7 +17,7 @@ class Rule(NamedTuple):
 
 # The patterns are split so that this file does not break its own rules.
 RULES = (
-    Rule("a tab; indent with spaces", re.compile("\t"), but=(".go",)),  # gofmt's way.
+    Rule("a tab; indent with spaces", re.compile("\t"), but=(".go", "/go.mod")),  # gofmt's way.
     Rule("a blank at the end of the line", re.compile(r"[ \r]+$", re.MULTILINE)),
     Rule("a path of somebody's machine", re.compile(
         r"(?<![\w.}~])/(?:work|home|root|Users)/" + r"\w[\w.-]*")),

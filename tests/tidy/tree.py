@@ -11,7 +11,8 @@ from pathlib import Path
 from typing import Iterator, NamedTuple
 
 PRODUCT = ("common", "config", "server", "client")
-_PRUNED = {".git", ".kvd-demo", ".cache", ".mypy_cache", "__pycache__", "build"}
+_PRUNED = {".git", ".kvd-demo", ".cache", ".mypy_cache", "__pycache__", "build",
+           ".pytest_cache", ".ruff_cache", "node_modules", "dist"}
 
 
 class Finding(NamedTuple):

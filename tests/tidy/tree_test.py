@@ -30,6 +30,13 @@ class CodeOnlyTest(unittest.TestCase):
                          [tree.Include(2, "c/d.h", True), tree.Include(3, "e", False)])
 
 
+class WalkTest(unittest.TestCase):
+    def test_what_tools_install_and_build_is_left_out(self):
+        files = ("a/node_modules/b/c.js", "a/dist/d.js", "build/e.py", "a/src/d.ts")
+        with checkout_of(dict.fromkeys(files, "")) as root:
+            self.assertEqual(list(tree.walk(root)), ["a/src/d.ts"])
+
+
 class ChangedSinceTest(unittest.TestCase):
     def test_moves_comments_and_layout_change_no_code(self):
         old = '#include "a/x.h"\nint f() { return 1; }  // One.\n'
