@@ -59,7 +59,8 @@ def bad_endpoints_and_certificates_are_refused_at_once(stage: Stage) -> None:
     @stage.each
     def _(me: Player) -> None:
         for given, words in options:
-            me.send("open", **{"endpoints": [relay.address]} | given).error("bad_input", says=words)
+            fields: Json = {"endpoints": [relay.address]} | given
+            me.send("open", **fields).error("bad_input", says=words)
         expect_equal(relay.connections, 0)
 
 

@@ -94,9 +94,9 @@ def issue_certificates(folder: Path) -> None:
 def renewed_certificates_are_used_also_those_of_the_environment(stage: Stage) -> None:
     issue_certificates(stage.folder)
     ca, cert, key = (str(stage.folder / name) for name in ("ca.pem", "app.pem", "app.key"))
-    nodes = Nodes(stage.folder, ("n1",), kvctl_options=("--cacert", ca, "--cert", cert, "--key", key),
-                  settings=f"tls: {{ mode: mutual, ca_file: '{ca}', cert_file: "
-                           f"'{stage.folder}/n1.pem', key_file: '{stage.folder}/n1.key' }}")
+    own = stage.folder / "n1"
+    tls = f"tls: {{ mode: mutual, ca_file: '{ca}', cert_file: '{own}.pem', key_file: '{own}.key' }}"
+    nodes = Nodes(stage.folder, ("n1",), tls, ("--cacert", ca, "--cert", cert, "--key", key))
     stage.cleanup.callback(nodes.cluster.end)
     nodes.found()
 

@@ -3,8 +3,8 @@
   mock_node.py old         does not know transactions, atomic reads and watches, as release 0.4.0
   mock_node.py upgrading   knows them, and refuses them with NODE_TOO_OLD
 
-It stores nothing. Every key has VERSION, and a condition on the version N finds N + 2. It prints its
-address, and ends with its input. Messages are dicts by the field numbers of proto/kvd/v1.
+It stores nothing. Every key has VERSION, and a condition on the version N finds N + 2. It prints
+its address, and ends with its input. Messages are dicts by the field numbers of proto/kvd/v1.
 """
 
 import sys

@@ -1,6 +1,6 @@
 """An aged cluster, and the faults that scenarios cause in it.
 
-Each node tells clients the address of a relay, so a client cannot get around a fault of the network.
+Each node tells clients the address of a relay, so no client gets around a fault of the network.
 kvctl is the referee, and calls the nodes directly.
 """
 
