@@ -22,13 +22,14 @@ function listenersOf(signal: AbortSignal): Set<() => void> {
 }
 
 export class Budget {
+  readonly begun = now();
   readonly deadline: number;
 
   constructor(
     readonly timeout: number,
     readonly signals: readonly AbortSignal[],
   ) {
-    this.deadline = now() + timeout;
+    this.deadline = this.begun + timeout;
   }
 
   get left(): number {

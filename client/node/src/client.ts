@@ -108,7 +108,7 @@ export class Client {
   transact(items: readonly api.Item[], options?: api.RepeatOptions): Promise<api.TransactResult>;
   /**
    * Runs `body`, commits its writes if nothing that it read has changed, and returns its result.
-   * After a conflict `body` runs again, so it must have no other effects. After an error it does not.
+   * After a conflict `body` runs again, so it must have no other effects. An error ends it.
    */
   transact<T>(body: (tx: Transaction) => T | Promise<T>, options?: CallOptions): Promise<T>;
   async transact(

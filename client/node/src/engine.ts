@@ -30,6 +30,10 @@ export class Engine {
     this.nodes = new Nodes(settings, this.#closing.signal);
   }
 
+  get isClosed(): boolean {
+    return this.#closing.signal.aborted;
+  }
+
   /** Throws if the client is closed, or the signal has aborted. */
   budget({ timeout, signal }: CallOptions): Budget {
     const signals = signal ? [signal, this.#closing.signal] : [this.#closing.signal];
@@ -111,7 +115,8 @@ export class Engine {
   async #connect(retry: Retry, budget: Budget): Promise<Connection | undefined> {
     const connection = await this.nodes.connect(retry.passedOver, budget);
     if (connection) return connection;
-    await budget.sleep(retry.onRoundOver(this.nodes.unreachable(), this.nodes.isHopeless));
+    const isHopeless = this.nodes.isHopelessSince(budget.begun);
+    await budget.sleep(retry.onRoundOver(this.nodes.unreachable(), isHopeless));
     return undefined;
   }
 

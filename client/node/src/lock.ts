@@ -95,6 +95,7 @@ export class Lock {
   /** Returns the time left, and gives the lock up if there is none. */
   #look(): number {
     const left = 0.9 * this.#lease.ttl - this.#lease.age();
+    if (this.#engine.isClosed) this.#lose("the client is closed");
     if (left <= 0) this.#lose(`it was not renewed in time${this.#lastError}`);
     return this.#ended.signal.aborted ? 0 : left;
   }

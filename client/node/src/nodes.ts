@@ -37,11 +37,6 @@ export class Nodes {
     for (const endpoint of settings.endpoints) this.#places.set(endpoint.address, { endpoint });
   }
 
-  /** Whether no node was ever reached, and trying again would not change that. */
-  get isHopeless(): boolean {
-    return !this.#current && [...this.#places.values()].every((at) => at.failure?.isLasting);
-  }
-
   get ring(): GetRingResponse | undefined {
     return this.#ring;
   }
@@ -73,6 +68,12 @@ export class Nodes {
       await budget.race(Promise.race(dials));
     }
     return this.pick(passedOver);
+  }
+
+  /** Whether no node was ever reached, and each endpoint has failed for good after `time`. */
+  isHopelessSince(time: number): boolean {
+    const hasFailed = ({ failure }: Place) => failure?.isLasting && failure.at >= time;
+    return !this.#current && [...this.#places.values()].every(hasFailed);
   }
 
   unreachable(): UnreachableError {

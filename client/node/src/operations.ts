@@ -36,7 +36,13 @@ const TERMS = {
   delete: CONDITIONS,
   check: CONDITIONS,
 };
-const IF_END = [undefined, "none", "set", "before", "after"];
+const IF_END = new Map<Terms["ifEnd"], pb.KeyWrite_Touch_IfEnd>([
+  [undefined, pb.KeyWrite_Touch_IfEnd.IF_END_UNSPECIFIED],
+  ["none", pb.KeyWrite_Touch_IfEnd.IF_END_NONE],
+  ["set", pb.KeyWrite_Touch_IfEnd.IF_END_SET],
+  ["before", pb.KeyWrite_Touch_IfEnd.IF_END_BEFORE],
+  ["after", pb.KeyWrite_Touch_IfEnd.IF_END_AFTER],
+]);
 
 export function consistencyOf(stale: unknown): pb.Consistency {
   const { CONSISTENCY_STALE, CONSISTENCY_UNSPECIFIED } = pb.Consistency;
@@ -97,13 +103,14 @@ function toIfValue(given: unknown): Buffer {
   const value = input.toBytes("ifValue", given);
   if (value.length <= 4096) return value;
   throw new RangeError(
-    `the value to compare is ${value.length} bytes, the limit is 4 KiB; compare the version instead`,
+    `the value to compare is ${value.length} bytes, the limit is 4 KiB; ` +
+      "compare the version instead",
   );
 }
 
 function touchOf({ ifEnd }: Terms): pb.KeyWrite {
-  const at = IF_END.indexOf(ifEnd);
-  if (at >= 0) return { touch: { ifEnd: at } };
+  const known = IF_END.get(ifEnd);
+  if (known !== undefined) return { touch: { ifEnd: known } };
   throw new TypeError(`ifEnd is ${quote(String(ifEnd))}; give none, set, before or after`);
 }
 

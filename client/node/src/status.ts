@@ -15,11 +15,11 @@ function tooOld(address: string): RefusedError {
 }
 
 /** The error of one attempt. Only a RefusedError says that the attempt applied nothing. */
-export function fromStatus({ code, message, details }: Status, address: string): KvdError {
+export function fromStatus({ message, details }: Status, address: string): KvdError {
   const detail = (type: string) => details.find((any) => any.typeUrl.endsWith(type))?.value;
   const packedInfo = detail("/google.rpc.ErrorInfo");
   const info = packedInfo && ErrorInfo.decode(packedInfo);
-  if (info?.domain !== "kvd") return fromTransport(code, message, address);
+  if (info?.domain !== "kvd") return brokenOff(address, message);
   if (info.reason === "OUTCOME_UNKNOWN") return new TimeoutError(message);
   if (info.reason === "BAD_REQUEST" && UNKNOWN_TO_NODE.test(message)) return tooOld(address);
   const packedRetry = detail("/google.rpc.RetryInfo");

@@ -1,4 +1,4 @@
-// Runs a function that reads and writes, and commits its writes if nothing that it read has changed.
+// Runs a function, and commits its writes if nothing that it read has changed.
 
 import { type Budget, between, now } from "./budget";
 import type { Engine } from "./engine";

@@ -105,7 +105,7 @@ function entry(found: kvd.Entry | undefined): object {
 }
 
 function outcome(result: kvd.WriteResult | kvd.Incremented | kvd.TransactResult): object {
-  if (result.written) return "value" in result ? { ...result, sum: result.value } : result;
+  if (result.written) return "value" in result ? { written: true, sum: result.value } : result;
   const failed_key = "failedKey" in result ? text(result.failedKey) : undefined;
   return { written: false, actual_version: result.actualVersion, failed_key };
 }

@@ -1,0 +1,15 @@
+// ./check runs this from the root of the repository.
+
+import js from "@eslint/js";
+import ts from "typescript-eslint";
+
+const testRunner = { from: "package", package: "node:test", name: ["test", "describe"] };
+
+export default ts.config(js.configs.recommended, ts.configs.strictTypeChecked, {
+  languageOptions: { parserOptions: { projectService: true } },
+  rules: {
+    "max-len": ["error", 100],
+    "@typescript-eslint/no-floating-promises": ["error", { allowForKnownSafeCalls: [testRunner] }],
+    "@typescript-eslint/restrict-template-expressions": ["error", { allowNumber: true }],
+  },
+});

@@ -1,0 +1,207 @@
+// What is particular to Node. The conformance suite tests the rules that all clients share.
+
+import assert from "node:assert/strict";
+import { getEventListeners, once } from "node:events";
+import { after, before, describe, test } from "node:test";
+import * as kvd from "kvd-client";
+import * as support from "./support.js";
+import { clientAt, collect, eventually, runScript, startRelay } from "./support.js";
+
+let node: support.DevNode;
+
+function block(milliseconds: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, milliseconds);
+}
+
+/** Opens a client, which does not connect, with these variables set. */
+function openWith(variables: Record<string, string>, options?: kvd.ClientOptions): kvd.Client {
+  Object.assign(process.env, variables);
+  try {
+    return new kvd.Client(options);
+  } finally {
+    for (const name of Object.keys(variables)) Reflect.deleteProperty(process.env, name);
+  }
+}
+
+describe("a client", { timeout: 5 * support.PATIENCE }, () => {
+  before(async () => (node = await support.startNode()));
+  after(() => node.stop());
+
+  test("takes its endpoints from the options, else the environment, else the default", () => {
+    const variables = { KVCTL_ENDPOINTS: "localhost:7410, [::1]:7420" };
+    assert.deepEqual(openWith({}).endpoints, ["127.0.0.1:7400"]);
+    assert.deepEqual(openWith(variables).endpoints, ["localhost:7410", "[::1]:7420"]);
+    assert.deepEqual(openWith(variables, { endpoints: node.address }).endpoints, [node.address]);
+    assert.throws(() => openWith({ KVCTL_CONTEXT: "prod" }), /only kvctl reads it/);
+    assert.throws(() => openWith({ KVCTL_TIMEOUT: "5" }), /"5" is not a duration/);
+    assert.throws(() => openWith({}, { endpoints: "" }), /no endpoint given/);
+  });
+
+  test("refuses what only a compiler would catch, and writes nothing", async (t) => {
+    const client = clientAt(t, node.address);
+    const calls: [Promise<unknown>, RegExp][] = [
+      [client.put("bad", "v", { ifversion: 1n } as object), /^TypeError.*no option "ifversion"/],
+      [client.put("bad", "v", 60 as never), /^TypeError.*type number; give an object/],
+      [client.put("bad", "v", { ttl: "60" as never }), /^TypeError: the TTL has the type string/],
+      [client.put("bad", "v", { ttl: NaN }), /^RangeError: the TTL is NaN/],
+      [client.put("bad", "v", { ttl: 1, keepTtl: true }), /^TypeError.*one expiry/],
+      [client.put("bad", "v", { ifVersion: -1n }), /^RangeError: ifVersion is -1/],
+      [client.put("bad", "v", { ifVersion: null as never }), /^TypeError.*type null/],
+      [client.put("bad", "v", { requestId: "7" }), /^TypeError: "7" is not a request id/],
+      [client.put("bad", undefined as never), /^TypeError: the value has the type undefined/],
+      [client.put("bad\ud800", "v"), /^TypeError: the key has a lone surrogate/],
+      [client.increment("bad", 2 ** 53), /^RangeError.*not an exact integer/],
+      [client.increment("bad", 2n ** 63n), /^RangeError: the amount is 9223372036854775808/],
+      [client.deleteMany("bad" as never), /^TypeError.*give an array/],
+      [client.count("bad" as never), /^TypeError.*give an object/],
+      [client.mirror(undefined as never), /^TypeError: the prefix/],
+    ];
+    await Promise.all(calls.map(([call, error]) => assert.rejects(call, error)));
+    assert.equal(await client.count({ prefix: "bad" }), 0);
+  });
+
+  test("writes the bytes that a buffer had at the call", async (t) => {
+    const [client, value] = [clientAt(t, node.address), Buffer.from("before")];
+    const put = client.put("copied", value);
+    value.fill(0);
+    await put;
+    assert.equal(await client.getText("copied"), "before");
+  });
+
+  test("scans, lists and counts a range, also partition by partition", async (t) => {
+    const client = clientAt(t, node.address);
+    const keys = Array.from({ length: 50 }, (_, at) => `range/${100 + at}`);
+    await Promise.all([...keys, "rangf"].map((key) => client.put(key, key)));
+    const range = { prefix: "range/", pageSize: 7 };
+    assert.deepEqual((await collect(client.keys(range))).map(String), keys);
+    const unordered = await collect(client.scan({ ...range, unordered: true }));
+    assert.notDeepEqual(
+      unordered.map(({ key }) => String(key)),
+      keys,
+    );
+    assert.deepEqual(unordered.map(({ value }) => String(value)).sort(), keys);
+    assert.equal(await clientAt(t, node.address).count({ ...range, start: "range/110" }), 40);
+    assert.deepEqual([await client.exists("rangf"), await client.exists("range")], [true, false]);
+  });
+
+  test("adds one listener to a signal that many calls share", async (t) => {
+    const client = clientAt(t, (await startRelay(t)).address);
+    const [stop, reason] = [new AbortController(), new Error("enough")];
+    const puts = Array.from({ length: 1100 }, () => client.put("k", "v", { signal: stop.signal }));
+    assert.equal(getEventListeners(stop.signal, "abort").length, 1);
+    stop.abort(reason);
+    await Promise.all(puts.map((put) => assert.rejects(put, (error) => error === reason)));
+  });
+
+  test("says of a write in flight at close() that its outcome is unknown", async (t) => {
+    const relay = await startRelay(t, node.address);
+    const client = clientAt(t, relay.address);
+    await client.get("closing");
+    relay.fallSilent();
+    const [read, write] = [client.get("closing"), client.put("closing", "v")];
+    await new Promise(setImmediate);
+    client.close();
+    await Promise.all([
+      assert.rejects(read, kvd.ClosedError),
+      assert.rejects(write, kvd.OutcomeUnknownError),
+    ]);
+  });
+
+  test("leaves a silent node even if every call has a short timeout", async (t) => {
+    const relay = await startRelay(t, node.address);
+    const client = clientAt(t, relay.address);
+    await client.put("short", "v");
+    relay.fallSilent();
+    await assert.rejects(client.exists("short", { timeout: 50 }), kvd.TimeoutError);
+    const begun = Date.now();
+    await eventually(() => client.exists("short", { timeout: 50 }).catch(() => false));
+    assert.ok(Date.now() - begun < 8000, "sooner than gRPC's keepalive");
+  });
+
+  test("lets the process end while an endpoint hangs in its TLS handshake", async (t) => {
+    const script = `import { Client } from "kvd-client";
+      const client = new Client({ tls: {}, timeout: 300 });
+      console.log((await client.get("k").catch((error) => error)).name);`;
+    assert.equal(await runScript(script, (await startRelay(t)).address), "UnreachableError\n");
+  });
+
+  test("lets the process end at close(), with a watch that nobody reads", async () => {
+    const script = `import { Client } from "kvd-client";
+      const client = new Client();
+      await client.watch({ prefix: "unread/" }).next();
+      await client.mirror("unread/");
+      const lock = await client.lock("unread/lock");
+      client.close();
+      console.log(lock.held);`;
+    assert.equal(await runScript(script, node.address), "false\n");
+  });
+
+  test("tells a watch of an outage, and a mirror does not open in one", async (t) => {
+    const client = clientAt(t, (await startRelay(t)).address, { timeout: 1 });
+    const onOutage = (error: Error) => {
+      throw error;
+    };
+    await Promise.all([
+      assert.rejects(client.watch({ onOutage }).next(), kvd.UnreachableError),
+      assert.rejects(client.mirror(""), kvd.UnreachableError),
+    ]);
+  });
+
+  test("tells a mirror's changes when the whole batch is applied", async (t) => {
+    const client = clientAt(t, node.address);
+    const seen: string[] = [];
+    const mirror: kvd.Mirror = await client.mirror("{m}", {
+      onChange: (key, entry) => seen.push(`${String(key)} ${!!entry} ${[...mirror].length}`),
+    });
+    await client.batch(["{m}a", "{m}b"].map((key) => ({ action: "put", key, value: "v" })));
+    await eventually(() => seen.length === 2);
+    await client.delete("{m}a");
+    await eventually(() => seen.length === 3);
+    assert.deepEqual(seen, ["{m}a true 2", "{m}b true 2", "{m}a false 1"]);
+  });
+
+  test("writes nothing if a transaction function throws, or after it has returned", async (t) => {
+    const client = clientAt(t, node.address);
+    const failing = client.transact(async (tx) => {
+      tx.put("thrown", "own");
+      throw new Error(await tx.getText("thrown"));
+    });
+    await assert.rejects(failing, /^Error: own$/);
+    const escaped = await client.transact((tx) => tx);
+    assert.throws(() => {
+      escaped.put("thrown", "late");
+    }, /has returned/);
+    assert.equal(await client.get("thrown"), undefined);
+  });
+
+  test("runs a function that only reads again if it saw two moments", async (t) => {
+    const client = clientAt(t, node.address);
+    const seen = await client.transact(async (tx) => {
+      const first = await tx.getText("torn/a");
+      if (!first) await Promise.all([client.put("torn/a", "new"), client.put("torn/b", "new")]);
+      return [first, await tx.getText("torn/b")];
+    });
+    assert.deepEqual(seen, ["new", "new"]);
+  });
+
+  test("loses a lock while the event loop is blocked, and withLock says so", async (t) => {
+    let held;
+    const work = (lock: kvd.Lock) => {
+      block(lock.timeLeft + 1);
+      held = lock.held;
+    };
+    const locked = clientAt(t, node.address).withLock("blocked", work, { ttl: 2000 });
+    await assert.rejects(locked, kvd.LockLostError);
+    assert.equal(held, false);
+  });
+
+  test("releases a lock when the function throws, and lets a signal end the wait", async (t) => {
+    const client = clientAt(t, node.address);
+    const work = async () => {
+      const signal = AbortSignal.timeout(100);
+      await Promise.all([once(signal, "abort"), client.lock("failing", { signal })]);
+    };
+    await assert.rejects(client.withLock("failing", work), DOMException);
+    assert.equal(await client.exists("failing"), false);
+  });
+});
