@@ -1,0 +1,92 @@
+"""Checks and converts the arguments of the public interface."""
+
+from collections.abc import Iterable
+from datetime import timedelta
+
+from ..errors import RefusedError
+
+Data = bytes | bytearray | memoryview | str
+Seconds = float | timedelta
+
+MAX_KEY_BYTES = 4096
+MAX_VALUE_BYTES = 4 << 20
+_MAX_TTL_MS = 36_525 * 86_400_000
+
+
+def wrong_type(what: str, given: object, wanted: str) -> TypeError:
+    return TypeError(f"{what} is of type {type(given).__name__}; give {wanted}")
+
+
+def too_large(field: str, message: str, limit: int) -> RefusedError:
+    reason = "KEY_TOO_LARGE" if field == "key" else "VALUE_TOO_LARGE"
+    return RefusedError(message, reason=reason, metadata={"field": field, "limit": str(limit)})
+
+
+def quoted(key: bytes) -> str:
+    return repr(key[:64])[1:] + ("..." if len(key) > 64 else "")
+
+
+def to_bytes(given: Data, what: str) -> bytes:
+    if isinstance(given, str):
+        return given.encode()
+    if isinstance(given, (bytes, bytearray, memoryview)):
+        return bytes(given)
+    raise wrong_type(what, given, "bytes or str")
+
+
+def to_key(given: Data) -> bytes:
+    key = to_bytes(given, "the key")
+    if not key:
+        raise ValueError("the key is empty; a key has at least 1 byte")
+    if len(key) > MAX_KEY_BYTES:
+        message = f"key is {len(key)} bytes, no cluster takes more than 4 KiB"
+        raise too_large("key", message, MAX_KEY_BYTES)
+    return key
+
+
+def to_keys(given: Iterable[Data]) -> list[bytes]:
+    if isinstance(given, Data):  # Each of its characters would be taken for a key.
+        raise wrong_type("the list of keys", given, "a list")
+    return [to_key(key) for key in given]
+
+
+def to_value(given: Data) -> bytes:
+    value = to_bytes(given, "the value")
+    if len(value) > MAX_VALUE_BYTES:
+        message = f"value is {len(value)} bytes, no cluster takes more than 4 MiB"
+        raise too_large("value", message, MAX_VALUE_BYTES)
+    return value
+
+
+def to_integer(given: int, what: str, least: int, most: int) -> int:
+    if not isinstance(given, int) or isinstance(given, bool):
+        raise wrong_type(what, given, "an int")
+    if not least <= given <= most:
+        raise ValueError(f"{what} is {given}; it is {least} to {most}")
+    return given
+
+
+def to_seconds(given: Seconds, what: str) -> float:
+    if isinstance(given, timedelta):
+        return given.total_seconds()
+    if isinstance(given, (int, float)) and not isinstance(given, bool):
+        return given
+    raise wrong_type(what, given, "seconds or a timedelta")
+
+
+def to_timeout(given: Seconds) -> float:
+    seconds = to_seconds(given, "the timeout")
+    if not seconds > 0:
+        raise ValueError(f"the timeout is {seconds:g} s; give more than 0, or math.inf for none")
+    return seconds
+
+
+def to_ttl_ms(given: Seconds) -> int:
+    ms = to_seconds(given, "the TTL") * 1000
+    if not 1 <= ms <= _MAX_TTL_MS:
+        raise ValueError(f"the TTL is {ms:.15g} ms; a TTL is 1 ms to 100 years")
+    return round(ms)
+
+
+def format_seconds(seconds: float) -> str:
+    return f"{seconds * 1000:.0f}ms" if seconds < 1 else f"{round(seconds, 1):g}s"

@@ -1,0 +1,205 @@
+"""Runs an operation to its end: attempts at one node after another, under one deadline."""
+
+from collections.abc import Callable
+from typing import Any
+
+from google.protobuf.message import DecodeError
+from grpc import StatusCode
+
+from ..errors import Error, OutcomeUnknownError, RefusedError
+from ..v1 import kv_pb2 as pb
+from .arguments import Seconds, to_timeout
+from .nodes import Connection, Nodes, NoGreetingError
+from .request_ids import RequestId, RequestIds
+from .retry import Retry
+from .runtime import CallError, Runtime, now
+from .settings import Settings
+from .status import translate
+
+_SILENCE = 0.3
+_HANDSHAKE = 0.5
+_PAGE_FACTOR = 5
+_BASE_GOOD_FOR = 10.0
+_WATCHES_PER_CONNECTION = 1000  # A node takes 1024 calls at a time on one.
+
+_CALLS: dict[str, tuple[str, Callable[[bytes], Any]]] = {
+    name.lower(): (f"/kvd.v1.KV/{name}", getattr(pb, f"{name}Response").FromString)
+    for name in ("Get", "Put", "Delete", "Increment", "Write", "Batch", "Transact", "Read", "Scan")
+}
+
+
+class Operation:
+    """A request on its way. `kind` names its field in a `Pipeline` operation."""
+
+    __slots__ = (
+        "deadline",
+        "is_repeated",
+        "kind",
+        "request",
+        "retry",
+        "shared",
+        "timeout",
+        "write",
+    )
+
+    def __init__(self, kind: str, request: Any, timeout: float, shared: bool) -> None:
+        self.kind = kind
+        self.request = request
+        self.timeout = timeout
+        self.deadline = now() + timeout
+        self.shared = shared
+        self.write: RequestId | None = None
+        self.is_repeated = False
+        self.retry: Retry | None = None
+
+    def failed(self) -> Retry:
+        if self.retry is None:
+            self.retry = Retry(self.timeout, self.write, sent_before=self.is_repeated)
+        return self.retry
+
+    def needs_base(self) -> bool:
+        if self.write is None or self.write.base or self.is_repeated:
+            return False
+        return not (self.retry and self.retry.is_unanswered)
+
+
+class Caller:
+    def __init__(self, settings: Settings, runtime: Runtime) -> None:
+        self.settings = settings
+        self.runtime = runtime
+        self.closed = runtime.signal()
+        self._answer_time = 0.5  # The shortest recent one, which tells how far away the nodes are.
+        self._begin()
+
+    def after_fork(self) -> None:
+        """A shared client number would answer one process with the results of another."""
+        nodes, was_closed = self.nodes, self.closed.is_set
+        self.closed = self.runtime.signal()
+        self._begin()
+        self.nodes.learned, self.nodes.has_connected = nodes.learned, nodes.has_connected
+        if was_closed:
+            self.close()
+
+    def close(self) -> None:
+        self.closed.set()
+        self.nodes.close()
+        self.watch_nodes.close()
+
+    def timeout(self, given: Seconds | None) -> float:
+        return self.settings.timeout if given is None else to_timeout(given)
+
+    async def read(
+        self, kind: str, request: Any, timeout: Seconds | None, *, shared: bool = False
+    ) -> Any:
+        """`shared` says that more operations follow, so that even the first takes the pipeline."""
+        return await self._run(Operation(kind, request, self.timeout(timeout), shared))
+
+    async def write(
+        self,
+        kind: str,
+        request: Any,
+        timeout: Seconds | None,
+        request_id: str | None = None,
+        *,
+        shared: bool = False,
+    ) -> Any:
+        operation = Operation(kind, request, self.timeout(timeout), shared)
+        if request_id is not None:
+            operation.write, operation.is_repeated = RequestId.parse(request_id), True
+            return await self._run(operation)
+        ids = self._ids
+        write = operation.write = ids.begin()
+        try:
+            response = await self._run(operation)
+        except BaseException as error:
+            is_known = isinstance(error, Error) and not isinstance(error, OutcomeUnknownError)
+            (ids.finish if is_known else ids.abandon)(write)
+            raise
+        ids.finish(write)
+        return response
+
+    def _begin(self) -> None:
+        self.nodes = Nodes(self.settings, self.runtime)
+        self.watch_nodes = Nodes(self.settings, self.runtime, _WATCHES_PER_CONNECTION)
+        self._ids = RequestIds()
+
+    async def _run(self, operation: Operation) -> Any:
+        while True:
+            nodes = self.nodes
+            connection = nodes.acquire(operation.retry.passed_over if operation.retry else ())
+            if connection is None:
+                pause = operation.failed().begin_again(has_connected=nodes.has_connected)
+            else:
+                pause, is_broken = 0, False
+                try:
+                    return await self._attempt(operation, connection)
+                except NoGreetingError as why:
+                    is_broken = connection.failure is not None
+                    operation.failed().on_unreachable(connection.address, str(why))
+                except CallError as status:
+                    pause, is_broken = self._on_status(operation, connection, status)
+                finally:
+                    nodes.release(connection, is_broken=is_broken)
+            await self._pause_or_give_up(operation, pause)
+
+    async def _attempt(self, operation: Operation, connection: Connection) -> Any:
+        patience = operation.retry.patience if operation.retry else 1
+        needs_base = operation.needs_base()
+        if not connection.is_greeted or (needs_base and _is_base_old(connection)):
+            seconds = min(_HANDSHAKE * patience, operation.deadline - now())
+            await self.nodes.greet(connection, seconds)
+        if write := operation.write:
+            if needs_base:
+                write.base = connection.base
+            sent = operation.request.request_id
+            sent.client, sent.sequence = write.client, write.sequence
+            sent.done_below, sent.base = write.done_below, write.base
+        if operation.kind == "scan":  # A page would hold up the other answers of a pipeline.
+            limit = _SILENCE * _PAGE_FACTOR * patience + 2 * self._answer_time
+            return await _call_alone(operation, connection, limit)
+        began, limit = now(), _SILENCE * patience + 2 * self._answer_time
+        if connection.users == 1 and not operation.shared:
+            response = await _call_alone(operation, connection, limit)
+        else:
+            response = await connection.pipeline().call(
+                operation.kind, operation.request, self.runtime.signal(), limit, operation.deadline
+            )
+        took, known = now() - began, self._answer_time
+        self._answer_time = min(took, known + (took - known) / 16)
+        return response
+
+    def _on_status(
+        self, operation: Operation, connection: Connection, status: CallError
+    ) -> tuple[float, bool]:
+        """Returns the pause before the next attempt, and whether the connection is broken."""
+        error = translate(status, connection.address, writes=operation.write is not None)
+        if isinstance(error, RefusedError) and error.reason == "BASE_TOO_OLD":
+            connection.base_at -= _BASE_GOOD_FOR
+        timed_out = status.code == StatusCode.DEADLINE_EXCEEDED
+        pause = operation.failed().on_error(error, connection.address, timed_out=timed_out)
+        return pause, error.reason is None
+
+    async def _pause_or_give_up(self, operation: Operation, pause: float) -> None:
+        retry = operation.failed()
+        if pause and retry.may_go_on(operation.deadline - now() - pause):
+            await self.closed.wait(pause)
+            pause = 0
+        if not retry.may_go_on(operation.deadline - now() - pause):
+            raise retry.conclude()
+        if self.closed.is_set and retry.is_unanswered:
+            retry.is_over = True
+            raise retry.conclude()
+
+
+def _is_base_old(connection: Connection) -> bool:
+    return now() - connection.base_at > _BASE_GOOD_FOR
+
+
+async def _call_alone(operation: Operation, connection: Connection, limit: float) -> Any:
+    method, parse = _CALLS[operation.kind]
+    seconds = min(limit, operation.deadline - now())
+    answer = await connection.link.call(method, operation.request.SerializeToString(), seconds)
+    try:
+        return parse(answer)
+    except DecodeError:
+        raise CallError(StatusCode.INTERNAL, "its answer cannot be read") from None

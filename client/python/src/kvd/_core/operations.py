@@ -1,0 +1,213 @@
+"""The operations on keys. `kvd.aio.Client` inherits them, and `kvd.Client` waits for them."""
+
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from typing import Any, Unpack
+
+from ..errors import Error, OutcomeUnknownError
+from ..results import Entry, Outcome
+from ..v1 import kv_pb2 as pb
+from . import writes
+from .arguments import Data, Seconds, to_integer, to_key, to_keys, to_value
+from .caller import Caller
+from .scan import Scan, entry_of
+from .writes import Conditions, Item, PutTerms, TouchTerms
+
+_AT_ONCE = 500  # Of the operations of a call for many keys.
+
+
+class Operations:
+    def __init__(self, caller: Caller) -> None:
+        self._caller = caller
+
+    async def get(
+        self, key: Data, *, stale: bool = False, timeout: Seconds | None = None
+    ) -> bytes | None:
+        """Returns the latest value, or None if the key is absent.
+
+        With `stale`, any replica answers from what it has, even without a majority.
+        """
+        found = await self._caller.read("get", _get(to_key(key), stale), timeout)
+        return found.value if found.found else None
+
+    async def get_entry(
+        self, key: Data, *, stale: bool = False, timeout: Seconds | None = None
+    ) -> Entry | None:
+        """Like `get`, with the version and the time left."""
+        key = to_key(key)
+        found = await self._caller.read("get", _get(key, stale), timeout)
+        return entry_of(key, found) if found.found else None
+
+    async def exists(
+        self, key: Data, *, stale: bool = False, timeout: Seconds | None = None
+    ) -> bool:
+        """Like `get`, but does not transfer the value."""
+        request = _get(to_key(key), stale)
+        request.omit_value = True
+        return bool((await self._caller.read("get", request, timeout)).found)
+
+    async def put(
+        self,
+        key: Data,
+        value: Data,
+        *,
+        request_id: str | None = None,
+        timeout: Seconds | None = None,
+        **terms: Unpack[PutTerms],
+    ) -> Outcome:
+        """Gives a key a value. Without an expiry among the terms, the key no longer expires."""
+        kind, request = writes.request("put", key, terms, value=to_value(value))
+        return _outcome(await self._caller.write(kind, request, timeout, request_id))
+
+    async def delete(
+        self,
+        key: Data,
+        *,
+        request_id: str | None = None,
+        timeout: Seconds | None = None,
+        **conditions: Unpack[Conditions],
+    ) -> Outcome:
+        """Deletes a key. The outcome is false if the key was absent."""
+        kind, request = writes.request("delete", key, conditions)
+        return _outcome(await self._caller.write(kind, request, timeout, request_id))
+
+    async def increment(
+        self,
+        key: Data,
+        by: int = 1,
+        *,
+        request_id: str | None = None,
+        timeout: Seconds | None = None,
+        **terms: Unpack[PutTerms],
+    ) -> Outcome:
+        """Adds to a decimal number, where absent is 0. The outcome's `value` is the sum."""
+        by = to_integer(by, "the amount", -(2**63), 2**63 - 1)
+        kind, request = writes.request("increment", key, terms, by=by)
+        response = await self._caller.write(kind, request, timeout, request_id)
+        if kind == "increment":
+            return Outcome(True, response.version, value=response.value)
+        return _outcome(response, value=response.sum)
+
+    async def touch(
+        self,
+        key: Data,
+        *,
+        request_id: str | None = None,
+        timeout: Seconds | None = None,
+        **terms: Unpack[TouchTerms],
+    ) -> Outcome:
+        """Sets the expiry time of a key, or removes it. The outcome is false if it is absent."""
+        kind, request = writes.request("touch", key, terms)
+        return _outcome(await self._caller.write(kind, request, timeout, request_id))
+
+    async def batch(
+        self,
+        items: Iterable[Item],
+        *,
+        request_id: str | None = None,
+        timeout: Seconds | None = None,
+    ) -> Outcome:
+        """Writes all items or none. Their keys must be in one partition, so give them one tag."""
+        request = pb.BatchRequest(items=writes.item_messages("batch", items))
+        response = await self._caller.write("batch", request, timeout, request_id)
+        return _outcome(response, failed_key=response.failed_key or None)
+
+    async def transact_items(
+        self,
+        items: Iterable[Item],
+        *,
+        request_id: str | None = None,
+        timeout: Seconds | None = None,
+    ) -> Outcome:
+        """Like `batch`, but the keys may be in any partitions."""
+        request = pb.TransactRequest(items=writes.item_messages("transaction", items))
+        response = await self._caller.write("transact", request, timeout, request_id)
+        return Outcome(response.written, 0, _actual_version(response), response.failed_key or None)
+
+    async def read(
+        self, keys: Iterable[Data], *, timeout: Seconds | None = None
+    ) -> list[Entry | None]:
+        """Returns up to 1000 keys as they were at one moment, in the order of `keys`."""
+        wanted = to_keys(keys)
+        distinct = list(dict.fromkeys(wanted))
+        if len(distinct) > writes.MAX_ITEMS:
+            raise ValueError(f"the read has {len(distinct)} keys, the limit is {writes.MAX_ITEMS}")
+        if not distinct:
+            return []
+        response = await self._caller.read("read", pb.ReadRequest(keys=distinct), timeout)
+        found = dict(zip(distinct, response.values, strict=True))
+        return [entry_of(key, found[key]) if found[key].found else None for key in wanted]
+
+    async def get_many(
+        self, keys: Iterable[Data], *, stale: bool = False, timeout: Seconds | None = None
+    ) -> list[bytes | None]:
+        """Gets any number of keys, in their order. Each is read at its own moment."""
+        entries = await self.get_entries(keys, stale=stale, timeout=timeout)
+        return [entry.value if entry else None for entry in entries]
+
+    async def get_entries(
+        self, keys: Iterable[Data], *, stale: bool = False, timeout: Seconds | None = None
+    ) -> list[Entry | None]:
+        """Like `get_many`, with the versions and the times left."""
+        wanted = to_keys(keys)
+        requests = [("get", _get(key, stale)) for key in wanted]
+        answers = zip(wanted, await self._each(self._caller.read, requests, timeout), strict=True)
+        return [entry_of(key, found) if found.found else None for key, found in answers]
+
+    async def put_many(
+        self,
+        values: Mapping[Any, Data],
+        *,
+        ttl: Seconds | None = None,
+        timeout: Seconds | None = None,
+    ) -> None:
+        """Puts any number of keys, each by itself. After an error, some may be written."""
+        terms = {} if ttl is None else {"ttl": ttl}
+        requests = [writes.request("put", k, terms, value=to_value(v)) for k, v in values.items()]
+        await self._each(self._caller.write, requests, timeout)
+
+    async def delete_many(self, keys: Iterable[Data], *, timeout: Seconds | None = None) -> int:
+        """Deletes keys, each by itself, and counts those that existed. See `put_many`."""
+        requests = [writes.request("delete", key, {}) for key in to_keys(keys)]
+        return sum(each.written for each in await self._each(self._caller.write, requests, timeout))
+
+    async def count(
+        self, prefix: Data = b"", *, stale: bool = False, timeout: Seconds | None = None
+    ) -> int:
+        """Counts the keys of a prefix. The timeout is for each page."""
+        return await Scan(self._caller, prefix, b"", b"", False, stale, timeout).count()
+
+    async def _each(
+        self,
+        send: Callable[..., Awaitable[Any]],
+        requests: list[tuple[str, Any]],
+        timeout: Seconds | None,
+    ) -> list[Any]:
+        errors: list[Exception] = []
+
+        async def run(kind: str, request: Any) -> Any:
+            try:
+                return await send(kind, request, timeout, shared=True)
+            except (Error, ValueError) as error:
+                errors.append(error)
+
+        responses: list[Any] = []
+        for first in range(0, len(requests), _AT_ONCE):
+            part = requests[slice(first, first + _AT_ONCE)]
+            responses += await self._caller.runtime.gather(run(*each) for each in part)
+            if errors:
+                error = max(errors, key=lambda each: isinstance(each, OutcomeUnknownError))
+                error.add_note(f"{len(responses) - len(errors)} of {len(requests)} keys are done")
+                raise error
+        return responses
+
+
+def _get(key: bytes, stale: bool) -> pb.GetRequest:
+    return pb.GetRequest(key=key, consistency=pb.CONSISTENCY_STALE if stale else None)
+
+
+def _actual_version(response: Any) -> int | None:
+    return response.actual_version if response.HasField("actual_version") else None
+
+
+def _outcome(response: Any, failed_key: bytes | None = None, value: int = 0) -> Outcome:
+    return Outcome(response.written, response.version, _actual_version(response), failed_key, value)

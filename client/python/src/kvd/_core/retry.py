@@ -1,0 +1,107 @@
+"""Decides whether, where and when an operation is tried again, and with which error it ends."""
+
+import random
+
+from ..errors import Error, OutcomeUnknownError, RefusedError, TimedOutError, UnreachableError
+from .arguments import format_seconds
+from .request_ids import RequestId
+from .status import MOVE_ON
+
+_LAST_MOMENT = 0.05
+_MOST_FIRST_ROUNDS = 6
+
+# The program's own random numbers stay as it has seeded them.
+jitter = random.SystemRandom().uniform
+
+
+class Retry:
+    """The attempts of one operation. It is made at their first failure."""
+
+    def __init__(self, timeout: float, write: RequestId | None, *, sent_before: bool) -> None:
+        self.passed_over: set[str] = set()
+        self.patience = 1
+        """The factor on the time of an attempt."""
+        self.is_unanswered = False
+        """An attempt of the write may have been applied."""
+        self.is_over = False
+        self._timeout = timeout
+        self._write = write
+        self._sent_before = sent_before
+        self._last: Error | None = None
+        self._refusal: Error | None = None
+        self._unreachable: dict[str, str] = {}
+        self._rounds = 0
+
+    def on_error(self, error: Error, address: str, *, timed_out: bool) -> float:
+        """Notes a failed attempt, and returns the pause before the next one."""
+        self._last = error
+        self.is_unanswered |= isinstance(error, OutcomeUnknownError)
+        if timed_out:
+            self._slow_down()
+        if isinstance(error, RefusedError):
+            self._refusal = error
+            if error.reason == "OVERLOADED" and error.retry_after:
+                return error.retry_after
+            if error.reason == "BASE_TOO_OLD" and self._takes_new_base(error):
+                return 0
+            self.is_over = error.reason not in MOVE_ON
+        self.passed_over.add(address)
+        return 0
+
+    def on_unreachable(self, address: str, why: str) -> None:
+        """Notes an address to which nothing was sent."""
+        self.passed_over.add(address)
+        if why == "no answer":
+            self._slow_down()
+            self._unreachable.setdefault(address, why)  # The end of the time may have cut it short.
+        else:
+            self._unreachable[address] = why
+
+    def begin_again(self, *, has_connected: bool) -> float:
+        """Ends a round in which all nodes have failed, and returns the pause before the next."""
+        self.passed_over.clear()
+        self._rounds += 1
+        whys = set(self._unreachable.values())
+        if not has_connected and "no answer" not in whys:
+            # A balancer that closes the connection may have a live target too.
+            self.is_over = whys == {"connection refused"} or self._rounds >= _MOST_FIRST_ROUNDS
+        return min(0.005 * 2 ** min(self._rounds - 1, 4), 0.05) * jitter(0.5, 1)
+
+    def may_go_on(self, time_left: float) -> bool:
+        """A refused write is not sent at the last moment, because its outcome would get unknown."""
+        is_refused_write = self._write and self._refusal and not self.is_unanswered
+        return not self.is_over and time_left > (_LAST_MOMENT if is_refused_write else 0)
+
+    def conclude(self) -> Error:
+        last = self._last
+        if last is None:
+            whys = ", ".join(f"{address} {why}" for address, why in self._unreachable.items())
+            return UnreachableError(f"no endpoint answered: {whys or 'out of time'}")
+        is_forgotten = last.reason == "BASE_TOO_OLD"
+        if self.is_unanswered or (self._sent_before and (is_forgotten or not self.is_over)):
+            return self._unknown(last, is_forgotten)
+        if self._refusal:
+            return self._refusal
+        if isinstance(last, TimedOutError):
+            return TimedOutError(f"no answer after {format_seconds(self._timeout)} ({last})")
+        return UnreachableError(f"no endpoint answered: {last}")
+
+    def _slow_down(self) -> None:
+        self.patience = min(2 * self.patience, 64)
+
+    def _takes_new_base(self, refusal: Error) -> bool:
+        base = refusal.metadata.get("base", "")
+        if not self._write or self.is_unanswered or self._sent_before or not base.isdecimal():
+            return False
+        old, self._write.base = self._write.base, int(base)
+        return old != self._write.base
+
+    def _unknown(self, last: Error, is_forgotten: bool) -> Error:
+        why = last if self.is_over else f"no answer after {format_seconds(self._timeout)} ({last})"
+        before = "but it was sent before: " if isinstance(last, RefusedError) else ""
+        advice = "read the key" if is_forgotten else f"repeat it with request_id='{self._write}'"
+        return OutcomeUnknownError(
+            f"{why}; {before}the write may or may not be applied; {advice}",
+            reason="OUTCOME_UNKNOWN",
+            metadata=last.metadata | ({} if is_forgotten else {"request_id": str(self._write)}),
+        )

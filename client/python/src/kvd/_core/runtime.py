@@ -1,0 +1,113 @@
+"""What the core needs from a form of the client: connections, waiting, and concurrency."""
+
+import functools
+import time
+from collections.abc import Callable, Coroutine, Iterable
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+
+import grpc
+
+if TYPE_CHECKING:
+    from .pipeline import Pipeline
+
+T = TypeVar("T")
+Steps = Coroutine[Any, Any, T]
+
+# Locks and bases must also age while the machine is suspended.
+now: Callable[[], float] = (
+    functools.partial(time.clock_gettime, time.CLOCK_BOOTTIME)
+    if hasattr(time, "CLOCK_BOOTTIME")
+    else time.monotonic
+)
+
+_CHANNEL_OPTIONS = (
+    ("grpc.enable_http_proxy", 0),
+    ("grpc.max_receive_message_length", 5 << 20),
+    ("grpc.keepalive_time_ms", 10_000),
+    ("grpc.keepalive_timeout_ms", 5_000),
+    ("grpc.initial_reconnect_backoff_ms", 100),
+    ("grpc.max_reconnect_backoff_ms", 1_000),
+    # A new channel must not inherit the connection of the one that it replaces.
+    ("grpc.use_local_subchannel_pool", 1),
+    ("grpc.service_config_disable_resolution", 1),
+    ("grpc.enable_retries", 0),
+)
+
+
+def open_channel(form: Any, address: str, credentials: grpc.ChannelCredentials | None) -> Any:
+    """`form` is the module `grpc` or `grpc.aio`."""
+    if credentials:
+        return form.secure_channel(f"dns:///{address}", credentials, _CHANNEL_OPTIONS)
+    return form.insecure_channel(f"dns:///{address}", _CHANNEL_OPTIONS)
+
+
+class CallError(Exception):
+    """The status of a failed gRPC call. `details` is a serialized google.rpc.Status."""
+
+    def __init__(self, code: grpc.StatusCode, message: str, details: bytes = b"") -> None:
+        super().__init__(message)
+        self.code = code
+        self.message = message
+        self.details = details
+
+    @classmethod
+    def of(cls, error: Any) -> "CallError":
+        """Converts a `grpc.RpcError` of either form."""
+        trailers = dict(tuple(error.trailing_metadata() or ()))
+        details = trailers.get("grpc-status-details-bin", b"")
+        return cls(error.code(), error.details() or "", details)
+
+    @classmethod
+    def closed(cls) -> "CallError":
+        return cls(grpc.StatusCode.UNAVAILABLE, "the connection was closed")
+
+
+class Signal(Protocol):
+    """A flag that is set once, for any number of waiters."""
+
+    is_set: bool
+
+    def set(self) -> None: ...
+
+    async def wait(self, seconds: float) -> bool:
+        """Returns `is_set`, as soon as it is true or the time is over."""
+
+
+class Stream(Protocol):
+    """The responses of one call. It reads no further than it is asked to."""
+
+    async def read(self, seconds: float) -> bytes | None:
+        """Returns None if the time is over. Any end of the stream raises `CallError`."""
+
+    def cancel(self) -> None: ...
+
+
+class Link(Protocol):
+    """A gRPC channel to one address. Calls on a closed link raise `CallError`."""
+
+    @property
+    def is_closed(self) -> bool: ...
+
+    async def call(self, method: str, request: bytes, seconds: float) -> bytes: ...
+
+    def stream(self, method: str, request: bytes) -> Stream: ...
+
+    def carry(self, pipeline: "Pipeline") -> Callable[[], None]:
+        """Runs the pipeline's stream. Returns a function to call when there is more to send."""
+
+    def close(self) -> None: ...
+
+    def abandon(self) -> None:
+        """Lets the link end by itself. Safe in a finalizer, on any thread."""
+
+
+class Runtime(Protocol):
+    def link(self, address: str, credentials: grpc.ChannelCredentials | None) -> Link: ...
+
+    def signal(self) -> Signal: ...
+
+    def spawn(self, steps: Steps[None]) -> None:
+        """Runs a coroutine in the background."""
+
+    async def gather(self, all_steps: Iterable[Steps[T]]) -> list[T]:
+        """Runs coroutines concurrently, and returns their results in order."""

@@ -1,0 +1,243 @@
+"""Follows a prefix or a key from node to node, without a gap."""
+
+import logging
+import math
+from collections import deque
+from collections.abc import Callable
+from typing import Any
+
+from google.protobuf.message import DecodeError
+from grpc import StatusCode
+
+from ..errors import Error, UnreachableError
+from ..results import Event, Update
+from ..v1 import kv_pb2 as pb
+from .arguments import Data, to_bytes, to_key
+from .caller import Caller
+from .nodes import Connection, Nodes, NoGreetingError
+from .retry import jitter
+from .runtime import CallError, Stream, now
+from .status import is_outage, translate
+
+log = logging.getLogger("kvd")
+
+_SILENCE = 3.0
+_HANDSHAKE = 1.0
+_STEADY_AFTER = 5.0  # A call that lasts so long ends an outage, even if it is still catching up.
+_KINDS: dict[int, Any] = {1: "put", 2: "deleted", 3: "expired", 4: "restart"}
+
+
+def watch_request(
+    prefix: Data = b"",
+    key: Data | None = None,
+    from_now: bool = False,
+    resume: bytes | None = None,
+    values: bool = True,
+) -> pb.WatchRequest:
+    if key is not None and prefix:
+        raise ValueError("watch a prefix or a key, not both")
+    request = pb.WatchRequest(
+        prefix=to_bytes(prefix, "the prefix"),
+        key=None if key is None else to_key(key),
+        resume=None if resume is None else to_bytes(resume, "resume"),
+        omit_values=not values,
+        progress_ms=1000,
+    )
+    setattr(request, "from", request.FROM_NOW if from_now else request.FROM_STATE)
+    return request
+
+
+def log_error(error: Error) -> None:
+    log.warning("a watch cannot follow, and goes on trying: %s", error)
+
+
+class _Call:
+    """One `Watch` call at one node."""
+
+    def __init__(self, nodes: Nodes, connection: Connection, stream: Stream) -> None:
+        self.nodes = nodes
+        self.connection = connection
+        self.stream = stream
+        self.began = now()
+        self.silence = 0.0  # Only time spent waiting counts, since the consumer may be slow.
+        self._events: list[Event] = []
+
+    async def read(self, seconds: float) -> Update | None:
+        began = now()
+        message = await self.stream.read(seconds)
+        self.silence = self.silence + now() - began if message is None else 0
+        if message is None:
+            return None
+        try:
+            response = pb.WatchResponse.FromString(message)
+            self._events += map(_event_of, response.events)
+        except (DecodeError, KeyError):
+            raise CallError(StatusCode.INTERNAL, "its update cannot be read") from None
+        if response.more:
+            return None
+        events, self._events = self._events, []
+        return Update(events, response.resume, response.caught_up, response.as_of_ms / 1000)
+
+
+class Session:
+    """For one reader. Any thread may `close` it."""
+
+    def __init__(self, caller: Caller, request: pb.WatchRequest, timeout: float) -> None:
+        self.closed = caller.runtime.signal()
+        self._caller = caller
+        self._request = request
+        self._timeout = timeout
+        self._calls: list[_Call] = []  # At most one. Whoever pops it ends it.
+        self._call_at = 0.0
+        self._most_silence = _SILENCE
+        self._end_outage()
+
+    async def next(self, until: float = math.inf) -> Update | None:
+        """Returns None at `until`, or when closed.
+
+        Raises a refusal at once, and the cause of an outage each time it has lasted `timeout`.
+        The next call goes on behind the last update.
+        """
+        while not self.closed.is_set and now() < until:
+            if call := next(iter(self._calls), None):
+                if update := await self._read(call, until):
+                    return update
+            elif now() < self._call_at:
+                await self.closed.wait(min(self._call_at, until) - now())
+            else:
+                await self._connect()
+        if self.closed.is_set:
+            self.hang_up()  # `close` may have come while the call began.
+        return None
+
+    def hang_up(self, *, is_broken: bool = False) -> None:
+        try:
+            call = self._calls.pop()
+        except IndexError:
+            return
+        call.stream.cancel()
+        call.nodes.release(call.connection, is_broken=is_broken)
+
+    def close(self) -> None:
+        self.closed.set()
+        self.hang_up()
+
+    def _end_outage(self) -> None:
+        self._outage_since = math.inf
+        self._cause: Error | None = None
+        self._passed_over: set[str] = set()
+        self._pause = 0.0
+
+    async def _connect(self) -> None:
+        nodes, others = self._caller.watch_nodes, self._caller.nodes
+        if not nodes.has_connected:
+            nodes.learned = others.learned
+        connection = nodes.acquire(self._passed_over)
+        if connection is None:
+            self._passed_over.clear()
+            self._pause = min(max(2 * self._pause, 0.05), 1)
+            self._call_at = now() + self._pause * jitter(0.5, 1)
+            return
+        try:
+            if not connection.is_greeted:
+                await nodes.greet(connection, _HANDSHAKE + self._pause)
+            stream = connection.link.stream("/kvd.v1.KV/Watch", self._request.SerializeToString())
+        except BaseException as why:
+            nodes.release(connection, is_broken=connection.failure is not None)
+            if not isinstance(why, (NoGreetingError, CallError)):
+                raise
+            error = UnreachableError(f"no endpoint answered: {connection.address} {why}")
+        else:
+            return self._calls.append(_Call(nodes, connection, stream))
+        self._on_failure(error, connection.address, silence=0)
+
+    async def _read(self, call: _Call, until: float) -> Update | None:
+        try:
+            update = await call.read(min(until - now(), self._most_silence - call.silence))
+            if call.silence >= self._most_silence:
+                # The limit doubles, because a large update on a slow link looks like silence too.
+                self._most_silence = min(2 * self._most_silence, 16 * _SILENCE)
+                raise CallError(StatusCode.DEADLINE_EXCEEDED, "no answer")
+        except CallError as status:
+            error = translate(status, call.connection.address, writes=False)
+        else:
+            if update:
+                self._request.resume, self._most_silence = update.resume, _SILENCE
+                if update.caught_up or now() - call.began > _STEADY_AFTER:
+                    self._end_outage()
+            return update
+        self.hang_up(is_broken=error.reason is None)
+        if not self.closed.is_set:
+            self._on_failure(error, call.connection.address, call.silence)
+        return None
+
+    def _on_failure(self, error: Error, address: str, silence: float) -> None:
+        self._passed_over.add(address)
+        if not _may_pass(error):
+            raise error
+        self._outage_since = min(self._outage_since, now() - silence)
+        if error.reason or not self._cause or not self._cause.reason:
+            self._cause = error
+        if now() - self._outage_since >= self._timeout:
+            cause, self._cause, self._outage_since = self._cause, None, now()
+            raise cause
+
+
+class BaseWatch:
+    """A session that reports outages instead of raising them."""
+
+    def __init__(
+        self, caller: Caller, request: pb.WatchRequest, on_outage: Callable[[Error], object] | None
+    ) -> None:
+        self._session = Session(caller, request, min(caller.settings.timeout, 5))
+        self._on_outage = on_outage or log_error
+        self._needs_start = getattr(request, "from") == request.FROM_NOW and not request.resume
+        self._updates: deque[Update] = deque()
+        self._events: deque[Event] = deque()
+
+    def close(self) -> None:
+        """Ends the watch, and the loop over it."""
+        self._session.close()
+
+    async def _start(self) -> None:
+        while update := await self._fetch():
+            self._updates.append(update)
+            if update.caught_up or not self._needs_start:
+                return
+
+    async def _next_update(self) -> Update | None:
+        if self._updates and not self._session.closed.is_set:
+            return self._updates.popleft()
+        return await self._fetch()
+
+    async def _next_event(self) -> Event | None:
+        while not self._events and (update := await self._next_update()):
+            self._events += update.events
+        return None if self._session.closed.is_set else self._events.popleft()
+
+    async def _fetch(self) -> Update | None:
+        while True:
+            try:
+                return await self._session.next()
+            except Error as error:
+                if not _may_pass(error):
+                    raise
+                self._on_outage(error)
+
+
+def _may_pass(error: Error) -> bool:
+    """Whether another node, or the same one later, may serve the watch."""
+    return is_outage(error) or error.reason == "DATA_DAMAGED"
+
+
+def _event_of(event: Any) -> Event:
+    return Event(
+        _KINDS[event.kind],
+        event.key,
+        event.value,
+        event.version,
+        event.expires_at_ms / 1000 or None,
+        event.partition,
+        event.catching_up,
+        event.end,
+    )

@@ -1,0 +1,203 @@
+"""Turns writes, with their conditions and expiry, into the messages of the protocol."""
+
+import math
+from collections.abc import Iterable, Mapping
+from datetime import datetime
+from typing import Any, Literal, TypedDict, Unpack
+
+from ..v1 import kv_pb2 as pb
+from . import arguments
+from .arguments import Data, Seconds, to_integer, to_key, to_ttl_ms, to_value
+
+MAX_ITEMS = 1000
+
+
+class Conditions(TypedDict, total=False):
+    """A write is applied only if all its conditions hold."""
+
+    if_version: int | None
+    """The key has this version. 0: it is absent."""
+    if_value: Data | None
+    """The key exists and has this value."""
+    if_exists: bool | None
+    """True: the key exists. False: it is absent."""
+
+
+class _Expiry(Conditions, total=False):
+    ttl: Seconds | None
+    """The key expires so long after the write."""
+    expires_at: datetime | float | None
+    """The key expires at this time, which is a datetime or seconds since 1970."""
+
+
+class PutTerms(_Expiry, total=False):
+    """The conditions and the expiry of a put or an increment."""
+
+    keep_ttl: bool | None
+    """The key keeps its expiry time."""
+    ttl_if_new: Seconds | None
+    """Like `ttl` if the write creates the key, and otherwise like `keep_ttl`."""
+
+
+class TouchTerms(_Expiry, total=False):
+    """The conditions and the expiry of a touch."""
+
+    if_end: Literal["none", "set", "before", "after"] | None
+    """The key has no expiry time, has one, or has one before or after the new one."""
+
+
+class Item:
+    """One write of a batch or a transaction."""
+
+    def __init__(self, action: str, key: Data, terms: Mapping[str, Any], **fields: bytes) -> None:
+        self.key = to_key(key)
+        self._bytes = len(self.key) + len(fields.get("value", b""))
+        # Every release knows this older form, as it does the calls of `request`.
+        if action in ("put", "delete") and _is_plain(terms):
+            self._message = _make(pb.BatchItem, self.key, terms, **{action: fields})
+        else:
+            self._message = pb.BatchItem(key=self.key, write=_key_write(action, terms, fields))
+            self._bytes += len(self._message.write.if_value)
+
+
+class Put(Item):
+    """Gives a key a value."""
+
+    def __init__(self, key: Data, value: Data, **terms: Unpack[PutTerms]) -> None:
+        super().__init__("put", key, terms, value=to_value(value))
+
+
+class Delete(Item):
+    """Deletes a key."""
+
+    def __init__(self, key: Data, **conditions: Unpack[Conditions]) -> None:
+        super().__init__("delete", key, conditions)
+
+
+class Touch(Item):
+    """Sets or removes the expiry time of a key. An absent key counts as a failed condition."""
+
+    def __init__(self, key: Data, **terms: Unpack[TouchTerms]) -> None:
+        super().__init__("touch", key, terms)
+
+
+class Check(Item):
+    """Writes nothing, but its conditions must hold."""
+
+    def __init__(self, key: Data, **conditions: Unpack[Conditions]) -> None:
+        if all(condition is None for condition in conditions.values()):
+            raise ValueError("the check has no condition; give it one at least")
+        super().__init__("check", key, conditions)
+
+
+def request(action: str, key: Data, terms: Mapping[str, Any], **fields: Any) -> tuple[str, Any]:
+    """Returns the kind of operation that writes one key, and its message."""
+    key = to_key(key)
+    if action in _PLAIN and (not terms or (action != "increment" and _is_plain(terms))):
+        return action, _make(_PLAIN[action], key, terms, **fields)
+    return "write", pb.WriteRequest(key=key, write=_key_write(action, terms, fields))
+
+
+def item_messages(whole: str, given: Iterable[Item]) -> list[pb.BatchItem]:
+    """`whole` is "batch" or "transaction"."""
+    items = list(given)
+    if not items:
+        raise ValueError(f"the {whole} is empty; it has 1 operation to {MAX_ITEMS}")
+    if len(items) > MAX_ITEMS:
+        raise ValueError(f"the {whole} has {len(items)} operations, the limit is {MAX_ITEMS}")
+    for item in items:
+        if not isinstance(item, Item):
+            raise arguments.wrong_type("an item", item, "kvd.Put, Delete, Touch or Check")
+    if (size := sum(item._bytes for item in items)) > arguments.MAX_VALUE_BYTES:
+        message = f"{whole} is {size} bytes, the limit is 4 MiB"
+        raise arguments.too_large("items", message, arguments.MAX_VALUE_BYTES)
+    return [item._message for item in items]
+
+
+def _is_plain(terms: Mapping[str, Any]) -> bool:
+    return terms.keys() <= {"if_version"}
+
+
+def _make(kind: Any, key: bytes, terms: Mapping[str, Any], **fields: Any) -> Any:
+    if terms.get("if_version") is not None:
+        fields["if_version"] = _version(terms["if_version"])
+    return kind(key=key, **fields)
+
+
+def _key_write(action: str, terms: Mapping[str, Any], fields: Mapping[str, Any]) -> pb.KeyWrite:
+    write: dict[str, Any] = {action: dict(fields)}
+    for name, given in terms.items():
+        if name not in _TERMS:
+            raise TypeError(f"unexpected keyword argument {name!r}")
+        if given is None or (name == "keep_ttl" and given is False):
+            continue
+        if name not in _TERMS_OF[action].__optional_keys__:
+            raise ValueError(_misplaced(action, name))
+        field, convert = _TERMS[name]
+        (write[action] if name == "if_end" else write)[field] = convert(given)
+    if sum("ttl" in field or "expires" in field for field in write) > 1:
+        raise ValueError("give only one of ttl, expires_at, keep_ttl and ttl_if_new")
+    return pb.KeyWrite(**write)
+
+
+def _misplaced(action: str, term: str) -> str:
+    if term == "if_end":
+        return "only a touch takes the condition if_end; leave it out"
+    if action == "touch":
+        return "a touch cannot keep the end of the key; give it a TTL, an end, or no expiry"
+    return f"a {'deletion' if action == 'delete' else action} takes no expiry; leave it out"
+
+
+def _version(given: int) -> int:
+    return to_integer(given, "if_version", 0, 2**64 - 1)
+
+
+def _flag(given: bool) -> bool:
+    if not isinstance(given, bool):
+        raise arguments.wrong_type("if_exists or keep_ttl", given, "True or False")
+    return given
+
+
+def _compared(given: Data) -> bytes:
+    value = arguments.to_bytes(given, "if_value")
+    if len(value) > 4096:
+        raise ValueError(
+            f"the value to compare is {len(value)} bytes, the limit is 4 KiB; "
+            "compare the version instead"
+        )
+    return value
+
+
+def _end_ms(given: datetime | float) -> int:
+    if not isinstance(given, (datetime, int, float)):
+        raise arguments.wrong_type("expires_at", given, "a datetime or seconds since 1970")
+    seconds = given.timestamp() if isinstance(given, datetime) else given
+    if not 1 <= seconds * 1000 < math.inf:
+        raise ValueError(f"the end is {seconds}; an end is a positive number of seconds since 1970")
+    return round(seconds * 1000)
+
+
+def _if_end(given: str) -> str:
+    if given not in ("none", "set", "before", "after"):
+        raise ValueError(f"if_end: {given!r} is not one of none, set, before, after")
+    return f"IF_END_{given.upper()}"
+
+
+_PLAIN = {"put": pb.PutRequest, "delete": pb.DeleteRequest, "increment": pb.IncrementRequest}
+_TERMS_OF: dict[str, Any] = {
+    "put": PutTerms,
+    "increment": PutTerms,
+    "touch": TouchTerms,
+    "delete": Conditions,
+    "check": Conditions,
+}
+_TERMS: dict[str, tuple[str, Any]] = {
+    "if_version": ("if_version", _version),
+    "if_value": ("if_value", _compared),
+    "if_exists": ("if_exists", _flag),
+    "if_end": ("if_end", _if_end),
+    "ttl": ("ttl_ms", to_ttl_ms),
+    "expires_at": ("expires_at_ms", _end_ms),
+    "keep_ttl": ("keep_ttl", _flag),
+    "ttl_if_new": ("ttl_if_new_ms", to_ttl_ms),
+}

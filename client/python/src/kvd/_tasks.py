@@ -1,0 +1,200 @@
+"""The runtime of the asyncio client, on `grpc.aio`."""
+
+import asyncio
+import contextlib
+from collections.abc import Awaitable, Callable, Iterable
+from typing import Any, TypeVar
+
+import grpc
+
+from . import _fork
+from ._core import pipeline
+from ._core.runtime import CallError, Steps, open_channel
+
+T = TypeVar("T")
+
+_running: set[asyncio.Task[Any]] = set()  # A loop keeps only weak references to its tasks.
+
+
+def _start(steps: Steps[T]) -> asyncio.Task[T]:
+    task = asyncio.create_task(steps, name="kvd")
+    _running.add(task)
+    task.add_done_callback(_running.discard)
+    return task
+
+
+def _wake(waiter: asyncio.Future[None]) -> None:
+    if not waiter.done():
+        waiter.set_result(None)
+
+
+async def _outcome(step: Awaitable[Any]) -> Any:
+    """Awaits a step of a gRPC call, and turns its failure into a `CallError`."""
+    try:
+        return await step
+    except grpc.RpcError as error:
+        raise CallError.of(error) from None
+    except (grpc.aio.BaseError, asyncio.InvalidStateError):
+        raise CallError.closed() from None
+    except asyncio.CancelledError:
+        task = asyncio.current_task()
+        if task is None or task.cancelling():
+            raise
+        raise CallError.closed() from None  # Only the call was cancelled, with its channel.
+
+
+async def _read(call: Any) -> bytes | CallError:
+    try:
+        message = await _outcome(call.read())
+    except CallError as status:
+        return status
+    return message if isinstance(message, bytes) else CallError.closed()
+
+
+class Signal:
+    __slots__ = ("_waiters", "is_set")
+
+    def __init__(self) -> None:
+        self.is_set = False
+        self._waiters: set[asyncio.Future[None]] = set()
+
+    def set(self) -> None:
+        self.is_set = True
+        for waiter in self._waiters:
+            _wake(waiter)
+
+    async def wait(self, seconds: float) -> bool:
+        if not self.is_set:
+            loop = asyncio.get_running_loop()
+            waiter = loop.create_future()
+            timer = loop.call_later(seconds, _wake, waiter)
+            self._waiters.add(waiter)
+            try:
+                await waiter
+            finally:
+                timer.cancel()
+                self._waiters.remove(waiter)
+        return self.is_set
+
+
+class Stream:
+    """A read outlives its timeout, because cancelling it would cancel the call."""
+
+    def __init__(self, call: Any) -> None:
+        self._call = call
+        self._reading: asyncio.Task[bytes | CallError] | None = None
+
+    async def read(self, seconds: float) -> bytes | None:
+        reading = self._reading = self._reading or _start(_read(self._call))
+        await asyncio.wait([reading], timeout=seconds)
+        if not reading.done():
+            return None
+        self._reading = None
+        message = CallError.closed() if reading.cancelled() else reading.result()
+        if isinstance(message, CallError):
+            raise message
+        return message
+
+    def cancel(self) -> None:
+        self._call.cancel()
+
+
+class Link:
+    """A task closes the channel, also when the loop ends. A later loop gets a new link."""
+
+    def __init__(self, address: str, credentials: grpc.ChannelCredentials | None) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._methods: dict[str, Any] = {}
+        self._closing = self._loop.create_future()
+        with _fork.excluded(opens=True):
+            self._channel = open_channel(grpc.aio, address, credentials)
+            _fork.asyncio_links.add(self)
+        self.lifetime = _start(self._live())
+
+    @property
+    def is_closed(self) -> bool:
+        if self._closing.done() or self._loop.is_closed():
+            return True
+        if self._loop is not asyncio.get_running_loop():
+            raise RuntimeError("the client is in use on another event loop; open one for each loop")
+        return False
+
+    async def call(self, method: str, request: bytes, seconds: float) -> bytes:
+        self._check_open()
+        if method not in self._methods:
+            self._methods[method] = self._channel.unary_unary(method)
+        response: bytes = await _outcome(self._methods[method](request, timeout=max(seconds, 1e-3)))
+        return response
+
+    def stream(self, method: str, request: bytes) -> Stream:
+        self._check_open()
+        return Stream(self._channel.unary_stream(method)(request))
+
+    def carry(self, carried: pipeline.Pipeline) -> Callable[[], None]:
+        self._check_open()
+        has_more = asyncio.Event()
+        _start(_receive(self._channel.stream_stream(pipeline.METHOD)(), carried, has_more))
+        return has_more.set
+
+    def close(self) -> None:
+        if not self._loop.is_closed():
+            _wake(self._closing)
+
+    def abandon(self) -> None:
+        with contextlib.suppress(RuntimeError):  # The loop is closed.
+            self._loop.call_soon_threadsafe(self.close)
+
+    def _check_open(self) -> None:
+        if self._closing.done():
+            raise CallError.closed()
+
+    async def _live(self) -> None:
+        try:
+            await self._closing
+        finally:
+            await self._channel.close()
+            self._channel, self._methods = None, {}  # gRPC runs for as long as these objects live.
+            _fork.asyncio_links.discard(self)
+
+
+async def _receive(call: Any, carried: pipeline.Pipeline, has_more: asyncio.Event) -> None:
+    sending = _start(_send(call, carried, has_more))
+    message: bytes | CallError = b""
+    try:
+        while isinstance(message := await _read(call), bytes):
+            carried.on_response(message)
+    finally:
+        sending.cancel()
+        carried.on_end(message if isinstance(message, CallError) else CallError.closed())
+
+
+async def _send(call: Any, carried: pipeline.Pipeline, has_more: asyncio.Event) -> None:
+    with contextlib.suppress(CallError):  # The reading task reports it.
+        while await has_more.wait():
+            has_more.clear()
+            while message := carried.take():
+                await _outcome(call.write(message))
+
+
+class Tasks:
+    signal = Signal
+
+    def __init__(self) -> None:
+        self._lifetimes: set[asyncio.Task[None]] = set()
+
+    def link(self, address: str, credentials: grpc.ChannelCredentials | None) -> Link:
+        link = Link(address, credentials)
+        self._lifetimes.add(link.lifetime)
+        link.lifetime.add_done_callback(self._lifetimes.discard)
+        return link
+
+    def spawn(self, steps: Steps[None]) -> None:
+        _start(steps)
+
+    async def gather(self, all_steps: Iterable[Steps[T]]) -> list[T]:
+        return await asyncio.gather(*all_steps)
+
+    async def wait_closed(self) -> None:
+        loop = asyncio.get_running_loop()
+        if lifetimes := [task for task in self._lifetimes if task.get_loop() is loop]:
+            await asyncio.wait(lifetimes)

@@ -1,0 +1,183 @@
+"""The runtime of the blocking client. It runs the core's coroutines on the caller's thread.
+
+A coroutine blocks where it waits. Only a `Signal` suspends it once before, so that `gather` can
+send all its requests before it waits for the first answer.
+"""
+
+import contextlib
+import threading
+import types
+from collections.abc import Callable, Generator, Iterable, Iterator
+from queue import Empty, SimpleQueue
+from typing import Any, TypeVar
+
+import grpc
+
+from . import _fork
+from ._core import pipeline
+from ._core.runtime import CallError, Steps, now, open_channel
+
+T = TypeVar("T")
+
+
+def finish(steps: Steps[T]) -> T:
+    """Runs a coroutine of the core to its end."""
+    try:
+        while True:
+            steps.send(None)
+    except StopIteration as end:
+        result: T = end.value
+        return result
+
+
+@types.coroutine
+def _take_turns() -> Generator[None, None, None]:
+    yield
+
+
+def _start(work: Callable[..., object], *arguments: object) -> None:
+    threading.Thread(target=work, args=arguments, name="kvd", daemon=True).start()
+
+
+class Signal:
+    __slots__ = ("_token", "is_set")
+
+    def __init__(self) -> None:
+        self.is_set = False
+        self._token: SimpleQueue[None] = SimpleQueue()  # Much cheaper than a threading.Event.
+
+    def set(self) -> None:
+        self.is_set = True
+        self._token.put(None)
+
+    async def wait(self, seconds: float) -> bool:
+        until = now() + seconds
+        await _take_turns()
+        if not self.is_set:
+            with contextlib.suppress(Empty):
+                self._token.put(self._token.get(timeout=max(0, until - now())))
+        return self.is_set
+
+
+class Stream:
+    """gRPC cannot read with a timeout, so a thread reads each message that is asked for."""
+
+    def __init__(self, call: Any) -> None:
+        self._call = call
+        self._wanted: SimpleQueue[bool] = SimpleQueue()
+        self._read: SimpleQueue[bytes | CallError] = SimpleQueue()
+        self._has_asked = False
+        _start(self._serve)
+
+    async def read(self, seconds: float) -> bytes | None:
+        if not self._has_asked:
+            self._has_asked = True
+            self._wanted.put(True)
+        try:
+            message = self._read.get(timeout=max(0, seconds))
+        except Empty:
+            return None
+        self._has_asked = False
+        if isinstance(message, CallError):
+            raise message
+        return message
+
+    def cancel(self) -> None:
+        self._wanted.put(False)
+        self._call.cancel()
+
+    def _serve(self) -> None:
+        self._read.put(_read_all(self._call, self._read.put, self._wanted.get))
+
+
+def _read_all(call: Any, deliver: Callable[[bytes], None], go_on: Callable[[], bool]) -> CallError:
+    try:
+        while go_on():
+            deliver(next(call))
+    except grpc.RpcError as error:
+        return CallError.of(error)
+    except (StopIteration, ValueError):
+        pass  # The node has ended the stream, or the channel was closed.
+    return CallError.closed()
+
+
+class Link:
+    def __init__(self, address: str, credentials: grpc.ChannelCredentials | None) -> None:
+        self.is_closed = False
+        self._methods: dict[str, Any] = {}
+        self._wakes: SimpleQueue[bool] = SimpleQueue()
+        with _fork.excluded(opens=True):
+            self._channel = open_channel(grpc, address, credentials)
+            _fork.blocking_links.add(self)
+
+    async def call(self, method: str, request: bytes, seconds: float) -> bytes:
+        try:
+            if method not in self._methods:
+                with self._beginning():
+                    self._methods[method] = self._channel.unary_unary(method)
+            response: bytes = self._methods[method](request, seconds)
+        except grpc.RpcError as error:
+            raise CallError.of(error) from None
+        except ValueError:
+            raise CallError.closed() from None
+        return response
+
+    def stream(self, method: str, request: bytes) -> Stream:
+        with self._beginning():
+            return Stream(self._channel.unary_stream(method)(request))
+
+    def carry(self, carried: pipeline.Pipeline) -> Callable[[], None]:
+        wakes = self._wakes = SimpleQueue()
+
+        def requests() -> Iterator[bytes]:
+            while wakes.get():
+                yield from iter(carried.take, b"")
+
+        def receive(call: Any) -> None:
+            carried.on_end(_read_all(call, carried.on_response, lambda: True))
+            wakes.put(False)
+
+        with self._beginning():
+            _start(receive, self._channel.stream_stream(pipeline.METHOD)(requests()))
+        return lambda: wakes.put(True)
+
+    def close(self) -> None:
+        with _fork.excluded():
+            if not self.is_closed:
+                self.is_closed = True
+                self._channel.close()
+                self.abandon()
+
+    def abandon(self) -> None:
+        self._wakes.put(False)
+
+    @contextlib.contextmanager
+    def _beginning(self) -> Iterator[None]:
+        with _fork.excluded():
+            if self.is_closed:
+                raise CallError.closed()
+            yield
+
+
+class Threads:
+    link = Link
+    signal = Signal
+
+    def spawn(self, steps: Steps[None]) -> None:
+        _start(finish, steps)
+
+    async def gather(self, all_steps: Iterable[Steps[T]]) -> list[T]:
+        running = dict(enumerate(all_steps))
+        results: list[Any] = [None] * len(running)
+        try:
+            while running:
+                for index, steps in list(running.items()):
+                    try:
+                        steps.send(None)
+                    except StopIteration as end:
+                        results[index] = end.value
+                        del running[index]
+        finally:
+            for steps in running.values():
+                steps.close()
+        return results

@@ -1,0 +1,176 @@
+"""The client for asyncio. Its names and arguments are those of the blocking client."""
+
+import math
+from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterable
+from typing import Any, Self, TypeVar
+
+from . import _fork
+from ._core.arguments import Data, Seconds
+from ._core.caller import Caller
+from ._core.lock import BaseLock, OnLost
+from ._core.mirror import BaseMirror, OnChange, OnError
+from ._core.operations import Operations
+from ._core.scan import Scan
+from ._core.settings import File, Settings
+from ._core.transaction import BaseTransaction, transact
+from ._core.watch import BaseWatch, watch_request
+from ._tasks import Tasks
+from .results import Entry, Event, Update
+
+__all__ = ["Client", "Lock", "Mirror", "Transaction", "Watch"]
+
+T = TypeVar("T")
+
+
+class Transaction(BaseTransaction):
+    """See `kvd.Transaction`. Writes are buffered, so they are not awaited."""
+
+    async def get(self, key: Data) -> bytes | None:
+        return (await self._get_many([key]))[0]
+
+    async def get_many(self, keys: Iterable[Data]) -> list[bytes | None]:
+        return await self._get_many(keys)
+
+
+class Watch(BaseWatch):
+    """See `kvd.Watch`."""
+
+    def __aiter__(self) -> AsyncIterator[Event]:
+        return self._each(self._next_event)
+
+    def updates(self) -> AsyncIterator[Update]:
+        return self._each(self._next_update)
+
+    async def __aenter__(self) -> Self:
+        await self._start()
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        self.close()
+
+    async def _each(self, fetch: Callable[[], Awaitable[T | None]]) -> AsyncIterator[T]:
+        self._loop = loop = object()
+        try:
+            while item := await fetch():
+                yield item
+        finally:
+            if self._loop is loop:  # asyncio ends a loop late, when the next one may have begun.
+                self._session.hang_up()
+
+
+class Mirror(BaseMirror):
+    """See `kvd.Mirror`. `await` or `async with` opens it."""
+
+    def __await__(self) -> Generator[Any, None, Self]:
+        return self.__aenter__().__await__()
+
+    async def __aenter__(self) -> Self:
+        await self._open()
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        self.close()
+
+
+class Lock(BaseLock):
+    """See `kvd.Lock`. A task renews it, so the loop must not be blocked for long."""
+
+    async def acquire(self) -> bool:
+        return await self._acquire()
+
+    async def release(self) -> bool:
+        return await self._release()
+
+    async def wait_lost(self, timeout: Seconds = math.inf) -> bool:
+        return await self._wait_lost(timeout)
+
+    async def __aenter__(self) -> Self:
+        await self._enter()
+        return self
+
+    async def __aexit__(self, kind: object, *exception: object) -> None:
+        await self._exit(has_failed=kind is not None)
+
+
+class Client(Operations):
+    """See `kvd.Client`. It may be made outside of a loop, and serves one loop at a time.
+
+    A write that is cancelled may still be applied.
+    """
+
+    def __init__(
+        self,
+        endpoints: str | Iterable[str] | None = None,
+        *,
+        timeout: Seconds | None = None,
+        tls: bool = False,
+        ca_file: File | None = None,
+        cert_file: File | None = None,
+        key_file: File | None = None,
+        insecure: bool = False,
+    ) -> None:
+        settings = Settings(endpoints, timeout, tls, (ca_file, cert_file, key_file), insecure)
+        self._tasks = Tasks()
+        super().__init__(Caller(settings, self._tasks))
+        _fork.survive(self._caller)
+
+    async def transact(
+        self, function: Callable[[Transaction], Awaitable[T]], *, timeout: Seconds | None = None
+    ) -> T:
+        return await transact(self, Transaction, function, timeout)
+
+    def scan(
+        self,
+        prefix: Data = b"",
+        *,
+        start: Data = b"",
+        end: Data = b"",
+        values: bool = True,
+        stale: bool = False,
+        timeout: Seconds | None = None,
+    ) -> AsyncIterator[Entry]:
+        return _entries(Scan(self._caller, prefix, start, end, values, stale, timeout))
+
+    def watch(
+        self,
+        prefix: Data = b"",
+        *,
+        key: Data | None = None,
+        from_now: bool = False,
+        resume: bytes | None = None,
+        values: bool = True,
+        on_outage: OnError | None = None,
+    ) -> Watch:
+        return Watch(self._caller, watch_request(prefix, key, from_now, resume, values), on_outage)
+
+    def mirror(
+        self, prefix: Data, *, on_change: OnChange | None = None, on_error: OnError | None = None
+    ) -> Mirror:
+        return Mirror(self._caller, prefix, on_change, on_error)
+
+    def lock(
+        self,
+        key: Data,
+        *,
+        ttl: Seconds = 10,
+        wait: Seconds = math.inf,
+        holder: Data = "",
+        on_lost: OnLost | None = None,
+    ) -> Lock:
+        return Lock(self, key, ttl, wait, holder, on_lost)
+
+    async def close(self) -> None:
+        self._caller.close()
+        await self._tasks.wait_closed()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.close()
+
+
+async def _entries(scan: Scan) -> AsyncIterator[Entry]:
+    while not scan.is_done:
+        for entry in await scan.next_page():
+            yield entry

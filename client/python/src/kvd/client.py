@@ -1,0 +1,235 @@
+"""The blocking client."""
+
+import functools
+import inspect
+import math
+from collections.abc import Callable, Iterable, Iterator
+from typing import Concatenate, ParamSpec, Self, TypeVar
+
+from . import _fork
+from ._core.arguments import Data, Seconds
+from ._core.caller import Caller
+from ._core.lock import BaseLock, OnLost
+from ._core.mirror import BaseMirror, OnChange, OnError
+from ._core.operations import Operations
+from ._core.runtime import Steps
+from ._core.scan import Scan
+from ._core.settings import File, Settings
+from ._core.transaction import BaseTransaction, transact
+from ._core.watch import BaseWatch, watch_request
+from ._threads import Threads, finish
+from .results import Entry, Event, Update
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+class Transaction(BaseTransaction):
+    """What the function of `Client.transact` reads and writes through."""
+
+    def get(self, key: Data) -> bytes | None:
+        """Returns the value that this run has written or read before, or else the latest."""
+        return self.get_many([key])[0]
+
+    def get_many(self, keys: Iterable[Data]) -> list[bytes | None]:
+        """Like `get`, with one call for all keys."""
+        return finish(self._get_many(keys))
+
+
+class Watch(BaseWatch):
+    """The events of a prefix or a key. `with` waits until the watch is served, and closes it."""
+
+    def __iter__(self) -> Iterator[Event]:
+        return self._each(self._next_event)
+
+    def updates(self) -> Iterator[Update]:
+        """Yields the events in groups, with the token to resume from. One comes each second."""
+        return self._each(self._next_update)
+
+    def __enter__(self) -> Self:
+        finish(self._start())
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+    def _each(self, fetch: Callable[[], Steps[T | None]]) -> Iterator[T]:
+        try:
+            while item := finish(fetch()):
+                yield item
+        finally:
+            self._session.hang_up()
+
+
+class Mirror(BaseMirror):
+    """A read-only map that a thread keeps up to date. Reading it never waits for a node."""
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+
+class Lock(BaseLock):
+    """`with` raises `LockHeldError` if the wait is in vain, and `LockLostError` after a loss."""
+
+    def acquire(self) -> bool:
+        """Returns False if another holder still has the lock at the end of the wait."""
+        return finish(self._acquire())
+
+    def release(self) -> bool:
+        """Returns False if the lock was lost or released before."""
+        return finish(self._release())
+
+    def wait_lost(self, timeout: Seconds = math.inf) -> bool:
+        """Waits until the lock is no longer held. Returns False if the time is over first."""
+        return finish(self._wait_lost(timeout))
+
+    def __enter__(self) -> Self:
+        finish(self._enter())
+        return self
+
+    def __exit__(self, kind: object, *exception: object) -> None:
+        finish(self._exit(has_failed=kind is not None))
+
+
+def _blocking(
+    operation: Callable[Concatenate[Operations, P], Steps[T]],
+) -> Callable[Concatenate["Client", P], T]:
+    @functools.wraps(operation)
+    def method(client: "Client", /, *arguments: P.args, **keywords: P.kwargs) -> T:
+        return finish(operation(client._operations, *arguments, **keywords))
+
+    return method
+
+
+class Client:
+    """A client for any number of threads, which survives a fork. It connects at its first call.
+
+    `endpoints` is "host:port", or several with commas or in a list. Without it, the client reads
+    KVCTL_ENDPOINTS, KVCTL_CACERT, KVCTL_CERT, KVCTL_KEY and KVCTL_TIMEOUT. `timeout` limits each
+    operation with all its attempts, and is 5 s by default. `tls` alone trusts gRPC's default
+    authorities. `insecure` allows plaintext to other addresses than loopback.
+    """
+
+    def __init__(
+        self,
+        endpoints: str | Iterable[str] | None = None,
+        *,
+        timeout: Seconds | None = None,
+        tls: bool = False,
+        ca_file: File | None = None,
+        cert_file: File | None = None,
+        key_file: File | None = None,
+        insecure: bool = False,
+    ) -> None:
+        settings = Settings(endpoints, timeout, tls, (ca_file, cert_file, key_file), insecure)
+        self._caller = Caller(settings, Threads())
+        self._operations = Operations(self._caller)
+        _fork.survive(self._caller)
+
+    get = _blocking(Operations.get)
+    get_entry = _blocking(Operations.get_entry)
+    exists = _blocking(Operations.exists)
+    put = _blocking(Operations.put)
+    delete = _blocking(Operations.delete)
+    increment = _blocking(Operations.increment)
+    touch = _blocking(Operations.touch)
+    batch = _blocking(Operations.batch)
+    transact_items = _blocking(Operations.transact_items)
+    read = _blocking(Operations.read)
+    get_many = _blocking(Operations.get_many)
+    get_entries = _blocking(Operations.get_entries)
+    put_many = _blocking(Operations.put_many)
+    delete_many = _blocking(Operations.delete_many)
+    count = _blocking(Operations.count)
+
+    def transact(
+        self, function: Callable[[Transaction], T], *, timeout: Seconds | None = None
+    ) -> T:
+        """Runs `function`, commits its writes, and returns its result.
+
+        If a key that it read has changed, it runs again, so it must have no other effects. After
+        any exception, an unknown outcome included, it does not run again.
+        """
+        if inspect.iscoroutinefunction(function):
+            raise TypeError("the function is async; use kvd.aio.Client")
+
+        async def run(transaction: Transaction) -> T:
+            return function(transaction)
+
+        return finish(transact(self._operations, Transaction, run, timeout))
+
+    def scan(
+        self,
+        prefix: Data = b"",
+        *,
+        start: Data = b"",
+        end: Data = b"",
+        values: bool = True,
+        stale: bool = False,
+        timeout: Seconds | None = None,
+    ) -> Iterator[Entry]:
+        """Yields the keys of a prefix, from `start` to before `end`. The timeout is per page."""
+        return _entries(Scan(self._caller, prefix, start, end, values, stale, timeout))
+
+    def watch(
+        self,
+        prefix: Data = b"",
+        *,
+        key: Data | None = None,
+        from_now: bool = False,
+        resume: bytes | None = None,
+        values: bool = True,
+        on_outage: OnError | None = None,
+    ) -> Watch:
+        """Follows a prefix or a key: first what exists, unless `from_now`, and then the changes.
+
+        The watch goes on through any outage. One that lasts is reported to `on_outage`, which may
+        raise to end the loop, or else to the logger "kvd".
+        """
+        return Watch(self._caller, watch_request(prefix, key, from_now, resume, values), on_outage)
+
+    def mirror(
+        self, prefix: Data, *, on_change: OnChange | None = None, on_error: OnError | None = None
+    ) -> Mirror:
+        """Returns a map of a prefix, once it has every write that was acknowledged before.
+
+        `on_change(key, value)` is called for each key at the start, and then for each change, with
+        None if the key is gone. `on_error` is called while the map cannot follow.
+        """
+        mirror = Mirror(self._caller, prefix, on_change, on_error)
+        finish(mirror._open())
+        _fork.survive(mirror)
+        return mirror
+
+    def lock(
+        self,
+        key: Data,
+        *,
+        ttl: Seconds = 10,
+        wait: Seconds = math.inf,
+        holder: Data = "",
+        on_lost: OnLost | None = None,
+    ) -> Lock:
+        """Returns a lock to acquire, which outlives a dead holder by `ttl`.
+
+        The value of its key begins with `holder`. `on_lost(why)` is called as soon as it is lost.
+        """
+        return Lock(self._operations, key, ttl, wait, holder, on_lost)
+
+    def close(self) -> None:
+        """Closes the connections. Calls and watches fail, mirrors stop, and locks are lost."""
+        self._caller.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+
+def _entries(scan: Scan) -> Iterator[Entry]:
+    while not scan.is_done:
+        yield from finish(scan.next_page())

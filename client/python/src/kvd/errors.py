@@ -1,0 +1,55 @@
+"""Why an operation failed. The type says what is known about its effect.
+
+A wrong argument raises `TypeError` or `ValueError` instead, before anything is sent.
+"""
+
+from collections.abc import Mapping
+
+
+class Error(Exception):
+    """The base of all errors of this package. By itself: an endpoint does not answer like kvd."""
+
+    def __init__(
+        self,
+        message: str,
+        *,
+        reason: str | None = None,
+        metadata: Mapping[str, str] | None = None,
+        retry_after: float | None = None,
+    ) -> None:
+        super().__init__(message)
+        self.reason = reason
+        """A reason of deploy/errors.md, such as "NO_MAJORITY", if a node gave one."""
+        self.metadata = dict(metadata or {})
+        """The details that deploy/errors.md lists for the reason."""
+        self.retry_after = retry_after
+        """The seconds that the node asks to wait before a retry."""
+
+
+class RefusedError(Error):
+    """The operation was refused, and `reason` says why. Nothing was applied."""
+
+
+class UnreachableError(Error):
+    """No node could be reached. Nothing was applied."""
+
+
+class TimedOutError(Error):
+    """A read got no answer in time, or a write was not begun in time. Nothing was applied."""
+
+
+class OutcomeUnknownError(Error):
+    """The write may or may not have been applied, or may still be applied."""
+
+    @property
+    def request_id(self) -> str | None:
+        """Repeat the write with this id, and it counts once. None: only a read can tell."""
+        return self.metadata.get("request_id")
+
+
+class LockHeldError(Error):
+    """Another holder still has the lock at the end of the wait."""
+
+
+class LockLostError(Error):
+    """The lock was lost before its `with` block ended."""

@@ -1,0 +1,67 @@
+"""What operations return."""
+
+from dataclasses import dataclass
+from typing import Literal
+
+
+@dataclass(slots=True)
+class Entry:
+    """A key that exists."""
+
+    key: bytes
+    value: bytes
+    version: int
+    expires_in: float | None = None
+    """The seconds that the key had left when it was read. None: it does not expire."""
+
+
+@dataclass(slots=True)
+class Outcome:
+    """The answer to a write. It is true if the write was applied."""
+
+    written: bool
+    version: int = 0
+    """The version that the write created. 0 if it wrote nothing, or is a transaction."""
+    actual_version: int | None = None
+    """If a condition failed: the version of the key, or 0 if it is absent."""
+    failed_key: bytes | None = None
+    """If a condition of a batch or a transaction failed: its key."""
+    value: int = 0
+    """The sum after an increment that was applied."""
+
+    def __bool__(self) -> bool:
+        return self.written
+
+
+@dataclass(slots=True)
+class Event:
+    """A change of a key, or a key of the first state.
+
+    A "restart" says that the watch was away for too long. Forget the keys of `partition` from `key`
+    up to `end`. Those that still exist follow as puts.
+    """
+
+    kind: Literal["put", "deleted", "expired", "restart"]
+    key: bytes
+    value: bytes
+    version: int
+    expires_at: float | None
+    """The key's expiry time in Unix time. None: it does not expire."""
+    partition: int
+    catching_up: bool
+    """The event was read from the stored state, so earlier changes of the key may be left out."""
+    end: bytes
+    """Only for "restart". Exclusive; empty: no bound."""
+
+
+@dataclass(slots=True)
+class Update:
+    """The events that arrive together, such as those of a batch. There may be none."""
+
+    events: list[Event]
+    resume: bytes
+    """The token that continues behind these events. Save it after them."""
+    caught_up: bool
+    """Every write that was acknowledged before the watch last connected has been reported."""
+    as_of: float
+    """The cluster's Unix time up to which changes are reported. 0: not known yet."""

@@ -1,0 +1,234 @@
+from google.protobuf.internal import containers as _containers
+from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
+from google.protobuf import descriptor as _descriptor
+from google.protobuf import message as _message
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
+
+DESCRIPTOR: _descriptor.FileDescriptor
+NODE_STATE_DOWN: NodeState
+NODE_STATE_DRAINING: NodeState
+NODE_STATE_JOINING: NodeState
+NODE_STATE_SUSPECT: NodeState
+NODE_STATE_UNSPECIFIED: NodeState
+NODE_STATE_UP: NodeState
+
+class CutLink(_message.Message):
+    __slots__ = ["first", "second"]
+    FIRST_FIELD_NUMBER: _ClassVar[int]
+    SECOND_FIELD_NUMBER: _ClassVar[int]
+    first: str
+    second: str
+    def __init__(self, first: _Optional[str] = ..., second: _Optional[str] = ...) -> None: ...
+
+class GetRingRequest(_message.Message):
+    __slots__ = []
+    def __init__(self) -> None: ...
+
+class GetRingResponse(_message.Message):
+    __slots__ = ["base", "cluster", "cluster_id", "epoch", "key_tags", "nodes", "partitions", "replication"]
+    BASE_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
+    EPOCH_FIELD_NUMBER: _ClassVar[int]
+    KEY_TAGS_FIELD_NUMBER: _ClassVar[int]
+    NODES_FIELD_NUMBER: _ClassVar[int]
+    PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    REPLICATION_FIELD_NUMBER: _ClassVar[int]
+    base: int
+    cluster: str
+    cluster_id: bytes
+    epoch: int
+    key_tags: bool
+    nodes: _containers.RepeatedCompositeFieldContainer[RingNode]
+    partitions: _containers.RepeatedCompositeFieldContainer[RingPartition]
+    replication: int
+    def __init__(self, cluster: _Optional[str] = ..., cluster_id: _Optional[bytes] = ..., epoch: _Optional[int] = ..., replication: _Optional[int] = ..., nodes: _Optional[_Iterable[_Union[RingNode, _Mapping]]] = ..., partitions: _Optional[_Iterable[_Union[RingPartition, _Mapping]]] = ..., key_tags: bool = ..., base: _Optional[int] = ...) -> None: ...
+
+class GetStatusRequest(_message.Message):
+    __slots__ = []
+    def __init__(self) -> None: ...
+
+class GetStatusResponse(_message.Message):
+    __slots__ = ["answered_by", "clock_ms", "cluster", "cluster_id", "cut_links", "epoch", "first_index", "halted", "leaderless", "max_key_bytes", "max_value_bytes", "nodes", "partitions", "replication", "replication_wished", "settling", "traffic", "waiting_for", "weakened_partitions", "weakened_system_group"]
+    ANSWERED_BY_FIELD_NUMBER: _ClassVar[int]
+    CLOCK_MS_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
+    CUT_LINKS_FIELD_NUMBER: _ClassVar[int]
+    EPOCH_FIELD_NUMBER: _ClassVar[int]
+    FIRST_INDEX_FIELD_NUMBER: _ClassVar[int]
+    HALTED_FIELD_NUMBER: _ClassVar[int]
+    LEADERLESS_FIELD_NUMBER: _ClassVar[int]
+    MAX_KEY_BYTES_FIELD_NUMBER: _ClassVar[int]
+    MAX_VALUE_BYTES_FIELD_NUMBER: _ClassVar[int]
+    NODES_FIELD_NUMBER: _ClassVar[int]
+    PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    REPLICATION_FIELD_NUMBER: _ClassVar[int]
+    REPLICATION_WISHED_FIELD_NUMBER: _ClassVar[int]
+    SETTLING_FIELD_NUMBER: _ClassVar[int]
+    TRAFFIC_FIELD_NUMBER: _ClassVar[int]
+    WAITING_FOR_FIELD_NUMBER: _ClassVar[int]
+    WEAKENED_PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    WEAKENED_SYSTEM_GROUP_FIELD_NUMBER: _ClassVar[int]
+    answered_by: str
+    clock_ms: int
+    cluster: str
+    cluster_id: bytes
+    cut_links: _containers.RepeatedCompositeFieldContainer[CutLink]
+    epoch: int
+    first_index: int
+    halted: str
+    leaderless: int
+    max_key_bytes: int
+    max_value_bytes: int
+    nodes: _containers.RepeatedCompositeFieldContainer[NodeStatus]
+    partitions: int
+    replication: int
+    replication_wished: int
+    settling: bool
+    traffic: Traffic
+    waiting_for: str
+    weakened_partitions: int
+    weakened_system_group: bool
+    def __init__(self, cluster: _Optional[str] = ..., cluster_id: _Optional[bytes] = ..., epoch: _Optional[int] = ..., partitions: _Optional[int] = ..., replication: _Optional[int] = ..., replication_wished: _Optional[int] = ..., answered_by: _Optional[str] = ..., nodes: _Optional[_Iterable[_Union[NodeStatus, _Mapping]]] = ..., waiting_for: _Optional[str] = ..., leaderless: _Optional[int] = ..., halted: _Optional[str] = ..., weakened_partitions: _Optional[int] = ..., weakened_system_group: bool = ..., traffic: _Optional[_Union[Traffic, _Mapping]] = ..., settling: bool = ..., first_index: _Optional[int] = ..., clock_ms: _Optional[int] = ..., max_key_bytes: _Optional[int] = ..., max_value_bytes: _Optional[int] = ..., cut_links: _Optional[_Iterable[_Union[CutLink, _Mapping]]] = ...) -> None: ...
+
+class Locks(_message.Message):
+    __slots__ = ["has_transactions", "home", "intents", "oldest_ms", "partition", "waiters"]
+    HAS_TRANSACTIONS_FIELD_NUMBER: _ClassVar[int]
+    HOME_FIELD_NUMBER: _ClassVar[int]
+    INTENTS_FIELD_NUMBER: _ClassVar[int]
+    OLDEST_MS_FIELD_NUMBER: _ClassVar[int]
+    PARTITION_FIELD_NUMBER: _ClassVar[int]
+    WAITERS_FIELD_NUMBER: _ClassVar[int]
+    has_transactions: bool
+    home: int
+    intents: int
+    oldest_ms: int
+    partition: int
+    waiters: int
+    def __init__(self, intents: _Optional[int] = ..., waiters: _Optional[int] = ..., oldest_ms: _Optional[int] = ..., partition: _Optional[int] = ..., home: _Optional[int] = ..., has_transactions: bool = ...) -> None: ...
+
+class NodeLoad(_message.Message):
+    __slots__ = ["awaited_snapshots", "damaged", "disk_bytes", "disk_capacity_bytes", "disk_free_bytes", "disk_full", "disk_stalled", "keys", "largest_partition", "largest_partition_keys", "locks", "uptime_ms", "version", "wall_clock_ahead_ms"]
+    AWAITED_SNAPSHOTS_FIELD_NUMBER: _ClassVar[int]
+    DAMAGED_FIELD_NUMBER: _ClassVar[int]
+    DISK_BYTES_FIELD_NUMBER: _ClassVar[int]
+    DISK_CAPACITY_BYTES_FIELD_NUMBER: _ClassVar[int]
+    DISK_FREE_BYTES_FIELD_NUMBER: _ClassVar[int]
+    DISK_FULL_FIELD_NUMBER: _ClassVar[int]
+    DISK_STALLED_FIELD_NUMBER: _ClassVar[int]
+    KEYS_FIELD_NUMBER: _ClassVar[int]
+    LARGEST_PARTITION_FIELD_NUMBER: _ClassVar[int]
+    LARGEST_PARTITION_KEYS_FIELD_NUMBER: _ClassVar[int]
+    LOCKS_FIELD_NUMBER: _ClassVar[int]
+    UPTIME_MS_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    WALL_CLOCK_AHEAD_MS_FIELD_NUMBER: _ClassVar[int]
+    awaited_snapshots: int
+    damaged: bool
+    disk_bytes: int
+    disk_capacity_bytes: int
+    disk_free_bytes: int
+    disk_full: bool
+    disk_stalled: bool
+    keys: int
+    largest_partition: int
+    largest_partition_keys: int
+    locks: Locks
+    uptime_ms: int
+    version: str
+    wall_clock_ahead_ms: int
+    def __init__(self, keys: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., uptime_ms: _Optional[int] = ..., version: _Optional[str] = ..., disk_free_bytes: _Optional[int] = ..., disk_capacity_bytes: _Optional[int] = ..., disk_full: bool = ..., disk_stalled: bool = ..., largest_partition: _Optional[int] = ..., largest_partition_keys: _Optional[int] = ..., awaited_snapshots: _Optional[int] = ..., damaged: bool = ..., wall_clock_ahead_ms: _Optional[int] = ..., locks: _Optional[_Union[Locks, _Mapping]] = ...) -> None: ...
+
+class NodeStatus(_message.Message):
+    __slots__ = ["address", "behind", "clock_ahead_ms", "load", "name", "owned", "peer_address", "replicas", "silent_ms", "silent_reason", "state", "uuid", "zone"]
+    ADDRESS_FIELD_NUMBER: _ClassVar[int]
+    BEHIND_FIELD_NUMBER: _ClassVar[int]
+    CLOCK_AHEAD_MS_FIELD_NUMBER: _ClassVar[int]
+    LOAD_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    OWNED_FIELD_NUMBER: _ClassVar[int]
+    PEER_ADDRESS_FIELD_NUMBER: _ClassVar[int]
+    REPLICAS_FIELD_NUMBER: _ClassVar[int]
+    SILENT_MS_FIELD_NUMBER: _ClassVar[int]
+    SILENT_REASON_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    UUID_FIELD_NUMBER: _ClassVar[int]
+    ZONE_FIELD_NUMBER: _ClassVar[int]
+    address: str
+    behind: int
+    clock_ahead_ms: int
+    load: NodeLoad
+    name: str
+    owned: int
+    peer_address: str
+    replicas: int
+    silent_ms: int
+    silent_reason: str
+    state: NodeState
+    uuid: bytes
+    zone: str
+    def __init__(self, name: _Optional[str] = ..., uuid: _Optional[bytes] = ..., address: _Optional[str] = ..., peer_address: _Optional[str] = ..., zone: _Optional[str] = ..., state: _Optional[_Union[NodeState, str]] = ..., silent_ms: _Optional[int] = ..., silent_reason: _Optional[str] = ..., owned: _Optional[int] = ..., replicas: _Optional[int] = ..., load: _Optional[_Union[NodeLoad, _Mapping]] = ..., behind: _Optional[int] = ..., clock_ahead_ms: _Optional[int] = ...) -> None: ...
+
+class PingRequest(_message.Message):
+    __slots__ = []
+    def __init__(self) -> None: ...
+
+class PingResponse(_message.Message):
+    __slots__ = ["base", "cluster", "cluster_id", "feature_level", "node", "node_uuid", "version"]
+    BASE_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
+    FEATURE_LEVEL_FIELD_NUMBER: _ClassVar[int]
+    NODE_FIELD_NUMBER: _ClassVar[int]
+    NODE_UUID_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    base: int
+    cluster: str
+    cluster_id: bytes
+    feature_level: int
+    node: str
+    node_uuid: bytes
+    version: str
+    def __init__(self, cluster: _Optional[str] = ..., node: _Optional[str] = ..., cluster_id: _Optional[bytes] = ..., node_uuid: _Optional[bytes] = ..., version: _Optional[str] = ..., feature_level: _Optional[int] = ..., base: _Optional[int] = ...) -> None: ...
+
+class RingNode(_message.Message):
+    __slots__ = ["address", "name", "silent_ms", "state", "uuid", "zone"]
+    ADDRESS_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    SILENT_MS_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    UUID_FIELD_NUMBER: _ClassVar[int]
+    ZONE_FIELD_NUMBER: _ClassVar[int]
+    address: str
+    name: str
+    silent_ms: int
+    state: NodeState
+    uuid: bytes
+    zone: str
+    def __init__(self, name: _Optional[str] = ..., uuid: _Optional[bytes] = ..., address: _Optional[str] = ..., zone: _Optional[str] = ..., state: _Optional[_Union[NodeState, str]] = ..., silent_ms: _Optional[int] = ...) -> None: ...
+
+class RingPartition(_message.Message):
+    __slots__ = ["base", "leaderless", "owner", "replicas", "term"]
+    BASE_FIELD_NUMBER: _ClassVar[int]
+    LEADERLESS_FIELD_NUMBER: _ClassVar[int]
+    OWNER_FIELD_NUMBER: _ClassVar[int]
+    REPLICAS_FIELD_NUMBER: _ClassVar[int]
+    TERM_FIELD_NUMBER: _ClassVar[int]
+    base: int
+    leaderless: bool
+    owner: int
+    replicas: _containers.RepeatedScalarFieldContainer[int]
+    term: int
+    def __init__(self, replicas: _Optional[_Iterable[int]] = ..., owner: _Optional[int] = ..., term: _Optional[int] = ..., base: _Optional[int] = ..., leaderless: bool = ...) -> None: ...
+
+class Traffic(_message.Message):
+    __slots__ = ["reads", "writes"]
+    READS_FIELD_NUMBER: _ClassVar[int]
+    WRITES_FIELD_NUMBER: _ClassVar[int]
+    reads: _containers.RepeatedScalarFieldContainer[int]
+    writes: _containers.RepeatedScalarFieldContainer[int]
+    def __init__(self, reads: _Optional[_Iterable[int]] = ..., writes: _Optional[_Iterable[int]] = ...) -> None: ...
+
+class NodeState(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []

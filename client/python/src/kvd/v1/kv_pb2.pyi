@@ -1,0 +1,508 @@
+from google.rpc import status_pb2 as _status_pb2
+from google.protobuf.internal import containers as _containers
+from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
+from google.protobuf import descriptor as _descriptor
+from google.protobuf import message as _message
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
+
+CONSISTENCY_LINEARIZABLE: Consistency
+CONSISTENCY_STALE: Consistency
+CONSISTENCY_UNSPECIFIED: Consistency
+DESCRIPTOR: _descriptor.FileDescriptor
+
+class BatchItem(_message.Message):
+    __slots__ = ["delete", "if_version", "key", "put", "write"]
+    class Delete(_message.Message):
+        __slots__ = []
+        def __init__(self) -> None: ...
+    class Put(_message.Message):
+        __slots__ = ["value"]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        value: bytes
+        def __init__(self, value: _Optional[bytes] = ...) -> None: ...
+    DELETE_FIELD_NUMBER: _ClassVar[int]
+    IF_VERSION_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    PUT_FIELD_NUMBER: _ClassVar[int]
+    WRITE_FIELD_NUMBER: _ClassVar[int]
+    delete: BatchItem.Delete
+    if_version: int
+    key: bytes
+    put: BatchItem.Put
+    write: KeyWrite
+    def __init__(self, key: _Optional[bytes] = ..., put: _Optional[_Union[BatchItem.Put, _Mapping]] = ..., delete: _Optional[_Union[BatchItem.Delete, _Mapping]] = ..., write: _Optional[_Union[KeyWrite, _Mapping]] = ..., if_version: _Optional[int] = ...) -> None: ...
+
+class BatchRequest(_message.Message):
+    __slots__ = ["items", "request_id"]
+    ITEMS_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    items: _containers.RepeatedCompositeFieldContainer[BatchItem]
+    request_id: RequestId
+    def __init__(self, items: _Optional[_Iterable[_Union[BatchItem, _Mapping]]] = ..., request_id: _Optional[_Union[RequestId, _Mapping]] = ...) -> None: ...
+
+class BatchResponse(_message.Message):
+    __slots__ = ["actual_version", "failed_key", "served", "version", "written"]
+    ACTUAL_VERSION_FIELD_NUMBER: _ClassVar[int]
+    FAILED_KEY_FIELD_NUMBER: _ClassVar[int]
+    SERVED_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    WRITTEN_FIELD_NUMBER: _ClassVar[int]
+    actual_version: int
+    failed_key: bytes
+    served: Served
+    version: int
+    written: bool
+    def __init__(self, version: _Optional[int] = ..., written: bool = ..., actual_version: _Optional[int] = ..., failed_key: _Optional[bytes] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
+
+class CutRequest(_message.Message):
+    __slots__ = []
+    def __init__(self) -> None: ...
+
+class CutResponse(_message.Message):
+    __slots__ = ["tokens"]
+    TOKENS_FIELD_NUMBER: _ClassVar[int]
+    tokens: _containers.RepeatedScalarFieldContainer[bytes]
+    def __init__(self, tokens: _Optional[_Iterable[bytes]] = ...) -> None: ...
+
+class DeleteRequest(_message.Message):
+    __slots__ = ["if_version", "key", "request_id"]
+    IF_VERSION_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    if_version: int
+    key: bytes
+    request_id: RequestId
+    def __init__(self, key: _Optional[bytes] = ..., request_id: _Optional[_Union[RequestId, _Mapping]] = ..., if_version: _Optional[int] = ...) -> None: ...
+
+class DeleteResponse(_message.Message):
+    __slots__ = ["actual_version", "found", "served", "version", "written"]
+    ACTUAL_VERSION_FIELD_NUMBER: _ClassVar[int]
+    FOUND_FIELD_NUMBER: _ClassVar[int]
+    SERVED_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    WRITTEN_FIELD_NUMBER: _ClassVar[int]
+    actual_version: int
+    found: bool
+    served: Served
+    version: int
+    written: bool
+    def __init__(self, found: bool = ..., version: _Optional[int] = ..., written: bool = ..., actual_version: _Optional[int] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
+
+class GetRequest(_message.Message):
+    __slots__ = ["consistency", "key", "omit_value"]
+    CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    OMIT_VALUE_FIELD_NUMBER: _ClassVar[int]
+    consistency: Consistency
+    key: bytes
+    omit_value: bool
+    def __init__(self, key: _Optional[bytes] = ..., omit_value: bool = ..., consistency: _Optional[_Union[Consistency, str]] = ...) -> None: ...
+
+class GetResponse(_message.Message):
+    __slots__ = ["expires_at_ms", "expires_in_ms", "found", "served", "staleness_ms", "value", "version"]
+    EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
+    EXPIRES_IN_MS_FIELD_NUMBER: _ClassVar[int]
+    FOUND_FIELD_NUMBER: _ClassVar[int]
+    SERVED_FIELD_NUMBER: _ClassVar[int]
+    STALENESS_MS_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    expires_at_ms: int
+    expires_in_ms: int
+    found: bool
+    served: Served
+    staleness_ms: int
+    value: bytes
+    version: int
+    def __init__(self, found: bool = ..., value: _Optional[bytes] = ..., version: _Optional[int] = ..., staleness_ms: _Optional[int] = ..., expires_in_ms: _Optional[int] = ..., expires_at_ms: _Optional[int] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
+
+class IncrementRequest(_message.Message):
+    __slots__ = ["by", "key", "request_id"]
+    BY_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    by: int
+    key: bytes
+    request_id: RequestId
+    def __init__(self, key: _Optional[bytes] = ..., by: _Optional[int] = ..., request_id: _Optional[_Union[RequestId, _Mapping]] = ...) -> None: ...
+
+class IncrementResponse(_message.Message):
+    __slots__ = ["served", "value", "version"]
+    SERVED_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    served: Served
+    value: int
+    version: int
+    def __init__(self, value: _Optional[int] = ..., version: _Optional[int] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
+
+class KeyWrite(_message.Message):
+    __slots__ = ["check", "delete", "expires_at_ms", "if_exists", "if_value", "if_version", "increment", "keep_ttl", "put", "touch", "ttl_if_new_ms", "ttl_ms"]
+    class Check(_message.Message):
+        __slots__ = []
+        def __init__(self) -> None: ...
+    class Delete(_message.Message):
+        __slots__ = []
+        def __init__(self) -> None: ...
+    class Increment(_message.Message):
+        __slots__ = ["by"]
+        BY_FIELD_NUMBER: _ClassVar[int]
+        by: int
+        def __init__(self, by: _Optional[int] = ...) -> None: ...
+    class Put(_message.Message):
+        __slots__ = ["value"]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        value: bytes
+        def __init__(self, value: _Optional[bytes] = ...) -> None: ...
+    class Touch(_message.Message):
+        __slots__ = ["if_end"]
+        class IfEnd(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+            __slots__ = []
+        IF_END_AFTER: KeyWrite.Touch.IfEnd
+        IF_END_BEFORE: KeyWrite.Touch.IfEnd
+        IF_END_FIELD_NUMBER: _ClassVar[int]
+        IF_END_NONE: KeyWrite.Touch.IfEnd
+        IF_END_SET: KeyWrite.Touch.IfEnd
+        IF_END_UNSPECIFIED: KeyWrite.Touch.IfEnd
+        if_end: KeyWrite.Touch.IfEnd
+        def __init__(self, if_end: _Optional[_Union[KeyWrite.Touch.IfEnd, str]] = ...) -> None: ...
+    CHECK_FIELD_NUMBER: _ClassVar[int]
+    DELETE_FIELD_NUMBER: _ClassVar[int]
+    EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
+    IF_EXISTS_FIELD_NUMBER: _ClassVar[int]
+    IF_VALUE_FIELD_NUMBER: _ClassVar[int]
+    IF_VERSION_FIELD_NUMBER: _ClassVar[int]
+    INCREMENT_FIELD_NUMBER: _ClassVar[int]
+    KEEP_TTL_FIELD_NUMBER: _ClassVar[int]
+    PUT_FIELD_NUMBER: _ClassVar[int]
+    TOUCH_FIELD_NUMBER: _ClassVar[int]
+    TTL_IF_NEW_MS_FIELD_NUMBER: _ClassVar[int]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    check: KeyWrite.Check
+    delete: KeyWrite.Delete
+    expires_at_ms: int
+    if_exists: bool
+    if_value: bytes
+    if_version: int
+    increment: KeyWrite.Increment
+    keep_ttl: bool
+    put: KeyWrite.Put
+    touch: KeyWrite.Touch
+    ttl_if_new_ms: int
+    ttl_ms: int
+    def __init__(self, put: _Optional[_Union[KeyWrite.Put, _Mapping]] = ..., delete: _Optional[_Union[KeyWrite.Delete, _Mapping]] = ..., increment: _Optional[_Union[KeyWrite.Increment, _Mapping]] = ..., touch: _Optional[_Union[KeyWrite.Touch, _Mapping]] = ..., check: _Optional[_Union[KeyWrite.Check, _Mapping]] = ..., if_version: _Optional[int] = ..., if_value: _Optional[bytes] = ..., if_exists: bool = ..., ttl_ms: _Optional[int] = ..., expires_at_ms: _Optional[int] = ..., keep_ttl: bool = ..., ttl_if_new_ms: _Optional[int] = ...) -> None: ...
+
+class PipelineRequest(_message.Message):
+    __slots__ = ["operations"]
+    class Operation(_message.Message):
+        __slots__ = ["batch", "delete", "get", "increment", "put", "read", "scan", "tag", "timeout_ms", "transact", "write"]
+        BATCH_FIELD_NUMBER: _ClassVar[int]
+        DELETE_FIELD_NUMBER: _ClassVar[int]
+        GET_FIELD_NUMBER: _ClassVar[int]
+        INCREMENT_FIELD_NUMBER: _ClassVar[int]
+        PUT_FIELD_NUMBER: _ClassVar[int]
+        READ_FIELD_NUMBER: _ClassVar[int]
+        SCAN_FIELD_NUMBER: _ClassVar[int]
+        TAG_FIELD_NUMBER: _ClassVar[int]
+        TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
+        TRANSACT_FIELD_NUMBER: _ClassVar[int]
+        WRITE_FIELD_NUMBER: _ClassVar[int]
+        batch: BatchRequest
+        delete: DeleteRequest
+        get: GetRequest
+        increment: IncrementRequest
+        put: PutRequest
+        read: ReadRequest
+        scan: ScanRequest
+        tag: int
+        timeout_ms: int
+        transact: TransactRequest
+        write: WriteRequest
+        def __init__(self, tag: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., get: _Optional[_Union[GetRequest, _Mapping]] = ..., put: _Optional[_Union[PutRequest, _Mapping]] = ..., delete: _Optional[_Union[DeleteRequest, _Mapping]] = ..., increment: _Optional[_Union[IncrementRequest, _Mapping]] = ..., batch: _Optional[_Union[BatchRequest, _Mapping]] = ..., write: _Optional[_Union[WriteRequest, _Mapping]] = ..., scan: _Optional[_Union[ScanRequest, _Mapping]] = ..., transact: _Optional[_Union[TransactRequest, _Mapping]] = ..., read: _Optional[_Union[ReadRequest, _Mapping]] = ...) -> None: ...
+    OPERATIONS_FIELD_NUMBER: _ClassVar[int]
+    operations: _containers.RepeatedCompositeFieldContainer[PipelineRequest.Operation]
+    def __init__(self, operations: _Optional[_Iterable[_Union[PipelineRequest.Operation, _Mapping]]] = ...) -> None: ...
+
+class PipelineResponse(_message.Message):
+    __slots__ = ["answers"]
+    class Answer(_message.Message):
+        __slots__ = ["batch", "delete", "get", "increment", "put", "read", "refusal", "scan", "tag", "transact", "write"]
+        BATCH_FIELD_NUMBER: _ClassVar[int]
+        DELETE_FIELD_NUMBER: _ClassVar[int]
+        GET_FIELD_NUMBER: _ClassVar[int]
+        INCREMENT_FIELD_NUMBER: _ClassVar[int]
+        PUT_FIELD_NUMBER: _ClassVar[int]
+        READ_FIELD_NUMBER: _ClassVar[int]
+        REFUSAL_FIELD_NUMBER: _ClassVar[int]
+        SCAN_FIELD_NUMBER: _ClassVar[int]
+        TAG_FIELD_NUMBER: _ClassVar[int]
+        TRANSACT_FIELD_NUMBER: _ClassVar[int]
+        WRITE_FIELD_NUMBER: _ClassVar[int]
+        batch: BatchResponse
+        delete: DeleteResponse
+        get: GetResponse
+        increment: IncrementResponse
+        put: PutResponse
+        read: ReadResponse
+        refusal: _status_pb2.Status
+        scan: ScanResponse
+        tag: int
+        transact: TransactResponse
+        write: WriteResponse
+        def __init__(self, tag: _Optional[int] = ..., refusal: _Optional[_Union[_status_pb2.Status, _Mapping]] = ..., get: _Optional[_Union[GetResponse, _Mapping]] = ..., put: _Optional[_Union[PutResponse, _Mapping]] = ..., delete: _Optional[_Union[DeleteResponse, _Mapping]] = ..., increment: _Optional[_Union[IncrementResponse, _Mapping]] = ..., batch: _Optional[_Union[BatchResponse, _Mapping]] = ..., write: _Optional[_Union[WriteResponse, _Mapping]] = ..., scan: _Optional[_Union[ScanResponse, _Mapping]] = ..., transact: _Optional[_Union[TransactResponse, _Mapping]] = ..., read: _Optional[_Union[ReadResponse, _Mapping]] = ...) -> None: ...
+    ANSWERS_FIELD_NUMBER: _ClassVar[int]
+    answers: _containers.RepeatedCompositeFieldContainer[PipelineResponse.Answer]
+    def __init__(self, answers: _Optional[_Iterable[_Union[PipelineResponse.Answer, _Mapping]]] = ...) -> None: ...
+
+class PutRequest(_message.Message):
+    __slots__ = ["if_version", "key", "request_id", "value"]
+    IF_VERSION_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    if_version: int
+    key: bytes
+    request_id: RequestId
+    value: bytes
+    def __init__(self, key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., request_id: _Optional[_Union[RequestId, _Mapping]] = ..., if_version: _Optional[int] = ...) -> None: ...
+
+class PutResponse(_message.Message):
+    __slots__ = ["actual_version", "served", "version", "written"]
+    ACTUAL_VERSION_FIELD_NUMBER: _ClassVar[int]
+    SERVED_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    WRITTEN_FIELD_NUMBER: _ClassVar[int]
+    actual_version: int
+    served: Served
+    version: int
+    written: bool
+    def __init__(self, version: _Optional[int] = ..., written: bool = ..., actual_version: _Optional[int] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
+
+class ReadPartitionRequest(_message.Message):
+    __slots__ = ["after", "cut", "known", "max_bytes", "partition", "prefix"]
+    AFTER_FIELD_NUMBER: _ClassVar[int]
+    CUT_FIELD_NUMBER: _ClassVar[int]
+    KNOWN_FIELD_NUMBER: _ClassVar[int]
+    MAX_BYTES_FIELD_NUMBER: _ClassVar[int]
+    PARTITION_FIELD_NUMBER: _ClassVar[int]
+    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    after: bytes
+    cut: bytes
+    known: int
+    max_bytes: int
+    partition: int
+    prefix: bytes
+    def __init__(self, partition: _Optional[int] = ..., prefix: _Optional[bytes] = ..., known: _Optional[int] = ..., after: _Optional[bytes] = ..., max_bytes: _Optional[int] = ..., cut: _Optional[bytes] = ...) -> None: ...
+
+class ReadPartitionResponse(_message.Message):
+    __slots__ = ["entries", "has_transactions", "index", "next"]
+    ENTRIES_FIELD_NUMBER: _ClassVar[int]
+    HAS_TRANSACTIONS_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    NEXT_FIELD_NUMBER: _ClassVar[int]
+    entries: _containers.RepeatedCompositeFieldContainer[ScanResponse.Entry]
+    has_transactions: bool
+    index: int
+    next: bytes
+    def __init__(self, entries: _Optional[_Iterable[_Union[ScanResponse.Entry, _Mapping]]] = ..., index: _Optional[int] = ..., next: _Optional[bytes] = ..., has_transactions: bool = ...) -> None: ...
+
+class ReadRequest(_message.Message):
+    __slots__ = ["keys", "omit_values"]
+    KEYS_FIELD_NUMBER: _ClassVar[int]
+    OMIT_VALUES_FIELD_NUMBER: _ClassVar[int]
+    keys: _containers.RepeatedScalarFieldContainer[bytes]
+    omit_values: bool
+    def __init__(self, keys: _Optional[_Iterable[bytes]] = ..., omit_values: bool = ...) -> None: ...
+
+class ReadResponse(_message.Message):
+    __slots__ = ["values"]
+    VALUES_FIELD_NUMBER: _ClassVar[int]
+    values: _containers.RepeatedCompositeFieldContainer[GetResponse]
+    def __init__(self, values: _Optional[_Iterable[_Union[GetResponse, _Mapping]]] = ...) -> None: ...
+
+class RequestId(_message.Message):
+    __slots__ = ["base", "client", "done_below", "sequence"]
+    BASE_FIELD_NUMBER: _ClassVar[int]
+    CLIENT_FIELD_NUMBER: _ClassVar[int]
+    DONE_BELOW_FIELD_NUMBER: _ClassVar[int]
+    SEQUENCE_FIELD_NUMBER: _ClassVar[int]
+    base: int
+    client: int
+    done_below: int
+    sequence: int
+    def __init__(self, client: _Optional[int] = ..., sequence: _Optional[int] = ..., done_below: _Optional[int] = ..., base: _Optional[int] = ...) -> None: ...
+
+class ScanRequest(_message.Message):
+    __slots__ = ["after", "consistency", "end", "limit", "max_bytes", "partition", "prefix", "start", "want"]
+    class Want(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+        __slots__ = []
+    AFTER_FIELD_NUMBER: _ClassVar[int]
+    CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
+    END_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    MAX_BYTES_FIELD_NUMBER: _ClassVar[int]
+    PARTITION_FIELD_NUMBER: _ClassVar[int]
+    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    START_FIELD_NUMBER: _ClassVar[int]
+    WANT_COUNT: ScanRequest.Want
+    WANT_FIELD_NUMBER: _ClassVar[int]
+    WANT_HEADS: ScanRequest.Want
+    WANT_KEYS: ScanRequest.Want
+    WANT_UNSPECIFIED: ScanRequest.Want
+    WANT_VALUES: ScanRequest.Want
+    after: bytes
+    consistency: Consistency
+    end: bytes
+    limit: int
+    max_bytes: int
+    partition: int
+    prefix: bytes
+    start: bytes
+    want: ScanRequest.Want
+    def __init__(self, prefix: _Optional[bytes] = ..., start: _Optional[bytes] = ..., end: _Optional[bytes] = ..., after: _Optional[bytes] = ..., limit: _Optional[int] = ..., max_bytes: _Optional[int] = ..., want: _Optional[_Union[ScanRequest.Want, str]] = ..., consistency: _Optional[_Union[Consistency, str]] = ..., partition: _Optional[int] = ...) -> None: ...
+
+class ScanResponse(_message.Message):
+    __slots__ = ["count", "entries", "next"]
+    class Entry(_message.Message):
+        __slots__ = ["expires_at_ms", "expires_in_ms", "key", "value", "value_bytes", "value_hash", "version"]
+        EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
+        EXPIRES_IN_MS_FIELD_NUMBER: _ClassVar[int]
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_BYTES_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        VALUE_HASH_FIELD_NUMBER: _ClassVar[int]
+        VERSION_FIELD_NUMBER: _ClassVar[int]
+        expires_at_ms: int
+        expires_in_ms: int
+        key: bytes
+        value: bytes
+        value_bytes: int
+        value_hash: int
+        version: int
+        def __init__(self, key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., version: _Optional[int] = ..., value_bytes: _Optional[int] = ..., expires_in_ms: _Optional[int] = ..., expires_at_ms: _Optional[int] = ..., value_hash: _Optional[int] = ...) -> None: ...
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    ENTRIES_FIELD_NUMBER: _ClassVar[int]
+    NEXT_FIELD_NUMBER: _ClassVar[int]
+    count: int
+    entries: _containers.RepeatedCompositeFieldContainer[ScanResponse.Entry]
+    next: bytes
+    def __init__(self, entries: _Optional[_Iterable[_Union[ScanResponse.Entry, _Mapping]]] = ..., count: _Optional[int] = ..., next: _Optional[bytes] = ...) -> None: ...
+
+class Served(_message.Message):
+    __slots__ = ["hops", "owner", "partition"]
+    HOPS_FIELD_NUMBER: _ClassVar[int]
+    OWNER_FIELD_NUMBER: _ClassVar[int]
+    PARTITION_FIELD_NUMBER: _ClassVar[int]
+    hops: int
+    owner: str
+    partition: int
+    def __init__(self, partition: _Optional[int] = ..., owner: _Optional[str] = ..., hops: _Optional[int] = ...) -> None: ...
+
+class TransactRequest(_message.Message):
+    __slots__ = ["items", "request_id"]
+    ITEMS_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    items: _containers.RepeatedCompositeFieldContainer[BatchItem]
+    request_id: RequestId
+    def __init__(self, items: _Optional[_Iterable[_Union[BatchItem, _Mapping]]] = ..., request_id: _Optional[_Union[RequestId, _Mapping]] = ...) -> None: ...
+
+class TransactResponse(_message.Message):
+    __slots__ = ["actual_version", "failed_key", "served", "written"]
+    ACTUAL_VERSION_FIELD_NUMBER: _ClassVar[int]
+    FAILED_KEY_FIELD_NUMBER: _ClassVar[int]
+    SERVED_FIELD_NUMBER: _ClassVar[int]
+    WRITTEN_FIELD_NUMBER: _ClassVar[int]
+    actual_version: int
+    failed_key: bytes
+    served: Served
+    written: bool
+    def __init__(self, written: bool = ..., actual_version: _Optional[int] = ..., failed_key: _Optional[bytes] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
+
+class WatchRequest(_message.Message):
+    __slots__ = ["key", "omit_values", "prefix", "progress_ms", "resume"]
+    class From(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+        __slots__ = []
+    FROM_FIELD_NUMBER: _ClassVar[int]
+    FROM_NOW: WatchRequest.From
+    FROM_STATE: WatchRequest.From
+    FROM_UNSPECIFIED: WatchRequest.From
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    OMIT_VALUES_FIELD_NUMBER: _ClassVar[int]
+    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    PROGRESS_MS_FIELD_NUMBER: _ClassVar[int]
+    RESUME_FIELD_NUMBER: _ClassVar[int]
+    key: bytes
+    omit_values: bool
+    prefix: bytes
+    progress_ms: int
+    resume: bytes
+    def __init__(self, prefix: _Optional[bytes] = ..., resume: _Optional[bytes] = ..., key: _Optional[bytes] = ..., omit_values: bool = ..., progress_ms: _Optional[int] = ..., **kwargs) -> None: ...
+
+class WatchResponse(_message.Message):
+    __slots__ = ["as_of_ms", "caught_up", "cluster_id", "events", "more", "resume"]
+    class Event(_message.Message):
+        __slots__ = ["catching_up", "end", "expires_at_ms", "key", "kind", "partition", "value", "version"]
+        class Kind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+            __slots__ = []
+        CATCHING_UP_FIELD_NUMBER: _ClassVar[int]
+        END_FIELD_NUMBER: _ClassVar[int]
+        EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        KIND_DELETED: WatchResponse.Event.Kind
+        KIND_EXPIRED: WatchResponse.Event.Kind
+        KIND_FIELD_NUMBER: _ClassVar[int]
+        KIND_PUT: WatchResponse.Event.Kind
+        KIND_RESTART: WatchResponse.Event.Kind
+        KIND_UNSPECIFIED: WatchResponse.Event.Kind
+        PARTITION_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        VERSION_FIELD_NUMBER: _ClassVar[int]
+        catching_up: bool
+        end: bytes
+        expires_at_ms: int
+        key: bytes
+        kind: WatchResponse.Event.Kind
+        partition: int
+        value: bytes
+        version: int
+        def __init__(self, kind: _Optional[_Union[WatchResponse.Event.Kind, str]] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., version: _Optional[int] = ..., expires_at_ms: _Optional[int] = ..., partition: _Optional[int] = ..., catching_up: bool = ..., end: _Optional[bytes] = ...) -> None: ...
+    AS_OF_MS_FIELD_NUMBER: _ClassVar[int]
+    CAUGHT_UP_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
+    EVENTS_FIELD_NUMBER: _ClassVar[int]
+    MORE_FIELD_NUMBER: _ClassVar[int]
+    RESUME_FIELD_NUMBER: _ClassVar[int]
+    as_of_ms: int
+    caught_up: bool
+    cluster_id: bytes
+    events: _containers.RepeatedCompositeFieldContainer[WatchResponse.Event]
+    more: bool
+    resume: bytes
+    def __init__(self, events: _Optional[_Iterable[_Union[WatchResponse.Event, _Mapping]]] = ..., more: bool = ..., resume: _Optional[bytes] = ..., caught_up: bool = ..., as_of_ms: _Optional[int] = ..., cluster_id: _Optional[bytes] = ...) -> None: ...
+
+class WriteRequest(_message.Message):
+    __slots__ = ["key", "request_id", "write"]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    WRITE_FIELD_NUMBER: _ClassVar[int]
+    key: bytes
+    request_id: RequestId
+    write: KeyWrite
+    def __init__(self, key: _Optional[bytes] = ..., write: _Optional[_Union[KeyWrite, _Mapping]] = ..., request_id: _Optional[_Union[RequestId, _Mapping]] = ...) -> None: ...
+
+class WriteResponse(_message.Message):
+    __slots__ = ["actual_version", "served", "sum", "version", "written"]
+    ACTUAL_VERSION_FIELD_NUMBER: _ClassVar[int]
+    SERVED_FIELD_NUMBER: _ClassVar[int]
+    SUM_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    WRITTEN_FIELD_NUMBER: _ClassVar[int]
+    actual_version: int
+    served: Served
+    sum: int
+    version: int
+    written: bool
+    def __init__(self, version: _Optional[int] = ..., written: bool = ..., actual_version: _Optional[int] = ..., sum: _Optional[int] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
+
+class Consistency(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []

@@ -1,0 +1,103 @@
+"""A cluster from `kvd --dev` for all tests, and a prefix of keys for each."""
+
+import os
+import socket
+import subprocess
+import time
+import uuid
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+import kvd
+
+PATIENCE = 60  # Seconds. Machines that run tests are busy.
+
+
+def eventually(holds: Callable[[], object]) -> None:
+    until = time.monotonic() + PATIENCE
+    while not holds():
+        assert time.monotonic() < until
+        time.sleep(0.01)
+
+
+def _reserve(port: int) -> socket.socket:
+    """Nobody else gets the port, and a node can listen on it."""
+    reserved = socket.socket()
+    reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    try:
+        reserved.bind(("127.0.0.1", port))
+    except OSError:
+        reserved.close()
+        raise
+    return reserved
+
+
+def _reserve_neighbours() -> tuple[socket.socket, socket.socket]:
+    while True:
+        first = _reserve(0)
+        try:
+            return first, _reserve(first.getsockname()[1] + 1)
+        except OSError:
+            first.close()
+
+
+def _kvd() -> str:
+    built = Path(__file__).parent / "../../../build/release/bin/kvd"
+    return os.getenv("KVD_BIN") or (str(built) if built.exists() else "kvd")
+
+
+@pytest.fixture(scope="session")
+def endpoint(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+    folder = tmp_path_factory.mktemp("kvd")
+    for_clients, for_peers = _reserve_neighbours()
+    address = f"127.0.0.1:{for_clients.getsockname()[1]}"
+    command = [_kvd(), "--dev", "--listen", address, "--log-level", "error"]
+    environment = os.environ | {"TMPDIR": str(folder)}
+    with (
+        for_clients,
+        for_peers,
+        subprocess.Popen(command, env=environment, stdout=subprocess.PIPE) as node,
+    ):
+        try:
+            assert node.stdout
+            assert address.encode() in node.stdout.readline()
+            yield address
+        finally:
+            node.terminate()
+            node.communicate()
+
+
+@pytest.fixture(autouse=True)
+def _environment(monkeypatch: pytest.MonkeyPatch, endpoint: str) -> None:
+    for name in [name for name in os.environ if name.startswith("KVCTL_")]:
+        monkeypatch.delenv(name)
+    monkeypatch.setenv("KVCTL_ENDPOINTS", endpoint)
+    monkeypatch.setenv("KVCTL_TIMEOUT", f"{PATIENCE}s")
+
+
+@pytest.fixture
+def client(_environment: None) -> Iterator[kvd.Client]:
+    with kvd.Client() as opened:
+        yield opened
+
+
+@pytest.fixture
+def key() -> str:
+    return uuid.uuid4().hex
+
+
+@pytest.fixture
+def dead() -> Iterator[str]:
+    """An endpoint that refuses connections."""
+    with _reserve(0) as reserved:
+        yield f"127.0.0.1:{reserved.getsockname()[1]}"
+
+
+@pytest.fixture
+def silent() -> Iterator[str]:
+    """An endpoint that takes connections, and never answers."""
+    with _reserve(0) as reserved:
+        reserved.listen()
+        yield f"127.0.0.1:{reserved.getsockname()[1]}"

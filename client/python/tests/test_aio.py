@@ -1,0 +1,89 @@
+"""What the client for asyncio adds to the rules that the conformance suite proves."""
+
+import asyncio
+
+import pytest
+from conftest import PATIENCE
+
+import kvd
+
+
+def test_one_client_serves_one_loop_after_another(key: str) -> None:
+    client = kvd.aio.Client()
+
+    async def count() -> None:
+        await asyncio.gather(*(client.increment(key) for _ in range(10)))
+
+    asyncio.run(count())
+    asyncio.run(count())
+    assert asyncio.run(client.get(key)) == b"20"
+
+
+def test_a_second_running_loop_is_refused(key: str) -> None:
+    async def main() -> None:
+        async with kvd.aio.Client() as client:
+            await client.get(key)
+            with pytest.raises(RuntimeError, match="another event loop"):
+                await asyncio.to_thread(asyncio.run, client.get(key))
+
+    asyncio.run(main())
+
+
+def test_a_cancelled_first_call_does_not_take_the_others_along(key: str) -> None:
+    async def main() -> None:
+        async with kvd.aio.Client() as client:
+            first, second = (asyncio.create_task(client.get(key)) for _ in range(2))
+            await asyncio.sleep(0)
+            first.cancel()
+            assert await second is None
+            assert first.cancelled()
+
+    asyncio.run(main())
+
+
+def test_close_fails_a_waiting_call_instead_of_cancelling_it(silent: str) -> None:
+    async def main() -> None:
+        client = kvd.aio.Client(silent, timeout=PATIENCE)
+        call = asyncio.create_task(client.get("key"))
+        await asyncio.sleep(0)
+        await client.close()
+        with pytest.raises(ValueError, match="the client is closed"):
+            await call
+
+    asyncio.run(main())
+
+
+def test_a_cancelled_holder_releases_its_lock(key: str) -> None:
+    async def main() -> None:
+        async def hold() -> None:
+            async with client.lock(key, ttl=3600) as lock:
+                holds.set()
+                await lock.wait_lost()
+
+        async with kvd.aio.Client() as client:
+            holds, holder = asyncio.Event(), asyncio.create_task(hold())
+            await holds.wait()
+            holder.cancel()
+            assert await client.lock(key, wait=PATIENCE).acquire()
+
+    asyncio.run(main())
+
+
+def test_a_watch_and_a_mirror_follow_a_transaction(key: str) -> None:
+    async def write(transaction: kvd.aio.Transaction) -> None:
+        transaction.put(key, await transaction.get(key) or "first")
+
+    async def main() -> None:
+        changed = asyncio.Event()
+        async with (
+            asyncio.timeout(PATIENCE),
+            kvd.aio.Client() as client,
+            client.mirror(key, on_change=lambda *_: changed.set()) as mirror,
+            client.watch(key, from_now=True) as watch,
+        ):
+            await client.transact(write)
+            assert (await anext(aiter(watch))).value == b"first"
+            await changed.wait()
+            assert mirror[key] == b"first"
+
+    asyncio.run(main())

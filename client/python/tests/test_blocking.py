@@ -1,0 +1,151 @@
+"""What the blocking client adds to the rules that the conformance suite proves."""
+
+import gc
+import inspect
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from conftest import PATIENCE, eventually
+
+import kvd
+
+
+def test_both_forms_have_the_same_names_and_arguments() -> None:
+    def interface(kind: type) -> dict[str, object]:
+        methods = inspect.getmembers(kind, inspect.isfunction)
+        public = {n: m for n, m in methods if n == "__init__" or not n.startswith("_")}
+        return {
+            name: [(p.name, p.default) for p in inspect.signature(method).parameters.values()]
+            for name, method in public.items()
+        }
+
+    for name in kvd.aio.__all__:
+        assert interface(getattr(kvd, name)) == interface(getattr(kvd.aio, name))
+
+
+def test_text_and_times_may_have_the_types_of_python(client: kvd.Client, key: str) -> None:
+    client.put(key, "ä", ttl=timedelta(hours=1))
+    client.touch(memoryview(key.encode()), expires_at=datetime.now(UTC) + timedelta(hours=2))
+    entry = client.get_entry(key)
+    assert entry
+    assert entry.value == "ä".encode()
+    assert 3600 < (entry.expires_in or 0) < 7300
+
+
+def test_many_keys_are_written_counted_and_deleted(client: kvd.Client, key: str) -> None:
+    values = {f"{key}/{number:04}": b"%d" % number for number in range(1200)}
+    client.put_many(values)
+    assert client.get_many([*values, key]) == [*values.values(), None]
+    assert client.count(key) == 1200
+    assert {entry.value for entry in client.scan(key, values=False)} == {b""}
+    assert client.exists(f"{key}/0007")
+    assert client.delete_many([*values, key]) == 1200
+    assert not client.exists(f"{key}/0007")
+
+
+def test_an_error_among_many_keys_says_how_many_are_done(client: kvd.Client, key: str) -> None:
+    with pytest.raises(kvd.RefusedError) as raised:
+        client.put_many({key: "small", f"{key}/large": bytes(2 << 20)})
+    assert raised.value.__notes__ == ["1 of 2 keys are done"]
+
+
+def test_a_dead_endpoint_is_named_without_waiting(dead: str) -> None:
+    with pytest.raises(kvd.UnreachableError, match=f"{dead} connection refused"):
+        kvd.Client(dead, timeout=float("inf")).put("key", "value")
+
+
+def test_a_write_that_was_never_sent_has_no_unknown_outcome(silent: str) -> None:
+    with pytest.raises(kvd.UnreachableError, match=f"{silent} no answer"):
+        kvd.Client(silent, timeout=0.2).put("key", "value")
+
+
+def test_a_transaction_sees_its_writes_and_an_exception_drops_them(
+    client: kvd.Client, key: str
+) -> None:
+    def fail(transaction: kvd.Transaction) -> None:
+        transaction.put(key, "mine")
+        raise LookupError(transaction.get(key))
+
+    with pytest.raises(LookupError, match="mine"):
+        client.transact(fail)
+    assert client.get(key) is None
+
+
+def test_a_transaction_that_only_reads_returns_one_moment(client: kvd.Client, key: str) -> None:
+    def look(transaction: kvd.Transaction) -> list[bytes | None]:
+        first = transaction.get(f"{key}/a")
+        if first is None:
+            client.put_many({f"{key}/a": "1", f"{key}/b": "1"})
+        return [first, transaction.get(f"{key}/b")]
+
+    assert client.transact(look) == [b"1", b"1"]
+
+
+def test_a_with_block_needs_its_lock_from_start_to_end(client: kvd.Client, key: str) -> None:
+    def lose() -> None:
+        with client.lock(key, ttl=PATIENCE):
+            with pytest.raises(kvd.LockHeldError), client.lock(key, wait=0.05):
+                pass
+            client.put(key, "another")
+
+    with pytest.raises(kvd.LockLostError, match="changed by somebody else"):
+        lose()
+    assert client.get(key) == b"another"
+
+
+def test_a_second_loop_goes_on_where_the_first_ended(client: kvd.Client, key: str) -> None:
+    with client.watch(key=key, from_now=True) as watch:
+        for value in b"1", b"2":
+            client.put(key, value)
+            assert next(iter(watch)).value == value
+
+
+def test_another_thread_can_end_a_watch(client: kvd.Client, key: str) -> None:
+    with ThreadPoolExecutor() as pool, client.watch(key) as watch:
+        events = pool.submit(list, watch)
+        eventually(events.running)
+        watch.close()
+        assert events.result(PATIENCE) == []
+
+
+def test_a_watch_reports_an_outage_that_lasts(dead: str) -> None:
+    def give_up(error: kvd.Error) -> None:
+        raise error
+
+    with pytest.raises(kvd.UnreachableError, match=dead):
+        list(kvd.Client(dead, timeout=0.1).watch(on_outage=give_up))
+
+
+def test_a_mirror_outlives_a_failing_callback(
+    client: kvd.Client, key: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    with client.mirror(key, on_change=lambda *_: 1 / 0) as mirror:
+        client.put(key, "1")
+        eventually(lambda: "ZeroDivisionError" in caplog.text)
+        client.put(key, "2")
+        eventually(lambda: mirror == {key.encode(): b"2"})
+
+
+def threads_of_the_client() -> int:
+    return sum(thread.name == "kvd" for thread in threading.enumerate())
+
+
+def test_close_ends_all_threads_and_loses_the_locks(client: kvd.Client, key: str) -> None:
+    client.get_many([key])
+    client.mirror(key)
+    lock = client.lock(key, ttl=3600)
+    assert lock.acquire()
+    client.close()
+    eventually(lambda: threads_of_the_client() == 0)
+    assert not lock.held
+
+
+def test_a_client_that_is_dropped_leaves_no_thread(key: str) -> None:
+    client = kvd.Client()
+    client.get_many([key])
+    assert threads_of_the_client() > 0
+    del client
+    gc.collect()
+    eventually(lambda: threads_of_the_client() == 0)

@@ -1,0 +1,88 @@
+"""Rules of the core that a healthy node never calls on."""
+
+import pickle
+from typing import Any
+
+import kvd
+from kvd._core.mirror import Table
+from kvd._core.request_ids import RequestId, RequestIds
+from kvd._core.retry import Retry
+
+TOO_OLD = kvd.RefusedError("too old", reason="BASE_TOO_OLD", metadata={"base": "9"})
+NO_MAJORITY = kvd.RefusedError("no majority", reason="NO_MAJORITY")
+BROKE_OFF = kvd.OutcomeUnknownError("broke off")
+
+
+def after(write: RequestId, *errors: kvd.Error, sent_before: bool = False) -> Retry:
+    retry = Retry(5, write, sent_before=sent_before)
+    for error in errors:
+        retry.on_error(error, "n1", timed_out=False)
+    return retry
+
+
+def test_a_refusal_does_not_settle_an_unanswered_write() -> None:
+    raised = after(RequestId(0xAB, 2, base=3), BROKE_OFF, NO_MAJORITY).conclude()
+    error = pickle.loads(pickle.dumps(raised))  # As multiprocessing hands it over.
+    assert isinstance(error, kvd.OutcomeUnknownError)
+    assert error.request_id == "ab:2@3"
+
+
+def test_only_a_write_that_was_never_applied_takes_a_new_base() -> None:
+    write = RequestId(1, 1, base=3)
+    for retry in after(write, BROKE_OFF, TOO_OLD), after(write, TOO_OLD, sent_before=True):
+        error = retry.conclude()
+        assert isinstance(error, kvd.OutcomeUnknownError)
+        assert (retry.may_go_on(1), write.base, error.request_id) == (False, 3, None)
+    assert after(write, TOO_OLD).may_go_on(1)
+    assert write.base == 9
+
+
+def test_only_an_unanswered_write_is_sent_at_the_last_moment() -> None:
+    assert not after(RequestId(1, 1), NO_MAJORITY).may_go_on(0.04)
+    assert after(RequestId(1, 1), BROKE_OFF, NO_MAJORITY).may_go_on(0.04)
+
+
+def test_a_partition_may_forget_only_the_writes_before_the_first_open_one() -> None:
+    ids = RequestIds()
+    first, second = ids.begin(), ids.begin()
+    ids.finish(second)
+    assert ids.begin().done_below == 1
+    ids.finish(first)
+    assert ids.begin().done_below == 3
+
+
+def test_an_open_write_is_followed_by_no_more_than_a_partition_remembers() -> None:
+    ids = RequestIds()
+    clients = [ids.begin().client for _ in range(2000)]
+    assert clients.count(clients[0]) < 1024
+
+
+def event(kind: Any, key: bytes, partition: int = 0, **more: Any) -> kvd.Event:
+    return kvd.Event(kind, key, b"v", 1, more.get("until"), partition, False, more.get("end", b""))
+
+
+def apply(table: Table, *events: kvd.Event, caught_up: bool = True, as_of: float = 0) -> object:
+    return table.apply(kvd.Update(list(events), b"token", caught_up, as_of))
+
+
+def test_a_restart_drops_the_keys_of_its_range_that_do_not_come_again() -> None:
+    table = Table()
+    apply(table, *(event("put", key) for key in (b"a", b"b", b"c", b"d")), event("put", b"bb", 1))
+    assert apply(table, event("restart", b"b", end=b"d"), event("put", b"c")) == [(b"b", None)]
+    assert [entry.key for entry in table.entries()] == [b"a", b"bb", b"c", b"d"]
+
+
+def test_a_map_that_begins_anew_keeps_its_keys_until_it_has_caught_up() -> None:
+    table = Table()
+    apply(table, event("put", b"a"), event("put", b"b"))
+    table.begin_anew()
+    assert apply(table, event("put", b"a"), caught_up=False) == []
+    assert apply(table) == [(b"b", None)]
+
+
+def test_the_time_of_the_cluster_hides_an_expired_key() -> None:
+    table = Table()
+    apply(table, event("put", b"a", until=10), as_of=9)
+    assert table.get(b"a")
+    apply(table, as_of=10)
+    assert not table.get(b"a")

@@ -1,0 +1,100 @@
+"""A client that was made before a fork. KVD_FORKS sets how often the busy process forks."""
+
+import asyncio
+import os
+import signal
+import threading
+import traceback
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+
+import grpc
+import pytest
+from conftest import PATIENCE, eventually
+
+import kvd
+
+FORKS = int(os.getenv("KVD_FORKS", "20"))
+
+
+def in_child(work: Callable[[], object]) -> None:
+    if child := os.fork():
+        assert os.waitpid(child, 0)[1] == 0
+        return
+    try:
+        signal.alarm(PATIENCE)
+        work()
+    except BaseException:
+        traceback.print_exc()
+        os._exit(1)
+    os._exit(0)
+
+
+def test_a_busy_parent_and_its_children_count_exactly(client: kvd.Client, key: str) -> None:
+    done = threading.Event()
+
+    def count() -> int:
+        counted = 0
+        while not done.wait(0.002):
+            counted += client.increment(key).written
+        return counted
+
+    with client.mirror(key) as mirror, ThreadPoolExecutor() as pool:
+        counters = [pool.submit(count) for _ in range(3)]
+        try:
+            for _ in range(FORKS):
+                in_child(lambda: (client.increment(key), client.get_many([key])))
+        finally:
+            done.set()
+        total = b"%d" % (FORKS + sum(counter.result() for counter in counters))
+        assert client.get(key) == total
+        eventually(lambda: mirror.get(key) == total)
+
+
+def test_a_mirror_goes_on_in_the_child(client: kvd.Client, key: str) -> None:
+    def follow() -> None:
+        client.put(key, "child")
+        eventually(lambda: mirror.get(key) == b"child")
+
+    with client.mirror(key) as mirror:
+        in_child(follow)
+
+
+def test_a_lock_stays_with_the_parent(client: kvd.Client, key: str) -> None:
+    def leave() -> None:
+        assert not lock.held
+        lock.__exit__(None)
+
+    with client.lock(key, ttl=PATIENCE) as lock:
+        in_child(leave)
+        assert client.exists(key)
+
+
+def test_an_asyncio_client_is_inherited_once_its_loop_has_ended(key: str) -> None:
+    client = kvd.aio.Client()
+    asyncio.run(client.put_many({key: "1"}))
+    in_child(lambda: asyncio.run(client.increment(key)))
+    assert asyncio.run(client.increment(key)).value == 3
+
+
+def is_refused(client: kvd.Client) -> None:
+    with pytest.raises(RuntimeError, match="forked while gRPC was in use"):
+        client.get("key")
+
+
+def test_a_child_of_a_running_asyncio_client_is_refused(client: kvd.Client, key: str) -> None:
+    async def main() -> None:
+        async with kvd.aio.Client() as running:
+            await running.get(key)
+            in_child(lambda: is_refused(client))
+            assert await running.get(key) is None
+
+    asyncio.run(main())
+
+
+def test_a_child_of_another_user_of_grpc_is_refused(client: kvd.Client, endpoint: str) -> None:
+    with grpc.insecure_channel(endpoint, [("grpc.enable_http_proxy", 0)]) as channel:
+        ping: grpc.UnaryUnaryMultiCallable[bytes, bytes]
+        ping = channel.unary_unary("/kvd.v1.Cluster/Ping")
+        ping(b"", timeout=PATIENCE)
+        in_child(lambda: is_refused(client))

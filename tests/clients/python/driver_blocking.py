@@ -1,0 +1,117 @@
+"""The conformance driver of kvd.Client: a thread for each request."""
+
+import collections
+import itertools
+import json
+import os
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import wire
+from wire import Json
+
+import kvd
+
+clients: dict[str, kvd.Client] = {}
+mirrors: dict[str, kvd.Mirror] = {}
+locks: dict[int, kvd.Lock] = {}
+watches: dict[int, kvd.Watch] = {}
+gates: dict[int, threading.Event] = collections.defaultdict(threading.Event)
+
+
+class Request:
+    """Each method is an `op`."""
+
+    def __init__(self, request: Json) -> None:
+        self._request = request
+        self._id = request["id"]
+        self._name = request.get("client", "")
+        self._gate = gates[self._id]  # `cancel` and `proceed` open it.
+
+    def run(self) -> None:
+        try:
+            op, arguments = self._request["op"], wire.arguments(self._request)
+            if op in wire.CALLS:
+                method, convert = wire.CALLS[op]
+                answer = convert(getattr(self._client, method)(**arguments))
+            else:
+                answer = getattr(self, op)(**arguments) or {}
+        except Exception as error:
+            wire.send(self._request, error=wire.error(error))
+        else:
+            wire.send(self._request, ok=answer)
+
+    @property
+    def _client(self) -> kvd.Client:
+        return clients[self._name]
+
+    def open(self, **arguments: Any) -> None:
+        clients[self._name] = kvd.Client(**arguments)
+
+    def wrong_type(self, what: str) -> None:
+        self._client.put(**wire.wrong_put(what))
+
+    def increments(self, times: int, **arguments: Any) -> Json:
+        with ThreadPoolExecutor(32) as pool:
+            outcomes = pool.map(lambda _: self._client.increment(**arguments), range(times))
+            return {"sums": [str(each.value) for each in outcomes]}
+
+    def transfer(
+        self, to: bytes, amount: int, gated: bool = False, timeout: Any = None, **source: bytes
+    ) -> None:
+        runs = itertools.count(1)
+
+        def move(transaction: kvd.Transaction) -> None:
+            left, right = (int(transaction.get(key) or 0) for key in (source["from"], to))
+            wire.send(self._request, note={"run": next(runs)})
+            if gated:
+                self._gate.wait()
+            transaction.put(source["from"], str(left - amount))
+            transaction.put(to, str(right + amount))
+
+        self._client.transact(move, timeout=timeout)
+
+    def scan(self, **arguments: Any) -> Json:
+        return wire.entries(list(self._client.scan(**arguments)))
+
+    def watch(self, timeout: Any = None, **arguments: Any) -> None:
+        watch = watches[self._id] = self._client.watch(**arguments)
+        if not self._gate.is_set():
+            for update in watch.updates():
+                wire.send(self._request, note=wire.update(update))
+
+    def mirror(self, prefix: bytes, timeout: Any = None) -> None:
+        mirrors[self._name] = self._client.mirror(prefix)
+
+    def mirrored(self) -> Json:
+        return wire.entries(list(mirrors[self._name].entries()))
+
+    def lock(self, timeout: Any = None, **arguments: Any) -> Json:
+        lock = locks[self._id] = self._client.lock(
+            on_lost=lambda _: wire.send(self._request, note={"lost": True}), **arguments
+        )
+        if not lock.acquire():
+            return {"acquired": False}
+        wire.send(self._request, note={"token": str(lock.token)})
+        self._gate.wait()
+        lock.release()
+        return {"acquired": True}
+
+    def held(self, target: int) -> Json:
+        return {"held": locks[target].held}
+
+    def cancel(self, target: int) -> None:
+        self.proceed(target)
+        if target in watches:
+            watches.pop(target).close()
+
+    def proceed(self, target: int) -> None:
+        gates[target].set()
+
+
+if __name__ == "__main__":
+    for line in sys.stdin:
+        threading.Thread(target=Request(json.loads(line)).run).start()
+    os._exit(0)  # Without waiting for watches and locks.

@@ -1,0 +1,108 @@
+"""Converts between the driver protocol (../README.md) and the client, for both drivers."""
+
+import base64
+import json
+import sys
+import threading
+from collections.abc import Callable
+from typing import Any
+
+import kvd
+
+Json = dict[str, Any]
+
+_printing = threading.Lock()
+_KINDS: dict[type[BaseException], str] = {
+    kvd.UnreachableError: "unreachable",
+    kvd.RefusedError: "refused",
+    kvd.TimedOutError: "timed_out",
+    kvd.OutcomeUnknownError: "unknown",
+    TypeError: "bad_input",
+    ValueError: "bad_input",
+    OSError: "bad_input",
+}
+_BYTES = ("key", "value", "if_value", "prefix", "start", "end", "resume", "from", "to")
+_ITEMS = {"put": kvd.Put, "delete": kvd.Delete, "touch": kvd.Touch, "check": kvd.Check}
+
+
+def arguments(request: Json) -> Json:
+    """The fields of a request under the names and in the units of the client."""
+    converted: Json = {}
+    for name, given in request.items():
+        if name in _BYTES:
+            converted[name] = base64.b64decode(given)
+        elif name in ("if_version", "by", "amount"):
+            converted[name] = int(given)
+        elif name.endswith("_ms"):
+            converted[name.removesuffix("_ms")] = given / 1000
+        elif name == "keys":
+            converted[name] = [base64.b64decode(key) for key in given]
+        elif name == "items":
+            converted[name] = [_ITEMS[item["action"]](**arguments(item)) for item in given]
+        elif name not in ("id", "op", "client", "action"):
+            converted[name] = given
+    return converted
+
+
+def send(request: Json, **message: Json) -> None:
+    line = json.dumps({"id": request["id"], **message})
+    with _printing:
+        sys.stdout.write(line + "\n")
+        sys.stdout.flush()
+
+
+def error(raised: BaseException) -> Json:
+    kind = next((name for each, name in _KINDS.items() if isinstance(raised, each)), "fault")
+    details = {name: getattr(raised, name, None) for name in ("reason", "request_id")}
+    return {"kind": kind, "message": str(raised)} | {k: v for k, v in details.items() if v}
+
+
+def text(data: bytes) -> str:
+    return base64.b64encode(data).decode()
+
+
+def entry(found: kvd.Entry | None) -> Json:
+    if found is None:
+        return {"found": False}
+    expiry = {"expires_in_ms": round(found.expires_in * 1000)} if found.expires_in else {}
+    return {"found": True} | _versioned(found) | expiry
+
+
+def entries(found: list[kvd.Entry | None]) -> Json:
+    return {"entries": [entry(each) for each in found]}
+
+
+def outcome(answer: kvd.Outcome) -> Json:
+    if answer:
+        return {"written": True, "version": str(answer.version), "sum": str(answer.value)}
+    refusal: Json = {"written": False}
+    if answer.actual_version is not None:
+        refusal["actual_version"] = str(answer.actual_version)
+    if answer.failed_key:
+        refusal["failed_key"] = text(answer.failed_key)
+    return refusal
+
+
+def update(news: kvd.Update) -> Json:
+    events = [{"kind": event.kind} | _versioned(event) for event in news.events]
+    return {"events": events, "caught_up": news.caught_up, "resume": text(news.resume)}
+
+
+def wrong_put(what: str) -> Json:
+    return {"key": "key", "value": "value", what: 7}
+
+
+def _versioned(each: kvd.Entry | kvd.Event) -> Json:
+    return {"key": text(each.key), "value": text(each.value), "version": str(each.version)}
+
+
+# For an `op` that is one call: the method of the client, and the form of its answer.
+CALLS: dict[str, tuple[str, Callable[[Any], Json]]] = {
+    "get": ("get_entry", entry),
+    "get_many": ("get_entries", entries),
+    "read": ("read", entries),
+    "delete_many": ("delete_many", lambda count: {"deleted": count}),
+    "transact": ("transact_items", outcome),
+    "close": ("close", lambda _: {}),
+    **{op: (op, outcome) for op in ("put", "delete", "touch", "increment", "batch")},
+}
