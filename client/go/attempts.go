@@ -1,0 +1,213 @@
+package kvd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"time"
+
+	"git.example.org/kvd.git/client/go/internal/pb"
+)
+
+const (
+	firstLimit   = 300 * time.Millisecond // Of an attempt's silence.
+	longestLimit = 64 * firstLimit
+	pageFactor   = 5
+	firstPause   = 5 * time.Millisecond
+	longestPause = 50 * time.Millisecond
+	leastTime    = 50 * time.Millisecond // With less, a write would risk an unknown outcome.
+
+	// How long a new client dials an endpoint that hangs up. It may be a balancer with a dead
+	// target, but also a node that wants TLS.
+	hangUpPatience = time.Second
+)
+
+// An operation is what a call sends.
+type operation struct {
+	name, key string // For errors.
+	request   *request
+	id        *pb.RequestId // Within request. Nil for a read.
+	isRepeat  bool          // The caller gave the id, so the write may have been applied before.
+}
+
+// attempts decides whether, where and when an operation is sent again, and how it fails.
+type attempts struct {
+	operation
+	client          *Client
+	began, deadline time.Time
+	limit, pause    time.Duration
+	passedOver      []node
+
+	last        error // Of the last attempt at a node.
+	refusal     error // The last one, which says more than a later timeout.
+	unreachable error
+	unanswered  bool // An attempt of the write may have been applied.
+	isFinal     bool // The last error rules out further attempts.
+}
+
+// run sends an operation until it is answered or has failed.
+func (c *Client) run(ctx context.Context, op operation) (*answer, error) {
+	if err := c.interrupted(ctx); err != nil && !op.isRepeat || err == ErrClosed {
+		return nil, op.failed(err)
+	}
+	a := attempts{operation: op, client: c, began: time.Now(), deadline: c.deadline(ctx),
+		limit: firstLimit, pause: firstPause}
+	if op.request.GetScan() != nil {
+		a.limit *= pageFactor
+	}
+	if a.ownsID() {
+		c.ids.begin(op.id)
+		defer func() { c.ids.end(op.id, a.unanswered) }()
+	}
+	for a.mayGoOn(ctx) {
+		at, err := c.calls.connect(ctx, a.deadline, a.passedOver)
+		if err != nil {
+			a.onUnreachable(ctx, err)
+		} else if answer, err := a.try(ctx, at); err != nil {
+			a.onError(ctx, at, err)
+		} else {
+			a.unanswered = false
+			return answer, nil
+		}
+	}
+	return nil, op.failed(a.conclude(ctx))
+}
+
+func (op operation) failed(err error) error {
+	if op.key == "" {
+		return during(op.name, err)
+	}
+	return during(op.name+" "+quote(op.key), err)
+}
+
+func (a *attempts) ownsID() bool { return a.id != nil && !a.isRepeat }
+
+func (a *attempts) mayGoOn(ctx context.Context) bool {
+	least := time.Duration(0)
+	if a.id != nil && a.refusal != nil && !a.unanswered {
+		least = leastTime
+	}
+	return !a.isFinal && time.Until(a.deadline) > least && a.client.interrupted(ctx) == nil
+}
+
+func (a *attempts) try(ctx context.Context, at *connection) (_ *answer, err error) {
+	limit := at.pipeline.extend(a.limit)
+	if a.ownsID() && a.id.Base == 0 && !a.unanswered {
+		left := time.Until(a.deadline)
+		if a.id.Base, err = at.base(ctx, min(limit, left)); err != nil {
+			if ctx.Err() == nil && limit < left {
+				at.pipeline.retire()
+			}
+			return nil, err
+		}
+	}
+	answer, wasSent, err := at.pipeline.call(ctx, a.request, limit, a.deadline)
+	if err == nil && !isAnswerTo(a.request, answer) {
+		err = errorf(ErrUnreachable, "%s answered something that does not fit", at.address)
+	}
+	if err != nil && a.id != nil && wasSent && as[*RefusedError](err) == nil {
+		a.unanswered = true
+	}
+	return answer, err
+}
+
+// isAnswerTo keeps a faulty answer from being read as an absent key or a failed condition.
+func isAnswerTo(r *request, a *answer) bool {
+	return a.Result != nil && len(r.GetRead().GetKeys()) == len(a.GetRead().GetValues())
+}
+
+func (a *attempts) onError(ctx context.Context, at *connection, err error) {
+	a.last = err
+	refusal := as[*RefusedError](err)
+	if refusal == nil {
+		if errors.Is(err, errSilent) {
+			a.limit = min(2*a.limit, longestLimit)
+		}
+		a.isFinal = errors.Is(err, ErrInvalid)
+		a.passedOver = append(a.passedOver, at.node)
+		return
+	}
+	a.refusal = err
+	switch {
+	case refusal.Reason == ReasonOverloaded && refusal.RetryAfter > 0:
+		a.sleep(ctx, refusal.RetryAfter)
+	case isOutage(err):
+		a.passedOver = append(a.passedOver, at.node)
+	case refusal.Reason == ReasonBaseTooOld && a.ownsID() && !a.unanswered:
+		old := a.id.Base
+		if a.id.Base, _ = strconv.ParseUint(refusal.Metadata["base"], 10, 64); a.id.Base == old {
+			a.passedOver = append(a.passedOver, at.node)
+		}
+		if old != 0 {
+			at.issued.Store(nil)
+		}
+	case refusal.Reason == ReasonUnauthenticated:
+		at.pipeline.retire() // The next call may find a renewed certificate.
+		a.isFinal = true
+	default:
+		a.isFinal = true
+	}
+}
+
+// onUnreachable ends a round over all nodes.
+func (a *attempts) onUnreachable(ctx context.Context, err error) {
+	if len(a.passedOver) == 0 {
+		a.unreachable = err
+	}
+	hungUp := errors.Is(err, errHungUp) && time.Since(a.began) < hangUpPatience
+	if !a.client.nodes.reached.Load() && !errors.Is(err, errSlow) && !hungUp {
+		a.isFinal = true
+		return
+	}
+	a.passedOver = nil
+	a.sleep(ctx, jitter(a.pause))
+	a.pause = min(2*a.pause, longestPause)
+}
+
+func (a *attempts) sleep(ctx context.Context, pause time.Duration) {
+	a.client.sleep(ctx, min(pause, time.Until(a.deadline)))
+}
+
+// jitter keeps clients that have failed together from returning together.
+func jitter(longest time.Duration) time.Duration { return longest/2 + rand.N(longest/2+1) }
+
+// conclude returns the error of an operation that makes no further attempt.
+func (a *attempts) conclude(ctx context.Context) error {
+	cause := cmp.Or(a.client.interrupted(ctx), context.DeadlineExceeded)
+	isForgotten := hasReason(a.last, ReasonBaseTooOld)
+	wasRefused := a.isFinal && a.last != nil
+	switch {
+	case a.unanswered, a.isRepeat && (!wasRefused || isForgotten):
+		unknown := &UnknownOutcomeError{why: a.noAnswer(cause), cause: cause}
+		if wasRefused {
+			unknown.why, unknown.cause = a.last.Error()+", but it was sent before", nil
+		}
+		if !isForgotten {
+			unknown.RequestID = formatRequestID(a.id)
+		}
+		return unknown
+	case wasRefused:
+		return a.last
+	case cause != context.DeadlineExceeded:
+		return cause
+	case a.refusal != nil:
+		return a.refusal
+	case a.unreachable != nil && !errors.Is(a.last, cause):
+		return a.unreachable
+	}
+	return errorf(cause, "%s", a.noAnswer(cause))
+}
+
+func (a *attempts) noAnswer(cause error) string {
+	if cause != context.DeadlineExceeded {
+		return cause.Error()
+	}
+	text := fmt.Sprint("no answer after ", time.Since(a.began).Round(10*time.Millisecond))
+	if detail := cmp.Or(a.refusal, a.last, a.unreachable); detail != nil {
+		text += fmt.Sprintf(" (%v)", detail)
+	}
+	return text
+}

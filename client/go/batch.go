@@ -1,0 +1,91 @@
+package kvd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"git.example.org/kvd.git/client/go/internal/pb"
+)
+
+// Batch applies all items or none, and returns the version of the keys that it wrote. The keys
+// must be in one partition, so give them one {tag}. Its only option is [WithRequestID].
+func (c *Client) Batch(ctx context.Context, items []Item, options ...WriteOption) (
+	version uint64, err error) {
+	op, encoded, err := newBatch("batch", items, options)
+	if err != nil {
+		return 0, op.failed(err)
+	}
+	op.request = &request{Request: &pb.PipelineRequest_Operation_Batch{
+		Batch: &pb.BatchRequest{Items: encoded, RequestId: op.id}}}
+	answer, err := c.run(ctx, op)
+	result := answer.GetBatch()
+	if err == nil && !result.GetWritten() {
+		err = &ConditionError{string(result.GetFailedKey()), result.GetActualVersion()}
+	}
+	return result.GetVersion(), err
+}
+
+// Commit is like [Client.Batch], but the keys may be in any partitions.
+func (c *Client) Commit(ctx context.Context, items []Item, options ...WriteOption) error {
+	op, encoded, err := newBatch("transaction", items, options)
+	if err != nil {
+		return op.failed(err)
+	}
+	op.request = &request{Request: &pb.PipelineRequest_Operation_Transact{
+		Transact: &pb.TransactRequest{Items: encoded, RequestId: op.id}}}
+	answer, err := c.run(ctx, op)
+	if result := answer.GetTransact(); err == nil && !result.GetWritten() {
+		err = &ConditionError{string(result.GetFailedKey()), result.GetActualVersion()}
+	}
+	return err
+}
+
+func newBatch(name string, items []Item, options []WriteOption) (
+	operation, []*pb.BatchItem, error) {
+	whole := newItem("", &pb.KeyWrite{}, options)
+	op, idErr := newWrite(name, whole)
+	if whole.err != nil || !whole.isPlain() || whole.write.IfVersion != nil {
+		return op, nil, invalid("a %s takes no condition or expiry; give it to an item", name)
+	}
+	encoded, err := encodeItems(name, items)
+	return op, encoded, cmp.Or(err, idErr)
+}
+
+func encodeItems(name string, items []Item) (encoded []*pb.BatchItem, _ error) {
+	if len(items) == 0 {
+		return nil, invalid("the %s is empty; it has 1 operation to %d", name, mostItems)
+	}
+	if len(items) > mostItems {
+		return nil, invalid("the %s has %d operations, the limit is %d", name, len(items), mostItems)
+	}
+	size := 0
+	for _, item := range items {
+		err := item.check()
+		if item.requestID != nil {
+			err = invalid("an item takes no request id; give it to the %s", name)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("key %s of the %s: %w", quote(item.key), name, err)
+		}
+		size += len(item.key) + len(item.write.GetPut().GetValue()) + len(item.write.IfValue)
+		encoded = append(encoded, item.encode())
+	}
+	if size > mostValueBytes {
+		return nil, tooLarge(name, size, mostValueBytes)
+	}
+	return encoded, nil
+}
+
+func (i Item) encode() *pb.BatchItem {
+	encoded := &pb.BatchItem{Key: []byte(i.key), IfVersion: i.write.IfVersion}
+	switch {
+	case i.isPlain() && i.write.GetPut() != nil:
+		encoded.Action = &pb.BatchItem_Put_{Put: &pb.BatchItem_Put{Value: i.write.GetPut().Value}}
+	case i.isPlain() && i.write.GetDelete() != nil:
+		encoded.Action = &pb.BatchItem_Delete_{Delete: &pb.BatchItem_Delete{}}
+	default:
+		encoded.Action, encoded.IfVersion = &pb.BatchItem_Write{Write: i.write}, nil
+	}
+	return encoded
+}

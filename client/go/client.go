@@ -1,0 +1,84 @@
+// Package kvd is the client of kvd, a replicated key-value store.
+//
+// A call is retried, at other nodes too, until it is answered or its time is over. A write is
+// applied at most once, however often it is sent. If a write fails with an [UnknownOutcomeError],
+// it may have been applied. After any other error it was not.
+//
+// Keys are strings of any bytes. A call has until the deadline of its context, or [Options].Timeout
+// if the context has none.
+package kvd
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// A Client calls one cluster. It is safe for concurrent use, and concurrent calls share messages,
+// so a program needs only one.
+type Client struct {
+	timeout time.Duration // Negative: no limit.
+	life    context.Context
+	end     context.CancelFunc
+	ids     requestIDs
+	nodes   *nodes
+	calls   *pool
+
+	mu      sync.Mutex
+	watches map[*pool]int // How many watches use each pool.
+}
+
+// Open checks the options and reads the TLS files. It does not connect, so a program can start
+// during an outage. The client outlives ctx.
+func Open(ctx context.Context, options Options) (*Client, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, during("open", err)
+	}
+	options, err := options.complete()
+	if err != nil {
+		return nil, during("open", err)
+	}
+	nodes, err := newNodes(options)
+	if err != nil {
+		return nil, during("open", err)
+	}
+	c := &Client{timeout: options.Timeout, nodes: nodes, watches: map[*pool]int{}}
+	c.life, c.end = context.WithCancel(context.Background())
+	c.calls = newPool(c.life, nodes)
+	return c, nil
+}
+
+// Close ends all calls, watches and mirrors. Locks count as lost, and their keys stay until they
+// expire. Closing twice is a no-op. The error is always nil.
+func (c *Client) Close() error {
+	c.end()
+	return nil
+}
+
+// interrupted says why a call must not go on, or returns nil.
+func (c *Client) interrupted(ctx context.Context) error {
+	if c.life.Err() != nil {
+		return ErrClosed
+	}
+	return ctx.Err()
+}
+
+// deadline returns when a call that begins now must end.
+func (c *Client) deadline(ctx context.Context) time.Time {
+	if deadline, ok := ctx.Deadline(); ok {
+		return deadline
+	}
+	if c.timeout < 0 {
+		return time.Now().Add(century)
+	}
+	return time.Now().Add(c.timeout)
+}
+
+// sleep returns early if the call is interrupted.
+func (c *Client) sleep(ctx context.Context, pause time.Duration) {
+	select {
+	case <-time.After(pause):
+	case <-ctx.Done():
+	case <-c.life.Done():
+	}
+}

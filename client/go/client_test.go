@@ -1,0 +1,236 @@
+// These tests call one node of `kvd --dev`. Faults of a cluster are the subject of the conformance
+// suite in tests/clients.
+
+package kvd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"reflect"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"git.example.org/kvd.git/client/go/internal/testnode"
+)
+
+const patience = 30 * time.Second
+
+var ctx = context.Background()
+
+func TestMain(m *testing.M) { os.Exit(testnode.RunWithDev(m.Run)) }
+
+// open returns a client, and a prefix with a tag that no other test uses.
+func open(t *testing.T, endpoints ...string) (*Client, string) {
+	c := must(Open(ctx, Options{Endpoints: endpoints, Timeout: patience}))
+	t.Cleanup(func() { c.Close() })
+	return c, fmt.Sprintf("{%x}", rand.Uint64())
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func errorOf[T any](_ T, err error) error { return err }
+
+func equal[T any](t *testing.T, got, want T) {
+	t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func fails(t *testing.T, err, kind error, words string) {
+	t.Helper()
+	if !errors.Is(err, kind) || !strings.Contains(err.Error(), words) {
+		t.Errorf("got the error %v, want %v with %q", err, kind, words)
+	}
+}
+
+func eventually(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for began := time.Now(); !holds(); time.Sleep(10 * time.Millisecond) {
+		if time.Since(began) > patience {
+			t.Fatal("not so: ", what)
+		}
+	}
+}
+
+func TestAFailedConditionNamesTheKeyAndItsVersion(t *testing.T) {
+	c, key := open(t)
+	version := must(c.Put(ctx, key, []byte("v")))
+	want := &ConditionError{key, version}
+	equal(t, as[*ConditionError](errorOf(c.Put(ctx, key, nil, IfAbsent()))), want)
+	equal(t, as[*ConditionError](errorOf(c.Delete(ctx, key, IfValue(nil)))), want)
+	equal(t, as[*ConditionError](errorOf(c.Increment(ctx, key, 1, IfVersion(0)))), want)
+	equal(t, as[*ConditionError](errorOf(c.Touch(ctx, key, IfEnd(EndSet)))), want)
+	items := []Item{Put("elsewhere"+key[1:], nil), Check(key, IfAbsent())}
+	equal(t, as[*ConditionError](c.Commit(ctx, items)), want)
+}
+
+func TestAnAbsentKeyIsNotFoundButMayBeDeleted(t *testing.T) {
+	c, key := open(t)
+	equal(t, errorOf(c.Get(ctx, key)), ErrNotFound)
+	equal(t, errorOf(c.Touch(ctx, key, TTL(time.Hour))), ErrNotFound)
+	equal(t, must(c.Delete(ctx, key)), 0)
+}
+
+func TestManyKeysAreReadCountedAndDeleted(t *testing.T) {
+	c, prefix := open(t)
+	keys := []string{prefix + "absent"}
+	for range 3 {
+		var items []Item
+		for range 700 {
+			keys = append(keys, fmt.Sprint(prefix, len(keys)))
+			items = append(items, Put(keys[len(keys)-1], []byte("v")))
+		}
+		must(c.Batch(ctx, items))
+	}
+	equal(t, len(must(c.GetMany(ctx, keys))), 2100)
+	equal(t, must(c.Count(ctx, Range{Prefix: prefix})), 2100)
+	scanned := 0
+	for entry, err := range c.Scan(ctx, Range{Prefix: prefix}, OmitValues) {
+		equal(t, len(must(entry, err).Value), 0)
+		if scanned++; scanned == 1500 {
+			break
+		}
+	}
+	equal(t, scanned, 1500)
+	equal(t, must(c.DeleteMany(ctx, keys)), 2100)
+}
+
+func TestConcurrentLargeValuesAreSpreadOverMessages(t *testing.T) {
+	c, prefix := open(t)
+	var group sync.WaitGroup
+	for i := range 12 {
+		group.Add(1)
+		go func() {
+			defer group.Done()
+			equal(t, errorOf(c.Put(ctx, fmt.Sprint(prefix, i), make([]byte, 1<<20))), nil)
+		}()
+	}
+	group.Wait()
+}
+
+func TestBadArgumentsAreRefusedWithoutAConnection(t *testing.T) {
+	c, _ := open(t, testnode.Reserve())
+	put := func(options ...WriteOption) error { return errorOf(c.Put(ctx, "k", nil, options...)) }
+	for words, err := range map[string]error{
+		"the key is empty":       errorOf(c.GetMany(ctx, []string{"k", ""})),
+		"the TTL is 0 ms":        put(TTL(30)),
+		"a TTL is 1 ms":          errorOf(c.Lock(ctx, "k", LockTTL(0))),
+		"an end is a positive":   put(ExpiresAt(time.Time{})),
+		"two expiry times":       put(TTL(time.Hour), KeepTTL()),
+		"only a touch":           put(IfEnd(EndSet)),
+		`"" is not a request id`: put(WithRequestID("")),
+		"is not a request id":    put(WithRequestID("a:1@2x")),
+		"takes no expiry":        errorOf(c.Delete(ctx, "k", TTL(time.Hour))),
+		"cannot keep the end":    errorOf(c.Touch(ctx, "k", KeepTTL())),
+		"has no condition":       c.Commit(ctx, []Item{Check("k")}),
+		"of the transaction":     c.Commit(ctx, []Item{{}}),
+		"give it to an item":     c.Commit(ctx, []Item{Delete("k")}, IfExists()),
+		"the batch is empty":     errorOf(c.Batch(ctx, nil)),
+		"upside down":            errorOf(c.Count(ctx, Range{Start: "b", End: "a"})),
+		"get the key instead": c.Transact(ctx, func(tx *Tx) error {
+			tx.Put("k", nil, IfAbsent())
+			return nil
+		}),
+	} {
+		fails(t, err, ErrInvalid, words)
+	}
+	fails(t, put(), ErrUnreachable, "connection refused")
+}
+
+func TestAWriteThatIsCancelledBeforehandHasAKnownOutcome(t *testing.T) {
+	c, key := open(t)
+	cancelled, cancel := context.WithCancel(ctx)
+	cancel()
+	err := errorOf(c.Put(cancelled, key, nil))
+	fails(t, err, context.Canceled, key)
+	equal(t, as[*UnknownOutcomeError](err), nil)
+}
+
+func TestAnErrorOfATransactionFunctionDropsItsWrites(t *testing.T) {
+	c, key := open(t)
+	own := &ConditionError{Key: "not a conflict"}
+	equal[error](t, c.Transact(ctx, func(tx *Tx) error {
+		tx.Put(key, []byte("v"))
+		equal(t, must(tx.Get(key)), []byte("v"))
+		return own
+	}), own)
+	equal(t, errorOf(c.Get(ctx, key)), ErrNotFound)
+}
+
+func TestATransactionThatOnlyReadsRunsAgainIfItSawTwoMoments(t *testing.T) {
+	c, prefix := open(t)
+	runs := 0
+	equal(t, c.Transact(ctx, func(tx *Tx) error {
+		must(tx.GetMany([]string{prefix + "a"}))
+		if runs++; runs == 1 {
+			must(c.Put(ctx, prefix+"a", nil))
+		}
+		return errorOf(tx.GetMany([]string{prefix + "b"}))
+	}), nil)
+	equal(t, runs, 2)
+}
+
+func TestAWaitForALockEndsWithItsContext(t *testing.T) {
+	c, key := open(t)
+	lock := must(c.TryLock(ctx, key, LockTTL(time.Hour)))
+	fails(t, errorOf(c.TryLock(ctx, key)), ErrLockHeld, key)
+	eventually(t, "a short wait finds the holder", func() bool {
+		short, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+		defer cancel()
+		err := errorOf(c.Lock(short, key))
+		fails(t, err, context.DeadlineExceeded, key)
+		return errors.Is(err, ErrLockHeld)
+	})
+	equal(t, lock.Unlock(lock.Context()), nil)
+	equal(t, lock.Context().Err(), context.Canceled)
+	equal(t, lock.Unlock(ctx), nil)
+	equal(t, errorOf(c.Get(ctx, key)), ErrNotFound)
+}
+
+func TestALockLooksAtTheClockWhenItIsAsked(t *testing.T) {
+	c, key := open(t)
+	lock := must(c.TryLock(ctx, key, LockTTL(time.Hour)))
+	lock.mu.Lock()
+	lock.sentAt -= 55 * time.Minute // As after a suspend, which no timer notices.
+	lock.mu.Unlock()
+	equal(t, lock.Context().Err(), context.Canceled)
+	fails(t, lock.Unlock(ctx), ErrLockLost, "not renewed in time")
+}
+
+func TestAMirrorDoesNotOpenDuringAnOutage(t *testing.T) {
+	c := must(Open(ctx, Options{Endpoints: []string{testnode.Reserve()}, Timeout: time.Second}))
+	defer c.Close()
+	fails(t, errorOf(c.Mirror(ctx, "p", MirrorOptions{})), ErrUnreachable, "connection refused")
+}
+
+func TestCloseEndsEverythingAndLeavesNoGoroutine(t *testing.T) {
+	c, key := open(t)
+	lock := must(c.TryLock(ctx, key, LockTTL(time.Hour)))
+	mirror := must(c.Mirror(ctx, key, MirrorOptions{}))
+	var last error
+	for _, last = range c.Watch(ctx, WatchOptions{Key: key}) {
+		c.Close()
+	}
+	fails(t, last, ErrClosed, "watch")
+	fails(t, errorOf(c.Get(ctx, key)), ErrClosed, "get")
+	<-lock.Context().Done()
+	fails(t, context.Cause(lock.Context()), ErrLockLost, "the client is closed")
+	equal(t, mirror.All()[key].Version, lock.Token())
+	eventually(t, "no goroutine of a client runs", func() bool {
+		stacks := make([]byte, 1<<20)
+		text := string(stacks[:runtime.Stack(stacks, true)])
+		return !strings.Contains(text, "client/go.(*") && !strings.Contains(text, "grpc")
+	})
+}

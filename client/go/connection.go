@@ -1,0 +1,245 @@
+package kvd
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/status"
+
+	"git.example.org/kvd.git/client/go/internal/pb"
+)
+
+const (
+	firstHandshakeLimit = time.Second
+	lastHandshakeLimit  = 4 * time.Second
+	baseGoodFor         = 10 * time.Second
+	levelOfBases        = 5
+	windowBytes         = 4 << 20
+	mostReceivedBytes   = 32 << 20
+)
+
+// The kinds of failures to connect.
+var (
+	errSlow        = errors.New("no handshake yet")
+	errHungUp      = errors.New("closed during the handshake")
+	errCertificate = errors.New("client certificate refused")
+)
+
+// A connection is one TCP connection to a node. It is never mended, but replaced, which reads the
+// TLS files and resolves the name again, and lets a balancer choose another target.
+type connection struct {
+	node
+	life           context.Context
+	close          context.CancelCauseFunc
+	dialledAt      time.Time
+	number         int // How many connections to the node came before.
+	handshakeLimit time.Duration
+	wasAsked       atomic.Bool // The node has asked for a client certificate.
+
+	opened   chan struct{} // Closed when the fields below are set.
+	grpc     *grpc.ClientConn
+	pipeline *pipeline
+
+	pinging chan struct{} // A lock, for which a call can stop waiting.
+	issued  atomic.Pointer[issuedBase]
+}
+
+type issuedBase struct {
+	base uint64
+	at   time.Time
+}
+
+// newConnection connects in the background. previous may be nil.
+func newConnection(life context.Context, nodes *nodes, to node, previous *connection) *connection {
+	c := &connection{node: to, dialledAt: time.Now(), handshakeLimit: firstHandshakeLimit,
+		opened: make(chan struct{}), pinging: make(chan struct{}, 1)}
+	c.life, c.close = context.WithCancelCause(life)
+	if previous != nil {
+		c.number = previous.number + 1
+		if errors.Is(context.Cause(previous.life), errSlow) {
+			c.handshakeLimit = min(2*previous.handshakeLimit, lastHandshakeLimit)
+		}
+	}
+	go func() {
+		if err := c.open(nodes); err != nil {
+			c.close(err)
+			return
+		}
+		ring := &pb.GetRingResponse{}
+		if c.grpc.Invoke(c.life, "/kvd.v1.Cluster/GetRing", &pb.GetRingRequest{}, ring) == nil {
+			nodes.learn(ring)
+		}
+	}()
+	return c
+}
+
+func (c *connection) isOpened() bool { return isClosed(c.opened) }
+
+func (c *connection) hasEnded() bool {
+	return c.life.Err() != nil || c.isOpened() && c.pipeline.isRetired.Load()
+}
+
+func (c *connection) isUsable() bool { return c.isOpened() && !c.hasEnded() }
+
+// await waits for the handshake, for a head start at most. The error says why the connection is
+// not usable, in case it is not.
+func (c *connection) await(ctx context.Context, deadline time.Time) error {
+	select {
+	case <-c.opened:
+	case <-c.life.Done():
+	case <-ctx.Done():
+	case <-time.After(min(headStart, time.Until(deadline))):
+	}
+	if c.life.Err() != nil && !c.isOpened() {
+		return context.Cause(c.life)
+	}
+	return errorf(errSlow, "%s no answer", c.address)
+}
+
+func (c *connection) open(nodes *nodes) (err error) {
+	limit := time.AfterFunc(c.handshakeLimit, func() {
+		c.close(errorf(errSlow, "%s no answer", c.address))
+	})
+	defer limit.Stop()
+	c.grpc, err = grpc.NewClient("passthrough:///"+c.address,
+		grpc.WithTransportCredentials(c.credentials(nodes.certificates)),
+		grpc.WithContextDialer(c.dialTCP), // It also keeps gRPC from using a proxy.
+		grpc.WithKeepaliveParams(
+			keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
+		// A fixed window spares the pings by which gRPC would measure the link.
+		grpc.WithInitialWindowSize(windowBytes), grpc.WithInitialConnWindowSize(windowBytes),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(mostReceivedBytes)))
+	if err != nil {
+		return errors.New(c.address + " " + err.Error())
+	}
+	context.AfterFunc(c.life, func() { c.grpc.Close() })
+	pong, err := c.ping(c.life)
+	if err != nil && !hasReason(translate(status.Convert(err), c.address), ReasonUnauthenticated,
+		ReasonPermissionDenied, ReasonOverloaded) {
+		return c.explain(status.Convert(err), nodes.certificates != nil)
+	}
+	if c.cluster != "" && c.cluster != string(pong.ClusterId) {
+		return errors.New(c.address + " is not a node of this cluster")
+	}
+	if c.pipeline, err = openPipeline(c); err != nil {
+		return c.explain(status.Convert(err), nodes.certificates != nil)
+	}
+	nodes.reached.Store(true)
+	close(c.opened)
+	return nil
+}
+
+func (c *connection) credentials(certificates *certificates) credentials.TransportCredentials {
+	if certificates == nil {
+		return insecure.NewCredentials()
+	}
+	config := certificates.current()
+	own := append(config.Certificates, tls.Certificate{})[0]
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		c.wasAsked.Store(true)
+		return &own, nil
+	}
+	return credentials.NewTLS(config)
+}
+
+// dialTCP begins with another address of the name for each connection, because the first may be
+// that of a frozen node. Its failure ends the connection.
+func (c *connection) dialTCP(ctx context.Context, _ string) (socket net.Conn, err error) {
+	if c.isOpened() {
+		c.close(brokeOff(c.address, "the connection was closed"))
+		return nil, net.ErrClosed
+	}
+	host, port, _ := net.SplitHostPort(c.address)
+	ips, err := net.DefaultResolver.LookupHost(ctx, host)
+	for i := range ips {
+		address := net.JoinHostPort(ips[(c.number+i)%len(ips)], port)
+		if socket, err = new(net.Dialer).DialContext(ctx, "tcp", address); err == nil {
+			return socket, nil
+		}
+	}
+	why := err.Error()
+	c.close(errors.New(c.address + why[strings.LastIndex(why, ":")+1:]))
+	return nil, err
+}
+
+// explain says why a handshake has failed. gRPC passes on only the text of the cause.
+func (c *connection) explain(s *status.Status, usesTLS bool) error {
+	says := func(text string) bool { return strings.Contains(s.Message(), text) }
+	var kind error
+	var why string
+	switch {
+	case says("this port is for the nodes of the cluster"):
+		why = "is the port between nodes; clients have another, as a rule the one below it"
+	case s.Code() == codes.Unimplemented, says("HTTP/1.1"), says("frame too large"):
+		why = "is not a node of kvd; check the port"
+	case says("x509: certificate signed by unknown authority"):
+		why = "has a certificate that the CA given (TLS.CAFile) did not sign"
+	case says("x509: "):
+		_, why, _ = strings.Cut(strings.TrimSuffix(s.Message(), `"`), "x509: ")
+		why = "has a certificate that does not fit: " + why
+	case says("does not look like a TLS handshake"):
+		why = "does not speak TLS; leave out Options.TLS"
+	case c.wasAsked.Load():
+		kind = errCertificate
+		why = "wants a client certificate of the cluster's authority that has not expired; " +
+			"give one with TLS.CertFile and TLS.KeyFile"
+	case usesTLS:
+		kind, why = errHungUp, "closed the connection; does it speak TLS?"
+	default:
+		kind, why = errHungUp, "closed the connection; if it wants TLS, give the CA of the cluster"
+	}
+	return errorf(cmp.Or(kind, ErrUnreachable), "%s %s", c.address, why)
+}
+
+func (c *connection) ping(ctx context.Context) (*pb.PingResponse, error) {
+	pong := &pb.PingResponse{}
+	err := c.grpc.Invoke(ctx, "/kvd.v1.Cluster/Ping", &pb.PingRequest{}, pong)
+	// A node that has not joined its cluster yet will have a base later.
+	if err == nil && (pong.Base != 0 || pong.FeatureLevel < levelOfBases) {
+		c.issued.Store(&issuedBase{pong.Base, time.Now()})
+	}
+	return pong, err
+}
+
+func (c *connection) freshBase() (base uint64, ok bool) {
+	if issued := c.issued.Load(); issued != nil && time.Since(issued.at) < baseGoodFor {
+		return issued.base, true
+	}
+	return 0, false
+}
+
+// base returns the RequestId.base for a new write, or 0 if the node gives none.
+func (c *connection) base(ctx context.Context, limit time.Duration) (uint64, error) {
+	if base, ok := c.freshBase(); ok {
+		return base, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	select {
+	case c.pinging <- struct{}{}:
+		defer func() { <-c.pinging }()
+	case <-ctx.Done():
+		return 0, silence(c.address)
+	}
+	if base, ok := c.freshBase(); ok {
+		return base, nil
+	}
+	pong, err := c.ping(ctx)
+	if err != nil {
+		if err := translate(status.Convert(err), c.address); isOutage(err) {
+			return 0, err
+		}
+	}
+	return pong.Base, nil
+}

@@ -1,0 +1,65 @@
+package kvd
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+const mostAtOnce = 500
+
+// GetMany gets any number of keys, each at its own moment. Absent keys are left out.
+func (c *Client) GetMany(ctx context.Context, keys []string, options ...ReadOption) (
+	map[string]Entry, error) {
+	var mu sync.Mutex
+	entries := map[string]Entry{}
+	err := forEach("get", keys, func(key string) error {
+		entry, err := c.Get(ctx, key, options...)
+		if err == ErrNotFound {
+			return nil
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		entries[key] = entry
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return entries, nil
+}
+
+// DeleteMany deletes any number of keys, each by a write of its own, and returns how many existed.
+// After an error, some of the keys may be deleted.
+func (c *Client) DeleteMany(ctx context.Context, keys []string) (deleted int, err error) {
+	var count atomic.Int64
+	err = forEach("delete", keys, func(key string) error {
+		version, err := c.Delete(ctx, key)
+		if version != 0 {
+			count.Add(1)
+		}
+		return err
+	})
+	return int(count.Load()), err
+}
+
+// forEach makes concurrent calls until one fails. It prefers to report an unknown outcome.
+func forEach(name string, keys []string, call func(key string) error) (failure error) {
+	if slices.Contains(keys, "") {
+		return during(name, errEmptyKey)
+	}
+	results := make(chan error)
+	for running := 0; running > 0 || len(keys) > 0 && failure == nil; {
+		if running < mostAtOnce && len(keys) > 0 && failure == nil {
+			go func(key string) { results <- call(key) }(keys[0])
+			keys, running = keys[1:], running+1
+			continue
+		}
+		if err := <-results; failure == nil || as[*UnknownOutcomeError](err) != nil {
+			failure = err
+		}
+		running--
+	}
+	return failure
+}

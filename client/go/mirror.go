@@ -1,0 +1,140 @@
+package kvd
+
+import (
+	"bytes"
+	"context"
+	"sync"
+	"time"
+)
+
+const pauseAfterRefusal = 2 * time.Second
+
+// MirrorOptions has the callbacks of a [Mirror]. They are called one at a time, and may read it.
+type MirrorOptions struct {
+	// OnChange is called for each key of the first state, and then whenever a key has changed.
+	// If the key is gone, the entry has only its Key.
+	OnChange func(entry Entry, exists bool)
+
+	// OnError is called every few seconds while the mirror cannot follow the cluster.
+	OnError func(error)
+}
+
+// A Mirror is a map in memory that follows a prefix. Reading it never waits for a node. It keeps
+// its state through any outage, and catches up afterwards. It is safe for concurrent use.
+type Mirror struct {
+	options MirrorOptions
+	stop    context.CancelCauseFunc
+	isOpen  chan struct{} // Closed at the first update that has caught up.
+
+	mu        sync.RWMutex
+	table     mirrorTable
+	currentAt time.Duration // By uptime.
+}
+
+// Mirror returns once the map has every write that was acknowledged before the call. It fails if
+// ctx ends first, or after an outage of [Options].Timeout. The mirror outlives ctx.
+func (c *Client) Mirror(ctx context.Context, prefix string, options MirrorOptions) (
+	*Mirror, error) {
+	life, stop := context.WithCancelCause(context.Background())
+	m := &Mirror{options: options, stop: stop, isOpen: make(chan struct{}), table: newMirrorTable()}
+	go m.follow(life, c, prefix)
+	select {
+	case <-m.isOpen:
+		return m, nil
+	case <-life.Done():
+	case <-ctx.Done():
+		stop(during("mirror "+quote(prefix), ctx.Err()))
+	}
+	return nil, context.Cause(life)
+}
+
+// Close stops following. The mirror keeps its last state. The error is always nil.
+func (m *Mirror) Close() error {
+	m.stop(nil)
+	return nil
+}
+
+// Get returns a key, which includes the prefix.
+func (m *Mirror) Get(key string) (entry Entry, exists bool) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.table.get(key)
+}
+
+// All returns a copy of the map.
+func (m *Mirror) All() map[string]Entry {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	all := map[string]Entry{}
+	for key := range m.table.keys {
+		if entry, exists := m.table.get(key); exists {
+			all[key] = entry
+		}
+	}
+	return all
+}
+
+// Age says how long ago the mirror last knew that it was up to date. That is two seconds at most
+// while all is well.
+func (m *Mirror) Age() time.Duration {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return uptime() - m.currentAt
+}
+
+// follow also goes on after a refusal, because rights come back and upgrades are finished.
+func (m *Mirror) follow(life context.Context, c *Client, prefix string) {
+	watch := WatchOptions{Prefix: prefix, OnOutage: m.onError}
+	for life.Err() == nil {
+		for update, err := range c.Watch(life, watch) {
+			switch refusal := as[*RefusedError](err); {
+			case err == nil:
+				watch.Resume = update.Resume
+				m.apply(update)
+			case c.interrupted(life) != nil:
+				m.stop(err)
+			case refusal != nil && refusal.Metadata["field"] == "resume":
+				watch.Resume = nil
+				m.table.beginAnew()
+			default:
+				m.onError(err)
+				c.sleep(life, pauseAfterRefusal)
+			}
+		}
+	}
+}
+
+func (m *Mirror) onError(err error) {
+	if !isClosed(m.isOpen) {
+		m.stop(err)
+	} else if m.options.OnError != nil {
+		m.options.OnError(err)
+	}
+}
+
+func (m *Mirror) apply(update Update) {
+	m.mu.Lock()
+	if update.CaughtUp && (!update.AsOf.Equal(m.table.asOf) || m.currentAt == 0) {
+		m.currentAt = uptime()
+	}
+	changes := m.table.apply(update)
+	m.mu.Unlock()
+	for _, entry := range changes {
+		if m.options.OnChange != nil {
+			entry.Value = bytes.Clone(entry.Value)
+			m.options.OnChange(entry, entry.Version != 0)
+		}
+	}
+	if update.CaughtUp && !isClosed(m.isOpen) {
+		close(m.isOpen)
+	}
+}
+
+func isClosed(signal <-chan struct{}) bool {
+	select {
+	case <-signal:
+		return true
+	default:
+		return false
+	}
+}

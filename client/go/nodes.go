@@ -1,0 +1,134 @@
+package kvd
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"git.example.org/kvd.git/client/go/internal/pb"
+)
+
+const (
+	headStart = 200 * time.Millisecond // How long a call waits for a node before it tries the next.
+	leftAlone = 50 * time.Millisecond  // How long a failure to connect is taken as it is.
+)
+
+// A node is an address that may be dialled.
+type node struct {
+	address string
+	cluster string // For a learned address, the id of the cluster that must answer there.
+}
+
+// nodes knows where the cluster is, and how to connect to it.
+type nodes struct {
+	endpoints    []node
+	onlyLoopback bool
+	certificates *certificates          // Nil: plaintext.
+	all          atomic.Pointer[[]node] // The endpoints, and then the other nodes of the ring.
+	reached      atomic.Bool            // A node has answered before.
+}
+
+func newNodes(options Options) (n *nodes, err error) {
+	n = &nodes{onlyLoopback: options.TLS == nil && !options.Insecure}
+	for _, endpoint := range options.Endpoints {
+		if err := checkEndpoint(endpoint, n.onlyLoopback); err != nil {
+			return nil, err
+		}
+		n.endpoints = append(n.endpoints, node{address: endpoint})
+	}
+	n.all.Store(&n.endpoints)
+	if options.TLS != nil {
+		n.certificates, err = newCertificates(*options.TLS)
+	}
+	return n, err
+}
+
+func (n *nodes) learn(ring *pb.GetRingResponse) {
+	all := slices.Clone(n.endpoints)
+	for _, member := range ring.Nodes {
+		isNew := !slices.Contains(all, node{address: member.Address})
+		if isNew && checkEndpoint(member.Address, n.onlyLoopback) == nil {
+			all = append(all, node{member.Address, string(ring.ClusterId)})
+		}
+	}
+	n.all.Store(&all)
+}
+
+// A pool has at most one connection to each node, and stays with one of them until it fails.
+type pool struct {
+	life    context.Context
+	nodes   *nodes
+	current atomic.Pointer[connection]
+
+	mu          sync.Mutex
+	connections map[node]*connection
+}
+
+func newPool(life context.Context, nodes *nodes) *pool {
+	return &pool{life: life, nodes: nodes, connections: map[node]*connection{}}
+}
+
+// connect returns a connection to a node that is not passed over. It gives each node a head start
+// only. A slower node goes on connecting, and a later call finds its connection.
+func (p *pool) connect(ctx context.Context, deadline time.Time, passedOver []node) (
+	*connection, error) {
+	if c := p.current.Load(); c != nil && c.isUsable() && !slices.Contains(passedOver, c.node) {
+		return c, nil
+	}
+	candidates := slices.DeleteFunc(slices.Clone(*p.nodes.all.Load()), func(n node) bool {
+		return slices.Contains(passedOver, n)
+	})
+	var failures []error
+	for _, candidate := range candidates {
+		if c := p.choose(candidates); c != nil {
+			return c, nil
+		}
+		failures = append(failures, p.dial(candidate).await(ctx, deadline))
+	}
+	if c := p.choose(candidates); c != nil {
+		return c, nil
+	}
+	return nil, nobodyAnswered(failures)
+}
+
+// choose makes the first usable connection to one of the candidates the current one.
+func (p *pool) choose(candidates []node) *connection {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, candidate := range candidates {
+		if c := p.connections[candidate]; c != nil && c.isUsable() {
+			p.current.Store(c)
+			return c
+		}
+	}
+	return nil
+}
+
+// dial returns the connection to a node, which is a new one if the last has failed.
+func (p *pool) dial(to node) *connection {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c := p.connections[to]
+	if c == nil || c.hasEnded() && time.Since(c.dialledAt) >= leftAlone {
+		c = newConnection(p.life, p.nodes, to, c)
+		p.connections[to] = c
+	}
+	return c
+}
+
+// nobodyAnswered lists why each node failed. The result matches the kinds of these failures.
+func nobodyAnswered(failures []error) error {
+	var whys []string
+	for _, failure := range failures {
+		whys = append(whys, failure.Error())
+	}
+	list, kinds := strings.Join(whys, ", "), errors.Join(failures...)
+	if errors.Is(kinds, errCertificate) {
+		return &RefusedError{Reason: ReasonUnauthenticated, Message: "not authenticated: " + list}
+	}
+	return errorf(errors.Join(ErrUnreachable, kinds), "no endpoint answered: %s", list)
+}

@@ -1,0 +1,108 @@
+package kvd
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"git.example.org/kvd.git/client/go/internal/pb"
+)
+
+// An Entry is a key that exists.
+type Entry struct {
+	Key       string
+	Value     []byte
+	Version   uint64
+	ExpiresAt time.Time     // By the cluster's clock. Zero: the key does not expire.
+	TTL       time.Duration // The time that was left at a get or a scan. 0 in a watch or a mirror.
+}
+
+// A ReadOption changes a get or a scan.
+type ReadOption int
+
+const (
+	// Stale lets any replica answer, even without a majority. The result may be out of date.
+	Stale ReadOption = iota + 1
+
+	// OmitValues leaves out the values.
+	OmitValues
+)
+
+func consistency(options []ReadOption) pb.Consistency {
+	if slices.Contains(options, Stale) {
+		return pb.Consistency_CONSISTENCY_STALE
+	}
+	return pb.Consistency_CONSISTENCY_UNSPECIFIED
+}
+
+// Get returns the latest state of a key, or [ErrNotFound].
+func (c *Client) Get(ctx context.Context, key string, options ...ReadOption) (Entry, error) {
+	get := &pb.GetRequest{Key: []byte(key), Consistency: consistency(options),
+		OmitValue: slices.Contains(options, OmitValues)}
+	op := operation{name: "get", key: key,
+		request: &request{Request: &pb.PipelineRequest_Operation_Get{Get: get}}}
+	if key == "" {
+		return Entry{}, op.failed(errEmptyKey)
+	}
+	answer, err := c.run(ctx, op)
+	if err != nil {
+		return Entry{}, err
+	}
+	if !answer.GetGet().GetFound() {
+		return Entry{}, ErrNotFound
+	}
+	return newEntry(key, answer.GetGet()), nil
+}
+
+// Read returns 1 to 1000 distinct keys as they were at one moment. Absent keys are left out.
+func (c *Client) Read(ctx context.Context, keys []string) (map[string]Entry, error) {
+	return c.read(ctx, keys, &pb.ReadRequest{})
+}
+
+func (c *Client) read(ctx context.Context, keys []string, read *pb.ReadRequest) (
+	map[string]Entry, error) {
+	op := operation{name: "read",
+		request: &request{Request: &pb.PipelineRequest_Operation_Read{Read: read}}}
+	if len(keys) == 0 || len(keys) > mostItems {
+		return nil, op.failed(
+			invalid("an atomic read has 1 to %d keys, this one has %d", mostItems, len(keys)))
+	}
+	if slices.Contains(keys, "") {
+		return nil, op.failed(errEmptyKey)
+	}
+	for _, key := range keys {
+		read.Keys = append(read.Keys, []byte(key))
+	}
+	answer, err := c.run(ctx, op)
+	if err != nil {
+		return nil, err
+	}
+	entries := map[string]Entry{}
+	for i, value := range answer.GetRead().Values {
+		if value.Found {
+			entries[keys[i]] = newEntry(keys[i], value)
+		}
+	}
+	return entries, nil
+}
+
+// stored is what a get and a scan say about a key.
+type stored interface {
+	GetValue() []byte
+	GetVersion() uint64
+	GetExpiresAtMs() uint64
+	GetExpiresInMs() uint64
+}
+
+func newEntry(key string, s stored) Entry {
+	return Entry{Key: key, Value: s.GetValue(), Version: s.GetVersion(),
+		ExpiresAt: unixTime(s.GetExpiresAtMs()),
+		TTL:       time.Duration(s.GetExpiresInMs()) * time.Millisecond}
+}
+
+func unixTime(ms uint64) time.Time {
+	if ms == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(int64(ms))
+}

@@ -1,0 +1,112 @@
+package kvd
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"time"
+
+	"git.example.org/kvd.git/client/go/internal/pb"
+)
+
+// WatchOptions say what to watch. Without Prefix and Key, that is all keys.
+type WatchOptions struct {
+	Prefix string
+	Key    string // This key alone. Not with Prefix.
+
+	// FromNow leaves out the keys that exist. Every change that begins after the first update with
+	// CaughtUp is reported.
+	FromNow bool
+
+	// Resume continues behind an [Update] of an earlier watch of the same keys.
+	Resume []byte
+
+	OmitValues bool
+
+	// OnOutage is called whenever no node has served the watch for [Options].Timeout. The watch
+	// goes on, unless the function cancels its context.
+	OnOutage func(error)
+}
+
+// An Update has events in their order. Those of one batch are in one update, unless they are
+// CatchingUp. An idle watch gets an update without events every second.
+type Update struct {
+	Events []Event
+	Resume []byte // Continues behind this update. Save it after handling the events.
+
+	// CaughtUp says that every write from before the watch last connected has been reported.
+	CaughtUp bool
+
+	// AsOf is the cluster's time up to which changes have been reported. Zero: not known yet.
+	AsOf time.Time
+}
+
+// An EventKind says what has happened to a key.
+type EventKind int
+
+// The kinds of events.
+const (
+	EventPut EventKind = iota + 1
+	EventDeleted
+	EventExpired
+
+	// EventRestart says that the watch was away for too long. Forget the keys of Partition from Key
+	// up to End. Those that still exist follow as puts in the same update.
+	EventRestart
+)
+
+func (k EventKind) String() string {
+	names := map[EventKind]string{
+		EventPut: "put", EventDeleted: "deleted", EventExpired: "expired", EventRestart: "restart"}
+	return cmp.Or(names[k], "unknown")
+}
+
+// An Event is a change of a key, or a key that exists when the watch begins.
+type Event struct {
+	Kind EventKind
+	Entry
+	Partition  uint32
+	CatchingUp bool   // It is from the stored state, so earlier changes of the key may be left out.
+	End        string // Only for EventRestart. Exclusive. Empty: no bound.
+}
+
+// Watch yields the keys that exist and then their changes, without a gap, through any outage. It
+// ends with an error when ctx ends, the client is closed, or a node refuses it for good. A slow
+// loop costs no memory: it gets the newest state of each key instead of every change.
+func (c *Client) Watch(ctx context.Context, options WatchOptions) iter.Seq2[Update, error] {
+	return func(yield func(Update, error) bool) {
+		op := operation{name: "watch", key: options.Prefix + options.Key}
+		if options.Prefix != "" && options.Key != "" {
+			yield(Update{}, op.failed(invalid("watch a prefix or a key, not both")))
+			return
+		}
+		w := newWatcher(c, options.request(), func(err error) {
+			if options.OnOutage != nil {
+				options.OnOutage(op.failed(err))
+			}
+		})
+		defer w.close()
+		for {
+			update, err := w.next(ctx)
+			if !yield(update, op.failed(err)) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+func (o WatchOptions) request() *pb.WatchRequest {
+	r := &pb.WatchRequest{Prefix: []byte(o.Prefix), Key: []byte(o.Key), Resume: o.Resume,
+		OmitValues: o.OmitValues, ProgressMs: uint32(progress.Milliseconds())}
+	if o.FromNow {
+		r.From = pb.WatchRequest_FROM_NOW
+	}
+	return r
+}
+
+func newEvent(e *pb.WatchResponse_Event) Event {
+	entry := Entry{Key: string(e.Key), Value: e.Value, Version: e.Version,
+		ExpiresAt: unixTime(e.GetExpiresAtMs())}
+	return Event{Kind: EventKind(e.Kind), Entry: entry, Partition: e.Partition,
+		CatchingUp: e.CatchingUp, End: string(e.End)}
+}

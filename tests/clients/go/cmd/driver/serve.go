@@ -1,0 +1,251 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	kvd "git.example.org/kvd.git/client/go"
+)
+
+func (c *call) serve() (object, error) {
+	ctx, client := c.ctx, clients.get(c.Client)
+	if c.TimeoutMs != nil && *c.TimeoutMs != 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, milliseconds(*c.TimeoutMs))
+		defer cancel()
+	}
+	switch key := string(c.Key); c.Op {
+	case "open":
+		return object{}, c.open()
+	case "close":
+		return object{}, client.Close()
+	case "get":
+		return c.get(ctx, client)
+	case "put":
+		return versioned(client.Put(ctx, key, c.Value, c.options()...))
+	case "delete":
+		return versioned(client.Delete(ctx, key, c.options()...))
+	case "touch":
+		return versioned(client.Touch(ctx, key, c.options()...))
+	case "increment":
+		sum, err := client.Increment(ctx, key, c.By, c.options()...)
+		return written(object{"written": true, "sum": fmt.Sprint(sum)}, err)
+	case "increments":
+		return c.increments(ctx, client)
+	case "get_many":
+		return c.inOrder(client.GetMany(ctx, c.keys()))
+	case "read":
+		return c.inOrder(client.Read(ctx, c.keys()))
+	case "delete_many":
+		deleted, err := client.DeleteMany(ctx, c.keys())
+		return object{"deleted": deleted}, err
+	case "batch":
+		version, err := client.Batch(ctx, c.items(), c.options()...)
+		return written(object{"written": true, "version": fmt.Sprint(version)}, err)
+	case "transact":
+		return written(object{"written": true}, client.Commit(ctx, c.items(), c.options()...))
+	case "transfer":
+		return object{}, c.transfer(ctx, client)
+	case "scan":
+		return c.scan(ctx, client)
+	case "watch":
+		return object{}, c.watch(client)
+	case "mirror":
+		mirror, err := client.Mirror(ctx, string(c.Prefix), kvd.MirrorOptions{})
+		mirrors.set(c.Client, mirror)
+		return object{}, err
+	case "mirrored":
+		entries := []object{}
+		for _, entry := range mirrors.get(c.Client).All() {
+			entries = append(entries, encode(entry))
+		}
+		return object{"entries": entries}, nil
+	case "lock":
+		return c.lock(ctx, client)
+	case "held":
+		lock := locks.get(c.Target)
+		return object{"held": lock != nil && lock.Context().Err() == nil}, nil
+	case "cancel":
+		if target := calls.get(c.Target); target != nil {
+			target.cancel()
+		}
+		return object{}, nil
+	case "proceed":
+		close(calls.get(c.Target).proceed)
+		return object{}, nil
+	}
+	return nil, fmt.Errorf("the driver has no operation %q", c.Op)
+}
+
+func (c *call) open() error {
+	options := kvd.Options{Endpoints: c.Endpoints}
+	if c.TimeoutMs != nil {
+		options.Timeout = cmp.Or(milliseconds(*c.TimeoutMs), -1)
+	}
+	files := kvd.TLS{CAFile: c.CAFile, CertFile: c.CertFile, KeyFile: c.KeyFile}
+	if files != (kvd.TLS{}) {
+		options.TLS = &files
+	}
+	client, err := kvd.Open(c.ctx, options)
+	clients.set(c.Client, client)
+	return err
+}
+
+func encode(entry kvd.Entry) object {
+	encoded := object{"found": true, "key": []byte(entry.Key),
+		"value": append([]byte{}, entry.Value...), "version": fmt.Sprint(entry.Version)}
+	if entry.TTL != 0 {
+		encoded["expires_in_ms"] = entry.TTL.Milliseconds()
+	}
+	return encoded
+}
+
+func versioned(version uint64, err error) (object, error) {
+	if errors.Is(err, kvd.ErrNotFound) || err == nil && version == 0 {
+		return object{"written": false}, nil
+	}
+	return written(object{"written": true, "version": fmt.Sprint(version)}, err)
+}
+
+func written(result object, err error) (object, error) {
+	if failed := new(kvd.ConditionError); errors.As(err, &failed) {
+		return object{"written": false, "failed_key": []byte(failed.Key),
+			"actual_version": fmt.Sprint(failed.ActualVersion)}, nil
+	}
+	return result, err
+}
+
+func (c *call) get(ctx context.Context, client *kvd.Client) (object, error) {
+	var options []kvd.ReadOption
+	if c.Stale {
+		options = append(options, kvd.Stale)
+	}
+	entry, err := client.Get(ctx, string(c.Key), options...)
+	if errors.Is(err, kvd.ErrNotFound) {
+		return object{"found": false}, nil
+	}
+	return encode(entry), err
+}
+
+func (c *call) inOrder(found map[string]kvd.Entry, err error) (object, error) {
+	entries := []object{}
+	for _, key := range c.keys() {
+		if entry, exists := found[key]; exists {
+			entries = append(entries, encode(entry))
+		} else {
+			entries = append(entries, object{"found": false})
+		}
+	}
+	return object{"entries": entries}, err
+}
+
+func (c *call) increments(ctx context.Context, client *kvd.Client) (_ object, failure error) {
+	sums, errs := make([]string, c.Times), make(chan error)
+	for i := range sums {
+		go func() {
+			sum, err := client.Increment(ctx, string(c.Key), 1)
+			sums[i] = fmt.Sprint(sum)
+			errs <- err
+		}()
+	}
+	for range sums {
+		failure = cmp.Or(failure, <-errs)
+	}
+	return object{"sums": sums}, failure
+}
+
+func (c *call) transfer(ctx context.Context, client *kvd.Client) error {
+	amount, err := c.Amount.Int64()
+	if err != nil {
+		return err
+	}
+	runs := 0
+	return client.Transact(ctx, func(tx *kvd.Tx) error {
+		from, fromErr := balance(tx, c.From)
+		to, toErr := balance(tx, c.To)
+		if err := cmp.Or(fromErr, toErr); err != nil {
+			return err
+		}
+		runs++
+		c.print("note", object{"run": runs})
+		if c.Gated && runs == 1 {
+			<-c.proceed
+		}
+		tx.Put(string(c.From), fmt.Append(nil, from-amount))
+		tx.Put(string(c.To), fmt.Append(nil, to+amount))
+		return nil
+	})
+}
+
+func balance(tx *kvd.Tx, key []byte) (int64, error) {
+	value, err := tx.Get(string(key))
+	if errors.Is(err, kvd.ErrNotFound) {
+		return 0, nil
+	} else if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(string(value), 10, 64)
+}
+
+func (c *call) scan(ctx context.Context, client *kvd.Client) (object, error) {
+	entries := []object{}
+	keys := kvd.Range{Prefix: string(c.Prefix), Start: string(c.Start), End: string(c.End)}
+	for entry, err := range client.Scan(ctx, keys) {
+		if err != nil {
+			return nil, err
+		}
+		entries = append(entries, encode(entry))
+	}
+	return object{"entries": entries}, nil
+}
+
+func (c *call) watch(client *kvd.Client) error {
+	options := kvd.WatchOptions{
+		Prefix: string(c.Prefix), Key: string(c.Key), FromNow: c.FromNow, Resume: c.Resume}
+	for update, err := range client.Watch(c.ctx, options) {
+		if errors.Is(err, context.Canceled) {
+			break
+		} else if err != nil {
+			return err
+		}
+		events := []object{}
+		for _, event := range update.Events {
+			events = append(events, encode(event.Entry))
+			events[len(events)-1]["kind"] = event.Kind.String()
+		}
+		c.print("note",
+			object{"events": events, "caught_up": update.CaughtUp, "resume": update.Resume})
+	}
+	return nil
+}
+
+func (c *call) lock(ctx context.Context, client *kvd.Client) (object, error) {
+	acquire := client.TryLock
+	if c.WaitMs > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, milliseconds(c.WaitMs))
+		defer cancel()
+		acquire = client.Lock
+	}
+	lock, err := acquire(ctx, string(c.Key), kvd.LockTTL(milliseconds(*c.TTLMs)))
+	if errors.Is(err, kvd.ErrLockHeld) && !errors.Is(err, context.Canceled) {
+		return object{"acquired": false}, nil
+	} else if err != nil {
+		return nil, err
+	}
+	locks.set(c.ID, lock)
+	c.print("note", object{"token": fmt.Sprint(lock.Token())})
+	select {
+	case <-lock.Context().Done():
+		c.print("note", object{"lost": true})
+		<-c.ctx.Done()
+	case <-c.ctx.Done():
+	}
+	if err := lock.Unlock(c.ctx); !errors.Is(err, kvd.ErrLockLost) {
+		return object{"acquired": true}, err
+	}
+	return object{"acquired": true}, nil
+}

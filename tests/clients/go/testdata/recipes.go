@@ -1,0 +1,85 @@
+// Calls each recipe of client/go/README.md, with which it is compiled.
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"time"
+
+	kvd "git.example.org/kvd.git/client/go"
+)
+
+func expect(want string, got ...any) {
+	if text := fmt.Sprintln(got...); text != want+"\n" {
+		log.Panicf("got %q, want %q", text, want)
+	}
+}
+
+func must[T any](value T, err error) T {
+	expect("<nil>", err)
+	return value
+}
+
+func said[T any](value T, err error) string { return fmt.Sprint(must(value, err)) }
+
+func main() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	c := must(kvd.Open(ctx, kvd.Options{}))
+	single(ctx, c)
+	locks(ctx, c)
+	several(ctx, c)
+}
+
+func single(ctx context.Context, c *kvd.Client) {
+	expect("a", string(Cached(ctx, c, "cached", func() []byte { return []byte("a") })))
+	expect("a", string(Cached(ctx, c, "cached", nil)))
+
+	expect("<nil>", LogIn(ctx, c, "7", "first"))
+	expect("true", errors.Is(LogIn(ctx, c, "7", "second"), kvd.ErrConditionFailed))
+	expect("first", said(UserOf(ctx, c, "7")))
+
+	expect("1 2", said(CountOne(ctx, c, "count")), said(CountOne(ctx, c, "count")))
+	expect("true false", said(IsAllowed(ctx, c, "u", 1)), said(IsAllowed(ctx, c, "u", 1)))
+
+	grow := func(old []byte) []byte { return append(old, 'x') }
+	expect("<nil> <nil>", Update(ctx, c, "text", grow), Update(ctx, c, "text", grow))
+	expect("xx", string(must(c.Get(ctx, "text")).Value))
+}
+
+func locks(ctx context.Context, c *kvd.Client) {
+	err := RunAlone(ctx, c, "lock", func(ctx context.Context, _ uint64) error {
+		return RunAlone(ctx, c, "lock", nil)
+	})
+	expect("true", errors.Is(err, kvd.ErrLockHeld))
+
+	leader := ""
+	expect("<nil>", Campaign(ctx, c, "host:80", func(ctx context.Context, _ uint64) {
+		leader, _ = LeaderOf(must(c.Mirror(ctx, "election/", kvd.MirrorOptions{})))
+	}))
+	expect("host:80", leader)
+}
+
+func several(ctx context.Context, c *kvd.Client) {
+	changed := make(chan string, 1)
+	settings := must(OpenSettings(ctx, c, func(key string) { changed <- key }))
+	expect("red", Setting(settings, "colour", "red"))
+	must(c.Put(ctx, "settings/colour", []byte("blue")))
+	expect("settings/colour blue", <-changed, Setting(settings, "colour", "red"))
+
+	must(c.Put(ctx, "bank/a", []byte("100")))
+	expect("<nil>", Transfer(ctx, c, "bank/a", "bank/b", 70))
+	expect("bank/a cannot pay 70 to bank/b", Transfer(ctx, c, "bank/a", "bank/b", 70))
+	expect("[bank/a bank/b]", said(Keys(ctx, c, "bank/")))
+
+	following, stop := context.WithCancel(ctx)
+	defer stop()
+	err := Follow(following, c, "bank/b", func(event kvd.Event) {
+		expect("put 70", event.Kind, string(event.Value))
+		stop()
+	})
+	expect("true", errors.Is(err, context.Canceled))
+}
