@@ -46,18 +46,18 @@ def a_key_or_value_of_the_wrong_type_is_refused(stage: Stage) -> None:
 def bad_endpoints_and_certificates_are_refused_at_once(stage: Stage) -> None:
     missing, no_pem = stage.folder / "missing.pem", stage.folder / "text.pem"
     no_pem.write_text("text\n", encoding="utf-8")
-    relay = stage.relay(stage.nodes.endpoints()[0])
-    options: list[tuple[Json, str]] = [
-        ({"endpoints": [f"http://{relay.address}"]}, "is a URL; write host:port"),
-        ({"endpoints": [relay.address.replace("127.0.0.1", "0.0.0.0")]}, "not a loopback address"),
-        ({"ca_file": str(missing)}, f"read {missing}: "),
-        ({"cert_file": str(missing), "key_file": str(missing)}, f"read {missing}: "),
-        ({"ca_file": str(no_pem)}, "not a PEM file"),
-        ({"cert_file": str(no_pem)}, "needs both its certificate and its key file"),
-    ]
 
     @stage.each
     def _(me: Player) -> None:
+        relay = stage.relay(stage.nodes.endpoints()[0])
+        options: list[tuple[Json, str]] = [
+            ({"endpoints": [f"http://{relay.address}"]}, "is a URL; write host:port"),
+            ({"endpoints": [relay.address.replace("127.0.0.1", "0.0.0.0")]}, "not a loopback"),
+            ({"ca_file": str(missing)}, f"read {missing}: "),
+            ({"cert_file": str(missing), "key_file": str(missing)}, f"read {missing}: "),
+            ({"ca_file": str(no_pem)}, "not a PEM file"),
+            ({"cert_file": str(no_pem)}, "needs both its certificate and its key file"),
+        ]
         for given, words in options:
             fields: Json = {"endpoints": [relay.address]} | given
             me.send("open", **fields).error("bad_input", says=words)

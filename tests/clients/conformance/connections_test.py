@@ -68,12 +68,12 @@ def an_endpoint_may_be_a_balancer_with_a_dead_target(stage: Stage) -> None:
 
 @scenario()
 def a_client_ignores_http_proxy(stage: Stage) -> None:
-    proxy = stage.relay(stage.nodes.endpoints()[0])
-    proxy.lose(EVERYTHING)
     names = ("http_proxy", "https_proxy", "grpc_proxy", "HTTPS_PROXY")
 
     @stage.each
     def _(me: Player) -> None:
+        proxy = stage.relay(stage.nodes.endpoints()[0])
+        proxy.lose(EVERYTHING)
         me = me.with_environment(**dict.fromkeys(names, f"http://{proxy.address}"))
         me.open(stage.nodes.endpoints())
         me.ok("put", key="k", value="v")

@@ -8,6 +8,7 @@ import itertools
 import json
 import os
 import queue
+import re
 import signal
 import subprocess
 import tempfile
@@ -57,7 +58,7 @@ class Program:
 
     def __init__(self, command: list[str | Path], environment: dict[str, str]) -> None:
         inherited = {name: value for name, value in os.environ.items()
-                     if not name.startswith("KVCTL_") and not name.lower().endswith("_proxy")}
+                     if not re.fullmatch("KVCTL_.*|PYTHONPATH|.*_proxy", name, re.IGNORECASE)}
         self._stderr = tempfile.TemporaryFile()
         try:
             self.process = subprocess.Popen(
@@ -88,7 +89,7 @@ class Program:
         self.send_signal(signal.SIGKILL)
         self.process.wait()
         self._stderr.seek(0)
-        return self._stderr.read().decode(errors="replace")[-12_000:]
+        return self._stderr.read().decode(errors="replace")[-8000:]
 
 
 class Request:

@@ -132,8 +132,9 @@ def main() -> int:
             suite.run(scenarios)
         except Failure as failure:
             suite.failed.append(f"the suite cannot go on:\n{describe(failure)}")
-    print(f"{len(scenarios)} scenarios, {' '.join(names)}: {time.monotonic() - started:.0f} s, "
-          + ("FAILED" if suite.failed else "passed"), *suite.failed, sep="\n  ")
+    result = "FAILED" if suite.failed else "passed"
+    print(f"{result} after {time.monotonic() - started:.0f} s; drivers: {' '.join(names)}; "
+          f"scenarios: {len(scenarios)}", *suite.failed, sep="\n  ")
     return 1 if suite.failed else 0
 
 

@@ -13,7 +13,7 @@ from typing import Any
 
 from cluster import Cluster
 from expect import PATIENCE, eventually, expect
-from relay import Loss, Relay
+from relay import ANSWERS, Loss, Relay
 
 ROOT = Path(__file__).resolve().parents[3]
 KVD = Path(os.environ.get("KVD_BIN", ROOT / "build/release/bin/kvd"))
@@ -73,6 +73,9 @@ class Nodes:
     def lose(self, loss: Loss, new_connections_too: bool = True) -> None:
         for relay in self._relays.values():
             relay.lose(loss, new_connections_too)
+
+    def mute(self, name: str) -> None:
+        self._relays[name].lose(ANSWERS)
 
     def hide(self) -> None:
         """The nodes go on, and refuse the connections of clients."""

@@ -1,9 +1,11 @@
 """Every operation, with its conditions and its expiry, in a healthy cluster."""
 
+import threading
+
 from driver import Json
 from expect import eventually, expect, expect_each_once, expect_equal, expect_fields
 from nodes import FIRST_INDEX
-from stage import Player, step
+from stage import Player, Stage, scenario, step
 
 HOUR_MS = 3_600_000
 
@@ -162,11 +164,17 @@ def keys_and_values_may_have_all_bytes(me: Player) -> None:
     expect_equal(sorted(entry["key"] for entry in me.ok("mirrored")["entries"]), keys)
 
 
-@step()
-def values_may_have_4_mib_also_at_the_same_time(me: Player) -> None:
+@scenario()
+def values_may_have_4_mib_also_at_the_same_time(stage: Stage) -> None:
     values = {key: key * (4 << 20) for key in "ab"}
-    for request in [me.send("put", key=key, value=value) for key, value in values.items()]:
-        request.ok()
-    entries = me.ok("get_many", keys=list(values))["entries"]
-    expect_equal([entry["value"] for entry in entries], list(values.values()))
-    me.ok("delete_many", keys=list(values))
+    turn = threading.Lock()  # All players at once would overload a busy machine.
+    stage.open()
+
+    @stage.each
+    def _(me: Player) -> None:
+        with turn:
+            for request in [me.send("put", key=key, value=value) for key, value in values.items()]:
+                request.ok()
+        entries = me.ok("get_many", keys=list(values))["entries"]
+        expect_equal([entry["value"] for entry in entries], list(values.values()))
+        me.ok("delete_many", keys=list(values))

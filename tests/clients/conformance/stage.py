@@ -153,12 +153,6 @@ class Stage:
         self.each(lambda me: callers[me].await_progress())
         return callers
 
-    def kill_each_node(self, while_down: Callable[[Player], object]) -> None:
-        for name in self.nodes.names:
-            self.nodes.kill(name)
-            self.each(while_down)
-            self.nodes.heal()
-
 
 @contextlib.contextmanager
 def at_most(seconds: float, what: str) -> Iterator[None]:

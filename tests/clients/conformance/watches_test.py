@@ -98,12 +98,17 @@ def a_watch_and_the_map_have_no_gap_through_a_kill_of_each_node(stage: Stage) ->
         writers[me].await_progress()
         await_event(watches[me], f"put {writers[me].results[-1]} v")
 
-    stage.kill_each_node(follows)
+    for name in stage.nodes.names:
+        stage.nodes.mute(name)  # The node takes at least one event with it.
+        stage.each(lambda me: stage.nodes.kvctl("put", me.space + name, "v"))
+        stage.nodes.kill(name)
+        stage.each(follows)
+        stage.nodes.heal()
 
     @stage.each
     def _(me: Player) -> None:
         keys = writers[me].finish()
-        state = dict.fromkeys(keys, "v") | {"n": str(len(keys))}
+        state = dict.fromkeys([*keys, *stage.nodes.names], "v") | {"n": str(len(keys))}
         watches[me].await_notes("every key with its last value", lambda notes: state == {
             event["key"]: event.get("value") for event in events_of(notes)})
         versions: dict[str, int] = {}

@@ -38,7 +38,10 @@ def a_web_application_counts_exactly_through_a_kill_of_each_node(stage: Stage) -
         return int(line)
 
     callers = stage.repeat(lambda me: post(ports[me], f"/count/{me.name}"), threads=6)
-    stage.kill_each_node(lambda me: callers[me].await_progress())
+    for name in stage.nodes.names:
+        stage.nodes.kill(name)
+        stage.each(lambda me: callers[me].await_progress())
+        stage.nodes.heal()
 
     @stage.each
     def _(me: Player) -> None:
