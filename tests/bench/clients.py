@@ -105,15 +105,13 @@ def compare(language: str, op: str, callers: int, stores: dict[str, str],
     return is_met
 
 
-def measure_speed(folder: Path, kvd: str, options: argparse.Namespace) -> list[bool]:
-    with contextlib.ExitStack() as stack:
-        stores = {"kvd": kvd, "etcd": start_etcd(folder, stack)}
-        fill_kvd(kvd, KEYS)
-        fill_etcd(stores["etcd"], KEYS)
-        print(f"\n{'callers':>19}{'kvd/s':>9}{'etcd/s':>9}{'ratio':>7}")
-        # Gets come first, because etcd 3.4 answers them more slowly after a burst of writes.
-        return [compare(language, op, callers, stores, options) for op in ("get", "put")
-                for callers in LEAST_RATIO for language in options.languages]
+def measure_speed(stores: dict[str, str], options: argparse.Namespace) -> list[bool]:
+    fill_kvd(stores["kvd"], KEYS)
+    fill_etcd(stores["etcd"], KEYS)
+    print(f"\n{'callers':>19}{'kvd/s':>9}{'etcd/s':>9}{'ratio':>7}")
+    # Gets come first, because etcd 3.4 answers them more slowly after a burst of writes.
+    return [compare(language, op, callers, stores, options) for op in ("get", "put")
+            for callers in LEAST_RATIO for language in options.languages]
 
 
 def is_flat(language: str, kind: str, kvd: str, options: argparse.Namespace) -> bool:
@@ -162,7 +160,8 @@ def main() -> int:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kvd-bench-")))
         kvd = start_kvd(folder, stack)
         if options.only != "memory":
-            results += measure_speed(folder, kvd, options)
+            with contextlib.ExitStack() as etcd:
+                results += measure_speed({"kvd": kvd, "etcd": start_etcd(folder, etcd)}, options)
         if options.only != "speed":
             results += measure_memory(kvd, options)
     return 0 if all(results) else 1

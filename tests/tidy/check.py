@@ -7,7 +7,7 @@
   alone     every header, and every source of the product, compiles by itself
   lint      clang-tidy has nothing to say about C++
   text      no machine's paths, no unfinished notes, no swallowed failures, no tabs; links between
-            pages lead somewhere
+            pages lead somewhere; the programs of the first page are tested examples
   scripts   shell scripts pass shellcheck
   recipes   the lists of files in CONTRIBUTING.md are complete
   config    config/README.md is what config_page.py makes of the sample
@@ -87,7 +87,8 @@ def check_lint(options: Options) -> list[tree.Finding]:
 
 def check_text(_options: Options) -> list[tree.Finding]:
     texts = text.texts_of(ROOT)
-    return text.check(texts, str(ROOT)) + text.check_links(texts, set(tree.walk(ROOT)))
+    return (text.check(texts, str(ROOT)) + text.check_links(texts, set(tree.walk(ROOT)))
+            + text.check_programs(texts))
 
 
 def check_scripts(_options: Options) -> list[tree.Finding]:

@@ -99,6 +99,25 @@ def check_links(texts: dict[str, str], paths: set[str]) -> list[Finding]:
     return sorted(findings)
 
 
+_CLIENT_OF = {"python": "python", "js": "node", "go": "go"}
+_PROGRAM = re.compile(rf"^```({'|'.join(_CLIENT_OF)})\n(.*?)^```$", re.DOTALL | re.MULTILINE)
+
+
+def _unindented(text: str) -> str:
+    return re.sub(r"^[ \t]+", "", text, flags=re.MULTILINE)
+
+
+def check_programs(texts: dict[str, str]) -> list[Finding]:
+    """The first page takes its programs from the clients' pages, whose examples tests run."""
+    findings = []
+    for block in _PROGRAM.finditer(texts["README.md"]):
+        page = f"client/{_CLIENT_OF[block[1]]}/README.md"
+        if "\n" + _unindented(block[2]) not in _unindented(texts.get(page, "")):
+            findings.append(Finding("README.md", line_of(texts["README.md"], block.start()),
+                                    f"a program that no test runs; copy it from {page}"))
+    return findings
+
+
 def long_files(texts: dict[str, str]) -> list[tuple[int, str]]:
     """Sources of ours longer than a reader likes, longest first."""
     lengths = [(text.count("\n"), path) for path, text in texts.items()

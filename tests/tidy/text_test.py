@@ -61,6 +61,14 @@ class LinksTest(unittest.TestCase):
                 self.assertEqual([f.line for f in found], [2])
 
 
+class ProgramsTest(unittest.TestCase):
+    def test_a_program_of_the_first_page_stands_in_the_page_of_its_client(self):
+        texts = {"README.md": "```js\nput()\n```\n\n```go\nPut()\n```\n",
+                 "client/node/README.md": "# Node\n```js\n{\n  put()\n}\n```\n",
+                 "client/go/README.md": "# Go\n```go\nPut(ctx)\n```\n"}
+        self.assertEqual([found.line for found in text.check_programs(texts)], [5])
+
+
 class ScriptsTest(unittest.TestCase):
     def found_in(self, script, mode):
         with tempfile.TemporaryDirectory() as folder:
