@@ -13,7 +13,7 @@ from typing import Any
 
 import kvd
 
-KEYS = [f"bench/{number:05}".encode() for number in range(10_000)]
+KEYS = [f"bench/{number}".encode() for number in range(10_000)]
 VALUE = b"v" * 100
 
 
@@ -21,10 +21,12 @@ def connect(store: str, endpoints: str, is_async: bool) -> Any:
     if store == "kvd":
         return (kvd.aio.Client if is_async else kvd.Client)(endpoints)
     host, _, port = endpoints.split(",")[0].rpartition(":")
-    if is_async:
-        import aetcd
+    import aetcd
 
+    if is_async:
         return aetcd.Client(host, int(port), options={"grpc.enable_http_proxy": 0})
+    # The generated code of etcd3 needs a protobuf that runs only as pure Python, which is unfair.
+    sys.modules["etcd3.etcdrpc"] = aetcd.rpc
     import etcd3
 
     return etcd3.client(host, int(port), grpc_options=[("grpc.enable_http_proxy", 0)])

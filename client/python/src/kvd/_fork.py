@@ -12,10 +12,15 @@ import os
 import threading
 import time
 import weakref
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Protocol
 
+import grpc
+
+# Older versions keep their epoll set after a shutdown. Parent and child would share it, and crash
+# on each other's events.
+_KEEPS_EPOLL = [int(part) for part in grpc.__version__.split(".")[:2]] < [1, 59]
 _GRPC_THREADS = (
     "grpc_",
     "event_engine",
@@ -37,7 +42,7 @@ class Survivor(Protocol):
 blocking_links: weakref.WeakSet[Closable] = weakref.WeakSet()
 asyncio_links: weakref.WeakSet[Closable] = weakref.WeakSet()
 _survivors: weakref.WeakValueDictionary[int, Survivor] = weakref.WeakValueDictionary()
-_gate = threading.RLock()
+gate = threading.RLock()  # Keeps a fork out while channels are opened or closed.
 _has_used_grpc = False
 _grpc_was_running = False
 _is_unsafe = False
@@ -45,36 +50,56 @@ _is_unsafe = False
 
 def survive(survivor: Survivor) -> None:
     """Calls `after_fork` in each child, in the order of these calls."""
-    with _gate:
+    with gate:
         _survivors[id(survivor)] = survivor
 
 
 @contextlib.contextmanager
-def excluded(*, opens: bool = False) -> Iterator[None]:
-    """Keeps a fork out while a channel is opened or closed."""
+def connecting() -> Iterator[None]:
+    """The caller holds the gate."""
     global _has_used_grpc
-    if opens and _is_unsafe:
+    if _is_unsafe:
         raise RuntimeError(
             "this process was forked while gRPC was in use, by an open kvd.aio.Client or another "
             "library, so it cannot connect; fork before their first call, close them first, or use "
             "multiprocessing's start method 'spawn'"
         )
-    with _gate:
-        _has_used_grpc |= opens
+    avoids_epoll = _KEEPS_EPOLL and not _has_used_grpc and "GRPC_POLL_STRATEGY" not in os.environ
+    _has_used_grpc = True
+    if avoids_epoll:
+        os.environ["GRPC_POLL_STRATEGY"] = "poll"  # gRPC reads it when it starts.
+    try:
         yield
+    finally:
+        if avoids_epoll:
+            del os.environ["GRPC_POLL_STRATEGY"]
 
 
-def _is_grpc_running() -> bool:
-    for name in Path("/proc/self/task").glob("*/comm"):
-        with contextlib.suppress(OSError):  # The thread has ended.
-            if name.read_text(errors="replace").startswith(_GRPC_THREADS):
-                return True
-    return False
+def _read_each(folder: str, pattern: str) -> Iterator[str]:
+    for file in Path("/proc/self", folder).glob(pattern):
+        with contextlib.suppress(OSError):  # The thread has ended, or the file was closed.
+            yield file.read_text(errors="replace")
 
 
-def _stops_within(seconds: float) -> bool:
+def _has_epoll_of_grpc() -> bool:
+    """Another library may have started gRPC first. Its set has an edge-triggered eventfd."""
+    return _KEEPS_EPOLL and any("events: 80000019" in file for file in _read_each("fdinfo", "*"))
+
+
+def _has_grpc_stopped() -> bool:
+    return not any(name.startswith(_GRPC_THREADS) for name in _read_each("task", "*/comm"))
+
+
+def _close_links() -> bool:
+    """Returns whether all are closed. A link stays open until its calls have ended."""
+    for link in list(blocking_links):
+        link.close()
+    return not blocking_links
+
+
+def _within(seconds: float, holds: Callable[[], bool]) -> bool:
     until = time.monotonic() + seconds
-    while _is_grpc_running():
+    while not holds():
         if time.monotonic() >= until:
             return False
         time.sleep(0.001)
@@ -84,31 +109,29 @@ def _stops_within(seconds: float) -> bool:
 def _shut_down() -> bool:
     """Returns whether gRPC has stopped."""
     if not _has_used_grpc:
-        return not _is_grpc_running()
-    for link in list(blocking_links):
-        link.close()
-    if asyncio_links:
+        return _has_grpc_stopped()
+    if asyncio_links or not _within(10, _close_links):
         return False
     if not os.path.isdir("/proc/self/task"):
         time.sleep(0.1)
-    elif _stops_within(0.05):
+    elif _within(0.05, _has_grpc_stopped):
         return True
     gc.collect()  # The finished calls of grpc.aio keep it running, and are often in cycles.
     # A library that kept gRPC running through the last fork will hardly have stopped.
-    return _stops_within(0 if _grpc_was_running else 3)
+    return _within(0 if _grpc_was_running else 3, _has_grpc_stopped)
 
 
 def _before() -> None:
     global _grpc_was_running, _has_used_grpc
-    _gate.acquire()
+    gate.acquire()
     if not _is_unsafe:
-        _grpc_was_running = not _shut_down()
+        _grpc_was_running = not _shut_down() or _has_epoll_of_grpc()
         _has_used_grpc &= _grpc_was_running
 
 
 def _in_child() -> None:
-    global _gate, _is_unsafe
-    _gate = threading.RLock()
+    global _is_unsafe
+    gate.release()
     is_left_to_grpc = os.getenv("GRPC_ENABLE_FORK_SUPPORT", "").lower() in ("1", "true")
     _is_unsafe |= _grpc_was_running and (bool(asyncio_links) or not is_left_to_grpc)
     for survivor in list(_survivors.values()):
@@ -116,6 +139,4 @@ def _in_child() -> None:
 
 
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(
-        before=_before, after_in_parent=lambda: _gate.release(), after_in_child=_in_child
-    )
+    os.register_at_fork(before=_before, after_in_parent=gate.release, after_in_child=_in_child)

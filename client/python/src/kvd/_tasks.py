@@ -106,9 +106,9 @@ class Link:
         self._loop = asyncio.get_running_loop()
         self._methods: dict[str, Any] = {}
         self._closing = self._loop.create_future()
-        with _fork.excluded(opens=True):
+        with _fork.connecting():
             self._channel = open_channel(grpc.aio, address, credentials)
-            _fork.asyncio_links.add(self)
+        _fork.asyncio_links.add(self)
         self.lifetime = _start(self._live())
 
     @property
@@ -177,6 +177,7 @@ async def _send(call: Any, carried: pipeline.Pipeline, has_more: asyncio.Event) 
 
 
 class Tasks:
+    mutex = _fork.gate
     signal = Signal
 
     def __init__(self) -> None:

@@ -105,21 +105,26 @@ class Link:
     def __init__(self, address: str, credentials: grpc.ChannelCredentials | None) -> None:
         self.is_closed = False
         self._methods: dict[str, Any] = {}
+        self._calls: list[str] = []  # Those in flight. Each step on a list is atomic.
         self._wakes: SimpleQueue[bool] = SimpleQueue()
-        with _fork.excluded(opens=True):
+        with _fork.connecting():
             self._channel = open_channel(grpc, address, credentials)
-            _fork.blocking_links.add(self)
+        _fork.blocking_links.add(self)
 
     async def call(self, method: str, request: bytes, seconds: float) -> bytes:
+        self._calls.append(method)
         try:
+            if self.is_closed:
+                raise CallError.closed()
             if method not in self._methods:
-                with self._beginning():
-                    self._methods[method] = self._channel.unary_unary(method)
+                self._methods[method] = self._channel.unary_unary(method)
             response: bytes = self._methods[method](request, seconds)
         except grpc.RpcError as error:
             raise CallError.of(error) from None
-        except ValueError:
-            raise CallError.closed() from None
+        finally:
+            self._calls.pop()
+            if self.is_closed:
+                self.close()
         return response
 
     def stream(self, method: str, request: bytes) -> Stream:
@@ -142,9 +147,11 @@ class Link:
         return lambda: wakes.put(True)
 
     def close(self) -> None:
-        with _fork.excluded():
-            if not self.is_closed:
-                self.is_closed = True
+        """The last call closes the channel, so that gRPC does not shut down under a call."""
+        self.is_closed = True
+        with _fork.gate:
+            if not self._calls and self in _fork.blocking_links:
+                _fork.blocking_links.remove(self)
                 self._channel.close()
                 self.abandon()
 
@@ -153,13 +160,14 @@ class Link:
 
     @contextlib.contextmanager
     def _beginning(self) -> Iterator[None]:
-        with _fork.excluded():
+        with _fork.gate:
             if self.is_closed:
                 raise CallError.closed()
             yield
 
 
 class Threads:
+    mutex = _fork.gate
     link = Link
     signal = Signal
 

@@ -2,9 +2,9 @@
 
 import contextlib
 import math
-import threading
 import weakref
 from collections.abc import Container
+from contextlib import AbstractContextManager
 
 from google.protobuf.message import DecodeError
 
@@ -24,7 +24,7 @@ class NoGreetingError(Exception):
 
 
 class Connection:
-    def __init__(self, address: str, link: Link) -> None:
+    def __init__(self, address: str, link: Link, mutex: AbstractContextManager[object]) -> None:
         self.address = address
         self.link = link
         self.users = 0
@@ -34,7 +34,7 @@ class Connection:
         self.base = 0
         self.base_at = -math.inf
         self._pipeline: Pipeline | None = None
-        self._mutex = threading.Lock()
+        self._mutex = mutex
         weakref.finalize(self, link.abandon).atexit = False
 
     def pipeline(self) -> Pipeline:
@@ -52,7 +52,7 @@ class Nodes:
         self._settings = settings
         self._runtime = runtime
         self._most_users = most_users
-        self._mutex = threading.RLock()  # The finalizer of a watch may run at any point.
+        self._mutex = runtime.mutex
         self._current = settings.endpoints[0]
         self._open: dict[str, Connection] = {}
         self._retired: set[Connection] = set()
@@ -74,7 +74,7 @@ class Nodes:
                 connection = None
             if connection is None:
                 link = self._runtime.link(address, self._settings.credentials())
-                connection = self._open[address] = Connection(address, link)
+                connection = self._open[address] = Connection(address, link, self._mutex)
             connection.users += 1
             return connection
 

@@ -3,6 +3,7 @@
 import functools
 import time
 from collections.abc import Callable, Coroutine, Iterable
+from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 import grpc
@@ -102,7 +103,12 @@ class Link(Protocol):
 
 
 class Runtime(Protocol):
-    def link(self, address: str, credentials: grpc.ChannelCredentials | None) -> Link: ...
+    @property
+    def mutex(self) -> AbstractContextManager[object]:
+        """Guards the connections of all clients. Reentrant, since finalizers take it too."""
+
+    def link(self, address: str, credentials: grpc.ChannelCredentials | None) -> Link:
+        """The caller holds the mutex."""
 
     def signal(self) -> Signal: ...
 

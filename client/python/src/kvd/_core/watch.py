@@ -200,10 +200,14 @@ class BaseWatch:
         self._session.close()
 
     async def _start(self) -> None:
-        while update := await self._fetch():
-            self._updates.append(update)
-            if update.caught_up or not self._needs_start:
-                return
+        try:
+            while update := await self._fetch():
+                self._updates.append(update)
+                if update.caught_up or not self._needs_start:
+                    return
+        except BaseException:
+            self._session.hang_up()
+            raise
 
     async def _next_update(self) -> Update | None:
         if self._updates and not self._session.closed.is_set:
