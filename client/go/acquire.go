@@ -48,7 +48,8 @@ func (c *Client) acquire(ctx context.Context, key string, options []LockOption,
 		option(l)
 	}
 	if size := len(l.value); size > mostHolderBytes {
-		return nil, l.failed(invalid("the name of the holder is %d bytes, the limit is 1 KiB", size))
+		return nil, l.failed(
+			invalid("the name of the holder is %d bytes, the limit is 1 KiB", size))
 	}
 	l.value = fmt.Appendf(l.value, " %016x", rand.Uint64())
 	if err := how(l, ctx); err != nil {

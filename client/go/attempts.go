@@ -27,7 +27,7 @@ const (
 
 // An operation is what a call sends.
 type operation struct {
-	name, key string // For errors.
+	name, key string // For errors. The key also chooses the first node, and may be empty.
 	request   *request
 	id        *pb.RequestId // Within request. Nil for a read.
 	isRepeat  bool          // The caller gave the id, so the write may have been applied before.
@@ -63,13 +63,14 @@ func (c *Client) run(ctx context.Context, op operation) (*answer, error) {
 		defer func() { c.ids.end(op.id, a.unanswered) }()
 	}
 	for a.mayGoOn(ctx) {
-		at, err := c.calls.connect(ctx, a.deadline, a.passedOver)
+		at, err := a.connect(ctx)
 		if err != nil {
 			a.onUnreachable(ctx, err)
 		} else if answer, err := a.try(ctx, at); err != nil {
 			a.onError(ctx, at, err)
 		} else {
 			a.unanswered = false
+			c.nodes.routes.Load().learn(answer)
 			return answer, nil
 		}
 	}
@@ -91,6 +92,16 @@ func (a *attempts) mayGoOn(ctx context.Context) bool {
 		least = leastTime
 	}
 	return !a.isFinal && time.Until(a.deadline) > least && a.client.interrupted(ctx) == nil
+}
+
+// connect prefers the owner of the key for the first attempt.
+func (a *attempts) connect(ctx context.Context) (*connection, error) {
+	if a.last == nil {
+		if owner := a.client.calls.toOwner(a.key); owner != nil {
+			return owner, nil
+		}
+	}
+	return a.client.calls.connect(ctx, a.deadline, a.passedOver)
 }
 
 func (a *attempts) try(ctx context.Context, at *connection) (_ *answer, err error) {

@@ -57,7 +57,8 @@ func encodeItems(name string, items []Item) (encoded []*pb.BatchItem, _ error) {
 		return nil, invalid("the %s is empty; it has 1 operation to %d", name, mostItems)
 	}
 	if len(items) > mostItems {
-		return nil, invalid("the %s has %d operations, the limit is %d", name, len(items), mostItems)
+		return nil, invalid("the %s has %d operations, the limit is %d",
+			name, len(items), mostItems)
 	}
 	size := 0
 	for _, item := range items {

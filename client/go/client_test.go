@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"git.example.org/kvd.git/client/go/internal/pb"
 	"git.example.org/kvd.git/client/go/internal/testnode"
 )
 
@@ -118,6 +119,20 @@ func TestConcurrentLargeValuesAreSpreadOverMessages(t *testing.T) {
 		}()
 	}
 	group.Wait()
+}
+
+func TestAKeyIsRoutedByThePartitionThatTheNodeNames(t *testing.T) {
+	c, _ := open(t)
+	ring := &pb.GetRingResponse{KeyTags: true}
+	for i := range uint32(256) {
+		ring.Nodes = append(ring.Nodes, &pb.RingNode{Name: fmt.Sprint(i)})
+		ring.Partitions = append(ring.Partitions, &pb.RingPartition{Owner: i})
+	}
+	for _, key := range []string{"a", "x{a}{b}", "{}{b}", "{a", "}a{b}", strings.Repeat("k", 999)} {
+		get := &pb.PipelineRequest_Operation_Get{Get: &pb.GetRequest{Key: []byte(key)}}
+		served := must(c.run(ctx, operation{request: &request{Request: get}})).GetGet().Served
+		equal(t, *newRoutes(ring).ownerOf(key), fmt.Sprint(served.Partition))
+	}
 }
 
 func TestBadArgumentsAreRefusedWithoutAConnection(t *testing.T) {

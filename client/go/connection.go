@@ -49,6 +49,7 @@ type connection struct {
 
 	opened   chan struct{} // Closed when the fields below are set.
 	grpc     *grpc.ClientConn
+	pong     *pb.PingResponse // Who the node is.
 	pipeline *pipeline
 
 	pinging chan struct{} // A lock, for which a call can stop waiting.
@@ -124,12 +125,12 @@ func (c *connection) open(nodes *nodes) (err error) {
 		return errors.New(c.address + " " + err.Error())
 	}
 	context.AfterFunc(c.life, func() { c.grpc.Close() })
-	pong, err := c.ping(c.life)
+	c.pong, err = c.ping(c.life)
 	if err != nil && !hasReason(translate(status.Convert(err), c.address), ReasonUnauthenticated,
 		ReasonPermissionDenied, ReasonOverloaded) {
 		return c.explain(status.Convert(err), nodes.certificates != nil)
 	}
-	if c.cluster != "" && c.cluster != string(pong.ClusterId) {
+	if c.cluster != "" && c.cluster != string(c.pong.ClusterId) {
 		return errors.New(c.address + " is not a node of this cluster")
 	}
 	if c.pipeline, err = openPipeline(c); err != nil {

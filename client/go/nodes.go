@@ -29,6 +29,7 @@ type nodes struct {
 	onlyLoopback bool
 	certificates *certificates          // Nil: plaintext.
 	all          atomic.Pointer[[]node] // The endpoints, and then the other nodes of the ring.
+	routes       atomic.Pointer[routes] // Nil until a node has sent the ring.
 	reached      atomic.Bool            // A node has answered before.
 }
 
@@ -56,6 +57,7 @@ func (n *nodes) learn(ring *pb.GetRingResponse) {
 		}
 	}
 	n.all.Store(&all)
+	n.routes.Store(newRoutes(ring))
 }
 
 // A pool has at most one connection to each node, and stays with one of them until it fails.
@@ -108,12 +110,14 @@ func (p *pool) choose(candidates []node) *connection {
 	return nil
 }
 
-// dial returns the connection to a node, which is a new one if the last has failed.
+// dial returns the connection to a node, which is a new one if the last has failed. A client
+// that has never reached a node gives up at the first failure, so that must not be an old one.
 func (p *pool) dial(to node) *connection {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := p.connections[to]
-	if c == nil || c.hasEnded() && time.Since(c.dialledAt) >= leftAlone {
+	if c == nil ||
+		c.hasEnded() && (time.Since(c.dialledAt) >= leftAlone || !p.nodes.reached.Load()) {
 		c = newConnection(p.life, p.nodes, to, c)
 		p.connections[to] = c
 	}

@@ -20,7 +20,8 @@ const (
 // Options say where a cluster is. Without Endpoints, the fields that are unset come from the
 // variables KVCTL_ENDPOINTS, KVCTL_CACERT, KVCTL_CERT, KVCTL_KEY and KVCTL_TIMEOUT.
 type Options struct {
-	// Endpoints are host:port, and are tried in this order. The default is 127.0.0.1:7400.
+	// Endpoints are host:port, and are tried in this order. The default is 127.0.0.1:7400. A call
+	// goes to the owner of its key if that is one of them, which saves a hop.
 	Endpoints []string
 
 	// Timeout limits a call whose context has no deadline, with connecting and all attempts. The

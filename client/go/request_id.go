@@ -30,7 +30,8 @@ type series struct {
 func (r *requestIDs) begin(id *pb.RequestId) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	i := slices.IndexFunc(r.series, func(s *series) bool { return len(s.finished) < mostOpenWrites })
+	hasRoom := func(s *series) bool { return len(s.finished) < mostOpenWrites }
+	i := slices.IndexFunc(r.series, hasRoom)
 	if i < 0 {
 		i = len(r.series)
 		r.series = append(r.series, &series{client: rand.Uint64(), first: 1})

@@ -175,7 +175,8 @@ func record(t *testing.T) []porcupine.Operation {
 func TestAHistoryUnderKillsAndFreezesIsLinearizable(t *testing.T) {
 	history := record(t)
 	t.Log(len(history), "operations")
-	if result := porcupine.CheckOperationsTimeout(model, history, patience); result != porcupine.Ok {
+	result := porcupine.CheckOperationsTimeout(model, history, patience)
+	if result != porcupine.Ok {
 		t.Fatalf("Porcupine says %s about this history: %+v", result, history)
 	}
 }
