@@ -51,6 +51,13 @@ def test_a_busy_parent_and_its_children_count_exactly(client: kvd.Client, key: s
         eventually(lambda: mirror.get(key) == total)
 
 
+def test_a_frozen_node_does_not_spoil_the_fork(silent: str, endpoint: str, key: str) -> None:
+    with kvd.Client([silent, endpoint], timeout=PATIENCE) as client:
+        client.increment(key)
+        in_child(lambda: client.increment(key))
+        assert client.get(key) == b"2"
+
+
 def test_a_mirror_goes_on_in_the_child(client: kvd.Client, key: str) -> None:
     def follow() -> None:
         client.put(key, "child")

@@ -64,7 +64,8 @@ def connecting() -> Iterator[None]:
             "library, so it cannot connect; fork before their first call, close them first, or use "
             "multiprocessing's start method 'spawn'"
         )
-    avoids_epoll = _KEEPS_EPOLL and not _has_used_grpc and "GRPC_POLL_STRATEGY" not in os.environ
+    may_start = not blocking_links and not asyncio_links
+    avoids_epoll = _KEEPS_EPOLL and may_start and "GRPC_POLL_STRATEGY" not in os.environ
     _has_used_grpc = True
     if avoids_epoll:
         os.environ["GRPC_POLL_STRATEGY"] = "poll"  # gRPC reads it when it starts.
@@ -118,7 +119,7 @@ def _shut_down() -> bool:
         return True
     gc.collect()  # The finished calls of grpc.aio keep it running, and are often in cycles.
     # A library that kept gRPC running through the last fork will hardly have stopped.
-    return _within(0 if _grpc_was_running else 3, _has_grpc_stopped)
+    return _within(0 if _grpc_was_running else 5, _has_grpc_stopped)
 
 
 def _before() -> None:

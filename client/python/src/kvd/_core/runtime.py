@@ -28,6 +28,8 @@ _CHANNEL_OPTIONS = (
     ("grpc.keepalive_timeout_ms", 5_000),
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.max_reconnect_backoff_ms", 1_000),
+    # This limits a handshake, which can outlive its channel and hold up a fork.
+    ("grpc.min_reconnect_backoff_ms", 3_000),
     # A new channel must not inherit the connection of the one that it replaces.
     ("grpc.use_local_subchannel_pool", 1),
     ("grpc.service_config_disable_resolution", 1),
