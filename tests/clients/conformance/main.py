@@ -20,6 +20,7 @@ from nodes import KVCTL, KVD, Nodes
 from stage import DRIVERS, SCENARIOS, Player, Scenario, Stage, describe
 
 MOST_HANGS = 3  # Then a driver leaves the suite, because each costs half a minute.
+ENDING_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
 class Suite:
@@ -117,14 +118,20 @@ def parse_arguments() -> tuple[list[str], list[Scenario]]:
     return names, chosen
 
 
+def interrupt(_number: int, _frame: object) -> None:
+    for number in ENDING_SIGNALS:  # A second signal would leave processes behind.
+        signal.signal(number, signal.SIG_IGN)
+    raise KeyboardInterrupt
+
+
 def main() -> int:
     for topic in ("operations", "bad_input", "retries", "transactions", "watches", "locks",
                   "connections", "web"):
         importlib.import_module(f"{topic}_test")
     names, scenarios = parse_arguments()
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # A driver that hangs gets SIGABRT.
-    for number in (signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, signal.default_int_handler)
+    for number in ENDING_SIGNALS:
+        signal.signal(number, interrupt)
     started = time.monotonic()
     with tempfile.TemporaryDirectory(prefix="kvd-clients-") as folder:
         suite = Suite(names, Path(folder))
@@ -132,6 +139,8 @@ def main() -> int:
             suite.run(scenarios)
         except Failure as failure:
             suite.failed.append(f"the suite cannot go on:\n{describe(failure)}")
+        except KeyboardInterrupt:
+            suite.failed.append("interrupted")
     result = "FAILED" if suite.failed else "passed"
     print(f"{result} after {time.monotonic() - started:.0f} s; drivers: {' '.join(names)}; "
           f"scenarios: {len(scenarios)}", *suite.failed, sep="\n  ")
