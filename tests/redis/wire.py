@@ -99,7 +99,7 @@ class RespCluster(Cluster):
     """Has the name `demo`. `settings` are sections of its file, such as `resp:` and `tls:`."""
 
     def __init__(self, folder: Path, nodes: tuple[str, ...] = ("n1", "n2", "n3"),
-                 partitions: int = 8, settings: str = "") -> None:
+                 partitions: int = 16, settings: str = "") -> None:
         super().__init__(folder, nodes, "demo", partitions)
         self._resp = {node: Port() for node in nodes}
         self._base = self._file.read_text(encoding="utf-8")
@@ -113,9 +113,20 @@ class RespCluster(Cluster):
         return self._resp[node].address
 
     def start_all(self) -> None:
-        for node in self.nodes:
-            self.start(node, KVD)
-        await_that("all nodes are ready", self.is_ready)
+        """Waits until they are ready. If they do not get so, none is left running."""
+        try:
+            for node in self.nodes:
+                self.start(node, KVD)
+            await_that("all nodes are ready", self._is_ready_or_raises)
+        except BaseException:
+            self.end()
+            raise
+
+    def _is_ready_or_raises(self) -> bool:
+        for node, process in self._running.items():
+            if process.poll() is not None:
+                raise RuntimeError(f"{node} has ended:\n{self.log(node)}")
+        return self.is_ready()
 
     def reload(self, settings: str) -> None:
         """Replaces the settings. Running nodes apply them a moment later."""
