@@ -1,4 +1,4 @@
 kvd_module(common/machine
-  SOURCES cpus.cc host.cc owner.cc user_path.cc
+  SOURCES cpus.cc host.cc listen.cc owner.cc user_path.cc
   DEPS kvd::common Threads::Threads
   PRIVATE fmt::fmt)

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -20,6 +19,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "common/machine/listen.h"
 #include "config/host_port.h"
 #include "server/rpc/transport/file_budget.h"
 #include "server/runtime/steady_clock.h"
@@ -33,67 +33,9 @@ constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 
 constexpr Duration kRecheckEvery = std::chrono::milliseconds(10);
 
-constexpr unsigned kUnacknowledgedMs = 10000;
-
 ino_t InodeOf(int fd) {
   struct stat info {};
   return fstat(fd, &info) == 0 ? info.st_ino : 0;
-}
-
-// Returns the listening socket, or -1 on failure.
-int ListenAt(const sockaddr* address, socklen_t size) {
-  const int fd = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (fd < 0) return -1;
-  const int on = 1;
-  const int off = 0;
-  setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-  // Accepted sockets inherit these options.
-  setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &kUnacknowledgedMs, sizeof kUnacknowledgedMs);
-  if (address->sa_family == AF_INET6) {
-    setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
-  }
-  if (bind(fd, address, size) == 0 && listen(fd, SOMAXCONN) == 0) return fd;
-  close(fd);
-  return -1;
-}
-
-// Listens on all interfaces, with IPv6 and IPv4 if IPv6 is available.
-int ListenEverywhere(uint16_t port) {
-  sockaddr_in6 six{};
-  six.sin6_family = AF_INET6;
-  six.sin6_port = htons(port);
-  if (const int fd = ListenAt(reinterpret_cast<sockaddr*>(&six), sizeof six); fd >= 0) return fd;
-  sockaddr_in four{};
-  four.sin_family = AF_INET;
-  four.sin_port = htons(port);
-  return ListenAt(reinterpret_cast<sockaddr*>(&four), sizeof four);
-}
-
-int PortOf(int fd) {
-  sockaddr_in6 at{};  // The port has the same offset in IPv4 and IPv6 addresses.
-  socklen_t size = sizeof at;
-  return getsockname(fd, reinterpret_cast<sockaddr*>(&at), &size) == 0 ? ntohs(at.sin6_port) : 0;
-}
-
-std::vector<int> ListenOn(const config::HostPort& at) {
-  std::vector<int> listeners;
-  if (at.is_wildcard()) {
-    if (const int fd = ListenEverywhere(at.port); fd >= 0) listeners.push_back(fd);
-    return listeners;
-  }
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
-  addrinfo* list = nullptr;
-  const std::string port = std::to_string(at.port);
-  if (getaddrinfo(at.host.c_str(), port.c_str(), &hints, &list) != 0) return listeners;
-  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owned(list, freeaddrinfo);
-  for (const addrinfo* each = list; each != nullptr; each = each->ai_next) {
-    const int fd = ListenAt(each->ai_addr, each->ai_addrlen);
-    if (fd >= 0) listeners.push_back(fd);
-  }
-  return listeners;
 }
 
 // The time since the socket last received data or an acknowledgement.
@@ -102,14 +44,6 @@ Duration SilenceOf(int fd) {
   socklen_t size = sizeof info;
   if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return Duration::max();
   return std::chrono::milliseconds(std::min(info.tcpi_last_data_recv, info.tcpi_last_ack_recv));
-}
-
-// Returns the numeric host address, or an empty string if there is none.
-std::string HostOf(const sockaddr_storage& address, socklen_t size) {
-  std::array<char, NI_MAXHOST> host{};
-  (void)getnameinfo(reinterpret_cast<const sockaddr*>(&address), size, host.data(), host.size(),
-                    nullptr, 0, NI_NUMERICHOST);
-  return host.data();
 }
 
 }  // namespace
@@ -130,9 +64,9 @@ ConnectionLimiter::~ConnectionLimiter() {
 Status ConnectionLimiter::Open(const std::string& listen, grpc::ServerBuilder& builder,
                                const PortCredentials& credentials) {
   KVD_ASSIGN_OR_RETURN(const config::HostPort at, config::HostPort::Parse(listen));
-  listeners_ = ListenOn(at);
+  listeners_ = machine::ListenOn(at.is_wildcard() ? "" : at.host, at.port);
   if (listeners_.empty()) return MakeStatus(StatusCode::kUnavailable, "cannot listen on " + listen);
-  port_ = PortOf(listeners_.front());
+  port_ = machine::PortOf(listeners_.front());
   using Type = grpc::ServerBuilder::experimental_type::ExternalConnectionType;
   acceptor_ = builder.experimental().AddExternalConnectionAcceptor(Type::FROM_FD, credentials.grpc);
   handover_ = credentials.handover;
@@ -186,7 +120,7 @@ void ConnectionLimiter::Accept(int listener) {
   socklen_t size = sizeof from;
   const int fd =
       accept4(listener, reinterpret_cast<sockaddr*>(&from), &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
-  if (fd >= 0) return Admit(listener, fd, HostOf(from, size));
+  if (fd >= 0) return Admit(listener, fd, machine::HostOf(from, size));
   const int error = errno;
   if (error != EMFILE && error != ENFILE && error != ENOBUFS && error != ENOMEM) return;
   LogWaiting(error);
