@@ -17,26 +17,16 @@
 #include <utility>
 #include <vector>
 
+#include "server/security/pem.h"
+
 namespace kvd::security {
 namespace {
 
 using std::chrono::sys_seconds;
 
-template <auto kFree>
-struct Free {
-  template <typename T>
-  void operator()(T* it) const {
-    kFree(it);
-  }
-};
-using Bio = std::unique_ptr<BIO, Free<BIO_free_all>>;
-using Certificate = std::unique_ptr<X509, Free<X509_free>>;
-using Chain = std::vector<Certificate>;
-using Key = std::unique_ptr<EVP_PKEY, Free<EVP_PKEY_free>>;
 using Context = std::unique_ptr<SSL_CTX, Free<SSL_CTX_free>>;
 using Trusted = std::unique_ptr<X509_STORE, Free<X509_STORE_free>>;
 using Verification = std::unique_ptr<X509_STORE_CTX, Free<X509_STORE_CTX_free>>;
-using Names = std::unique_ptr<GENERAL_NAMES, Free<GENERAL_NAMES_free>>;
 
 // Frees the stack, but not the certificates in it.
 struct FreeStack {
@@ -78,16 +68,8 @@ StatusOr<std::string> ReadText(const Source& source) {
   return text;
 }
 
-Bio Reader(const std::string& text) {
-  return Bio(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
-}
-
 StatusOr<Chain> ParseCertificates(const Source& source, const std::string& text) {
-  const Bio in = Reader(text);
-  Chain chain;
-  while (X509* next = PEM_read_bio_X509(in.get(), nullptr, nullptr, nullptr)) {
-    chain.emplace_back(next);
-  }
+  Chain chain = ReadChain(text);
   // OpenSSL also reports the end of the input as an error.
   const bool ended = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
   const std::string why = TakeOpensslError();
@@ -146,20 +128,6 @@ Status CheckTimes(const Source& source, const Chain& chain, sys_seconds now) {
     }
   }
   return OkStatus();
-}
-
-std::vector<std::string> UrisOf(const Certificate& certificate) {
-  const Names names(static_cast<GENERAL_NAMES*>(
-      X509_get_ext_d2i(certificate.get(), NID_subject_alt_name, nullptr, nullptr)));
-  std::vector<std::string> uris;
-  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
-    const GENERAL_NAME* name = sk_GENERAL_NAME_value(names.get(), i);
-    if (name->type != GEN_URI) continue;
-    const ASN1_IA5STRING* uri = name->d.uniformResourceIdentifier;
-    uris.emplace_back(reinterpret_cast<const char*>(ASN1_STRING_get0_data(uri)),
-                      static_cast<size_t>(ASN1_STRING_length(uri)));
-  }
-  return uris;
 }
 
 // Checks that OpenSSL accepts the certificate and key. gRPC would fail without giving the reason.

@@ -1,0 +1,33 @@
+#include "server/security/pem.h"
+
+namespace kvd::security {
+
+Bio Reader(const std::string& text) {
+  return Bio(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
+}
+
+Chain ReadChain(const std::string& text) {
+  const Bio in = Reader(text);
+  Chain chain;
+  while (X509* next = PEM_read_bio_X509(in.get(), nullptr, nullptr, nullptr)) {
+    chain.emplace_back(next);
+  }
+  return chain;
+}
+
+std::vector<std::string> UrisOf(const Certificate& certificate) {
+  using Names = std::unique_ptr<GENERAL_NAMES, Free<GENERAL_NAMES_free>>;
+  const Names names(static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate.get(), NID_subject_alt_name, nullptr, nullptr)));
+  std::vector<std::string> uris;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    const GENERAL_NAME* name = sk_GENERAL_NAME_value(names.get(), i);
+    if (name->type != GEN_URI) continue;
+    const ASN1_IA5STRING* uri = name->d.uniformResourceIdentifier;
+    uris.emplace_back(reinterpret_cast<const char*>(ASN1_STRING_get0_data(uri)),
+                      static_cast<size_t>(ASN1_STRING_length(uri)));
+  }
+  return uris;
+}
+
+}  // namespace kvd::security
