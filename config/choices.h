@@ -19,6 +19,7 @@ enum class IdentityRole : uint8_t { kNone, kNode, kAdmin, kClient };
 enum class TlsMode : uint8_t { kDisabled, kServer, kMutual };
 enum class Permission : uint8_t { kRead, kWrite, kAdmin };
 enum class LogFormat : uint8_t { kText, kJson, kJournal, kAuto };
+enum class RespOrder : uint8_t { kStrict, kPerKey };
 enum class LogKeys : uint8_t { kHashed, kPlain };
 enum class Reflection : uint8_t { kAuto, kOn, kOff };
 
@@ -36,6 +37,11 @@ inline constexpr std::array kTlsModes = {NamedValue<TlsMode>{"disabled", TlsMode
 inline constexpr std::array kRoles = {NamedValue<IdentityRole>{"node", IdentityRole::kNode},
                                       NamedValue<IdentityRole>{"admin", IdentityRole::kAdmin},
                                       NamedValue<IdentityRole>{"client", IdentityRole::kClient}};
+
+inline constexpr std::array kUserRoles = {kRoles[2], kRoles[1]};
+
+inline constexpr std::array kRespOrders = {NamedValue<RespOrder>{"strict", RespOrder::kStrict},
+                                           NamedValue<RespOrder>{"per_key", RespOrder::kPerKey}};
 
 inline constexpr std::array kPermissions = {NamedValue<Permission>{"read", Permission::kRead},
                                             NamedValue<Permission>{"write", Permission::kWrite},

@@ -66,6 +66,9 @@ struct HttpListen {
   friend bool operator==(const HttpListen&, const HttpListen&) = default;
 };
 
+// The address for Redis clients, which is disabled in the same way.
+using RespListen = HttpListen;
+
 // The options of one node (in `nodes:`) or of all nodes (in `defaults:`). In a path, ${node} stands
 // for the name of the node.
 struct NodeOptions {
@@ -73,6 +76,7 @@ struct NodeOptions {
   std::optional<HostPort> listen;
   std::optional<HostPort> peer_listen;
   std::optional<HttpListen> http_listen;
+  std::optional<RespListen> resp_listen;
   std::optional<std::string> data_dir;
   std::optional<std::string> zone;
   std::optional<uint32_t> shards;
@@ -112,6 +116,23 @@ struct AuthSettings {
   std::vector<AuthRule> rules;
 
   friend bool operator==(const AuthSettings&, const AuthSettings&) = default;
+};
+
+// A Redis client with this name and password has the identity PREFIX/ROLE/NAME.
+struct RespUser {
+  std::string name;
+  std::string password_sha256;  // In lower-case hexadecimal digits.
+  IdentityRole role = IdentityRole::kClient;
+
+  friend bool operator==(const RespUser&, const RespUser&) = default;
+};
+
+// The `resp:` section, for the port at resp_listen.
+struct RespSettings {
+  RespOrder order = RespOrder::kStrict;
+  std::vector<RespUser> users;
+
+  friend bool operator==(const RespSettings&, const RespSettings&) = default;
 };
 
 struct LimitSettings {
@@ -190,6 +211,7 @@ struct ClusterFile {
   NodeOptions defaults;
   TlsSettings tls;
   AuthSettings auth;
+  RespSettings resp;
   LimitSettings limits;
   TimeoutSettings timeouts;
   RebalanceSettings rebalance;

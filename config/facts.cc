@@ -99,6 +99,13 @@ void AddSecurity(std::vector<Fact>& out, const TlsSettings& tls, const AuthSetti
   }
 }
 
+void AddResp(std::vector<Fact>& out, const RespSettings& resp) {
+  out.push_back({"resp.order", Text(kRespOrders, resp.order)});
+  for (size_t i = 0; i < resp.users.size(); ++i) {
+    Append(out, fmt::format("resp.users[{}].", i), FactsOf(resp.users[i]));
+  }
+}
+
 void AddTuning(std::vector<Fact>& out, const ClusterFile& file) {
   out.push_back({"limits.max_key_bytes", FormatSize(file.limits.max_key_bytes)});
   out.push_back({"limits.max_value_bytes", FormatSize(file.limits.max_value_bytes)});
@@ -136,6 +143,7 @@ std::vector<Fact> FactsOf(const NodeOptions& options) {
   AddGiven(out, "listen", options.listen);
   AddGiven(out, "peer_listen", options.peer_listen);
   AddGiven(out, "http_listen", options.http_listen);
+  AddGiven(out, "resp_listen", options.resp_listen);
   AddGiven(out, "data_dir", options.data_dir);
   AddGiven(out, "zone", options.zone);
   AddGiven(out, "shards", options.shards);
@@ -154,6 +162,12 @@ std::vector<Fact> FactsOf(const AuthRule& rule) {
   return out;
 }
 
+std::vector<Fact> FactsOf(const RespUser& user) {
+  return {{"name", Text(user.name)},
+          {"password_sha256", Text(user.password_sha256)},
+          {"role", Text(kRoles, user.role)}};
+}
+
 std::vector<Fact> Facts(const ClusterFile& file) {
   std::vector<Fact> out = {{"version", fmt::format("{}", file.version)}};
   AddCluster(out, file.cluster);
@@ -163,6 +177,7 @@ std::vector<Fact> Facts(const ClusterFile& file) {
   }
   Append(out, "defaults.", FactsOf(file.defaults));
   AddSecurity(out, file.tls, file.auth);
+  AddResp(out, file.resp);
   AddTuning(out, file);
   AddMachinery(out, file);
   return out;

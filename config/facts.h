@@ -37,9 +37,10 @@ struct SettingChange {
 [[nodiscard]] std::vector<SettingChange> Compare(const ClusterFile& before,
                                                  const ClusterFile& after);
 
-// The keys and values of one node, options block or rule, without the path prefix.
+// The keys and values of one node, options block, rule or user, without the path prefix.
 [[nodiscard]] std::vector<Fact> FactsOf(const NodeEntry& node);
 [[nodiscard]] std::vector<Fact> FactsOf(const NodeOptions& options);
 [[nodiscard]] std::vector<Fact> FactsOf(const AuthRule& rule);
+[[nodiscard]] std::vector<Fact> FactsOf(const RespUser& user);
 
 }  // namespace kvd::config

@@ -24,6 +24,7 @@ struct Overrides {
   std::optional<HostPort> listen = std::nullopt;
   std::optional<HostPort> peer_listen = std::nullopt;
   std::optional<HttpListen> http_listen = std::nullopt;
+  std::optional<RespListen> resp_listen = std::nullopt;
   std::optional<LogLevel> log_level = std::nullopt;
   std::optional<LogFormat> log_format = std::nullopt;
 };
@@ -35,6 +36,7 @@ struct NodeSettings {
   HostPort listen;                      // Bind address for clients. Default: address.
   HostPort peer_listen;                 // Bind address for other nodes. Default: peer_address.
   std::optional<HostPort> http_listen;  // Unset: no HTTP. Default: 127.0.0.1, client port + 80.
+  std::optional<HostPort> resp_listen;  // Bind address for Redis clients. Default: none.
   std::string data_dir;                 // Default: /var/lib/kvd/NAME.
   // The node's failure domain, such as a rack. If empty, the node is a failure domain by itself.
   std::string zone;
@@ -61,7 +63,12 @@ struct NodeSettings {
 // listeners on one port. Always OK without overrides.
 [[nodiscard]] Status CheckOverridden(const ClusterFile& file, const NodeSettings& settings);
 
-// An address that a node binds, and its key: "listen", "peer_listen" or "http_listen".
+// Returns why the node may not serve Redis clients where it would; nullopt if it may. Off loopback
+// they have to use TLS and to authenticate, unless the file allows what is insecure.
+[[nodiscard]] std::optional<std::string> WhyRespIsExposed(const ClusterFile& file,
+                                                          const NodeSettings& settings);
+
+// An address that a node binds, and its key, such as "peer_listen".
 struct Listener {
   std::string key;
   HostPort at;

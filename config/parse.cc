@@ -31,7 +31,7 @@ bool IsClusterName(std::string_view text) {
   return !text.empty() && text.size() <= 32 && AllOf(text, IsNameCharacter);
 }
 
-bool IsZone(std::string_view text) {
+bool IsLabel(std::string_view text) {
   return !text.empty() && text.size() <= 63 && AllOf(text, [](char c) {
     return IsNameCharacter(c) || (c >= 'A' && c <= 'Z') || c == '.' || c == '_';
   });
@@ -68,9 +68,17 @@ bool IsKeyPrefix(std::string_view text) {
   return text.size() <= 4 * kKiB && IsPrintable(text);
 }
 
+bool IsSha256(std::string_view text) {
+  constexpr std::string_view kOfNothing = "e3b0c44298fc1c149afbf4c8996fb924";
+  return text.size() == 64 && !text.starts_with(kOfNothing) &&
+         text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+}
+
+constexpr TextForm kSha256 = {
+    IsSha256, "the 64 digits of: printf %s PASSWORD | sha256sum, for a password that is not empty"};
 constexpr TextForm kClusterName = {IsClusterName, "1 to 32 of a-z, 0-9 and '-'"};
 constexpr TextForm kNodeName = {IsNodeName, "1 to 63 of a-z, 0-9 and '-', not beginning with '-'"};
-constexpr TextForm kZone = {IsZone, "1 to 63 of letters, digits, '.', '_' and '-'"};
+constexpr TextForm kLabel = {IsLabel, "1 to 63 of letters, digits, '.', '_' and '-'"};
 constexpr TextForm kPath = {
     IsPath, "a path of at most 1024 bytes; write it out, only ${node} is replaced, not ~ or $HOME"};
 constexpr TextForm kPathOrNothing = {
@@ -142,8 +150,9 @@ void ReadNodeOptions(Section& in, NodeOptions& out) {
   Set(out.listen, in.Address("listen", AddressUse::kBind));
   Set(out.peer_listen, in.Address("peer_listen", AddressUse::kBind));
   Set(out.http_listen, in.Parsed<HttpListen>("http_listen", KeyKind::kAddress, HttpListen::Parse));
+  Set(out.resp_listen, in.Parsed<RespListen>("resp_listen", KeyKind::kAddress, RespListen::Parse));
   Set(out.data_dir, in.Text("data_dir", kPath));
-  Set(out.zone, in.Text("zone", kZone));
+  Set(out.zone, in.Text("zone", kLabel));
   Set(out.shards, in.Number("shards", {0, 64}));
   RefuseClusterWideKeys(in);
 }
@@ -186,6 +195,21 @@ void ReadRule(Section in, AuthRule& out) {
 
 void ReadAuth(Section in, AuthSettings& out) {
   for (Section& rule : in.Each("rules")) ReadRule(std::move(rule), out.rules.emplace_back());
+  in.End();
+}
+
+void ReadUser(Section in, RespUser& out) {
+  Set(out.name, in.Text("name", kLabel));
+  in.Require("name");
+  Set(out.password_sha256, in.Text("password_sha256", kSha256));
+  in.Require("password_sha256");
+  Set(out.role, in.OneOf("role", kUserRoles));
+  in.End();
+}
+
+void ReadResp(Section in, RespSettings& out) {
+  Set(out.order, in.OneOf("order", kRespOrders));
+  for (Section& user : in.Each("users")) ReadUser(std::move(user), out.users.emplace_back());
   in.End();
 }
 
@@ -247,6 +271,7 @@ void ReadFile(Section in, ClusterFile& out) {
   ReadDefaults(in.Sub("defaults"), out.defaults);
   ReadTls(in.Sub("tls"), out.tls);
   ReadAuth(in.Sub("auth"), out.auth);
+  ReadResp(in.Sub("resp"), out.resp);
   ReadLimits(in.Sub("limits"), out.limits);
   ReadTimeouts(in.Sub("timeouts"), out.timeouts);
   ReadRebalance(in.Sub("rebalance"), out.rebalance);

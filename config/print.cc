@@ -20,6 +20,9 @@ ClusterFile Merged(ClusterFile file, const NodeSettings& settings) {
   options.listen = settings.listen;
   options.peer_listen = settings.peer_listen;
   options.http_listen = HttpListen{settings.http_listen};
+  if (settings.resp_listen || options.resp_listen || file.defaults.resp_listen) {
+    options.resp_listen = RespListen{settings.resp_listen};
+  }
   options.data_dir = settings.data_dir;
   if (!settings.zone.empty()) options.zone = settings.zone;
   options.shards = settings.shards;
@@ -53,6 +56,14 @@ void AppendRules(std::string& out, const AuthSettings& auth) {
   for (const AuthRule& rule : auth.rules) AppendItem(out, "    ", FactsOf(rule));
 }
 
+// Earlier releases can read the output as long as this section is not used.
+void AppendResp(std::string& out, const std::vector<Fact>& facts, const RespSettings& resp) {
+  if (resp == RespSettings()) return;
+  AppendSection(out, facts, "resp");
+  if (!resp.users.empty()) out += "  users:\n";
+  for (const RespUser& user : resp.users) AppendItem(out, "    ", FactsOf(user));
+}
+
 std::string Print(const ClusterFile& file, std::string out) {
   const std::vector<Fact> facts = Facts(file);
   fmt::format_to(std::back_inserter(out), "version: {}\n", file.version);
@@ -68,6 +79,7 @@ std::string Print(const ClusterFile& file, std::string out) {
   AppendSection(out, facts, "defaults");
   AppendSection(out, facts, "tls");
   AppendRules(out, file.auth);
+  AppendResp(out, facts, file.resp);
   for (const char* section : {"limits", "timeouts", "rebalance", "storage", "log", "debug"}) {
     AppendSection(out, facts, section);
   }

@@ -55,6 +55,8 @@ NodeSettings Resolve(const ClusterFile& file, size_t node_index, const Overrides
   out.http_listen = FirstOf(overrides.http_listen, own.http_listen, all.http_listen,
                             HttpListen{Offset("127.0.0.1", entry.address.port, kHttpPortOffset)})
                         .at;
+  out.resp_listen =
+      FirstOf(overrides.resp_listen, own.resp_listen, all.resp_listen, RespListen()).at;
   out.data_dir = Substituted(
       FirstOf<std::string>(overrides.data_dir, own.data_dir, all.data_dir, "/var/lib/kvd/${node}"),
       entry.name);
@@ -76,12 +78,25 @@ std::string UriPrefixOf(const ClusterFile& file) {
 std::vector<Listener> Listeners(const NodeSettings& settings) {
   std::vector<Listener> out = {{"listen", settings.listen}, {"peer_listen", settings.peer_listen}};
   if (settings.http_listen) out.push_back({"http_listen", *settings.http_listen});
+  if (settings.resp_listen) out.push_back({"resp_listen", *settings.resp_listen});
   return out;
 }
 
 bool Clash(const HostPort& a, const HostPort& b) {
   if (a.port != b.port || a.port == 0) return false;
   return a.host == b.host || a.is_wildcard() || b.is_wildcard();
+}
+
+std::optional<std::string> WhyRespIsExposed(const ClusterFile& file, const NodeSettings& settings) {
+  const auto& at = settings.resp_listen;
+  const TlsMode mode = file.tls.mode;
+  if (!at || at->is_loopback() || file.tls.allow_insecure || mode == TlsMode::kMutual) return {};
+  if (mode == TlsMode::kServer && !file.resp.users.empty()) return std::nullopt;
+  return fmt::format(
+      "{} would serve Redis clients on {} without {}; set tls.mode: mutual, or tls.mode: server "
+      "and "
+      "resp.users, or write tls.allow_insecure: true",
+      settings.name, at->ToString(), mode == TlsMode::kServer ? "authentication" : "TLS");
 }
 
 Status CheckOverridden(const ClusterFile& file, const NodeSettings& settings) {
@@ -94,6 +109,9 @@ Status CheckOverridden(const ClusterFile& file, const NodeSettings& settings) {
                                     listeners[i].key, listeners[i].at.ToString(), settings.name,
                                     listeners[j].key, listeners[j].at.ToString()));
     }
+  }
+  if (const auto why = WhyRespIsExposed(file, settings)) {
+    return MakeStatus(StatusCode::kInvalidArgument, *why);
   }
   if (file.tls.mode != TlsMode::kDisabled || file.tls.allow_insecure) return OkStatus();
   for (const HostPort* at : {&settings.listen, &settings.peer_listen}) {

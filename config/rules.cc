@@ -210,6 +210,16 @@ void CheckPlaintext(const ClusterFile& file, Reading& reading) {
                             InWords(exposed)));
 }
 
+void CheckResp(const ClusterFile& file, Reading& reading) {
+  if (!reading.Sound("tls.mode") || !reading.Sound("tls.allow_insecure")) return;
+  for (size_t i = 0; i < file.nodes.size(); ++i) {
+    const auto why = WhyRespIsExposed(file, Resolve(file, i));
+    if (!why) continue;
+    const std::string own = PathOf(i, "resp_listen");
+    return reading.Error(reading.PlaceOf(reading.Given(own) ? own : "defaults.resp_listen"), *why);
+  }
+}
+
 void CheckTls(const ClusterFile& file, Reading& reading) {
   const TlsSettings& tls = file.tls;
   const auto is_given = [&](std::string_view key) {
@@ -323,6 +333,7 @@ void CheckRules(const ClusterFile& file, bool cluster_exists, Reading& reading) 
   CheckPorts(file, reading);
   CheckDataDirs(file, reading);
   CheckPlaintext(file, reading);
+  CheckResp(file, reading);
   CheckTls(file, reading);
   CheckAuth(file, reading);
   CheckIdleRules(file, reading);

@@ -43,6 +43,7 @@ defaults:                        # any key of nodes[] but name and address, for 
                                  #   volumes have, such as lost+found or .snapshot
   # http_listen: 127.0.0.1:7480  # /metrics /livez /readyz; "" turns it off; default: loopback,
                                  #   port of address + 80
+  # resp_listen: 127.0.0.1:6379  # where to bind for Redis clients; default: nowhere
   shards: 0                      # protocol threads; 0: one for every 4 CPUs that kvd may use, as its
                                  #   CPU quota and affinity have it
 
@@ -66,6 +67,16 @@ defaults:                        # any key of nodes[] but name and address, for 
 #   rules:
 #     - { identity: "kvd://demo/client/app-*", allow: [read, write], prefix: "app/" }
 #     - { identity: "kvd://demo/admin/*", allow: [read, write, admin] }
+
+# For Redis clients, at resp_listen. With users they have to give a password, or a certificate. A name
+# may stand twice, while its password is changed.
+#
+# resp:
+#   order: strict                  # of a connection's commands; per_key: only of those that share a key
+#   users:
+#     - name: billing              # is kvd://demo/client/billing for auth.rules
+#       role: client               # or admin
+#       password_sha256: 64e782be6ba01105316f4ec36eff8c1399faa032621150ae7d607ee4860d2f00  # of the password
 
 limits:
   max_key_bytes: 4KiB            # 4KiB at most
