@@ -24,6 +24,7 @@ dependencies:
   - fmt
   - libedit
   - xxhash
+  - lua 5.1.*
   - zstd
   - nlohmann_json
   # ./tests/run

@@ -24,7 +24,7 @@ namespace {
 // Whether `key` is a TLS or authorization setting that can be reloaded.
 bool IsOfAccess(std::string_view key) {
   return key == "tls.ca_file" || key == "tls.cert_file" || key == "tls.key_file" ||
-         key.starts_with("auth.rules");
+         key.starts_with("auth.rules") || key.starts_with("resp.users");
 }
 
 // How long a stopping node waits to hand over its partitions. An election takes milliseconds.
@@ -90,6 +90,7 @@ runtime::ApplierThread::FlushEvery DrawFlushEvery(const storage::Sizing& sizing)
 Instance::~Instance() {
   watchdog_.reset();
   observation_.reset();
+  if (resp_ != nullptr) resp_->Stop(Duration::zero());
   if (server_ != nullptr) server_->Stop(Duration::zero());
   if (runtime_ != nullptr) runtime_->Stop();
 }
@@ -184,14 +185,17 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
                            return ChangeLogLevel(logger, level, asked_by);
                          }}},
       *credentials_, *runtime_, logger_);
+  if (auto failure = OpenRespPort(certificates)) return failure;
   if (auto failure = BeObserved()) return failure;
   if (const Status started = server_->Start(); !started.ok()) {
-    observation_.reset();  // Otherwise WhatIsTaken() would report our own HTTP port.
+    observation_.reset();  // Otherwise WhatIsTaken() would report our own ports.
+    resp_.reset();
     // Another process took a port after the first check, and gRPC does not report which.
     return WhatIsTaken(setup_.node).value_or(ExitError{kPortInUse, Message(started)});
   }
   if (certificate_watch_ != nullptr) certificate_watch_->Start();
   runtime_->Start(*server_);
+  if (resp_ != nullptr) resp_->Start();
   LogServing();
   NotifyReady();
   return std::nullopt;
@@ -207,15 +211,47 @@ void Instance::Secure(const MaybeCertificates& certificates) {
                             .uri_prefix = setup_.node.uri_prefix,
                             .asks_clients = setup_.file.tls.mode == config::TlsMode::kMutual});
   certificate_watch_ = std::make_unique<CertificateWatch>(
-      CertificateWatch::Options{
-          .files = FilesOf(setup_.node),
-          .uri = UriOf(setup_.node),
-          .in_effect = *certificates,
-          .use = [this](const security::Certificates& fresh) { credentials_->Renew(fresh); }},
+      CertificateWatch::Options{.files = FilesOf(setup_.node),
+                                .uri = UriOf(setup_.node),
+                                .in_effect = *certificates,
+                                .use =
+                                    [this](const security::Certificates& fresh) {
+                                      credentials_->Renew(fresh);
+                                      if (resp_ != nullptr) resp_->Renew(fresh);
+                                    }},
       logger_);
   if (const auto refused = WhatClientsRefuse(setup_, *certificates)) {
     logger_.Write({LogLevel::kWarn, "daemon", *refused, {}});
   }
+}
+
+resp::Settings Instance::RespSettings() const {
+  return {setup_.file.resp, setup_.file.limits, setup_.node.uri_prefix};
+}
+
+std::optional<ExitError> Instance::OpenRespPort(const MaybeCertificates& certificates) {
+  const auto& at = setup_.node.resp_listen;
+  if (!at) return std::nullopt;
+  const auto log_dropped = [this](const std::string& host, const std::string& why) {
+    server_->refusals().Tell(
+        "resp " + host + why.substr(0, why.find_first_of("0123456789")),
+        {LogLevel::kWarn, "resp", "a connection was closed: " + why, {{"from", host}}});
+  };
+  auto opened = resp::Port::Open(
+      *at,
+      {.settings = RespSettings(),
+       .certificates = certificates,
+       .asks_clients = credentials_->asks_clients(),
+       .seed = SystemRandom().Next(),
+       .connections_allowed =
+           [] {
+             return rpc::ConnectionsWithin(rpc::FilesAllowed(), rpc::Refusals::Port::kClients) / 4;
+           },
+       .on_dropped = log_dropped},
+      server_->gateway(), *runtime_);
+  if (!opened.ok()) return ExitError{kPortInUse, "resp_listen: " + Message(opened.status())};
+  resp_ = *std::move(opened);
+  return std::nullopt;
 }
 
 std::optional<ExitError> Instance::BeObserved() {
@@ -223,11 +259,13 @@ std::optional<ExitError> Instance::BeObserved() {
   if (!at) return std::nullopt;
   auto serving = Observation::Serve(*at, {.runtime = *runtime_,
                                           .server = *server_,
+                                          .resp = resp_.get(),
                                           .storage = data_.metrics(),
                                           .store = data_.store(),
                                           .on_disk = data_.on_disk(),
                                           .logger = logger_});
   if (!serving.ok()) {
+    resp_.reset();
     return WhatIsTaken(setup_.node)
         .value_or(ExitError{kPortInUse, "http_listen: " + Message(serving.status())});
   }
@@ -246,6 +284,7 @@ void Instance::LogServing() const {
   if (observation_ != nullptr) {
     line.fields.emplace_back("http_address", observation_->address().ToString());
   }
+  if (resp_ != nullptr) line.fields.emplace_back("resp_address", resp_->address().ToString());
   line.fields.emplace_back("data_dir", data_.dir().path());
   line.fields.emplace_back("uuid", data_.identity().node_uuid.ToString());
   line.fields.emplace_back("boot", data_.identity().incarnation.counter);
@@ -284,7 +323,9 @@ Status Instance::Stop(Duration grace) {
   // Hand over ownership first. Operations are still served meanwhile, by the old or the new owner.
   (void)runtime_->WaitUntil([](const node::Node& node) { return node.HasHandedOver(); },
                             std::min(left(), kHandOverTime));
+  if (resp_ != nullptr) resp_->Drain(left());
   server_->SendClientsAway(left());
+  if (resp_ != nullptr) resp_->Stop(left());
   runtime_->PostToAll([](node::Node& node, Instant) { node.StopAccepting(); });
   // Operations that peers forwarded are not client calls here, so wait until the node is idle. It
   // becomes idle before its last replies are dispatched; the second wait returns only after that.
@@ -355,6 +396,7 @@ void Instance::LogState() {
 
 void Instance::SetAccess(const Setup& setup) {
   setup_.file.auth = setup.file.auth;
+  setup_.file.resp.users = setup.file.resp.users;
   server_->SetRules(setup.file.auth.rules);
   if (certificate_watch_ == nullptr) return;
   setup_.file.tls.ca_file = setup.file.tls.ca_file;
@@ -369,17 +411,20 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
   std::vector<std::string> need_restart;
   // A new tls.mode needs a restart, and a file written for it may have no access rules. Keep the
   // old rules in that case.
-  const bool access_applies = setup.file.tls.mode == setup_.file.tls.mode;
+  // The same holds for users, if the file is for another address of the port for Redis clients.
+  const bool access_applies = setup.file.tls.mode == setup_.file.tls.mode &&
+                              !config::WhyRespIsExposed(setup.file, setup_.node);
   for (const config::SettingChange& change : changes) {
     const auto starts_with = [&](std::string_view prefix) {
       return change.key.starts_with(prefix);
     };
     const bool applies = change.key == "log.level" || change.key == "log.slow" ||
-                         starts_with("limits.") || starts_with("timeouts.request") ||
-                         starts_with("timeouts.drain") ||
+                         change.key == "resp.order" || starts_with("limits.") ||
+                         starts_with("timeouts.request") || starts_with("timeouts.drain") ||
                          (access_applies && IsOfAccess(change.key));
     const bool is_first_id = change.key == "cluster.id" && !setup_.file.cluster.id;
     const bool fixed = starts_with("cluster.") && !is_first_id;
+    const bool is_secret = change.key.ends_with("password_sha256");
     if (!applies && !fixed) need_restart.push_back(change.key);
     logger_.Write({fixed ? LogLevel::kWarn : LogLevel::kInfo,
                    "daemon",
@@ -387,7 +432,9 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
                            "put it back, or the next start is refused"
                    : applies ? "configuration changed"
                              : "configuration changed, needs a restart",
-                   {{"key", change.key}, {"before", change.before}, {"after", change.after}}});
+                   {{"key", change.key},
+                    {"before", is_secret ? "hidden" : change.before},
+                    {"after", is_secret ? "hidden" : change.after}}});
   }
   (void)logger_.SetLevel(setup.node.log_level);
   // Store only the applied settings, so that the next reload reports the other changes again.
@@ -403,6 +450,8 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
   server_->SetMaxConnections(setup_.file.limits.max_connections);
   if (before != setup_.file.limits.max_connections) ExamineFiles();
   server_->SetResponseBudget(setup_.file.limits.max_inflight_bytes);
+  setup_.file.resp.order = setup.file.resp.order;
+  if (resp_ != nullptr) resp_->SetSettings(RespSettings());
   return need_restart;
 }
 

@@ -18,6 +18,7 @@
 #include "server/daemon/setup/certificates.h"
 #include "server/daemon/setup/setup.h"
 #include "server/observability/line_logger.h"
+#include "server/resp/port/port.h"
 #include "server/rpc/server.h"
 #include "server/runtime/own_thread.h"
 #include "server/runtime/runtime.h"
@@ -67,6 +68,8 @@ class Instance {
   [[nodiscard]] node::Node::Options NodeOptions(NodeData::Recovered recovered,
                                                 const std::string& unreached) const;
   void Secure(const MaybeCertificates& certificates);
+  [[nodiscard]] std::optional<ExitError> OpenRespPort(const MaybeCertificates& certificates);
+  [[nodiscard]] resp::Settings RespSettings() const;
   [[nodiscard]] std::optional<ExitError> BeObserved();
   void LogServing() const;
   void NotifyReady();
@@ -84,6 +87,7 @@ class Instance {
   std::unique_ptr<runtime::Runtime> runtime_;
   std::unique_ptr<rpc::Credentials> credentials_;
   std::unique_ptr<rpc::Server> server_;
+  std::unique_ptr<resp::Port> resp_;                     // nullptr: resp_listen is off.
   std::unique_ptr<CertificateWatch> certificate_watch_;  // nullptr if the node uses no TLS.
   std::unique_ptr<Observation> observation_;             // nullptr: http_listen is off.
   std::optional<Watchdog> watchdog_;                     // nullopt: there is no service manager.

@@ -210,6 +210,9 @@ class Node {
 
   [[nodiscard]] const Shard& shard() const { return context_.shard; }
   [[nodiscard]] const topology::Topology* topology() const { return context_.topology; }
+  [[nodiscard]] std::optional<UnixMillis> ClusterTime() const {
+    return topology() != nullptr ? clocks_.Median() : std::nullopt;
+  }
   [[nodiscard]] const Replicas* replicas() const { return replicas_ ? &*replicas_ : nullptr; }
 
   // How many write batches `member` last said its log has synced; 0: no report since this start.

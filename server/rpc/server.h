@@ -73,6 +73,10 @@ class Server final : public driver::Transport {
     credentials_.AddTo(page);
   }
 
+  // Other ports for clients share these.
+  [[nodiscard]] Gateway& gateway() { return gateway_; }
+  [[nodiscard]] Refusals& refusals() { return *refusals_; }
+
   void SetMaxConnections(uint32_t most) { limiter_.SetMaxConnections(most); }
   void SetResponseBudget(uint64_t bytes) { gateway_.response_budget().SetCapacity(bytes); }
 

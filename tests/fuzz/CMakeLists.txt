@@ -52,7 +52,7 @@ kvd_fuzz_part(fuzz_client OF client
           codec/walk_position.cc
   DEPS kvd_proto kvd::common kvd::config absl::strings fmt::fmt)
 
-foreach(module client config storage node observability)
+foreach(module client config storage node observability resp)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${module}/CMakeLists.txt)
     add_subdirectory(${module})
   endif()

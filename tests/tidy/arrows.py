@@ -22,7 +22,7 @@ LAYERS = (
     {"server/driver"},
     {"server/runtime"},
     {"server/gateway"},
-    {"server/rpc"},
+    {"server/resp", "server/rpc"},
     {"server/daemon"},
 )
 # Of the client's modules, each beside what all of them may use.

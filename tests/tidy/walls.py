@@ -13,7 +13,7 @@ from tree import Finding, code_only, includes, line_of
 PURE = ("server/ring", "server/raft", "server/heartbeat", "server/partition", "server/topology",
         "server/node", "server/driver")
 LIVES_IN_TIME = ("common/machine", "server/runtime", "server/gateway", "server/rpc",
-                 "server/observability", "server/daemon", "client")
+                 "server/resp/port", "server/observability", "server/daemon", "client")
 EVERYWHERE = ("common", "config", "server", "client")
 COMPAT = "common/compat.h"  # Names the libraries whose versions differ.
 
@@ -36,7 +36,8 @@ WALLS = (
          only_in=("server/rpc", "server/storage/rocks", "client")),
     Wall("RocksDB", r"rocksdb/.*", r"\brocksdb::", only_in=("server/storage/rocks",)),
     Wall("OpenSSL", r"openssl/.*", r"\b(SSL|X509|EVP_PKEY)_\w+\(",
-         only_in=("server/security", "client")),
+         only_in=("server/security", "server/resp", "client")),
+    Wall("Lua", r"lua\.hpp", r"\bluaL?_\w+\(", only_in=("server/resp/scripts",)),
     Wall("yaml-cpp", r"yaml-cpp/.*", r"\bYAML::", only_in=("config",)),
     Wall("Prometheus", r"prometheus/.*", r"\bprometheus::", only_in=("server/observability",)),
     Wall("a clock", r"sys/time\.h|absl/time/clock\.h",

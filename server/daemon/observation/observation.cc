@@ -68,6 +68,7 @@ HttpResponse Observation::Metrics() {
   }
   AddNodeMetrics(page, probe_.Facts());
   sources_.server.AddMetrics(page);
+  if (sources_.resp != nullptr) sources_.resp->AddTo(page);
   sources_.storage.AddTo(page, sources_.on_disk.figures(), sources_.store.cache_figures(),
                          sources_.store.put_bytes());
   page.AddCounter("kvd_log_dropped_lines_total",

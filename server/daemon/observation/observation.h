@@ -12,6 +12,7 @@
 #include "server/daemon/observation/node_probe.h"
 #include "server/observability/http_server.h"
 #include "server/observability/line_logger.h"
+#include "server/resp/port/port.h"
 #include "server/rpc/server.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/rocks/rocks_store.h"
@@ -26,6 +27,7 @@ class Observation {
   struct Sources {
     runtime::Runtime& runtime;
     rpc::Server& server;
+    const resp::Port* resp;  // nullptr if there is none.
     const StorageMetrics& storage;
     const storage::WriteBackStore& store;
     const storage::StoreOnDisk& on_disk;

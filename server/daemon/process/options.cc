@@ -37,7 +37,8 @@ constexpr std::string_view kFooter = R"(More examples:
   kvd recover --help                        when a majority is lost for good
 
 Environment, where the flag is not given: KVD_CONFIG, KVD_NODE, KVD_DATA_DIR,
-KVD_LISTEN, KVD_PEER_LISTEN, KVD_HTTP_LISTEN, KVD_LOG_LEVEL, KVD_LOG_FORMAT.
+KVD_LISTEN, KVD_PEER_LISTEN, KVD_HTTP_LISTEN, KVD_RESP_LISTEN, KVD_LOG_LEVEL,
+KVD_LOG_FORMAT.
 
 Signals: TERM and INT stop cleanly (a second one stops at once), HUP reads the
 file again.
@@ -59,7 +60,8 @@ struct Typed {
 
 // The unparsed values of all options.
 struct Texts {
-  Typed config, node, data_dir, listen, peer_listen, http_listen, log_level, log_format;
+  Typed config, node, data_dir, listen, peer_listen, http_listen, resp_listen, log_level,
+      log_format;
   std::string print_config, join, check_access, key;
   bool check_config = false;
   bool dev = false;
@@ -79,7 +81,7 @@ struct Setting {
   const char* placeholder;
   const char* help;
 };
-constexpr std::array<Setting, 8> kSettings = {{
+constexpr std::array<Setting, 9> kSettings = {{
     {"-c,--config", "--config", "KVD_CONFIG", &Texts::config, "FILE",
      "The cluster file (default: cluster.yaml, then /etc/kvd/cluster.yaml)"},
     {"-n,--node", "--node", "KVD_NODE", &Texts::node, "NAME", "Which node of the file this is"},
@@ -90,6 +92,8 @@ constexpr std::array<Setting, 8> kSettings = {{
      "Bind here for peers"},
     {"--http-listen", "--http-listen", "KVD_HTTP_LISTEN", &Texts::http_listen, "ADDR",
      "Bind here for metrics and health; \"\" turns it off"},
+    {"--resp-listen", "--resp-listen", "KVD_RESP_LISTEN", &Texts::resp_listen, "ADDR",
+     "Bind here for Redis clients; \"\" turns it off"},
     {"--log-level", "--log-level", "KVD_LOG_LEVEL", &Texts::log_level, "LEVEL",
      "trace, debug, info, warn or error"},
     {"--log-format", "--log-format", "KVD_LOG_FORMAT", &Texts::log_format, "FORMAT",
@@ -193,6 +197,7 @@ std::optional<std::string> ReadOverrides(const Texts& texts, config::Overrides& 
   if (auto wrong = ParseInto(out.listen, texts.listen, host_port)) return wrong;
   if (auto wrong = ParseInto(out.peer_listen, texts.peer_listen, host_port)) return wrong;
   if (auto wrong = ParseInto(out.http_listen, texts.http_listen, http)) return wrong;
+  if (auto wrong = ParseInto(out.resp_listen, texts.resp_listen, http)) return wrong;
   if (auto wrong = ChooseInto(out.log_level, texts.log_level, config::kLogLevels)) return wrong;
   return ChooseInto(out.log_format, texts.log_format, config::kLogFormats);
 }
@@ -229,6 +234,13 @@ std::optional<std::string> ContradictsDev(const Texts& texts, const NodeCommandL
   if (!line.join.empty()) return "--dev founds a cluster of its own, it takes no --join";
   if (line.action != NodeCommandLine::Action::kRun) {
     return "--dev has no cluster file to check or print; leave one of the two out";
+  }
+  const auto resp = line.overrides.resp_listen.value_or(config::RespListen()).at;
+  if (resp && (!resp->is_loopback() || resp->port + (line.dev_nodes - 1) * kDevPortStep > 65535)) {
+    return fmt::format(
+        "--dev serves Redis clients on loopback only, each node {} ports further; {} {} cannot be "
+        "the first",
+        kDevPortStep, texts.resp_listen.source, resp->ToString());
   }
   const auto& listen = line.overrides.listen;
   if (!listen) return std::nullopt;

@@ -97,7 +97,12 @@ std::vector<Node> SpawnAll(const NodeCommandLine& line, const std::string& dir, 
     node.starts_with_all = true;
     node.config_path = dir + "/cluster.yaml";
     node.node_flag = fmt::format("n{}", i + 1);
-    node.overrides = {.log_level = line.overrides.log_level,
+    auto resp = line.overrides.resp_listen;
+    if (resp && resp->at && resp->at->port != 0) {
+      resp->at->port = static_cast<uint16_t>(resp->at->port + i * kDevPortStep);
+    }
+    node.overrides = {.resp_listen = resp,
+                      .log_level = line.overrides.log_level,
                       .log_format = line.overrides.log_format};
     const auto started = Spawn(node, run);
     if (!started) {

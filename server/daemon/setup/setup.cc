@@ -31,7 +31,7 @@ namespace {
 bool IsForOneNode(const NodeCommandLine& line) {
   const config::Overrides& overrides = line.overrides;
   return line.node_flag || line.node_environment || overrides.data_dir || overrides.listen ||
-         overrides.peer_listen || overrides.http_listen;
+         overrides.peer_listen || overrides.http_listen || overrides.resp_listen;
 }
 
 ExitError Misconfigured(std::string message) {

@@ -128,6 +128,10 @@ std::string ScanToken(const Scan& scan, std::string_view key) {
   return token.U64(scan.fingerprint ^ Hash64(place.bytes())).Raw(place.bytes()).Take();
 }
 
+std::string KeyOfScanToken(std::string_view token) {
+  return std::string(token.substr(token.empty() ? 0 : kTokenHeaderBytes));
+}
+
 std::string CutToken(PartitionId partition, const ScanSnapshot& cut) {
   ByteWriter token;
   token.Integers(kCutTokenFormat, partition.value, cut.cut, cut.index.value_or(0));

@@ -74,6 +74,9 @@ struct ScanPart {
 // the snapshot of `scan`, if any, has an index.
 [[nodiscard]] std::string ScanToken(const Scan& scan, std::string_view key);
 
+// The key at which the token of a scan without a snapshot resumes; empty if the token is.
+[[nodiscard]] std::string KeyOfScanToken(std::string_view token);
+
 // Returns the token by which a client reads the partition's part of a cut.
 [[nodiscard]] std::string CutToken(PartitionId partition, const ScanSnapshot& cut);
 

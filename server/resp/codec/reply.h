@@ -1,0 +1,70 @@
+// What a command answers, and how that is written in RESP2 and RESP3.
+//
+// Pure values.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/refusal.h"
+
+namespace kvd::resp {
+
+enum class Protocol : uint8_t { kResp2 = 2, kResp3 = 3 };
+
+struct Reply {
+  enum class Kind : uint8_t {
+    kNull,
+    kNullArray,
+    kStatus,
+    kError,
+    kInteger,
+    kBulk,
+    kArray,
+    kMap,
+    kPairs
+  };
+
+  static Reply Null() { return {}; }
+  static Reply NullArray() { return {.kind = Kind::kNullArray}; }
+  static Reply Status(std::string line) { return {.kind = Kind::kStatus, .text = std::move(line)}; }
+  static Reply Ok() { return Status("OK"); }
+  static Reply Bulk(std::string bytes) { return {.kind = Kind::kBulk, .text = std::move(bytes)}; }
+
+  // `line` begins with the error's code, such as "ERR".
+  static Reply Error(std::string line) { return {.kind = Kind::kError, .text = std::move(line)}; }
+
+  template <typename Number>
+  static Reply Integer(Number number) {
+    return {.kind = Kind::kInteger, .number = static_cast<int64_t>(number)};
+  }
+  static Reply Array(std::vector<Reply> items = {}) {
+    return {.kind = Kind::kArray, .items = std::move(items)};
+  }
+
+  // `items` has keys and values in turn.
+  static Reply Map(std::vector<Reply> items = {}) {
+    return {.kind = Kind::kMap, .items = std::move(items)};
+  }
+
+  // Like a map whose keys may repeat. RESP3 has an array for each pair.
+  static Reply Pairs() { return {.kind = Kind::kPairs}; }
+
+  [[nodiscard]] bool is_error() const { return kind == Kind::kError; }
+
+  Kind kind = Kind::kNull;
+  int64_t number = 0;
+  std::string text = {};
+  std::vector<Reply> items = {};
+};
+
+// The error for a refusal of the cluster. It has a code at which clients repeat the command only if
+// nothing was applied.
+[[nodiscard]] Reply ErrorOf(const Refusal& refusal);
+
+// Appends `reply` to `out`.
+void Encode(const Reply& reply, Protocol protocol, std::string& out);
+
+}  // namespace kvd::resp

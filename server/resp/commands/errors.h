@@ -1,0 +1,24 @@
+// The errors that many commands share. Clients recognize some of them by their first words.
+//
+// Pure. Threading: no shared state.
+#pragma once
+
+#include <string_view>
+
+#include "server/resp/codec/reply.h"
+#include "server/resp/codec/words.h"
+
+namespace kvd::resp {
+
+[[nodiscard]] Reply SyntaxError();
+[[nodiscard]] Reply NotAnInteger();
+[[nodiscard]] Reply WrongArity(std::string_view command);
+[[nodiscard]] Reply PatternTooLong();
+
+// Says what kvd lacks, if the command is one of Redis.
+[[nodiscard]] Reply UnknownCommand(std::string_view name);
+
+// `arity` is as in Command.
+[[nodiscard]] bool FitsArity(const Words& words, int arity);
+
+}  // namespace kvd::resp

@@ -1,0 +1,228 @@
+// GET, SET and the other commands on strings.
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+
+#include "server/resp/commands/command.h"
+#include "server/resp/commands/errors.h"
+#include "server/resp/commands/expiry.h"
+
+namespace kvd::resp {
+namespace {
+
+Reply BulkOrNull(const std::string* value) {
+  return value != nullptr ? Reply::Bulk(*value) : Reply::Null();
+}
+
+std::string StringOrEmpty(std::string_view key, Workspace& keys) {
+  const std::string* value = keys.FindString(key);
+  return value != nullptr ? *value : std::string();
+}
+
+Reply Get(const Words& words, Workspace& keys) {
+  return BulkOrNull(keys.FindString(words[1]));
+}
+
+struct SetOptions {
+  std::optional<bool> if_exists;
+  const std::string* if_value = nullptr;
+  bool returns_old = false;
+  bool keeps_expiry = false;
+  std::optional<TimeUnit> unit;
+  std::string_view time;
+};
+
+std::optional<SetOptions> ReadSetOptions(const Words& words) {
+  SetOptions options;
+  for (size_t at = 3; at < words.size(); ++at) {
+    const std::string& word = words[at];
+    const bool has_next = at + 1 < words.size();
+    const bool has_expiry = options.unit || options.keeps_expiry;
+    const bool has_condition = options.if_exists.has_value() || options.if_value != nullptr;
+    if (const auto unit = UnitOf(word); unit && has_next && !has_expiry) {
+      options.unit = unit;
+      options.time = words[++at];
+    } else if (Is(word, "keepttl") && !has_expiry) {
+      options.keeps_expiry = true;
+    } else if ((Is(word, "nx") || Is(word, "xx")) && !has_condition) {
+      options.if_exists = Is(word, "xx");
+    } else if (Is(word, "ifeq") && has_next && !has_condition) {
+      options.if_value = &words[++at];
+    } else if (Is(word, "get")) {
+      options.returns_old = true;
+    } else {
+      return std::nullopt;
+    }
+  }
+  return options;
+}
+
+Use UseOfSet(const Words& words) {
+  const SetOptions options = ReadSetOptions(words).value_or(SetOptions());
+  if (options.returns_old || options.if_value != nullptr) return kRewrites;
+  return options.if_exists.has_value() || options.keeps_expiry ? kWritesByHeads : kOverwrites;
+}
+
+bool HasValue(std::string_view key, std::string_view value, Workspace& keys) {
+  const std::string* stored = keys.FindString(key);
+  return stored != nullptr && *stored == value;
+}
+
+Reply Set(const Words& words, Workspace& keys) {
+  const std::string& key = words[1];
+  const auto options = ReadSetOptions(words);
+  if (!options) return SyntaxError();
+  std::optional<Expiry> expiry = options->keeps_expiry ? std::nullopt : std::optional(Expiry());
+  if (options->unit) {
+    const auto read = ReadExpiry(options->time, *options->unit, "set", keys.around().now);
+    if (const auto* error = std::get_if<Reply>(&read)) return *error;
+    expiry = std::get<Expiry>(read);
+  }
+  Reply old = options->returns_old ? Get(words, keys) : Reply::Null();
+  if (options->if_exists.has_value() && *options->if_exists != keys.Exists(key)) return old;
+  if (options->if_value != nullptr && !HasValue(key, *options->if_value, keys)) return old;
+  keys.PutString(key, words[2], expiry);
+  return options->returns_old ? old : Reply::Ok();
+}
+
+template <TimeUnit kUnit>
+Reply SetEx(const Words& words, Workspace& keys) {
+  const auto expiry = ReadExpiry(words[2], kUnit, words[0], keys.around().now);
+  if (const auto* error = std::get_if<Reply>(&expiry)) return *error;
+  keys.PutString(words[1], words[3], std::get<Expiry>(expiry));
+  return Reply::Ok();
+}
+
+Reply MSet(const Words& words, Workspace& keys) {
+  for (size_t at = 1; at < words.size(); at += 2)
+    keys.PutString(words[at], words[at + 1], Expiry());
+  return Reply::Ok();
+}
+
+Reply MSetNx(const Words& words, Workspace& keys) {
+  for (size_t at = 1; at < words.size(); at += 2) {
+    if (keys.Exists(words[at])) return Reply::Integer(0);
+  }
+  (void)MSet(words, keys);
+  return Reply::Integer(1);
+}
+
+Reply MGet(const Words& words, Workspace& keys) {
+  Reply values = Reply::Array();
+  for (const std::string& key : std::span(words).subspan(1)) {
+    const std::string* value = keys.Find(key);
+    values.items.push_back(BulkOrNull(value != nullptr && IsHash(*value) ? nullptr : value));
+  }
+  return values;
+}
+
+Reply GetSet(const Words& words, Workspace& keys) {
+  Reply old = Get(words, keys);
+  keys.PutString(words[1], words[2], Expiry());
+  return old;
+}
+
+Reply GetDel(const Words& words, Workspace& keys) {
+  Reply old = Get(words, keys);
+  if (keys.Exists(words[1])) keys.Erase(words[1]);
+  return old;
+}
+
+Reply GetEx(const Words& words, Workspace& keys) {
+  std::variant<Expiry, Reply> expiry;
+  if (const auto unit = words.size() == 4 ? UnitOf(words[2]) : std::nullopt) {
+    expiry = ReadExpiry(words[3], *unit, "getex", keys.around().now);
+  } else if (words.size() > 3 || (words.size() == 3 && !Is(words[2], "persist"))) {
+    return SyntaxError();
+  }
+  if (const auto* error = std::get_if<Reply>(&expiry)) return *error;
+  Reply value = Get(words, keys);
+  const bool changes = words.size() == 4 || (words.size() == 3 && keys.ExpiryOf(words[1]).at != 0);
+  if (changes && keys.Exists(words[1])) keys.SetExpiry(words[1], std::get<Expiry>(expiry));
+  return value;
+}
+
+Reply DelIfEq(const Words& words, Workspace& keys) {
+  const bool is_equal = HasValue(words[1], words.back(), keys);
+  if (is_equal) keys.Erase(words[1]);
+  return Reply::Integer(is_equal);
+}
+
+Reply DelEx(const Words& words, Workspace& keys) {
+  if (words.size() == 4 && Is(words[2], "ifeq")) return DelIfEq(words, keys);
+  const bool if_differs = words.size() == 4 && Is(words[2], "ifne");
+  if (words.size() != 2 && !if_differs) return SyntaxError();
+  const bool deletes = keys.Exists(words[1]) && !(if_differs && HasValue(words[1], words[3], keys));
+  if (deletes) keys.Erase(words[1]);
+  return Reply::Integer(deletes);
+}
+
+Reply Append(const Words& words, Workspace& keys) {
+  std::string value = StringOrEmpty(words[1], keys) + words[2];
+  const size_t size = value.size();
+  keys.PutString(words[1], std::move(value));
+  return Reply::Integer(size);
+}
+
+Reply StrLen(const Words& words, Workspace& keys) {
+  const std::string* value = keys.FindString(words[1]);
+  return Reply::Integer(value != nullptr ? value->size() : 0);
+}
+
+Reply SetRange(const Words& words, Workspace& keys) {
+  const auto offset = ToInteger(words[2]);
+  if (!offset) return NotAnInteger();
+  if (*offset < 0) return Reply::Error("ERR offset is out of range");
+  std::string value = StringOrEmpty(words[1], keys);
+  const std::string& part = words[3];
+  const uint64_t end = static_cast<uint64_t>(*offset) + part.size();
+  if (part.empty() || !keys.Fits(end)) return Reply::Integer(value.size());
+  const size_t size = std::max<size_t>(value.size(), end);
+  value.resize(size);
+  value.replace(*offset, part.size(), part);
+  keys.PutString(words[1], std::move(value));
+  return Reply::Integer(size);
+}
+
+Reply GetRange(const Words& words, Workspace& keys) {
+  const auto start = ToInteger(words[2]);
+  const auto end = ToInteger(words[3]);
+  if (!start || !end) return NotAnInteger();
+  const std::string* value = keys.FindString(words[1]);
+  if (value == nullptr) return Reply::Bulk("");
+  const auto [first, count] = Slice(*start, *end, std::ssize(*value));
+  return Reply::Bulk(value->substr(first, count));
+}
+
+constexpr KeyPlaces kPairs = {1, -1, 2};
+
+constexpr std::array kStringCommands = {
+    Command{"get", 2, kOneKey, kReads, Get},
+    Command{"set", -3, kOneKey, kOverwrites, Set, UseOfSet},
+    Command{"setnx", 3, kOneKey, kWritesByHeads, MSetNx},
+    Command{"setex", 4, kOneKey, kOverwrites, SetEx<kSeconds>},
+    Command{"psetex", 4, kOneKey, kOverwrites, SetEx<kMillis>},
+    Command{"mget", -2, kAllKeys, kReads, MGet},
+    Command{"mset", -3, kPairs, kOverwrites, MSet},
+    Command{"msetnx", -3, kPairs, kWritesByHeads, MSetNx},
+    Command{"getset", 3, kOneKey, kRewrites, GetSet},
+    Command{"getdel", 2, kOneKey, kRewrites, GetDel},
+    Command{"getex", -2, kOneKey, kRewrites, GetEx},
+    Command{"delifeq", 3, kOneKey, kRewrites, DelIfEq},
+    Command{"delex", -2, kOneKey, kRewrites, DelEx},
+    Command{"append", 3, kOneKey, kRewrites, Append},
+    Command{"strlen", 2, kOneKey, kReads, StrLen},
+    Command{"setrange", 4, kOneKey, kRewrites, SetRange},
+    Command{"getrange", 4, kOneKey, kReads, GetRange},
+    Command{"substr", 4, kOneKey, kReads, GetRange},
+};
+
+}  // namespace
+
+std::span<const Command> StringCommands() {
+  return kStringCommands;
+}
+
+}  // namespace kvd::resp

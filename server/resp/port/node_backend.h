@@ -1,0 +1,90 @@
+// The Backend of the port: it posts operations through the gateway, and has the clocks. Operations
+// and timers are collected, and carried out once per turn of the port's loop.
+//
+// Threading: confined to the port's thread. Answers arrive on any thread, and wake that one.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "common/random.h"
+#include "server/gateway/gateway.h"
+#include "server/resp/session/backend.h"
+#include "server/runtime/runtime.h"
+#include "server/runtime/steady_clock.h"
+
+namespace kvd::resp {
+
+class NodeBackend final : public Backend, private gateway::Gateway::Batch {
+ public:
+  // REQUIRES: it is destroyed only when the gateway has answered all and the runtime is stopped.
+  NodeBackend(gateway::Gateway& gateway, runtime::Runtime& runtime, Settings settings,
+              uint64_t seed);
+  ~NodeBackend() override;
+
+  // Becomes readable when Collect() has something to do.
+  [[nodiscard]] int wake_fd() const { return wake_fd_; }
+
+  // Has `work` done on the port's thread. Thread-safe.
+  void Post(absl::AnyInvocable<void()> work) ABSL_LOCKS_EXCLUDED(mu_);
+
+  // Does the work that was posted, and queues the callbacks of answers and of timers that are due.
+  void Collect() ABSL_LOCKS_EXCLUDED(mu_);
+
+  // Calls queued callbacks for a moment, so that their replies are sent before more are made.
+  void RunDue();
+
+  // Passes the operations that were asked for to the node.
+  void Flush();
+
+  // When there is something to do even if nothing wakes the port.
+  [[nodiscard]] Instant NextWakeAt() const;
+
+  // Asks the node for the cluster's time and size. REQUIRES: the runtime runs.
+  void LookAtCluster();
+
+  void SetSettings(Settings settings) { settings_ = std::move(settings); }
+
+  std::optional<Refusal> Authorize(const gateway::Caller& caller,
+                                   const security::AccessRequest& access) override {
+    return gateway_.Admit(caller, access);
+  }
+  void Ask(const gateway::Caller& caller, node::Operation operation, Answered answered) override;
+  void After(Duration pause, absl::AnyInvocable<void()> then) override;
+  Instant Now() override { return clock_.Now(); }
+  uint64_t Draw() override { return random_.Next(); }
+  Workspace::Surroundings Surroundings() override;
+  const Settings& settings() override { return settings_; }
+  ClusterFacts cluster() override { return cluster_; }
+
+ private:
+  class Asked;
+
+  void Send(uint64_t answered) override;
+
+  gateway::Gateway& gateway_;
+  runtime::Runtime& runtime_;
+  const runtime::SteadyClock clock_;
+  const int wake_fd_;
+  gateway::ResponseBudget::Reader reader_;
+  Settings settings_;
+  Random random_;
+  ClusterFacts cluster_;
+  std::optional<std::pair<Instant, UnixMillis>> cluster_time_;  // As last seen.
+  std::vector<gateway::Gateway::Asking> asking_;
+  std::deque<absl::AnyInvocable<void()>> due_;
+  std::multimap<Instant, absl::AnyInvocable<void()>> timers_;
+
+  absl::Mutex mu_;
+  std::vector<std::unique_ptr<Asked>> answered_ ABSL_GUARDED_BY(mu_);
+  std::vector<absl::AnyInvocable<void()>> posted_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace kvd::resp

@@ -1,0 +1,126 @@
+// The port for Redis clients: it accepts connections, and moves bytes between each and its Session.
+// README.md explains how a command is served.
+//
+// All connections together may hold limits.max_inflight_bytes. Beyond that the one that holds most
+// is closed, so that a client that does not read harms no other.
+//
+// Owns: one thread, which does all of this. Threading: its methods are for one other thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "common/status.h"
+#include "config/host_port.h"
+#include "server/observability/metrics.h"
+#include "server/resp/port/node_backend.h"
+#include "server/resp/port/socket.h"
+#include "server/resp/session/session.h"
+
+namespace kvd::observability {
+class MetricsPage;
+}  // namespace kvd::observability
+
+namespace kvd::resp {
+
+class Port {
+ public:
+  struct Options {
+    Settings settings;
+    std::optional<security::Certificates> certificates;  // nullopt: plaintext.
+    bool asks_clients = false;                           // For their certificates.
+    uint64_t seed = 0;
+
+    // The limit of connections, as far as the open files of the process decide it.
+    std::function<uint32_t()> connections_allowed;
+
+    // Called with the client's host when a connection is closed against its will.
+    std::function<void(const std::string& host, const std::string& why)> on_dropped;
+  };
+
+  // Binds `at`. Fails with UNAVAILABLE if that is not possible. See NodeBackend for how long the
+  // port must live.
+  [[nodiscard]] static StatusOr<std::unique_ptr<Port>> Open(const config::HostPort& at,
+                                                            Options options,
+                                                            gateway::Gateway& gateway,
+                                                            runtime::Runtime& runtime);
+  ~Port();
+
+  // REQUIRES: the runtime runs.
+  void Start();
+
+  // Takes no more connections and requests. Each connection is closed when those that it has sent
+  // are answered, or after `grace`.
+  void Drain(Duration grace);
+
+  // Drains, and waits for the end of that. Stopping twice is a no-op.
+  void Stop(Duration grace);
+
+  // These are thread-safe. New certificates are for new connections.
+  void SetSettings(Settings settings);
+  void Renew(const security::Certificates& certificates);
+  void AddTo(observability::MetricsPage& page) const;
+
+  // With the actual port, if port 0 was asked for.
+  [[nodiscard]] const config::HostPort& address() const { return address_; }
+
+ private:
+  struct Connection {
+    std::unique_ptr<Socket> socket;
+    std::string host;
+    std::shared_ptr<Session> session = nullptr;  // nullptr during the handshake of TLS.
+    Instant welcome_at;   // When it was accepted, or last seen authenticated.
+    uint32_t events = 0;  // What epoll watches for.
+    size_t bytes = 0;     // Its part of `bytes_`.
+    bool is_due = false;  // It is in `due_`.
+  };
+
+  Port(Options options, std::vector<int> listeners, gateway::Gateway& gateway,
+       runtime::Runtime& runtime);
+
+  void Run();
+  void Watch(int operation, int fd, uint32_t events, uint64_t id) const;
+  void OnEvent(uint64_t id, uint32_t events);
+  void Accept(int listener);
+  void Read(uint64_t id, Connection& connection);
+  void OpenSession(uint64_t id, Connection& connection);
+  void MarkDue(uint64_t id);
+  void Serve(uint64_t id);
+  void KeepBudget();
+  [[nodiscard]] std::optional<std::string> WhyNotOneMore();
+  void Tick();
+  void Close(uint64_t id, std::string_view why_dropped = "");
+  void CloseListeners();
+
+  const Options options_;
+  std::vector<int> listeners_;
+  config::HostPort address_;
+  const int epoll_;
+  NodeBackend backend_;
+  Commons commons_{backend_};
+  std::optional<security::TlsServer> tls_;
+  absl::flat_hash_map<uint64_t, std::unique_ptr<Connection>> connections_;
+  uint64_t last_id_;
+  std::vector<uint64_t> due_;  // The connections that have something to do.
+  std::vector<char> buffer_;
+  uint64_t bytes_ = 0;
+  std::vector<std::weak_ptr<Session>>
+      orphans_;  // Their connections are closed, and tasks still run.
+  std::optional<Instant> stop_at_;
+  std::thread thread_;
+
+  observability::Gauge open_connections_;
+  observability::Gauge held_bytes_;
+  observability::Gauge commands_;
+  observability::Gauge conflicts_;
+  observability::Counter dropped_;
+};
+
+}  // namespace kvd::resp

@@ -1,0 +1,54 @@
+// A client's non-blocking connection, with or without TLS. The handshake happens within the first
+// reads.
+//
+// Threading: confined to the port's thread.
+#pragma once
+
+#include <cstddef>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "server/security/tls_server.h"
+
+namespace kvd::resp {
+
+class Socket {
+ public:
+  struct Moved {
+    size_t bytes = 0;
+    bool has_ended = false;  // The other side sends no more.
+    bool is_broken = false;
+  };
+
+  // Owns `fd`. `tls` is nullptr for plaintext.
+  Socket(int fd, const security::TlsServer* tls);
+  ~Socket();
+  Socket(const Socket&) = delete;
+  Socket& operator=(const Socket&) = delete;
+
+  // REQUIRES: `buffer` has room for a record of TLS, 16 KiB.
+  [[nodiscard]] Moved Read(std::span<char> buffer);
+  [[nodiscard]] Moved Write(std::string_view bytes);
+
+  [[nodiscard]] int fd() const { return fd_; }
+  [[nodiscard]] bool is_established() const;
+
+  // The last Read() can go on only when the socket is writable.
+  [[nodiscard]] bool read_awaits_output() const { return read_awaits_output_; }
+
+  // Why TLS has failed; empty if it has not.
+  [[nodiscard]] const std::string& tls_error() const { return tls_error_; }
+
+  [[nodiscard]] const ssl_st* tls() const { return tls_.get(); }
+
+ private:
+  [[nodiscard]] Moved Judge(int result);
+
+  const int fd_;
+  security::TlsConnection tls_;
+  bool read_awaits_output_ = false;
+  std::string tls_error_;
+};
+
+}  // namespace kvd::resp

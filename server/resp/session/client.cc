@@ -1,0 +1,227 @@
+#include "server/resp/session/client.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <openssl/crypto.h>
+#include <openssl/sha.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "common/release.h"
+#include "server/resp/commands/errors.h"
+#include "server/resp/commands/glob.h"
+#include "server/resp/scripts/script.h"
+#include "server/resp/session/catalogue.h"
+
+namespace kvd::resp {
+namespace {
+
+using Context = ServerCommand::Context;
+
+// Libraries choose their commands by it, and avoid RESP3 below 6.
+constexpr char kRedisVersion[] = "7.0.0";
+
+Reply Unsupported(const Words& words) {
+  return Reply::Error(fmt::format("ERR unknown subcommand or wrong number of arguments for {} {}",
+                                  Cited(words[0]), Cited(words[1])));
+}
+
+bool IsPasswordOf(const config::RespUser& user, std::string_view password) {
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
+  SHA256(reinterpret_cast<const unsigned char*>(password.data()), password.size(), digest.data());
+  const std::string hex = fmt::format("{:02x}", fmt::join(digest, ""));
+  return hex.size() == user.password_sha256.size() &&
+         CRYPTO_memcmp(hex.data(), user.password_sha256.data(), hex.size()) == 0;
+}
+
+Reply LogIn(std::string_view name, std::string_view password, const Context& context) {
+  const auto& users = context.backend.settings().resp.users;
+  if (users.empty()) {
+    return Reply::Error(
+        "ERR AUTH <password> called without any password configured for the default user: the "
+        "cluster file has no resp.users");
+  }
+  for (const config::RespUser& user : users) {
+    if (!IsPasswordOf(user, password) || user.name != name) continue;
+    context.client.user = user;
+    return Reply::Ok();
+  }
+  ++context.client.wrong_passwords;
+  return Reply::Error("WRONGPASS invalid username-password pair");
+}
+
+Reply Auth(const Words& words, const Context& context) {
+  if (words.size() > 3) return SyntaxError();
+  return LogIn(words.size() == 3 ? words[1] : "default", words.back(), context);
+}
+
+Reply SetName(std::string_view name, Client& client) {
+  constexpr size_t kMaxNameBytes = 1024;
+  const auto is_visible = [](char c) { return c > ' ' && c <= '~'; };
+  if (name.size() > kMaxNameBytes || !std::ranges::all_of(name, is_visible)) {
+    return Reply::Error("ERR Client names cannot contain spaces, newlines or special characters.");
+  }
+  client.name = name;
+  return Reply::Ok();
+}
+
+Reply Hello(const Words& words, const Context& context) {
+  Client& client = context.client;
+  if (words.size() > 1 && words[1] != "2" && words[1] != "3") {
+    return Reply::Error("NOPROTO unsupported protocol version");
+  }
+  for (size_t at = 2; at < words.size(); at += 2) {
+    Reply reply = SyntaxError();
+    if (Is(words[at], "auth") && ++at + 1 < words.size()) {
+      reply = LogIn(words[at], words[at + 1], context);
+    } else if (at + 1 < words.size() && Is(words[at], "setname")) {
+      reply = SetName(words[at + 1], client);
+    }
+    if (reply.is_error()) return reply;
+  }
+  if (!client.CallerUnder(context.backend.settings())) {
+    return Reply::Error("NOAUTH HELLO must be called with AUTH <user> <password>");
+  }
+  if (words.size() > 1) client.protocol = words[1] == "3" ? Protocol::kResp3 : Protocol::kResp2;
+  const auto text = Reply::Bulk;
+  return Reply::Map({text("server"), text("redis"), text("version"), text(kRedisVersion),
+                     text("proto"), Reply::Integer(client.protocol), text("id"),
+                     Reply::Integer(client.id), text("mode"), text("standalone"), text("role"),
+                     text("master"), text("modules"), Reply::Array()});
+}
+
+Reply ClientCommand(const Words& words, const Context& context) {
+  Client& client = context.client;
+  const auto is = [&](std::string_view name, size_t size) {
+    return Is(words[1], name) && words.size() == size;
+  };
+  if (is("id", 2)) return Reply::Integer(client.id);
+  if (is("setname", 3)) return SetName(words[2], client);
+  if (is("getname", 2)) return client.name.empty() ? Reply::Null() : Reply::Bulk(client.name);
+  if (is("setinfo", 4)) return Reply::Ok();
+  if (!is("info", 2) && !is("list", 2)) return Unsupported(words);
+  return Reply::Bulk(fmt::format("id={} addr={} name={} db=0 resp={}\n", client.id, client.address,
+                                 client.name, static_cast<int>(client.protocol)));
+}
+
+Reply Info(const Words& words, const Context& /*context*/) {
+  const std::array<std::pair<std::string_view, std::string>, 5> sections = {{
+      {"Server", fmt::format("redis_version:{}\r\nkvd_version:{}\r\nredis_mode:standalone",
+                             kRedisVersion, ReleaseVersion())},
+      {"Memory", "maxmemory:0\r\nmaxmemory_policy:noeviction"},
+      {"Persistence", "loading:0"},
+      {"Replication", "role:master\r\nconnected_slaves:0"},
+      {"Cluster", "cluster_enabled:0"},
+  }};
+  std::string text;
+  for (const auto& section : sections) {
+    const auto names_it = [&](const std::string& word) {
+      return Is(word, section.first) || Is(word, "all") || Is(word, "default") ||
+             Is(word, "everything");
+    };
+    if (words.size() > 1 && std::none_of(words.begin() + 1, words.end(), names_it)) continue;
+    text +=
+        fmt::format("{}# {}\r\n{}\r\n", text.empty() ? "" : "\r\n", section.first, section.second);
+  }
+  return Reply::Bulk(std::move(text));
+}
+
+Reply Config(const Words& words, const Context& /*context*/) {
+  constexpr size_t kMaxPatterns = 64;
+  constexpr std::array<std::pair<const char*, const char*>, 7> kSettings = {
+      {{"appendfsync", "always"},
+       {"appendonly", "yes"},
+       {"databases", "1"},
+       {"maxmemory", "0"},
+       {"maxmemory-policy", "noeviction"},
+       {"save", ""},
+       {"timeout", "0"}}};
+  if (Is(words[1], "set")) return Reply::Error("ERR kvd has its settings in the cluster file");
+  if (!Is(words[1], "get") || words.size() < 3 || words.size() > 2 + kMaxPatterns) {
+    return Unsupported(words);
+  }
+  std::vector<Glob> patterns;
+  for (const std::string& word : std::span(words).subspan(2)) {
+    if (auto pattern = Glob::Compile(word)) patterns.push_back(*std::move(pattern));
+  }
+  Reply found = Reply::Map();
+  for (const auto& setting : kSettings) {
+    const auto matches = [&](const Glob& pattern) { return pattern.Matches(setting.first); };
+    if (std::ranges::none_of(patterns, matches)) continue;
+    found.items.push_back(Reply::Bulk(setting.first));
+    found.items.push_back(Reply::Bulk(setting.second));
+  }
+  return found;
+}
+
+Reply Script(const Words& words, const Context& context) {
+  if (Is(words[1], "load") && words.size() == 3) {
+    if (auto error = RefuseScript(words[2])) return *std::move(error);
+    return Reply::Bulk(context.scripts.Add(words[2]));
+  }
+  if (Is(words[1], "flush") && words.size() <= 3) {
+    context.scripts = {};
+    return Reply::Ok();
+  }
+  if (!Is(words[1], "exists") || words.size() < 3) return Unsupported(words);
+  Reply known = Reply::Array();
+  for (const std::string& sha1 : std::span(words).subspan(2)) {
+    known.items.push_back(Reply::Integer(context.scripts.Find(sha1) != nullptr));
+  }
+  return known;
+}
+
+// There are no functions, so there is nothing to flush.
+Reply Function(const Words& words, const Context& /*context*/) {
+  return Is(words[1], "flush") ? Reply::Ok() : Reply::Error("ERR kvd has no functions; use EVAL");
+}
+
+Reply Role(const Words& /*words*/, const Context& /*context*/) {
+  return Reply::Array({Reply::Bulk("master"), Reply::Integer(0), Reply::Array()});
+}
+
+// A write that was answered is on a majority: its owner, and this many others.
+Reply Wait(const Words& words, const Context& context) {
+  if (!ToInteger(words[1]) || !ToInteger(words[2])) return NotAnInteger();
+  return Reply::Integer(context.backend.cluster().replicas / 2);
+}
+
+Reply CommandCommand(const Words& words, const Context& /*context*/) {
+  return DescribeCommands(words).value_or(words.size() > 1 ? Unsupported(words) : Reply());
+}
+
+constexpr std::array kServerCommands = {
+    ServerCommand{"auth", -2, Auth},
+    ServerCommand{"hello", -1, Hello},
+    ServerCommand{"client", -2, ClientCommand},
+    ServerCommand{"info", -1, Info},
+    ServerCommand{"config", -2, Config},
+    ServerCommand{"command", -1, CommandCommand},
+    ServerCommand{"script", -2, Script},
+    ServerCommand{"function", -2, Function},
+    ServerCommand{"role", 1, Role},
+    ServerCommand{"wait", 3, Wait},
+};
+
+}  // namespace
+
+std::optional<gateway::Caller> Client::CallerUnder(const Settings& settings) const {
+  const auto& users = settings.resp.users;
+  if (user) {
+    if (std::ranges::find(users, *user) == users.end()) return std::nullopt;
+    const std::string uri = fmt::format("{}{}/{}", settings.uri_prefix,
+                                        config::NameOf(config::kRoles, user->role), user->name);
+    return gateway::Caller({user->role, user->name, uri});
+  }
+  if (certified) return certified;
+  if (needs_identity || !users.empty()) return std::nullopt;
+  return gateway::Caller();
+}
+
+std::span<const ServerCommand> ServerCommands() {
+  return kServerCommands;
+}
+
+}  // namespace kvd::resp

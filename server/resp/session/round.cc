@@ -1,0 +1,160 @@
+#include "server/resp/session/round.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <variant>
+
+namespace kvd::resp {
+namespace {
+
+// Whether fewer tasks might not be refused.
+bool MayBeOfOneTask(Reason reason) {
+  return reason == Reason::kBadRequest || reason == Reason::kKeyTooLarge ||
+         reason == Reason::kValueTooLarge || reason == Reason::kDiskFull ||
+         reason == Reason::kDataDamaged || reason == Reason::kNodeTooOld;
+}
+
+node::Command CommandOf(std::vector<node::KeyWrite> writes) {
+  if (writes.size() > 1) {
+    return {.mutation = partition::Mutation(std::move(writes)), .is_transaction = true};
+  }
+  node::KeyWrite& write = writes.front();
+  write.is_plain =
+      write.action != node::KeyWrite::Action::kTouch && write.lifetime == partition::Lifetime();
+  return {.mutation = std::move(write)};
+}
+
+}  // namespace
+
+Round::Round(Backend& backend, std::vector<Task*> tasks, Ended ended)
+    : backend_(backend),
+      tasks_(std::move(tasks)),
+      ended_(std::move(ended)),
+      give_up_at_(backend.Now() + kPatience) {
+  for (const Task* task : tasks_)
+    reads_.insert(reads_.end(), task->reads.begin(), task->reads.end());
+  SortUnique(reads_);
+}
+
+void Round::Start(Backend& backend, std::vector<Task*> tasks, Ended ended) {
+  const auto round = std::make_shared<Round>(backend, std::move(tasks), std::move(ended));
+  const auto sum = round->SumOfSteps();
+  if (!sum) return round->Read();
+  node::KeyWrite increment{.key = std::string(round->reads_.front()),
+                           .action = node::KeyWrite::Action::kIncrement,
+                           .by = *sum};
+  round->Ask(CommandOf({std::move(increment)}), &Round::OnAdded);
+}
+
+// The rights of each task were judged at its arrival.
+void Round::Ask(node::Operation operation, void (Round::*then)(node::Result)) {
+  backend_.Ask(
+      std::nullopt, std::move(operation),
+      [self = shared_from_this(), then](node::Result result) { (*self.*then)(std::move(result)); });
+}
+
+// Steps of different signs could overflow on the way to a sum that does not.
+std::optional<int64_t> Round::SumOfSteps() const {
+  if (reads_.size() != 1) return std::nullopt;
+  int64_t sum = 0;
+  for (const Task* task : tasks_) {
+    const auto step = task->kind == Task::Kind::kCall ? StepOf(task->calls.front()) : std::nullopt;
+    if (!step || (sum != 0 && (*step < 0) != (sum < 0))) return std::nullopt;
+    if (__builtin_add_overflow(sum, *step, &sum)) return std::nullopt;
+  }
+  return sum;
+}
+
+void Round::OnAdded(node::Result result) {
+  if (const auto* refusal = std::get_if<Refusal>(&result)) {
+    // The value is no number or would overflow. The commands themselves find out which fail.
+    return refusal->reason == Reason::kBadRequest ? Read() : OnRefused(*refusal);
+  }
+  int64_t number = *std::get<node::Written>(result).number - *SumOfSteps();
+  for (const Task* task : tasks_) {
+    replies_.push_back(Reply::Integer(number += *StepOf(task->calls.front())));
+  }
+  End();
+}
+
+void Round::Read() {
+  attempt_began_ = backend_.Now();
+  const auto needs_values = [](const Task* task) { return task->use.need == Need::kValues; };
+  const bool omits_values = std::ranges::none_of(tasks_, needs_values);
+  if (reads_.empty()) {
+    backend_.After(Duration::zero(), [self = shared_from_this()] { self->OnRead(node::Values{}); });
+  } else if (reads_.size() == 1) {
+    Ask(node::Get{std::string(reads_.front()), omits_values}, &Round::OnRead);
+  } else {
+    Ask(node::AtomicRead{{reads_.begin(), reads_.end()}, omits_values}, &Round::OnRead);
+  }
+}
+
+void Round::OnRead(node::Result result) {
+  if (const auto* refusal = std::get_if<Refusal>(&result)) return OnRefused(*refusal);
+  Workspace workspace(backend_.Surroundings());
+  if (auto* read = std::get_if<node::Values>(&result)) {
+    for (size_t i = 0; i < reads_.size(); ++i)
+      workspace.Load(reads_[i], std::move(read->values[i]));
+  } else {
+    auto* found = std::get_if<node::Found>(&result);
+    workspace.Load(reads_.front(), found != nullptr ? std::move(*found) : node::Found());
+  }
+  Compute(workspace);
+}
+
+void Round::Compute(Workspace& workspace) {
+  for (const Task* task : tasks_) {
+    replies_.push_back(task->Run(workspace));
+    if (workspace.work() >= kEnoughWork) break;
+  }
+  std::vector<node::KeyWrite> changes = workspace.Changes();
+  if (changes.empty()) return End();
+  Ask(CommandOf(std::move(changes)), &Round::OnCommitted);
+}
+
+void Round::OnCommitted(node::Result result) {
+  constexpr uint32_t kLongestPauseInAttempts = 8;
+  if (const auto* refusal = std::get_if<Refusal>(&result)) return OnRefused(*refusal);
+  const Duration took = backend_.Now() - attempt_began_;
+  const auto* conflict = std::get_if<node::Mismatch>(&result);
+  if (conflict == nullptr) {
+    if (!reads_.empty()) report_.competed_for = took;
+    return End();
+  }
+  const auto longest = took * std::min(report_.conflicts++, kLongestPauseInAttempts);
+  if (TryAgainAfter(Duration(backend_.Draw() % (longest.count() + 1)))) return;
+  OnRefused({.reason = Reason::kOverloaded,
+             .message = fmt::format("other clients kept changing the key {} for {} s; not written",
+                                    Cited(conflict->key), Milliseconds(kPatience) / 1000)});
+}
+
+void Round::OnRefused(const Refusal& refusal) {
+  const bool passes = refusal.reason == Reason::kOverloaded && refusal.retry_after &&
+                      !refusal.metadata.contains(node::kBusy);
+  if (passes && TryAgainAfter(*refusal.retry_after)) return;
+  const bool splits = tasks_.size() > 1 && MayBeOfOneTask(refusal.reason);
+  replies_.assign(splits ? 0 : tasks_.size(), ErrorOf(refusal));
+  for (Task* task : tasks_) {
+    task->runs_alone = splits;
+    task->is_unknown = refusal.reason == Reason::kOutcomeUnknown;
+  }
+  End();
+}
+
+bool Round::TryAgainAfter(Duration pause) {
+  if (backend_.Now() + pause >= give_up_at_) return false;
+  replies_.clear();
+  backend_.After(pause, [self = shared_from_this()] { self->Read(); });
+  return true;
+}
+
+void Round::End() {
+  for (size_t i = 0; i < replies_.size(); ++i) tasks_[i]->reply = std::move(replies_[i]);
+  ended_(report_);
+}
+
+}  // namespace kvd::resp

@@ -1,0 +1,70 @@
+// Makes tasks take effect at one moment, in their order. It reads their keys, runs them on a
+// Workspace, and commits the changes on the condition that nothing that it read has changed.
+// Otherwise it begins again. Tasks that only overwrite need no read, and those that only read need
+// no commit.
+//
+// When it has ended, a task has its reply, or has not taken effect and is to be run again: because
+// the round was large enough, or was refused for what may be the fault of another task.
+//
+// Pure. Threading: confined to the port's thread. It keeps itself alive until it has ended.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "server/resp/session/backend.h"
+#include "server/resp/session/task.h"
+
+namespace kvd::resp {
+
+class Round : public std::enable_shared_from_this<Round> {
+ public:
+  // For how long it begins again after conflicts and while the node is overloaded.
+  static constexpr Duration kPatience = std::chrono::seconds(10);
+
+  // No further task is run after this much work, so that other connections get their turn.
+  static constexpr uint64_t kEnoughWork = uint64_t{2} << 20U;
+
+  struct Report {
+    uint32_t conflicts = 0;
+    // If it has committed on conditions: how long that attempt took.
+    std::optional<Duration> competed_for = {};
+  };
+  using Ended = absl::AnyInvocable<void(const Report&)>;
+
+  // The tasks must live until `ended` is called, which is never within this call.
+  static void Start(Backend& backend, std::vector<Task*> tasks, Ended ended);
+
+  Round(Backend& backend, std::vector<Task*> tasks, Ended ended);
+
+ private:
+  void Ask(node::Operation operation, void (Round::*then)(node::Result));
+
+  // Increments of one key need no read: the owner adds their sum.
+  [[nodiscard]] std::optional<int64_t> SumOfSteps() const;
+  void OnAdded(node::Result result);
+
+  void Read();
+  void OnRead(node::Result result);
+  void Compute(Workspace& workspace);
+  void OnCommitted(node::Result result);
+  void OnRefused(const Refusal& refusal);
+  [[nodiscard]] bool TryAgainAfter(Duration pause);
+  void End();
+
+  Backend& backend_;
+  const std::vector<Task*> tasks_;
+  Ended ended_;
+  const Instant give_up_at_;
+  Instant attempt_began_;
+  std::vector<std::string_view> reads_;
+  std::vector<Reply> replies_;  // Of the first tasks. They count only when the round ends.
+  Report report_;
+};
+
+}  // namespace kvd::resp

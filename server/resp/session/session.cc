@@ -1,0 +1,175 @@
+#include "server/resp/session/session.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "absl/container/flat_hash_set.h"
+#include "server/resp/session/walks.h"
+
+namespace kvd::resp {
+namespace {
+
+// The limit of a request, and of unread replies, before the client has authenticated.
+constexpr size_t kMaxStrangersBytes = size_t{16} << 10U;
+
+// How far a connection is read ahead of its replies.
+constexpr size_t kMaxQueuedBytes = size_t{2} << 20U;
+
+// How many of the first tasks may run at once in the order `per_key`.
+constexpr size_t kWindow = 64;
+
+bool HasScript(const Task& task) {
+  return std::ranges::any_of(task.calls,
+                             [](const Call& call) { return call.command->keys.are_counted; });
+}
+
+size_t FootprintOf(const Reply& reply) {
+  size_t bytes = sizeof reply + reply.text.size();
+  for (const Reply& item : reply.items) bytes += FootprintOf(item);
+  return bytes;
+}
+
+size_t FootprintOf(const Task& task) {
+  size_t bytes = sizeof task + BytesOf(task.walk) + (task.reply ? FootprintOf(*task.reply) : 0);
+  for (const Call& call : task.calls) bytes += sizeof call + BytesOf(call.words);
+  return bytes;
+}
+
+}  // namespace
+
+// A short request can take much memory, as EVALSHA does, so the rest of a read may have to wait.
+void Session::OnInput(std::string_view bytes) {
+  while (!bytes.empty() && has_room()) {
+    auto parsed = parser_.Next(
+        bytes, dialogue_.is_authenticated() ? Dialogue::kMaxRequestBytes : kMaxStrangersBytes);
+    if (auto* words = std::get_if<Words>(&parsed)) {
+      OnRequest(std::move(*words));
+    } else if (const auto* malformed = std::get_if<RequestParser::Malformed>(&parsed)) {
+      queue_.push_back({Task::Answered(Reply::Error("ERR Protocol error: " + malformed->why))});
+      EndInput();
+    } else if (std::holds_alternative<RequestParser::Http>(parsed)) {
+      spoke_http_ = true;
+      EndInput();
+    }
+  }
+  unparsed_ = takes_input_ ? bytes : "";
+}
+
+void Session::OnRequest(Words words) {
+  ++commons_.commands;
+  for (Task& task : dialogue_.Interpret(std::move(words))) {
+    const size_t bytes = FootprintOf(task);
+    queue_.push_back({std::move(task), dialogue_.client().protocol, bytes});
+    queued_bytes_ += bytes;
+  }
+  if (dialogue_.is_over()) EndInput();
+}
+
+void Session::Advance() {
+  WriteReplies();
+  while (!unparsed_.empty() && has_room()) {
+    OnInput(std::exchange(unparsed_, {}));
+    WriteReplies();
+  }
+  if (is_halted_ && running_ == 0) queue_.clear();
+  if (is_halted_ || queue_.empty() || unsent().size() >= kMaxUnsentBytes) return;
+  if (commons_.backend.settings().resp.order == config::RespOrder::kPerKey) return BeginByKey();
+  if (running_ == 0) BeginInStrictOrder();
+}
+
+void Session::WriteReplies() {
+  for (; !queue_.empty() && queue_.front().task.reply; queue_.pop_front()) {
+    Entry& entry = queue_.front();
+    queued_bytes_ -= entry.bytes;
+    if (const auto reply = Join(entry.task)) Encode(*reply, entry.protocol, output_);
+  }
+}
+
+// Returns the reply to a request, or nullopt if more parts of it follow. If one part fails, the
+// others may have taken effect, so clients must not take the error for a refusal.
+std::optional<Reply> Session::Join(Task& task) {
+  if (!task.is_part && !parts_) return std::move(task.reply);
+  if (!parts_) parts_ = Reply::Integer(0);
+  if (task.reply->is_error()) {
+    parts_ = Reply::Error("ERR for a part of the keys: " + task.reply->text);
+  }
+  parts_->number += task.reply->number;
+  return task.is_part ? std::nullopt : std::exchange(parts_, std::nullopt);
+}
+
+void Session::BeginInStrictOrder() {
+  std::vector<Entry*> entries;
+  size_t keys = 0;
+  for (Entry& entry : queue_) {
+    const Task& task = entry.task;
+    const bool is_single = task.is_barrier || task.runs_alone;
+    keys += task.keys.size();
+    if (!entries.empty() && (is_single || keys > node::kMaxItems)) break;
+    if (!task.reply) entries.push_back(&entry);
+    if (is_single) break;
+  }
+  Begin(std::move(entries));
+}
+
+void Session::BeginByKey() {
+  absl::flat_hash_set<std::string_view> in_use;
+  for (size_t i = 0; i < std::min(queue_.size(), kWindow); ++i) {
+    Entry& entry = queue_[i];
+    const Task& task = entry.task;
+    if (task.is_barrier && i > 0) return;
+    if (task.reply) continue;
+    bool is_free = true;
+    for (const std::string_view key : task.keys) is_free = in_use.insert(key).second && is_free;
+    // Scripts can be slow, so a connection runs one at a time. No key is empty.
+    if (HasScript(task)) is_free = in_use.insert("").second && is_free;
+    if (is_free && !entry.is_running) Begin({&entry});
+    if (task.is_barrier) return;
+  }
+}
+
+void Session::Begin(std::vector<Entry*> entries) {
+  std::vector<Task*> tasks;
+  tasks.reserve(entries.size());
+  for (Entry* entry : entries) {
+    entry->is_running = true;
+    tasks.push_back(&entry->task);
+  }
+  ++running_;
+  auto ended = [this, self = shared_from_this(), entries = std::move(entries)] {
+    --running_;
+    for (Entry* entry : entries) {
+      const size_t bytes = entry->task.reply ? FootprintOf(*entry->task.reply) : 0;
+      entry->bytes += bytes;
+      queued_bytes_ += bytes;
+      entry->is_running = false;
+      is_halted_ = is_halted_ || entry->task.is_unknown;
+    }
+    if (is_halted_) EndInput();
+    on_change_();
+  };
+  if (tasks.front()->kind == Task::Kind::kWalk) {
+    return RunWalk(*tasks.front(), commons_.backend, commons_.cursors, std::move(ended));
+  }
+  commons_.scheduler.Run({std::move(tasks), std::move(ended)});
+}
+
+void Session::OnSent(size_t bytes) {
+  constexpr size_t kKeptCapacity = size_t{16} << 10U;
+  sent_ += bytes;
+  if (sent_ < output_.size() / 2 + 1) return;
+  output_.erase(0, std::exchange(sent_, 0));
+  if (output_.empty() && output_.capacity() > kKeptCapacity) output_.shrink_to_fit();
+}
+
+bool Session::has_room() const {
+  if (!takes_input_) return false;
+  if (queued_bytes_ + unsent().size() < kMaxStrangersBytes) return true;
+  return queued_bytes_ < kMaxQueuedBytes && unsent().size() < kMaxUnsentBytes &&
+         dialogue_.is_authenticated();
+}
+
+size_t Session::bytes() const {
+  return unparsed_.size() + parser_.bytes() + dialogue_.bytes() + queued_bytes_ + output_.size();
+}
+
+}  // namespace kvd::resp

@@ -1,0 +1,101 @@
+// One connection, from the bytes that arrive to those that are to be sent. It decides when each
+// task begins, and writes the replies in the order of the requests.
+//
+// In the order `strict`, the tasks that have arrived and not begun go into one round, and later
+// ones wait for it. Nobody can then see them take effect in another order. In the order `per_key`
+// each task has its own round, and waits only for earlier ones that share a key with it.
+//
+// After an unknown outcome no further task begins, because it could overtake that write.
+//
+// Pure. Threading: confined to the port's thread. Its running tasks keep it alive.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "server/resp/codec/request_parser.h"
+#include "server/resp/session/cursors.h"
+#include "server/resp/session/dialogue.h"
+#include "server/resp/session/scheduler.h"
+
+namespace kvd::resp {
+
+// What all sessions of a node share.
+struct Commons {
+  Backend& backend;
+  Scheduler scheduler{backend};
+  ScriptCache scripts = {};
+  Cursors cursors = {};
+  uint64_t commands = 0;
+};
+
+class Session : public std::enable_shared_from_this<Session> {
+ public:
+  // No task begins while this much is unsent. Clients may send a long pipeline before they read.
+  static constexpr size_t kMaxUnsentBytes = size_t{32} << 20U;
+
+  // `on_change` is called when Advance() has something to do.
+  Session(Client client, Commons& commons, std::function<void()> on_change)
+      : commons_(commons),
+        dialogue_(std::move(client), commons.backend, commons.scripts),
+        on_change_(std::move(on_change)) {}
+
+  // REQUIRES: wants_input().
+  void OnInput(std::string_view bytes);
+
+  // No more requests are taken. Those that were taken are still answered.
+  void EndInput() { takes_input_ = false; }
+
+  // Writes the replies that are due, and begins the tasks that may.
+  void Advance();
+
+  [[nodiscard]] std::string_view unsent() const { return std::string_view(output_).substr(sent_); }
+  void OnSent(size_t bytes);
+
+  [[nodiscard]] bool wants_input() const { return has_room() && unparsed_.empty(); }
+  [[nodiscard]] bool is_over() const { return !takes_input_ && queue_.empty() && unsent().empty(); }
+  [[nodiscard]] size_t bytes() const;
+  [[nodiscard]] const Dialogue& dialogue() const { return dialogue_; }
+  [[nodiscard]] bool spoke_http() const { return spoke_http_; }
+
+ private:
+  struct Entry {
+    Task task;
+    Protocol protocol = Protocol::kResp2;
+    size_t bytes = 0;
+    bool is_running = false;
+  };
+
+  [[nodiscard]] bool has_room() const;
+  void OnRequest(Words words);
+  void WriteReplies();
+  [[nodiscard]] std::optional<Reply> Join(Task& task);
+  void BeginInStrictOrder();
+  void BeginByKey();
+  void Begin(std::vector<Entry*> entries);
+
+  Commons& commons_;
+  std::string unparsed_;
+  RequestParser parser_;
+  Dialogue dialogue_;
+  const std::function<void()> on_change_;
+  std::deque<Entry> queue_;
+  size_t queued_bytes_ = 0;
+  size_t running_ = 0;          // Rounds and walks.
+  std::optional<Reply> parts_;  // What the parts of a command have answered so far.
+  std::string output_;
+  size_t sent_ = 0;
+  bool takes_input_ = true;
+  bool is_halted_ = false;
+  bool spoke_http_ = false;
+};
+
+}  // namespace kvd::resp

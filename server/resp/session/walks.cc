@@ -1,0 +1,222 @@
+#include "server/resp/session/walks.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "common/bytes.h"
+#include "server/resp/commands/errors.h"
+#include "server/resp/commands/scan_options.h"
+
+namespace kvd::resp {
+namespace {
+
+using node::ScanPage;
+using node::ScanWant;
+
+constexpr std::array kWalkCommands = {WalkCommand{"keys", 2},      WalkCommand{"scan", -2},
+                                      WalkCommand{"randomkey", 1}, WalkCommand{"dbsize", 1},
+                                      WalkCommand{"flushdb", -1},  WalkCommand{"flushall", -1}};
+
+constexpr uint32_t kPageKeys = 1000;
+
+// One command on its way. It keeps itself alive until it has ended.
+class Walk : public std::enable_shared_from_this<Walk> {
+ public:
+  Walk(Task& task, Backend& backend, Cursors& cursors, absl::AnyInvocable<void()> ended)
+      : task_(task), backend_(backend), cursors_(cursors), ended_(std::move(ended)) {}
+
+  void Start() {
+    const Words& words = task_.walk;
+    if (Is(words[0], "keys")) return StartKeys(words[1]);
+    if (Is(words[0], "scan")) return StartScan(std::span(words).subspan(1));
+    if (Is(words[0], "randomkey")) return Fetch(&Walk::OnPageToDrawFrom);
+    if (Is(words[0], "dbsize")) return StartCount();
+    StartFlush(std::span(words).subspan(1));
+  }
+
+ private:
+  using OnPage = void (Walk::*)(ScanPage&);
+
+  // Reads the page that `request_` describes, and then makes that describe the next one.
+  void Fetch(OnPage on_page) {
+    if (request_.partition && backend_.cluster().partitions == 0) {
+      return Fail({Reason::kNodeJoining, "the node is just learning its cluster; try again"});
+    }
+    auto scan = node::MakeScan(request_);
+    if (const auto* refusal = std::get_if<Refusal>(&scan)) return Fail(*refusal);
+    backend_.Ask(task_.caller, std::get<node::Scan>(std::move(scan)),
+                 [self = shared_from_this(), on_page](node::Result result) {
+                   if (const auto* refusal = std::get_if<Refusal>(&result)) {
+                     return self->Fail(*refusal);
+                   }
+                   auto& page = std::get<ScanPage>(result);
+                   self->request_.start = node::KeyOfScanToken(page.next);
+                   (*self.*on_page)(page);
+                 });
+  }
+
+  void Fail(const Refusal& refusal) {
+    if (!has_deleted_) return End(ErrorOf(refusal));
+    End(Reply::Error("ERR only a part of the keys was deleted: " + refusal.message));
+  }
+
+  void End(Reply reply) {
+    task_.reply = std::move(reply);
+    ended_();
+  }
+
+  void Collect(ScanPage& page) {
+    for (node::ScanEntry& entry : page.entries) {
+      if (options_.type && !Is(*options_.type, TypeOf(entry.value))) continue;
+      if (!options_.match.Matches(entry.key)) continue;
+      found_bytes_ += sizeof(Reply) + entry.key.size();
+      found_.items.push_back(Reply::Bulk(std::move(entry.key)));
+    }
+  }
+
+  void StartKeys(std::string_view pattern) {
+    auto match = Glob::Compile(pattern);
+    if (!match) return End(PatternTooLong());
+    options_.match = *std::move(match);
+    request_.prefix = options_.match.prefix();
+    Fetch(&Walk::OnPageOfKeys);
+  }
+
+  void OnPageOfKeys(ScanPage& page) {
+    Collect(page);
+    if (page.next.empty()) return End(std::move(found_));
+    if (found_bytes_ <= Workspace::kMaxWork) return Fetch(&Walk::OnPageOfKeys);
+    End(Reply::Error(fmt::format("ERR the keys that match take more than {}; use SCAN",
+                                 FormatBytes(Workspace::kMaxWork))));
+  }
+
+  void OnPageToDrawFrom(ScanPage& page) {
+    if (page.entries.empty()) return page.next.empty() ? End({}) : Fetch(&Walk::OnPageToDrawFrom);
+    End(Reply::Bulk(std::move(page.entries[backend_.Draw() % page.entries.size()].key)));
+  }
+
+  // Moves `request_` to the next partition if this one is through. False if that was the last.
+  bool GoesOn(const ScanPage& page) {
+    return !page.next.empty() || ++request_.partition->value < backend_.cluster().partitions;
+  }
+
+  // A few keys are on one page of all partitions, which spares asking each partition.
+  void StartCount() { Fetch(&Walk::OnFirstPageOfCount); }
+
+  void OnFirstPageOfCount(ScanPage& page) {
+    if (page.next.empty()) return End(Reply::Integer(page.entries.size()));
+    request_ = {.want = ScanWant::kCount, .partition = PartitionId{0}};
+    Fetch(&Walk::OnPageOfCount);
+  }
+
+  void OnPageOfCount(ScanPage& page) {
+    count_ += page.count;
+    GoesOn(page) ? Fetch(&Walk::OnPageOfCount) : End(Reply::Integer(count_));
+  }
+
+  void StartScan(std::span<const std::string> words) {
+    auto read = ScanOptions::Read(words, /*of_hash=*/false);
+    if (auto* error = std::get_if<Reply>(&read)) return End(std::move(*error));
+    options_ = std::get<ScanOptions>(std::move(read));
+    request_.prefix = options_.match.prefix();
+    if (options_.type) request_.want = ScanWant::kValues;
+    options_.cursor == 0 ? Fetch(&Walk::OnFirstPageOfScan) : ScanFrom(options_.cursor);
+  }
+
+  void OnFirstPageOfScan(ScanPage& page) {
+    if (!page.next.empty()) return ScanFrom(0);
+    Collect(page);
+    End(ScanReply(0, std::move(found_)));
+  }
+
+  void ScanFrom(uint64_t cursor) {
+    Cursors::Position position = cursors_.Find(cursor);
+    request_.partition = PartitionId{position.partition};
+    request_.start = std::move(position.start);
+    request_.limit = static_cast<uint32_t>(std::clamp<int64_t>(options_.count, 100, kPageKeys));
+    ends_partition_ = position.is_lost;
+    Fetch(&Walk::OnPageOfScan);
+  }
+
+  // A lost place is made up for by the whole partition. So a scan ends even if each call reaches
+  // another node.
+  void OnPageOfScan(ScanPage& page) {
+    Collect(page);
+    count_ += page.entries.size();
+    if (!GoesOn(page)) return End(ScanReply(0, std::move(found_)));
+    ends_partition_ = ends_partition_ && !page.next.empty();
+    const bool wants_more = ends_partition_ || std::cmp_less(count_, options_.count);
+    if (wants_more && found_bytes_ < Workspace::kMaxWork / 2) return Fetch(&Walk::OnPageOfScan);
+    const uint64_t cursor =
+        cursors_.Make({request_.partition->value, request_.start}, backend_.Draw());
+    End(ScanReply(cursor, std::move(found_)));
+  }
+
+  void StartFlush(std::span<const std::string> words) {
+    constexpr std::array kNeeds = {config::Permission::kAdmin};
+    if (words.size() > 1 ||
+        (words.size() == 1 && !Is(words[0], "sync") && !Is(words[0], "async"))) {
+      return End(SyntaxError());
+    }
+    const auto refusal = backend_.Authorize(task_.caller, {"delete all keys", kNeeds});
+    refusal ? Fail(*refusal) : Fetch(&Walk::OnPageToDelete);
+  }
+
+  void OnPageToDelete(ScanPage& page) {
+    count_ = page.entries.size();
+    if (count_ == 0) return OnPageDeleted();
+    for (node::ScanEntry& entry : page.entries) {
+      node::KeyWrite write{
+          .key = std::move(entry.key), .action = node::KeyWrite::Action::kDelete, .is_plain = true};
+      backend_.Ask(
+          task_.caller, node::Command{.mutation = std::move(write)},
+          [self = shared_from_this()](node::Result result) { self->OnDeleted(std::move(result)); });
+    }
+  }
+
+  void OnDeleted(node::Result result) {
+    auto* refusal = std::get_if<Refusal>(&result);
+    const bool is_unknown = refusal != nullptr && refusal->reason == Reason::kOutcomeUnknown;
+    task_.is_unknown = task_.is_unknown || is_unknown;
+    has_deleted_ = has_deleted_ || refusal == nullptr || is_unknown;
+    if (refusal != nullptr) refused_ = std::move(*refusal);
+    if (--count_ == 0) OnPageDeleted();
+  }
+
+  void OnPageDeleted() {
+    if (refused_) return Fail(*refused_);
+    request_.start.empty() ? End(Reply::Ok()) : Fetch(&Walk::OnPageToDelete);
+  }
+
+  Task& task_;
+  Backend& backend_;
+  Cursors& cursors_;
+  absl::AnyInvocable<void()> ended_;
+  node::ScanRequest request_{.limit = kPageKeys, .want = ScanWant::kKeys};
+  ScanOptions options_{.match = {}};
+  Reply found_ = Reply::Array();
+  uint64_t found_bytes_ = 0;
+  uint64_t count_ = 0;  // Keys that were counted, were looked at, or are being deleted.
+  bool ends_partition_ = false;
+  bool has_deleted_ = false;
+  std::optional<Refusal> refused_;
+};
+
+}  // namespace
+
+std::span<const WalkCommand> WalkCommands() {
+  return kWalkCommands;
+}
+
+void RunWalk(Task& task, Backend& backend, Cursors& cursors, absl::AnyInvocable<void()> ended) {
+  auto walk = std::make_shared<Walk>(task, backend, cursors, std::move(ended));
+  backend.After(Duration::zero(), [walk = std::move(walk)] { walk->Start(); });
+}
+
+}  // namespace kvd::resp

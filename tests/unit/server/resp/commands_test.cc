@@ -1,0 +1,144 @@
+// What is kvd's own about the commands. Redis' tests check the rest, see tests/redis.
+
+#include <chrono>
+#include <set>
+#include <sstream>
+#include <string>
+
+#include "tests/unit/server/resp/talking.h"
+
+namespace kvd::resp {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+
+using CommandsTest = Talking;
+
+TEST_F(CommandsTest, AStringIsAPlainValueAndALoneGetOrSetOneOperation) {
+  EXPECT_EQ(Say("SET k v"), "+OK");
+  EXPECT_EQ(Say("GET k"), "$1 v");
+  EXPECT_EQ(backend_.keys.at("k").value, "v");
+  EXPECT_THAT(backend_.served, ElementsAre("put", "get"));
+}
+
+TEST_F(CommandsTest, AChangeKeepsTheExpiryTimeAndAnOverwriteRemovesIt) {
+  EXPECT_EQ(Say("SET k 1 EX 100\nPTTL k"), "+OK :100000");
+  backend_.Pass(40s);
+  EXPECT_EQ(Say("APPEND k 0"), ":2");
+  EXPECT_EQ(Say("INCR k"), ":11");
+  EXPECT_EQ(Say("RENAME k other"), "+OK");
+  EXPECT_EQ(Say("TTL other"), ":60");
+  EXPECT_EQ(Say("SET other v"), "+OK");
+  EXPECT_EQ(Say("TTL other"), ":-1");
+}
+
+TEST_F(CommandsTest, ExpireKeepsAValueThatItHasNotRead) {
+  Say("SET k value");
+  EXPECT_EQ(Say("EXPIRE k 10"), ":1");
+  EXPECT_EQ(Say("GET k"), "$5 value");
+  EXPECT_EQ(Say("PEXPIREAT k 5\nEXISTS k"), ":1 :0");
+  EXPECT_EQ(Say("SET k v EX 9999999999\nTTL k"), "+OK :3155760000");
+}
+
+TEST_F(CommandsTest, AHashIsOneValueThatNoStringCanPassFor) {
+  EXPECT_EQ(Say("HSET h b 2 a 1"), ":2");
+  EXPECT_EQ(Say("HGETALL h"), "*4 $1 a $1 1 $1 b $1 2");
+  for (const char* command : {"GET h", "INCR h", "APPEND h x", "GETSET h x", "SETBIT h 1 1"}) {
+    EXPECT_THAT(Say(command), StartsWith("-WRONGTYPE")) << command;
+  }
+  EXPECT_EQ(Say(R"(SET s "\xff\x00kvd:resp:hash")"), "+OK");
+  EXPECT_THAT(Say(R"(APPEND s "\x01")"), HasSubstr("mark a hash"));
+  EXPECT_EQ(Say("HDEL h a b\nEXISTS h"), ":2 :0");
+}
+
+TEST_F(CommandsTest, BitsAreCountedWithinARangeOfBytesOrBits) {
+  Say(R"(SET k "\x0f\xf0")");
+  EXPECT_EQ(Say("BITCOUNT k\nBITCOUNT k 1 -1\nBITCOUNT k 5 9 BIT"), ":8 :4 :5");
+  EXPECT_EQ(Say("BITPOS k 1\nBITPOS k 0 4 -1 BIT\nBITPOS k 1 12 -1 BIT"), ":4 :12 :-1");
+}
+
+TEST_F(CommandsTest, ACommandThatFailsHalfWayChangesNothing) {
+  backend_.in_effect.limits.max_value_bytes = 4;
+  EXPECT_THAT(Say("MSET a 1 b 12345\nEXISTS a"), ::testing::EndsWith("max_value_bytes) :0"));
+  EXPECT_THAT(Say("SETRANGE a 9223372036854775807 x"), HasSubstr("maximum allowed size"));
+  EXPECT_TRUE(backend_.keys.empty());
+}
+
+TEST_F(CommandsTest, WhatIsLackingIsNamedAndAbortsATransaction) {
+  EXPECT_EQ(Say("LPUSH l x"), "-ERR unknown command 'LPUSH': kvd has no lists");
+  EXPECT_THAT(Say("MULTI\nSET k v\nzadd z 1 a\nEXEC"), HasSubstr("no sorted sets -EXECABORT"));
+  EXPECT_TRUE(backend_.keys.empty());
+}
+
+TEST_F(CommandsTest, AtomicCommandsRefuseMoreThanAThousandKeysAndCountingOnesTakeThem) {
+  for (int i = 0; i < 2500; i += 2) backend_.Put("k" + std::to_string(i), "v");
+  EXPECT_THAT(Say("MGET" + Numbered("k", 1001)), HasSubstr("the limit is 1000"));
+  EXPECT_EQ(Say("EXISTS" + Numbered("k", 2500) + "\nPING"), ":1250 +PONG");
+  EXPECT_EQ(Say("DEL" + Numbered("k", 2500)), ":1250");
+}
+
+TEST_F(CommandsTest, AReplyCannotBeBlownUp) {
+  backend_.Put("big", std::string(1'000'000, 'v'));
+  std::string again;
+  std::string in_multi = "MULTI\nSET k v";
+  for (int i = 0; i < 100; ++i) again += " big";
+  for (int i = 0; i < 100; ++i) in_multi += "\nGET big";
+  EXPECT_THAT(Say("MGET" + again), StartsWith("-ERR this would read and write more than 64 MiB"));
+  EXPECT_THAT(Say(in_multi + "\nEXEC"), HasSubstr("+QUEUED -ERR this would read"));
+  EXPECT_THAT(Say("HSET h f v\nHRANDFIELD h -1000000000"), HasSubstr("more than 64 MiB"));
+  EXPECT_FALSE(backend_.keys.contains("k"));
+}
+
+class WalksTest : public Talking {
+ protected:
+  WalksTest() {
+    for (int i = 0; i < kKeys; ++i) backend_.Put("k" + std::to_string(i), "v");
+  }
+
+  // Scans to the end. `between` is called after each page.
+  std::multiset<std::string> ScanAll(const std::string& options,
+                                     const std::function<void()>& between) {
+    std::multiset<std::string> keys;
+    std::string cursor = "0";
+    do {
+      std::istringstream reply(Say("SCAN " + cursor + options));
+      std::string head;
+      reply >> head >> head >> cursor >> head;
+      EXPECT_LT(std::stoull(cursor), uint64_t{1} << 53U);
+      for (std::string key; reply >> head >> key;) keys.insert(key);
+      between();
+    } while (cursor != "0");
+    return keys;
+  }
+
+  static constexpr int kKeys = 2500;
+};
+
+TEST_F(WalksTest, AScanReturnsEachKeyOnce) {
+  EXPECT_EQ(ScanAll("", [] {}).size(), size_t{kKeys});
+  EXPECT_THAT(ScanAll(" MATCH *249?", [] {}), ::testing::SizeIs(10));
+}
+
+TEST_F(WalksTest, AScanEndsAndMissesNothingIfEachCallReachesAnotherNode) {
+  const auto keys = ScanAll("", [this] { commons_.cursors = {}; });
+  EXPECT_EQ(std::set(keys.begin(), keys.end()).size(), size_t{kKeys});
+}
+
+TEST_F(WalksTest, AllKeysAreCountedListedAndFlushedInTheirPlaceOfAPipeline) {
+  EXPECT_EQ(Say("SET new v\nDBSIZE\nKEYS n*\nFLUSHALL\nSET last v\nDBSIZE"),
+            "+OK :2501 *1 $3 new +OK +OK :1");
+}
+
+TEST_F(WalksTest, AFlushThatStopsHalfWayIsNoErrorThatClientsRepeat) {
+  backend_.before = [](const node::Operation& operation) -> std::optional<Refusal> {
+    if (KeyOf(operation) != "k7") return std::nullopt;
+    return Refusal{Reason::kNoMajority, "no majority"};
+  };
+  EXPECT_THAT(Say("FLUSHDB"), StartsWith("-ERR only a part of the keys was deleted"));
+}
+
+}  // namespace
+}  // namespace kvd::resp

@@ -1,0 +1,216 @@
+// The order of commands, what they share, and what failures mean for them.
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tests/unit/server/resp/talking.h"
+
+namespace kvd::resp {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::EndsWith;
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+
+class SessionTest : public Talking {
+ protected:
+  void RefuseWritesOf(const std::string& key, Reason reason) {
+    backend_.before = [key, reason](const node::Operation& operation) -> std::optional<Refusal> {
+      const auto is_it = [&](const node::KeyWrite& write) { return write.key == key; };
+      if (std::ranges::none_of(WritesOf(operation), is_it)) return std::nullopt;
+      return Refusal{reason, "no"};
+    };
+  }
+
+  // Another node writes `key` just before each of the next `times` commits.
+  void Interfere(const std::string& key, int times) {
+    backend_.before = [this, key, times](const node::Operation& operation) mutable {
+      if (!WritesOf(operation).empty() && times-- > 0) backend_.Put(key, "theirs");
+      return std::nullopt;
+    };
+  }
+
+  // A hundred connections send `command` at once. Returns their replies.
+  std::set<std::string> Crowd(const std::string& command) {
+    for (int i = 0; i < 100; ++i) Send(Connect(), command);
+    Settle();
+    std::set<std::string> replies;
+    for (size_t i = 1; i < sessions_.size(); ++i) replies.insert(Heard(*sessions_[i]));
+    return replies;
+  }
+};
+
+TEST_F(SessionTest, APipelineTakesEffectAtOneMoment) {
+  EXPECT_EQ(Say("SET data 1\nPING\nDEL lock\nGET data"), "+OK +PONG :0 $1 1");
+  EXPECT_THAT(backend_.served, ElementsAre("read", "transact"));
+}
+
+TEST_F(SessionTest, InStrictOrderALaterCommandWaitsEvenForAnotherKey) {
+  Send(session_, "APPEND a 1");
+  Send(session_, "SET b 2");
+  Settle();
+  EXPECT_LT(backend_.keys.at("a").version, backend_.keys.at("b").version);
+}
+
+TEST_F(SessionTest, ByKeyACommandWaitsOnlyForItsKeysAndRepliesKeepTheirOrder) {
+  backend_.in_effect.resp.order = config::RespOrder::kPerKey;
+  EXPECT_EQ(Say("APPEND a 1\nSET b 2\nSET a 3\nMGET a b\nDBSIZE"), ":1 +OK +OK *2 $1 3 $1 2 :2");
+  EXPECT_THAT(backend_.served, ElementsAre("get", "put", "put", "put", "read", "scan"));
+}
+
+TEST_F(SessionTest, ACommandThatTheClusterRefusesFailsAlone) {
+  RefuseWritesOf("b", Reason::kDiskFull);
+  EXPECT_EQ(Say("SET a 1\nSET b 2\nSET c 3"), "+OK -ERR no (DISK_FULL) +OK");
+}
+
+TEST_F(SessionTest, AnOutageIsAnErrorThatClientsRepeat) {
+  RefuseWritesOf("a", Reason::kNoMajority);
+  EXPECT_EQ(Say("SET a 1"), "-CLUSTERDOWN no (NO_MAJORITY)");
+  EXPECT_THAT(Say("DEL a" + Numbered("k", 1500)), ":0");
+  backend_.Put("a", "1");
+  EXPECT_THAT(Say("DEL a" + Numbered("k", 1500)), StartsWith("-ERR for a part of the keys"));
+}
+
+TEST_F(SessionTest, NothingBeginsAfterAnUnknownOutcome) {
+  RefuseWritesOf("data", Reason::kOutcomeUnknown);
+  backend_.Put("lock", "mine");
+  Send(session_, "SET data 1");
+  EXPECT_EQ(Say("DEL lock"), "-UNKNOWN no (OUTCOME_UNKNOWN)");
+  EXPECT_TRUE(session_.is_over());
+  EXPECT_TRUE(backend_.keys.contains("lock"));
+}
+
+TEST_F(SessionTest, ACommandRunsAgainIfItsKeyHasChangedButNotForEver) {
+  Interfere("k", 3);
+  EXPECT_EQ(Say("APPEND k !"), ":7");
+  EXPECT_EQ(commons_.scheduler.conflicts(), 3U);
+  backend_.before = [this](const node::Operation&) {
+    backend_.Put("k", "theirs");
+    backend_.Pass(std::chrono::milliseconds(100));
+    return std::nullopt;
+  };
+  EXPECT_THAT(Say("APPEND k !"), StartsWith("-TRYAGAIN other clients kept changing the key 'k'"));
+}
+
+TEST_F(SessionTest, AKeyThatWasOnlyReadMustNotHaveChangedEither) {
+  backend_.Put("from", "old");
+  Interfere("from", 1);
+  EXPECT_EQ(Say("COPY from to"), ":1");
+  EXPECT_EQ(backend_.keys.at("to").value, "theirs");
+}
+
+TEST_F(SessionTest, AHundredCallersOnOneKeyShareTwoCommits) {
+  EXPECT_EQ(Crowd("HINCRBY k f 1").size(), 100U);
+  EXPECT_THAT(backend_.served, ElementsAre("get", "put", "get", "put"));
+}
+
+TEST_F(SessionTest, IncrementsOfOneKeyAreAddedByItsOwner) {
+  EXPECT_THAT(Crowd("INCRBY k 2"), ::testing::IsSupersetOf({":2", ":4", ":200"}));
+  EXPECT_THAT(backend_.served, ElementsAre("increment", "increment"));
+}
+
+TEST_F(SessionTest, OfIncrementsThatOverflowTogetherOnlyTheLastFails) {
+  backend_.Put("k", "9223372036854775806");
+  EXPECT_THAT(Say("INCR k\nINCR k"), StartsWith(":9223372036854775807 -ERR increment or"));
+  EXPECT_THAT(Say("INCR k\nDECR k"), EndsWith("overflow :9223372036854775806"));
+}
+
+TEST_F(SessionTest, ExecFailsIfAWatchedKeyChangesAtAnyTimeBeforeItsCommit) {
+  const std::string exec = "MULTI\nSET other v\nEXEC";
+  EXPECT_EQ(Say("WATCH k\nSET k mine\n" + exec), "+OK +OK +OK +QUEUED *-1");
+  Say("WATCH k");
+  Interfere("k", 1);
+  EXPECT_EQ(Say(exec), "+OK +QUEUED *-1");
+  EXPECT_FALSE(backend_.keys.contains("other"));
+  EXPECT_EQ(Say("SET k mine\nWATCH k\n" + exec), "+OK +OK +OK +QUEUED *1 +OK");
+}
+
+TEST_F(SessionTest, ExecFailsAfterAWatchThatWasRefused) {
+  EXPECT_THAT(Say("WATCH \"\"\nMULTI\nSET k v\nEXEC"), HasSubstr("-EXECABORT"));
+}
+
+TEST_F(SessionTest, AnEndlessMultiTakesBoundedMemory) {
+  Say("MULTI");
+  for (int i = 0; i < 400; ++i) Say("SET k " + std::string(60'000, 'v'));
+  EXPECT_LT(session_.bytes(), Dialogue::kMaxRequestBytes);
+  EXPECT_THAT(Say("EXEC"), StartsWith("-EXECABORT"));
+}
+
+TEST_F(SessionTest, AClientThatDoesNotReadIsNeitherServedNorRead) {
+  backend_.Put("k", std::string(1'000'000, 'v'));
+  std::string gets = "GET k";
+  for (int i = 1; i < 100; ++i) gets += "\nGET k";
+  Send(session_, gets);
+  Settle();
+  EXPECT_LT(session_.bytes(), Session::kMaxUnsentBytes + (4U << 20U));
+  EXPECT_FALSE(session_.wants_input());
+}
+
+TEST_F(SessionTest, RequestsBeforeAMalformedOneAreAnswered) {
+  EXPECT_EQ(Say("SET k v\n*1\n$x\nDEL k"), "+OK -ERR Protocol error: invalid bulk length");
+  EXPECT_TRUE(session_.is_over());
+}
+
+TEST_F(SessionTest, EachReplyIsInTheProtocolOfItsRequest) {
+  EXPECT_THAT(Say("GET k\nhello 3 setname me\nGET k"),
+              ::testing::AllOf(StartsWith("$-1 %7 $6 server"), EndsWith("*0 _")));
+}
+
+class UsersTest : public Talking {
+ protected:
+  UsersTest() {
+    // The password is "test".
+    users_ = {{"billing", "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"}};
+  }
+
+  std::vector<config::RespUser>& users_ = backend_.in_effect.resp.users;
+};
+
+TEST_F(UsersTest, NothingWorksWithoutThePasswordAndThreeGuessesEndTheConnection) {
+  EXPECT_EQ(Say("GET k\nKEYS *\nINFO"),
+            "-NOAUTH Authentication required. -NOAUTH Authentication required. -NOAUTH "
+            "Authentication required.");
+  EXPECT_THAT(Say("HELLO 3"), StartsWith("-NOAUTH"));
+  EXPECT_THAT(Say("AUTH test\nAUTH billing x\nHELLO 3 AUTH billing y\nAUTH billing test"),
+              EndsWith("pair"));
+  EXPECT_TRUE(session_.is_over());
+  EXPECT_THAT(Say(Connect(), "*2\n$4\nAUTH\r\n$20000"), HasSubstr("a request may have 16 KiB"));
+}
+
+TEST_F(UsersTest, AUserWhoIsRemovedLosesAccessAtOnce) {
+  EXPECT_EQ(Say("AUTH billing test\nSET k v"), "+OK +OK");
+  users_.front().name = "other";
+  EXPECT_THAT(Say("GET k"), StartsWith("-NOAUTH"));
+}
+
+TEST_F(UsersTest, RulesJudgeEveryKeyOfEveryCommand) {
+  using config::Permission;
+  backend_.rules = {{"kvd://test/client/billing", {Permission::kWrite}, "drop/"},
+                    {"kvd://test/client/billing", {Permission::kRead, Permission::kWrite}, "b/"}};
+  EXPECT_EQ(Say("AUTH billing test\nMSET b/1 v drop/1 v\nEXPIRE drop/1 9"), "+OK +OK :1");
+  for (const char* command : {"MSET b/2 v x v", "GETSET drop/1 v", "COPY drop/1 b/2", "WATCH x",
+                              "EVAL \"return 1\" 1 drop/1", "FLUSHALL"}) {
+    EXPECT_THAT(Say(command), StartsWith("-NOPERM")) << command;
+  }
+  EXPECT_EQ(backend_.keys.size(), 2U);
+}
+
+TEST_F(UsersTest, ExecIsJudgedByTheRulesOfItsOwnTime) {
+  Say("AUTH billing test\nMULTI\nSET k v");
+  backend_.rules = {{"kvd://test/client/billing", {}, ""}};
+  EXPECT_THAT(Say("EXEC"), StartsWith("-EXECABORT Transaction discarded because of: NOPERM"));
+  EXPECT_THAT(Say("EVAL \"return 1\" 0"), StartsWith("-NOPERM"));
+}
+
+TEST_F(UsersTest, ACertificateNeedsNoPasswordAndIsNeededIfThereAreNoUsers) {
+  const security::Identity alice{config::IdentityRole::kAdmin, "alice", "kvd://test/admin/alice"};
+  EXPECT_EQ(Say(Connect({.certified = alice, .needs_identity = true}), "FLUSHALL"), "+OK");
+  users_.clear();
+  EXPECT_THAT(Say(Connect({.needs_identity = true}), "GET k"), StartsWith("-NOAUTH"));
+}
+
+}  // namespace
+}  // namespace kvd::resp
