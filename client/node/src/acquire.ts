@@ -3,7 +3,15 @@
 import { randomBytes } from "node:crypto";
 import { Budget, between } from "./budget";
 import type { Engine } from "./engine";
-import { type KvdError, LockHeldError, TimeoutError, isOutage, quote, refusedWith } from "./errors";
+import {
+  type KvdError,
+  LockHeldError,
+  OutcomeUnknownError,
+  TimeoutError,
+  isOutage,
+  quote,
+  refusedWith,
+} from "./errors";
 import { checkOptions, toBytes, toKey, toMilliseconds, toTtl } from "./input";
 import { type Lease, Lock, type LockOptions, stopwatch } from "./lock";
 import * as operations from "./operations";
@@ -11,6 +19,7 @@ import type { Bytes, Entry } from "./types";
 import { warnOfOutage, watch } from "./watch";
 
 const MOST_LATE_ANSWERS = 3;
+const LONGEST_CALL = 5000;
 
 export class Acquisition {
   readonly #key: Buffer;
@@ -21,6 +30,8 @@ export class Acquisition {
   #outage: KvdError | undefined;
   /** The cluster has no watches yet, or too many. */
   #polls = false;
+  /** A write of the key had an unknown outcome. */
+  #mayLinger = false;
 
   constructor(
     private readonly engine: Engine,
@@ -40,6 +51,15 @@ export class Acquisition {
   }
 
   async run(): Promise<Lock> {
+    try {
+      return await this.#run();
+    } catch (error) {
+      if (this.#mayLinger) this.#deleteKey().catch(() => undefined); // Then the key expires.
+      throw error;
+    }
+  }
+
+  async #run(): Promise<Lock> {
     let mayBeFree = true;
     do {
       try {
@@ -47,6 +67,7 @@ export class Acquisition {
         if (lease) return new Lock(this.engine, lease);
         mayBeFree = !this.#wait.isOver && (await this.#awaitAbsence());
       } catch (error) {
+        this.#mayLinger ||= error instanceof OutcomeUnknownError;
         this.#wait.aborted?.throwIfAborted();
         this.#onError(error);
         mayBeFree = false;
@@ -64,11 +85,16 @@ export class Acquisition {
     this.#outage = error;
   }
 
+  async #deleteKey(): Promise<void> {
+    const budget = this.engine.budget({ timeout: Math.min(this.#ttl, LONGEST_CALL) });
+    await this.engine.run(operations.remove(this.#key, { ifValue: this.#value }), budget);
+  }
+
   /** One call does not run far past the end of the wait. */
   async #call<T>(operation: operations.Operation<T>): Promise<T> {
     const { timeout, left, signals } = this.#wait;
     const limit =
-      timeout < 1000 ? this.engine.settings.timeout : Math.min(Math.max(left, 1e3), 5e3);
+      timeout < 1000 ? this.engine.settings.timeout : Math.min(Math.max(left, 1e3), LONGEST_CALL);
     const result = await this.engine.run(operation, new Budget(limit, signals));
     this.#outage = undefined;
     return result;

@@ -9,16 +9,22 @@ export const now = (): number => performance.now();
 
 export const between = (low: number, high: number): number => low + Math.random() * (high - low);
 
+function onAbort({ target }: Event): void {
+  for (const listener of listeners.get(target as AbortSignal) ?? []) listener();
+}
+
 /** Adds one listener to a signal however many calls share it, because Node warns of eleven. */
-function listenersOf(signal: AbortSignal): Set<() => void> {
-  const known = listeners.get(signal);
-  if (known) return known;
-  const all = new Set<() => void>();
-  listeners.set(signal, all);
-  signal.addEventListener("abort", () => {
-    for (const listener of all) listener();
-  });
-  return all;
+function listen(signal: AbortSignal, listener: () => void): void {
+  if (!listeners.has(signal)) signal.addEventListener("abort", onAbort);
+  listeners.set(signal, (listeners.get(signal) ?? new Set()).add(listener));
+}
+
+/** Node never frees a signal of AbortSignal.any() that still has a listener. */
+function stopListening(signal: AbortSignal, listener: () => void): void {
+  const all = listeners.get(signal);
+  if (!all?.delete(listener) || all.size > 0) return;
+  listeners.delete(signal);
+  signal.removeEventListener("abort", onAbort);
 }
 
 export class Budget {
@@ -68,7 +74,7 @@ export class Budget {
     let timer: NodeJS.Timeout | undefined;
     const stop = () => {
       clearTimeout(timer);
-      for (const signal of this.signals) listenersOf(signal).delete(look);
+      for (const signal of this.signals) stopListening(signal, look);
     };
     // Timers can fire a millisecond early, and cannot last longer than 24 days.
     const look = () => {
@@ -79,7 +85,7 @@ export class Budget {
         timer = setTimeout(look, Math.min(Math.ceil(this.left), LONGEST_TIMER));
       }
     };
-    for (const signal of this.signals) listenersOf(signal).add(look);
+    for (const signal of this.signals) listen(signal, look);
     look();
     return stop;
   }

@@ -1,5 +1,6 @@
 import { Acquisition } from "./acquire";
 import { Engine } from "./engine";
+import { OutcomeUnknownError } from "./errors";
 import { CALL, checkFunction, checkOptions, toKeys } from "./input";
 import type { Lock, LockOptions } from "./lock";
 import { Mirror, type MirrorOptions } from "./mirror";
@@ -168,13 +169,14 @@ export class Client {
   ): Promise<T> {
     checkFunction("the second argument of withLock", body);
     const lock = await this.lock(key, options);
+    let result;
     try {
-      const result = await body(lock);
-      lock.signal.throwIfAborted();
-      return result;
+      result = await body(lock);
     } finally {
       await lock.release().catch(() => false); // The work is done, and the key expires by itself.
     }
+    lock.signal.throwIfAborted();
+    return result;
   }
 
   /** Ends all calls, watches and mirrors, and loses all locks. An idle client needs no close(). */
@@ -187,11 +189,20 @@ export class Client {
   }
 }
 
-/** Works in slices, so that the timeout of a key does not run while it waits for its turn. */
+/**
+ * Works in slices, so that the timeout of a key does not run while it waits for its turn. It fails
+ * only when no call is in flight any more, and prefers to report an unknown outcome.
+ */
 async function eachOf<T>(keys: Buffer[], call: (key: Buffer) => Promise<T>): Promise<T[]> {
   const results: T[] = [];
   for (let at = 0; at < keys.length; at += operations.MAX_ITEMS) {
-    results.push(...(await Promise.all(keys.slice(at, at + operations.MAX_ITEMS).map(call))));
+    const errors: unknown[] = [];
+    const calls = keys.slice(at, at + operations.MAX_ITEMS).map(call);
+    for (const outcome of await Promise.allSettled(calls)) {
+      if (outcome.status === "fulfilled") results.push(outcome.value);
+      else errors.push(outcome.reason);
+    }
+    if (errors.length > 0) throw errors.find((e) => e instanceof OutcomeUnknownError) ?? errors[0];
   }
   return results;
 }

@@ -12,7 +12,7 @@ import { Retry } from "./retry";
 import type { Settings } from "./settings";
 import type { CallOptions } from "./types";
 
-/** A partition remembers 1024 writes of a client. Further operations wait for their turn. */
+/** Further operations wait for their turn. */
 const MOST_IN_FLIGHT = 1000;
 
 /** A connection carries 1024 calls, and watches never end. */
@@ -24,6 +24,8 @@ export class Engine {
   readonly #ids = new RequestIds();
   readonly #watchPools: { nodes: Nodes; watches: number }[] = [];
   readonly #waiting = new Set<() => void>();
+  /** A new iterator would step over all entries that were deleted, which is slow in a burst. */
+  readonly #turns = this.#waiting.values();
   #inFlight = 0;
 
   constructor(readonly settings: Settings) {
@@ -137,11 +139,13 @@ export class Engine {
   }
 
   #passTurn(): void {
-    for (const wake of this.#waiting) {
+    // An iterator that has reached the end stays there.
+    const wake = this.#waiting.size > 0 ? this.#turns.next().value : undefined;
+    if (wake) {
       this.#waiting.delete(wake);
       wake();
-      return;
+    } else {
+      this.#inFlight--;
     }
-    this.#inFlight--;
   }
 }

@@ -29,6 +29,7 @@ export interface Lease {
 }
 
 const RENEWAL_PAUSE = 50;
+const WHY_GONE = "its key has expired, or was changed by somebody else";
 
 /** Timers stand still during a suspend, so the lease is looked at this often. */
 const LONGEST_NAP = 250;
@@ -36,7 +37,11 @@ const LONGEST_NAP = 250;
 /** @internal Only the uptime runs during a suspend, but some systems give it in whole seconds. */
 export function stopwatch(): () => number {
   const [began, beganUp] = [now(), uptime()];
-  return () => Math.max(now() - began, (uptime() - beganUp - 1) * 1000);
+  return () => {
+    const up = uptime();
+    const step = Number.isInteger(beganUp) && Number.isInteger(up) ? 1 : 0.01;
+    return Math.max(now() - began, (up - beganUp - step) * 1000);
+  };
 }
 
 /** A lock that this process has taken. It keeps the process alive until it is released or lost. */
@@ -79,6 +84,12 @@ export class Lock {
   async release(): Promise<boolean> {
     if (!this.held) return false;
     this.#ended.abort();
+    if (await this.#deleteKey()) return true;
+    this.#tellLoss(WHY_GONE);
+    return false;
+  }
+
+  async #deleteKey(): Promise<boolean> {
     const { key, value, ttl, version } = this.#lease;
     const timeout = Math.min(this.#engine.settings.timeout, ttl);
     const remove = (condition: Conditions) =>
@@ -103,6 +114,10 @@ export class Lock {
   #lose(why: string): void {
     if (this.#ended.signal.aborted) return;
     this.#ended.abort();
+    this.#tellLoss(why);
+  }
+
+  #tellLoss(why: string): void {
     this.#lost.abort(new LockLostError(`the lock ${quote(this.#lease.key)} is lost: ${why}`));
   }
 
@@ -126,7 +141,7 @@ export class Lock {
       try {
         const touch = operations.touch(key, { ifVersion: version, ttl, requestId });
         const result = await this.#engine.run(touch, budget.atMost(this.timeLeft));
-        if (!result.written) this.#lose("its key has expired, or was changed by somebody else");
+        if (!result.written) this.#lose(WHY_GONE);
         else if (this.#look() > 0) Object.assign(this.#lease, { version: result.version, age });
         this.#lastError = "";
         return;

@@ -4,33 +4,48 @@ import { randomBytes } from "node:crypto";
 import { quote } from "./errors";
 import type { RequestId } from "./generated/kvd/v1/kv";
 
-const drawClient = () => randomBytes(8).readBigUInt64LE();
+/** A partition remembers 1024 writes of each client number. */
+const MOST_REMEMBERED = 1000n;
 
+/** The writes of one client number. */
+interface Series {
+  next: bigint;
+  doneBelow: bigint;
+  open: Set<bigint>;
+}
+
+/** Later writes take a further client number before they could push a slow one out of memory. */
 export class RequestIds {
-  #client = drawClient();
-  #next = 1n;
-  #doneBelow = 1n;
-  readonly #open = new Set<bigint>();
+  readonly #series = new Map<bigint, Series>();
 
   begin(): RequestId {
-    const sequence = this.#next++;
-    this.#open.add(sequence);
-    return { client: this.#client, sequence, doneBelow: this.#doneBelow, base: 0n };
+    const [client, series] = this.#withRoom();
+    const sequence = series.next++;
+    series.open.add(sequence);
+    return { client, sequence, doneBelow: series.doneBelow, base: 0n };
   }
 
   /** Lets the cluster forget the write. */
   finish(id: RequestId): void {
-    if (id.client !== this.#client) return;
-    this.#open.delete(id.sequence);
-    while (this.#doneBelow < this.#next && !this.#open.has(this.#doneBelow)) this.#doneBelow++;
+    const series = this.#series.get(id.client);
+    if (!series) return;
+    series.open.delete(id.sequence);
+    while (series.doneBelow < series.next && !series.open.has(series.doneBelow)) series.doneBelow++;
   }
 
-  /** Goes on as another client, so that the cluster remembers a write that may be repeated. */
+  /** Gives up the client number, so that the cluster remembers a write that may be repeated. */
   abandon(id: RequestId): void {
-    if (id.client !== this.#client) return;
-    this.#client = drawClient();
-    this.#next = this.#doneBelow = 1n;
-    this.#open.clear();
+    this.#series.delete(id.client);
+  }
+
+  #withRoom(): [bigint, Series] {
+    for (const [client, series] of this.#series) {
+      if (series.next - series.doneBelow < MOST_REMEMBERED) return [client, series];
+    }
+    const client = randomBytes(8).readBigUInt64LE();
+    const series = { next: 1n, doneBelow: 1n, open: new Set<bigint>() };
+    this.#series.set(client, series);
+    return [client, series];
   }
 }
 

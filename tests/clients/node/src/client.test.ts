@@ -2,8 +2,10 @@
 
 import assert from "node:assert/strict";
 import { getEventListeners, once } from "node:events";
+import os from "node:os";
 import { after, before, describe, test } from "node:test";
 import * as kvd from "kvd-client";
+import { RequestIds } from "../../../../client/node/dist/request-ids.js";
 import * as support from "./support.js";
 import { clientAt, collect, eventually, runScript, startRelay } from "./support.js";
 
@@ -22,6 +24,18 @@ function openWith(variables: Record<string, string>, options?: kvd.ClientOptions
     for (const name of Object.keys(variables)) Reflect.deleteProperty(process.env, name);
   }
 }
+
+test("writes that overtake a slow one do not make the cluster forget it", () => {
+  const ids = new RequestIds();
+  const slow = ids.begin();
+  const clients = Array.from({ length: 5000 }, () => {
+    const id = ids.begin();
+    ids.finish(id);
+    return id.client;
+  });
+  assert.ok(clients.filter((client) => client === slow.client).length < 1024);
+  assert.equal(new Set(clients).size, 2);
+});
 
 describe("a client", { timeout: 5 * support.PATIENCE }, () => {
   before(async () => (node = await support.startNode()));
@@ -91,6 +105,35 @@ describe("a client", { timeout: 5 * support.PATIENCE }, () => {
     assert.equal(getEventListeners(stop.signal, "abort").length, 1);
     stop.abort(reason);
     await Promise.all(puts.map((put) => assert.rejects(put, (error) => error === reason)));
+  });
+
+  test("leaves no listener on a signal, which would keep it in memory", async (t) => {
+    const { signal } = new AbortController();
+    await clientAt(t, node.address).get("k", { signal });
+    assert.deepEqual(getEventListeners(signal, "abort"), []);
+  });
+
+  test("gives each call its turn, in one burst after another", async (t) => {
+    const client = clientAt(t, node.address);
+    const burst = () => Promise.all(Array.from({ length: 1100 }, () => client.increment("turns")));
+    await burst();
+    await burst();
+    assert.equal(await client.getText("turns"), "2200");
+  });
+
+  test("reports the unknown outcome of deleteMany before another error", async (t) => {
+    const relay = await startRelay(t, node.address);
+    const [client, stop] = [clientAt(t, relay.address), new AbortController()];
+    await client.put("many", "v");
+    relay.fallSilent();
+    // The first key takes the last turn and is sent. The second waits, and fails first.
+    const reads = Array.from({ length: 999 }, () => client.get("many", { signal: stop.signal }));
+    const deleted = client.deleteMany(["many", "more"], { signal: stop.signal });
+    stop.abort();
+    await Promise.all([
+      Promise.allSettled(reads),
+      assert.rejects(deleted, kvd.OutcomeUnknownError),
+    ]);
   });
 
   test("says of a write in flight at close() that its outcome is unknown", async (t) => {
@@ -193,6 +236,34 @@ describe("a client", { timeout: 5 * support.PATIENCE }, () => {
     const locked = clientAt(t, node.address).withLock("blocked", work, { ttl: 2000 });
     await assert.rejects(locked, kvd.LockLostError);
     assert.equal(held, false);
+  });
+
+  test("counts all of a suspend against a lock", async (t) => {
+    const uptime = t.mock.method(os, "uptime", () => 100.25);
+    const lock = await clientAt(t, node.address).lock("suspended", { ttl: 600_000 });
+    uptime.mock.mockImplementation(() => 640.5);
+    assert.equal(lock.held, false);
+  });
+
+  test("lets withLock report a loss that only the release finds", async (t) => {
+    const client = clientAt(t, node.address);
+    const locked = client.withLock("taken", () => client.put("taken", "v"), { ttl: 600_000 });
+    await assert.rejects(locked, kvd.LockLostError);
+    assert.equal(await client.withLock("early", (lock) => lock.release()), true);
+  });
+
+  test("frees a lock whose put was applied when the wait was aborted", async (t) => {
+    const relay = await startRelay(t, node.address);
+    const [client, referee] = [clientAt(t, relay.address), clientAt(t, node.address)];
+    const stop = new AbortController();
+    await client.put("aborted/warm", "v");
+    relay.holdAnswers(true);
+    const locked = client.lock("aborted", { ttl: 600_000, signal: stop.signal });
+    await eventually(() => referee.exists("aborted"));
+    stop.abort();
+    await assert.rejects(locked, DOMException);
+    relay.holdAnswers(false);
+    await eventually(async () => !(await referee.exists("aborted")));
   });
 
   test("releases a lock when the function throws, and lets a signal end the wait", async (t) => {

@@ -65,12 +65,16 @@ export async function startNode(): Promise<DevNode> {
 /** Passes connections on to `target`. Without a target it accepts them and says nothing. */
 export async function startRelay(t: TestContext, target?: string) {
   const sockets: net.Socket[] = [];
+  const answers: net.Socket[] = [];
+  let holdsAnswers = false;
   const server = net.createServer((near) => {
     sockets.push(near.on("error", () => undefined));
     if (target === undefined) return;
     const far = net.connect(Number(target.split(":")[1]), "127.0.0.1");
     sockets.push(far.on("error", () => undefined));
     near.setNoDelay().pipe(far.setNoDelay()).pipe(near);
+    answers.push(far);
+    if (holdsAnswers) far.pause();
   });
   t.after(() => {
     for (const socket of sockets) socket.destroy();
@@ -81,6 +85,11 @@ export async function startRelay(t: TestContext, target?: string) {
     /** The present connections stay open, and pass nothing on. */
     fallSilent: () => {
       for (const socket of sockets) socket.unpipe();
+    },
+    /** Requests pass, and answers wait for as long as `holds` is true. */
+    holdAnswers: (holds: boolean) => {
+      holdsAnswers = holds;
+      for (const far of answers) far[holds ? "pause" : "resume"]();
     },
   };
 }
