@@ -7,7 +7,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"net"
 	"os"
 	"reflect"
 	"runtime"
@@ -228,6 +230,52 @@ func TestAMirrorDoesNotOpenDuringAnOutage(t *testing.T) {
 	c := must(Open(ctx, Options{Endpoints: []string{testnode.Reserve()}, Timeout: time.Second}))
 	defer c.Close()
 	fails(t, errorOf(c.Mirror(ctx, "p", MirrorOptions{})), ErrUnreachable, "connection refused")
+}
+
+func TestAMirrorWaitsForTheClusterUntilTheDeadlineOfItsContext(t *testing.T) {
+	c := must(Open(ctx, Options{Endpoints: []string{testnode.Reserve()}, Timeout: time.Second}))
+	defer c.Close()
+	longer, cancel := context.WithTimeout(ctx, 2500*time.Millisecond)
+	defer cancel()
+	fails(t, errorOf(c.Mirror(longer, "p", MirrorOptions{})), context.DeadlineExceeded, `"p"`)
+}
+
+// relay passes connections on to the node. fallSilent lets the present ones lose all answers.
+func relay(t *testing.T) (address string, fallSilent func()) {
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	t.Cleanup(func() { listener.Close() })
+	toNode := make(chan net.Conn, 1000)
+	go func() {
+		for near, err := listener.Accept(); err == nil; near, err = listener.Accept() {
+			far := must(net.Dial("tcp", os.Getenv("KVCTL_ENDPOINTS")))
+			toNode <- far
+			go func() { io.Copy(far, near); far.Close(); near.Close() }()
+			go io.Copy(near, far)
+		}
+	}()
+	return listener.Addr().String(), func() {
+		for len(toNode) > 0 {
+			(<-toNode).SetReadDeadline(time.Now())
+		}
+	}
+}
+
+func TestCallsWithShortDeadlinesLeaveASilentNode(t *testing.T) {
+	address, fallSilent := relay(t)
+	c, key := open(t, address)
+	must(c.Put(ctx, key, nil))
+	get := func() error {
+		short, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+		defer cancel()
+		return errorOf(c.Get(short, key))
+	}
+	fallSilent()
+	began := time.Now()
+	eventually(t, "a get fails", func() bool { return get() != nil })
+	eventually(t, "a get is answered", func() bool { return get() == nil })
+	if took := time.Since(began); took > 10*time.Second {
+		t.Errorf("it took %v, as long as gRPC's keepalive", took)
+	}
 }
 
 func TestCloseEndsEverythingAndLeavesNoGoroutine(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -26,24 +27,34 @@ type Mirror struct {
 	stop    context.CancelCauseFunc
 	isOpen  chan struct{} // Closed at the first update that has caught up.
 
+	awaitsCluster bool                  // An outage does not fail the opening.
+	outage        atomic.Pointer[error] // The last one before the mirror was open.
+
 	mu        sync.RWMutex
 	table     mirrorTable
 	currentAt time.Duration // By uptime.
 }
 
 // Mirror returns once the map has every write that was acknowledged before the call. It fails if
-// ctx ends first, or after an outage of [Options].Timeout. The mirror outlives ctx.
+// ctx ends first. If ctx has no deadline, it also fails after an outage of [Options].Timeout. The
+// mirror outlives ctx.
 func (c *Client) Mirror(ctx context.Context, prefix string, options MirrorOptions) (
 	*Mirror, error) {
 	life, stop := context.WithCancelCause(context.Background())
 	m := &Mirror{options: options, stop: stop, isOpen: make(chan struct{}), table: newMirrorTable()}
+	_, hasDeadline := ctx.Deadline()
+	m.awaitsCluster = hasDeadline || c.timeout < 0
 	go m.follow(life, c, prefix)
 	select {
 	case <-m.isOpen:
 		return m, nil
 	case <-life.Done():
 	case <-ctx.Done():
-		stop(during("mirror "+quote(prefix), ctx.Err()))
+		if outage := m.outage.Load(); outage != nil {
+			stop(errorf(ctx.Err(), "%w; the wait is over (%v)", *outage, ctx.Err()))
+		} else {
+			stop(during("mirror "+quote(prefix), ctx.Err()))
+		}
 	}
 	return nil, context.Cause(life)
 }
@@ -84,7 +95,7 @@ func (m *Mirror) Age() time.Duration {
 
 // follow also goes on after a refusal, because rights come back and upgrades are finished.
 func (m *Mirror) follow(life context.Context, c *Client, prefix string) {
-	watch := WatchOptions{Prefix: prefix, OnOutage: m.onError}
+	watch := WatchOptions{Prefix: prefix, OnOutage: m.onOutage}
 	for life.Err() == nil {
 		for update, err := range c.Watch(life, watch) {
 			switch refusal := as[*RefusedError](err); {
@@ -101,6 +112,14 @@ func (m *Mirror) follow(life context.Context, c *Client, prefix string) {
 				c.sleep(life, pauseAfterRefusal)
 			}
 		}
+	}
+}
+
+func (m *Mirror) onOutage(err error) {
+	if m.awaitsCluster && !isClosed(m.isOpen) {
+		m.outage.Store(&err)
+	} else {
+		m.onError(err)
 	}
 }
 

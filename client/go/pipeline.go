@@ -41,6 +41,7 @@ type pipeline struct {
 	open     map[uint64]*flight // By tag: the flights for which a caller waits.
 	heardAt  time.Time          // When the last answer came.
 	answered time.Time          // The latest sentAt of an answered flight.
+	owedAt   time.Time          // When the first message since heardAt was sent. Zero: none was.
 }
 
 // A flight is one attempt of an operation.
@@ -97,7 +98,7 @@ func (p *pipeline) call(ctx context.Context, r *request, limit time.Duration, de
 			}
 		}
 	}
-	if !p.withdraw(f) {
+	if !p.withdraw(f, limit) {
 		return p.unpack(<-f.done)
 	}
 	return nil, !f.sentAt.IsZero(), err
@@ -148,10 +149,14 @@ func (p *pipeline) patience(f *flight, limit time.Duration) time.Duration {
 	return left
 }
 
-// withdraw returns false if the flight was answered meanwhile.
-func (p *pipeline) withdraw(f *flight) bool {
+// withdraw returns false if the flight was answered meanwhile. The silence adds up over flights, so
+// that calls with deadlines below limit leave a frozen node too.
+func (p *pipeline) withdraw(f *flight, limit time.Duration) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if !p.owedAt.IsZero() && time.Since(p.owedAt) >= limit {
+		p.isRetired.Store(true)
+	}
 	_, isOpen := p.open[f.tag]
 	delete(p.open, f.tag)
 	p.closeIfDrained()
@@ -215,6 +220,9 @@ func (p *pipeline) takeMessage() (encoded []byte) {
 			f.sentAt, f.encoded = now, nil
 		}
 	}
+	if encoded != nil && p.owedAt.IsZero() {
+		p.owedAt = now
+	}
 	clear(p.queue[:taken])
 	p.queue = p.queue[taken:]
 	return encoded
@@ -243,7 +251,7 @@ func (p *pipeline) receive() {
 func (p *pipeline) deliver(answers []*answer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.heardAt = time.Now()
+	p.heardAt, p.owedAt = time.Now(), time.Time{}
 	for _, a := range answers {
 		f := p.open[a.Tag]
 		if f == nil {
