@@ -1,5 +1,7 @@
 """A cluster from `kvd --dev` for all tests, and a prefix of keys for each."""
 
+import contextlib
+import json
 import os
 import socket
 import subprocess
@@ -67,6 +69,24 @@ def endpoint(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
         finally:
             node.terminate()
             node.communicate()
+
+
+@pytest.fixture(scope="module")
+def three_nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[dict[str, str]]]:
+    """Their entries in the cluster file. They may still be starting."""
+    folder = tmp_path_factory.mktemp("cluster")
+    with contextlib.ExitStack() as stack:
+        nodes = [{"name": name, "data_dir": str(folder / name)} for name in ("n1", "n2", "n3")]
+        for node in nodes:
+            for field in "address", "peer_address", "http_listen":
+                node[field] = f"127.0.0.1:{stack.enter_context(_reserve(0)).getsockname()[1]}"
+        file = folder / "cluster.yaml"
+        cluster = {"name": "test", "partitions": 16}
+        file.write_text(json.dumps({"version": 1, "cluster": cluster, "nodes": nodes}))
+        for node in nodes:
+            command = [_kvd(), "-c", str(file), "-n", node["name"], "--log-level", "error"]
+            stack.callback(stack.enter_context(subprocess.Popen(command)).kill)
+        yield nodes
 
 
 @pytest.fixture(autouse=True)

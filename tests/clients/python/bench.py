@@ -20,6 +20,7 @@ VALUE = b"v" * 100
 def connect(store: str, endpoints: str, is_async: bool) -> Any:
     if store == "kvd":
         return (kvd.aio.Client if is_async else kvd.Client)(endpoints)
+    # These clients take one endpoint. The first is the leader, so etcd forwards nothing either.
     host, _, port = endpoints.split(",")[0].rpartition(":")
     import aetcd
 

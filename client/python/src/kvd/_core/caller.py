@@ -26,6 +26,7 @@ _CALLS: dict[str, tuple[str, Callable[[bytes], Any]]] = {
     name.lower(): (f"/kvd.v1.KV/{name}", getattr(pb, f"{name}Response").FromString)
     for name in ("Get", "Put", "Delete", "Increment", "Write", "Batch", "Transact", "Read", "Scan")
 }
+_OF_ONE_KEY = frozenset({"get", "put", "delete", "increment", "write"})
 
 
 class Operation:
@@ -124,15 +125,19 @@ class Caller:
         self._ids = RequestIds()
 
     async def _run(self, operation: Operation) -> Any:
+        key = operation.request.key if operation.kind in _OF_ONE_KEY else b""
         while True:
-            nodes = self.nodes
-            connection = nodes.acquire(operation.retry.passed_over if operation.retry else ())
+            nodes, retry = self.nodes, operation.retry
+            connection = nodes.acquire(retry.passed_over) if retry else nodes.acquire((), key)
             if connection is None:
                 pause = operation.failed().begin_again(has_connected=nodes.has_connected)
             else:
                 pause, is_broken = 0, False
                 try:
-                    return await self._attempt(operation, connection)
+                    response = await self._attempt(operation, connection)
+                    if key:
+                        nodes.routes.learn(response.served)
+                    return response
                 except NoGreetingError as why:
                     is_broken = connection.failure is not None
                     operation.failed().on_unreachable(connection.address, str(why))

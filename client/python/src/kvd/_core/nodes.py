@@ -10,12 +10,15 @@ from google.protobuf.message import DecodeError
 
 from ..v1 import cluster_pb2
 from .pipeline import Pipeline
+from .routes import Routes
 from .runtime import CallError, Link, Runtime, Signal, now
 from .settings import Settings
 from .status import why_no_greeting
 
 _LEFT_ALONE = 1.0  # How long an address that made no connection is skipped while another works.
 _RING_GOOD_FOR = 60.0
+_LOOK_EVERY = 5.0  # At an endpoint without a connection, which may be the owner of keys.
+_LOOK_FOR = 1.0
 _LEVEL_OF_BASES = 5
 
 
@@ -27,6 +30,8 @@ class Connection:
     def __init__(self, address: str, link: Link, mutex: AbstractContextManager[object]) -> None:
         self.address = address
         self.link = link
+        self.node: tuple[bytes, str] | None = None
+        """The id of the cluster and the name of the node, if it is an endpoint."""
         self.users = 0
         self.is_greeted = False
         self.greeting: Signal | None = None
@@ -49,6 +54,7 @@ class Nodes:
         self.has_connected = False
         self.learned: tuple[bytes, list[str]] = (b"", [])
         """The id of the cluster, and the addresses of its nodes."""
+        self.routes = Routes(cluster_pb2.GetRingResponse())
         self._settings = settings
         self._runtime = runtime
         self._most_users = most_users
@@ -58,14 +64,18 @@ class Nodes:
         self._retired: set[Connection] = set()
         self._failed_at: dict[str, float] = {}
         self._learned_at = -math.inf
+        self._look_at = -math.inf
         self._is_closed = False
 
-    def acquire(self, passed_over: Container[str]) -> Connection | None:
-        """Returns a connection to give to `release`, or None if all nodes are passed over."""
+    def acquire(self, passed_over: Container[str], key: bytes = b"") -> Connection | None:
+        """Returns a connection to give to `release`, or None if all nodes are passed over.
+
+        It leads to the owner of `key`, if that is an endpoint that is connected.
+        """
         with self._mutex:
             if self._is_closed:
                 raise ValueError("the client is closed; open a new one")
-            address = self._choose(passed_over)
+            address = (key and self._find_owner(key)) or self._choose(passed_over)
             if address is None:
                 return None
             connection = self._open.get(address)
@@ -73,8 +83,7 @@ class Nodes:
                 self._retire(connection)
                 connection = None
             if connection is None:
-                link = self._runtime.link(address, self._settings.credentials())
-                connection = self._open[address] = Connection(address, link, self._mutex)
+                connection = self._open[address] = self._connect(address)
             connection.users += 1
             return connection
 
@@ -114,6 +123,41 @@ class Nodes:
             for connection in [*self._open.values(), *self._retired]:
                 connection.link.close()
 
+    def _connect(self, address: str) -> Connection:
+        link = self._runtime.link(address, self._settings.credentials())
+        return Connection(address, link, self._mutex)
+
+    def _find_owner(self, key: bytes) -> str | None:
+        """Never waits, but connects to the other endpoints for later calls."""
+        if len(self._settings.endpoints) == 1 or not (owner := self.routes.owner_of(key)):
+            return None
+        for connection in self._open.values():
+            if connection.node == (self.learned[0], owner):
+                return connection.address
+        if now() >= self._look_at:
+            self._look_at = now() + _LOOK_EVERY
+            for address in self._settings.endpoints:
+                if address not in self._open:
+                    self._runtime.spawn(self._look(address))
+        return None
+
+    async def _look(self, address: str) -> None:
+        """Callers get the connection only after a node of this cluster has answered on it."""
+        with self._mutex:
+            if self._is_closed:
+                return
+            connection = self._connect(address)
+            connection.users = 1
+            self._retired.add(connection)
+        try:
+            await self._ping(connection, _LOOK_FOR, is_spare=True)
+        finally:
+            with self._mutex:
+                if connection.is_greeted and address not in self._open:
+                    self._retired.remove(connection)
+                    self._open[address] = connection
+                self.release(connection)
+
     def _choose(self, passed_over: Container[str]) -> str | None:
         if self._current in self._open and self._current not in passed_over:
             return self._current
@@ -137,8 +181,10 @@ class Nodes:
             self._retired.discard(connection)
             connection.link.close()
 
-    async def _ping(self, connection: Connection, seconds: float) -> str | None:
-        """Returns why the connection is of no use, if so."""
+    async def _ping(
+        self, connection: Connection, seconds: float, *, is_spare: bool = False
+    ) -> str | None:
+        """Returns why the connection is of no use, if so. A spare one must not change the ring."""
         began = now()
         try:
             answer = await connection.link.call("/kvd.v1.Cluster/Ping", b"", seconds)
@@ -148,13 +194,15 @@ class Nodes:
         except DecodeError:
             return "does not answer like kvd"
         is_endpoint = connection.address in self._settings.endpoints
-        if not is_endpoint and node.cluster_id != self.learned[0]:
+        if (is_spare or not is_endpoint) and node.cluster_id != self.learned[0]:
             return "is a node of another cluster"  # The ring's addresses may be those of elsewhere.
-        if not connection.is_greeted or now() - self._learned_at > _RING_GOOD_FOR:
+        is_ring_old = now() - self._learned_at > _RING_GOOD_FOR
+        if not is_spare and (is_ring_old or not connection.is_greeted):
             await self._learn(connection.link, began + seconds - now())
         if node.base or node.feature_level < _LEVEL_OF_BASES:  # Otherwise it is still joining.
             connection.base, connection.base_at = node.base, began
         self._failed_at.pop(connection.address, None)
+        connection.node = (node.cluster_id, node.node) if is_endpoint else None
         connection.is_greeted = self.has_connected = True
         return None
 
@@ -169,3 +217,4 @@ class Nodes:
             with contextlib.suppress(ValueError):
                 addresses.append(self._settings.check(node.address))
         self.learned, self._learned_at = (ring.cluster_id, addresses), now()
+        self.routes = Routes(ring)

@@ -1,0 +1,24 @@
+"""Guesses the owner of a key. A wrong guess costs only the hop that a right one saves."""
+
+from xxhash import xxh3_64_intdigest
+
+from ..v1 import cluster_pb2
+from ..v1 import kv_pb2 as pb
+
+
+class Routes:
+    def __init__(self, ring: cluster_pb2.GetRingResponse) -> None:
+        names = {position: node.name for position, node in enumerate(ring.nodes)}
+        self._owners = [names.get(partition.owner, "") for partition in ring.partitions] or [""]
+        self._has_tags = ring.key_tags
+
+    def owner_of(self, key: bytes) -> str:
+        """Returns the name of a node, which is empty if the owner is not known."""
+        if self._has_tags and b"{" in key:
+            tag, is_closed, _ = key.partition(b"{")[2].partition(b"}")
+            key = tag if tag and is_closed else key
+        return self._owners[xxh3_64_intdigest(key) * len(self._owners) >> 64]  # Its top bits.
+
+    def learn(self, served: pb.Served) -> None:
+        if served.partition < len(self._owners):
+            self._owners[served.partition] = served.owner

@@ -1,0 +1,85 @@
+"""A call goes to the owner of its key, if that is one of the endpoints."""
+
+import asyncio
+import contextlib
+import http.client
+from collections.abc import Callable
+
+import pytest
+from conftest import PATIENCE, eventually
+
+import kvd
+from kvd._core.routes import Routes
+from kvd._threads import finish
+from kvd.v1 import cluster_pb2
+from kvd.v1 import kv_pb2 as pb
+
+Nodes = list[dict[str, str]]
+KEYS = [f"key{number}" for number in range(30)]
+
+
+def fetch(node: dict[str, str], path: str) -> tuple[int, str]:
+    with contextlib.closing(http.client.HTTPConnection(node["http_listen"])) as connection:
+        with contextlib.suppress(ConnectionError):
+            connection.request("GET", path)
+            answer = connection.getresponse()
+            return answer.status, answer.read().decode()
+        return 0, ""
+
+
+def forwards_of(work: Callable[[], object], nodes: Nodes) -> float:
+    def total() -> float:
+        lines = [line for node in nodes for line in fetch(node, "/metrics")[1].splitlines()]
+        return sum(float(x.split()[1]) for x in lines if x.startswith("kvd_node_forwards_total"))
+
+    before = total()
+    work()
+    return total() - before
+
+
+@pytest.fixture
+def endpoints(three_nodes: Nodes) -> list[str]:
+    eventually(lambda: all(fetch(node, "/readyz")[0] == 200 for node in three_nodes))
+    return [node["address"] for node in three_nodes]
+
+
+def test_a_key_is_routed_by_the_partition_that_the_node_names(client: kvd.Client) -> None:
+    ring = cluster_pb2.GetRingResponse(key_tags=True)
+    for number in range(256):
+        ring.nodes.add(name=str(number))
+        ring.partitions.add(owner=number)
+    for key in b"a", b"x{a}{b}", b"{}{b}", b"{a", b"}a{b}", b"k" * 999:
+        answer = finish(client._caller.read("get", pb.GetRequest(key=key), None))
+        assert Routes(ring).owner_of(key) == str(answer.served.partition)
+
+
+def test_nodes_forward_nothing_even_after_wrong_guesses(
+    three_nodes: Nodes, endpoints: list[str], dead: str
+) -> None:
+    def work() -> None:
+        client.put_many(dict.fromkeys(KEYS, "value"))
+        assert all(client.get(key) for key in KEYS)
+
+    def guess_wrong() -> None:
+        for partition in range(16):
+            client._caller.nodes.routes.learn(pb.Served(partition=partition, owner="n1"))
+        work()
+
+    with kvd.Client([*endpoints, dead], timeout=PATIENCE) as client:
+        eventually(lambda: forwards_of(work, three_nodes) == 0)
+        eventually(lambda: forwards_of(guess_wrong, three_nodes) > 0)
+        eventually(lambda: forwards_of(work, three_nodes) == 0)
+
+
+def test_nodes_forward_nothing_for_asyncio(three_nodes: Nodes, endpoints: list[str]) -> None:
+    client = kvd.aio.Client(endpoints, timeout=PATIENCE)
+    with asyncio.Runner() as loop:
+        eventually(lambda: forwards_of(lambda: loop.run(client.get_many(KEYS)), three_nodes) == 0)
+
+
+def test_a_node_of_another_cluster_is_not_kept(endpoints: list[str], endpoint: str) -> None:
+    with kvd.Client([endpoints[0], endpoint], timeout=PATIENCE) as client:
+        client.get("key")
+        nodes = client._caller.nodes
+        finish(nodes._look(endpoint))
+        assert endpoint not in nodes._open
