@@ -19,7 +19,8 @@ go() { GOGC=400 command go "$@"; }
 
 # staticcheck reads what the compiler has written, so its release must know that of Go.
 case "$(go env GOVERSION)" in
-  go1.2[34]*) staticcheck_version=v0.6.1 ;;
-  *) staticcheck_version=v0.7.0 ;;
+  go1.2[34]*) staticcheck_release=2025.1.1 staticcheck_version=v0.6.1 ;;
+  *) staticcheck_release=2026.1 staticcheck_version=v0.7.0 ;;
 esac
-staticcheck="$made/staticcheck-$staticcheck_version-$(go env GOVERSION)/staticcheck"
+staticcheck_home="$made/staticcheck-$staticcheck_version-$(go env GOVERSION)"
+staticcheck="$staticcheck_home/bin/staticcheck"
