@@ -1,11 +1,13 @@
 """What the client for asyncio adds to the rules that the conformance suite proves."""
 
 import asyncio
+from typing import Any
 
 import pytest
 from conftest import PATIENCE
 
 import kvd
+from kvd._core.operations import Operations
 
 
 def test_one_client_serves_one_loop_after_another(key: str) -> None:
@@ -64,6 +66,26 @@ def test_a_cancelled_holder_releases_its_lock(key: str) -> None:
             holds, holder = asyncio.Event(), asyncio.create_task(hold())
             await holds.wait()
             holder.cancel()
+            assert await client.lock(key, wait=PATIENCE).acquire()
+
+    asyncio.run(main())
+
+
+def test_an_acquisition_that_is_cancelled_after_its_put_leaves_no_key(
+    key: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    put = Operations.put
+
+    async def put_and_be_cancelled(*arguments: Any, **options: Any) -> None:
+        await put(*arguments, **options)
+        monkeypatch.undo()
+        raise asyncio.CancelledError
+
+    async def main() -> None:
+        async with kvd.aio.Client() as client:
+            monkeypatch.setattr(Operations, "put", put_and_be_cancelled)
+            with pytest.raises(asyncio.CancelledError):
+                await client.lock(key, ttl=3600).acquire()
             assert await client.lock(key, wait=PATIENCE).acquire()
 
     asyncio.run(main())

@@ -27,6 +27,10 @@ def test_a_refusal_does_not_settle_an_unanswered_write() -> None:
     assert error.request_id == "ab:2@3"
 
 
+def test_a_repetition_that_reaches_no_node_stays_unknown() -> None:
+    assert isinstance(after(RequestId(1, 1), sent_before=True).conclude(), kvd.OutcomeUnknownError)
+
+
 def test_only_a_write_that_was_never_applied_takes_a_new_base() -> None:
     write = RequestId(1, 1, base=3)
     for retry in after(write, BROKE_OFF, TOO_OLD), after(write, TOO_OLD, sent_before=True):

@@ -128,7 +128,13 @@ class Caller:
         key = operation.request.key if operation.kind in _OF_ONE_KEY else b""
         while True:
             nodes, retry = self.nodes, operation.retry
-            connection = nodes.acquire(retry.passed_over) if retry else nodes.acquire((), key)
+            try:
+                connection = nodes.acquire(retry.passed_over) if retry else nodes.acquire((), key)
+            except ValueError:  # The client was closed meanwhile.
+                if retry is None or not retry.is_unanswered:
+                    raise
+                retry.is_over = True
+                raise retry.conclude() from None
             if connection is None:
                 pause = operation.failed().begin_again(has_connected=nodes.has_connected)
             else:

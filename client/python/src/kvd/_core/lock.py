@@ -145,6 +145,20 @@ class _Acquisition:
 
     async def run(self) -> Lease | None:
         """Returns None if another holder still has the lock at the end of the wait."""
+        try:
+            return await self._acquire()
+        except BaseException as error:
+            # A put may have been applied, and its key would block others for a whole TTL.
+            if isinstance(error, OutcomeUnknownError) or not isinstance(error, Error):
+                with contextlib.suppress(RuntimeError):  # The event loop has ended.
+                    self._operations._caller.runtime.spawn(self._withdraw())
+            raise
+
+    async def _withdraw(self) -> None:
+        with contextlib.suppress(Error, ValueError):
+            await self._operations.delete(self._key, if_value=self._value)
+
+    async def _acquire(self) -> Lease | None:
         is_free = True
         while is_free or now() < self._until:
             try:

@@ -158,7 +158,9 @@ class BaseMirror(Mapping[Any, bytes]):
         return Session(self._caller, watch_request(self._prefix), self._caller.settings.timeout)
 
     def _begin_anew(self) -> None:
-        self._session = self._new_session()
+        old, self._session = self._session, self._new_session()
+        if old.closed.is_set:
+            self.close()
         self._table.begin_anew()
 
     async def _follow(self) -> None:

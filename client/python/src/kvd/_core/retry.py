@@ -76,7 +76,8 @@ class Retry:
         last = self._last
         if last is None:
             whys = ", ".join(f"{address} {why}" for address, why in self._unreachable.items())
-            return UnreachableError(f"no endpoint answered: {whys or 'out of time'}")
+            error = UnreachableError(f"no endpoint answered: {whys or 'out of time'}")
+            return self._unknown(error, False) if self._sent_before and not self.is_over else error
         is_forgotten = last.reason == "BASE_TOO_OLD"
         if self.is_unanswered or (self._sent_before and (is_forgotten or not self.is_over)):
             return self._unknown(last, is_forgotten)
