@@ -62,6 +62,7 @@ add_subdirectory(bench EXCLUDE_FROM_ALL)
 if(NOT KVD_FUZZ)
   add_compile_options(-O0)
 endif()
-foreach(folder support unit integration terminal released library clients/cpp fuzz deploy tidy sanitizers)
+foreach(folder support unit integration terminal released library clients/cpp fuzz deploy redis
+               tidy sanitizers)
   add_subdirectory(${folder})
 endforeach()
