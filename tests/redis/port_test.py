@@ -278,6 +278,14 @@ class ClusterCase(unittest.TestCase):
         await_that("the file is read again",
                    lambda: self.cluster.log("n1").count("configuration reloaded") > before)
 
+    @contextlib.contextmanager
+    def frozen(self, node):
+        self.cluster.signal(node, signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            self.cluster.signal(node, signal.SIGCONT)
+
     def kvctl(self, *arguments, **options):
         done = run(KVCTL, "--endpoints", self.cluster.endpoints(), *arguments, **options)
         self.assertEqual(done.returncode, 0, done.stderr)
@@ -357,6 +365,23 @@ class OneNodeTest(ClusterCase):
                 reply = early("dbsize")
             time.sleep(0.002)  # await_that() would miss the first moments.
         self.assertEqual(reply, keys)
+
+    def test_at_sigterm_a_client_that_reads_late_and_keeps_sending_gets_all_replies(self):
+        client, other, replies = self.connect(), self.connect(), []
+        self.assertEqual(client("set", "ballast", b"v" * 20_000), "OK")
+        client.socket.sendall((encode("incr", "late") + encode("get", "ballast")) * 300)
+        await_that("all is applied", lambda: other("get", "late") == b"300")
+        self.addCleanup(self.cluster.start_all)
+        with meanwhile(lambda _: self.cluster.stop("n1")):
+            self.assertEqual(other.read_to_end(), [])
+            other.close()
+            with client, contextlib.suppress(ConnectionError):
+                while True:
+                    replies.append(client.read())
+                    with contextlib.suppress(ConnectionError):
+                        client.socket.sendall(encode("ping"))
+                    time.sleep(0.001)  # It is a slow reader.
+        self.assertEqual(replies[:600:2], list(range(1, 301)))
 
 
 class StrictBadInputTest(ClusterCase):
@@ -460,10 +485,9 @@ class StrictBadInputTest(ClusterCase):
         dropped = self.metric("dropped_connections_total")
         clients = [self.connect() for _ in range(40)]
         self.assertEqual({client("ping") for client in clients}, {"PONG"})
-        self.cluster.signal("n1", signal.SIGSTOP)  # So that all requests arrive at once.
-        for client in clients:
-            client.socket.sendall(encode("mget", *["large"] * 40))
-        self.cluster.signal("n1", signal.SIGCONT)
+        with self.frozen("n1"):  # So that all requests arrive at once.
+            for client in clients:
+                client.socket.sendall(encode("mget", *["large"] * 40))
         await_that("all but a few are closed",
                    lambda: self.metric("dropped_connections_total") >= dropped + 36)
 
@@ -781,6 +805,22 @@ class StrictClusterTest(ClusterCase):
                 seen.add(tuple(int(value or 0) for value in reader("mget", *keys)))
         self.assertEqual(is_broken(), not is_strict)
 
+    def test_after_an_unknown_outcome_the_connection_ends_and_nothing_further_runs(self):
+        for attempt in range(20):  # A slow test lets n1 notice the silence, and refuse.
+            await_that("all nodes are ready", self.cluster.is_ready)
+            client, key = self.connect("n1"), f"unknown{attempt}"
+            with self.frozen("n2"), self.frozen("n3"):
+                client.socket.sendall(encode("incr", key) + encode("wait", 0, 0)
+                                      + encode("set", key, "further"))
+                if code(client.read()) == "UNKNOWN":
+                    break
+        else:
+            self.fail("no outcome was unknown")
+        self.assertNotIn("OK", client.read_to_end())
+        client = self.connect("n2")
+        await_that("the key can be read", lambda: code(client("get", key)) not in NOT_APPLIED)
+        self.assertIn(client("get", key), (None, b"1"))
+
     def test_at_sigterm_every_write_is_answered_or_not_applied(self):
         answered = Counter()
 
@@ -835,13 +875,10 @@ class StrictClusterTest(ClusterCase):
             for frozen in self.NODES[1:]:
                 late = self.connect(frozen)
                 self.assertEqual(late("ping"), "PONG")
-                self.cluster.signal(frozen, signal.SIGSTOP)
-                try:
+                with self.frozen(frozen):
                     await_progress(f"while {frozen} is frozen", frozen)
                     began = time.monotonic()  # The node wakes to this read with an old value.
                     late.socket.sendall(encode("get", register.KEY))
-                finally:
-                    self.cluster.signal(frozen, signal.SIGCONT)
                 if code(reply := late.read()) not in NOT_APPLIED:
                     register.history.append(Step(began, time.monotonic(), "get", reply))
                 await_progress(f"after {frozen} has woken")
