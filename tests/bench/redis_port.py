@@ -1,0 +1,198 @@
+#!/usr/bin/env python3
+"""Measures the port for Redis clients beside Valkey; README.md has the method.
+
+Needs Go, redis-benchmark, and micromamba unless VALKEY_BIN names a valkey-server. kvd is KVD_BIN,
+by default build/release/bin/kvd. The stores keep their data in TMPDIR.
+"""
+
+import argparse
+import contextlib
+import csv
+import os
+import resource
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+from typing import NamedTuple
+
+HERE = Path(__file__).resolve().parent
+sys.path[:0] = [str(HERE.parent / "support"), str(HERE.parent / "redis")]
+
+from cluster import Port, await_that  # noqa: E402
+from wire import ROOT, Client, RespCluster  # noqa: E402
+
+MADE = ROOT / "build/redis"
+CONNECTIONS = 64
+
+
+class Store(NamedTuple):
+    name: str
+    address: str
+    pids: list[int]
+    waits: bool = False  # A write is on two disks only after WAIT 1.
+
+
+class Case(NamedTuple):
+    name: str
+    command: str
+    pipeline: int = 1
+    orders: tuple[str, ...] = ("strict",)
+
+
+class Figure(NamedTuple):
+    per_second: float
+    p50_ms: float
+    p99_ms: float
+    cpu_us: float
+    load_cpu_us: float
+
+
+CASES = (Case("GET", "get"), Case("SET", "set"),
+         Case("SET, pipelines of 16", "set", 16, ("per_key", "strict")),
+         Case("INCR of one key", "incr"))
+
+
+class KvdNodes(RespCluster):
+    def pids(self) -> list[int]:
+        return [process.pid for process in self._running.values()]
+
+
+def start_kvd(stack: contextlib.ExitStack, folder: Path, order: str) -> Store:
+    folder.mkdir()
+    nodes = KvdNodes(folder, partitions=256, settings=f"resp: {{ order: {order} }}")
+    stack.callback(nodes.end)
+    nodes.start_all()
+    return Store(f"kvd, {order}", nodes.resp("n1"), nodes.pids())
+
+
+def find_valkey() -> Path:
+    if "VALKEY_BIN" in os.environ:
+        return Path(os.environ["VALKEY_BIN"]).resolve()
+    server = MADE / "valkey/bin/valkey-server"
+    if not server.exists():
+        subprocess.run(["micromamba", "create", "--yes", "--quiet", "--prefix", MADE / "valkey",
+                        "--channel", "conda-forge", "valkey-server"], check=True)
+    return server
+
+
+def start_valkey(stack: contextlib.ExitStack, folder: Path) -> Store:
+    server = find_valkey()
+    subprocess.run([server, "--version"], check=True)
+    ports, pids = [Port() for _ in range(3)], []
+    primary = ports[0].address
+    for port in ports:
+        host, number = port.address.split(":")
+        (folder / number).mkdir(parents=True)
+        follows = [] if port is ports[0] else ["--replicaof", *primary.split(":")]
+        process = stack.enter_context(subprocess.Popen(
+            [server, "--bind", host, "--port", number, "--dir", folder / number, "--logfile", "log",
+             "--appendonly", "yes", "--appendfsync", "always", "--save", "",
+             "--repl-diskless-sync-delay", "0", *follows]))
+        stack.callback(process.kill)
+        pids.append(process.pid)
+
+    def both_follow() -> bool:
+        with contextlib.suppress(ConnectionRefusedError), Client(primary) as client:
+            return client.pipeline(("SET", "counter", 0), ("WAIT", 2, 100)) == ["OK", 2]
+        return False
+
+    await_that("both replicas of Valkey follow", both_follow)
+    return Store("Valkey", primary, pids, waits=True)
+
+
+def cpu_seconds(store: Store) -> float:
+    """Of its servers, and of their children that have ended, such as rewrites of the AOF."""
+    stats = [Path(f"/proc/{pid}/stat").read_text(encoding="utf-8") for pid in store.pids]
+    ticks = sum(int(field) for stat in stats for field in stat.rsplit(")")[-1].split()[11:15])
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def await_idle(store: Store) -> None:
+    """Until it takes less than a fifth of a core, and for 20 s at most."""
+    for _ in range(80):
+        before = cpu_seconds(store)
+        time.sleep(0.25)
+        if cpu_seconds(store) - before < 0.05:
+            return
+
+
+def output_of(*command: object) -> str:
+    return subprocess.run(list(map(str, command)), check=True, text=True,
+                          stdout=subprocess.PIPE).stdout
+
+
+def write(store: Store, command: str, pipeline: int, options: argparse.Namespace) -> list[float]:
+    """Operations, seconds, p50 and p99."""
+    return list(map(float, output_of(
+        MADE / "load", "-address", store.address, "-command", command, "-pipeline", pipeline,
+        "-connections", CONNECTIONS, "-keys", options.keys, "-seconds", options.seconds,
+        f"-wait={store.waits}").split()))
+
+
+def read(store: Store, count: int, options: argparse.Namespace) -> list[float]:
+    """Likewise."""
+    host, port = store.address.split(":")
+    (row,) = csv.DictReader(output_of(
+        "redis-benchmark", "-h", host, "-p", port, "-t", "get", "-c", CONNECTIONS, "-n", count,
+        "-r", options.keys, "--csv").splitlines())
+    return [count, count / float(row["rps"]), float(row["p50_latency_ms"]),
+            float(row["p99_latency_ms"])]
+
+
+def load_cpu_seconds() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def measure(store: Store, case: Case, options: argparse.Namespace) -> Figure:
+    with Client(store.address) as client:
+        assert client("SET", "counter", 0) == "OK"
+        if case.command == "get":  # redis-benchmark takes a count, not a time.
+            count, seconds, _, _ = read(store, 20_000, options)
+            gets = int(count / seconds * options.seconds)
+        servers, load = cpu_seconds(store), load_cpu_seconds()
+        count, seconds, p50, p99 = (read(store, gets, options) if case.command == "get" else
+                                    write(store, case.command, case.pipeline, options))
+        await_idle(store)
+        servers, load = cpu_seconds(store) - servers, load_cpu_seconds() - load
+        if case.command == "incr" and (counted := int(client("GET", "counter"))) != count:
+            sys.exit(f"{store.name} has answered {count:.0f} INCRs, and counted {counted}")
+    return Figure(count / seconds, p50, p99, servers / count * 1e6, load / count * 1e6)
+
+
+def compare(case: Case, stores: list[Store], options: argparse.Namespace) -> None:
+    """Prints a row for each store. Its ratio is to the last one."""
+    rounds = [[measure(store, case, options) for store in stores] for _ in range(options.rounds)]
+    medians = [Figure._make(map(statistics.median, zip(*figures))) for figures in zip(*rounds)]
+    for store, figure in zip(stores, medians):
+        print(f"{case.name if store is stores[0] else '':22}{store.name:13}{figure.per_second:8.0f}"
+              f"{figure.per_second / medians[-1].per_second:7.2f}{figure.p50_ms:8.2f}"
+              f"{figure.p99_ms:8.2f}{figure.cpu_us:8.1f}{figure.load_cpu_us:9.1f}", flush=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seconds", type=float, default=5, help="of each turn; default 5")
+    parser.add_argument("--rounds", type=int, default=3, help="default 3")
+    parser.add_argument("--keys", type=int, default=100_000, help="default 100000")
+    options = parser.parse_args()
+    if min(options.seconds, options.rounds, options.keys) <= 0:
+        parser.error("seconds, rounds and keys must be above 0")
+    subprocess.run(["go", "build", "-o", MADE / "load", HERE / "redis_load.go"], check=True)
+    with contextlib.ExitStack() as stack:
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        valkey = start_valkey(stack, folder / "valkey")
+        kvd = {order: start_kvd(stack, folder / order, order) for order in ("strict", "per_key")}
+        for store in (valkey, *kvd.values()):
+            write(store, "fill", 16, options)
+            await_idle(store)
+        print(f"{'':35}   ops/s  ratio  p50/ms  p99/ms  CPU/us  load/us", flush=True)
+        for case in CASES:
+            compare(case, [kvd[order] for order in case.orders] + [valkey], options)
+
+
+if __name__ == "__main__":
+    main()
