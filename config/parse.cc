@@ -74,8 +74,9 @@ bool IsSha256(std::string_view text) {
          text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
-constexpr TextForm kSha256 = {
-    IsSha256, "the 64 digits of: printf %s PASSWORD | sha256sum, for a password that is not empty"};
+constexpr TextForm kSha256 = {IsSha256,
+                              "the 64 lower-case digits of: printf %s PASSWORD | sha256sum, for a "
+                              "password that is not empty"};
 constexpr TextForm kClusterName = {IsClusterName, "1 to 32 of a-z, 0-9 and '-'"};
 constexpr TextForm kNodeName = {IsNodeName, "1 to 63 of a-z, 0-9 and '-', not beginning with '-'"};
 constexpr TextForm kLabel = {IsLabel, "1 to 63 of letters, digits, '.', '_' and '-'"};

@@ -55,6 +55,11 @@ Reply ErrorOf(const Refusal& refusal) {
                                   ReasonName(refusal.reason)));
 }
 
+bool IsOutage(const Reply& reply) {
+  return reply.is_error() && (reply.text.starts_with(CodeOf(Reason::kNoMajority)) ||
+                              reply.text.starts_with(CodeOf(Reason::kOverloaded)));
+}
+
 void Encode(const Reply& reply, Protocol protocol, std::string& out) {
   using Kind = Reply::Kind;
   const bool is_resp3 = protocol == Protocol::kResp3;

@@ -64,6 +64,9 @@ struct Reply {
 // nothing was applied.
 [[nodiscard]] Reply ErrorOf(const Refusal& refusal);
 
+// Whether `reply` is such an error.
+[[nodiscard]] bool IsOutage(const Reply& reply);
+
 // Appends `reply` to `out`.
 void Encode(const Reply& reply, Protocol protocol, std::string& out);
 

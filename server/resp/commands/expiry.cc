@@ -28,7 +28,10 @@ std::optional<Expiry> ExpiryAfter(int64_t count, TimeUnit unit, UnixMillis now) 
   int64_t at = 0;
   if (__builtin_mul_overflow(count, unit.ms, &at)) return std::nullopt;
   if (!unit.is_absolute && __builtin_add_overflow(at, start, &at)) return std::nullopt;
-  if (at <= start) return Expiry{.at = 1};
+  if (at <= start) {
+    const auto past = static_cast<UnixMillis>(unit.is_absolute ? std::max<int64_t>(at, 1) : 1);
+    return Expiry{{Lifetime::Kind::kUntil, past}, past};
+  }
   const uint64_t left = std::min(static_cast<uint64_t>(at - start), Lifetime::kMaxMs);
   const Lifetime lifetime = unit.is_absolute ? Lifetime{Lifetime::Kind::kUntil, now + left}
                                              : Lifetime{Lifetime::Kind::kTtl, left};

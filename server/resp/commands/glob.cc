@@ -40,6 +40,8 @@ ByteSet TakePlace(std::string_view& rest) {
 
 std::optional<Glob> Glob::Compile(std::string_view pattern) {
   constexpr std::string_view kWildcards = "*?[";
+  constexpr size_t kMaxBytes = size_t{16} << 10U;
+  if (pattern.size() > kMaxBytes) return std::nullopt;
   Glob glob;
   while (!pattern.empty() && kWildcards.find(pattern.front()) == std::string_view::npos) {
     glob.prefix_ += static_cast<char>(TakeLiteral(pattern));

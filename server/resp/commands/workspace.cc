@@ -28,7 +28,7 @@ void Workspace::Load(std::string_view key, node::Found found) {
   if (found.expires_at == 0) return;
   slot.expiry = {{partition::Lifetime::Kind::kUntil, found.expires_at},
                  found.expires_at,
-                 static_cast<int64_t>(found.expires_in_ms)};
+                 std::max<int64_t>(1, static_cast<int64_t>(found.expires_in_ms))};
 }
 
 Reply Workspace::Attempt(std::span<const std::string_view> keys,
@@ -56,7 +56,8 @@ Workspace::Slot& Workspace::Use(std::string_view key) {
 }
 
 const std::string* Workspace::Find(std::string_view key) {
-  const std::string* value = Use(key).value.get();
+  const Slot& slot = Use(key);
+  const std::string* value = slot.exists() ? slot.value.get() : nullptr;
   if (value != nullptr) Spend(value->size());
   return failure_ ? nullptr : value;
 }
@@ -86,6 +87,7 @@ void Workspace::Put(std::string_view key, std::string value, std::optional<Expir
   if (!Fits(value.size())) return;
   Spend(value.size());
   Slot& slot = Use(key);
+  if (!slot.exists()) slot.expiry = {};
   slot.value = std::make_shared<const std::string>(std::move(value));
   slot.change = Change::kValue;
   if (expiry) SetExpiry(key, *expiry);
@@ -105,7 +107,6 @@ void Workspace::Erase(std::string_view key) {
 }
 
 void Workspace::SetExpiry(std::string_view key, const Expiry& expiry) {
-  if (expiry.at != 0 && expiry.left_ms <= 0) return Erase(key);
   Slot& slot = Use(key);
   slot.expiry = expiry;
   slot.change = std::max(slot.change, Change::kExpiry);

@@ -29,6 +29,8 @@ struct Expiry {
   partition::Lifetime lifetime = {};  // What a write says. A TTL counts from when that is applied.
   UnixMillis at = 0;                  // 0: never.
   int64_t left_ms = 0;
+
+  [[nodiscard]] bool has_passed() const { return at != 0 && left_ms <= 0; }
 };
 
 class Workspace {
@@ -59,8 +61,10 @@ class Workspace {
 
   // nullptr if the key is absent. The value stays valid until the command has ended.
   [[nodiscard]] const std::string* Find(std::string_view key);
-  [[nodiscard]] bool Exists(std::string_view key) { return Use(key).value != nullptr; }
-  [[nodiscard]] Expiry ExpiryOf(std::string_view key) { return Use(key).expiry; }
+  [[nodiscard]] bool Exists(std::string_view key) { return Use(key).exists(); }
+  [[nodiscard]] Expiry ExpiryOf(std::string_view key) {
+    return Exists(key) ? Use(key).expiry : Expiry();
+  }
 
   // The version that was read; nullopt if a command has changed the key since.
   [[nodiscard]] std::optional<Version> VersionOf(std::string_view key);
@@ -75,7 +79,8 @@ class Workspace {
   void PutHash(std::string_view key, const Hash& hash);
   void Erase(std::string_view key);
 
-  // Deletes the key if that time has passed. REQUIRES: the key exists.
+  // If that time has passed, the key counts as absent. Only its owner's clock may delete it,
+  // though. REQUIRES: the key exists.
   void SetExpiry(std::string_view key, const Expiry& expiry);
 
   // Whether a value of this size may be stored. If not, the command fails.
@@ -96,6 +101,8 @@ class Workspace {
     std::shared_ptr<const std::string> value = nullptr;
     Expiry expiry = {};
     Change change = Change::kNone;
+
+    [[nodiscard]] bool exists() const { return value != nullptr && !expiry.has_passed(); }
   };
   struct Slot : State {
     std::optional<Version> version = {};  // As read.

@@ -25,6 +25,7 @@ constexpr uint64_t kWakeId = 0;
 
 constexpr size_t kReadBytes = size_t{64} << 10U;
 constexpr Duration kTickEvery = std::chrono::milliseconds(250);
+constexpr Duration kLingerFor = std::chrono::milliseconds(20);
 constexpr Duration kTimeToAuthenticate = std::chrono::seconds(10);
 
 }  // namespace
@@ -123,7 +124,7 @@ void Port::OnEvent(uint64_t id, uint32_t events) {
   if (found == connections_.end()) return;
   Connection& connection = *found->second;
   MarkDue(id);
-  const bool is_readable = (events & EPOLLIN) != 0 || connection.socket->read_awaits_output();
+  const bool is_readable = (events & EPOLLIN) != 0 || connection.socket.read_awaits_output();
   if (is_readable && (connection.session == nullptr || connection.session->wants_input())) {
     return Read(id, connection);
   }
@@ -140,16 +141,15 @@ void Port::Accept(int listener) {
   if (fd < 0 && (errno == EMFILE || errno == ENFILE)) usleep(10'000);
   if (fd < 0) return;
   const uint64_t id = ++last_id_;
-  connections_[id] = std::make_unique<Connection>(
-      Connection{.socket = std::make_unique<Socket>(fd, tls_ ? &*tls_ : nullptr),
-                 .host = machine::HostOf(from, size),
-                 .welcome_at = backend_.Now(),
-                 .events = EPOLLIN});
+  auto& connection = connections_[id] = std::make_unique<Connection>(fd, tls_ ? &*tls_ : nullptr);
+  connection->host = machine::HostOf(from, size);
+  connection->welcome_at = backend_.Now();
+  connection->events = EPOLLIN;
   Watch(EPOLL_CTL_ADD, fd, EPOLLIN, id);
   open_connections_.Add(1);
   const auto why_not = WhyNotOneMore();
   if (!why_not) return;
-  if (!tls_) (void)connections_[id]->socket->Write(kFull);
+  if (!tls_) (void)connection->socket.Write(kFull);
   Close(id, *why_not);
 }
 
@@ -170,7 +170,7 @@ std::optional<std::string> Port::WhyNotOneMore() {
 }
 
 void Port::Read(uint64_t id, Connection& connection) {
-  Socket& socket = *connection.socket;
+  Socket& socket = connection.socket;
   const Socket::Moved read = socket.Read(buffer_);
   if (read.is_broken && connection.session == nullptr && !socket.tls_error().empty()) {
     return Close(id, "handshake failed: " + socket.tls_error());
@@ -186,7 +186,7 @@ void Port::Read(uint64_t id, Connection& connection) {
 
 void Port::OpenSession(uint64_t id, Connection& connection) {
   Client client{.id = id, .address = connection.host, .needs_identity = options_.asks_clients};
-  if (const auto* tls = connection.socket->tls()) {
+  if (const auto* tls = connection.socket.tls()) {
     client.certified = security::IdentityOf(*tls, backend_.settings().uri_prefix);
   }
   connection.session =
@@ -204,13 +204,14 @@ void Port::Serve(uint64_t id) {
   if (found == connections_.end()) return;
   Connection& connection = *found->second;
   connection.is_due = false;
-  uint32_t events = connection.socket->read_awaits_output() ? EPOLLOUT : EPOLLIN;
+  uint32_t events = connection.socket.read_awaits_output() ? EPOLLOUT : EPOLLIN;
   if (Session* session = connection.session.get()) {
     session->Advance();
     const size_t unsent = session->unsent().size();
-    const auto written = unsent > 0 ? connection.socket->Write(session->unsent()) : Socket::Moved();
+    const auto written = unsent > 0 ? connection.socket.Write(session->unsent()) : Socket::Moved();
     session->OnSent(written.bytes);
-    if (written.is_broken || session->is_over()) return Close(id);
+    if (written.is_broken || (session->is_over() && connection.socket.Linger())) return Close(id);
+    if (session->is_over()) backend_.After(kLingerFor, [this, id] { MarkDue(id); });
     if (written.bytes > 0 && (unsent >= Session::kMaxUnsentBytes || !session->wants_input()))
       MarkDue(id);
     if (!session->wants_input()) events = 0;
@@ -221,7 +222,7 @@ void Port::Serve(uint64_t id) {
     return Close(id);
   }
   if (std::exchange(connection.events, events) != events) {
-    Watch(EPOLL_CTL_MOD, connection.socket->fd(), events, id);
+    Watch(EPOLL_CTL_MOD, connection.socket.fd(), events, id);
   }
   KeepBudget();
 }

@@ -73,7 +73,9 @@ class Port {
 
  private:
   struct Connection {
-    std::unique_ptr<Socket> socket;
+    Connection(int fd, const security::TlsServer* tls) : socket(fd, tls) {}
+
+    Socket socket;
     std::string host;
     std::shared_ptr<Session> session = nullptr;  // nullptr during the handshake of TLS.
     Instant welcome_at;   // When it was accepted, or last seen authenticated.

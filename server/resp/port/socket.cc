@@ -4,6 +4,7 @@
 #include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -31,14 +32,18 @@ Socket::Socket(int fd, const security::TlsServer* tls)
   set(IPPROTO_TCP, TCP_USER_TIMEOUT, 300'000);
 }
 
-// Closing with unread input would reset the connection, and could destroy the last replies.
 Socket::~Socket() {
-  constexpr size_t kMostDiscarded = size_t{16} << 20U;
   if (tls_ != nullptr && is_established()) SSL_shutdown(tls_.get());
   ERR_clear_error();
-  shutdown(fd_, SHUT_WR);
-  (void)recv(fd_, nullptr, kMostDiscarded, MSG_TRUNC);
+  (void)Linger();
   close(fd_);
+}
+
+bool Socket::Linger() const {
+  constexpr size_t kMostDiscarded = size_t{16} << 20U;
+  if (MovedBy(recv(fd_, nullptr, kMostDiscarded, MSG_TRUNC)).is_broken) return true;
+  int unacknowledged = 0;
+  return ioctl(fd_, TIOCOUTQ, &unacknowledged) != 0 || unacknowledged == 0;
 }
 
 bool Socket::is_established() const {

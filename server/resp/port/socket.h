@@ -31,6 +31,10 @@ class Socket {
   [[nodiscard]] Moved Read(std::span<char> buffer);
   [[nodiscard]] Moved Write(std::string_view bytes);
 
+  // Discards input, and returns whether the other side has received all output. Closing before that
+  // may reset the connection, which destroys the rest.
+  [[nodiscard]] bool Linger() const;
+
   [[nodiscard]] int fd() const { return fd_; }
   [[nodiscard]] bool is_established() const;
 

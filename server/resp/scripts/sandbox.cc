@@ -39,7 +39,7 @@ double StepsOfMatch(std::string_view pattern, size_t size, bool may_anchor) {
   constexpr std::string_view kRepeating = "*+-";
   constexpr std::string_view kScanning = "b123456789";  // Behind %.
   const auto length = static_cast<double>(size);
-  double steps = static_cast<double>(pattern.size() / 8 + 1);
+  double steps = 1 + static_cast<double>(pattern.size()) / 8;
   double choices = 0;
   const auto choose = [&] {
     choices += 1;

@@ -1,16 +1,19 @@
 // Decides which tasks share a Round. Of many rounds that read and write the same key at once, only
-// one would commit. So those of this node wait in a lane for that key, and all that have gathered
-// there go into its next round.
+// one would commit. So at this node only one of them uses a key at a time. The others wait in their
+// order, and those that are linked by keys then go into one round.
 //
-// Between nodes, the key's owner would win every race. A busy lane therefore rests now and then.
+// Between nodes, the key's owner would win every race. A key that is in demand is therefore left
+// alone now and then.
 //
 // Pure. Threading: confined to the port's thread.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <optional>
+#include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -37,16 +40,28 @@ class Scheduler {
   [[nodiscard]] uint64_t conflicts() const { return conflicts_; }
 
  private:
-  struct Lane {
-    std::deque<Group> waiting;
-    uint32_t wins = 0;
+  struct Batch {
+    std::vector<Group> groups = {};
+    size_t keys = 0;  // With repetitions.
   };
 
-  void RunNext(const std::string& key);
-  void OnRoundEnded(const std::string& key, const Round::Report& report);
+  // The batch that has each key; nullptr: a group waits for it.
+  using Takers = LookupMap<std::string_view, Batch*>;
+
+  void DispatchSoon();
+  void Dispatch();
+
+  // The batch that the group has to join, or nullptr for a new one. nullopt: it has to wait.
+  [[nodiscard]] std::optional<Batch*> FindBatch(const Group& group,
+                                                std::span<const std::string_view> keys,
+                                                const Takers& takers);
+  void Start(Batch batch);
+  void OnRoundEnded(std::vector<std::string> keys, const Round::Report& report);
 
   Backend& backend_;
-  LookupMap<std::string, Lane> lanes_;  // Those that run a round, or rest.
+  std::vector<Group> waiting_;
+  LookupMap<std::string, bool> in_use_;  // Whether a group waits for the key.
+  bool will_dispatch_ = false;
   uint64_t conflicts_ = 0;
 };
 

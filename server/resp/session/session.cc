@@ -80,6 +80,8 @@ void Session::Advance() {
 void Session::WriteReplies() {
   for (; !queue_.empty() && queue_.front().task.reply; queue_.pop_front()) {
     Entry& entry = queue_.front();
+    // WAIT must not vouch for a write whose outcome is unknown.
+    if (is_halted_ && entry.task.is_barrier && entry.task.kind == Task::Kind::kAnswered) return;
     queued_bytes_ -= entry.bytes;
     if (const auto reply = Join(entry.task)) Encode(*reply, entry.protocol, output_);
   }
@@ -135,22 +137,32 @@ void Session::Begin(std::vector<Entry*> entries) {
     tasks.push_back(&entry->task);
   }
   ++running_;
-  auto ended = [this, self = shared_from_this(), entries = std::move(entries)] {
-    --running_;
-    for (Entry* entry : entries) {
-      const size_t bytes = entry->task.reply ? FootprintOf(*entry->task.reply) : 0;
-      entry->bytes += bytes;
-      queued_bytes_ += bytes;
-      entry->is_running = false;
-      is_halted_ = is_halted_ || entry->task.is_unknown;
-    }
-    if (is_halted_) EndInput();
-    on_change_();
+  auto ended = [self = shared_from_this(), entries = std::move(entries)] {
+    self->OnEnded(entries);
   };
   if (tasks.front()->kind == Task::Kind::kWalk) {
     return RunWalk(*tasks.front(), commons_.backend, commons_.cursors, std::move(ended));
   }
   commons_.scheduler.Run({std::move(tasks), std::move(ended)});
+}
+
+void Session::OnEnded(const std::vector<Entry*>& entries) {
+  --running_;
+  for (Entry* entry : entries) {
+    const size_t bytes = entry->task.reply ? FootprintOf(*entry->task.reply) : 0;
+    entry->bytes += bytes;
+    queued_bytes_ += bytes;
+    entry->is_running = false;
+    is_halted_ = is_halted_ || entry->task.is_unknown;
+  }
+  // Some libraries repeat a whole pipeline if its first reply says so.
+  if (const auto& reply = entries.front()->task.reply; reply && IsOutage(*reply)) {
+    for (Entry& entry : queue_) {
+      if (!entry.is_running && !entry.task.reply) entry.task.reply = reply;
+    }
+  }
+  if (is_halted_) EndInput();
+  on_change_();
 }
 
 void Session::OnSent(size_t bytes) {

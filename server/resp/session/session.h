@@ -81,6 +81,7 @@ class Session : public std::enable_shared_from_this<Session> {
   void BeginInStrictOrder();
   void BeginByKey();
   void Begin(std::vector<Entry*> entries);
+  void OnEnded(const std::vector<Entry*>& entries);
 
   Commons& commons_;
   std::string unparsed_;

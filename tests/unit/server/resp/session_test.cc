@@ -74,11 +74,18 @@ TEST_F(SessionTest, AnOutageIsAnErrorThatClientsRepeat) {
   EXPECT_THAT(Say("DEL a" + Numbered("k", 1500)), StartsWith("-ERR for a part of the keys"));
 }
 
+TEST_F(SessionTest, AnOutageRefusesTheRestOfAPipelineWhichClientsRepeatAsAWhole) {
+  RefuseWritesOf("a", Reason::kNoMajority);
+  Send(session_, "SET a 1");
+  EXPECT_EQ(Say("INCR b"), "-CLUSTERDOWN no (NO_MAJORITY) -CLUSTERDOWN no (NO_MAJORITY)");
+  EXPECT_EQ(Say("INCR b"), ":1");
+}
+
 TEST_F(SessionTest, NothingBeginsAfterAnUnknownOutcome) {
   RefuseWritesOf("data", Reason::kOutcomeUnknown);
   backend_.Put("lock", "mine");
   Send(session_, "SET data 1");
-  EXPECT_EQ(Say("DEL lock"), "-UNKNOWN no (OUTCOME_UNKNOWN)");
+  EXPECT_EQ(Say("WAIT 1 0\nDEL lock"), "-UNKNOWN no (OUTCOME_UNKNOWN)");
   EXPECT_TRUE(session_.is_over());
   EXPECT_TRUE(backend_.keys.contains("lock"));
 }
@@ -102,14 +109,24 @@ TEST_F(SessionTest, AKeyThatWasOnlyReadMustNotHaveChangedEither) {
   EXPECT_EQ(backend_.keys.at("to").value, "theirs");
 }
 
-TEST_F(SessionTest, AHundredCallersOnOneKeyShareTwoCommits) {
+TEST_F(SessionTest, AHundredCallersOnOneKeyShareACommit) {
   EXPECT_EQ(Crowd("HINCRBY k f 1").size(), 100U);
-  EXPECT_THAT(backend_.served, ElementsAre("get", "put", "get", "put"));
+  EXPECT_THAT(backend_.served, ElementsAre("get", "put"));
+}
+
+TEST_F(SessionTest, CallersThatShareAnyKeyNeverConflictAtOneNode) {
+  for (int i = 0; i < 100; ++i) {
+    Send(Connect(), "INCR own" + std::to_string(i % 7) + "\nINCR shared" + std::to_string(i % 3));
+    if (i % 10 == 0) (void)backend_.Step();
+  }
+  Settle();
+  EXPECT_EQ(backend_.keys.at("shared0").value, "34");
+  EXPECT_EQ(commons_.scheduler.conflicts(), 0U);
 }
 
 TEST_F(SessionTest, IncrementsOfOneKeyAreAddedByItsOwner) {
   EXPECT_THAT(Crowd("INCRBY k 2"), ::testing::IsSupersetOf({":2", ":4", ":200"}));
-  EXPECT_THAT(backend_.served, ElementsAre("increment", "increment"));
+  EXPECT_THAT(backend_.served, ElementsAre("increment"));
 }
 
 TEST_F(SessionTest, OfIncrementsThatOverflowTogetherOnlyTheLastFails) {
