@@ -135,7 +135,7 @@ class CursorReader {
                .partition = cursor_.partition,
                .version = index,
                .key = write.key});
-    due = index;
+    due = 0;
     return OkStatus();
   }
 
@@ -186,7 +186,7 @@ class CursorReader {
   EventPage& page_;
 
   // For each key that the log has named, the entry at which it is reported. nullopt: the key is
-  // absent, and waits for an entry that may have erased it.
+  // absent, and waits for an entry that may have erased it. 0: that has been reported.
   std::map<std::string, std::optional<Version>> due_;
 };
 
