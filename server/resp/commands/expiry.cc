@@ -33,8 +33,9 @@ std::optional<Expiry> ExpiryAfter(int64_t count, TimeUnit unit, UnixMillis now) 
     return Expiry{{Lifetime::Kind::kUntil, past}, past};
   }
   const uint64_t left = std::min(static_cast<uint64_t>(at - start), Lifetime::kMaxMs);
-  const Lifetime lifetime = unit.is_absolute ? Lifetime{Lifetime::Kind::kUntil, now + left}
-                                             : Lifetime{Lifetime::Kind::kTtl, left};
+  const bool names_time = unit.is_absolute && left < Lifetime::kMaxMs;
+  const Lifetime lifetime = names_time ? Lifetime{Lifetime::Kind::kUntil, now + left}
+                                       : Lifetime{Lifetime::Kind::kTtl, left};
   return Expiry{lifetime, now + left, static_cast<int64_t>(left)};
 }
 
