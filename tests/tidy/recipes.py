@@ -16,7 +16,8 @@ EXAMPLES = {
 }
 _PATH = re.compile(r"`([\w./-]+/[\w.-]+\.\w+)`")
 # Files that use the example, or know a rule that only the example has.
-_NOT_NEEDED = ("client/example/", "config/examples/", "client/api/lock_keeper.cc",
+_NOT_NEEDED = ("client/example/", "client/python/tests/", "config/examples/",
+               "client/api/lock_keeper.cc",
                "client/codec/op.cc", "client/kvctl/keys/commands_batch.cc",
                "server/node/core/validation.cc", "server/node/transactions/coordinator.cc")
 
