@@ -15,6 +15,7 @@ CASES = (
     ("rocksdb's names", "rocksdb::DB* db;", "server/daemon/main.cc", "server/storage/rocks/log.h"),
     ("openssl", "#include <openssl/x509.h>", "server/rpc/transport/credentials.cc",
      "server/security/c.cc"),
+    ("lua", "lua_pushnil(lua);", "server/resp/commands/keys.cc", "server/resp/scripts/s.cc"),
     ("yaml", "#include <yaml-cpp/yaml.h>", "server/daemon/main.cc", "config/parse.cc"),
     ("prometheus", "prometheus::MetricFamily f;", "server/rpc/m.cc", "server/observability/m.h"),
     ("a clock", "auto t = std::chrono::steady_clock::now();", "server/raft/raft.cc",
