@@ -1,7 +1,6 @@
 // Ports fed with what no client and no node would send. The nodes stay up, and serve.
 
 #include <arpa/inet.h>
-#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>
 #include <poll.h>
@@ -10,19 +9,17 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "common/random.h"
+#include "tests/integration/support/logs.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
 
 namespace kvd::testing {
 namespace {
-
-using ::testing::HasSubstr;
 
 // A connection to close; -1 if there is none. `host`: of 127.0.0.0/8, where it is to come from.
 int Connect(const std::string& address, uint32_t host = INADDR_LOOPBACK) {
@@ -194,21 +191,21 @@ class CrowdTest : public ::testing::Test {
  protected:
   ~CrowdTest() override { Leave(); }
 
+  // Waits for the node to hang up, or to send its settings as a server does first.
   static bool IsTurnedAway(int fd) {
-    pollfd end{.fd = fd, .events = POLLIN, .revents = 0};
+    pollfd heard{.fd = fd, .events = POLLIN, .revents = 0};
+    EXPECT_TRUE(Eventually([&] { return poll(&heard, 1, 100) > 0; }));
     char byte = 0;
-    return poll(&end, 1, 0) > 0 && recv(fd, &byte, 1, MSG_PEEK) <= 0;
+    return recv(fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) <= 0;
   }
 
-  // Comes until some are turned away. How many are in.
-  [[nodiscard]] int64_t Crowd(uint32_t host) {
-    std::vector<int> crowd;
-    EXPECT_TRUE(Eventually([&] {
-      crowd.push_back(Connect(cluster_.address(1), host));
-      return std::ranges::any_of(crowd, IsTurnedAway);
-    }));
-    all_.insert(all_.end(), crowd.begin(), crowd.end());
-    return std::ranges::count_if(crowd, std::not_fn(IsTurnedAway));
+  // Connects until a connection is turned away, a hundred times at most. Returns how many are in.
+  [[nodiscard]] int Crowd(uint32_t host) {
+    int admitted = 0;
+    while (admitted < 100 && !IsTurnedAway(all_.emplace_back(Connect(cluster_.address(1), host)))) {
+      ++admitted;
+    }
+    return admitted;
   }
 
   void Leave() {
@@ -226,7 +223,7 @@ TEST_F(CrowdTest, ConnectionsBeyondTheLimitAreTurnedAwayUntilSomebodyLeaves) {
   ASSERT_TRUE(early.Put("key", "value").ok());
   EXPECT_LE(Crowd(INADDR_LOOPBACK), 20);
   EXPECT_EQ(early.Get("key")->entry->value, "value");
-  EXPECT_THAT(cluster_.log(1), HasSubstr("connections are turned away"));
+  EXPECT_TRUE(Logs(cluster_, 1, "connections are turned away"));
   Leave();
   EXPECT_TRUE(Eventually([&] { return cluster_.ClientOf(1).Put("key", "again").ok(); }));
 }
@@ -234,9 +231,6 @@ TEST_F(CrowdTest, ConnectionsBeyondTheLimitAreTurnedAwayUntilSomebodyLeaves) {
 TEST_F(CrowdTest, OneAddressLeavesRoomForOthers) {
   EXPECT_GT(Crowd(INADDR_LOOPBACK), 10);
   const int other = Connect(cluster_.address(1), INADDR_LOOPBACK + 1);
-  // A server speaks first: its settings.
-  pollfd heard{.fd = other, .events = POLLIN, .revents = 0};
-  EXPECT_EQ(poll(&heard, 1, 10'000), 1);
   EXPECT_FALSE(IsTurnedAway(other));
   close(other);
 }

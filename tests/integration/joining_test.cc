@@ -85,6 +85,7 @@ TEST(JoiningTest, ANodeThatWasToldWhereTheClusterIsBecomesAMember) {
   EXPECT_EQ(n9.Stop(), 0) << n9.log();
   n9.Start({"--join", cluster.peer_address(2)});
   EXPECT_TRUE(n9.IsOneOf(4)) << n9.log();
+  EXPECT_EQ(n9.Stop(), 0) << n9.log();
   EXPECT_THAT(n9.log(), HasSubstr("--join is not needed"));
 }
 

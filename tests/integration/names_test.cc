@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "tests/integration/support/logs.h"
 #include "tests/support/binaries.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
@@ -109,7 +110,7 @@ TEST_F(NamesTest, ANodeWhoseHostCallsItselfLoopbackSaysThatNobodyGetsThereAndWha
   Start(1, own);
   const auto status = [&] { return Kvctl(1, own, {"status"}).out; };
   EXPECT_TRUE(Eventually([&] { return status().find(why) != std::string::npos; })) << status();
-  EXPECT_THAT(ReadWholeFile(PathOf("n1.log")), HasSubstr("no other machine gets there"));
+  EXPECT_TRUE(Logs(PathOf("n1.log"), "no other machine gets there"));
 }
 
 }  // namespace

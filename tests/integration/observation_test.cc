@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "tests/integration/support/logs.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
 #include "tests/support/files.h"
@@ -275,6 +276,7 @@ TEST_F(ObservationTest, WithoutAMajorityANodeLivesAndSaysWhatIsMissing) {
   EXPECT_THAT(page, Shows("kvd_topology_nodes{state=\"up\"} 1"));
   EXPECT_NE(cluster_.KvctlAt(1, {"put", "key", "value", "--timeout", "1s"}).code, 0);
   EXPECT_GT(NumberOf(Metrics(1), "kvd_rpc_requests_total{op=\"put\",reason=\"NO_MAJORITY\"}"), 0);
+  EXPECT_TRUE(Logs(cluster_, 1, "outcome=NO_MAJORITY"));
   EXPECT_THAT(cluster_.log(1),
               ContainsRegex("slow put, mostly waiting for an owner within reach  key=0x[0-9a-f]+ "
                             "partition=[0-9]+ .*outcome=NO_MAJORITY ms=[0-9]+ search_ms=[0-9]+"));
@@ -312,7 +314,6 @@ TEST(ObservationAloneTest, ANodeThatDrainsIsNotReadyWhileItServes) {
 TEST(ObservationAloneTest, WhoWaitsToBeFoundedLivesAndSaysForWhom) {
   Cluster cluster({.partitions = 16, .http = true, .start = false});
   cluster.Start(1);
-  ASSERT_TRUE(Eventually([&] { return !cluster.http_address(1).empty(); }));
   EXPECT_EQ(HttpGet(cluster.http_address(1), "/livez").code, 200);
   const HttpAnswer waiting = HttpGet(cluster.http_address(1), "/readyz");
   EXPECT_EQ(waiting.code, 503);
@@ -381,7 +382,8 @@ TEST(ObservationAloneTest, ANodeWhoseLogNobodyReadsServesAndStops) {
 
 TEST(ObservationAloneTest, WhereHttpIsOffNothingIsSaidOfIt) {
   const Cluster cluster({.nodes = 1, .partitions = 16});
-  EXPECT_THAT(cluster.log(1), AllOf(HasSubstr(" serves "), Not(HasSubstr("http_address"))));
+  ASSERT_TRUE(Logs(cluster, 1, " serves "));
+  EXPECT_THAT(cluster.log(1), Not(HasSubstr("http_address")));
 }
 
 }  // namespace

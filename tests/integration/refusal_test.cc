@@ -13,6 +13,7 @@
 #include "common/bytes.h"
 #include "common/hash.h"
 #include "common/release.h"
+#include "tests/integration/support/logs.h"
 #include "tests/support/binaries.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
@@ -105,7 +106,8 @@ TEST_F(RefusalTest, AnOpenDataDirectoryIsClosedAndTheLogSaysSo) {
   std::filesystem::permissions(cluster_.data_dir(1), perms(0755));
   ExpectServedAfterAll();
   EXPECT_EQ(std::filesystem::status(cluster_.data_dir(1)).permissions(), perms::owner_all);
-  EXPECT_THAT(cluster_.log(1), AllOf(HasSubstr("its mode is 0700 now"), HasSubstr("mode=0755")));
+  EXPECT_TRUE(Logs(cluster_, 1, "its mode is 0700 now"));
+  EXPECT_TRUE(Logs(cluster_, 1, "mode=0755"));
 }
 
 TEST_F(RefusalTest, ChangedTermsOfTheClusterNameBothValues) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "client/admin.h"
+#include "tests/integration/support/logs.h"
 #include "tests/integration/support/traffic.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
@@ -239,7 +240,7 @@ TEST_F(ReshapingTest, ANodeThatStaysWaitsWhenItHasLeftAndJoinsAnewWhenItIsStarte
     EXPECT_TRUE(Eventually(is_member)) << log();
     AwaitDone(1);
     ExpectDone({"leave", "n4", "--yes", "--wait"});
-    EXPECT_TRUE(Eventually([&] { return log().find("waits to be stopped") != std::string::npos; }));
+    EXPECT_TRUE(Logs(options.log_file, "waits to be stopped"));
     EXPECT_EQ(HttpGet(http.address(), "/livez").code, 200);
     EXPECT_FALSE(is_member());
     node.Signal(SIGTERM);
@@ -257,7 +258,7 @@ TEST_F(ReshapingTest, ANodeThatStaysWaitsWhenItHasLeftAndJoinsAnewWhenItIsStarte
   WriteWholeFile(cluster_.file_of_joiners(), file);
   Process node(options);
   EXPECT_TRUE(Eventually(is_member)) << log();
-  EXPECT_THAT(log(), HasSubstr("joins it anew"));
+  EXPECT_TRUE(Logs(options.log_file, "joins it anew"));
   EXPECT_TRUE(std::filesystem::exists(cluster_.data_dir(4) / ".gitkeep"));
 }
 

@@ -233,7 +233,7 @@ TEST(SignalTest, Usr1ReopensTheLogFile) {
                                                   ("log: { file: '" + log.string() + "' }\n")));
   cluster.Start(1);
   cluster.AwaitReady();
-  EXPECT_THAT(ReadWholeFile(log), HasSubstr("serves"));
+  EXPECT_TRUE(Logs(log, "serves"));
 
   std::filesystem::rename(log, log.string() + ".1");
   cluster.process(1).Signal(SIGUSR1);

@@ -9,6 +9,7 @@
 
 #include <string>
 
+#include "tests/integration/support/logs.h"
 #include "tests/integration/support/traffic.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
@@ -16,7 +17,6 @@
 namespace kvd::testing {
 namespace {
 
-using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
 constexpr const char* kSmallBuffers =
@@ -62,7 +62,7 @@ TEST(SnapshotTest, ANodeThatMissedWhatLogsForgotCatchesUpWhileEverythingIsServed
   cluster.Start(3);
   cluster.AwaitReady();
   EXPECT_TRUE(Eventually([&] { return HoldsLargeValues(cluster.ClientOf(3)); }));
-  EXPECT_THAT(cluster.log(3), HasSubstr("a snapshot took the place of what was missed"));
+  EXPECT_TRUE(Logs(cluster, 3, "a snapshot took the place of what was missed"));
 
   // Its word is needed now: with one of the others dead, it is half of the majority.
   cluster.Kill(1);

@@ -14,6 +14,7 @@
 #include "client/pipeline.h"
 #include "client/watch.h"
 #include "kvd/peer/v1/peer.grpc.pb.h"
+#include "tests/integration/support/logs.h"
 #include "tests/integration/support/traffic.h"
 #include "tests/support/authority.h"
 #include "tests/support/cluster.h"
@@ -283,7 +284,7 @@ TEST_F(TlsTest, RulesSayWhatAClientMayDo) {
   const auto batch = client.Batch({{.key = "app/k", .value = "3"}, {.key = "other", .value = "3"}});
   EXPECT_EQ(batch.error().reason, Reason::kPermissionDenied);
   EXPECT_EQ(cluster.Kvctl({"log-level", "n1", "debug"}).code, 0);
-  EXPECT_THAT(cluster.log(1), HasSubstr("asked_by=\"admin 'root'\""));
+  EXPECT_TRUE(Logs(cluster, 1, "asked_by=\"admin 'root'\""));
   EXPECT_EQ(cluster.Kvctl({"get", "other"}).out, "v");
   EXPECT_EQ(cluster.Kvctl({"get", "app/k"}).out, "2");
 }

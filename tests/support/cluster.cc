@@ -165,7 +165,8 @@ Finished Cluster::KvctlAt(int node, std::vector<std::string> words, const std::s
 
 std::string Cluster::http_address(int node) const {
   constexpr std::string_view kField = " http_address=";
-  const std::string text = log(node);
+  std::string text;
+  (void)Eventually([&] { return (text = log(node)).find(" serves ") != std::string::npos; });
   const size_t at = text.rfind(kField);
   if (at == std::string::npos) return {};
   const size_t begin = at + kField.size();

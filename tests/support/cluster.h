@@ -80,13 +80,14 @@ class Cluster {
   [[nodiscard]] Process& process(int node) { return *At(node).process; }
   [[nodiscard]] std::string address(int node) const { return At(node).port.address(); }
   [[nodiscard]] std::string peer_address(int node) const { return At(node).peer_port.address(); }
-  // Where it serves HTTP, as it said when it last started; empty: it has not said so yet.
+  // Where it serves HTTP, as it last said. Waits for it to say so for the first time.
   [[nodiscard]] std::string http_address(int node) const;
   [[nodiscard]] std::string endpoints() const;  // "127.0.0.1:40001,127.0.0.1:40003"
   [[nodiscard]] const std::filesystem::path& folder() const { return folder_.path(); }
   [[nodiscard]] std::filesystem::path data_dir(int node) const;
   [[nodiscard]] std::filesystem::path file() const { return folder() / "cluster.yaml"; }
   [[nodiscard]] std::filesystem::path file_of_joiners() const { return folder() / "joiners.yaml"; }
+  [[nodiscard]] std::filesystem::path log_path(int node) const;
   [[nodiscard]] std::string log(int node) const;  // What it has printed, over all its starts.
 
   // The text of the founders' cluster file; `settings` as in Options.
@@ -106,7 +107,6 @@ class Cluster {
                                  const std::string& in) const;
   [[nodiscard]] Node& At(int node) { return nodes_.at(static_cast<size_t>(node - 1)); }
   [[nodiscard]] const Node& At(int node) const { return nodes_.at(static_cast<size_t>(node - 1)); }
-  [[nodiscard]] std::filesystem::path log_path(int node) const;
   [[nodiscard]] std::string ListOf(int nodes, const std::string& settings) const;
   void StartAged(const std::string& settings);
   [[nodiscard]] bool AllSeenAsTheyAre() const;

@@ -6,7 +6,7 @@ import re
 import signal
 import unittest
 
-from cluster import Cluster
+from cluster import Cluster, await_that
 from world import HomeTest
 
 NODE = "kvd --config cluster.yaml --node n1"
@@ -28,7 +28,7 @@ class BackgroundTest(HomeTest):
         (pid_file,) = self.pid_files()
         self.assertIn(str(pid_file), said)
         self.assertIn(f"kill {int(pid_file.read_text())},", said)
-        self.assertIn(" serves", pid_file.with_suffix(".log").read_text())
+        await_that("it logs", lambda: " serves" in pid_file.with_suffix(".log").read_text())
 
         second = self.sh(f"{NODE} --background")
         self.assertEqual(second.returncode, 75)
