@@ -102,24 +102,23 @@ std::string_view KeyOf(const Operation& operation) {
 }
 
 uint64_t SizeOf(const Operation& operation) {
-  constexpr uint64_t kOverhead = 512;  // Estimated bookkeeping bytes per key.
   const auto of_query = [](const ScanQuery& query) {
-    return kOverhead + query.range.start.size() + query.range.end.size();
+    return kOverheadPerKey + query.range.start.size() + query.range.end.size();
   };
-  if (const auto* get = std::get_if<Get>(&operation)) return kOverhead + get->key.size();
+  if (const auto* get = std::get_if<Get>(&operation)) return kOverheadPerKey + get->key.size();
   if (const auto* scan = std::get_if<Scan>(&operation)) return of_query(scan->query);
   if (const auto* part = std::get_if<ScanPart>(&operation)) {
     return of_query(part->query) + sizeof(PartitionId) * part->partitions.size();
   }
   if (const auto* poll = std::get_if<WatchPoll>(&operation)) {
-    return kOverhead + poll->query.key.size() + sizeof(WatchCursor) * poll->cursors.size();
+    return kOverheadPerKey + poll->query.key.size() + sizeof(WatchCursor) * poll->cursors.size();
   }
   uint64_t bytes = 0;
   if (const auto* read = std::get_if<AtomicRead>(&operation)) {
-    for (const std::string& key : read->keys) bytes += kOverhead + key.size();
+    for (const std::string& key : read->keys) bytes += kOverheadPerKey + key.size();
   }
-  for (const KeyWrite& write : WritesOf(operation)) bytes += kOverhead + write.bytes();
-  return std::max(bytes, kOverhead);
+  for (const KeyWrite& write : WritesOf(operation)) bytes += kOverheadPerKey + write.bytes();
+  return std::max(bytes, kOverheadPerKey);
 }
 
 uint64_t DataBytesOf(std::span<const Found> values) {

@@ -73,6 +73,7 @@ inline constexpr std::array<std::string_view, 11> kKindNames = {
 [[nodiscard]] std::string_view KeyOf(const Operation& operation);
 
 // An estimate of the memory that an operation holds while it is in flight.
+inline constexpr uint64_t kOverheadPerKey = 512;
 [[nodiscard]] uint64_t SizeOf(const Operation& operation);
 
 // PlanChange is answered with a PlanView, ListGroups with Groups, other admin requests with Jobs.

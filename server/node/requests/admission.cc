@@ -15,6 +15,10 @@ namespace {
 
 constexpr uint64_t kMaxBatchBytes = partition::Mutation::kMaxBytes;
 
+// What errands may take beyond the limit. A node may hold a transaction and all of its errands at
+// once, and the largest one must not keep its own errands out.
+constexpr uint64_t kRoomForErrands = 2 * (kMaxBatchBytes + kMaxItems * kOverheadPerKey);
+
 Refusal TooLarge(Reason reason, std::string_view what, uint64_t bytes, uint64_t limit) {
   return {.reason = reason,
           .message = fmt::format("{} is {}, the limit is {} (limits.max_{}_bytes)", what,
@@ -232,9 +236,11 @@ std::optional<Refusal> Admission::Refuse(const Operation& operation, uint64_t in
   if (auto refusal = RefuseSizes(operation)) return refusal;
   if (auto refusal = RefuseTooNew(operation, *context_.topology)) return refusal;
   // Other errands free keys and memory, so they always pass.
-  if (std::holds_alternative<Errand>(operation) && WritesOf(operation).empty()) return std::nullopt;
+  const bool is_errand = std::holds_alternative<Errand>(operation);
+  if (is_errand && WritesOf(operation).empty()) return std::nullopt;
   // An idle shard accepts an operation of any size, since one may exceed its share of the limit.
-  const uint64_t most = limits_.max_inflight_bytes / context_.shard.count;
+  const uint64_t most =
+      (limits_.max_inflight_bytes / context_.shard.count) + (is_errand ? kRoomForErrands : 0);
   const bool is_alone = in_flight == 0;
   if (is_alone || in_flight + SizeOf(operation) <= most) return std::nullopt;
   const std::string& self = context_.card.name;

@@ -32,6 +32,16 @@ TEST_F(CommitTest, EveryNodeTakesATransactionAndLeavesNothingLocked) {
   EXPECT_EQ(world_.at(kN1).CountsAt(world_.now()).transactions, 3U);
 }
 
+class SmallNodesTest : public Transacting {
+ protected:
+  SmallNodesTest() : Transacting({.limits = {.max_inflight_bytes = 2U << 20U}}) {}
+};
+
+TEST_F(SmallNodesTest, ATransactionDoesNotKeepItsOwnErrandsOut) {
+  const std::string large(1U << 20U, 'v');
+  ExpectWritten(Transact({Set(a_, large), Set(world_.KeyOf(kN3), large), Set(b_, large)}));
+}
+
 TEST_F(CommitTest, AFailedConditionIsNamedAndNothingIsWritten) {
   const Version version = world_.VersionOf(world_.Put(kN3, b_, "old"));
   const CallId call = Transact({Set(a_, "new"), {.key = b_, .value = "new", .if_value = "other"}});
