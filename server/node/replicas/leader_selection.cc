@@ -60,9 +60,10 @@ void LeaderSelection::HandBack(const IsAlive& may_lead, Instant now) {
       return voter.node == raft.self().node || may_lead(voter.node);
     });
     if (first == ranked.end() || first->node == raft.self().node) continue;
+    // Writes wait while the new leader catches up, so it must have little left to do.
     const auto progress = raft.ProgressOf(first->id);
-    if (!progress || !progress->active || progress->match + kInFlightEntries < raft.last())
-      continue;
+    if (!progress || !progress->active || progress->match + 1 < raft.first()) continue;
+    if (progress->match + kInFlightEntries < raft.last()) continue;
     (void)replicas_->Transfer(partition, first->id, now);
   }
 }

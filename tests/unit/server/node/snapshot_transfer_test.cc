@@ -61,6 +61,24 @@ class SnapshotTransferTest : public ::testing::Test {
   const std::string key_ = world_.KeyOf(kN2);
 };
 
+TEST_F(SnapshotTransferTest, APartitionIsNotHandedBackToANodeThatAwaitsItsSnapshot) {
+  const std::string key = world_.KeyOf(kN3);
+  world_.Kill(kN3);
+  world_.Pass(3s);
+  for (int i = 0; i < 2; ++i) {
+    ASSERT_THAT(world_.InTime(world_.Put(kN2, key, "v")), StartsWith("written"));
+    for (const NodeId node : {kN1, kN2}) world_.Flush(node);
+  }
+  StallTransfers();
+  world_.Restart(kN3);
+  for (int i = 0; i < 300; ++i) {
+    ASSERT_LT(world_.Await(world_.Put(kN2, key, "v")), 20ms) << i;
+    world_.Pass(100ms);
+  }
+  world_.SetFilter({});
+  (void)world_.PassUntil([this] { return world_.IsServedAsDesired(); });
+}
+
 TEST_F(SnapshotTransferTest, FollowerThatMissedTooMuchGetsASnapshotInSeveralChunks) {
   MissMuch();
   int chunks = 0;
