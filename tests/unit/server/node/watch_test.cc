@@ -157,20 +157,6 @@ TEST_F(WatchTest, AWriteThatChangesNothingIsNoEventAndAnExpiryIsOne) {
   EXPECT_THAT(watch.Read(), ElementsAre("a=v", "a expired"));
 }
 
-// Each expiry time leaves an entry in the index, and one sweep then finds the key twice.
-TEST_F(WatchTest, AKeyThatOneEntryExpiresTwiceIsReportedOnce) {
-  const std::string token = TokenOf("a");
-  LetRecordingEnd();
-  for (const uint64_t ttl_ms : {40U, 20U, 10U}) {
-    Write(KeyWrite{.key = "a", .lifetime = {partition::Lifetime::Kind::kTtl, ttl_ms}});
-  }
-  for (const NodeId node : world_.nodes()) world_.HoldApplier(node);
-  world_.Pass(100ms);
-  for (const NodeId node : world_.nodes()) world_.ReleaseApplier(node);
-  world_.Pass(3s);
-  EXPECT_THAT(Open("a", token).Read(), SizeIs(1));
-}
-
 TEST_F(WatchTest, ABatchIsInOneUpdateHoweverLargeItIs) {
   WatchClient watch = Open("{t}");
   (void)watch.Read();

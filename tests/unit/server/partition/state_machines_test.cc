@@ -10,6 +10,7 @@
 
 #include "server/partition/command.h"
 #include "server/partition/load_replica.h"
+#include "server/partition/reads/watch_read.h"
 #include "tests/support/mutations.h"
 #include "tests/support/storage/memory_log.h"
 #include "tests/support/storage/memory_store.h"
@@ -103,6 +104,14 @@ TEST_F(StateMachinesTest, WhatIsAppliedIsRead) {
   EXPECT_EQ(Read(kP0, "a"), (StoredValue{1, "1"}));
   EXPECT_EQ(Read(kP0, "b"), std::nullopt);
   EXPECT_EQ(Read(kP5, "a"), std::nullopt);
+}
+
+// Each expiry time leaves an entry in the index, so one sweep may find a key twice.
+TEST_F(StateMachinesTest, AWatcherLearnsOnceOfAKeyThatOneEntryExpiresTwice) {
+  const KeyWrite expire{.key = "a", .action = KeyWrite::Action::kExpire};
+  Write(kP0, Mutation(std::vector{expire, expire}));
+  const auto page = ReadEvents(*store_, *log_, {"a"}, {{kP0}}, /*max_bytes=*/1000, {});
+  EXPECT_THAT(page.value().events, SizeIs(1));
 }
 
 TEST_F(StateMachinesTest, JobsOfOnePartitionAreOneBatch) {
