@@ -38,6 +38,19 @@ std::string SpacePrefix(PartitionId partition, Generation generation, int space)
   return DataPrefix(partition, generation) + static_cast<char>(space);
 }
 
+// Begins a key that is above those of all partitions.
+std::string BeyondPartitions(char kind) {
+  return std::string(kDataPrefixBytes, '\xff') + kind;
+}
+
+void AppendEscaped(std::string& out, std::string_view key) {
+  for (size_t zero = key.find('\0'); zero != std::string_view::npos; zero = key.find('\0')) {
+    out.append(key.substr(0, zero + 1)).push_back('\xff');
+    key.remove_prefix(zero + 1);
+  }
+  out.append(key).append(2, '\0');
+}
+
 void CheckGeneration(Generation generation) {
   KVD_CHECK(generation >= 1 && generation < std::numeric_limits<Generation>::max(),
             "generations count from 1");
@@ -74,6 +87,31 @@ std::string IndexKey(PartitionId partition, Generation generation, const DueKey&
 
 std::string AppliedKey(PartitionId partition) {
   return DataPrefix(partition, 0);
+}
+
+std::string SealKey(PartitionId partition) {
+  return AppliedKey(partition) + 's';
+}
+
+std::string PurgeKey(PartitionId partition) {
+  std::string key = BeyondPartitions('d');
+  AppendBigEndian(key, partition.value);
+  return key;
+}
+
+std::string KeyIndexKey(const IndexEntry& entry) {
+  return KeyIndexBound(entry.key).append(DataPrefix(entry.partition, entry.generation));
+}
+
+std::string KeyIndexBound(std::string_view key) {
+  std::string bound = BeyondPartitions('k');
+  bound.reserve(bound.size() + key.size() + 2 + kDataPrefixBytes);
+  AppendEscaped(bound, key);
+  return bound;
+}
+
+std::string EndOfKeyIndex() {
+  return BeyondPartitions('k' + 1);
 }
 
 std::string EndOfPartition(PartitionId partition) {
@@ -123,6 +161,29 @@ std::optional<DueKey> EntryOfIndexKey(std::string_view index_key) {
   index_key.remove_prefix(kDataPrefixBytes + 1);
   return DueKey{.due = ParseBigEndian<uint64_t>(index_key),
                 .key = std::string(index_key.substr(8))};
+}
+
+std::optional<IndexEntry> ParseKeyIndexKey(std::string_view bytes, std::string& buffer) {
+  if (bytes.size() <= kDataPrefixBytes || bytes[kDataPrefixBytes] != 'k') return std::nullopt;
+  bytes.remove_prefix(kDataPrefixBytes + 1);
+  buffer.clear();
+  while (true) {
+    const size_t zero = bytes.find('\0');
+    if (zero == std::string_view::npos || zero + 1 == bytes.size()) return std::nullopt;
+    const bool is_end = bytes[zero + 1] == '\0';
+    buffer.append(bytes.substr(0, is_end ? zero : zero + 1));
+    bytes.remove_prefix(zero + 2);
+    if (is_end) break;
+  }
+  if (bytes.size() != kDataPrefixBytes) return std::nullopt;
+  const auto generation = ParseBigEndian<Generation>(bytes.substr(sizeof(uint32_t)));
+  if (generation == 0 || generation == std::numeric_limits<Generation>::max()) return std::nullopt;
+  return IndexEntry{buffer, PartitionId{ParseBigEndian<uint32_t>(bytes)}, generation};
+}
+
+std::optional<PartitionId> PartitionOfPurgeKey(std::string_view purge_key) {
+  if (purge_key.size() != kDataPrefixBytes + 1 + sizeof(uint32_t)) return std::nullopt;
+  return PartitionId{ParseBigEndian<uint32_t>(purge_key.substr(kDataPrefixBytes + 1))};
 }
 
 std::optional<PartitionId> PartitionOfDataKey(std::string_view data_key) {

@@ -5,6 +5,12 @@
 //   data             partition u32 | generation u64 | space u8 | key, client u64, or index u64
 //   expiry index     partition u32 | generation u64 | space u8 | due u64 | key
 //   applied record   partition u32 | generation 0, which no data has
+//   its seal         partition u32 | generation 0 | 's'
+//   note to purge    12 bytes 0xff | 'd' | partition u32
+//   key index        12 bytes 0xff | 'k' | escaped key | partition u32 | generation u64
+//
+// An escaped key has 0xff after each zero byte, and ends with two zero bytes. The last three kinds
+// belong to rocks/key_index.h. Earlier releases do not see them.
 //
 // These layouts are part of the on-disk format. Tests with golden vectors pin them.
 //
@@ -16,6 +22,7 @@
 #include <string_view>
 
 #include "common/types.h"
+#include "server/storage/index_reader.h"
 #include "server/storage/store.h"
 
 namespace kvd::storage {
@@ -28,6 +35,13 @@ namespace kvd::storage {
 [[nodiscard]] std::string IndexKey(PartitionId partition, Generation generation,
                                    const DueKey& entry);
 [[nodiscard]] std::string AppliedKey(PartitionId partition);
+[[nodiscard]] std::string SealKey(PartitionId partition);
+[[nodiscard]] std::string PurgeKey(PartitionId partition);
+[[nodiscard]] std::string KeyIndexKey(const IndexEntry& entry);
+
+// Returns a key below the index entries of `key`, and above those of all lower keys.
+[[nodiscard]] std::string KeyIndexBound(std::string_view key);
+[[nodiscard]] std::string EndOfKeyIndex();
 
 // Returns a key above every key of `partition`, and below every key of the next partition.
 [[nodiscard]] std::string EndOfPartition(PartitionId partition);
@@ -47,6 +61,13 @@ namespace kvd::storage {
 
 // The expiry index entry encoded in a key made by IndexKey(); nullopt for any other key.
 [[nodiscard]] std::optional<DueKey> EntryOfIndexKey(std::string_view index_key);
+
+// The entry in a key made by KeyIndexKey(), which refers to `buffer`; nullopt for any other key.
+[[nodiscard]] std::optional<IndexEntry> ParseKeyIndexKey(std::string_view bytes,
+                                                         std::string& buffer);
+
+// The partition in a key made by PurgeKey(); nullopt for a key of another length.
+[[nodiscard]] std::optional<PartitionId> PartitionOfPurgeKey(std::string_view purge_key);
 
 // The partition that a database key belongs to; nullopt if the key is too short.
 [[nodiscard]] std::optional<PartitionId> PartitionOfDataKey(std::string_view data_key);

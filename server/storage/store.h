@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -136,6 +137,7 @@ class StoreBatch {
     Generation generation;
     std::string key;
     StoredValue value;
+    bool is_overwrite = false;  // The store is known to have the key, which spares it some work.
   };
   struct Delete {
     PartitionId partition;
@@ -194,6 +196,7 @@ class StoreBatch {
   std::vector<Change> changes_;
 };
 
+class IndexReader;
 class RangeReader;
 
 // A point-in-time view of one partition. Must not outlive its store.
@@ -264,6 +267,11 @@ class Store {
   // Opens a point-in-time reader of a range of the partition. REQUIRES: `range` is not empty.
   [[nodiscard]] virtual StatusOr<std::unique_ptr<RangeReader>> OpenRange(
       PartitionId partition, const KeyRange& range) const = 0;
+
+  // Opens a point-in-time reader of the key index. It may be asked only about `partitions`, though
+  // it visits the entries of others too.
+  [[nodiscard]] virtual StatusOr<std::unique_ptr<IndexReader>> OpenIndex(
+      std::span<const PartitionId> partitions) const = 0;
 
   // Every partition that has an applied record, in order.
   [[nodiscard]] virtual StatusOr<std::vector<PartitionId>> Partitions() const = 0;

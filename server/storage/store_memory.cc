@@ -1,6 +1,7 @@
 #include "server/storage/store_memory.h"
 
 #include <algorithm>
+#include <limits>
 #include <variant>
 
 #include "common/check.h"
@@ -28,10 +29,12 @@ void AddDirtyValues(PartitionId partition, Generation generation, ValueTable& ta
     if (i + kAhead < rows.size()) rows[i + kAhead]->Prefetch();
     const auto& row = rows[i];
     if (auto value = row->value()) {
-      batch.Add(StoreBatch::Put{partition, generation, std::string(row->key()), *std::move(value)});
+      batch.Add(StoreBatch::Put{partition, generation, std::string(row->key()), *std::move(value),
+                                row->is_stored()});
     } else {
       batch.Add(StoreBatch::Delete{partition, generation, std::string(row->key())});
     }
+    row->MarkHandedOn();
   }
 }
 
@@ -40,6 +43,7 @@ void AddDirtyValues(PartitionId partition, Generation generation, ValueTable& ta
 void StoreMemory::Write(StoreBatch& batch) {
   const auto keep = [this](auto& change) {
     Partition& kept = Of(change.partition);
+    kept.changed_at = ++changes_;
     if constexpr (requires { Keep(kept, change); }) {
       Keep(kept, change);
     } else {
@@ -92,6 +96,7 @@ void StoreMemory::Keep(Partition& kept, StoreBatch::SetTransaction& set) {
 
 void StoreMemory::Keep(Partition& kept, StoreBatch::SetApplied& set) {
   kept.applied = std::move(set.record);
+  kept.is_applied_dirty = true;
 }
 
 void StoreMemory::KeepSession(Partition& kept, std::pair<Generation, uint64_t> client,
@@ -114,8 +119,16 @@ const TableRow* StoreMemory::Find(PartitionId partition, Generation generation,
 
 std::optional<AppliedRecord> StoreMemory::Applied(PartitionId partition) const {
   const auto kept = partitions_.find(partition);
-  if (kept != partitions_.end() && kept->second.applied) return kept->second.applied;
-  return handing_on_ == partition ? handed_record_ : std::nullopt;
+  return kept == partitions_.end() ? std::nullopt : kept->second.applied;
+}
+
+bool StoreMemory::HasChanged(PartitionId partition, uint64_t since) const {
+  const auto kept = partitions_.find(partition);
+  return kept != partitions_.end() && kept->second.changed_at > since;
+}
+
+void StoreMemory::Bypass(PartitionId partition) {
+  Of(partition).changed_at = std::numeric_limits<uint64_t>::max();
 }
 
 // `value` never hides a write that happened after it was read. If that write is still in memory,
@@ -129,7 +142,10 @@ void StoreMemory::Remember(PartitionId partition, Generation generation, std::st
 
 void StoreMemory::Forget(PartitionId partition) {
   ++epoch_;
-  auto& tables = Of(partition).values;
+  Partition& kept = Of(partition);
+  kept.changed_at = ++changes_;
+  if (!kept.is_applied_dirty) kept.applied.reset();
+  auto& tables = kept.values;
   for (auto& [generation, table] : tables) table.EvictDownTo(0);
   std::erase_if(tables, [](const auto& each) { return each.second.empty(); });
 }
@@ -137,14 +153,16 @@ void StoreMemory::Forget(PartitionId partition) {
 bool StoreMemory::IsHandedOn(PartitionId partition) const {
   const auto kept = partitions_.find(partition);
   if (kept == partitions_.end()) return true;
-  return handing_on_ != partition && !kept->second.applied && DirtyBytesOf(kept->second) == 0;
+  return handing_on_ != partition && !kept->second.is_applied_dirty &&
+         DirtyBytesOf(kept->second) == 0;
 }
 
 StoreBatch StoreMemory::TakeChanges(PartitionId partition) {
   Partition& kept = Of(partition);
   StoreBatch batch;
-  handed_record_ = std::exchange(kept.applied, std::nullopt);
-  if (handed_record_) batch.Add(StoreBatch::SetApplied{partition, *handed_record_});
+  if (std::exchange(kept.is_applied_dirty, false)) {
+    batch.Add(StoreBatch::SetApplied{partition, *kept.applied});
+  }
   for (auto& [client, state] : std::exchange(kept.sessions, {})) {
     if (state) {
       batch.Add(
@@ -169,6 +187,7 @@ StoreBatch StoreMemory::TakeChanges(PartitionId partition) {
 }
 
 void StoreMemory::OnHandedOn() {
+  ++epoch_;
   Evict(*std::exchange(handing_on_, std::nullopt));
 }
 

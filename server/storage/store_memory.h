@@ -43,7 +43,13 @@ class StoreMemory {
                 const std::optional<StoredValue>& value, uint64_t as_of);
   [[nodiscard]] uint64_t epoch() const { return epoch_; }
 
-  // Empties the cache of a partition that was changed directly in the backing store.
+  // Whether the partition was written after changes() returned `since`, or is being bypassed.
+  [[nodiscard]] bool HasChanged(PartitionId partition, uint64_t since) const;
+  [[nodiscard]] uint64_t changes() const { return changes_; }
+
+  // Call these before and after a partition is changed directly in the backing store. Forget()
+  // empties its cache.
+  void Bypass(PartitionId partition);
   void Forget(PartitionId partition);
 
   // Returns all dirty changes of a partition. Find() and Applied() still see them until
@@ -65,6 +71,8 @@ class StoreMemory {
     std::map<std::pair<Generation, DueKey>, bool> due;  // Expiry index: true adds, false removes.
     std::map<std::pair<Generation, Index>, std::optional<std::string>> transactions;
     std::optional<AppliedRecord> applied;
+    bool is_applied_dirty = false;
+    uint64_t changed_at = 0;   // By `changes_`.
     uint64_t other_bytes = 0;  // Memory used by `sessions`, `due` and `transactions`.
     uint64_t removed_due = 0;
   };
@@ -93,8 +101,8 @@ class StoreMemory {
   size_t evict_turn_ = 0;
   std::vector<PartitionId> overfull_;
   std::optional<PartitionId> handing_on_;
-  std::optional<AppliedRecord> handed_record_;  // The applied record being written back.
-  uint64_t epoch_ = 0;                          // Counts changes to the backing store.
+  uint64_t changes_ = 0;
+  uint64_t epoch_ = 0;  // Counts changes to the backing store.
 };
 
 }  // namespace kvd::storage

@@ -37,18 +37,21 @@ const TableRow* ValueTable::Find(std::string_view key) const {
 }
 
 void ValueTable::Write(std::string_view key, const StoredValue* value) {
+  bool is_stored = false;
   if (const auto found = index_.find(key); found != index_.end()) {
     TableRow& row = **found;
     MakeDirty(row);
     if (row.value_bytes_ == ValueBytes(value)) return Fill(row, value);
+    is_stored = row.is_stored_;
     Remove(row);
   }
-  AddDirty(key, value);
+  AddDirty(key, value).is_stored_ = is_stored;
 }
 
 void ValueTable::Remember(std::string_view key, const StoredValue* value) {
   if (index_.contains(key)) return;
   TableRow& row = AddDirty(key, value);
+  row.MarkHandedOn();
   MoveTo(row, clean_++);
   dirty_bytes_ -= MemoryOf(row);
   total_.dirty -= MemoryOf(row);

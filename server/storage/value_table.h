@@ -31,6 +31,10 @@ class TableRow {
   [[nodiscard]] std::optional<StoredHead> head() const;
   [[nodiscard]] std::optional<StoredValue> value() const;
 
+  // Whether the backing store has some value of the key, once it has all that was handed on.
+  [[nodiscard]] bool is_stored() const { return is_stored_; }
+  void MarkHandedOn() { is_stored_ = is_present_; }
+
   // Loads the cache lines of a small row in parallel, instead of one after the other.
   void Prefetch() const {
     for (const int offset : {0, 64, 128}) {
@@ -53,6 +57,7 @@ class TableRow {
   uint32_t value_bytes_ = 0;
   uint32_t position_ = 0;  // The index of this row in ValueTable::rows_.
   bool is_present_ = false;
+  bool is_stored_ = false;
   mutable std::atomic<bool> was_read_ = false;
 };
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "server/storage/index_reader.h"
 #include "server/storage/range_reader.h"
 
 namespace kvd::storage {
@@ -18,6 +19,59 @@ bool DropsSomething(const StoreBatch& batch) {
 }
 
 }  // namespace
+
+// Answers from memory for the partitions that have not changed since `behind` was opened.
+class WriteBackStore::CachedIndex final : public IndexReader {
+ public:
+  struct AsOf {
+    uint64_t changes = 0;  // From before the partitions were handed on.
+    uint64_t epoch = 0;    // From after that, and before `behind` was opened.
+  };
+
+  CachedIndex(const WriteBackStore& store, std::unique_ptr<IndexReader> behind, AsOf as_of)
+      : store_(store), behind_(std::move(behind)), as_of_(as_of) {}
+
+  [[nodiscard]] bool Covers(PartitionId partition) const override {
+    return behind_->Covers(partition);
+  }
+
+  [[nodiscard]] StatusOr<AppliedRecord> Applied(PartitionId partition) const override {
+    {
+      const absl::ReaderMutexLock lock(&store_.mu_);
+      auto record = store_.memory_.Applied(partition);
+      if (record && !store_.memory_.HasChanged(partition, as_of_.changes))
+        return *std::move(record);
+    }
+    return behind_->Applied(partition);
+  }
+
+  [[nodiscard]] StatusOr<bool> Visit(const KeyRange& range, const Visitor& visit) const override {
+    return behind_->Visit(range, visit);
+  }
+
+  [[nodiscard]] StatusOr<std::optional<StoredValue>> Get(const IndexEntry& entry,
+                                                         Cache cache) const override {
+    const auto& [key, partition, generation] = entry;
+    {
+      const absl::ReaderMutexLock lock(&store_.mu_);
+      const TableRow* row = store_.memory_.Find(partition, generation, key);
+      if (row != nullptr && !store_.memory_.HasChanged(partition, as_of_.changes)) {
+        if (cache == Cache::kFill) row->MarkRead();
+        return row->value();
+      }
+    }
+    auto value = behind_->Get(entry, cache);
+    if (value.ok() && cache == Cache::kFill) {
+      store_.Remember(partition, generation, key, *value, as_of_.epoch);
+    }
+    return value;
+  }
+
+ private:
+  const WriteBackStore& store_;
+  const std::unique_ptr<IndexReader> behind_;
+  const AsOf as_of_;
+};
 
 void WriteBackStore::CountPuts(const StoreBatch& batch) {
   uint64_t bytes = 0;
@@ -52,6 +106,10 @@ Status WriteBackStore::WriteThrough(StoreBatch batch) {
   }
   for (const PartitionId partition : partitions) KVD_RETURN_IF_ERROR(HandOn(partition));
   const absl::MutexLock in_order(&behind_mu_);
+  {
+    const absl::MutexLock lock(&mu_);
+    for (const PartitionId partition : partitions) memory_.Bypass(partition);
+  }
   if (handed_on_.ok()) handed_on_ = behind_.Write(std::move(batch));
   KVD_RETURN_IF_ERROR(handed_on_);
   const absl::MutexLock lock(&mu_);
@@ -102,10 +160,15 @@ std::optional<KnownValue> WriteBackStore::FromMemory(PartitionId partition, Gene
   return KnownValue{row->value()};
 }
 
-// Counts a cache miss and caches `value`, unless `mu_` is busy or the value would evict many rows.
 void WriteBackStore::OnMiss(PartitionId partition, Generation generation, std::string_view key,
                             const std::optional<StoredValue>& value, uint64_t epoch) const {
   misses_.fetch_add(1, std::memory_order_relaxed);
+  Remember(partition, generation, key, value, epoch);
+}
+
+// Caches `value`, unless `mu_` is busy or the value would evict many rows.
+void WriteBackStore::Remember(PartitionId partition, Generation generation, std::string_view key,
+                              const std::optional<StoredValue>& value, uint64_t epoch) const {
   constexpr size_t kLargeValue = 128U << 10U;
   if (value && value->value.size() > kLargeValue) return;
   if (!mu_.TryLock()) return;
@@ -181,6 +244,26 @@ StatusOr<std::unique_ptr<RangeReader>> WriteBackStore::OpenRange(PartitionId par
                                                                  const KeyRange& range) const {
   KVD_RETURN_IF_ERROR(HandOn(partition));
   return behind_.OpenRange(partition, range);
+}
+
+StatusOr<std::unique_ptr<IndexReader>> WriteBackStore::OpenIndex(
+    std::span<const PartitionId> partitions) const {
+  CachedIndex::AsOf as_of;
+  std::vector<PartitionId> dirty;
+  {
+    const absl::ReaderMutexLock lock(&mu_);
+    as_of.changes = memory_.changes();
+    for (const PartitionId partition : partitions) {
+      if (!memory_.IsHandedOn(partition)) dirty.push_back(partition);
+    }
+  }
+  for (const PartitionId partition : dirty) KVD_RETURN_IF_ERROR(HandOn(partition));
+  {
+    const absl::ReaderMutexLock lock(&mu_);
+    as_of.epoch = memory_.epoch();
+  }
+  KVD_ASSIGN_OR_RETURN(auto behind, behind_.OpenIndex(partitions));
+  return std::make_unique<CachedIndex>(*this, std::move(behind), as_of);
 }
 
 StatusOr<std::vector<PartitionId>> WriteBackStore::Partitions() const {

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -56,6 +57,8 @@ class WriteBackStore final : public Store {
                                                       size_t max_entries) const override;
   [[nodiscard]] StatusOr<std::unique_ptr<RangeReader>> OpenRange(
       PartitionId partition, const KeyRange& range) const override;
+  [[nodiscard]] StatusOr<std::unique_ptr<IndexReader>> OpenIndex(
+      std::span<const PartitionId> partitions) const override;
   [[nodiscard]] StatusOr<std::vector<PartitionId>> Partitions() const override;
   [[nodiscard]] StatusOr<std::optional<AppliedRecord>> Applied(PartitionId partition,
                                                                Tier tier) const override;
@@ -68,11 +71,15 @@ class WriteBackStore final : public Store {
   [[nodiscard]] CacheFigures cache_figures() const;
 
  private:
+  class CachedIndex;
+
   [[nodiscard]] std::optional<KnownValue> FromMemory(PartitionId partition, Generation generation,
                                                      std::string_view key) const
       ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void OnMiss(PartitionId partition, Generation generation, std::string_view key,
               const std::optional<StoredValue>& value, uint64_t epoch) const;
+  void Remember(PartitionId partition, Generation generation, std::string_view key,
+                const std::optional<StoredValue>& value, uint64_t epoch) const;
   [[nodiscard]] Status WriteThrough(StoreBatch batch);
   [[nodiscard]] Status HandOn(PartitionId partition) const ABSL_LOCKS_EXCLUDED(behind_mu_);
   [[nodiscard]] Status HandOnAll() const;

@@ -239,6 +239,8 @@ void StorageMetrics::AddTo(MetricsPage& page, const storage::RocksFigures& rocks
            rocks.pending_compaction_bytes);
   AddGauge(page, "kvd_storage_running_compactions", "Compactions now.", rocks.running_compactions);
   AddGauge(page, "kvd_storage_running_flushes", "Flushes now.", rocks.running_flushes);
+  AddGauge(page, "kvd_storage_unindexed_partitions",
+           "Partitions that the key index does not cover yet.", rocks.unindexed_partitions);
   AddCounter(page, "kvd_storage_write_stalls_total",
              "How often writes to the data began to be slowed down or stopped.", rocks.stalls);
   page.AddCounter("kvd_storage_write_stall_seconds_total",

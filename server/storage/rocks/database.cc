@@ -265,21 +265,10 @@ std::optional<Database::Known> Database::Peek(const std::string& key) const {
   return std::nullopt;
 }
 
-StatusOr<std::optional<Database::Record>> Database::First(const std::string& from,
-                                                          const std::string& to) const {
-  return FirstWith({}, from, to);
-}
-
 StatusOr<std::optional<Database::Record>> Database::Glance(const std::string& from,
                                                            const std::string& to) const {
   rocksdb::ReadOptions options;
   options.fill_cache = false;
-  return FirstWith(std::move(options), from, to);
-}
-
-StatusOr<std::optional<Database::Record>> Database::FirstWith(rocksdb::ReadOptions options,
-                                                              const std::string& from,
-                                                              const std::string& to) const {
   std::optional<Record> first;
   const auto take = [&](std::string_view key, std::string_view value) {
     first = Record{.key = std::string(key), .value = std::string(value)};
@@ -311,6 +300,16 @@ StatusOr<std::optional<std::string>> Database::VisitUncached(const Moment& momen
                                                              const Visitor& visit) const {
   rocksdb::ReadOptions options = moment.options();
   options.fill_cache = false;
+  options.max_skippable_internal_keys = max_skips;
+  return VisitWith(std::move(options), from, to, visit);
+}
+
+StatusOr<std::optional<std::string>> Database::VisitCached(const Moment& moment,
+                                                           const std::string& from,
+                                                           const std::string& to,
+                                                           uint64_t max_skips,
+                                                           const Visitor& visit) const {
+  rocksdb::ReadOptions options = moment.options();
   options.max_skippable_internal_keys = max_skips;
   return VisitWith(std::move(options), from, to, visit);
 }
@@ -349,15 +348,17 @@ uint64_t Database::BytesIn(const std::string& from, const std::string& to) const
   return bytes;
 }
 
-double Database::BytesOnDisk() const {
+double Database::BytesOnDisk(uint64_t index_bytes) const {
   rocksdb::TablePropertiesCollection tables;
   db_->GetPropertiesOfAllTables(&tables).PermitUncheckedError();
   uint64_t raw = 0;
   uint64_t stored = 0;
   for (const auto& [name, table] : tables) {
-    raw += table->raw_key_size + table->raw_value_size;
+    // Each key is also in the index.
+    raw += table->raw_key_size / (index_bytes > 0 ? 2 : 1) + table->raw_value_size;
     stored += table->data_size;
   }
+  stored -= std::min(stored, index_bytes);
   return raw == 0 ? 1 : static_cast<double>(stored) / static_cast<double>(raw);
 }
 

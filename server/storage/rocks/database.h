@@ -76,10 +76,7 @@ class Database {
   };
   [[nodiscard]] std::optional<Known> Peek(const std::string& key) const;
 
-  [[nodiscard]] StatusOr<std::optional<Record>> First(const std::string& from,
-                                                      const std::string& to) const;
-
-  // Like First(), but does not fill the block cache.
+  // The first record in [from, to). Does not fill the block cache.
   [[nodiscard]] StatusOr<std::optional<Record>> Glance(const std::string& from,
                                                        const std::string& to) const;
 
@@ -108,19 +105,27 @@ class Database {
                              const Visitor& visit) const;
 
   // Like Visit(), but does not fill the block cache, and stops early after skipping `max_skips`
-  // deleted or overwritten records in a row. If it stops early, it returns the key at which to
-  // resume: all records below that key were visited.
+  // deleted or overwritten records in a row (0: no limit). If it stops early, it returns the key at
+  // which to resume: all records below that key were visited.
   [[nodiscard]] StatusOr<std::optional<std::string>> VisitUncached(const Moment& moment,
                                                                    const std::string& from,
                                                                    const std::string& to,
                                                                    uint64_t max_skips,
                                                                    const Visitor& visit) const;
 
+  // Like VisitUncached(), but fills the block cache.
+  [[nodiscard]] StatusOr<std::optional<std::string>> VisitCached(const Moment& moment,
+                                                                 const std::string& from,
+                                                                 const std::string& to,
+                                                                 uint64_t max_skips,
+                                                                 const Visitor& visit) const;
+
   // Approximate bytes that [from, to) occupies in the files.
   [[nodiscard]] uint64_t BytesIn(const std::string& from, const std::string& to) const;
 
-  // Average bytes on disk per byte of keys and values; 1 while there are no files.
-  [[nodiscard]] double BytesOnDisk() const;
+  // Average bytes on disk per byte of keys and values; 1 while there are no files. The key index,
+  // which takes `index_bytes`, is left out.
+  [[nodiscard]] double BytesOnDisk(uint64_t index_bytes) const;
 
   // Compacts the files that hold [from, to), level by level, dropping all deleted and overwritten
   // records. Takes as long as writing the range. May stop half-way with RESOURCE_EXHAUSTED (no disk
@@ -157,9 +162,6 @@ class Database {
                                                                const std::string& from,
                                                                const std::string& to,
                                                                const Visitor& visit) const;
-  [[nodiscard]] StatusOr<std::optional<Record>> FirstWith(rocksdb::ReadOptions options,
-                                                          const std::string& from,
-                                                          const std::string& to) const;
   [[nodiscard]] Status Fatal(const rocksdb::Status& status, std::string_view doing) const;
   [[nodiscard]] Status ReadError(const rocksdb::Status& status) const;
 

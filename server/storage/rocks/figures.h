@@ -16,6 +16,7 @@ struct RocksFigures {
   uint64_t pending_compaction_bytes = 0;
   uint64_t running_compactions = 0;
   uint64_t running_flushes = 0;
+  uint64_t unindexed_partitions = 0;  // Those that the key index does not cover yet.
 
   uint64_t block_cache_hits = 0;
   uint64_t block_cache_misses = 0;

@@ -14,6 +14,9 @@ namespace {
 // If the total garbage is smaller than this, it is left to RocksDB's own compactions.
 constexpr uint64_t kWorthIt = uint64_t{8} << 20U;
 
+// The same for deleted entries of the key index.
+constexpr uint64_t kManyEntries = 100'000;
+
 // Bytes that a record takes in a file in addition to its key and value.
 constexpr uint64_t kOverhead = 35;
 
@@ -69,13 +72,33 @@ void Reclaimer::Run() {
 Status Reclaimer::Reclaim() {
   while (true) {
     KVD_ASSIGN_OR_RETURN(const auto worst, WorstStretch());
-    if (!worst) return OkStatus();
-    if (db_.HasMomentBefore(flushed_sequence_)) {
-      return MakeStatus(StatusCode::kUnavailable, "a snapshot still needs the garbage");
-    }
-    KVD_RETURN_IF_ERROR(db_.Merge(worst->from, worst->to));
-    KVD_ASSIGN_OR_RETURN(stays_[worst->partition], GarbageIn(*worst, db_.BytesOnDisk()));
+    if (!worst) return ReclaimIndex();
+    KVD_RETURN_IF_ERROR(Merge(worst->from, worst->to));
+    KVD_ASSIGN_OR_RETURN(stays_[worst->partition], GarbageIn(*worst, BytesOnDisk()));
   }
+}
+
+Status Reclaimer::ReclaimIndex() {
+  const uint64_t deleted = deleted_entries_;
+  if (deleted < kManyEntries) return OkStatus();
+  KVD_ASSIGN_OR_RETURN(const std::vector<Stretch> stretches, Stretches());
+  uint64_t keys = 0;
+  for (const Stretch& stretch : stretches) {
+    if (stretch.applied) keys += stretch.applied->size_estimate.total().keys;
+  }
+  if (deleted < keys / 3) return OkStatus();
+  KVD_RETURN_IF_ERROR(Merge(KeyIndexBound(""), EndOfKeyIndex()));
+  deleted_entries_ -= deleted;
+  return OkStatus();
+}
+
+Status Reclaimer::Merge(const std::string& from, const std::string& to) {
+  if (!db_.HasMomentBefore(flushed_sequence_)) return db_.Merge(from, to);
+  return MakeStatus(StatusCode::kUnavailable, "a snapshot still needs the garbage");
+}
+
+double Reclaimer::BytesOnDisk() const {
+  return db_.BytesOnDisk(db_.BytesIn(KeyIndexBound(""), EndOfKeyIndex()));
 }
 
 StatusOr<std::vector<Reclaimer::Stretch>> Reclaimer::Stretches() const {
@@ -102,7 +125,7 @@ StatusOr<std::optional<Reclaimer::Stretch>> Reclaimer::WorstStretch() {
     return std::nullopt;
   }
   KVD_ASSIGN_OR_RETURN(std::vector<Stretch> stretches, Stretches());
-  const double bytes_on_disk = db_.BytesOnDisk();
+  const double bytes_on_disk = BytesOnDisk();
   uint64_t total = 0;
   for (Stretch& stretch : stretches) {
     stretch.bytes = db_.BytesIn(stretch.from, stretch.to);
@@ -117,7 +140,7 @@ StatusOr<std::optional<Reclaimer::Stretch>> Reclaimer::WorstStretch() {
   return *std::ranges::max_element(stretches, {}, &Stretch::garbage);
 }
 
-// `bytes_on_disk` is the compression ratio, from db_.BytesOnDisk().
+// `bytes_on_disk` is the compression ratio, from BytesOnDisk().
 StatusOr<uint64_t> Reclaimer::GarbageIn(const Stretch& stretch, double bytes_on_disk) const {
   const auto& applied = stretch.applied;
   const Generation generation = applied ? applied->generation : 0;

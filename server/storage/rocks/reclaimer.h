@@ -6,7 +6,8 @@
 // anyway. Only partitions that are more than a quarter garbage count, so freeing a byte rewrites at
 // most three others. While they hold more than a few MiB of garbage in all, the worst one is
 // compacted. Data that is mistaken for garbage is rewritten only once. Compactions wait for
-// snapshots that still see the garbage, such as those of a backup.
+// snapshots that still see the garbage, such as those of a backup. The key index is compacted when
+// a quarter of its entries have been deleted.
 //
 // Owns: a thread, because a compaction takes as long as writing the data. Threading: thread-safe.
 #pragma once
@@ -51,6 +52,8 @@ class Reclaimer {
     removed_due_ += removed_due;
   }
 
+  void OnEntriesDeleted(uint64_t entries) { deleted_entries_ += entries; }
+
   // Call after every flush. May start a search for garbage.
   void OnFlushed() ABSL_LOCKS_EXCLUDED(mu_);
 
@@ -68,6 +71,9 @@ class Reclaimer {
 
   void Run() ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] Status Reclaim();
+  [[nodiscard]] Status ReclaimIndex();
+  [[nodiscard]] Status Merge(const std::string& from, const std::string& to);
+  [[nodiscard]] double BytesOnDisk() const;
   [[nodiscard]] StatusOr<std::vector<Stretch>> Stretches() const;
   [[nodiscard]] StatusOr<std::optional<Stretch>> WorstStretch();
   [[nodiscard]] StatusOr<uint64_t> GarbageIn(const Stretch& stretch, double bytes_on_disk) const;
@@ -80,8 +86,9 @@ class Reclaimer {
   std::map<PartitionId, uint64_t> stays_;
 
   std::atomic<uint64_t> flushed_sequence_ = 0;
-  std::atomic<uint64_t> removed_due_ = 0;  // Expiry index removals since the last flush.
-  std::atomic<uint64_t> put_bytes_ = 0;    // Key and value bytes put since the last flush.
+  std::atomic<uint64_t> deleted_entries_ = 0;  // Of the key index, since it was last compacted.
+  std::atomic<uint64_t> removed_due_ = 0;      // Expiry index removals since the last flush.
+  std::atomic<uint64_t> put_bytes_ = 0;        // Key and value bytes put since the last flush.
 
   absl::Mutex mu_;
   uint64_t flushed_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // db_.flushed_bytes() at the last OnFlushed().

@@ -6,6 +6,7 @@
 #include <rocksdb/table.h>
 
 #include <algorithm>
+#include <functional>
 #include <limits>
 #include <memory>
 #include <optional>
@@ -18,6 +19,7 @@
 #include "server/storage/keys.h"
 #include "server/storage/record.h"
 #include "server/storage/rocks/database.h"
+#include "server/storage/rocks/key_index.h"
 #include "server/storage/rocks/reclaimer.h"
 #include "server/storage/rocks/rocks_range.h"
 
@@ -192,16 +194,25 @@ class RocksSnapshot : public PartitionSnapshot {
 
 class RocksStore : public StoreOnDisk {
  public:
-  RocksStore(std::unique_ptr<Database> db, const Sizing& sizing)
-      : sizing_(sizing), db_(std::move(db)), reclaimer_(*db_, sizing.write_buffer_bytes / 4) {}
+  RocksStore(std::unique_ptr<Database> db, const RocksStoreOptions& options)
+      : sizing_(options.sizing),
+        db_(std::move(db)),
+        reclaimer_(*db_, sizing_.write_buffer_bytes / 4),
+        index_(*db_, {.purge_after = options.purge_after,
+                      .on_deleted = std::bind_front(&Reclaimer::OnEntriesDeleted, &reclaimer_)}) {}
+
+  [[nodiscard]] Status StartIndex() {
+    KVD_ASSIGN_OR_RETURN(const std::vector<PartitionId> partitions, Partitions());
+    index_.Start(partitions);
+    return OkStatus();
+  }
 
   [[nodiscard]] Status Write(StoreBatch batch) override {
     BatchBuilder builder;
-    for (const StoreBatch::Change* change : InKeyOrder(batch)) std::visit(builder, *change);
+    const std::vector<const StoreBatch::Change*> changes = InKeyOrder(batch);
+    for (const StoreBatch::Change* change : changes) std::visit(builder, *change);
     reclaimer_.OnWritten(builder.put_bytes(), builder.removed_due());
-    rocksdb::WriteOptions options;
-    options.disableWAL = true;
-    return db_->Write(options, builder.batch());
+    return index_.Write(changes, builder.batch());
   }
 
   [[nodiscard]] StatusOr<std::optional<StoredValue>> Get(PartitionId partition,
@@ -225,6 +236,10 @@ class RocksStore : public StoreOnDisk {
     return std::make_unique<RocksRange>(*db_, std::make_shared<Database::Moment>(*db_), partition,
                                         range);
   }
+  [[nodiscard]] StatusOr<std::unique_ptr<IndexReader>> OpenIndex(
+      std::span<const PartitionId> /*partitions*/) const override {
+    return index_.Open();
+  }
   [[nodiscard]] StatusOr<std::vector<PartitionId>> Partitions() const override;
   [[nodiscard]] StatusOr<std::optional<AppliedRecord>> Applied(PartitionId partition,
                                                                Tier tier) const override;
@@ -235,9 +250,14 @@ class RocksStore : public StoreOnDisk {
   }
   [[nodiscard]] uint64_t disk_bytes() const override { return db_->disk_bytes(); }
   [[nodiscard]] Status damage() const override { return db_->damage(); }
-  [[nodiscard]] RocksFigures figures() const override { return db_->figures(); }
+  [[nodiscard]] RocksFigures figures() const override {
+    RocksFigures figures = db_->figures();
+    figures.unindexed_partitions = index_.unindexed();
+    return figures;
+  }
   void SetFreeSpace(uint64_t free_bytes) override {
     db_->SetCompactionSpace(free_bytes - std::min(free_bytes, sizing_.flush_bytes()));
+    index_.SetHasSpace(free_bytes > sizing_.needed_bytes());
   }
   [[nodiscard]] uint64_t passing_bytes() const override { return db_->passing_bytes(); }
   [[nodiscard]] uint64_t unmerged_bytes() const override { return db_->unmerged_bytes(); }
@@ -246,6 +266,7 @@ class RocksStore : public StoreOnDisk {
   const Sizing sizing_;
   const std::unique_ptr<Database> db_;
   Reclaimer reclaimer_;
+  KeyIndex index_;
 };
 
 StatusOr<std::optional<StoredValue>> RocksStore::Get(PartitionId partition, Generation generation,
@@ -307,7 +328,7 @@ StatusOr<std::vector<PartitionId>> RocksStore::Partitions() const {
   std::string from = AppliedKey(PartitionId{0});
   const std::string end = EndOfPartition(PartitionId{std::numeric_limits<uint32_t>::max()});
   while (true) {
-    KVD_ASSIGN_OR_RETURN(const auto record, db_->First(from, end));
+    KVD_ASSIGN_OR_RETURN(const auto record, db_->Glance(from, end));
     if (!record) return partitions;
     const auto partition = PartitionOfDataKey(record->key);
     if (!partition) {
@@ -397,8 +418,9 @@ StatusOr<std::unique_ptr<StoreOnDisk>> OpenRocksStore(const std::string& path,
   KVD_RETURN_IF_ERROR(Annotate(CheckNotHeadless(path), "open store " + path));
   KVD_ASSIGN_OR_RETURN(
       auto db, Database::Open(StoreOptions(options), path, options.on_fatal, options.free_bytes));
-  auto store = std::make_unique<RocksStore>(std::move(db), options.sizing);
+  auto store = std::make_unique<RocksStore>(std::move(db), options);
   if (options.free_bytes) store->SetFreeSpace(*options.free_bytes);
+  KVD_RETURN_IF_ERROR(store->StartIndex());
   return store;
 }
 

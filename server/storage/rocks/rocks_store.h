@@ -1,14 +1,16 @@
 // The Store on disk: a RocksDB database without a write-ahead log, because the Raft log restores
-// what a crash loses. Values and applied records share one column family, so that every flush
-// leaves a consistent state.
+// what a crash loses. Values, applied records and the key index share one column family, so that
+// every flush leaves a consistent state.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 
+#include "common/clock.h"
 #include "common/compression.h"
 #include "common/status.h"
 #include "server/storage/rocks/figures.h"
@@ -30,6 +32,9 @@ struct RocksStoreOptions {
   Compression compression = Compression::kLz4;
 
   uint64_t block_cache_bytes = uint64_t{64} << 20U;
+
+  // How long the entries of a dropped partition stay in the key index, at least.
+  Duration purge_after = std::chrono::seconds(30);
 
   // Called once, on any thread, with the error that made the store unusable. Must stop the process.
   std::function<void(const Status&)> on_fatal;

@@ -10,6 +10,7 @@
 
 #include "common/check.h"
 #include "common/hash.h"
+#include "server/storage/index_reader.h"
 #include "server/storage/range_reader.h"
 
 namespace kvd::storage {
@@ -91,6 +92,48 @@ class MemoryStore::Range final : public RangeReader {
  private:
   const StatusOr<std::unique_ptr<PartitionSnapshot>> snapshot_;
   const KeyRange range_;
+};
+
+// Holds the values and applied records of some partitions, copied. Like the index on disk, it has
+// entries without a value: one behind each key.
+class MemoryStore::KeyIndex final : public IndexReader {
+ public:
+  KeyIndex(const State& state, const std::set<Place>& damaged, std::set<PartitionId> covered)
+      : covered_(std::move(covered)) {
+    const absl::MutexLock lock(&store_.mu_);
+    store_.damaged_ = damaged;
+    store_.latest_.applied = state.applied;
+    for (const auto& [place, value] : state.values) {
+      const auto& [partition, generation, key] = place;
+      entries_.emplace(key, partition, generation);
+      entries_.emplace(key + '\0', partition, generation);
+      if (Covers(partition)) store_.latest_.values.emplace(place, value);
+    }
+  }
+
+  [[nodiscard]] bool Covers(PartitionId partition) const override {
+    return covered_.contains(partition);
+  }
+  [[nodiscard]] StatusOr<AppliedRecord> Applied(PartitionId partition) const override {
+    return store_.Applied(partition, Tier::kLatest)->value_or(AppliedRecord());
+  }
+  [[nodiscard]] StatusOr<bool> Visit(const KeyRange& range, const Visitor& visit) const override {
+    for (const auto& [key, partition, generation] : entries_) {
+      if (!range.Contains(key)) continue;
+      KVD_ASSIGN_OR_RETURN(const bool goes_on, visit({key, partition, generation}));
+      if (!goes_on) break;
+    }
+    return true;
+  }
+  [[nodiscard]] StatusOr<std::optional<StoredValue>> Get(const IndexEntry& entry,
+                                                         Cache /*cache*/) const override {
+    return store_.Get(entry.partition, entry.generation, entry.key);
+  }
+
+ private:
+  const std::set<PartitionId> covered_;
+  std::set<std::tuple<std::string, PartitionId, Generation>> entries_;
+  MemoryStore store_;
 };
 
 void MemoryStore::Drop(State& state, const Place& from, const Place& to) {
@@ -267,6 +310,20 @@ StatusOr<std::vector<DueKey>> MemoryStore::ScanDue(PartitionId partition, Genera
 StatusOr<std::unique_ptr<RangeReader>> MemoryStore::OpenRange(PartitionId partition,
                                                               const KeyRange& range) const {
   return std::make_unique<Range>(OpenSnapshot(partition), range);
+}
+
+StatusOr<std::unique_ptr<IndexReader>> MemoryStore::OpenIndex(
+    std::span<const PartitionId> partitions) const {
+  const absl::ReaderMutexLock lock(&mu_);
+  KVD_RETURN_IF_ERROR(failed_);
+  std::set<PartitionId> covered(partitions.begin(), partitions.end());
+  for (const PartitionId partition : unindexed_) covered.erase(partition);
+  return std::make_unique<KeyIndex>(latest_, damaged_, std::move(covered));
+}
+
+void MemoryStore::SetUnindexed(std::set<PartitionId> partitions) {
+  const absl::MutexLock lock(&mu_);
+  unindexed_ = std::move(partitions);
 }
 
 StatusOr<std::vector<PartitionId>> MemoryStore::Partitions() const {

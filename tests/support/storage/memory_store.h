@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -44,6 +45,8 @@ class MemoryStore : public Store {
                                                       size_t max_entries) const override;
   [[nodiscard]] StatusOr<std::unique_ptr<RangeReader>> OpenRange(
       PartitionId partition, const KeyRange& range) const override;
+  [[nodiscard]] StatusOr<std::unique_ptr<IndexReader>> OpenIndex(
+      std::span<const PartitionId> partitions) const override;
   [[nodiscard]] StatusOr<std::vector<PartitionId>> Partitions() const override;
   [[nodiscard]] StatusOr<std::optional<AppliedRecord>> Applied(PartitionId partition,
                                                                Tier tier) const override;
@@ -66,7 +69,11 @@ class MemoryStore : public Store {
   // REQUIRES: the key exists.
   void DamageValue(PartitionId partition, Generation generation, std::string_view key);
 
+  // The key index does not cover these partitions from now on.
+  void SetUnindexed(std::set<PartitionId> partitions);
+
  private:
+  class KeyIndex;
   class Range;
   class Snapshot;
 
@@ -99,6 +106,7 @@ class MemoryStore : public Store {
   State flushed_ ABSL_GUARDED_BY(mu_);
   std::vector<StoreBatch> unflushed_ ABSL_GUARDED_BY(mu_);  // What turns flushed_ into latest_.
   std::set<Place> damaged_ ABSL_GUARDED_BY(mu_);
+  std::set<PartitionId> unindexed_ ABSL_GUARDED_BY(mu_);
   std::optional<Status> next_failure_ ABSL_GUARDED_BY(mu_);
   Status failed_ ABSL_GUARDED_BY(mu_);  // OK while usable.
 };

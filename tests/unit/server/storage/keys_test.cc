@@ -14,6 +14,20 @@ TEST(KeysTest, BytesOnDiskNeverChange) {
   EXPECT_EQ(DataKey(PartitionId{2}, 0x0102, "k"), "\0\0\0\2\0\0\0\0\0\0\1\2\2k"s);
   EXPECT_EQ(SessionKey(PartitionId{2}, 0x0102, 0x0304),
             "\0\0\0\2\0\0\0\0\0\0\1\2\1\0\0\0\0\0\0\3\4"s);
+  EXPECT_EQ(SealKey(PartitionId{2}), "\0\0\0\2\0\0\0\0\0\0\0\0s"s);
+  const std::string beyond = EndOfPartition(PartitionId{UINT32_MAX});
+  EXPECT_EQ(PurgeKey(PartitionId{2}), beyond + "d\0\0\0\2"s);
+  EXPECT_EQ(KeyIndexKey({"k\0z"s, PartitionId{2}, 0x0102}),
+            beyond + "kk\0\xffz\0\0\0\0\0\2\0\0\0\0\0\0\1\2"s);
+}
+
+TEST(KeysTest, NoPartOfAnIndexEntryIsOne) {
+  const std::string bytes = KeyIndexKey({"k\0"s, PartitionId{2}, 1});
+  std::string key;
+  EXPECT_EQ(ParseKeyIndexKey(bytes, key)->key, "k\0"s);
+  for (size_t size = 0; size < bytes.size(); ++size) {
+    EXPECT_FALSE(ParseKeyIndexKey(bytes.substr(0, size), key)) << size;
+  }
 }
 
 TEST(KeysTest, OrderByBytesIsOrderByNumber) {

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <string>
+#include <system_error>
 #include <vector>
 
 #include "common/check.h"
@@ -40,6 +41,18 @@ inline std::vector<std::string> NamesIn(const std::string& path) {
   auto names = ListFolder(path);
   KVD_CHECK(names.ok(), Message(names.status()));
   return *std::move(names);
+}
+
+// Copies an open log or store as a crash would leave it. If its own threads add or remove a file
+// meanwhile, then once more.
+inline void CopyAsCrashed(const std::string& from, const std::string& to) {
+  std::error_code error;
+  std::vector<std::string> before;
+  do {
+    std::filesystem::remove_all(to);
+    before = NamesIn(from);
+    std::filesystem::copy(from, to, std::filesystem::copy_options::recursive, error);
+  } while (error || NamesIn(from) != before);
 }
 
 }  // namespace kvd::storage

@@ -4,11 +4,9 @@
 #pragma once
 
 #include <cstdint>
-#include <filesystem>
 #include <memory>
 #include <optional>
 #include <string>
-#include <system_error>
 #include <utility>
 
 #include "common/check.h"
@@ -31,16 +29,6 @@ class MemoryLogWorld {
   MemoryLog log_;
 };
 
-// Copies a log as a crash would leave it, while it is open: its own thread may be renaming a file,
-// then once more.
-inline void CopyLog(const std::string& from, const std::string& to) {
-  std::error_code changed;
-  do {
-    std::filesystem::remove_all(to);
-    std::filesystem::copy(from, to, std::filesystem::copy_options::recursive, changed);
-  } while (changed);
-}
-
 // Segments are small, so that every test uses many.
 class SegmentLogWorld {
  public:
@@ -51,7 +39,7 @@ class SegmentLogWorld {
   // A crash is what the files hold while the log is open.
   void Crash() {
     const std::string crashed = dir_ / std::to_string(++runs_);
-    CopyLog(path_, crashed);
+    CopyAsCrashed(path_, crashed);
     path_ = crashed;
     Open(/*last_stop_was_clean=*/false);
   }
@@ -94,7 +82,7 @@ class RocksStoreWorld {
 
   void Crash() {
     const std::string crashed = dir_ / std::to_string(++runs_);
-    std::filesystem::copy(path_, crashed, std::filesystem::copy_options::recursive);
+    CopyAsCrashed(path_, crashed);
     path_ = crashed;
     Open();
   }

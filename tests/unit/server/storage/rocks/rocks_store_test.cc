@@ -41,7 +41,7 @@ TEST(RocksStoreTest, AFullBufferFlushesByItselfAsAConsistentCut) {
     flushed = store->Applied(kPartition, Store::Tier::kFlushed).value();
   }
   ASSERT_TRUE(flushed.has_value());
-  std::filesystem::copy(dir / "data", dir / "crashed", std::filesystem::copy_options::recursive);
+  CopyAsCrashed(dir / "data", dir / "crashed");
   const auto crashed = OpenRocksStore(dir / "crashed", {.on_fatal = {}}).value();
   const Index applied = crashed->Applied(kPartition, Store::Tier::kLatest).value()->index;
   EXPECT_GE(applied, flushed->index);

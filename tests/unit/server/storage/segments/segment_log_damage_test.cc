@@ -50,9 +50,9 @@ class SegmentLogDamageTest : public ::testing::Test {
     for (Index index = 1; index <= kEntries; ++index) {
       KVD_CHECK(opened->log->Append(std::vector{Writes(index)}).ok(), "append");
     }
-    CopyLog(path, crashed_);
+    CopyAsCrashed(path, crashed_);
     opened->log.reset();
-    CopyLog(path, stopped_);
+    CopyAsCrashed(path, stopped_);
     for (const std::string& name : Segments(crashed_)) {
       const std::string bytes = ReadFile(crashed_ + "/" + name).value();
       if (bytes.find(Payload(kEntries)) == std::string::npos) continue;

@@ -49,7 +49,7 @@ class SegmentLogTest : public ::testing::Test {
 
   void Crash() {
     const std::string crashed = dir_ / ("crashed" + std::to_string(++crashes_));
-    CopyLog(path_, crashed);
+    CopyAsCrashed(path_, crashed);
     path_ = crashed;
     Open(false);
   }

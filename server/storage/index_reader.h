@@ -1,0 +1,46 @@
+// Reads the keys of all partitions of a store in one order, as they stood at one moment.
+//
+// The key index has an entry for each stored key. It may hold too much, but never too little: only
+// Get() says whether a key exists.
+//
+// Threading: a reader is confined to one thread, and does not outlive its store. Calls may block on
+// the disk.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string_view>
+
+#include "common/key_range.h"
+#include "common/status.h"
+#include "server/storage/store.h"
+
+namespace kvd::storage {
+
+struct IndexEntry {
+  std::string_view key;
+  PartitionId partition;
+  Generation generation = 0;
+};
+
+class IndexReader {
+ public:
+  virtual ~IndexReader() = default;
+
+  // False while the index of data that an earlier release wrote is still being built.
+  [[nodiscard]] virtual bool Covers(PartitionId partition) const = 0;
+
+  // As RangeReader::Applied().
+  [[nodiscard]] virtual StatusOr<AppliedRecord> Applied(PartitionId partition) const = 0;
+
+  // Visits the entries of `range` in order of key, until `visit` returns false or fails. Returns
+  // false if it gave up before that, among many deleted entries.
+  using Visitor = std::function<StatusOr<bool>(const IndexEntry&)>;
+  [[nodiscard]] virtual StatusOr<bool> Visit(const KeyRange& range, const Visitor& visit) const = 0;
+
+  enum class Cache : bool { kLeave, kFill };
+  [[nodiscard]] virtual StatusOr<std::optional<StoredValue>> Get(const IndexEntry& entry,
+                                                                 Cache cache) const = 0;
+};
+
+}  // namespace kvd::storage

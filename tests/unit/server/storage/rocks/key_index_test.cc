@@ -1,0 +1,233 @@
+// The key index on disk has every stored key, whatever happens, and in the end no other.
+
+#include "server/storage/rocks/key_index.h"
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <thread>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "common/random.h"
+#include "server/storage/index_reader.h"
+#include "server/storage/keys.h"
+#include "server/storage/record.h"
+#include "server/storage/rocks/database.h"
+#include "server/storage/rocks/rocks_store.h"
+#include "server/storage/write_back.h"
+#include "tests/unit/server/storage/temp_dir.h"
+
+namespace kvd::storage {
+namespace {
+
+using ::testing::IsEmpty;
+using ::testing::IsSupersetOf;
+
+class KeyIndexTest : public ::testing::Test {
+ protected:
+  using Entries = std::set<std::tuple<std::string, uint32_t, Generation>>;
+  static constexpr PartitionId kFirst{0};
+
+  void Open(std::optional<uint64_t> free_bytes = {}) {
+    Close();
+    disk_ = OpenRocksStore(path_, {.free_bytes = free_bytes, .purge_after = {}, .on_fatal = {}})
+                .value();
+    store_.emplace(*disk_, MemoryLimits{.dirty_bytes = 2000, .cache_bytes = 2000});
+  }
+  void Close() {
+    store_.reset();
+    disk_.reset();
+  }
+
+  // Loses what the cache has not handed on. RocksDB may have flushed at any batch, as it does here.
+  void Crash() { Open(); }
+
+  void Write(StoreBatch::Change change, PartitionId partition = kFirst, Generation generation = 1) {
+    StoreBatch batch;
+    batch.changes().push_back(std::move(change));
+    batch.Add(StoreBatch::SetApplied{partition, {.index = ++index_, .generation = generation}});
+    ASSERT_TRUE(store_->Write(std::move(batch)).ok());
+  }
+  void Put(const std::string& key, const std::string& value = "v") {
+    Write(StoreBatch::Put{kFirst, 1, key, {index_ + 1, value}});
+  }
+
+  // Stores keys and deletes one, as a release without the index does.
+  void WriteAsEarlierRelease(int keys, const std::string& deleted) {
+    Close();
+    const auto db = Database::Open(SafeOptions(/*must_exist=*/false), path_, {}, {}).value();
+    rocksdb::WriteBatch batch;
+    for (int i = 0; i < keys; ++i) {
+      ASSERT_TRUE(
+          batch.Put(DataKey(kFirst, 1, std::to_string(i)), EncodeStoredValue({1, "v"})).ok());
+    }
+    ASSERT_TRUE(batch.Delete(DataKey(kFirst, 1, deleted)).ok());
+    ASSERT_TRUE(batch.Put(AppliedKey(kFirst), EncodeApplied({.index = ++index_})).ok());
+    ASSERT_TRUE(db->Write({}, batch).ok());
+  }
+
+  Generation GenerationOf(PartitionId partition) {
+    return store_->Applied(partition, Store::Tier::kLatest)->value_or(AppliedRecord()).generation;
+  }
+
+  Entries Stored() {
+    Entries stored;
+    for (const PartitionId partition : partitions_) {
+      const Generation generation = GenerationOf(partition);
+      const auto keys = store_->Scan(partition, generation, "", SIZE_MAX).value();
+      for (const StoredKey& one : keys) stored.emplace(one.key, partition.value, generation);
+    }
+    return stored;
+  }
+
+  std::unique_ptr<IndexReader> Reader() { return store_->OpenIndex(partitions_).value(); }
+
+  Entries Indexed(const KeyRange& range = {}) {
+    Entries entries;
+    const auto add = [&](const IndexEntry& entry) {
+      EXPECT_TRUE(entries.empty() || std::get<0>(*entries.rbegin()) <= entry.key);
+      entries.emplace(entry.key, entry.partition.value, entry.generation);
+      return true;
+    };
+    EXPECT_TRUE(Reader()->Visit(range, add).value());
+    return entries;
+  }
+
+  static bool Becomes(const std::function<bool()>& holds) {
+    const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+    while (!holds() && std::chrono::steady_clock::now() < until) std::this_thread::yield();
+    return holds();
+  }
+
+  // Keys of up to three bytes, among them those that the index has to escape.
+  static std::string DrawKey(Random& random) {
+    std::string key(random.Between(1, 3), '\0');
+    for (char& byte : key) byte = "\0\1\xff"[random.Below(3)];
+    return key;
+  }
+
+  void ChangeAtRandom(Random& random) {
+    const PartitionId partition = partitions_[random.Below(partitions_.size())];
+    const Generation used = GenerationOf(partition);
+    const StoredValue value{index_ + 1, std::string(random.Below(3), 'v')};
+    const uint64_t dice = random.Below(100);
+    if (dice < 60) {
+      Write(StoreBatch::Put{partition, used, DrawKey(random), value}, partition, used);
+    } else if (dice < 80) {
+      Write(StoreBatch::Delete{partition, used, DrawKey(random)}, partition, used);
+    } else if (dice < 88) {
+      EXPECT_TRUE(store_->Get(partition, used, DrawKey(random)).ok());
+    } else if (dice < 96) {
+      Write(StoreBatch::Put{partition, used + 1, DrawKey(random), value}, partition, used);
+    } else if (dice < 98) {
+      Write(StoreBatch::DropGeneration{partition, used}, partition, used + 1);
+    } else {
+      StoreBatch batch;
+      batch.Add(StoreBatch::DropPartition{partition});
+      ASSERT_TRUE(store_->Write(std::move(batch)).ok());
+    }
+  }
+
+  const TempDir dir_;
+  const std::string path_ = dir_ / "data";
+  const std::vector<PartitionId> partitions_ = {kFirst, PartitionId{1}, PartitionId{2}};
+  std::unique_ptr<StoreOnDisk> disk_;
+  std::optional<WriteBackStore> store_;
+  Index index_ = 0;
+};
+
+TEST_F(KeyIndexTest, ItHasEveryKeyAfterAnyChangesAndCrashes) {
+  Random random(45);
+  Open();
+  for (int round = 0; round < 60; ++round) {
+    for (uint64_t left = random.Below(100); left > 0; --left) ChangeAtRandom(random);
+    if (round % 3 == 0) Crash();
+    ASSERT_THAT(Indexed(), IsSupersetOf(Stored())) << round;
+    ASSERT_EQ(disk_->figures().unindexed_partitions, 0U);
+  }
+  for (const PartitionId partition : partitions_) {
+    const Generation used = GenerationOf(partition);
+    Write(StoreBatch::DropGeneration{partition, used + 1}, partition, used);
+  }
+  EXPECT_TRUE(Becomes([&] { return Indexed() == Stored(); }));
+}
+
+TEST_F(KeyIndexTest, ARangeHasItsStartAndNotItsEnd) {
+  Open();
+  const std::string zero(1, '\0');
+  for (const std::string& key : {"a" + zero, std::string("a"), "b" + zero, std::string("b")}) {
+    Put(key);
+  }
+  EXPECT_EQ(Indexed({"a" + zero, "b" + zero}), (Entries{{"a" + zero, 0, 1}, {"b", 0, 1}}));
+}
+
+TEST_F(KeyIndexTest, TheDataOfAnEarlierReleaseIsIndexedOnceAndServedMeanwhile) {
+  WriteAsEarlierRelease(1000, "none");
+  Open(/*free_bytes=*/0);
+  Put("new");
+  EXPECT_FALSE(Reader()->Covers(kFirst)) << "not on a full disk";
+  Open(/*free_bytes=*/0);
+  EXPECT_EQ(disk_->figures().unindexed_partitions, 1U);
+  disk_->SetFreeSpace(uint64_t{1} << 40U);
+  ASSERT_TRUE(Becomes([&] { return Reader()->Covers(kFirst); }));
+  EXPECT_EQ(Indexed(), Stored());
+  EXPECT_EQ(Stored().size(), 1001U);
+  Open(/*free_bytes=*/0);
+  EXPECT_TRUE(Reader()->Covers(kFirst));
+}
+
+TEST_F(KeyIndexTest, WhatAnEarlierReleaseChangesAfterARollbackIsIndexedAnew) {
+  Open();
+  Put("deleted");
+  ASSERT_TRUE(store_->Flush().ok());
+  WriteAsEarlierRelease(10, "deleted");
+  Open();
+  EXPECT_TRUE(Becomes([&] { return Reader()->Covers(kFirst) && Indexed() == Stored(); }));
+}
+
+TEST_F(KeyIndexTest, APurgeThatIsDueOutlivesARestart) {
+  Open(/*free_bytes=*/0);
+  Put("a");
+  Write(StoreBatch::DropGeneration{kFirst, 1}, kFirst, 2);
+  EXPECT_EQ(Indexed().size(), 1U);
+  Open();
+  EXPECT_TRUE(Becomes([&] { return Indexed().empty(); }));
+}
+
+TEST_F(KeyIndexTest, AReaderSeesOneMomentAndLeavesNoOldValueInTheCache) {
+  Open();
+  Put("a", "old");
+  Put("b", "old");
+  const auto reader = Reader();
+  Put("a", "new");
+  Write(StoreBatch::Delete{kFirst, 1, "b"});
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_EQ(reader->Applied(kFirst)->index, 2U);
+    for (const char* key : {"a", "b"}) {
+      EXPECT_EQ(reader->Get({key, kFirst, 1}, IndexReader::Cache::kFill)->value().value, "old");
+    }
+    EXPECT_EQ(store_->Get(kFirst, 1, "a")->value().value, "new");
+    EXPECT_EQ(*store_->Get(kFirst, 1, "b"), std::nullopt);
+    for (int n = 0; n < 200; ++n) Put(std::to_string(n));  // Displaces a and b.
+  }
+}
+
+TEST_F(KeyIndexTest, AReaderGivesUpAmongManyDeletedKeys) {
+  Open();
+  for (int i = 0; i < 3000; ++i) Write(StoreBatch::Delete{kFirst, 1, fmt::format("a{}", i)});
+  EXPECT_FALSE(Reader()->Visit({}, [](const IndexEntry&) { return true; }).value());
+  EXPECT_THAT(Indexed({.start = "b"}), IsEmpty());
+}
+
+}  // namespace
+}  // namespace kvd::storage
