@@ -77,6 +77,9 @@ class PartitionReader {
   // Returns the next page, or nullopt after the last one. Even an empty partition has one page.
   Result<std::optional<PartitionPage>> NextPage();
 
+  // Whether NextPage() has returned the last page.
+  [[nodiscard]] bool is_finished() const { return index_ && after_.empty(); }
+
  private:
   [[nodiscard]] bool Continues(const PartitionPage& page) const;
 

@@ -27,6 +27,9 @@ class Source {
   // without their values, because an earlier backup has those.
   virtual void Begin(uint32_t partition, Index known) = 0;
 
+  // Tells with which `known` the partition after the next one to begin will probably begin.
+  virtual void Expect(Index /*known*/) {}
+
   // Returns the next page, or nullopt at the end. Fails with kAborted if the node no longer has the
   // snapshot; then start over with Begin(). After kStartOver, begin with the first partition.
   [[nodiscard]] virtual StatusOr<std::optional<client::PartitionPage>> NextPage() = 0;

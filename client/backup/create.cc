@@ -87,6 +87,8 @@ class Creation {
             folder_.RequireSpace(least_added * (manifest_.partition_count - partition)));
       }
       const uint64_t before = folder_.written_bytes();
+      const PartitionRecord* next = EarlierCopyOf(partition + 1);
+      source_.Expect(next != nullptr ? next->index : 0);
       KVD_ASSIGN_OR_RETURN(PartitionRecord record, Copy(partition));
       manifest_.partitions.push_back(std::move(record));
       if (partition >= interrupted_.size()) {
@@ -112,10 +114,14 @@ class Creation {
     }
   }
 
+  [[nodiscard]] const PartitionRecord* EarlierCopyOf(uint32_t partition) const {
+    if (partition < interrupted_.size()) return &interrupted_[partition];
+    return partition < latest_.size() ? &latest_[partition] : nullptr;
+  }
+
   PartitionRecord BaseOf(uint32_t partition) {
-    const bool resumes = partition < interrupted_.size();
-    if (!resumes && latest_.empty()) return {};
-    const PartitionRecord& record = (resumes ? interrupted_ : latest_)[partition];
+    if (EarlierCopyOf(partition) == nullptr) return {};
+    const PartitionRecord& record = *EarlierCopyOf(partition);
     const auto pieces = CountIntactPieces(record);
     if (!pieces.ok()) {
       ++created_.reread_partitions;

@@ -22,7 +22,7 @@ kvd_module(client/kvctl
           transfer/backup_source.cc transfer/cluster_clock.cc transfer/commands_backup.cc
           transfer/commands_export.cc transfer/commands_import.cc transfer/commands_restore.cc
           transfer/export_file.cc transfer/export_format.cc transfer/import_writer.cc
-          transfer/render_backup.cc
+          transfer/render_backup.cc transfer/restore_writer.cc
           watch/commands_watch.cc watch/event_command.cc watch/outage_notes.cc
           watch/patient_watch.cc watch/render_event.cc watch/resume_file.cc watch/state_file.cc
           watch/wait_for_key.cc

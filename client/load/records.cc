@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include "common/check.h"
@@ -9,22 +11,24 @@
 namespace kvd::load {
 namespace {
 
-constexpr size_t kValues = 4096;
+// Values are windows of so many random bytes that those in one block or one piece of a backup
+// rarely overlap, which would let them be compressed.
+constexpr size_t kValues = size_t{32} << 20U;
 
-std::string RandomLetters(size_t count) {
-  constexpr std::string_view kAlphabet =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+std::string RandomBytes(size_t count) {
   Random random(/*seed=*/1);
-  std::string letters;
-  letters.reserve(count);
-  for (size_t i = 0; i < count; ++i) letters += kAlphabet[random.Below(kAlphabet.size())];
-  return letters;
+  std::string bytes(count, '\0');
+  for (size_t at = 0; at < count; at += sizeof(uint64_t)) {
+    const uint64_t word = random.Next();
+    std::memcpy(&bytes[at], &word, std::min(sizeof word, count - at));
+  }
+  return bytes;
 }
 
 }  // namespace
 
 RecordFormat::RecordFormat(Options options)
-    : options_(std::move(options)), letters_(RandomLetters(options_.value_bytes + kValues)) {
+    : options_(std::move(options)), noise_(RandomBytes(options_.value_bytes + kValues)) {
   KVD_CHECK_OP(>=, options_.key_bytes, options_.prefix.size() + kMinDigits);
 }
 
@@ -34,7 +38,7 @@ std::string RecordFormat::Key(uint64_t record) const {
 }
 
 std::string_view RecordFormat::Value(Random& random) const {
-  return std::string_view(letters_).substr(random.Below(kValues), options_.value_bytes);
+  return std::string_view(noise_).substr(random.Below(kValues), options_.value_bytes);
 }
 
 uint64_t RecordCount::BeginInsert() {

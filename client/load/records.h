@@ -1,7 +1,7 @@
 // The records of a load: their numbers, keys and values.
 //
 // Every key is a prefix and a number, zero-padded to a fixed size. A load touches no other keys.
-// Values are random letters and digits, which compress poorly.
+// Values are random bytes.
 #pragma once
 
 #include <atomic>
@@ -37,14 +37,14 @@ class RecordFormat {
   // The key of a record, such as "bench/000000000000000042".
   [[nodiscard]] std::string Key(uint64_t record) const;
 
-  // Returns one of several thousand values. The view is valid as long as this object.
+  // Returns a value that cannot be compressed. The view is valid as long as this object.
   [[nodiscard]] std::string_view Value(Random& random) const;
 
   [[nodiscard]] const Options& options() const { return options_; }
 
  private:
   const Options options_;
-  std::string letters_;  // Random text from which Value() takes substrings.
+  std::string noise_;  // Random bytes from which Value() takes substrings.
 };
 
 // Tracks the number of records during concurrent inserts.

@@ -244,7 +244,7 @@ CommandSpec BenchCommand() {
                        "zipf|uniform|latest"},
                       {"records", 0, "N", "", "default 100000"},
                       {"key-size", 0, "SIZE", "", "default 24"},
-                      {"value-size", 0, "SIZE", "", "default 1KiB; random letters"},
+                      {"value-size", 0, "SIZE", "", "default 1KiB; random bytes"},
                       {"ttl", 0, "DUR", "", "what the run writes expires after so long"},
                       {"threads", 0, "N[,N..]", "", "at once, default 16; several: a run each"},
                       {"duration", 0, "DUR", "", "of each run, default 10s"},

@@ -50,6 +50,7 @@ void BackupSource::Begin(uint32_t partition, Index known) {
   if (tokens_.empty()) AwaitTurn(next_page_at_);  // A cut must not be left idle for so long.
   known_ = known;
   reader_.reset();
+  if (ahead_ && ahead_->begins != std::pair(partition, known)) ahead_.reset();
 }
 
 Duration BackupSource::CallTimeout() const {
@@ -75,21 +76,38 @@ std::optional<client::Error> BackupSource::TakeCut() {
   return std::nullopt;
 }
 
-client::Result<std::optional<client::PartitionPage>> BackupSource::ReadPage() {
+client::PartitionReader BackupSource::NewReader(uint32_t partition, Index known) const {
+  const uint64_t page = rate_ == 0 ? kMaxBackupPage : rate_ / kBackupPagesPerSecond;
+  return {session_.cluster(),
+          PartitionId{partition},
+          {.prefix = prefix_,
+           .known = known,
+           .max_bytes = static_cast<uint32_t>(std::clamp(page, kMinBackupPage, kMaxBackupPage)),
+           .timeout = CallTimeout(),
+           .cut = tokens_.empty() ? "" : tokens_[partition]}};
+}
+
+BackupSource::Page BackupSource::ReadPage() {
   if (cut_ >= Cut::kIfAllowed && tokens_.empty()) {
+    ahead_.reset();
     if (auto error = TakeCut()) return *std::move(error);
   }
-  if (!reader_) {
-    const uint64_t page = rate_ == 0 ? kMaxBackupPage : rate_ / kBackupPagesPerSecond;
-    const client::PartitionReadOptions options{
-        .prefix = prefix_,
-        .known = known_,
-        .max_bytes = static_cast<uint32_t>(std::clamp(page, kMinBackupPage, kMaxBackupPage)),
-        .timeout = CallTimeout(),
-        .cut = tokens_.empty() ? "" : tokens_[partition_]};
-    reader_.emplace(session_.cluster(), PartitionId{partition_}, options);
-  }
-  return reader_->NextPage();
+  if (!reader_) reader_ = NewReader(partition_, known_);
+  if (!ahead_ || reader_->is_finished()) return reader_->NextPage();
+  auto [reader, page] = std::exchange(ahead_, std::nullopt)->read.get();
+  reader_ = std::move(reader);
+  return std::move(page);
+}
+
+void BackupSource::ReadAhead() {
+  const bool is_finished = reader_->is_finished();
+  if (rate_ != 0 || (is_finished && partition_ + 1 == partition_count_)) return;
+  auto read = [reader = is_finished ? NewReader(partition_ + 1, next_known_) : *reader_]() mutable {
+    Page page = reader.NextPage();
+    return std::pair(std::move(reader), std::move(page));
+  };
+  ahead_ = {std::async(std::launch::async, std::move(read)),
+            is_finished ? std::optional(std::pair(partition_ + 1, next_known_)) : std::nullopt};
 }
 
 Status BackupSource::OnLost(const client::Error& error) {
@@ -116,7 +134,9 @@ StatusOr<std::optional<client::PartitionPage>> BackupSource::NextPage() {
                         "the first transaction came during the backup; run it again");
     }
     if (page.ok()) {
-      if (*page) Count(**page, asked_at);
+      if (!*page) return std::nullopt;
+      Count(**page, asked_at);
+      ReadAhead();
       return *std::move(page);
     }
     const client::Error& error = page.error();

@@ -2,15 +2,18 @@
 // waits for a partition that has no owner, and shows the progress. It takes a cut if the backup is
 // to be of one moment, and a new one if that is lost.
 //
-// Threading: confined to the main thread.
+// Threading: confined to the main thread. Without a limit on the rate, another thread reads the
+// next page while the caller stores the last one.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
+#include <future>
 #include <optional>
 #include <string>
-
+#include <utility>
 #include <vector>
+
 #include "client/backup/copy.h"
 #include "client/kvctl/cli/session.h"
 #include "client/kvctl/keys/bulk.h"
@@ -28,6 +31,7 @@ class BackupSource final : public backup::Source {
   BackupSource(Session& session, const backup::Manifest& head, uint64_t rate, Cut cut);
 
   void Begin(uint32_t partition, Index known) override;
+  void Expect(Index known) override { next_known_ = known; }
   [[nodiscard]] StatusOr<std::optional<client::PartitionPage>> NextPage() override;
   [[nodiscard]] bool is_one_moment() const override { return !tokens_.empty(); }
   [[nodiscard]] UnixMillis Now() const override { return WallClockNow(); }
@@ -38,7 +42,17 @@ class BackupSource final : public backup::Source {
  private:
   using Time = std::chrono::steady_clock::time_point;
 
-  [[nodiscard]] client::Result<std::optional<client::PartitionPage>> ReadPage();
+  using Page = client::Result<std::optional<client::PartitionPage>>;
+
+  // A page that is being read ahead, and the reader as it is afterwards.
+  struct Ahead {
+    std::future<std::pair<client::PartitionReader, Page>> read;
+    std::optional<std::pair<uint32_t, Index>> begins;  // Of a first page, the arguments of Begin().
+  };
+
+  [[nodiscard]] Page ReadPage();
+  [[nodiscard]] client::PartitionReader NewReader(uint32_t partition, Index known) const;
+  void ReadAhead();
   [[nodiscard]] std::optional<client::Error> TakeCut();
   [[nodiscard]] Status OnLost(const client::Error& error);
   [[nodiscard]] Duration CallTimeout() const;
@@ -55,8 +69,10 @@ class BackupSource final : public backup::Source {
   Cut cut_;
   std::vector<std::string> tokens_;  // Of the cut; empty without one.
   std::optional<client::PartitionReader> reader_;
+  std::optional<Ahead> ahead_;
   uint32_t partition_ = 0;
   Index known_ = 0;
+  Index next_known_ = 0;
   uint32_t lost_snapshots_ = 0;  // How often the current partition's snapshot was lost.
   uint32_t lost_cuts_ = 0;
   Time next_page_at_{};

@@ -19,8 +19,8 @@
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/transfer/cluster_clock.h"
 #include "client/kvctl/transfer/commands.h"
-#include "client/kvctl/transfer/import_writer.h"
 #include "client/kvctl/transfer/render_backup.h"
+#include "client/kvctl/transfer/restore_writer.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -170,8 +170,10 @@ class Restoration {
 
   Result<> WriteKeys() {
     KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session_.OpenPipeline());
+    const auto ring = session_.cluster().GetRing({.timeout = BulkTimeout(session_)});
+    if (!ring.ok()) return FailAfter(0, BulkFailure(session_, ring.error()));
     const LastWords words(InterruptedText(session_, "run it again to restore the rest"));
-    ImportWriter writer(session_, *pipeline, !line_.Has("overwrite"), /*first_line=*/0);
+    RestoreWriter writer(session_, *pipeline, ring->key_placement(), !line_.Has("overwrite"));
     BulkProgress progress(session_, "restoring");
     const Status read = Read([&](const backup::Position& at, const Records& records) {
       progress.Show(sent_.keys, at.partition, at.partition_count, sent_.bytes);
@@ -194,7 +196,7 @@ class Restoration {
     return PrintSummary(session_, RenderRestored(totals, session_.json()));
   }
 
-  Status Send(const backup::Position& at, const Records& records, ImportWriter& writer) {
+  Status Send(const backup::Position& at, const Records& records, RestoreWriter& writer) {
     const Records wanted = sent_.Add(records, prefix_, clock_.Now());
     if (!folder_) {
       if (!std::exchange(knows_origin_, true)) refusal_ = CheckOrigin(at.series, at.cluster);
@@ -204,11 +206,12 @@ class Restoration {
       WarnOf(sent_, at.series, at.index);
     }
     for (const backup::Record& record : wanted) {
-      formats::Record put{.key = std::string(record.key), .value = std::string(record.value)};
+      client::BatchItem put{.key = std::string(record.key), .value = std::string(record.value)};
       if (record.expires_at != 0) put.expiry = client::Expiry::At(record.expires_at);
       writer.Put(std::move(put));
       if (writer.failure()) return MakeStatus(StatusCode::kCancelled, writer.failure()->message);
     }
+    writer.Flush();  // The next records are mostly of other partitions, and a pipe may pause.
     return CheckTimeLeft(session_);
   }
 

@@ -15,14 +15,11 @@ namespace {
 constexpr size_t kMaxPendingPuts = 4000;
 constexpr size_t kMaxPendingBytes = size_t{16} << 20U;
 
-// Whether a put's outcome is unknown because the cluster no longer remembered its request id when
-// it was retried. This can happen to the first puts of a pipeline. The original put can no longer
-// be applied, so the caller sends the record again as a new put.
+}  // namespace
+
 bool HasForgottenId(const client::Error& error) {
   return error.kind == client::ErrorKind::kOutcomeUnknown && error.metadata.contains("base");
 }
-
-}  // namespace
 
 void ImportWriter::Put(formats::Record record) {
   while (!pending_.empty() && (!HasCapacityFor(record.key) || IsOldestAnswered())) AwaitOldest();

@@ -17,6 +17,11 @@
 
 namespace kvd::kvctl {
 
+// Whether a write's outcome is unknown because the cluster no longer remembered its request id when
+// it was retried. This can happen to the first writes of a pipeline. The original can no longer be
+// applied, so it may be sent again as a new write.
+[[nodiscard]] bool HasForgottenId(const client::Error& error);
+
 class ImportWriter {
  public:
   ImportWriter(const Session& session, client::Pipeline& pipeline, bool if_absent,

@@ -41,11 +41,12 @@ TEST(RecordFormatTest, ValuesMayBeEmpty) {
 // Compression would make small of what repeats.
 TEST(RecordFormatTest, ValuesDoNotRepeatThemselves) {
   Random random(1);
-  const RecordFormat format({.value_bytes = 10'000});
-  const std::string value(format.Value(random));
+  const RecordFormat format({.value_bytes = 1000});
+  std::string value;
+  for (int i = 0; i < 10; ++i) value += format.Value(random);
   std::set<std::string> windows;
-  for (size_t at = 0; at + 8 <= value.size(); at += 8) windows.insert(value.substr(at, 8));
-  EXPECT_EQ(windows.size(), 1250U);
+  for (size_t at = 0; at + 8 <= value.size(); ++at) windows.insert(value.substr(at, 8));
+  EXPECT_EQ(windows.size(), 9993U);
 }
 
 TEST(RecordCountTest, WhatIsBeingInsertedIsNotThereYet) {

@@ -1,0 +1,75 @@
+#include "client/kvctl/transfer/restore_writer.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "client/kvctl/cli/exit_code.h"
+#include "client/kvctl/cli/render_entry.h"
+#include "client/kvctl/keys/bulk.h"
+
+namespace kvd::kvctl {
+namespace {
+
+// Larger batches would hold up the other clients of their partitions.
+constexpr size_t kRestoreBatchBytes = size_t{128} << 10U;
+constexpr size_t kMaxSentBytes = size_t{4} << 20U;
+constexpr size_t kBytesPerItem = 128;  // Beside its key and value.
+
+// If it does not, its single puts at least name the key that is refused. A cluster that cannot be
+// reached is not waited for twice.
+bool MaySucceedKeyByKey(const client::Error& error) {
+  if (error.kind == client::ErrorKind::kOutcomeUnknown) return HasForgottenId(error);
+  return !IsTransient(error) || ExitCodeOf(error) == ExitCode::kLimit;
+}
+
+}  // namespace
+
+void RestoreWriter::Put(client::BatchItem item) {
+  if (if_absent_) item.if_version = 0;
+  const size_t bytes = kBytesPerItem + item.key.size() + item.value->size();
+  Batch& batch = filling_[placement_.PartitionOf(item.key)];
+  if (batch.bytes + bytes > kRestoreBatchBytes || batch.items.size() == client::kMaxBatchItems) {
+    Send(std::exchange(batch, {}));
+  }
+  batch.items.push_back(std::move(item));
+  batch.bytes += bytes;
+}
+
+void RestoreWriter::Flush() {
+  for (auto& [partition, batch] : std::exchange(filling_, {})) Send(std::move(batch));
+}
+
+void RestoreWriter::AwaitAll() {
+  Flush();
+  while (!sent_.empty()) AwaitOldest();
+  singles_.AwaitAll();
+}
+
+void RestoreWriter::Send(Batch batch) {
+  const size_t most = client::PipelineOptions{}.max_underway;
+  while (sent_bytes_ >= kMaxSentBytes || sent_.size() >= most) AwaitOldest();
+  if (batch.items.empty() || failure()) return;
+  batch.answer = pipeline_.Batch(batch.items, {.timeout = BulkTimeout(session_)});
+  sent_bytes_ += batch.bytes;
+  sent_.push_back(std::move(batch));
+}
+
+void RestoreWriter::AwaitOldest() {
+  Batch batch = std::move(sent_.front());
+  sent_.pop_front();
+  sent_bytes_ -= batch.bytes;
+  const auto answer = batch.answer.get();
+  if (answer.ok() && answer->written()) written_ += batch.items.size();
+  if (failure() || (answer.ok() && answer->written())) return;
+  if (!answer.ok() && !MaySucceedKeyByKey(answer.error())) {
+    failure_ = BulkFailure(session_, answer.error());
+    failure_->message = fmt::format("key {}: {}", ShowKey(batch.items[0].key), failure_->message);
+    return;
+  }
+  for (client::BatchItem& item : batch.items) {
+    singles_.Put({std::move(item.key), *std::move(item.value), item.expiry});
+  }
+}
+
+}  // namespace kvd::kvctl

@@ -1,0 +1,66 @@
+// Sends the puts of a restore as batches, one partition of the target each, many at a time. A batch
+// fails as a whole, so one that meets an existing key, or is refused, is sent again key by key.
+//
+// Threading: confined to the main thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <future>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "client/kvctl/cli/session.h"
+#include "client/kvctl/transfer/import_writer.h"
+#include "common/key_placement.h"
+
+namespace kvd::kvctl {
+
+class RestoreWriter {
+ public:
+  RestoreWriter(const Session& session, client::Pipeline& pipeline, KeyPlacement placement,
+                bool if_absent)
+      : session_(session),
+        pipeline_(pipeline),
+        placement_(placement),
+        if_absent_(if_absent),
+        singles_(session, pipeline, if_absent, /*first_line=*/0) {}
+
+  // May wait for capacity. Sends nothing after a failure. REQUIRES: no key comes twice.
+  void Put(client::BatchItem item);
+
+  // Sends the batches that are not full yet. Until then they stay in memory.
+  void Flush();
+  void AwaitAll();
+
+  [[nodiscard]] const std::optional<Failure>& failure() const {
+    return failure_ ? failure_ : singles_.failure();
+  }
+  [[nodiscard]] uint64_t written() const { return written_ + singles_.written(); }
+  [[nodiscard]] uint64_t existing() const { return singles_.existing(); }
+
+ private:
+  struct Batch {
+    std::vector<client::BatchItem> items;
+    size_t bytes = 0;
+    std::future<client::Result<client::BatchAnswer>> answer;
+  };
+
+  void Send(Batch batch);
+  void AwaitOldest();
+
+  const Session& session_;
+  client::Pipeline& pipeline_;
+  const KeyPlacement placement_;
+  const bool if_absent_;
+  ImportWriter singles_;
+  std::map<PartitionId, Batch> filling_;
+  std::deque<Batch> sent_;
+  size_t sent_bytes_ = 0;
+  uint64_t written_ = 0;
+  std::optional<Failure> failure_;
+};
+
+}  // namespace kvd::kvctl
