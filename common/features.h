@@ -40,6 +40,7 @@ enum class Feature : uint32_t {
   kIssuedBase = 5,         // A request id's `base` may be a time from a node; see request_base.h.
   kWatch = 6,              // Nodes ask each other for the changes of keys.
   kTransactions = 6,       // Transactions, atomic reads and cuts, with their entries and records.
+  kRollCalls = 6,          // One question to a node confirms the reads of all groups.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

@@ -9,14 +9,15 @@ kvd_module(server/node
           locks/claim.cc locks/lock_table.cc
           peers/clocks.cc peers/cut_links.cc peers/heard_logs.cc peers/peer_incarnations.cc
           peers/peer_outbox.cc peers/peers.cc
-          replicas/damage.cc replicas/disk_space.cc replicas/group_members.cc
+          replicas/damage.cc replicas/disk_space.cc replicas/follower_digests.cc
+          replicas/group_members.cc
           replicas/kept_cuts.cc replicas/leader_selection.cc replicas/leadership.cc replicas/led_groups.cc
           replicas/local_replica.cc replicas/recovery.cc replicas/replica_registry.cc
           replicas/replicas.cc replicas/snapshots.cc replicas/timeline.cc
           requests/admission.cc requests/read_confirmations.cc requests/refusals.cc
           requests/request_answers.cc requests/request_base.cc requests/get_executor.cc requests/write_executor.cc
-          requests/request_router.cc requests/routing_table.cc requests/slow_log.cc
-          scan/scan_executor.cc scan/scan_gatherer.cc
+          requests/request_router.cc requests/roll_calls.cc requests/routing_table.cc requests/slow_log.cc
+          scan/local_scans.cc scan/scan_executor.cc scan/scan_gatherer.cc
           transactions/coordinator.cc transactions/errands.cc transactions/finisher.cc
           transactions/holds.cc transactions/moment_reader.cc transactions/participant.cc
           transactions/pauses.cc transactions/shard_parts.cc transactions/transaction_service.cc

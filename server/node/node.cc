@@ -58,7 +58,10 @@ Node::Node(Options options, Instant now)
           context_, effects_, outbox_, peers_, replicas_, snapshots_, routes_, expiry_, requests_),
       system_client_(context_, outbox_, peers_, replicas_, disk_, founding_, system_),
       membership_(options_.founding.peers, now, context_, effects_, outbox_, peers_, founding_,
-                  system_client_) {
+                  system_client_),
+      roll_calls_(context_, outbox_, peers_, replicas_, digests_, table_, LastNumber(context_)),
+      local_scans_(context_, effects_, outbox_, peers_, replicas_, digests_, expiry_, scans_,
+                   LastNumber(context_)) {
   requests_.SetExecutors({&gets_, &writes_, &admin_, &scan_gatherer_, &scan_executor_, &polls_,
                           &transactions_.reader(), &transactions_.reader(), &transactions_},
                          transactions_.coordinator());
@@ -98,12 +101,13 @@ void Node::OnWallClock(UnixMillis wall, Instant now) {
 }
 
 Instant Node::NextWakeAt() const {
-  Instant wake = std::min(requests_.NextWakeAt(), gets_.NextWakeAt());
+  Instant wake = std::min({requests_.NextWakeAt(), gets_.NextWakeAt(), roll_calls_.NextWakeAt()});
   if (context_.shard.is_first()) wake = std::min(wake, founding_.NextWakeAt());
   if (!peers_) return wake;
   return std::min({wake, peers_->NextWakeAt(), replicas_->NextWakeAt(), snapshots_.NextWakeAt(),
                    system_.NextWakeAt(), expiry_.NextWakeAt(), polls_.NextWakeAt(),
-                   watches_.NextWakeAt(), transactions_.NextWakeAt(), cuts_.NextWakeAt()});
+                   watches_.NextWakeAt(), transactions_.NextWakeAt(), cuts_.NextWakeAt(),
+                   local_scans_.NextWakeAt()});
 }
 
 Effects Node::TakeEffects() {
@@ -280,6 +284,10 @@ void Node::OnFrame(NodeId peer, Frame frame, Instant now) {
   OnMembership(peer, envelope, frame.membership, now);
   for (Forward& forward : frame.forwards) requests_.OnForward(peer, std::move(forward), now);
   for (ForwardReply& reply : frame.replies) requests_.OnForwardReply(peer, std::move(reply), now);
+  for (RollCall& message : frame.roll_calls) {
+    message.for_scans ? local_scans_.OnMessage(peer, std::move(message))
+                      : roll_calls_.OnMessage(peer, message);
+  }
   cuts_.Renew(frame.cuts);
   for (const SnapshotAck& ack : frame.chunk_acks) snapshots_.OnAck(peer, ack, now);
   for (SnapshotChunk& chunk : frame.chunks) {
@@ -369,6 +377,7 @@ void Node::OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> v
 void Node::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read, Instant now) {
   context_.now = now;
   damage_.Note(read.status());
+  if (LocalScans::IsOfRound(ticket)) return local_scans_.OnScanned(ticket, std::move(read));
   scan_executor_.OnScanned(ticket, std::move(read));
 }
 
@@ -474,6 +483,8 @@ void Node::StartDraining(Instant now) {
 
 void Node::GiveUp(Instant now) {
   context_.now = now;
+  local_scans_.GiveUp();
+  SettleScans();
   requests_.GiveUp();
 }
 
@@ -483,6 +494,8 @@ void Node::Settle() {
   do {
     gets_.ConfirmReads();
     SettleReplicas();
+    if (roll_calls_.HasWork() && !replicas_->HasEffects()) SettleRollCalls();
+    if (local_scans_.HasWork() && !replicas_->HasEffects()) local_scans_.Settle();
     for (auto& [partition, follower, sent] : snapshots_.Collect(effects_, frame_to)) {
       LocalReplica* replica = replicas_->Change(partition);
       if (replica != nullptr) replica->OnSnapshotSent(follower, std::move(sent));
@@ -492,20 +505,20 @@ void Node::Settle() {
     SettleScans();
     SettleWatches();
   } while (replicas_->HasEffects() || gets_.MayConfirm() || !scans_.empty() || polls_.HasWork() ||
-           answers_.has_poll_results() || transactions_.HasWork());
+           answers_.has_poll_results() || transactions_.HasWork() || roll_calls_.HasWork() ||
+           local_scans_.HasWork());
 }
 
 void Node::SettleReplicas() {
-  const Replicas::Happened happened = replicas_->Collect(
-      effects_, [this](NodeId peer) -> Frame& { return outbox_.FrameTo(peer); },
-      [this](NodeId peer) { return peers_->DistanceTo(peer); });
-  for (const auto& [partition, read] : happened.reads) {
+  const Replicas::Happened happened =
+      replicas_->Collect(effects_, [this](NodeId peer) -> Frame& { return outbox_.FrameTo(peer); });
+  for (const raft::ConfirmedRead& read : happened.reads) {
     if (ScanExecutor::IsOfScan(read.id)) {
       scan_executor_.OnConfirmed(read);
     } else if (PollExecutor::IsOfPoll(read.id)) {
       polls_.OnConfirmed(read);
     } else {
-      gets_.OnConfirmed(partition, read);
+      gets_.OnConfirmed(read);
     }
   }
   for (const raft::ReadId read : happened.lost_reads) gets_.OnReadLost(read);
@@ -528,6 +541,15 @@ void Node::SettleReplicas() {
   if (!happened.leader_changed.empty()) disk_.SpareFullDisks(context_.now);
 }
 
+void Node::SettleRollCalls() {
+  for (const RollCalls::Verdict& verdict : roll_calls_.Settle()) {
+    Request* request = table_.Find(verdict.read);
+    if (request == nullptr) continue;
+    request->is_scan_part() ? scan_executor_.OnRollCall(verdict, *request)
+                            : gets_.OnRollCall(verdict, *request);
+  }
+}
+
 void Node::OnOwnershipLost(PartitionId partition) {
   transactions_.OnOwnershipLost(partition);
   gets_.OnOwnershipLost(partition);
@@ -538,7 +560,6 @@ void Node::SettleScans() {
     ScanInbox inbox = std::exchange(scans_, {});
     for (ScanResult& result : inbox.results) scan_gatherer_.OnResult(std::move(result));
     for (const Ticket scan : inbox.scans) scan_gatherer_.OnScan(scan);
-    for (const Ticket part : inbox.parts) scan_executor_.OnPart(part);
   }
   scan_executor_.ReadReady();
 }

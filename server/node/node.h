@@ -61,8 +61,10 @@
 #include "server/node/requests/admission.h"
 #include "server/node/requests/get_executor.h"
 #include "server/node/requests/request_router.h"
+#include "server/node/requests/roll_calls.h"
 #include "server/node/requests/routing_table.h"
 #include "server/node/requests/write_executor.h"
+#include "server/node/scan/local_scans.h"
 #include "server/node/scan/scan_executor.h"
 #include "server/node/scan/scan_gatherer.h"
 #include "server/node/transactions/transaction_service.h"
@@ -243,6 +245,7 @@ class Node {
   // Passes pending work between the components until none is left.
   void Settle();
   void SettleReplicas();
+  void SettleRollCalls();
   void OnOwnershipLost(PartitionId partition);
   void SettleSystemGroup();
   void SettleScans();
@@ -278,12 +281,16 @@ class Node {
   SystemGroupClient system_client_;
   ClusterMembership membership_;
   CutLinks cut_links_{context_, peers_};
-  GetExecutor gets_{context_, effects_, replicas_, expiry_, locks_, requests_};
+  FollowerDigests digests_{replicas_};
+  RollCalls roll_calls_;
+  LocalScans local_scans_;
+  GetExecutor gets_{context_, effects_, replicas_, expiry_, locks_, roll_calls_, requests_};
   WriteExecutor writes_{context_, replicas_, routes_, disk_, expiry_, locks_, requests_};
   AdminExecutor admin_{context_, system_, requests_};
-  ScanGatherer scan_gatherer_{context_, effects_, routes_, admission_, cuts_, requests_, scans_};
-  ScanExecutor scan_executor_{context_, effects_, peers_,    replicas_, expiry_,
-                              locks_,   cuts_,    requests_, scans_};
+  ScanGatherer scan_gatherer_{context_, effects_,     routes_,   admission_,
+                              cuts_,    local_scans_, requests_, scans_};
+  ScanExecutor scan_executor_{context_, effects_, peers_,      replicas_, expiry_,
+                              locks_,   cuts_,    roll_calls_, requests_};
   PollExecutor polls_{context_, effects_, replicas_, expiry_, locks_, recent_, requests_};
   Watches watches_{context_, effects_, admission_, requests_};
   TransactionService transactions_{

@@ -120,7 +120,7 @@ Counts Node::CountsAt(Instant now) const {
   counts.led = replicas_->CountLed();
   counts.late = peers_->Late(now);
   expiry_.AddTo(counts);
-  counts.scan_records = scan_executor_.records();
+  counts.scan_records = scan_executor_.records() + local_scans_.records();
   counts.scans_waiting = scan_gatherer_.waiting();
   watches_.AddTo(counts);
   counts.watch_recent_bytes = recent_.bytes();

@@ -6,4 +6,8 @@ bool IsBroken(TransactionRule /*rule*/) {
   return false;
 }
 
+bool IsBroken(ReadRule /*rule*/) {
+  return false;
+}
+
 }  // namespace kvd::partition

@@ -1,4 +1,4 @@
-// Switches that each break one rule of transactions, to prove that the simulator detects it.
+// Switches that each break one rule of transactions or reads, to prove that the simulator notices.
 //
 // In kvd, IsBroken() is always false (rules.cc). The simulator links a definition of its own.
 #pragma once
@@ -24,6 +24,12 @@ enum class TransactionRule : uint8_t {
   kCutOmitsIntents,         // A cut lacks the writes that are committed but not finished.
 };
 
+enum class ReadRule : uint8_t {
+  kIndexIgnoresIntents,  // A page from the key index does not look for locks.
+  kScanSkipsApplying,    // A follower reads a page before it has applied the read indexes.
+};
+
 [[nodiscard]] bool IsBroken(TransactionRule rule);
+[[nodiscard]] bool IsBroken(ReadRule rule);
 
 }  // namespace kvd::partition

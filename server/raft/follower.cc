@@ -31,7 +31,20 @@ void Replica::State::OnAppendRequest(const AppendRequest& request, const Message
   log.Take(request.entries);
   const Index matched = request.previous_index + request.entries.size();
   log.CommitTo(std::min(request.commit, matched));
+  if (awaited_commit) OnCommitted(*awaited_commit);
   AcceptUpTo(matched, message.from, node);
+}
+
+// A log that has a committed entry also has all those before it.
+void Replica::State::OnCommitted(Position entry) {
+  awaited_commit.reset();
+  if (leadership || log.IsInstalling()) return;
+  if (entry.index > log.commit() && log.entries().TermAt(entry.index) != entry.term) {
+    awaited_commit = entry;
+    return;
+  }
+  log.CommitTo(entry.index);
+  log.ApplySoon();
 }
 
 void Replica::State::AcceptUpTo(Index index, ReplicaId to, NodeId node) {

@@ -116,6 +116,15 @@ void Leader::Read(ReadId read) {
   ConfirmReads();
 }
 
+std::optional<Index> Leader::ReadIndexIf(Replica::IsInTerm is_in_term) const {
+  if (IsBroken(RaftRule::kReadWithoutConfirmation)) return log_.commit();
+  const auto counts = [&](const ReplicaDescriptor& member) -> Index {
+    return member.id == options_.self.id || is_in_term(member) ? 1 : 0;
+  };
+  if (!HasCommittedInTerm() || log_.configuration().MajorityIndex(counts) == 0) return std::nullopt;
+  return log_.commit();
+}
+
 void Leader::ConfirmReads() {
   if (!reads_.newest_round()) return;
   const auto answered = [this](const ReplicaDescriptor& member) -> uint64_t {

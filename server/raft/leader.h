@@ -46,6 +46,7 @@ class Leader {
   [[nodiscard]] std::variant<Replica::Proposed, Replica::ChangeRefused> ProposeChange(
       const Replica::Change& change);
   void Read(ReadId read);
+  [[nodiscard]] std::optional<Index> ReadIndexIf(Replica::IsInTerm is_in_term) const;
   [[nodiscard]] std::optional<Message> BeatFor(NodeId node);
   [[nodiscard]] bool WantsBeat() const;
   [[nodiscard]] bool IsQuietWith(NodeId node) const;

@@ -228,6 +228,14 @@ bool Replica::Read(ReadId id) {
   return true;
 }
 
+std::optional<Index> Replica::ReadIndexIf(IsInTerm is_in_term) const {
+  return state_->leadership ? state_->leadership->ReadIndexIf(is_in_term) : std::nullopt;
+}
+
+void Replica::OnCommitted(Index index, Term term) {
+  state_->OnCommitted({index, term});
+}
+
 std::optional<Message> Replica::BeatFor(NodeId node) {
   return state_->leadership ? state_->leadership->BeatFor(node) : std::nullopt;
 }

@@ -9,8 +9,8 @@
 //   - a leader counts itself only for entries that are durable on its own disk;
 //   - only entries of the leader's own term commit by counting replicas;
 //   - an entry is applied only once it is committed and also durable on this replica;
-//   - a read needs a committed entry of the leader's term, and a majority's replies, in that term,
-//     to a round of heartbeats that began after the read arrived;
+//   - a read needs a committed entry of the leader's term, and a majority that was in that
+//     term after the read was requested;
 //   - a configuration takes effect when appended and is undone if truncated; only its members
 //     count; changes happen one at a time, after an entry of the leader's term is committed.
 //
@@ -28,6 +28,7 @@
 #include <variant>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "common/clock.h"
 #include "common/types.h"
 #include "server/raft/configuration.h"
@@ -208,6 +209,15 @@ class Replica {
   // Starts a ReadIndex check. Its result appears in ReplicaEffects::reads or lost_reads. Returns
   // false if this replica is not the leader. The caller must soon send all members a heartbeat.
   [[nodiscard]] bool Read(ReadId id);
+
+  // Confirms a read without heartbeats. `is_in_term` holds for the members that are known to have
+  // been in this leader's term after the read was requested. If they are a majority with this
+  // replica, and it has committed an entry of its term, returns the index at which to read.
+  using IsInTerm = absl::FunctionRef<bool(const ReplicaDescriptor&)>;
+  [[nodiscard]] std::optional<Index> ReadIndexIf(IsInTerm is_in_term) const;
+
+  // Reports that the entry `index` of `term` is committed. A follower applies it once it has it.
+  void OnCommitted(Index index, Term term);
 
   // BeatFor() returns the next heartbeat for the member on `node`; nullopt if this replica is not
   // the leader or no member is there. WantsBeat() is true if heartbeats should be sent at once,

@@ -60,6 +60,7 @@ struct Replica::State {
   [[nodiscard]] bool HeardLeader(const Message& message, NodeId node);
   void OnAppendRequest(const AppendRequest& request, const Message& message, NodeId node);
   void AcceptUpTo(Index index, ReplicaId to, NodeId node);
+  void OnCommitted(Position entry);
   void OnBeat(const Beat& beat, const Message& message, NodeId node);
   void OnInstallRequest(const InstallRequest& request, const Message& message, NodeId node);
   void OnInstalled(const SnapshotPoint& snapshot);
@@ -76,6 +77,7 @@ struct Replica::State {
   std::optional<ReplicaDescriptor> leader;
   LocalLog log;
   Outbox outbox;
+  std::optional<Position> awaited_commit;  // A committed entry that the log does not have yet.
 
   Ballot ballot;
   // Set while a candidate's vote for itself is not durable: the number of the write that saves it.

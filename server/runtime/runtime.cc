@@ -52,11 +52,7 @@ void Runtime::Start(driver::Transport& transport) {
   applier_ = std::make_unique<ApplierThread>(machines_, log_, clock_, options_.flush_every,
                                              ApplierCallbacks());
   scanner_ = std::make_unique<ScanThread>(machines_.store(), log_, clock_, disk_full_,
-                                          [this](driver::Report report) {
-                                            driver::Reports reports;
-                                            reports.push_back(std::move(report));
-                                            Deliver(std::move(reports));
-                                          });
+                                          std::bind_front(&Runtime::Deliver, this));
   auto divided = node::Divide(std::move(options_.node), shards());
   // Create all nodes before starting any thread, because shards post to each other.
   for (uint32_t i = 0; i < shards(); ++i) {

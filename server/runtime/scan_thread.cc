@@ -28,26 +28,42 @@ void ScanThread::Run() {
   NameThread("kvd-scan");
   while (!stopping_) {
     snapshots_.Advance(clock_.Now(), disk_full_);
-    for (Job& job : jobs_.TakeAll(snapshots_.NextWakeAt())) {
-      if (!stopping_) on_done_(std::visit([this](auto& one) { return Read(one); }, job));
-    }
+    WorkOff(jobs_.TakeAll(snapshots_.NextWakeAt()));
+  }
+}
+
+void ScanThread::WorkOff(std::vector<Job> jobs) {
+  const auto is_short = [](const Job& job) {
+    const auto* scan = std::get_if<node::ScanJob>(&job);
+    return scan != nullptr && scan->round != 0;
+  };
+  for (auto job = jobs.begin(); job != jobs.end() && !stopping_;) {
+    const Instant until = clock_.Now() + kTimePerBatch;
+    driver::Reports reports;
+    do {
+      reports.push_back(std::visit([this](auto& one) { return Read(one); }, *job++));
+    } while (job != jobs.end() && is_short(*job) && clock_.Now() < until);
+    on_done_(std::move(reports));
+    if (job != jobs.end()) std::this_thread::yield();
   }
 }
 
 // A read takes at most half the time left until its deadline, so that a client with a short timeout
 // gets a short page instead of none.
-partition::ScanPace ScanThread::PaceFor(Instant deadline) const {
+partition::ScanPace ScanThread::PaceFor(Instant deadline, Duration undisturbed) const {
   const Instant begun = clock_.Now();
   const Instant late = begun + std::min(kTimePerPage, (deadline - begun) / 2);
   return {.is_late = [this, late] { return clock_.Now() >= late; },
-          .between_steps = [yielder = Yielder(clock_, begun)]() mutable { yielder.YieldIfDue(); }};
+          .between_steps =
+              [yielder = Yielder(clock_, begun + undisturbed)]() mutable { yielder.YieldIfDue(); }};
 }
 
 driver::Report ScanThread::Read(node::ScanJob& job) {
   const Instant now = clock_.Now();
   if (now >= job.deadline) return driver::ScanResult{job.ticket, partition::ScanRead()};
+  const auto pace = PaceFor(job.deadline, job.round != 0 ? kTimePerBatch : Duration::zero());
   return driver::ScanResult{job.ticket,
-                            snapshots_.Read(job.query, job.sources, PaceFor(job.deadline), now)};
+                            snapshots_.Read(job.query, job.sources, pace, now, job.round)};
 }
 
 driver::Report ScanThread::Read(node::EventsJob& job) {

@@ -9,8 +9,9 @@
 #include <functional>
 #include <thread>
 #include <utility>
-
 #include <variant>
+#include <vector>
+
 #include "common/clock.h"
 #include "common/status.h"
 #include "server/driver/report.h"
@@ -28,8 +29,11 @@ class ScanThread {
   // The time limit for reading one page of a scan, which then ends early; see partition::ScanPace.
   static constexpr Duration kTimePerPage = std::chrono::milliseconds(50);
 
+  // Short pages are read undisturbed for this long, and reported together.
+  static constexpr Duration kTimePerBatch = std::chrono::microseconds(500);
+
   // Receives the result of each job, once, on the scan thread.
-  using OnDone = std::function<void(driver::Report)>;
+  using OnDone = std::function<void(driver::Reports)>;
   using Job = std::variant<node::ScanJob, node::EventsJob>;
 
   // All reference arguments must outlive this object.
@@ -43,9 +47,10 @@ class ScanThread {
 
  private:
   void Run();
+  void WorkOff(std::vector<Job> jobs);
   [[nodiscard]] driver::Report Read(node::ScanJob& job);
   [[nodiscard]] driver::Report Read(node::EventsJob& job);
-  [[nodiscard]] partition::ScanPace PaceFor(Instant deadline) const;
+  [[nodiscard]] partition::ScanPace PaceFor(Instant deadline, Duration undisturbed = {}) const;
 
   const storage::Store& store_;
   const storage::Log& log_;

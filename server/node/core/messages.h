@@ -20,6 +20,15 @@
 
 namespace kvd::node {
 
+// A replica's word that it was in `term` after a read was requested, which counts like its reply to
+// a Raft heartbeat. With three replicas, the owner then has to ask nobody.
+struct Voucher {
+  ReplicaId replica;  // 0: there is no voucher.
+  Term term = 0;
+
+  friend bool operator==(const Voucher&, const Voucher&) = default;
+};
+
 // An operation forwarded to the owner of its partition. The receiver does not forward it again,
 // unless `relay` is set.
 struct Forward {
@@ -35,6 +44,8 @@ struct Forward {
 
   // Use the old wire format, because some members are too old for Feature::kForwardedRequests.
   bool as_released = false;
+
+  Voucher voucher = {};  // Of the sender's replica of the partition.
 };
 
 // The owner of a partition as far as the sender knows. A hint with a higher term is newer.
@@ -204,6 +215,28 @@ struct SnapshotAck {
   friend bool operator==(const SnapshotAck&, const SnapshotAck&) = default;
 };
 
+// The last committed entry of a partition, as its confirmed owner knows it.
+struct Commit {
+  PartitionId partition;
+  Term term = 0;
+  Index index = 0;
+
+  friend bool operator==(const Commit&, const Commit&) = default;
+};
+
+// The question or the answer of a roll call, see requests/roll_calls.h and scan/local_scans.h.
+struct RollCall {
+  uint64_t number = 0;  // Chosen by the shard that asks.
+  Shard shard = {};     // The sender.
+  bool is_answer = false;
+  uint64_t digest =
+      0;  // FollowerDigests::Following() of the sender. In a question, only for scans.
+  bool for_scans = false;
+  std::vector<Commit> commits = {};  // In an answer for scans.
+
+  friend bool operator==(const RollCall&, const RollCall&) = default;
+};
+
 // The unit of transfer between nodes: all messages that were pending for one peer.
 struct Frame {
   topology::Envelope envelope;
@@ -221,12 +254,13 @@ struct Frame {
   std::vector<SnapshotChunk> chunks;
   Membership membership;
   std::vector<uint64_t> cuts = {};  // The ids of cuts that are being read, and must be kept.
+  std::vector<RollCall> roll_calls = {};
 
   [[nodiscard]] bool empty() const { return raft.empty() && HasOnlyRaft(); }
 
   [[nodiscard]] bool HasOnlyRaft() const {
     return !heartbeat && forwards.empty() && replies.empty() && chunk_acks.empty() &&
-           chunks.empty() && membership.empty() && cuts.empty();
+           chunks.empty() && membership.empty() && cuts.empty() && roll_calls.empty();
   }
 };
 

@@ -33,6 +33,7 @@ struct ForwardOrigin {
   NodeId peer;
   uint64_t id = 0;
   bool relay = false;  // This node may forward the request again, to the owner.
+  Voucher voucher = {};
 };
 
 // The request comes from the system group's leader on this node, and is never forwarded.

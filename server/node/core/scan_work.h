@@ -20,20 +20,19 @@ struct ScanOrder {
   Instant deadline;
 };
 
-// The page or the refusal that resulted from a ScanPart or a ScanOrder.
+// The page or the refusal that resulted from a ScanPart or a ScanOrder, or from LocalScans.
 struct ScanResult {
   Ticket ticket;  // Identifies the client's scan.
   Result result;
   std::vector<PartitionId> asked = {};  // The partitions that the ScanPart covered.
 };
 
-// Work for ScanGatherer and ScanExecutor. It is queued, so that they are never re-entered.
+// Work for ScanGatherer. It is queued, so that this is never re-entered.
 struct ScanInbox {
   std::vector<Ticket> scans;  // Scans accepted from clients.
-  std::vector<Ticket> parts;  // ScanPart requests to be read on this node.
   std::vector<ScanResult> results;
 
-  [[nodiscard]] bool empty() const { return scans.empty() && parts.empty() && results.empty(); }
+  [[nodiscard]] bool empty() const { return scans.empty() && results.empty(); }
 };
 
 // The driver runs ScanSnapshots::Read(), then calls OnScanned(). It may skip reads past `deadline`.
@@ -42,6 +41,7 @@ struct ScanJob {
   ScanQuery query;
   std::vector<partition::ScanSource> sources;
   Instant deadline;
+  uint64_t round = 0;  // Not 0: jobs of one round have the same sources, and may share a moment.
 };
 
 }  // namespace kvd::node

@@ -36,6 +36,16 @@ void SplitHeartbeat(const Heartbeat& heartbeat, uint32_t count, Parts& parts) {
   }
 }
 
+void SplitRollCall(const RollCall& message, uint32_t count, Parts& parts) {
+  if (message.is_answer) {
+    return parts[ShardOfNumber(message.number, count)].roll_calls.push_back(message);
+  }
+  for (uint32_t shard = 0; shard < count; ++shard) {
+    const bool shares_partitions = message.shard.count != count || message.shard.index == shard;
+    if (shares_partitions) parts[shard].roll_calls.push_back(message);
+  }
+}
+
 void SplitMembership(Membership& from, uint32_t count, Parts& parts) {
   const auto of_group = [count](const auto& one) { return ShardOf(one.group, count); };
   const auto of_step = [count](const Step& step) { return ShardOf(step.partition, count); };
@@ -81,6 +91,7 @@ std::map<uint32_t, Frame> Split(Frame frame, uint32_t count) {
   Deal(frame.replies, of_reply, &Frame::replies, parts);
   Deal(frame.chunk_acks, of_ack, &Frame::chunk_acks, parts);
   Deal(frame.chunks, of_group, &Frame::chunks, parts);
+  for (const RollCall& message : frame.roll_calls) SplitRollCall(message, count, parts);
   SplitMembership(frame.membership, count, parts);
   for (uint32_t shard = 0; !frame.cuts.empty() && shard < count; ++shard) {
     parts[shard].cuts = frame.cuts;

@@ -17,7 +17,7 @@ class SweepPace {
  public:
   // Sweeps take 1/kShare of the applier's time, or 1/kShareBesideClients while clients are active.
   static constexpr int kShare = 4;
-  static constexpr int kShareBesideClients = 24;
+  static constexpr int kShareBesideClients = 8;
   static constexpr Duration kClientsLinger = std::chrono::milliseconds(100);
 
   void OnRequest(Instant now) { has_clients_until_ = now + kClientsLinger; }

@@ -26,8 +26,9 @@ bool CarriesWork(const Frame& frame) {
     return std::holds_alternative<raft::Beat>(each.message.body) ||
            std::holds_alternative<raft::BeatReply>(each.message.body);
   };
-  return frame.reply_now || !frame.forwards.empty() || !frame.replies.empty() ||
-         !frame.chunks.empty() || !std::ranges::all_of(frame.raft, is_beat);
+  return frame.reply_now || !frame.roll_calls.empty() || !frame.forwards.empty() ||
+         !frame.replies.empty() || !frame.chunks.empty() ||
+         !std::ranges::all_of(frame.raft, is_beat);
 }
 
 }  // namespace

@@ -105,7 +105,7 @@ GroupReport ReportOf(const LocalReplica& leader) {
 }
 
 std::vector<raft::ReplicaDescriptor> NearestMajority(const raft::Replica& replica,
-                                                     const Replicas::DistanceTo& distance_to) {
+                                                     const DistanceTo& distance_to) {
   const raft::Configuration& configuration = replica.configuration();
   if (configuration.IsJoint()) return configuration.All();
   std::vector<raft::ReplicaDescriptor> voters = configuration.voters;

@@ -4,6 +4,7 @@
 // Pure functions.
 #pragma once
 
+#include <functional>
 #include <optional>
 
 #include "common/clock.h"
@@ -35,9 +36,12 @@ namespace kvd::node {
 // Whether `removal` names a local replica and proves that it was removed.
 [[nodiscard]] bool IsProof(const Replicas& replicas, const Removal& removal);
 
+// The round trip to a peer; Duration::max() if it cannot be reached.
+using DistanceTo = std::function<Duration(NodeId)>;
+
 // Returns just enough voters for a majority: `replica` and those with the shortest round trips.
 // Returns all members during a joint configuration. REQUIRES: `replica` is the leader.
-[[nodiscard]] std::vector<raft::ReplicaDescriptor> NearestMajority(
-    const raft::Replica& replica, const Replicas::DistanceTo& distance_to);
+[[nodiscard]] std::vector<raft::ReplicaDescriptor> NearestMajority(const raft::Replica& replica,
+                                                                   const DistanceTo& distance_to);
 
 }  // namespace kvd::node

@@ -22,6 +22,8 @@ class LedGroups {
   void OnLeaderChanged(LocalReplica& replica);
   void Remove(const LocalReplica& replica);
 
+  [[nodiscard]] const std::vector<LocalReplica*>& all() const { return leaders_; }
+
   // Adds to the frame for `peer` the Raft heartbeats of all active groups, and of the idle groups
   // that are due to send one (of all idle groups, if `of_all`). Returns false if none was added.
   bool Beat(NodeId peer, Frame& frame, bool of_all = false);

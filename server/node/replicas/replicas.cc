@@ -46,6 +46,7 @@ void Replicas::Remove(PartitionId partition) {
   led_.Remove(it->second);
   slot = {};
   replicas_.erase(it);
+  ++changes_;
 }
 
 const LocalReplica* Replicas::Get(PartitionId partition) const {
@@ -187,34 +188,18 @@ bool Replicas::HoldBack(PartitionId partition, NodeId member, bool held) {
   return true;
 }
 
-bool Replicas::Read(PartitionId partition, raft::ReadId id, bool thrifty) {
-  Slot& slot = SlotOf(partition);
-  raft::Replica& raft = slot.replica->raft();
-  const bool must_ask_all = !thrifty || (slot.ask == Ask::kAll && raft.WantsBeat());
-  slot.ask = must_ask_all ? Ask::kAll : Ask::kMajority;
-  Touch(slot);
-  return raft.Read(id);
-}
-
-void Replicas::AskAllVoters() {
-  for (Slot& slot : slots_) {
-    if (std::exchange(slot.ask, Ask::kAll) != Ask::kAll) Touch(slot);
-  }
+bool Replicas::Read(PartitionId partition, raft::ReadId id) {
+  return Change(partition)->raft().Read(id);
 }
 
 Replicas::Happened Replicas::Collect(Effects& effects,
-                                     const std::function<Frame&(NodeId)>& frame_to,
-                                     const DistanceTo& distance_to) {
+                                     const std::function<Frame&(NodeId)>& frame_to) {
   Happened happened;
   std::ranges::sort(touched_);
   for (const PartitionId partition : touched_) {
     Slot& slot = SlotOf(partition);
     slot.touched = false;
-    if (slot.replica->raft().WantsBeat()) {
-      SendBeats(slot, frame_to, distance_to);
-    } else {
-      slot.ask = Ask::kAll;
-    }
+    if (slot.replica->raft().WantsBeat()) SendBeats(slot, frame_to);
     CollectOne(slot, effects, frame_to, happened);
   }
   touched_.clear();
@@ -241,13 +226,16 @@ void Replicas::CollectOne(Slot& slot, Effects& effects,
     happened.snapshots_wanted.emplace_back(partition, wanted_snapshot.follower);
   }
   if (wanted.install) effects.installs.push_back({partition, *std::move(wanted.install)});
-  for (const raft::ConfirmedRead& read : wanted.reads) happened.reads.emplace_back(partition, read);
+  happened.reads.insert(happened.reads.end(), wanted.reads.begin(), wanted.reads.end());
   happened.lost_reads.insert(happened.lost_reads.end(), wanted.lost_reads.begin(),
                              wanted.lost_reads.end());
   if (replica.NoteLeader(now_)) {
     led_.OnLeaderChanged(replica);
     happened.leader_changed.push_back(partition);
+    ++changes_;
   }
+  const std::pair noted(replica.raft().term(), replica.raft().configuration_index());
+  if (std::exchange(slot.noted, noted) != noted) ++changes_;
   // A leader notifies removed members at once. Otherwise they find out by sending an Inquiry.
   if (const auto before = replica.TakeReplaced()) {
     for (const raft::ReplicaDescriptor& member : before->All()) {
@@ -258,15 +246,9 @@ void Replicas::CollectOne(Slot& slot, Effects& effects,
   if (replica.raft().NextWakeAt() < slot.wake_at) Reschedule(slot);
 }
 
-void Replicas::SendBeats(Slot& slot, const std::function<Frame&(NodeId)>& frame_to,
-                         const DistanceTo& distance_to) const {
-  if (slot.ask == Ask::kNobody) return;
+void Replicas::SendBeats(Slot& slot, const std::function<Frame&(NodeId)>& frame_to) const {
   LocalReplica& leader = *slot.replica;
-  const bool is_thrifty = slot.ask == Ask::kMajority;
-  if (is_thrifty) slot.ask = Ask::kNobody;
-  for (const raft::ReplicaDescriptor& member : is_thrifty
-                                                   ? NearestMajority(leader.raft(), distance_to)
-                                                   : leader.raft().configuration().All()) {
+  for (const raft::ReplicaDescriptor& member : leader.raft().configuration().All()) {
     if (member.node == self_) continue;
     auto beat = leader.raft().BeatFor(member.node);
     if (!beat) continue;

@@ -63,7 +63,7 @@ class Replicas {
 
   // Events for which requests and snapshot transfers wait.
   struct Happened {
-    std::vector<std::pair<PartitionId, raft::ConfirmedRead>> reads;
+    std::vector<raft::ConfirmedRead> reads;
     std::vector<raft::ReadId> lost_reads;
     // Groups whose leader changed, or whose local leader became able or unable to serve.
     std::vector<PartitionId> leader_changed;
@@ -128,18 +128,16 @@ class Replicas {
   bool Transfer(PartitionId partition, ReplicaId to, Instant now);
   bool HoldBack(PartitionId partition, NodeId member, bool held);
 
-  // Starts a Raft ReadIndex check. If `thrifty`, only the nearest majority of the voters is asked,
-  // until AskAllVoters() is called. REQUIRES: the partition has a local replica.
-  [[nodiscard]] bool Read(PartitionId partition, raft::ReadId id, bool thrifty);
-  void AskAllVoters();
-
-  // The round trip to a peer; Duration::max() if it cannot be reached.
-  using DistanceTo = std::function<Duration(NodeId)>;
+  // Starts a Raft ReadIndex check. REQUIRES: the partition has a local replica.
+  [[nodiscard]] bool Read(PartitionId partition, raft::ReadId id);
 
   // Takes the effects of all replicas. Messages are added to the frames that `frame_to` returns.
-  [[nodiscard]] Happened Collect(Effects& effects, const std::function<Frame&(NodeId)>& frame_to,
-                                 const DistanceTo& distance_to);
+  [[nodiscard]] Happened Collect(Effects& effects, const std::function<Frame&(NodeId)>& frame_to);
   [[nodiscard]] bool HasEffects() const { return !touched_.empty(); }
+
+  // Rises when a replica is removed, and when Collect() finds another leader, term or
+  // configuration.
+  [[nodiscard]] uint64_t changes() const { return changes_; }
 
   // One report for each group that this node leads.
   [[nodiscard]] std::vector<GroupReport> Reports() const;
@@ -155,14 +153,11 @@ class Replicas {
   [[nodiscard]] std::optional<Instant> OldestWrite() const;
 
  private:
-  // Which voters still have to be asked to confirm the pending reads.
-  enum class Ask : uint8_t { kAll, kMajority, kNobody };
-
   struct Slot {
     LocalReplica* replica = nullptr;  // The group's replica on this node; nullptr if there is none.
     Instant wake_at{};                // The replica's key in `wakes_`.
     bool touched = false;             // The replica is in `touched_`.
-    Ask ask = Ask::kAll;
+    std::pair<Term, Index> noted = {};  // The term and configuration at the last Collect().
   };
 
   [[nodiscard]] Slot& SlotOf(PartitionId partition);
@@ -170,8 +165,7 @@ class Replicas {
   void Reschedule(Slot& slot);
   void CollectOne(Slot& slot, Effects& effects, const std::function<Frame&(NodeId)>& frame_to,
                   Happened& happened);
-  void SendBeats(Slot& slot, const std::function<Frame&(NodeId)>& frame_to,
-                 const DistanceTo& distance_to) const;
+  void SendBeats(Slot& slot, const std::function<Frame&(NodeId)>& frame_to) const;
 
   const Options options_;
   const NodeId self_;
@@ -185,6 +179,7 @@ class Replicas {
   Instant now_{};
   UnixMillis wall_clock_ = 0;
   GroupCounts counts_;
+  uint64_t changes_ = 0;
 };
 
 }  // namespace kvd::node

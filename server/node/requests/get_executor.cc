@@ -11,20 +11,38 @@ namespace kvd::node {
 void GetExecutor::Execute(Ticket ticket, Request& request) {
   // A stale get that reaches the owner is served like any other get, so its staleness is zero.
   if (std::get<Get>(request.operation).stale) request.stale_by = Duration::zero();
-  confirmations_.Add(ticket);
-  requests_.Move(ticket, Stage::kConfirming, context_.now);
+  Confirm(ticket, request);
 }
 
 void GetExecutor::AnswerIfOwner(Ticket ticket, Result result) {
   Request& request = *requests_.Find(ticket);
   request.if_owner = std::make_shared<Request::IfOwner>(
       Request::IfOwner{replicas_->Find(request.partition)->term(), std::move(result)});
-  confirmations_.Add(ticket);
+  Confirm(ticket, request);
+}
+
+void GetExecutor::Confirm(Ticket ticket, Request& request) {
   requests_.Move(ticket, Stage::kConfirming, context_.now);
+  const raft::Replica& replica = *replicas_->Find(request.partition);
+  const auto* origin = std::get_if<ForwardOrigin>(&request.origin);
+  const auto has_vouched = [&](const raft::ReplicaDescriptor& voter) {
+    return origin != nullptr && voter.node == origin->peer &&
+           origin->voucher == Voucher{voter.id, replica.term()};
+  };
+  const std::optional<Index> index = replica.ReadIndexIf(has_vouched);
+  index ? OnConfirmed(ticket, request, *index) : roll_calls_.Add(ticket);
+}
+
+void GetExecutor::OnRollCall(const RollCalls::Verdict& verdict, Request& request) {
+  const raft::Replica* replica = replicas_->Find(request.partition);
+  if (request.answered || replica == nullptr || replica->role() != raft::Role::kLeader) {
+    return router_.RouteElsewhere(verdict.read, context_.now);
+  }
+  if (!verdict.is_confirmed) return confirmations_.Add(verdict.read);
+  OnConfirmed(verdict.read, request, replica->commit());
 }
 
 void GetExecutor::ConfirmReads() {
-  if (confirmations_.TakeLate(context_.now)) replicas_->AskAllVoters();
   if (!MayConfirm()) return;
   for (const Ticket ticket : confirmations_.Begin(context_.now)) {
     const Request* request = requests_.Find(ticket);
@@ -34,23 +52,27 @@ void GetExecutor::ConfirmReads() {
       continue;
     }
     const raft::ReadId id = confirmations_.Await(ticket);
-    if (replicas_->Read(request->partition, id, confirmations_.is_thrifty())) continue;
+    if (replicas_->Read(request->partition, id)) continue;
     (void)confirmations_.End(id);
     router_.Wait(ticket, context_.now);
   }
 }
 
-void GetExecutor::OnConfirmed(PartitionId partition, const raft::ConfirmedRead& read) {
+void GetExecutor::OnConfirmed(const raft::ConfirmedRead& read) {
   const auto ticket = confirmations_.End(read.id);
   Request* request = ticket ? requests_.Find(*ticket) : nullptr;
-  if (request == nullptr) return;
-  if (const auto errand = std::move(request->if_owner)) {
+  if (request != nullptr) OnConfirmed(*ticket, *request, read.index);
+}
+
+void GetExecutor::OnConfirmed(Ticket ticket, Request& request, Index index) {
+  const PartitionId partition = request.partition;
+  if (const auto errand = std::move(request.if_owner)) {
     const raft::Replica* replica = replicas_->Find(partition);
     const bool is_owner = replica != nullptr && replica->term() == errand->term;
-    return router_.Finish(*ticket, is_owner ? std::move(errand->result) : Result(Absent{}));
+    return router_.Finish(ticket, is_owner ? std::move(errand->result) : Result(Absent{}));
   }
-  if (router_.AppliedOf(partition) >= read.index) return ReadOrWait(*ticket, read.index);
-  confirmed_[partition].emplace(read.index, *ticket);
+  if (router_.AppliedOf(partition) >= index) return ReadOrWait(ticket, index);
+  confirmed_[partition].emplace(index, ticket);
 }
 
 void GetExecutor::OnReadLost(raft::ReadId read) {

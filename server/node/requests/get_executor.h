@@ -1,5 +1,7 @@
-// Serves gets. An owner has its leadership confirmed (ReadConfirmations), waits until the confirmed
-// index is applied, and then reads the store. A stale get on a follower reads at once.
+// Serves gets. An owner has its leadership confirmed, waits until the confirmed index is applied,
+// and then reads the store. A stale get on a follower reads at once.
+//
+// The first of these confirms: the Voucher of a forwarded get, RollCalls, ReadConfirmations.
 //
 // A get waits for an intent that writes its key and is within the confirmed index, because that
 // transaction may be committed already. Later intents are of transactions that it may precede.
@@ -19,18 +21,20 @@
 #include "server/node/requests/executor.h"
 #include "server/node/requests/read_confirmations.h"
 #include "server/node/requests/request_router.h"
+#include "server/node/requests/roll_calls.h"
 
 namespace kvd::node {
 
 class GetExecutor final : public Executor {
  public:
   GetExecutor(const Context& context, Effects& effects, std::optional<Replicas>& replicas,
-              Expiry& expiry, const LockTable& locks, RequestRouter& router)
+              Expiry& expiry, const LockTable& locks, RollCalls& roll_calls, RequestRouter& router)
       : context_(context),
         effects_(effects),
         replicas_(replicas),
         expiry_(expiry),
         locks_(locks),
+        roll_calls_(roll_calls),
         router_(router),
         requests_(router.table()) {}
 
@@ -38,16 +42,18 @@ class GetExecutor final : public Executor {
   void ExecuteStale(Ticket ticket, Request& /*request*/) override { ReadHere(ticket); }
   void OnReplicaRemoved(PartitionId partition) override;
 
-  // Answers an errand once a majority has confirmed the present term of this owner, in a round that
-  // it shares with the gets. Otherwise the errand is routed again.
+  // Answers an errand once a majority has confirmed the present term of this owner, as for a get.
+  // Otherwise the errand is routed again.
   void AnswerIfOwner(Ticket ticket, Result result);
 
-  // Asks the voters to confirm this node's leadership for the waiting gets, if a round is due.
+  void OnRollCall(const RollCalls::Verdict& verdict, Request& request);
+
+  // Sends Raft heartbeats for the gets that a roll call has not confirmed, if a round is due.
   void ConfirmReads();
   [[nodiscard]] bool MayConfirm() const { return confirmations_.MayBegin(context_.now); }
   [[nodiscard]] Instant NextWakeAt() const { return confirmations_.NextWakeAt(); }
 
-  void OnConfirmed(PartitionId partition, const raft::ConfirmedRead& read);
+  void OnConfirmed(const raft::ConfirmedRead& read);
   void OnReadLost(raft::ReadId read);
   void OnApplied(PartitionId partition, Index applied);
   void OnRead(Ticket ticket, StatusOr<std::optional<storage::StoredValue>> value);
@@ -56,6 +62,8 @@ class GetExecutor final : public Executor {
   void OnOwnershipLost(PartitionId partition);
 
  private:
+  void Confirm(Ticket ticket, Request& request);
+  void OnConfirmed(Ticket ticket, Request& request, Index index);
   void ReadOrWait(Ticket ticket, Index confirmed);
   void ReadUnlocked(PartitionId partition);
   void ReadHere(Ticket ticket);
@@ -67,6 +75,7 @@ class GetExecutor final : public Executor {
   std::optional<Replicas>& replicas_;
   Expiry& expiry_;
   const LockTable& locks_;
+  RollCalls& roll_calls_;
   RequestRouter& router_;
   RequestTable& requests_;
   ReadConfirmations confirmations_;

@@ -85,7 +85,7 @@ void RequestRouter::OnCall(CallId call, Operation operation, std::optional<Durat
 void RequestRouter::OnForward(NodeId peer, Forward forward, Instant now) {
   // Polls wait for long, and must not take the memory of other requests.
   const bool is_poll = std::holds_alternative<WatchPoll>(forward.operation);
-  Request request{.origin = ForwardOrigin{peer, forward.id, forward.relay},
+  Request request{.origin = ForwardOrigin{peer, forward.id, forward.relay, forward.voucher},
                   .operation = {},
                   .partition = forward.partition,
                   .bytes = is_poll ? 0 : SizeOf(forward.operation),
@@ -213,14 +213,20 @@ void RequestRouter::SendForward(Ticket ticket, const RoutingTable::Way& way, Ins
   ++counts_.forwards;
   requests_.Move(ticket, Stage::kForwarded, now);
   outbox_.FrameTo(way.to.node)
-      .forwards.push_back(
-          {.id = ticket.value,
-           .remaining = request.deadline - now,
-           .partition = request.partition,
-           .replica = way.to.id,
-           .operation = request.operation,
-           .relay = way.relay,
-           .as_released = !context_.topology->Permits(Feature::kForwardedRequests)});
+      .forwards.push_back({.id = ticket.value,
+                           .remaining = request.deadline - now,
+                           .partition = request.partition,
+                           .replica = way.to.id,
+                           .operation = request.operation,
+                           .relay = way.relay,
+                           .as_released = !context_.topology->Permits(Feature::kForwardedRequests),
+                           .voucher = VoucherFor(request)});
+}
+
+Voucher RequestRouter::VoucherFor(const Request& request) const {
+  const bool reads = request.is_errand() || std::holds_alternative<Get>(request.operation);
+  const raft::Replica* replica = reads ? replicas_->Find(request.partition) : nullptr;
+  return replica != nullptr ? Voucher{replica->self().id, replica->term()} : Voucher();
 }
 
 void RequestRouter::OnForwardReply(NodeId peer, ForwardReply reply, Instant now) {

@@ -136,6 +136,7 @@ class RequestRouter {
   void AssignId(Ticket ticket, Request& request);
   void RouteAll(const std::vector<Ticket>& tickets, Instant now);
   void SendForward(Ticket ticket, const RoutingTable::Way& way, Instant now);
+  [[nodiscard]] Voucher VoucherFor(const Request& request) const;
   [[nodiscard]] bool TryAgain(Ticket ticket, const ForwardReply& reply, Instant now);
   [[nodiscard]] uint64_t OwnBase(PartitionId partition) const;
   void Expire(Instant now);

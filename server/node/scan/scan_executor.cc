@@ -37,19 +37,18 @@ Refusal SnapshotRefusal(partition::ScanRead::Obstacle obstacle, PartitionId of,
 
 void ScanExecutor::Execute(Ticket ticket, Request& request) {
   request.owner = context_.self;
-  inbox_.parts.push_back(ticket);
+  roll_calls_.Add(ticket);
   router_.table().Move(ticket, Stage::kReading, context_.now);
 }
 
-void ScanExecutor::OnPart(Ticket ticket) {
-  const auto& asked = std::get<ScanPart>(router_.table().Find(ticket)->operation);
-  Part part{.ticket = ticket};
+void ScanExecutor::OnRollCall(const RollCalls::Verdict& verdict, const Request& request) {
+  const auto& asked = std::get<ScanPart>(request.operation);
+  Part part{.ticket = verdict.read};
+  part.sources.reserve(asked.partitions.size());
   for (const PartitionId partition : asked.partitions) {
     const raft::ReadId id{next_read_id_ + part.sources.size()};
-    auto source = Prepare(asked, partition, id);
-    if (!source) continue;
-    source->arrived = expiry_.NowForReads(partition);
-    part.sources.push_back(*source);
+    const auto source = Prepare(asked, partition, id, verdict.is_confirmed);
+    if (source) part.sources.push_back(*source);
   }
   Wait(std::move(part));
 }
@@ -61,7 +60,8 @@ void ScanExecutor::Wait(Part part) {
 }
 
 std::optional<ScanExecutor::Source> ScanExecutor::Prepare(const ScanPart& asked,
-                                                          PartitionId partition, raft::ReadId id) {
+                                                          PartitionId partition, raft::ReadId id,
+                                                          bool is_confirmed) {
   const auto& snapshot = asked.query.snapshot;
   if (snapshot && snapshot->cut != 0) return Source{.partition = partition, .applied = 0};
   const LocalReplica* replica = replicas_->Get(partition);
@@ -71,11 +71,12 @@ std::optional<ScanExecutor::Source> ScanExecutor::Prepare(const ScanPart& asked,
     if (!asked.stale || !replica->ServesStaleReads(may_be_alive)) return std::nullopt;
     return Source{.partition = partition, .applied = router_.AppliedOf(partition)};
   }
+  if (is_confirmed) return Source{partition, replica->raft().term(), replica->raft().commit()};
   // A refusal of this request would name only its first partition. So any other partition that
   // lacks a majority is left out of the answer, which makes the sender retry it separately.
   const auto is_alive = [this](NodeId node) { return peers_->IsReachable(node); };
   if (partition != asked.partitions.front() && !replica->HasMajority(is_alive)) return std::nullopt;
-  if (!replicas_->Read(partition, id, /*thrifty=*/false)) return std::nullopt;
+  if (!replicas_->Read(partition, id)) return std::nullopt;
   return Source{.partition = partition, .term = replica->raft().term()};
 }
 
@@ -142,6 +143,7 @@ bool ScanExecutor::TryRead(Part& part) {
 ScanJob ScanExecutor::JobFor(const Part& part, const Request& request) const {
   const ScanPart& asked = std::get<ScanPart>(request.operation);
   ScanJob job{part.ticket, asked.query, {}, request.deadline};
+  job.sources.reserve(part.sources.size());
   const bool heeds_locks = !asked.stale && !(asked.query.snapshot && asked.query.snapshot->index);
   for (const Source& source : part.sources) {
     const PartitionId partition = source.partition;
@@ -190,11 +192,15 @@ void ScanExecutor::OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read) 
   }
   records_ += read->records;
   if (AwaitOverdue(part, *read)) return Wait(std::move(part));
-  SetTimesLeft(read->page);
+  SetTimesLeft(context_, expiry_, read->page);
   router_.Finish(ticket, std::move(read->page));
 }
 
-bool ScanExecutor::AwaitOverdue(Part& part, const partition::ScanRead& read) {
+bool ScanExecutor::AwaitOverdue(Part& part, const partition::ScanRead& read) const {
+  if (read.earliest_expiries.empty()) return false;
+  for (Source& source : part.sources) {
+    if (source.arrived == 0) source.arrived = expiry_.NowForReads(source.partition);
+  }
   const auto is_overdue = [&](const Source& source) {
     const auto end = read.earliest_expiries.find(source.partition);
     return end != read.earliest_expiries.end() && end->second <= source.arrived;
@@ -221,11 +227,11 @@ void ScanExecutor::CatchUp(Part& part) {
   }
 }
 
-void ScanExecutor::SetTimesLeft(ScanPage& page) const {
+void SetTimesLeft(const Context& context, const Expiry& expiry, ScanPage& page) {
   for (ScanEntry& entry : page.entries) {
     if (entry.expires_at == 0) continue;
     const UnixMillis now =
-        expiry_.NowForReads(context_.topology->key_placement().PartitionOf(entry.key));
+        expiry.NowForReads(context.topology->key_placement().PartitionOf(entry.key));
     const uint64_t left = now < entry.expires_at ? entry.expires_at - now : 1;
     entry.expires_in_ms = std::min(entry.expires_in_ms, left);
   }

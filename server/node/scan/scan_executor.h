@@ -1,10 +1,10 @@
-// Serves ScanParts: requests for one page of a scan from some of this node's partitions. It
-// confirms the leadership of all of them in one heartbeat round, waits until the read indexes are
-// applied, and has the page read. A partition that this node does not own, or loses before the
+// Serves ScanParts: requests for one page of a scan from some of this node's partitions. It has
+// the leadership of all of them confirmed in one round, waits until the read indexes are applied,
+// and has the page read. A partition that this node does not own, or loses before the
 // read, is left out of the answer.
 //
 // Keys expire by their partition's time, which is the latest timestamp applied from its log. If a
-// key in the page had expired by the clock when the request arrived, the partition's time is
+// key in the page had expired by the clock when it was first read, the partition's time is
 // advanced and the page is read again.
 //
 // If a transaction has locked a key of the page, the part claims its range in all its partitions,
@@ -28,15 +28,19 @@
 #include "server/node/replicas/kept_cuts.h"
 #include "server/node/replicas/replicas.h"
 #include "server/node/requests/request_router.h"
+#include "server/node/requests/roll_calls.h"
 #include "server/partition/reads/scan_read.h"
 
 namespace kvd::node {
+
+// Lowers ScanEntry::expires_in_ms from what the log says to what the clocks say.
+void SetTimesLeft(const Context& context, const Expiry& expiry, ScanPage& page);
 
 class ScanExecutor final : public Executor {
  public:
   ScanExecutor(const Context& context, Effects& effects, const std::optional<Peers>& peers,
                std::optional<Replicas>& replicas, Expiry& expiry, LockTable& locks,
-               const KeptCuts& cuts, RequestRouter& router, ScanInbox& inbox)
+               const KeptCuts& cuts, RollCalls& roll_calls, RequestRouter& router)
       : context_(context),
         effects_(effects),
         peers_(peers),
@@ -44,13 +48,11 @@ class ScanExecutor final : public Executor {
         expiry_(expiry),
         locks_(locks),
         cuts_(cuts),
-        router_(router),
-        inbox_(inbox) {}
+        roll_calls_(roll_calls),
+        router_(router) {}
 
-  // Queues the request in the inbox, from which the node passes it to OnPart().
   void Execute(Ticket ticket, Request& request) override;
-
-  void OnPart(Ticket ticket);
+  void OnRollCall(const RollCalls::Verdict& verdict, const Request& request);
 
   [[nodiscard]] static bool IsOfScan(raft::ReadId id) { return id.value >= kFirstReadId; }
   void OnConfirmed(const raft::ConfirmedRead& read);
@@ -70,7 +72,7 @@ class ScanExecutor final : public Executor {
     PartitionId partition;
     Term term = 0;                      // The leader's term; 0 for a stale read on a follower.
     std::optional<Index> applied = {};  // The index to wait for; nullopt until confirmed.
-    UnixMillis arrived = 0;             // The clock time at which the request arrived.
+    UnixMillis arrived = 0;             // The clock time when the page was first read.
     UnixMillis awaited = 0;             // Read only once the partition's time has reached this.
   };
   struct Part {
@@ -83,7 +85,7 @@ class ScanExecutor final : public Executor {
   };
 
   [[nodiscard]] std::optional<Source> Prepare(const ScanPart& asked, PartitionId partition,
-                                              raft::ReadId id);
+                                              raft::ReadId id, bool is_confirmed);
   void Wait(Part part);
   [[nodiscard]] bool IsReady(const Source& source) const;
   [[nodiscard]] bool AwaitsLocks(const Part& part, const Source& source) const;
@@ -93,12 +95,11 @@ class ScanExecutor final : public Executor {
   [[nodiscard]] bool TryRead(Part& part);
 
   // Returns whether the page has expired keys and must be read again. If so, sets Source::awaited.
-  [[nodiscard]] static bool AwaitOverdue(Part& part, const partition::ScanRead& read);
+  [[nodiscard]] bool AwaitOverdue(Part& part, const partition::ScanRead& read) const;
   void CatchUp(Part& part);
   void ClaimRange(Part& part);
   void DropClaims(const Part& part);
   [[nodiscard]] ScanJob JobFor(const Part& part, const Request& request) const;
-  void SetTimesLeft(ScanPage& page) const;
 
   const Context& context_;
   Effects& effects_;
@@ -107,8 +108,8 @@ class ScanExecutor final : public Executor {
   Expiry& expiry_;
   LockTable& locks_;
   const KeptCuts& cuts_;
+  RollCalls& roll_calls_;
   RequestRouter& router_;
-  ScanInbox& inbox_;
 
   // The requests that are not ready to be read. Each has one Raft read id per partition. These ids
   // are consecutive, and the first is the map's key.

@@ -77,8 +77,13 @@ void ScanGatherer::StartWaiting() {
     const Scan& scan = std::get<Scan>(request.operation);
     const uint64_t bytes = std::min(MemoryOfScan(scan), headroom);
     uint64_t reserved = 0;
-    for (const auto& [other, gathering] : running_) reserved += MemoryOfScan(gathering.order.scan);
-    if (running_.size() == kMaxRunning || reserved + bytes > headroom) return;
+    uint64_t entries = std::max(scan.query.limit, kEntriesPerScan);
+    for (const auto& [other, gathering] : running_) {
+      reserved += MemoryOfScan(gathering.order.scan);
+      entries += std::max(gathering.order.scan.query.limit, kEntriesPerScan);
+    }
+    if (running_.size() >= kMaxRunning && entries > kMaxRunningEntries) return;
+    if (reserved + bytes > headroom) return;
     requests.Reserve(ticket, bytes);
     // The requests to the owners time out instead, and their error names the late partition.
     requests.ClearDeadline(ticket);
@@ -111,9 +116,16 @@ void ScanGatherer::OnOrder(ScanOrder order) {
 ScanGatherer::Gathering& ScanGatherer::Begin(ScanOrder order) {
   const Ticket ticket = order.ticket;
   partition::PageBuilder page(order.scan.query);
-  auto groups = GroupByServer(order.scan);
-  return running_.emplace(ticket, Gathering{std::move(order), std::move(page), std::move(groups)})
-      .first->second;
+  Gathering& gathering =
+      running_.emplace(ticket, Gathering{std::move(order), std::move(page)}).first->second;
+  const Scan& scan = gathering.order.scan;
+  if (local_.MayServe(scan)) {
+    local_.Add(ticket, ShareOfQuery(scan.query, 1, context_.shard.count), gathering.order.deadline);
+    ++gathering.in_flight;
+  } else {
+    gathering.unasked = GroupByServer(scan);
+  }
+  return gathering;
 }
 
 std::vector<std::vector<PartitionId>> ScanGatherer::GroupByServer(const Scan& scan) const {
@@ -143,6 +155,10 @@ void ScanGatherer::OnResult(ScanResult result) {
         gathering.unasked.push_back({asked});
     }
     gathering.page.Merge(std::move(*page));
+    --gathering.in_flight;
+    GoOn(gathering);
+  } else if (std::holds_alternative<Absent>(result.result)) {
+    gathering.unasked = GroupByServer(gathering.order.scan);
     --gathering.in_flight;
     GoOn(gathering);
   } else {

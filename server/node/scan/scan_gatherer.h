@@ -3,7 +3,8 @@
 //
 // The first shard accepts all scans, and lets a few run at a time. Each shard asks for its own
 // partitions, because only it knows their owners: one ScanPart for each owner. RequestRouter
-// delivers and retries the parts, and answers each by the deadline of the scan.
+// delivers and retries the parts, and answers each by the deadline of the scan. A shard first
+// offers the page to LocalScans.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -22,20 +23,27 @@
 #include "server/node/requests/admission.h"
 #include "server/node/requests/request_router.h"
 #include "server/node/requests/routing_table.h"
+#include "server/node/scan/local_scans.h"
 
 namespace kvd::node {
 
 class ScanGatherer final : public Executor {
  public:
+  // So many scans run at a time. More do, as long as their pages are short: all together at most
+  // kMaxRunningEntries, of which each counts at least kEntriesPerScan.
   static constexpr size_t kMaxRunning = 4;
+  static constexpr uint64_t kMaxRunningEntries = 4000;
+  static constexpr uint32_t kEntriesPerScan = 64;
 
   ScanGatherer(const Context& context, Effects& effects, const RoutingTable& routes,
-               const Admission& admission, KeptCuts& cuts, RequestRouter& router, ScanInbox& inbox)
+               const Admission& admission, KeptCuts& cuts, LocalScans& local, RequestRouter& router,
+               ScanInbox& inbox)
       : context_(context),
         effects_(effects),
         routes_(routes),
         admission_(admission),
         cuts_(cuts),
+        local_(local),
         router_(router),
         inbox_(inbox) {}
 
@@ -73,6 +81,7 @@ class ScanGatherer final : public Executor {
   const RoutingTable& routes_;
   const Admission& admission_;
   KeptCuts& cuts_;
+  LocalScans& local_;
   RequestRouter& router_;
   ScanInbox& inbox_;
   std::deque<Ticket> waiting_;

@@ -1,6 +1,6 @@
 #include "server/partition/reads/scan_page.h"
 
-#include <iterator>
+#include <algorithm>
 #include <utility>
 
 namespace kvd::partition {
@@ -22,7 +22,12 @@ uint64_t ScanPage::bytes() const {
 void PageBuilder::Add(ScanEntry entry) {
   if (!Reaches(entry.key)) return;
   bytes_ += PayloadBytes(entry);
-  entries_.insert(entries_.end(), std::move(entry));
+  if (is_ascending_ && !entries_.empty() && entry.key < entries_.back().key) {
+    is_ascending_ = false;
+    std::ranges::reverse(entries_);
+  }
+  entries_.push_back(std::move(entry));
+  if (!is_ascending_) std::ranges::push_heap(entries_, {}, &ScanEntry::key);
   while (entries_.size() > 1 && (entries_.size() > limit_ || bytes_ > max_bytes_)) {
     next_ = DropLast();
   }
@@ -31,7 +36,7 @@ void PageBuilder::Add(ScanEntry entry) {
 void PageBuilder::CutAt(std::string_view key) {
   if (key.empty() || !Reaches(key)) return;
   next_ = key;
-  while (!entries_.empty() && !Reaches(entries_.rbegin()->key)) DropLast();
+  while (!entries_.empty() && !Reaches(last().key)) DropLast();
 }
 
 void PageBuilder::Merge(ScanPage page) {
@@ -39,25 +44,25 @@ void PageBuilder::Merge(ScanPage page) {
   count_ += page.count;
   if (page.index != 0) index_ = page.index;
   has_transactions_ = has_transactions_ || page.has_transactions;
+  entries_.reserve(entries_.size() + page.entries.size());
   for (ScanEntry& entry : page.entries) Add(std::move(entry));
 }
 
 ScanPage PageBuilder::Build() && {
-  ScanPage page{.count = count_,
-                .next = std::move(next_),
-                .index = index_,
-                .has_transactions = has_transactions_};
-  page.entries.reserve(entries_.size());
-  while (!entries_.empty()) {
-    page.entries.push_back(std::move(entries_.extract(entries_.begin()).value()));
-  }
-  return page;
+  if (!is_ascending_) std::ranges::sort(entries_, {}, &ScanEntry::key);
+  return {.entries = std::move(entries_),
+          .count = count_,
+          .next = std::move(next_),
+          .index = index_,
+          .has_transactions = has_transactions_};
 }
 
 std::string PageBuilder::DropLast() {
-  auto last = entries_.extract(std::prev(entries_.end()));
-  bytes_ -= PayloadBytes(last.value());
-  return std::move(last.value().key);
+  if (!is_ascending_) std::ranges::pop_heap(entries_, {}, &ScanEntry::key);
+  bytes_ -= PayloadBytes(entries_.back());
+  std::string key = std::move(entries_.back().key);
+  entries_.pop_back();
+  return key;
 }
 
 }  // namespace kvd::partition

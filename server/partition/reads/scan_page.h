@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -95,15 +94,16 @@ class PageBuilder {
   [[nodiscard]] ScanPage Build() &&;
 
  private:
-  struct ByKey {
-    bool operator()(const ScanEntry& a, const ScanEntry& b) const { return a.key < b.key; }
-  };
-
+  [[nodiscard]] const ScanEntry& last() const {
+    return is_ascending_ ? entries_.back() : entries_.front();
+  }
   std::string DropLast();
 
   uint32_t limit_;
   uint32_t max_bytes_;
-  std::set<ScanEntry, ByKey> entries_;
+  // Ascending for as long as they arrive so. From then on a heap, with the highest key on top.
+  std::vector<ScanEntry> entries_;
+  bool is_ascending_ = true;
   uint64_t bytes_ = 0;
   uint64_t count_ = 0;
   Index index_ = 0;

@@ -1,12 +1,12 @@
 #include "server/partition/reads/scan_read.h"
 
 #include <algorithm>
+#include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include <optional>
-#include <set>
 #include "common/hash.h"
 #include "server/partition/mutate.h"
 #include "server/partition/rules.h"
@@ -23,10 +23,41 @@ constexpr uint64_t kValueBytesPerStep = 16U << 10U;
 // client can limit the load on the disk by slowing its calls.
 constexpr uint64_t kHashedPerPageByte = 16;
 
-ScanEntry ScanEntryOf(const storage::RangeRecord& record, ScanWant want, UnixMillis time) {
+// Seeking in a partition costs as much as passing over so many entries of the key index.
+constexpr uint64_t kEntriesPerSeek = 64;
+
+const IndexView::Partition* FindPartition(const IndexView& view, const storage::IndexEntry& entry) {
+  const auto found =
+      std::ranges::lower_bound(view.partitions, entry.partition, {}, &IndexView::Partition::id);
+  const bool is_wanted = found != view.partitions.end() && found->id == entry.partition &&
+                         found->generation == entry.generation;
+  return is_wanted ? &*found : nullptr;
+}
+
+// Whether the page has few entries, by its limits or because its range has no more.
+StatusOr<bool> IsShort(const IndexView& view, const ScanQuery& query) {
+  if (view.partitions.empty()) return false;
+  const uint64_t few = kLookupsPerSeek * view.partitions.size();
+  const auto [keys, bytes] = view.size;
+  const bool has_large_values =
+      query.want == ScanWant::kValues && keys > 0 && bytes / keys * few > query.max_bytes;
+  if (query.limit <= few || has_large_values) return true;
+  uint64_t entries = 0;
+  uint64_t patience = kEntriesPerSeek * view.partitions.size() / 4;
+  const auto count = [&](const storage::IndexEntry& entry) {
+    return FindPartition(view, entry) != nullptr ? ++entries <= few : --patience > 0;
+  };
+  KVD_ASSIGN_OR_RETURN(const bool is_whole, view.reader->Visit(query.range, count));
+  return is_whole && entries <= few && patience > 0;
+}
+
+// `value`, if not null, holds the value of `record`, and is taken in place of a copy.
+ScanEntry ScanEntryOf(const storage::RangeRecord& record, ScanWant want, UnixMillis time,
+                      std::string* value) {
   ScanEntry entry{.key = std::string(record.key)};
   if (want == ScanWant::kKeys) return entry;
-  if (want == ScanWant::kValues) entry.value = record.value;
+  if (want == ScanWant::kValues)
+    entry.value = value ? std::move(*value) : std::string(record.value);
   entry.version = record.head->version;
   entry.value_bytes = record.head->bytes;
   entry.expires_at = record.head->expires_at;
@@ -62,6 +93,31 @@ class PageReader {
     });
   }
 
+  // Returns false if the index has too many entries that lead nowhere. The reader is spoilt then.
+  // Call it first.
+  StatusOr<bool> Read(const IndexView& view) {
+    const std::vector<IndexView::Partition>& indexed = view.partitions;
+    using Cache = storage::IndexReader::Cache;
+    // Listings, and walks with the default limit, should not displace what gets need.
+    const bool is_few = query_.limit <= kLookupsPerSeek * indexed.size();
+    const Cache cache = is_few && query_.want == ScanWant::kValues ? Cache::kFill : Cache::kLeave;
+    uint64_t patience = kEntriesPerSeek * indexed.size();
+    const auto visit = [&](const storage::IndexEntry& entry) -> StatusOr<bool> {
+      const IndexView::Partition* of = FindPartition(view, entry);
+      if (of == nullptr) return --patience > 0;
+      KVD_ASSIGN_OR_RETURN(auto value, view.reader->Get(entry, cache));
+      if (!value) return --patience > 0;
+      const storage::RangeRecord record = storage::RangeRecordOf(entry.key, *value);
+      Step(record);
+      if (page_.Reaches(record.key)) Take({entry.partition}, of->time, record, &value->value);
+      return page_.Reaches(record.key);
+    };
+    KVD_ASSIGN_OR_RETURN(const bool is_whole, view.reader->Visit(query_.range, visit));
+    partitions_.resize(indexed.size());
+    std::ranges::transform(indexed, partitions_.begin(), &IndexView::Partition::id);
+    return is_whole && patience > 0;
+  }
+
   // For a cut: adds what the committed intents write, in place of what is stored. Call it first.
   Status AddCommitted(const storage::PartitionSnapshot& cut) {
     KVD_ASSIGN_OR_RETURN(const Transactions open,
@@ -81,6 +137,7 @@ class PageReader {
     const bool is_locked = first_locked_ && (query_.snapshot || page_.Reaches(*first_locked_));
     if (is_locked) return {.obstacle = ScanRead::Obstacle::kLocked};
     read_.page = std::move(page_).Build();
+    if (!std::ranges::is_sorted(partitions_)) std::ranges::sort(partitions_);
     read_.page.partitions = std::move(partitions_);
     return std::move(read_);
   }
@@ -120,7 +177,8 @@ class PageReader {
     steps_ += 1 + (record.head ? record.head->bytes / kValueBytesPerStep : 0);
   }
 
-  void Take(const ScanSource& source, UnixMillis time, const storage::RangeRecord& record) {
+  void Take(const ScanSource& source, UnixMillis time, const storage::RangeRecord& record,
+            std::string* value = nullptr) {
     ++read_.records;
     const UnixMillis end = record.head->expires_at;
     const bool is_past = storage::HasExpired(end, time);
@@ -132,7 +190,7 @@ class PageReader {
       earliest = std::min(earliest, end);
     }
     if (query_.want == ScanWant::kCount) return page_.Count();
-    page_.Add(ScanEntryOf(record, query_.want, time));
+    page_.Add(ScanEntryOf(record, query_.want, time, value));
   }
 
   void TakeOfSnapshot(const storage::RangeRecord& record) {
@@ -168,16 +226,60 @@ class PageReader {
   ScanRead read_;
 };
 
-}  // namespace
-
-StatusOr<ScanRead> ReadPage(const storage::Store& store, const ScanQuery& query,
-                            std::span<const ScanSource> sources, const ScanPace& pace) {
-  PageReader reader(query, pace);
+// Reads the sources that are not among `indexed`, one by one.
+StatusOr<ScanRead> ReadRest(PageReader reader, const storage::Store& store,
+                            std::span<const ScanSource> sources,
+                            std::span<const IndexView::Partition> indexed) {
   for (const ScanSource& source : sources) {
+    if (!indexed.empty() && indexed.front().id == source.partition) {
+      indexed = indexed.subspan(1);
+      continue;
+    }
     KVD_ASSIGN_OR_RETURN(const auto range, store.OpenRange(source.partition, reader.Wanted()));
     KVD_RETURN_IF_ERROR(reader.Read(*range, source));
   }
   return std::move(reader).Finish();
+}
+
+}  // namespace
+
+StatusOr<IndexView> IndexView::Open(const storage::Store& store,
+                                    std::span<const ScanSource> sources) {
+  IndexView view;
+  if (sources.size() <= 1) return view;
+  std::vector<PartitionId> ids(sources.size());
+  std::ranges::transform(sources, ids.begin(), &ScanSource::partition);
+  KVD_ASSIGN_OR_RETURN(view.reader, store.OpenIndex(ids));
+  view.partitions.reserve(sources.size());
+  for (const ScanSource& source : sources) {
+    if (!view.reader->Covers(source.partition)) continue;
+    KVD_ASSIGN_OR_RETURN(const auto applied, view.reader->Applied(source.partition));
+    const bool has_locks = applied.transactions && applied.transactions->intents > 0 &&
+                           !IsBroken(ReadRule::kIndexIgnoresIntents);
+    if (has_locks || applied.index < source.applied) continue;
+    view.partitions.push_back({source.partition, applied.generation, applied.time});
+    const storage::DataSize size = applied.size_estimate.total();
+    view.size = {view.size.keys + size.keys, view.size.bytes + size.bytes};
+  }
+  return view;
+}
+
+StatusOr<ScanRead> ReadPage(const storage::Store& store, const IndexView& view,
+                            const ScanQuery& query, std::span<const ScanSource> sources,
+                            const ScanPace& pace) {
+  KVD_ASSIGN_OR_RETURN(const bool is_short, IsShort(view, query));
+  if (is_short) {
+    PageReader reader(query, pace);
+    KVD_ASSIGN_OR_RETURN(const bool has_read, reader.Read(view));
+    if (has_read) return ReadRest(std::move(reader), store, sources, view.partitions);
+  }
+  return ReadRest(PageReader(query, pace), store, sources, {});
+}
+
+StatusOr<ScanRead> ReadPage(const storage::Store& store, const ScanQuery& query,
+                            std::span<const ScanSource> sources, const ScanPace& pace) {
+  KVD_ASSIGN_OR_RETURN(const IndexView view, IndexView::Open(store, sources));
+  return ReadPage(store, view, query, sources, pace);
 }
 
 StatusOr<ScanRead> ReadPage(const storage::PartitionSnapshot& snapshot, const ScanSource& source,

@@ -2,9 +2,10 @@
 // according to its partition's time, which is the latest timestamp applied from the log, unless
 // a transaction has locked it.
 //
-// Partitions are read one after the other, each from its own snapshot, and only up to the current
-// end of the page. A read thus holds one page and one iterator, however many partitions it covers.
-// For L keys that are spread over P partitions it visits about L ln P records.
+// A page with few entries for each partition takes its keys from the key index, and looks up their
+// values. Longer pages, and partitions with locks or without an index, are read one partition after
+// the other, each from its own snapshot, and only up to the current end of the page. For L keys
+// that are spread over P partitions that takes P seeks, and visits about L ln P records.
 //
 // Pure. Threading: any thread that may wait for the disk.
 #pragma once
@@ -12,13 +13,15 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <span>
-
 #include <memory>
+#include <span>
+#include <vector>
+
 #include "common/clock.h"
 #include "common/status.h"
 #include "common/types.h"
 #include "server/partition/reads/scan_page.h"
+#include "server/storage/index_reader.h"
 #include "server/storage/store.h"
 
 namespace kvd::partition {
@@ -59,6 +62,31 @@ struct ScanRead {
   // Only for a snapshot scan: the stored keys in the page's range, including expired keys.
   storage::KeyCount stored = {};
 };
+
+// Seeking in a partition costs as much as looking up so many values that are not cached.
+inline constexpr uint64_t kLookupsPerSeek = 3;
+
+// The key index at one moment, and the sources that can be read through it.
+struct IndexView {
+  struct Partition {
+    PartitionId id;
+    storage::Generation generation = 0;
+    UnixMillis time = 0;
+  };
+
+  [[nodiscard]] static StatusOr<IndexView> Open(const storage::Store& store,
+                                                std::span<const ScanSource> sources);
+
+  std::unique_ptr<storage::IndexReader> reader = {};  // Null if there is only one source.
+  std::vector<Partition> partitions = {};             // Ascending.
+  storage::DataSize size = {};                        // Of all of them.
+};
+
+// Like the next function, with a view that was opened for `sources` after they were chosen.
+[[nodiscard]] StatusOr<ScanRead> ReadPage(const storage::Store& store, const IndexView& view,
+                                          const ScanQuery& query,
+                                          std::span<const ScanSource> sources,
+                                          const ScanPace& pace);
 
 // REQUIRES: the range is not empty; `sources` is ascending, with at most one element for kCount.
 [[nodiscard]] StatusOr<ScanRead> ReadPage(const storage::Store& store, const ScanQuery& query,

@@ -13,11 +13,20 @@ namespace {
 // is needed because a retried page can leave an entry that is never removed.
 constexpr size_t kMaxPlaces = 1024;
 
+constexpr Duration kSharedFor = std::chrono::milliseconds(20);
+
 }  // namespace
 
 StatusOr<ScanRead> ScanSnapshots::Read(const ScanQuery& query, std::span<const ScanSource> sources,
-                                       const ScanPace& pace, Instant now) {
+                                       const ScanPace& pace, Instant now, uint64_t round) {
   Advance(now);
+  if (round != 0) {
+    if (!shared_ || shared_->round != round) {
+      KVD_ASSIGN_OR_RETURN(IndexView view, IndexView::Open(store_, sources));
+      shared_ = {round, std::move(view), now + kSharedFor};
+    }
+    return ReadPage(store_, shared_->view, query, sources, pace);
+  }
   if (!query.snapshot || sources.empty()) return ReadPage(store_, query, sources, pace);
   const PartitionId partition = sources.front().partition;
   const std::optional<Index> index = query.snapshot->index;
@@ -89,6 +98,7 @@ bool ScanSnapshots::FreeSlot() {
 }
 
 void ScanSnapshots::Advance(Instant now, bool disk_full) {
+  if (shared_ && shared_->until <= now) shared_.reset();
   std::erase_if(held_, [&](const auto& each) {
     const Held& held = each.second;
     return held.until <= now || (disk_full && held.opened + kMaxAgeOnFullDisk <= now);
@@ -96,7 +106,7 @@ void ScanSnapshots::Advance(Instant now, bool disk_full) {
 }
 
 Instant ScanSnapshots::NextWakeAt() const {
-  Instant wake = Instant::max();
+  Instant wake = shared_ ? shared_->until : Instant::max();
   for (const auto& [name, held] : held_) wake = std::min(wake, held.until);
   return wake;
 }

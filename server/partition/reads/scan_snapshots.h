@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <utility>
 
@@ -39,9 +40,10 @@ class ScanSnapshots {
   explicit ScanSnapshots(const storage::Store& store) : store_(store) {}
 
   // Like ReadPage(), but reads from a held snapshot if the query asks for one.
-  // REQUIRES: such a query has at most one source.
+  // Reads of one `round` other than 0 share a view of the key index, if they follow closely.
+  // REQUIRES: such a query has at most one source; the reads of a round have the same sources.
   [[nodiscard]] StatusOr<ScanRead> Read(const ScanQuery& query, std::span<const ScanSource> sources,
-                                        const ScanPace& pace, Instant now);
+                                        const ScanPace& pace, Instant now, uint64_t round = 0);
 
   void Advance(Instant now, bool disk_full = false);
   [[nodiscard]] Instant NextWakeAt() const;
@@ -67,6 +69,12 @@ class ScanSnapshots {
     [[nodiscard]] bool is_finished() const { return places.empty(); }
   };
 
+  struct Shared {
+    uint64_t round = 0;
+    IndexView view;
+    Instant until;
+  };
+
   [[nodiscard]] StatusOr<ScanRead> OpenAndRead(const ScanQuery& query, const ScanSource& source,
                                                const ScanPace& pace, Instant now);
   [[nodiscard]] static StatusOr<ScanRead> ReadFrom(Held& held, const ScanSource& source,
@@ -78,6 +86,7 @@ class ScanSnapshots {
 
   const storage::Store& store_;
   std::map<std::pair<PartitionId, Index>, Held> held_;
+  std::optional<Shared> shared_;
 };
 
 }  // namespace kvd::partition

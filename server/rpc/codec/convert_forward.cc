@@ -150,7 +150,8 @@ std::optional<node::Forward> Read(peer_pb::Forward& in) {
                        .partition = PartitionId{in.partition()},
                        .replica = ReplicaId{in.replica_id()},
                        .operation = *std::move(operation),
-                       .relay = in.relay()};
+                       .relay = in.relay(),
+                       .voucher = {ReplicaId{in.voucher_replica()}, in.voucher_term()}};
 }
 
 void Write(node::Forward in, peer_pb::Forward& out) {
@@ -159,6 +160,8 @@ void Write(node::Forward in, peer_pb::Forward& out) {
   out.set_partition(in.partition.value);
   out.set_replica_id(in.replica.value);
   out.set_relay(in.relay);
+  out.set_voucher_replica(in.voucher.replica.value);
+  out.set_voucher_term(in.voucher.term);
   const auto* command = std::get_if<node::Command>(&in.operation);
   if (command != nullptr && command->id) out.set_asker(command->purpose.who);
   std::visit(WriteOperation{in.as_released, out}, in.operation);

@@ -45,11 +45,42 @@ topology::ClusterTerms Read(const peer_pb::ClusterTerms& in) {
           .first_index = in.first_index()};
 }
 
-std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
+template <typename Message>
+std::optional<node::Shard> ReadShard(const Message& in) {
   const node::Shard shard{.index = in.shard(), .count = std::max(in.shards(), 1U)};
   if (shard.index >= shard.count || shard.count > node::kMaxShards) return std::nullopt;
+  return shard;
+}
+
+std::optional<node::RollCall> Read(const peer_pb::RollCall& in) {
+  const auto shard = ReadShard(in);
+  if (!shard || in.commits_size() % 3 != 0) return std::nullopt;
+  node::RollCall out{in.number(), *shard, in.is_answer(), in.digest(), in.for_scans()};
+  out.commits.reserve(static_cast<size_t>(in.commits_size() / 3));
+  for (int i = 0; i < in.commits_size(); i += 3) {
+    const PartitionId partition{static_cast<uint32_t>(in.commits(i))};
+    out.commits.push_back({partition, in.commits(i + 1), in.commits(i + 2)});
+  }
+  return out;
+}
+
+void Write(const node::RollCall& in, peer_pb::RollCall& out) {
+  out.set_number(in.number);
+  out.set_shard(in.shard.index);
+  out.set_shards(in.shard.count);
+  out.set_is_answer(in.is_answer);
+  out.set_digest(in.digest);
+  out.set_for_scans(in.for_scans);
+  for (const auto& [partition, term, index] : in.commits) {
+    for (const uint64_t number : {uint64_t{partition.value}, term, index}) out.add_commits(number);
+  }
+}
+
+std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
+  const auto shard = ReadShard(in);
+  if (!shard) return std::nullopt;
   node::Heartbeat out{
-      .shard = shard,
+      .shard = *shard,
       .heard_ago = std::nullopt,
       .load = {.keys = in.keys(),
                .disk_bytes = in.disk_bytes(),
@@ -290,6 +321,11 @@ std::optional<node::Frame> Take(peer_pb::Frame& in) {
     out.membership = *std::move(membership);
   }
   out.cuts.assign(in.cuts().begin(), in.cuts().end());
+  for (const peer_pb::RollCall& message : in.roll_calls()) {
+    const auto read = Read(message);
+    if (!read) return std::nullopt;
+    out.roll_calls.push_back(*read);
+  }
   if (in.has_log()) Read(in.log(), out);
   return out;
 }
@@ -305,6 +341,7 @@ void Write(node::Frame frame, peer_pb::Frame& out) {
   for (const node::SnapshotAck& ack : frame.chunk_acks) Write(ack, *out.add_chunk_acks());
   for (node::SnapshotChunk& chunk : frame.chunks) Write(std::move(chunk), *out.add_chunks());
   for (const uint64_t cut : frame.cuts) out.add_cuts(cut);
+  for (const node::RollCall& message : frame.roll_calls) Write(message, *out.add_roll_calls());
   if (!frame.membership.empty()) Write(frame.membership, *out.mutable_membership());
 }
 

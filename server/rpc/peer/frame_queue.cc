@@ -12,6 +12,9 @@ namespace {
 
 constexpr uint64_t kOverhead = 64;  // The approximate size of a message without payload.
 
+// Further ones are dropped. Their reads then ask by Raft heartbeats.
+constexpr size_t kMaxRollCalls = 1024;
+
 uint64_t SizeOf(const node::Forward& forward) {
   return kOverhead + node::SizeOf(forward.operation);
 }
@@ -122,6 +125,7 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
   Append(membership_.join_answers, frame.membership.join_answers);
   TakeNewer(frame.membership);
   Append(cuts_, frame.cuts);
+  if (roll_calls_.size() < kMaxRollCalls) Append(roll_calls_, frame.roll_calls);
   // Snapshot chunks and their acks need no limit: only one chunk per peer is in flight.
   for (const node::SnapshotAck& ack : frame.chunk_acks) {
     queued_bytes_ += SizeOf(ack);
@@ -153,7 +157,8 @@ std::optional<node::Frame> FrameQueue::Take() {
                     .chunk_acks = {},
                     .chunks = {},
                     .membership = std::exchange(membership_, {}),
-                    .cuts = std::exchange(cuts_, {})};
+                    .cuts = std::exchange(cuts_, {}),
+                    .roll_calls = std::exchange(roll_calls_, {})};
   if (auto first = heartbeats_.begin(); first != heartbeats_.end()) {
     frame.heartbeat = std::move(heartbeats_.extract(first).mapped());
   }

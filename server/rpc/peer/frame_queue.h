@@ -54,6 +54,7 @@ class FrameQueue {
   std::deque<node::SnapshotChunk> chunks_;
   node::Membership membership_;
   std::vector<uint64_t> cuts_;
+  std::vector<node::RollCall> roll_calls_;
   uint64_t queued_bytes_ = 0;
 };
 

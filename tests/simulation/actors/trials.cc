@@ -96,7 +96,6 @@ bool Trials::StopWhenReady() {
 
   Running()[world.random().Below(Running().size())]->Crash(kStoppedFor);
   Machine& asked = *Running().front();
-  // Reads first: until a new owner has committed an entry, it may have no room for a write.
   for (const OpKind kind : {OpKind::kGet, OpKind::kPut}) {
     for (const std::string& key : clients_.registers()) {
       ExpectDone(asked, key, kind, Allow(3 * kPromptly), "all nodes were ready");
@@ -231,10 +230,20 @@ void Trials::ExpectServedEverywhere() {
 void Trials::ExpectDone(Machine& machine, const std::string& key, OpKind kind, Duration within,
                         std::string_view though) {
   if (around_.world.failure()) return;
-  const size_t at = clients_.history().size();
-  clients_.Ask(machine, key, kind, within);
-  clients_.Await();
-  const Op& op = clients_.history()[at];
+  const auto ask = [&](OpKind asked) {
+    const size_t at = clients_.history().size();
+    clients_.Ask(machine, key, asked, within);
+    clients_.Await();
+    return clients_.history()[at];
+  };
+  Op op = ask(kind);
+  // Until a new owner has committed an entry, it may have no room for a write. A get waits for
+  // that.
+  if (op.state == OpState::kRefused && kind == OpKind::kPut &&
+      clients_.last_refusal().find("not committed yet") != std::string::npos) {
+    ask(OpKind::kGet);
+    op = ask(kind);
+  }
   if (op.state == OpState::kDone) return;
   around_.world.Fail(FailureKind::kNoProgress, fmt::format("though {}, {}: {}", though,
                                                            Describe(op), clients_.last_refusal()));

@@ -27,7 +27,7 @@ namespace kvd::simulation {
     if (latest.ok()) latest->page.index = *snapshot->index;
     return latest;
   }
-  auto read = snapshots.Read(job.query, job.sources, pace, Instant(around.world.now()));
+  auto read = snapshots.Read(job.query, job.sources, pace, Instant(around.world.now()), job.round);
   if (read.ok() && around.sabotage == Sabotage::kScanPastShortPart) read->page.next.clear();
   return read;
 }

@@ -238,7 +238,8 @@ struct Named {
   Sabotage sabotage;
   std::string_view name;
   NemesisKind nemesis = NemesisKind::kFaults;  // Under which it is to be noticed.
-  std::variant<std::monostate, raft::RaftRule, topology::TopologyRule, partition::TransactionRule>
+  std::variant<std::monostate, raft::RaftRule, topology::TopologyRule, partition::TransactionRule,
+               partition::ReadRule>
       rule = {};
 };
 
@@ -337,11 +338,16 @@ constexpr std::array kNames = {
           partition::TransactionRule::kSnapshotWithoutIntents},
     Named{Sabotage::kCutOmitsIntents, "cut-omits-intents", kFaultsAlone,
           partition::TransactionRule::kCutOmitsIntents},
+    Named{Sabotage::kIndexIgnoresIntents, "index-ignores-intents", kFaultsAlone,
+          partition::ReadRule::kIndexIgnoresIntents},
+    Named{Sabotage::kScanSkipsApplying, "scan-skips-applying", kFaultsAlone,
+          partition::ReadRule::kScanSkipsApplying},
     Named{Sabotage::kTopologyRemoveWhoCounts, "topology-remove-who-counts", kMembers,
           topology::TopologyRule::kRemoveWhoCounts},
 };
 
 std::optional<partition::TransactionRule> broken_transaction_rule;
+std::optional<partition::ReadRule> broken_read_rule;
 
 const Named& Find(Sabotage sabotage) {
   const auto* found = std::ranges::find(kNames, sabotage, &Named::sabotage);
@@ -370,6 +376,8 @@ void Break(Sabotage sabotage) {
   const auto* of_transactions = std::get_if<partition::TransactionRule>(&rule);
   broken_transaction_rule =
       of_transactions != nullptr ? std::optional(*of_transactions) : std::nullopt;
+  const auto* of_reads = std::get_if<partition::ReadRule>(&rule);
+  broken_read_rule = of_reads != nullptr ? std::optional(*of_reads) : std::nullopt;
   if (const auto* of_raft = std::get_if<raft::RaftRule>(&rule)) raft::broken = {*of_raft};
   if (const auto* of_topology = std::get_if<topology::TopologyRule>(&rule)) {
     topology::broken = {*of_topology};
@@ -399,7 +407,11 @@ std::optional<Sabotage> ParseSabotage(std::string_view name) {
 
 }  // namespace kvd::simulation
 
-// Takes the place of the one in server/partition/rules.cc.
+// These take the place of those in server/partition/rules.cc.
 bool kvd::partition::IsBroken(TransactionRule rule) {
   return simulation::broken_transaction_rule == rule;
+}
+
+bool kvd::partition::IsBroken(ReadRule rule) {
+  return simulation::broken_read_rule == rule;
 }

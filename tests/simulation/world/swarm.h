@@ -220,7 +220,9 @@ enum class Sabotage : uint8_t {
   kLockedKeyExpires,
   kReleaseIgnoresGrant,
   kSnapshotWithoutIntents,
+  kIndexIgnoresIntents,
   kCutOmitsIntents,
+  kScanSkipsApplying,
 
   // Rules of server/topology/rules.h.
   kTopologyRemoveWhoCounts,

@@ -60,8 +60,8 @@ bool Machine::WorkStore() {
   for (ChunkRead& job : jobs.chunk_reads) job.max_bytes = 1000;  // So that there are several.
   auto [done, after_flush] = worker->Work(jobs).value();
   for (const ScanJob& job : std::exchange(scans_, {})) {
-    done.emplace_back(
-        driver::ScanResult{job.ticket, scan_snapshots->Read(job.query, job.sources, {}, now_)});
+    done.emplace_back(driver::ScanResult{
+        job.ticket, scan_snapshots->Read(job.query, job.sources, {}, now_, job.round)});
   }
   for (const EventsJob& job : std::exchange(event_reads_, {})) {
     done.emplace_back(driver::EventsResult{

@@ -47,10 +47,9 @@ class ReplicasTest : public ::testing::Test {
     while (replicas_->HasEffects()) {
       Effects effects;
       const auto frame_to = [this](NodeId peer) -> Frame& { return frames_[peer]; };
-      const Replicas::Happened happened = replicas_->Collect(
-          effects, frame_to, [](NodeId peer) { return peer == kN3 ? 1ms : 2ms; });
+      const Replicas::Happened happened = replicas_->Collect(effects, frame_to);
       for (const PartitionId partition : happened.leader_changed) changed_.push_back(partition);
-      for (const auto& [partition, read] : happened.reads) reads_.push_back(read.id);
+      for (const raft::ConfirmedRead& read : happened.reads) reads_.push_back(read.id);
       for (const raft::ReadId id : happened.lost_reads) lost_.push_back(id);
       for (const raft::Write& write : effects.appends) {
         if (!disk_held_)
@@ -278,29 +277,6 @@ TEST_F(ReplicasTest, ReadIsConfirmedByAMajorityAndLostWithTheLeadership) {
   EXPECT_TRUE(replicas_->Change(kP4)->raft().Read(raft::ReadId{3}));
   Say(3, kP4, 5, raft::Beat{.round = 1}, 40);
   EXPECT_THAT(lost_, ElementsAre(raft::ReadId{3}));
-}
-
-TEST_F(ReplicasTest, ThriftyReadAsksTheNearestVoterOnceAndTheOtherOnDemand) {
-  Add(kP4, {1, 2, 3}, 0);
-  Lead(kP4, 10);
-  ASSERT_TRUE(replicas_->Read(kP4, raft::ReadId{1}, /*thrifty=*/true));
-  Settle(20);
-  (void)replicas_->Change(kP4)->Propose("x", At(20));
-  Settle(20);
-  EXPECT_EQ(CountSaid<raft::Beat>(kN3), 1U);
-  EXPECT_EQ(CountSaid<raft::Beat>(kN2), 0U);
-  replicas_->AskAllVoters();
-  Settle(30);
-  EXPECT_EQ(CountSaid<raft::Beat>(kN2), 1U);
-}
-
-TEST_F(ReplicasTest, ThriftyReadDoesNotHoldBackAnotherOne) {
-  Add(kP4, {1, 2, 3}, 0);
-  Lead(kP4, 10);
-  ASSERT_TRUE(replicas_->Read(kP4, raft::ReadId{1}, /*thrifty=*/false));
-  ASSERT_TRUE(replicas_->Read(kP4, raft::ReadId{2}, /*thrifty=*/true));
-  Settle(20);
-  EXPECT_EQ(CountSaid<raft::Beat>(kN2), 1U);
 }
 
 TEST_F(ReplicasTest, LeadershipIsGivenToTheMostAdvancedWhoMayLead) {

@@ -75,7 +75,7 @@ TEST_F(ReplicationTest, FollowerThatWasAwayCatchesUpFromTheLogOnDisk) {
 TEST_F(ReplicationTest, ReadNeedsTheConfirmationOfAMajority) {
   const Version version = world_.VersionOf(world_.Put(kN2, key_, "v"));
   world_.Cut(kN2, kN1);
-  EXPECT_EQ(world_.OutcomeOf(world_.Get(kN2, key_)), FoundAt("v", version)) << "n3 confirms";
+  EXPECT_EQ(world_.InTime(world_.Get(kN2, key_)), FoundAt("v", version)) << "n3 confirms";
   world_.Cut(kN2, kN3);
   EXPECT_THAT(world_.AnswerTo(world_.Get(kN2, key_)), IsNull());
 }

@@ -51,6 +51,13 @@ TEST(ScanUpgradeTest, ScansWaitForTheLastNode) {
               StartsWith("NODE_TOO_OLD: scans are refused until every node runs"));
 }
 
+TEST(ScanMemoryTest, ManyShortScansRunAtOnce) {
+  World world(3);
+  world.HoldApplier(kN2);
+  for (int i = 0; i < 50; ++i) (void)world.Call(kN1, ScanOf({.limit = 100}));
+  EXPECT_EQ(world.at(kN1).CountsAt(world.now()).scans_waiting, 10U);
+}
+
 TEST(ScanMemoryTest, ScansLeaveRoomForOtherRequests) {
   World world(3, {.max_inflight_bytes = 8U << 20U});
   world.HoldApplier(kN2);

@@ -153,6 +153,20 @@ TEST(ShardTest, EveryShardIsPolled) {
   for (const auto& [shard, part] : parts) EXPECT_EQ(part.membership.poll, Term{9}) << shard;
 }
 
+TEST(ShardTest, ARollCallAsksTheShardsThatSharePartitionsAndItsAnswerReturns) {
+  const auto shards_of = [](const RollCall& message) {
+    Frame frame;
+    frame.roll_calls.push_back(message);
+    std::vector<uint32_t> shards;
+    for (const auto& [shard, part] : Split(frame, 3)) shards.push_back(shard);
+    return shards;
+  };
+  const Shard asker{1, 3};
+  EXPECT_EQ(shards_of({1, asker}), std::vector{1U});
+  EXPECT_EQ(shards_of({1, {1, 2}}), (std::vector{0U, 1U, 2U}));
+  EXPECT_EQ(shards_of({asker.NumberAbove(77), {0, 2}, /*is_answer=*/true}), std::vector{1U});
+}
+
 TEST(ShardTest, AnUndividedNodeGetsTheWholeFrame) {
   Frame frame = HeartbeatOf({});
   frame.reply_now = true;

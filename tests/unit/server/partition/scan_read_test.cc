@@ -61,7 +61,43 @@ TEST_F(ScanReadTest, NothingBehindTheEndOfThePageIsLookedAt) {
 TEST_F(ScanReadTest, ALateReadEndsWhereAllPartitionsHaveBeenRead) {
   pace_ = {.is_late = [] { return true; }, .min_steps = 1};
   query_.range.start = "b";
+  EXPECT_EQ(Page(), "b|c");
+  store_.SetUnindexed({PartitionId{0}, PartitionId{1}});
   EXPECT_EQ(Page(), "bc|d");
+}
+
+TEST_F(ScanReadTest, AShortPageReadsOnlyItsOwnValuesAndOneMore) {
+  query_.range.start = "c";
+  query_.limit = 1;
+  EXPECT_EQ(Read().records, 2U);
+  query_.limit = 1000;
+  query_.max_bytes = 1;
+  EXPECT_EQ(Read().records, 2U);
+  store_.SetUnindexed({PartitionId{0}, PartitionId{1}});
+  EXPECT_EQ(Read().records, 4U);
+}
+
+TEST_F(ScanReadTest, ARangeWithFewKeysIsReadThroughTheIndexWhateverTheLimit) {
+  pace_ = {.is_late = [] { return true; }, .min_steps = 1};
+  query_.range = {.start = "b", .end = "d"};
+  query_.limit = 1000;
+  EXPECT_EQ(Page(), "b|c");
+}
+
+TEST_F(ScanReadTest, PartitionsWithAndWithoutAnIndexMakeOnePage) {
+  store_.SetUnindexed({PartitionId{0}});
+  query_.limit = 3;
+  EXPECT_EQ(Page(), "abc|d");
+  EXPECT_EQ(Read().page.partitions, (std::vector{PartitionId{0}, PartitionId{1}}));
+}
+
+TEST_F(ScanReadTest, ManyKeysOfOtherPartitionsHideNothing) {
+  storage::StoreBatch batch;
+  for (int i = 0; i < 200; ++i) {
+    batch.Add(storage::StoreBatch::Put{PartitionId{2}, 1, "c" + std::to_string(i), {5, ""}});
+  }
+  ASSERT_TRUE(store_.Write(batch).ok());
+  EXPECT_EQ(Page(), "abcdefg|");
 }
 
 TEST_F(ScanReadTest, EntriesHoldWhatIsWanted) {

@@ -35,8 +35,8 @@ partition::ScanPage ScanHundredKeys(Duration step, Instant deadline) {
   auto result = page.get_future();
   const std::atomic<bool> disk_full = false;
   const storage::MemoryLog log;
-  ScanThread thread(store, log, clock, disk_full, [&](const driver::Report& done) {
-    page.set_value(std::get<driver::ScanResult>(done).read.value().page);
+  ScanThread thread(store, log, clock, disk_full, [&](const driver::Reports& done) {
+    page.set_value(std::get<driver::ScanResult>(done.at(0)).read.value().page);
   });
   thread.Do(node::ScanJob{
       node::Ticket{1}, {.limit = 1000, .max_bytes = 1000}, {{PartitionId{0}, 0}}, deadline});

@@ -1,0 +1,129 @@
+// Short pages, which a node of a cluster of three reads from its own replicas.
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+#include <variant>
+
+#include "server/node/scan/local_scans.h"
+#include "tests/unit/server/node/transactions/transacting.h"
+
+namespace kvd::node {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::StartsWith;
+
+// n3 is asked. It owns neither a nor b.
+class LocalScanTest : public Transacting {
+ protected:
+  CallId AskPage(Duration budget = 2s) {
+    return world_.Call(kN3, std::get<Scan>(MakeScan({.limit = 10})), budget);
+  }
+
+  // The values of the page, or why there is none.
+  std::string ValuesOf(CallId call) {
+    std::string values = world_.InTime(call);
+    const auto* page = std::get_if<ScanPage>(&world_.ResultOf(call));
+    if (page != nullptr) values.clear();
+    for (size_t i = 0; page != nullptr && i < page->entries.size(); ++i) {
+      values += page->entries[i].value;
+    }
+    return values;
+  }
+
+  uint64_t Forwards() { return world_.at(kN3).CountsAt(world_.now()).forwards; }
+};
+
+TEST_F(LocalScanTest, APageHasEveryAnsweredWriteAtOnceAndNoOwnerReads) {
+  ExpectWritten(world_.Put(kN1, a_, "1"));
+  ExpectWritten(world_.Put(kN2, b_, "1"));
+  const CallId call = AskPage();
+  EXPECT_EQ(world_.Await(call), 0ms);
+  EXPECT_EQ(ValuesOf(call), "11");
+  EXPECT_EQ(Forwards(), 0U);
+}
+
+TEST_F(LocalScanTest, PagesThatComeDuringARoundShareTheNextAndSeeWhatWasWrittenSince) {
+  int questions = 0;
+  world_.SetFilter([&](World::Sent& sent) {
+    questions += sent.from == kN3 && sent.to == kN1 && !sent.frame.roll_calls.empty() ? 1 : 0;
+    return true;
+  });
+  ExpectWritten(world_.Put(kN2, b_, "1"));
+  world_.HoldApplier(kN3);
+  (void)AskPage();
+  ExpectWritten(world_.Put(kN1, a_, "1"));
+  CallId last;
+  for (int i = 0; i < 20; ++i) last = AskPage();
+  world_.ReleaseApplier(kN3);
+  EXPECT_EQ(ValuesOf(last), "11");
+  EXPECT_EQ(questions, 2);
+}
+
+TEST_F(LocalScanTest, ANodeThatLagsAsksTheOwnersAndForAWhileDoesSoAtOnce) {
+  world_.SetFilter([](World::Sent& sent) {
+    if (sent.to == kN3) {
+      std::erase_if(sent.frame.raft, [](const GroupMessage& one) {
+        return std::holds_alternative<raft::AppendRequest>(one.message.body);
+      });
+    }
+    return true;
+  });
+  ExpectWritten(world_.Put(kN1, a_, "1"));
+  const CallId first = AskPage();
+  EXPECT_LE(world_.Await(first), LocalScans::kPatience + 10ms);
+  EXPECT_EQ(ValuesOf(first), "1");
+  EXPECT_EQ(world_.Await(AskPage()), 0ms);
+}
+
+TEST_F(LocalScanTest, APageWaitsForACommittedTransaction) {
+  CommitUnfinished("1");
+  const CallId call = AskPage();
+  world_.Pass(50ms);
+  EXPECT_EQ(world_.AnswerTo(call), nullptr);
+  LoseNothing();
+  EXPECT_EQ(ValuesOf(call), "11");
+}
+
+TEST_F(LocalScanTest, OnlyItsOwnerLetsAKeyExpire) {
+  world_.Pass(2s);  // Clocks are heard.
+  const KeyWrite put{.key = a_, .value = "1", .lifetime = {partition::Lifetime::Kind::kTtl, 20}};
+  ExpectWritten(world_.Call(kN1, Command{.mutation = put}));
+  EXPECT_EQ(ValuesOf(AskPage()), "1");
+  EXPECT_EQ(Forwards(), 0U);
+  world_.HoldApplier(kN1);  // So that it does not sweep.
+  world_.Pass(30ms);
+  const CallId call = AskPage();
+  EXPECT_GT(Forwards(), 0U);
+  world_.ReleaseApplier(kN1);
+  EXPECT_EQ(ValuesOf(call), "");
+}
+
+TEST_F(LocalScanTest, TwoNodesOfThreeAreEnough) {
+  ExpectWritten(SetBoth("1"));
+  world_.Kill(kN1);
+  world_.Pass(2s);
+  const uint64_t before = Forwards();
+  EXPECT_EQ(ValuesOf(AskPage()), "11");
+  EXPECT_EQ(Forwards(), before);
+}
+
+TEST_F(LocalScanTest, ANodeThatIsCutOffDoesNotAnswerFromItsCopy) {
+  world_.Isolate(kN3);
+  EXPECT_THAT(ValuesOf(AskPage()), StartsWith("NO_MAJORITY"));
+}
+
+TEST_F(LocalScanTest, APageIsAnsweredByItsDeadlineAndWhenTheNodeStops) {
+  world_.HoldApplier(kN3);
+  EXPECT_LE(world_.Await(AskPage(30ms)), 35ms);
+  const CallId call = AskPage();
+  world_.at(kN3).GiveUp(world_.now());
+  world_.Settle();
+  EXPECT_NE(world_.AnswerTo(call), nullptr);
+}
+
+}  // namespace
+}  // namespace kvd::node
