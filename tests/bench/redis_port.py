@@ -10,6 +10,7 @@ import contextlib
 import csv
 import os
 import resource
+import shutil
 import statistics
 import subprocess
 import sys
@@ -71,11 +72,9 @@ def start_kvd(stack: contextlib.ExitStack, folder: Path, order: str) -> Store:
 def find_valkey() -> Path:
     if "VALKEY_BIN" in os.environ:
         return Path(os.environ["VALKEY_BIN"]).resolve()
-    server = MADE / "valkey/bin/valkey-server"
-    if not server.exists():
-        subprocess.run(["micromamba", "create", "--yes", "--quiet", "--prefix", MADE / "valkey",
-                        "--channel", "conda-forge", "valkey-server"], check=True)
-    return server
+    subprocess.run([ROOT / "tests/bench/contestants", "valkey"], check=True,
+                   stdout=subprocess.DEVNULL)
+    return Path(shutil.which("valkey-server") or ROOT / "build/contestants/bin/valkey-server")
 
 
 def start_valkey(stack: contextlib.ExitStack, folder: Path) -> Store:

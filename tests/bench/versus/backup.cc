@@ -84,9 +84,9 @@ RoundTrip RoundTripOfRedis(const RedisServer& redis, uint64_t keys) {
   RoundTrip trip;
   // By default Redis waits five seconds for further replicas before it sends its data.
   const RedisReply set = redis.Ask("CONFIG SET repl-diskless-sync-delay 0");
-  KVD_CHECK(set != nullptr && set->type == REDIS_REPLY_STATUS, "configure Redis");
+  KVD_CHECK(set != nullptr && set->type == REDIS_REPLY_STATUS, "configure Valkey");
   trip.backup_seconds =
-      TimeCommand({"redis-cli", "-p", std::to_string(redis.port()), "--rdb", file});
+      TimeCommand({"valkey-cli", "-p", std::to_string(redis.port()), "--rdb", file});
   trip.bytes = std::filesystem::file_size(file);
 
   const auto began = std::chrono::steady_clock::now();
@@ -95,7 +95,7 @@ RoundTrip RoundTripOfRedis(const RedisServer& redis, uint64_t keys) {
     const RedisReply size = target.Ask("DBSIZE");
     return size != nullptr && std::cmp_equal(size->integer, keys);
   });
-  KVD_CHECK(loaded, "Redis loads its backup");
+  KVD_CHECK(loaded, "Valkey loads its backup");
   trip.restore_seconds = SecondsSince(began);
   return trip;
 }

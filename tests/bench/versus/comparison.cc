@@ -38,7 +38,7 @@ class Comparison {
   }
 
   [[nodiscard]] Contestant Clustered(Fsync fsync, Operation operation) {
-    return {fsync == Fsync::kAlways ? "Redis Cluster, always" : "Redis Cluster, everysec",
+    return {fsync == Fsync::kAlways ? "Valkey Cluster, always" : "Valkey Cluster, everysec",
             [=, this] {
               return redis_cluster_.Run(fsync, WorkOf(operation), kPipelined / kRedisConnections);
             },
@@ -72,6 +72,7 @@ class Comparison {
     std::vector<Contestant> all = {kvd_.Under("kvd", Api::kKvd, workload, outstanding),
                                    etcd_.Under(workload, outstanding, Route::kInTurn),
                                    etcd_.Under(workload, outstanding, Route::kLeader)};
+    previous_.AddTo(all, Api::kKvd, workload, outstanding);
     const bool has_echo = operation == Operation::kGet && outstanding == kEchoCallers;
     if (has_echo) all.push_back(Echo());
     const Figure& figure =
@@ -89,7 +90,7 @@ class Comparison {
   void Pipelined(Operation operation) {
     const std::string_view verb = NameOf(operation);
     const load::Workload workload = UniformWorkload(operation);
-    const std::vector<Contestant> all = {
+    std::vector<Contestant> all = {
         kvd_.Under("kvd, pipelined", Api::kKvdPipeline, workload, kPipelined),
         etcd_.Under(workload, 256, Route::kInTurn),
         etcd_.Under(workload, 256, Route::kLeader),
@@ -97,6 +98,7 @@ class Comparison {
         etcd_.Under(workload, 1000, Route::kLeader),
         Clustered(Fsync::kAlways, operation),
         Clustered(Fsync::kEverySecond, operation)};
+    previous_.AddTo(all, Api::kKvdPipeline, workload, kPipelined);
     const Figure& figure = operation == Operation::kPut
                                ? AddPipelinedPuts(all)
                                : Add(Measure("get, pipelined", all, plan_.rounds));
@@ -104,9 +106,9 @@ class Comparison {
     ratios[fmt::format("etcd_{}_pipelined", verb)] =
         figure.standings[0].typical.per_second / BestOfEtcd(verb);
     ratios[fmt::format("redis_cluster_always_{}_pipelined", verb)] =
-        figure.RatioTo("Redis Cluster, always");
+        figure.RatioTo("Valkey Cluster, always");
     ratios[fmt::format("redis_cluster_everysec_{}_pipelined", verb)] =
-        figure.RatioTo("Redis Cluster, everysec");
+        figure.RatioTo("Valkey Cluster, everysec");
   }
 
   // Redis with WAIT and two kvds with fewer keys take part in the same rounds as `all`.
@@ -114,14 +116,14 @@ class Comparison {
     const load::Workload puts = UniformWorkload(Operation::kPut);
     LoadedKvd small(10'000, plan_.seconds);
     LoadedKvd medium(100'000, plan_.seconds);
-    all.push_back(redis_.Under("Redis, WAIT 1", puts, kRedisConnections, 16));
-    all.push_back(redis_.Under("Redis, WAIT 1, 2000", puts, kRedisConnections,
+    all.push_back(redis_.Under("Valkey, WAIT 1", puts, kRedisConnections, 16));
+    all.push_back(redis_.Under("Valkey, WAIT 1, 2000", puts, kRedisConnections,
                                kPipelined / kRedisConnections));
     all.push_back(medium.Under("100 k keys", Api::kKvdPipeline, puts, kPipelined));
     all.push_back(small.Under("10 k keys", Api::kKvdPipeline, puts, kPipelined));
     Figure figure = Measure("put, pipelined", all, plan_.rounds);
     Print(figure);
-    findings_.ratios["redis_wait_put_pipelined"] = figure.RatioTo("Redis, WAIT");
+    findings_.ratios["redis_wait_put_pipelined"] = figure.RatioTo("Valkey, WAIT");
     findings_.ratios["keys_10k_put_pipelined"] = figure.RatioTo("10 k keys");
     findings_.itself.push_back(
         {"put, by keys", {figure.standings[0], figure.Of("100 k keys"), figure.Of("10 k keys")}});
@@ -150,7 +152,7 @@ class Comparison {
          {ratio("etcd_put_pipelined"), ratio("etcd_get_pipelined")},
          {7, 30},
          {12, 40}},
-        {"puts, pipelined, against Redis with AOF always and WAIT 1",
+        {"puts, pipelined, against Valkey with AOF always and WAIT 1",
          {ratio("redis_wait_put_pipelined")},
          {0.9},
          {1.2}},
@@ -171,6 +173,7 @@ class Comparison {
   testing::ReservedPort echo_port_;
   testing::Process echo_{{.command = {"/proc/self/exe", "--serve-echo", echo_port_.address()}}};
   LoadedKvd kvd_{plan_.records, plan_.seconds};
+  LoadedPrevious previous_{plan_};
   LoadedEtcd etcd_{plan_};
   LoadedRedis redis_{plan_, RedisTrio::Indexed::kNo};
   RedisCluster redis_cluster_;

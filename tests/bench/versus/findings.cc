@@ -95,9 +95,9 @@ const std::vector<Series>& AllSeries() {
       {"kvd", "kvd (majority, fsync)", "#d95f02"},
       {"etcd", "etcd (majority, fsync)", "#6a8fbf"},
       {"bare gRPC", "bare gRPC (stores nothing)", "#b0b0b0"},
-      {"Redis, WAIT", "Redis, WAIT 1 (two, fsync)", "#2f6b4f"},
-      {"Redis Cluster, always", "Redis Cluster, always (one, fsync)", "#69a583"},
-      {"Redis Cluster, everysec", "Redis Cluster, everysec (one, fsync later)", "#b5d6bf"},
+      {"Valkey, WAIT", "Valkey, WAIT 1 (two, fsync)", "#2f6b4f"},
+      {"Valkey Cluster, always", "Valkey Cluster, always (one, fsync)", "#69a583"},
+      {"Valkey Cluster, everysec", "Valkey Cluster, everysec (one, fsync later)", "#b5d6bf"},
   };
   return all;
 }

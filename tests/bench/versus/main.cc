@@ -60,13 +60,15 @@ void AddTo(CLI::App& app, Options& options) {
   app.add_option("--seconds", options.plan.seconds, "For each figure and round")
       ->check(CLI::Range(0.01, 3600.0));
   app.add_option("--rounds", options.plan.rounds)->check(CLI::Range(1, 100));
+  app.add_option("--previous", options.plan.previous, "The kvd of an earlier release, to take part")
+      ->check(CLI::ExistingFile);
   app.add_flag("--quick", options.quick, "Three rounds of two seconds: about five minutes");
   app.add_option("--records", options.plan.records, "Keys in each store")
       ->capture_default_str()
       ->check(CLI::Range(100, 10'000'000));
   app.add_flag("--shards", options.shards, "Only kvd of two shards beside kvd of one");
   app.add_flag("--keys", options.keys, "Only kvd with ten million keys beside kvd with few");
-  app.add_flag("--ycsb", options.ycsb, "Only YCSB's workloads A to F, beside etcd and Redis");
+  app.add_flag("--ycsb", options.ycsb, "Only YCSB's workloads A to F, beside etcd and Valkey");
   app.add_flag("--growth", options.growth, "Only CPU of 1 to 12 nodes at one rate, and of 16 idle");
   app.add_flag("--transactions", options.transactions, "Only transfers beside etcd, and cuts");
   app.add_flag("--watch{all}", options.watch, "Only watches; --watch=PART for one part")
@@ -79,7 +81,7 @@ void AddTo(CLI::App& app, Options& options) {
   add_sizes("--ttl", options.ttl, "Only puts with and without a TTL, over so many keys");
   add_sizes("--expiring", options.expiring, "Only gets while so many keys expire in one second");
   add_sizes("--tombstones", options.tombstones, "Only gets while so many deleted keys are scanned");
-  add_sizes("--scans", options.scans, "Only scans beside etcd and Redis, over so many keys");
+  add_sizes("--scans", options.scans, "Only scans beside etcd and Valkey, over so many keys");
   add_sizes("--backup", options.backup, "Only backup and restore of so many keys of 1 KB");
   app.add_option("--json", options.json, "Write figures and ratios to this file");
   app.add_option("--table", options.table, "Write the main figures to this file, in Markdown");
@@ -181,7 +183,7 @@ int Run(const Options& options) {
 int main(int argc, char** argv) {
   kvd::bench::Options options;
   std::string echo_at;
-  CLI::App app("kvd beside etcd, Redis and a bare gRPC server");
+  CLI::App app("kvd beside etcd, Valkey and a bare gRPC server");
   kvd::bench::AddTo(app, options);
   app.add_option("--serve-echo", echo_at)->group("");
   CLI11_PARSE(app, argc, argv);

@@ -83,16 +83,16 @@ struct Captions {
 
 Captions CaptionsOf(const Findings& findings) {
   if (findings.ycsb) {
-    return {"YCSB on kvd, etcd and Redis", "three nodes each",
+    return {"YCSB on kvd, etcd and Valkey", "three nodes each",
             fmt::format("{} callers, who wait for each operation; etcd at its leader or at all "
                         "members (the better)",
                         kYcsbCallers)};
   }
   return {
-      "kvd beside etcd, Redis and Redis Cluster",
-      "three nodes each, Redis Cluster three masters and three replicas",
-      "unary: so many callers, who wait for each operation; of etcd and Redis the best variant\\n"
-      "pipelined: kvd with 2000 operations underway, etcd with 256 or 1000 callers, Redis with 50 "
+      "kvd beside etcd, Valkey and Valkey Cluster",
+      "three nodes each, Valkey Cluster three masters and three replicas",
+      "unary: so many callers, who wait for each operation; of etcd and Valkey the best variant\\n"
+      "pipelined: kvd with 2000 operations underway, etcd with 256 or 1000 callers, Valkey with 50 "
       "connections of 16 or 40 commands"};
 }
 

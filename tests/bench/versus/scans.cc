@@ -57,7 +57,7 @@ class ScannedStores {
   }
 
   Contestant Unordered(double seconds) {
-    return Scanners("Redis SCAN, keys only", {stores_.redis.pid()}, seconds,
+    return Scanners("Valkey SCAN, keys only", {stores_.redis.pid()}, seconds,
                     [this](size_t caller, uint64_t cursor) { ScanRedis(caller, cursor); });
   }
 
@@ -71,7 +71,7 @@ class ScannedStores {
   }
 
   void PrintMemory(const std::string& when) const {
-    fmt::print("resident memory {}: largest kvd node {} MiB, etcd {} MiB, Redis {} MiB\n", when,
+    fmt::print("resident memory {}: largest kvd node {} MiB, etcd {} MiB, Valkey {} MiB\n", when,
                ResidentMiB(stores_.kvd.pids()), ResidentMiB(stores_.etcd.pids()),
                ResidentMiB({stores_.redis.pid()}));
   }
@@ -133,7 +133,7 @@ class ScannedStores {
     redisAppendCommand(&connection, "SCAN %s COUNT %u", std::to_string(cursor).c_str(),
                        kScanLength);
     const RedisReply reply = NextReply(connection);
-    KVD_CHECK(reply != nullptr && reply->type == REDIS_REPLY_ARRAY, "scan Redis");
+    KVD_CHECK(reply != nullptr && reply->type == REDIS_REPLY_ARRAY, "scan Valkey");
   }
 
   const uint64_t keys_;

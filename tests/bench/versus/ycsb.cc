@@ -14,6 +14,7 @@ namespace kvd::bench {
 
 Findings CompareYcsb(const Plan& plan) {
   LoadedKvd ours(plan.records, plan.seconds);
+  LoadedPrevious previous(plan);
   LoadedEtcd etcd(plan);
   LoadedRedis redis(plan, RedisTrio::Indexed::kYes);
   Findings findings{
@@ -23,15 +24,16 @@ Findings CompareYcsb(const Plan& plan) {
   for (const std::string name : {"A, update heavy", "B, read mostly", "C, read only",
                                  "F, read-modify", "D, read latest", "E, short scans"}) {
     const load::Workload workload = *load::ParseWorkload(name.substr(0, 1));
-    const std::vector<Contestant> all = {
+    std::vector<Contestant> all = {
         ours.Under("kvd", Api::kKvd, workload, kYcsbCallers),
         etcd.Under(workload, kYcsbCallers, LoadedEtcd::Route::kInTurn),
         etcd.Under(workload, kYcsbCallers, LoadedEtcd::Route::kLeader),
-        redis.Under("Redis, WAIT 1", workload, kYcsbCallers, /*pipeline=*/1)};
+        redis.Under("Valkey, WAIT 1", workload, kYcsbCallers, /*pipeline=*/1)};
+    previous.AddTo(all, Api::kKvd, workload, kYcsbCallers);
     const Figure& figure = findings.figures.emplace_back(Measure(name, all, plan.rounds));
     Print(figure);
     findings.ratios[fmt::format("etcd_ycsb_{}", workload.name)] = figure.RatioTo("etcd");
-    findings.ratios[fmt::format("redis_wait_ycsb_{}", workload.name)] = figure.RatioTo("Redis");
+    findings.ratios[fmt::format("redis_wait_ycsb_{}", workload.name)] = figure.RatioTo("Valkey");
   }
   std::ranges::sort(findings.figures, {}, &Figure::name);
   return findings;

@@ -90,11 +90,8 @@ std::string KeyOf(int64_t number) {
 }
 
 std::string_view RandomValue(Random& random) {
-  // Values are windows of so many letters that those of one block on disk rarely overlap.
-  constexpr size_t kWindows = size_t{1} << 17U;
-  static const load::RecordFormat format({.value_bytes = kWindows + kValueBytes});
-  static const std::string_view letters = format.Value(random);
-  return letters.substr(random.Next() % kWindows, kValueBytes);
+  static const load::RecordFormat format({.value_bytes = kValueBytes});
+  return format.Value(random);
 }
 
 client::BatchItem RecordPut(uint64_t record) {

@@ -31,7 +31,7 @@ inline constexpr std::string_view kKeyPrefix = "key-";  // Of KeyAt() and KeyOf(
 // The key of a number: of those that follow one another no two are neighbours in a store.
 [[nodiscard]] std::string KeyOf(int64_t number);
 
-// Random letters, in which compression finds little.
+// Random bytes, which cannot be compressed.
 [[nodiscard]] std::string_view RandomValue(Random& random);
 
 // What a store is loaded with. Thread-safe.

@@ -15,7 +15,7 @@ FilledStores::FilledStores(uint64_t keys, const PutOf& put_of)
       etcd_stub(etcdserverpb::KV::NewStub(
           grpc::CreateChannel(etcd.endpoints().front(), grpc::InsecureChannelCredentials()))),
       redis(redis_folder.path(), "redis", {"--appendonly", "no"}) {
-  KVD_CHECK(testing::Eventually([&] { return redis.Ask("PING") != nullptr; }), "start Redis");
+  KVD_CHECK(testing::Eventually([&] { return redis.Ask("PING") != nullptr; }), "start Valkey");
   // Each of the three waits for its disk or for one core, so they are loaded side by side.
   auto etcd_filled = std::async(std::launch::async, [&] { etcd.Fill(keys, put_of); });
   auto redis_filled =

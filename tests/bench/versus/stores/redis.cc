@@ -36,7 +36,7 @@ bool RedisTrio::AwaitFollowers() const {
 }
 
 void RedisTrio::Fill(uint64_t records, Indexed indexed) const {
-  KVD_CHECK(AwaitFollowers(), "Redis and its followers answer");
+  KVD_CHECK(AwaitFollowers(), "Valkey and its followers answer");
   SetFsync(servers_, Fsync::kEverySecond);
   FillRedis(servers_[0]->port(), records, RecordPut);
   if (indexed == Indexed::kYes) {
@@ -46,7 +46,7 @@ void RedisTrio::Fill(uint64_t records, Indexed indexed) const {
                          KeyAt(position).c_str());
     });
   }
-  KVD_CHECK(AwaitFollowers(), "Redis' followers have all keys");
+  KVD_CHECK(AwaitFollowers(), "Valkey's followers have all keys");
   SetFsync(servers_, Fsync::kAlways);
 }
 

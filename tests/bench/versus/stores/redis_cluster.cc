@@ -45,8 +45,9 @@ RedisCluster::RedisCluster() {
 void RedisCluster::Fill(uint64_t records) {
   const auto answers = [](const auto& server) { return Says(*server, "PING", "PONG"); };
   KVD_CHECK(testing::Eventually([&] { return std::ranges::all_of(servers_, answers); }),
-            "start Redis");
-  KVD_CHECK(Found() && testing::Eventually([this] { return IsServed(); }), "Redis Cluster answers");
+            "start Valkey");
+  KVD_CHECK(Found() && testing::Eventually([this] { return IsServed(); }),
+            "Valkey Cluster answers");
   LearnKeys(records);
   SetFsync(servers_, Fsync::kEverySecond);
   for (const RedisKeys& master : masters_) {
@@ -58,14 +59,14 @@ void RedisCluster::Fill(uint64_t records) {
 }
 
 bool RedisCluster::Found() const {
-  std::vector<std::string> command = {"redis-cli", "--cluster", "create"};
+  std::vector<std::string> command = {"valkey-cli", "--cluster", "create"};
   for (size_t node = 0; node < kClusterNodes; ++node) {
     command.push_back(
         fmt::format("127.0.0.1:{}@{}", servers_[node]->port(), bus_ports_[node].port()));
   }
   command.insert(command.end(), {"--cluster-replicas", "1", "--cluster-yes"});
   const testing::Finished finished = testing::RunToEnd({.command = command});
-  if (finished.code != 0) fmt::print(stderr, "redis-cli: {}{}\n", finished.out, finished.err);
+  if (finished.code != 0) fmt::print(stderr, "valkey-cli: {}{}\n", finished.out, finished.err);
   return finished.code == 0;
 }
 
@@ -111,11 +112,11 @@ LoadResult RedisCluster::Run(Fsync fsync, const Work& work, int pipeline) const 
 void RedisCluster::AwaitReplicas() const {
   for (const RedisKeys& master : masters_) {
     const RedisConnection connection = ConnectRedis(master.port);
-    KVD_CHECK(connection != nullptr, "connect to Redis");
+    KVD_CHECK(connection != nullptr, "connect to Valkey");
     redisAppendCommand(connection.get(), "SET %s %s", KeyOf(master.records.front()).c_str(),
                        std::string(kValueBytes, 'v').c_str());
     redisAppendCommand(connection.get(), "WAIT 1 30000");
-    KVD_CHECK(NextReply(*connection) != nullptr, "write to Redis");
+    KVD_CHECK(NextReply(*connection) != nullptr, "write to Valkey");
     const RedisReply replicas = NextReply(*connection);
     KVD_CHECK(replicas != nullptr && replicas->integer == 1, "the replica has what was written");
   }

@@ -85,7 +85,7 @@ class RedisCaller {
 
   void OnReply(Expected expected, const redisReply& reply) {
     if (reply.type == REDIS_REPLY_ERROR) {
-      failure_ = fmt::format("Redis at port {}: {}", server_.port, reply.str);
+      failure_ = fmt::format("Valkey at port {}: {}", server_.port, reply.str);
       return;
     }
     const load::LoadOperation& operation = expected.operation;
@@ -172,7 +172,7 @@ void RunCallers(std::vector<RedisCaller>& callers, const Turn& turn) {
   }
   constexpr int kTimeoutMs = 10'000;
   for (size_t outstanding = callers.size(); outstanding > 0;) {
-    KVD_CHECK(poll(sockets.data(), sockets.size(), kTimeoutMs) > 0, "Redis answers within 10 s");
+    KVD_CHECK(poll(sockets.data(), sockets.size(), kTimeoutMs) > 0, "Valkey answers within 10 s");
     for (size_t i = 0; i < callers.size(); ++i) {
       if (sockets[i].revents == 0 || !callers[i].Read()) continue;
       if (!turn.is_over()) {
@@ -195,7 +195,7 @@ LoadResult RunRedisLoad(const RedisLoad& load, const std::vector<RedisKeys>& ser
   std::vector<RedisConnection> connections;
   for (size_t i = 0; i < static_cast<size_t>(load.connections); ++i) {
     connections.push_back(ConnectRedis(servers[i % servers.size()].port));
-    KVD_CHECK(connections.back() != nullptr, "connect to Redis");
+    KVD_CHECK(connections.back() != nullptr, "connect to Valkey");
   }
   Turn turn(load.work);
   std::vector<RedisCaller> callers;

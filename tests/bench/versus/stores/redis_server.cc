@@ -25,7 +25,7 @@ void SendToRedis(uint16_t port, uint64_t count,
                  const std::function<void(uint64_t, const redisReply&)>& on_reply) {
   constexpr uint64_t kAtATime = 1000;
   const RedisConnection connection = ConnectRedis(port);
-  KVD_CHECK(connection != nullptr, "connect to Redis");
+  KVD_CHECK(connection != nullptr, "connect to Valkey");
   for (uint64_t first = 0; first < count; first += kAtATime) {
     const uint64_t end = std::min(first + kAtATime, count);
     for (uint64_t i = first; i < end; ++i) append(*connection, i);
@@ -52,8 +52,8 @@ RedisServer::RedisServer(const std::filesystem::path& folder, const std::string&
   const std::string dir = folder / name;
   std::filesystem::create_directories(dir);
   std::vector<std::string> command = {
-      "redis-server", "--port", std::to_string(port()), "--bind", "127.0.0.1", "--dir", dir,
-      "--appendonly", "yes",    "--appendfsync",        "always", "--save",    ""};
+      "valkey-server", "--port", std::to_string(port()), "--bind", "127.0.0.1", "--dir", dir,
+      "--appendonly",  "yes",    "--appendfsync",        "always", "--save",    ""};
   command.insert(command.end(), more.begin(), more.end());
   process_ = std::make_unique<testing::Process>(
       testing::Process::Options{.command = std::move(command), .log_file = dir + ".log"});
