@@ -23,7 +23,9 @@ class ScanReadTest : public ::testing::Test {
     for (const char key : keys) {
       batch.Add(storage::StoreBatch::Put{PartitionId{number}, 1, {key}, {5, "123456789", end}});
     }
-    batch.Add(storage::StoreBatch::SetApplied{PartitionId{number}, {.index = 5, .time = 100}});
+    storage::AppliedRecord applied{.index = 5, .time = 100};
+    applied.size_estimate = storage::SizeEstimate::Of({keys.size(), 10 * keys.size()});
+    batch.Add(storage::StoreBatch::SetApplied{PartitionId{number}, applied});
     ASSERT_TRUE(store_.Write(batch).ok());
   }
 
@@ -61,6 +63,7 @@ TEST_F(ScanReadTest, NothingBehindTheEndOfThePageIsLookedAt) {
 TEST_F(ScanReadTest, ALateReadEndsWhereAllPartitionsHaveBeenRead) {
   pace_ = {.is_late = [] { return true; }, .min_steps = 1};
   query_.range.start = "b";
+  query_.limit = 6;
   EXPECT_EQ(Page(), "b|c");
   store_.SetUnindexed({PartitionId{0}, PartitionId{1}});
   EXPECT_EQ(Page(), "bc|d");
@@ -97,7 +100,8 @@ TEST_F(ScanReadTest, ManyKeysOfOtherPartitionsHideNothing) {
     batch.Add(storage::StoreBatch::Put{PartitionId{2}, 1, "c" + std::to_string(i), {5, ""}});
   }
   ASSERT_TRUE(store_.Write(batch).ok());
-  EXPECT_EQ(Page(), "abcdefg|");
+  query_.limit = 6;
+  EXPECT_EQ(Page(), "abcdef|g");
 }
 
 TEST_F(ScanReadTest, EntriesHoldWhatIsWanted) {
