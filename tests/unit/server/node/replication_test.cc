@@ -15,7 +15,6 @@ namespace {
 
 using namespace std::chrono_literals;
 using ::testing::IsNull;
-using ::testing::NotNull;
 using ::testing::StartsWith;
 
 class ReplicationTest : public ::testing::Test {
