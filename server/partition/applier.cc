@@ -44,7 +44,7 @@ class Run {
  public:
   Run(PartitionId partition, storage::AppliedRecord applied, Sessions& sessions, ExpiryIndex& index,
       Transactions& open, const storage::Store& store, const AfterExpiredKey& after_key,
-      std::vector<WatchEvent>* events)
+      EventBatch::Builder* events)
       : partition_(partition),
         applied_(std::move(applied)),
         sessions_(sessions),
@@ -175,7 +175,7 @@ StatusOr<std::vector<Outcome>> Applier::Apply(std::span<const storage::LogEntry>
                                               const storage::Store& store,
                                               storage::StoreBatch& batch,
                                               const AfterExpiredKey& after_key,
-                                              std::vector<WatchEvent>* events) {
+                                              EventBatch::Builder* events) {
   Run run(partition_, applied_, sessions_, index_, open_, store, after_key, events);
   std::vector<Outcome> outcomes;
   outcomes.reserve(entries.size());

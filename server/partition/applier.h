@@ -12,6 +12,7 @@
 #include <optional>
 #include "common/status.h"
 #include "common/types.h"
+#include "server/partition/event_batch.h"
 #include "server/partition/expiry_index.h"
 #include "server/partition/key_space.h"
 #include "server/partition/outcome.h"
@@ -45,7 +46,7 @@ class Applier {
                                                      const storage::Store& store,
                                                      storage::StoreBatch& batch,
                                                      const AfterExpiredKey& after_key = {},
-                                                     std::vector<WatchEvent>* events = nullptr);
+                                                     EventBatch::Builder* events = nullptr);
 
   [[nodiscard]] const storage::AppliedRecord& applied() const { return applied_; }
   [[nodiscard]] const Sessions& sessions() const { return sessions_; }

@@ -27,11 +27,10 @@ void KeySpace::Write(std::string&& key, const Before& before, storage::StoredVal
   applied_.size_estimate.Add(key, value.value.size());
   UpdateExpiryIndex(key, before, value.expires_at);
   if (events_ != nullptr) {
-    events_->push_back({.partition = partition_,
-                        .version = value.version,
-                        .key = key,
-                        .value = SharedBytes::CopyOf(value.value),
-                        .expires_at = value.expires_at});
+    events_->Add({.version = value.version,
+                  .key = key,
+                  .value = value.value,
+                  .expires_at = value.expires_at});
   }
   changed_.insert_or_assign(std::move(key), std::move(value));
 }
@@ -42,10 +41,9 @@ void KeySpace::Erase(const std::string& key, const Before& before) {
   changed_[key] = std::nullopt;
   if (events_ == nullptr || (before.is_known && !before.stored)) return;
   const bool has_expired = before.is_known && !before.exists;
-  events_->push_back({.kind = has_expired ? WatchEvent::Kind::kExpired : WatchEvent::Kind::kDeleted,
-                      .partition = partition_,
-                      .version = applied_.index + 1,
-                      .key = key});
+  events_->Add({.kind = has_expired ? WatchEvent::Kind::kExpired : WatchEvent::Kind::kDeleted,
+                .version = applied_.index + 1,
+                .key = key});
 }
 
 void KeySpace::Expire(const std::string& key, const Before& before) {

@@ -12,8 +12,8 @@
 #include "common/clock.h"
 #include "common/status.h"
 #include "common/types.h"
+#include "server/partition/event_batch.h"
 #include "server/partition/expiry_index.h"
-#include "server/partition/watch.h"
 #include "server/storage/store.h"
 
 namespace kvd::partition {
@@ -44,7 +44,7 @@ class KeySpace {
   // null.
   KeySpace(PartitionId partition, storage::AppliedRecord& applied, ExpiryIndex& index,
            const storage::Store& store, const AfterExpiredKey& after_key,
-           std::vector<WatchEvent>* events)
+           EventBatch::Builder* events)
       : partition_(partition),
         applied_(applied),
         index_(index),
@@ -78,7 +78,7 @@ class KeySpace {
   ExpiryIndex& index_;
   const storage::Store& store_;
   const AfterExpiredKey& after_key_;
-  std::vector<WatchEvent>* const events_;
+  EventBatch::Builder* const events_;
   std::map<std::string, std::optional<storage::StoredValue>> changed_;
   storage::StoreBatch index_changes_;
   RunCounts counts_;

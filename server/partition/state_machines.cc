@@ -39,15 +39,14 @@ std::vector<storage::LogEntry> Join(std::span<const ApplyJob* const> jobs) {
 // keys and values are still in the CPU cache.
 Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, storage::Store& store,
                 const AfterExpiredKey& after_key, bool is_watched, Applied& done) {
-  const auto events = is_watched ? std::make_shared<std::vector<WatchEvent>>() : nullptr;
-  if (events) events->reserve(entries.size());
+  EventBatch::Builder events;
   bool has_changed_transactions = false;
   do {
     storage::StoreBatch batch;
     // Expect one change per entry, plus one for a client session and one for the applied record.
     batch.changes().reserve(entries.size() + 2);
-    KVD_ASSIGN_OR_RETURN(auto outcomes,
-                         applier.Apply(entries, store, batch, after_key, events.get()));
+    KVD_ASSIGN_OR_RETURN(auto outcomes, applier.Apply(entries, store, batch, after_key,
+                                                      is_watched ? &events : nullptr));
     KVD_RETURN_IF_ERROR(store.Write(std::move(batch)));
     entries = entries.subspan(outcomes.size());
     if (done.outcomes.empty()) done.outcomes.swap(outcomes);
@@ -65,7 +64,7 @@ Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, st
     done.transactions = std::make_shared<const TransactionList>(applier.transactions().list());
   }
   const storage::DataSize held = applier.applied().size_estimate.total();
-  done.events = events;
+  if (is_watched) done.events = events.Build();
   done.keys = held.keys;
   done.bytes = held.bytes;
   done.time = applier.applied().time;

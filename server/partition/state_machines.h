@@ -50,8 +50,8 @@ struct Applied {
   uint64_t touched_bytes = 0;
   uint64_t filed = 0;
 
-  // The changes of keys, in order; null unless a job was watched.
-  std::shared_ptr<const std::vector<WatchEvent>> events = {};
+  // The changes of keys, in order; nullopt unless a job was watched.
+  std::optional<EventBatch> events = {};
 
   SharedTransactions transactions = {};  // The open ones afterwards; null if they did not change.
   std::vector<CutState> cuts = {};       // One for each Mark.

@@ -200,8 +200,10 @@ void PollExecutor::OnApplied(const partition::Applied& applied) {
   }
   // Leads() holds until OnLeaderChanged() has ended the polls that wait for the partition.
   if (!Owns(partition) && !replicas_->Get(partition)->Leads()) return;
-  for (const WatchEvent& event : *applied.events) {
-    index_.ForEach(event.key, [&](Ticket ticket) { NoteChange(ticket, partition, event.version); });
+  partition::EventBatch::Reader events(*applied.events);
+  while (const auto event = events.Next()) {
+    index_.ForEach(event->key,
+                   [&](Ticket ticket) { NoteChange(ticket, partition, event->version); });
   }
 }
 

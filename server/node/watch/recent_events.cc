@@ -1,31 +1,41 @@
 #include "server/node/watch/recent_events.h"
 
 #include <algorithm>
-#include <span>
-#include <utility>
+#include <string>
 
 namespace kvd::node {
 namespace {
 
-constexpr uint64_t kBytesPerRun = 128;
+using partition::EventBatch;
 
-// Adds the events of one log entry that `poll` asks for. Returns false, and adds none, if they do
-// not fit.
-bool AddEntry(std::span<const WatchEvent> entry, const WatchPoll& poll,
-              std::vector<WatchEvent>& events, uint64_t& bytes) {
-  const size_t before = events.size();
-  uint64_t after = bytes;
-  for (const WatchEvent& event : entry) {
-    if (!poll.query.Matches(event.key)) continue;
-    WatchEvent& added = events.emplace_back(event);
-    if (poll.query.omit_values) added.value = {};
-    after += added.bytes();
+// Adds the events behind `cursor` that `poll` asks for, those of one log entry all or none. If some
+// do not fit, it moves the cursor before their entry, and returns false.
+bool AddEvents(const EventBatch& batch, const WatchPoll& poll, WatchCursor& cursor,
+               std::vector<WatchEvent>& events, uint64_t& bytes) {
+  EventBatch::Reader reader(batch);
+  auto event = reader.Next();
+  while (event && event->version <= cursor.index) event = reader.Next();
+  while (event) {
+    const Index entry = event->version;
+    const size_t before = events.size();
+    uint64_t after = bytes;
+    for (; event && event->version == entry; event = reader.Next()) {
+      if (!poll.query.Matches(event->key)) continue;
+      events.push_back({.kind = event->kind,
+                        .partition = cursor.partition,
+                        .version = entry,
+                        .key = std::string(event->key),
+                        .value = poll.query.omit_values ? SharedBytes() : batch.ValueOf(*event),
+                        .expires_at = event->expires_at});
+      after += events.back().bytes();
+    }
+    if (after > bytes && (poll.catch_up ? bytes >= poll.max_bytes : after > poll.max_bytes)) {
+      events.resize(before);
+      cursor.index = entry - 1;
+      return false;
+    }
+    bytes = after;
   }
-  if (after > bytes && (poll.catch_up ? bytes >= poll.max_bytes : after > poll.max_bytes)) {
-    events.resize(before);
-    return false;
-  }
-  bytes = after;
   return true;
 }
 
@@ -36,10 +46,8 @@ void RecentEvents::OnApplied(const partition::Applied& applied) {
   const auto [at, is_new] = partitions_.try_emplace(applied.partition);
   if (is_new) at->second.after = applied.outcomes.front().index - 1;
   if (applied.events->empty()) return;
-  Run run{applied.events, applied.outcomes.back().index, kBytesPerRun};
-  for (const WatchEvent& event : *run.events) run.bytes += event.bytes();
-  bytes_ += run.bytes;
-  at->second.runs.push_back(std::move(run));
+  at->second.runs.push_back({*applied.events, applied.outcomes.back().index});
+  bytes_ += at->second.runs.back().bytes();
   order_.push_back(applied.partition);
   while (bytes_ > max_bytes_) DropOldest();
 }
@@ -48,7 +56,7 @@ void RecentEvents::DropOldest() {
   History& history = partitions_.at(order_.front());
   order_.pop_front();
   history.after = history.runs.front().through;
-  bytes_ -= history.runs.front().bytes;
+  bytes_ -= history.runs.front().bytes();
   history.runs.pop_front();
 }
 
@@ -56,7 +64,7 @@ void RecentEvents::Forget(PartitionId partition) {
   if (partitions_.empty()) return;
   const auto history = partitions_.extract(partition);
   if (!history) return;
-  for (const Run& run : history.mapped().runs) bytes_ -= run.bytes;
+  for (const Run& run : history.mapped().runs) bytes_ -= run.bytes();
   std::erase(order_, partition);
 }
 
@@ -80,18 +88,7 @@ bool RecentEvents::Read(const WatchPoll& poll, Index applied, WatchCursor& curso
   const std::deque<Run>& runs = partitions_.at(cursor.partition).runs;
   auto run = std::ranges::upper_bound(runs, cursor.index, {}, &Run::through);
   for (; run != runs.end(); ++run) {
-    auto first = std::ranges::upper_bound(*run->events, cursor.index, {}, &WatchEvent::version);
-    while (first != run->events->end()) {
-      const Index entry = first->version;
-      const auto last = std::find_if(first, run->events->end(), [entry](const WatchEvent& event) {
-        return event.version != entry;
-      });
-      if (!AddEntry({first, last}, poll, events, bytes)) {
-        cursor.index = entry - 1;
-        return false;
-      }
-      first = last;
-    }
+    if (!AddEvents(run->events, poll, cursor, events, bytes)) return false;
   }
   cursor.index = applied;
   return true;

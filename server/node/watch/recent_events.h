@@ -11,13 +11,13 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
-#include <memory>
 #include <vector>
 
 #include "common/lookup_map.h"
 #include "common/types.h"
 #include "server/node/core/context.h"
 #include "server/node/core/watch.h"
+#include "server/partition/event_batch.h"
 #include "server/partition/state_machines.h"
 
 namespace kvd::node {
@@ -52,11 +52,14 @@ class RecentEvents {
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
 
  private:
-  // The events of entries that were applied together.
+  // What the allocator and the queues need beside the events.
+  static constexpr uint64_t kBytesPerRun = 80;
+
   struct Run {
-    std::shared_ptr<const std::vector<WatchEvent>> events;
+    partition::EventBatch events;
     Index through = 0;
-    uint64_t bytes = 0;
+
+    [[nodiscard]] uint64_t bytes() const { return kBytesPerRun + events.bytes(); }
   };
   struct History {
     Index after = 0;  // `runs` has the events of all entries behind this one.

@@ -121,8 +121,7 @@ StatusOr<std::vector<partition::Applied>> Applier::Apply(
   for (partition::Applied& one : applied) {
     callbacks_.on_applied(merged.at(one.partition), one);
     if (around_.sabotage != Sabotage::kLoseChange || !one.events) continue;
-    if (around_.world.random().Chance(50'000))
-      one.events = std::make_shared<std::vector<partition::WatchEvent>>();
+    if (around_.world.random().Chance(50'000)) one.events.emplace();
   }
   return applied;
 }
