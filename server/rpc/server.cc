@@ -6,7 +6,9 @@
 #include <grpcpp/server_builder.h>
 
 #include <chrono>
+#include <memory>
 #include <utility>
+#include <vector>
 
 #include "absl/time/clock.h"
 #include "server/rpc/transport/channel.h"
@@ -27,6 +29,16 @@ const runtime::SteadyClock kClock;
 
 // How long the shutdown waits for the last frames to be sent to peers.
 constexpr Duration kLastFrames = std::chrono::seconds(1);
+
+// gRPC adds reflection to every server of a program that is linked with it.
+class WithoutReflection final : public grpc::ServerBuilderOption {
+ public:
+  void UpdateArguments(grpc::ChannelArguments* /*arguments*/) override {}
+  void UpdatePlugins(std::vector<std::unique_ptr<grpc::ServerBuilderPlugin>>* plugins) override {
+    std::erase_if(*plugins,
+                  [](const auto& plugin) { return plugin->name() == "proto_server_reflection"; });
+  }
+};
 
 void Configure(grpc::ServerBuilder& builder) {
   // Limits how long a connection that never completes its handshake occupies a slot.
@@ -116,9 +128,10 @@ void Server::Abandon() {
 
 Status Server::StartClientServer() {
   grpc::EnableDefaultHealthCheckService(false);
-  if (options_.reflection) grpc::reflection::InitProtoReflectionServerBuilderPlugin();
+  grpc::reflection::InitProtoReflectionServerBuilderPlugin();
   grpc::ServerBuilder builder;
   Configure(builder);
+  if (!options_.reflection) builder.SetOption(std::make_unique<WithoutReflection>());
   // This limit is above kvd's own, so that a slightly oversized message reaches BytesService and
   // gets a helpful refusal. Beyond this limit, gRPC stops decompressing and rejects the message.
   builder.SetMaxReceiveMessageSize(4 * kMaxMessageBytes);
@@ -138,6 +151,7 @@ Status Server::StartClientServer() {
 Status Server::StartPeerServer() {
   grpc::ServerBuilder builder;
   Configure(builder);
+  builder.SetOption(std::make_unique<WithoutReflection>());
   builder.SetMaxReceiveMessageSize(kMaxFrameBytes);
   builder.SetMaxSendMessageSize(kMaxFrameBytes);
   if (!peer_limiter_.Open(options_.peer_listen, builder, credentials_.ForNodes()).ok()) {

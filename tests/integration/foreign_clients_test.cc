@@ -63,5 +63,20 @@ TEST(ForeignClientTest, TheExampleOfTheLibraryRuns) {
   EXPECT_THAT(alone.err, HasSubstr("connection refused"));
 }
 
+TEST(ReflectionTest, TheClusterFileSwitchesItOff) {
+  Cluster cluster(
+      {.nodes = 1,
+       .partitions = 16,
+       .settings = std::string(Cluster::kQuickStop) + "debug: { reflection: false }\n"});
+  constexpr const char* kAsk = R"(
+import grpc, sys
+channel = grpc.insecure_channel(sys.argv[1], [("grpc.enable_http_proxy", 0)])
+ask = channel.stream_stream("/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo")
+print(ask(iter(()), timeout=30).code().name))";
+  const Finished asked = RunToEnd({.command = {KVD_PYTHON, "-c", kAsk, cluster.address(1)}});
+  EXPECT_EQ(asked.out, "UNIMPLEMENTED\n") << asked;
+  EXPECT_EQ(cluster.Stop(1), 0);
+}
+
 }  // namespace
 }  // namespace kvd::testing

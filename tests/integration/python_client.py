@@ -185,6 +185,11 @@ class PythonClientTest(unittest.TestCase):
         self.assertEqual(error.code(), grpc.StatusCode.UNIMPLEMENTED)
         self.assertIn("clients have another", error.details())
 
+    def test_the_port_for_nodes_has_no_reflection(self):
+        with self.assertRaises(grpc.RpcError) as caught:
+            list(Node(self.peer_endpoint).reflect(iter(()), timeout=30))
+        self.assertEqual(caught.exception.code(), grpc.StatusCode.UNIMPLEMENTED)
+
     def test_the_port_for_clients_serves_no_node(self):
         hello = grpc.insecure_channel(self.endpoints[0]).unary_unary("/kvd.peer.v1.Peer/Hello")
         with self.assertRaises(grpc.RpcError) as caught:
