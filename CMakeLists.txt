@@ -16,6 +16,7 @@ endif()
 # Embedded in another project (FetchContent, add_subdirectory), kvd is kvd::client and nothing else.
 option(KVD_PROGRAMS "Build kvd, kvctl and tests, not only the C++ client" ${PROJECT_IS_TOP_LEVEL})
 option(KVD_TESTS "Build the tests, benchmarks and the simulator" ON)
+option(KVD_STATIC_GRPC "Build gRPC into kvd and kvctl, which makes them faster" ON)
 option(KVD_WERROR "Treat warnings as errors" OFF)
 option(KVD_FUZZ "Build the fuzz targets (clang only)" OFF)
 set(KVD_SANITIZE "" CACHE STRING "Sanitizers for every target, as for -fsanitize=")
@@ -135,6 +136,8 @@ function(kvd_page program file)
   add_custom_target(${target} DEPENDS ${page})
   add_dependencies(man ${target})
 endfunction()
+
+include(deploy/link.cmake)
 
 add_subdirectory(proto)
 add_subdirectory(common)

@@ -30,6 +30,11 @@ install(FILES debian/copyright operations.md backup.md recovery.md metrics.md er
   kvd.md moving.md redis.md replication.md from-redis
   ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/SECURITY.md
   DESTINATION /usr/share/doc/kvd ${service})
+foreach(package libabsl-dev libc-ares-dev libgrpc-dev libprotobuf-dev libre2-dev)
+  file(REAL_PATH /usr/share/doc/${package}/copyright terms)
+  install(FILES ${terms} RENAME ${package}.copyright
+    DESTINATION /usr/share/doc/kvd/built-in ${service} OPTIONAL)
+endforeach()
 configure_file(debian/changelog.in changelog @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/changelog DESTINATION /usr/share/doc/kvd ${service})
 install(SCRIPT debian/compress.cmake ${service})
@@ -64,7 +69,7 @@ set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS
 set(CPACK_INSTALL_CMAKE_PROJECTS
   "${PROJECT_BINARY_DIR};kvd;programs;/;${PROJECT_BINARY_DIR};kvd;service;/")
 # A file of each library that is built into the programs.
-get_target_property(CPACK_KVD_BUILT_IN kvctl KVD_ARCHIVES)
+get_target_property(CPACK_KVD_BUILT_IN kvd KVD_ARCHIVES)
 list(APPEND CPACK_KVD_BUILT_IN ${CLI11_CONFIG} ${nlohmann_json_CONFIG})
 set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_CURRENT_SOURCE_DIR}/debian/built_using.cmake)
 set(CPACK_VERBATIM_VARIABLES ON)

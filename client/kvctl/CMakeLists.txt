@@ -31,7 +31,6 @@ kvd_module(client/kvctl
   PRIVATE kvd::machine kvd::version absl::strings fmt::fmt PkgConfig::EDIT)
 
 add_executable(kvctl main.cc)
-include(link.cmake)
 kvd_link(kvctl kvd::kvctl)
 set_target_properties(kvctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 

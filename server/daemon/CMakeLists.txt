@@ -26,8 +26,7 @@ if(NOT KVD_SANITIZE)
 endif()
 
 add_executable(kvd main.cc)
-target_link_libraries(kvd
-  PRIVATE kvd_allocator kvd::daemon absl::synchronization fmt::fmt kvd_options)
+kvd_link(kvd kvd_allocator kvd::daemon absl::synchronization fmt::fmt)
 set_target_properties(kvd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 kvd_page(kvd man/kvd.8 __manual kvd.8 ${KVD_TODAY})
 kvd_page(kvd man/kvd.yaml.5 __manual kvd.yaml.5 ${KVD_TODAY})

@@ -1,4 +1,4 @@
-pkg_search_module(LUA REQUIRED IMPORTED_TARGET lua5.1 lua-5.1 lua<5.2)
+pkg_search_module(LUA REQUIRED IMPORTED_TARGET GLOBAL lua5.1 lua-5.1 lua<5.2)
 
 kvd_module(server/resp
   SOURCES codec/reply.cc codec/request_parser.cc codec/words.cc

@@ -1,13 +1,14 @@
-# kvd_link(<program> <module>): links the program with a module and all that the module needs.
+# kvd_link(<program> <module>...): links the program with modules and all that they need.
 #
-# gRPC consists of 50 shared libraries, and to load them takes longer than a get. So gRPC, Protocol
-# Buffers, abseil and what only they need are linked statically. All other libraries are shared:
-# OpenSSL and zstd above all, which get the system's security fixes.
+# gRPC consists of 50 shared libraries. To load them takes longer than a get, and calls between them
+# cost a node a tenth of its CPU time. So gRPC, Protocol Buffers, abseil and what only they need are
+# linked statically. All other libraries are shared: OpenSSL and zstd above all, which get the
+# system's security fixes.
 #
 # It is all or nothing: a program with a static and a shared copy of protobuf or abseil has their
 # globals twice. If a trial link fails, everything is shared. With sanitizers, too: they replace
 # functions of shared libraries. The program's property KVD_ARCHIVES lists the archives built in.
-set(KVD_PARTS_OF_GRPC "^(absl_.*|address_sorting|cares|gpr|grpc|grpc\\+\\+|protobuf|re2|upb.*|utf8_.*)$")
+set(KVD_PARTS_OF_GRPC "^(absl_.*|address_sorting|cares|gpr|grpc|grpc\\+\\+.*|protobuf|re2|upb.*|utf8_.*)$")
 
 # Sets `archives` to gRPC's static libraries and `shared` to the others that it needs. `archives` is
 # empty if a program does not link with them.
@@ -16,7 +17,8 @@ function(kvd_find_static_grpc)
   set(found "")
   set(others "")
   # gRPC does not name the parts of abseil that RE2 needs.
-  pkg_check_modules(GRPC_CPP QUIET grpc++ protobuf re2)
+  pkg_check_modules(GRPC_CPP QUIET grpc++ protobuf re2 absl_failure_signal_handler)
+  list(PREPEND GRPC_CPP_STATIC_LIBRARIES grpc++_reflection)
   list(REMOVE_DUPLICATES GRPC_CPP_STATIC_LIBRARIES)
   get_target_property(folder gRPC::grpc++ LOCATION)
   cmake_path(GET folder PARENT_PATH folder)
@@ -49,20 +51,24 @@ function(kvd_find_static_grpc)
   endif()
 endfunction()
 
-function(kvd_link program module)
+function(kvd_link program)
   set(archives "")
-  if(NOT KVD_SANITIZE)
+  if(KVD_STATIC_GRPC AND NOT KVD_SANITIZE)
     kvd_find_static_grpc()
   endif()
   set_target_properties(${program} PROPERTIES KVD_ARCHIVES "${archives}")
   if(NOT archives)
     message(STATUS "${program} is linked with the shared gRPC")
-    target_link_libraries(${program} PRIVATE ${module} kvd_options)
+    target_link_libraries(${program} PRIVATE ${ARGN} kvd_options)
     return()
   endif()
 
-  # The modules below this one, as files: as targets they would bring the shared libraries.
-  set(waiting ${module})
+  foreach(module IN LISTS ARGN)
+    target_include_directories(${program} SYSTEM PRIVATE
+      $<TARGET_PROPERTY:${module},INTERFACE_SYSTEM_INCLUDE_DIRECTORIES>)
+  endforeach()
+  # The modules below these, as files: as targets they would bring the shared libraries.
+  set(waiting ${ARGN})
   set(modules "")
   while(waiting)
     list(POP_FRONT waiting library)
