@@ -7,8 +7,9 @@
 namespace kvd::rpc {
 namespace {
 
-// Calls requested from gRPC in advance, per method. Further incoming calls queue in gRPC.
-constexpr int kAnnouncedOperations = 64;
+// Calls requested from gRPC in advance, per method. Further incoming calls queue in gRPC. They are
+// few, because Debian's build of gRPC searches all outstanding operations whenever one completes.
+constexpr int kAnnouncedOperations = 8;
 constexpr int kStreamsAnnounced = 8;
 
 template <typename Request, typename Response>

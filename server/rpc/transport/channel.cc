@@ -13,6 +13,9 @@ std::shared_ptr<grpc::Channel> NewPeerChannel(
   // old channel's dead connection and its backoff.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Ignore proxies named in the environment.
+  // Neither is used, and both cost time in every message of a link.
+  arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
+  arguments.SetInt(GRPC_ARG_ENABLE_CHANNELZ, 0);
   // Keepalive pings only close dead TCP connections. kvd's heartbeats detect failed nodes.
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 10000);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 3000);
