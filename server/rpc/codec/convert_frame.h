@@ -4,6 +4,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -52,7 +53,7 @@ void WriteItems(partition::Mutation& items, google::protobuf::RepeatedPtrField<p
 void WriteFound(node::Found in, peer_pb::ForwardReply::Value& out);
 
 void Write(node::ForwardReply in, peer_pb::ForwardReply& out);
-void Write(node::GroupMessage in, peer_pb::Frame& out);
+void WriteRaft(std::span<const node::GroupMessage> messages, Appends appends, peer_pb::Frame& out);
 void WriteAdmin(const node::Administer& in, peer_pb::Forward::Administer& out);
 void WriteAdmin(const node::PlanView& in, pb::PlanResponse& out);
 void WriteAdmin(const node::Jobs& in, pb::ListJobsResponse& out);

@@ -330,11 +330,11 @@ std::optional<node::Frame> Take(peer_pb::Frame& in) {
   return out;
 }
 
-void Write(node::Frame frame, peer_pb::Frame& out) {
+void Write(node::Frame frame, peer_pb::Frame& out, Appends appends) {
   Write(frame.envelope, *out.mutable_envelope());
   if (frame.log || frame.membership.forgotten) Write(frame, *out.mutable_log());
   if (frame.heartbeat) Write(*frame.heartbeat, *out.mutable_heartbeat());
-  for (node::GroupMessage& message : frame.raft) Write(std::move(message), out);
+  WriteRaft(frame.raft, appends, out);
   out.set_reply_now(frame.reply_now);
   for (node::Forward& forward : frame.forwards) Write(std::move(forward), *out.add_forwards());
   for (node::ForwardReply& reply : frame.replies) Write(std::move(reply), *out.add_replies());

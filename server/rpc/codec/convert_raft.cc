@@ -3,8 +3,8 @@
 
 #include <utility>
 
-#include "common/bytes.h"
 #include "server/rpc/codec/convert_frame.h"
+#include "server/rpc/codec/packed_appends.h"
 
 namespace kvd::rpc {
 namespace {
@@ -18,42 +18,6 @@ void WriteLine(const node::GroupMessage& in, uint64_t round, Index index, bool c
   out.add_round(round);
   out.add_index(index);
   out.add_current(current);
-}
-
-constexpr size_t kPackedHeadBytes = 13;
-
-std::string Pack(const std::vector<storage::LogEntry>& entries) {
-  size_t bytes = 0;
-  for (const storage::LogEntry& entry : entries) bytes += kPackedHeadBytes + entry.payload.size();
-  ByteWriter out;
-  out.Reserve(bytes);
-  for (const storage::LogEntry& entry : entries) {
-    out.Integers(entry.term, static_cast<uint8_t>(entry.kind),
-                 static_cast<uint32_t>(entry.payload.size()));
-    out.Raw(entry.payload);
-  }
-  return out.Take();
-}
-
-// Decodes the log entries in `packed`, sharing its memory. Returns nullopt if it is malformed.
-std::optional<std::vector<storage::LogEntry>> Unpack(const SharedBytes& packed, Index index) {
-  constexpr size_t kUsual = 8;
-  std::vector<storage::LogEntry> entries;
-  entries.reserve(kUsual);
-  ByteReader in(packed);
-  while (!in.rest().empty()) {
-    const Term term = in.U64().value_or(0);
-    const uint8_t kind = in.U8().value_or(0);
-    const auto payload = in.String();
-    if (!payload || kind > static_cast<uint8_t>(storage::EntryKind::kConfiguration)) {
-      return std::nullopt;
-    }
-    entries.push_back({.index = ++index,
-                       .term = term,
-                       .payload = packed.Part(*payload),
-                       .kind = static_cast<storage::EntryKind>(kind)});
-  }
-  return entries;
 }
 
 struct WriteBody {
@@ -75,7 +39,7 @@ struct WriteBody {
     request.set_previous_index(in.previous_index);
     request.set_previous_term(in.previous_term);
     request.set_commit(in.commit);
-    if (!in.entries.empty()) request.set_packed_entries(Pack(in.entries));
+    if (!in.entries.empty()) request.set_packed_entries(PackEntries(in.entries));
   }
   void operator()(const raft::AppendReply& in) const {
     auto& reply = *out.mutable_append_reply();
@@ -120,7 +84,7 @@ bool ReadLines(const peer_pb::Beats& in, std::vector<node::GroupMessage>& out, M
 }
 
 std::optional<raft::AppendRequest> Read(peer_pb::RaftMessage::AppendRequest& in) {
-  auto entries = Unpack(std::move(*in.mutable_packed_entries()), in.previous_index());
+  auto entries = UnpackEntries(std::move(*in.mutable_packed_entries()), in.previous_index());
   if (!entries) return std::nullopt;
   return raft::AppendRequest{.previous_index = in.previous_index(),
                              .previous_term = in.previous_term(),
@@ -169,30 +133,7 @@ bool ReadBody(peer_pb::RaftMessage& in, raft::Message& out) {
   return false;
 }
 
-}  // namespace
-
-bool ReadRaft(peer_pb::Frame& in, std::vector<node::GroupMessage>& out) {
-  const auto beat = [](uint64_t round, Index commit, bool current) {
-    return raft::Beat{.commit = commit, .round = round, .current = current};
-  };
-  const auto reply = [](uint64_t round, Index last, bool) {
-    return raft::BeatReply{.round = round, .last = last};
-  };
-  out.reserve(static_cast<size_t>(in.raft_size()));
-  for (peer_pb::RaftMessage& message : *in.mutable_raft()) {
-    node::GroupMessage read{.group = GroupId{message.group()},
-                            .message = {.from = ReplicaId{message.from()},
-                                        .to = ReplicaId{message.to()},
-                                        .term = message.term(),
-                                        .body = {}},
-                            .landmark = {message.landmark_index(), message.landmark_time_ms()}};
-    if (!ReadBody(message, read.message)) return false;
-    out.push_back(std::move(read));
-  }
-  return ReadLines(in.beats(), out, beat) && ReadLines(in.beat_replies(), out, reply);
-}
-
-void Write(node::GroupMessage in, peer_pb::Frame& out) {
+void WriteMessage(const node::GroupMessage& in, peer_pb::Frame& out) {
   if (const auto* beat = std::get_if<raft::Beat>(&in.message.body)) {
     return WriteLine(in, beat->round, beat->commit, beat->current, *out.mutable_beats());
   }
@@ -207,6 +148,41 @@ void Write(node::GroupMessage in, peer_pb::Frame& out) {
   message.set_landmark_index(in.landmark.index);
   message.set_landmark_time_ms(in.landmark.time);
   std::visit(WriteBody{message}, in.message.body);
+}
+
+}  // namespace
+
+bool ReadRaft(peer_pb::Frame& in, std::vector<node::GroupMessage>& out) {
+  const auto beat = [](uint64_t round, Index commit, bool current) {
+    return raft::Beat{.commit = commit, .round = round, .current = current};
+  };
+  const auto reply = [](uint64_t round, Index last, bool) {
+    return raft::BeatReply{.round = round, .last = last};
+  };
+  if (!UnpackAppends(in.packed_appends(), out)) return false;
+  out.reserve(out.size() + static_cast<size_t>(in.raft_size()));
+  for (peer_pb::RaftMessage& message : *in.mutable_raft()) {
+    node::GroupMessage read{.group = GroupId{message.group()},
+                            .message = {.from = ReplicaId{message.from()},
+                                        .to = ReplicaId{message.to()},
+                                        .term = message.term(),
+                                        .body = {}},
+                            .landmark = {message.landmark_index(), message.landmark_time_ms()}};
+    if (!ReadBody(message, read.message)) return false;
+    out.push_back(std::move(read));
+  }
+  return ReadLines(in.beats(), out, beat) && ReadLines(in.beat_replies(), out, reply);
+}
+
+void WriteRaft(std::span<const node::GroupMessage> messages, Appends appends, peer_pb::Frame& out) {
+  ByteWriter packed;
+  if (appends == Appends::kPacked) packed.Reserve(PackedBytes(messages));
+  for (const node::GroupMessage& message : messages) {
+    // Packed messages are read first, and must not overtake others.
+    const bool may_pack = appends == Appends::kPacked && out.raft().empty();
+    if (!may_pack || !PackAppend(message, packed)) WriteMessage(message, out);
+  }
+  if (!packed.bytes().empty()) out.set_packed_appends(packed.Take());
 }
 
 }  // namespace kvd::rpc

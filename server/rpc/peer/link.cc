@@ -53,7 +53,8 @@ void Link::WriteNext() {
   if (!next) return Release();
   next->log = listener_->LogNow();
   peer_pb::Frame& frame = writing_.Renew();
-  rpc::Write(*std::move(next), frame);
+  rpc::Write(*std::move(next), frame, peer_reads_packed_ ? Appends::kPacked : Appends::kSeparate);
+  frame.set_reads_packed_appends(true);
   StartWrite(frame, &written_);
 }
 
@@ -98,7 +99,10 @@ void Link::Opened(bool ok) {
 }
 
 void Link::Read(bool ok) {
-  if (ok) return listener_->OnFrame(self_, reading_.frame(), ReadToken(self_));
+  if (ok) {
+    peer_reads_packed_ = reading_.frame().reads_packed_appends();
+    return listener_->OnFrame(self_, reading_.frame(), ReadToken(self_));
+  }
   bool end_now = false;
   bool was_open = false;
   {

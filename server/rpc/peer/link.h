@@ -11,6 +11,7 @@
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/async_stream.h>
 
+#include <atomic>
 #include <memory>
 #include <string>
 #include <vector>
@@ -118,6 +119,7 @@ class Link {
   Tag finished_{[this](bool) { Done(); }};
   WireFrame reading_;
   WireFrame writing_;
+  std::atomic<bool> peer_reads_packed_ = false;
   absl::Mutex mu_;
   FrameQueue queue_ ABSL_GUARDED_BY(mu_);
   bool sending_ ABSL_GUARDED_BY(mu_) = false;

@@ -266,6 +266,10 @@ void TryFrame(std::string_view bytes, bool sealed) {
   if (!frame) return;
   const auto again = FromProto(ToProto(*frame));
   Require(again && again->raft == frame->raft && again->membership == frame->membership);
+  peer_pb::Frame packed;
+  rpc::Write(*frame, packed, rpc::Appends::kPacked);
+  const auto unpacked = FromProto(packed);
+  Require(unpacked && unpacked->raft == frame->raft);
   World world(/*founded=*/true);
   world.node().OnFrame(kPeer, *frame, world.now());
   world.Settle();

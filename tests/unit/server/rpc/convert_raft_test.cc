@@ -96,6 +96,43 @@ TEST(ConvertRaftTest, LinesOfManyGroupsComeBackInOrder) {
   EXPECT_EQ(back->raft, LinesOfBeats());
 }
 
+peer_pb::Frame PackedOnWire(std::vector<node::GroupMessage> messages) {
+  node::Frame frame;
+  frame.envelope.from = topology::UuidOf(1);
+  frame.raft = std::move(messages);
+  peer_pb::Frame wire;
+  Write(std::move(frame), wire, Appends::kPacked);
+  return wire;
+}
+
+TEST(ConvertRaftTest, PackedAppendsComeBackAndOvertakeNothing) {
+  const std::vector<node::GroupMessage> messages = {
+      MessageOf(1, SomeAppend()), MessageOf(2, raft::AppendRequest{}),
+      MessageOf(3, raft::AppendReply{.accepted = true, .index = kHuge}),
+      MessageOf(3, raft::AppendReply{.index = 9, .hint_index = 4, .hint_term = 2}),
+      MessageOf(3, raft::AppendReply{.accepted = true, .index = 5})};
+  const peer_pb::Frame wire = PackedOnWire(messages);
+  EXPECT_EQ(wire.raft_size(), 2);
+  const auto back = FromProto(wire);
+  ASSERT_TRUE(back);
+  EXPECT_EQ(back->raft, messages);
+  EXPECT_EQ(MessagesOnWire(messages).packed_appends(), "");
+}
+
+TEST(ConvertRaftTest, APackedAppendThatIsCutShortOrOfAnUnknownKindDropsTheFrame) {
+  for (const auto& message :
+       {MessageOf(1, SomeAppend()), MessageOf(1, raft::AppendReply{.accepted = true})}) {
+    peer_pb::Frame wire = PackedOnWire({message});
+    const std::string whole = wire.packed_appends();
+    for (size_t size = 1; size < whole.size(); ++size) {
+      wire.set_packed_appends(whole.substr(0, size));
+      EXPECT_FALSE(FromProto(wire)) << size;
+    }
+    wire.set_packed_appends("\3" + whole.substr(1));
+    EXPECT_FALSE(FromProto(wire));
+  }
+}
+
 // Larger than the memory it begins with, then smaller.
 TEST(ConvertRaftTest, AFrameWrittenWhereAnotherWasHasNothingOfIt) {
   WireFrame wire;
