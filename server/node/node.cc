@@ -429,7 +429,7 @@ void Node::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapsho
   LocalReplica* replica = replicas_->Change(partition);
   if (replica == nullptr) return;
   if (!keys.ok()) return replica->raft().OnInstallFailed();
-  replica->SetSize({.keys = *keys, .bytes = replica->size().bytes});
+  replicas_->SetSize(partition, {.keys = *keys, .bytes = replica->size().bytes});
   expiry_.OnInstalled(partition);
   recent_.Forget(partition);
   locks_.OnReplaced(partition, open);

@@ -183,6 +183,7 @@ bool LocalReplica::HasMajority(const IsAlive& is_alive) const {
 bool LocalReplica::HasAllVoters() const {
   const std::vector<raft::ReplicaDescriptor>& voters = settled_.voters;
   if (settled_.IsJoint() || voters.size() < order_.size()) return false;
+  if (!busy_) return true;
   return std::ranges::none_of(voters, [&](const raft::ReplicaDescriptor& voter) {
     const auto progress = raft_.ProgressOf(voter.id);
     if (!progress) return false;

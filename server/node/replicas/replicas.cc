@@ -35,6 +35,7 @@ void Replicas::Add(const RecoveredReplica& found, std::vector<NodeId> order, Ins
   slots_[group] = {.replica = &replica, .wake_at = replica.raft().NextWakeAt()};
   wakes_.emplace(slots_[group].wake_at, partition);
   Touch(slots_[group]);
+  key_totals_.reset();
 }
 
 void Replicas::Remove(PartitionId partition) {
@@ -44,6 +45,8 @@ void Replicas::Remove(PartitionId partition) {
   wakes_.erase({slot.wake_at, partition});
   std::erase(touched_, partition);
   led_.Remove(it->second);
+  SetWriting(slot, false);
+  key_totals_.reset();
   slot = {};
   replicas_.erase(it);
   ++changes_;
@@ -101,6 +104,8 @@ std::vector<Inquiry> Replicas::OutOfTouch(Instant now) const {
 
 void Replicas::Advance(Instant now) {
   now_ = now;
+  if (now < look_at_ && now < NextWakeAt()) return;
+  look_at_ = now + options_.look_ahead / 8;
   for (auto at = wakes_.begin(); at != wakes_.end() && at->first <= now + options_.look_ahead;) {
     Slot& slot = SlotOf(at->second);
     ++at;
@@ -158,6 +163,7 @@ void Replicas::OnApplied(PartitionId partition, LogTime applied) {
 
 void Replicas::SetSize(PartitionId partition, LocalReplica::Size size) {
   if (Get(partition) != nullptr) SlotOf(partition).replica->SetSize(size);
+  key_totals_.reset();
 }
 
 Index Replicas::OnFlushed(PartitionId partition, Index through, bool is_disk_full) {
@@ -211,6 +217,7 @@ void Replicas::CollectOne(Slot& slot, Effects& effects,
   LocalReplica& replica = *slot.replica;
   const PartitionId partition = replica.partition();
   raft::ReplicaEffects wanted = replica.TakeEffects(now_, counts_);
+  SetWriting(slot, replica.OldestWrite().has_value());
   if (wanted.write) effects.appends.push_back(*std::move(wanted.write));
   for (raft::Outgoing& out : wanted.messages) {
     const bool elects = std::holds_alternative<raft::VoteReply>(out.message.body) ||
@@ -271,24 +278,25 @@ uint32_t Replicas::CountLed() const {
   }));
 }
 
-uint64_t Replicas::CountKeys() const {
-  uint64_t keys = 0;
+const Replicas::KeyTotals& Replicas::CountedKeys() const {
+  if (key_totals_) return *key_totals_;
+  KeyTotals totals;
   for (const auto& [partition, replica] : replicas_) {
-    if (partition != topology::kSystemPartition) keys += replica.size().keys;
+    if (partition == topology::kSystemPartition) continue;
+    const uint64_t keys = replica.size().keys;
+    totals.keys += keys;
+    if (keys > totals.largest.keys) totals.largest = {keys, partition};
   }
-  return keys;
+  return key_totals_.emplace(totals);
 }
 
-PartitionKeys Replicas::FindLargest() const {
-  PartitionKeys largest;
-  for (const auto& [partition, replica] : replicas_) {
-    const uint64_t keys = replica.size().keys;
-    if (partition != topology::kSystemPartition && keys > largest.keys) largest = {keys, partition};
-  }
-  return largest;
+void Replicas::SetWriting(Slot& slot, bool is_writing) {
+  if (std::exchange(slot.is_writing, is_writing)) --writing_;
+  if (is_writing) ++writing_;
 }
 
 std::optional<Instant> Replicas::OldestWrite() const {
+  if (writing_ == 0) return std::nullopt;
   std::optional<Instant> oldest;
   for (const auto& [partition, replica] : replicas_) {
     const auto since = replica.OldestWrite();

@@ -144,8 +144,8 @@ class Replicas {
   [[nodiscard]] uint32_t CountLed() const;
 
   // The total key count and the largest partition of the local replicas, without the system group.
-  [[nodiscard]] uint64_t CountKeys() const;
-  [[nodiscard]] PartitionKeys FindLargest() const;
+  [[nodiscard]] uint64_t CountKeys() const { return CountedKeys().keys; }
+  [[nodiscard]] PartitionKeys FindLargest() const { return CountedKeys().largest; }
 
   [[nodiscard]] const GroupCounts& counts() const { return counts_; }
 
@@ -158,10 +158,17 @@ class Replicas {
     Instant wake_at{};                // The replica's key in `wakes_`.
     bool touched = false;             // The replica is in `touched_`.
     std::pair<Term, Index> noted = {};  // The term and configuration at the last Collect().
+    bool is_writing = false;            // It had a log write in flight at the last Collect().
+  };
+  struct KeyTotals {
+    uint64_t keys = 0;
+    PartitionKeys largest = {};
   };
 
+  [[nodiscard]] const KeyTotals& CountedKeys() const;
   [[nodiscard]] Slot& SlotOf(PartitionId partition);
   void Touch(Slot& slot);
+  void SetWriting(Slot& slot, bool is_writing);
   void Reschedule(Slot& slot);
   void CollectOne(Slot& slot, Effects& effects, const std::function<Frame&(NodeId)>& frame_to,
                   Happened& happened);
@@ -175,6 +182,9 @@ class Replicas {
   std::vector<PartitionId> touched_;  // Replicas that may have effects; no duplicates.
   // When to wake each replica. An entry may be earlier than the replica needs, but never later.
   std::set<std::pair<Instant, PartitionId>> wakes_;
+  Instant look_at_ = Instant::min();  // Until then, Advance() looks at `wakes_` only if one is due.
+  size_t writing_ = 0;                // The slots with `is_writing`.
+  mutable std::optional<KeyTotals> key_totals_;  // Reset when a size changes.
   Duration longest_round_trip_{};
   Instant now_{};
   UnixMillis wall_clock_ = 0;

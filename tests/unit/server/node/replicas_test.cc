@@ -321,6 +321,16 @@ TEST_F(ReplicasTest, OldestWriteIsTheFirstThatIsNotDurable) {
   EXPECT_EQ(replicas_->OldestWrite(), At(50));
 }
 
+TEST_F(ReplicasTest, TheKeysAreCountedAnewAfterEachChange) {
+  Add(kP4, {1, 2, 3}, 0);
+  EXPECT_EQ(replicas_->CountKeys(), 0U);
+  replicas_->SetSize(kP4, {.keys = 7});
+  EXPECT_EQ(replicas_->CountKeys(), 7U);
+  EXPECT_EQ(replicas_->FindLargest().keys, 7U);
+  replicas_->Remove(kP4);
+  EXPECT_EQ(replicas_->CountKeys(), 0U);
+}
+
 TEST_F(ReplicasTest, WhatIsProposedIsTimedUntilItIsCommitted) {
   Add(kP4, {1, 2, 3}, 0);
   Lead(kP4, 10);
