@@ -6,6 +6,7 @@ send all its requests before it waits for the first answer.
 
 import contextlib
 import threading
+import time
 import types
 from collections.abc import Callable, Generator, Iterable, Iterator
 from queue import Empty, SimpleQueue
@@ -18,6 +19,9 @@ from ._core import pipeline
 from ._core.runtime import CallError, Steps, now, open_channel
 
 T = TypeVar("T")
+
+_GATHER_FOR = 0.005
+_GATHER_STEP = 0.001
 
 
 def finish(steps: Steps[T]) -> T:
@@ -54,8 +58,11 @@ class Signal:
         until = now() + seconds
         await _take_turns()
         if not self.is_set:
-            with contextlib.suppress(Empty):
-                self._token.put(self._token.get(timeout=max(0, until - now())))
+            try:
+                self._token.get(timeout=max(0, until - now()))
+            except Empty:
+                return self.is_set
+            self._token.put(None)
         return self.is_set
 
 
@@ -101,6 +108,18 @@ def _read_all(call: Any, deliver: Callable[[bytes], None], go_on: Callable[[], b
     return CallError.closed()
 
 
+def _gather(carried: pipeline.Pipeline) -> bytes:
+    """Returns the next message, for which a busy pipeline waits a little.
+
+    A message costs gRPC's threads as much as several operations cost their callers. Small requests
+    get small responses, whose few callers make the next small request, so they never grow unaided.
+    """
+    until = now() + _GATHER_FOR
+    while carried.is_batch_small() and now() < until:
+        time.sleep(_GATHER_STEP)
+    return carried.take()
+
+
 class Link:
     def __init__(self, address: str, credentials: grpc.ChannelCredentials | None) -> None:
         self.is_closed = False
@@ -136,7 +155,11 @@ class Link:
 
         def requests() -> Iterator[bytes]:
             while wakes.get():
-                yield from iter(carried.take, b"")
+                yield from iter(lambda: _gather(carried), b"")
+
+        def wake() -> None:
+            if wakes.empty():
+                wakes.put(True)
 
         def receive(call: Any) -> None:
             carried.on_end(_read_all(call, carried.on_response, lambda: True))
@@ -144,7 +167,7 @@ class Link:
 
         with self._beginning():
             _start(receive, self._channel.stream_stream(pipeline.METHOD)(requests()))
-        return lambda: wakes.put(True)
+        return wake
 
     def close(self) -> None:
         """The last call closes the channel, so that gRPC does not shut down under a call."""

@@ -15,6 +15,7 @@ from .runtime import CallError, Link, Signal, now
 
 METHOD = "/kvd.v1.KV/Pipeline"
 
+_FEW_OPERATIONS = 8
 _MOST_OPERATIONS = 1000
 _MOST_BYTES = 1 << 20  # A larger operation gets a message of its own.
 _CODES = {code.value[0]: code for code in StatusCode}
@@ -62,6 +63,13 @@ class Pipeline:
         finally:
             del self._pending[tag]
         return self._response(kind, pending.answer)
+
+    def is_batch_small(self) -> bool:
+        """Whether many operations wait for their answers, and fewer wait to be sent."""
+        unsent = len(self._unsent)
+        if unsent == 0 or unsent * len(self._unsent[0][1]) > _MOST_BYTES // 2:
+            return False
+        return len(self._pending) - unsent > max(unsent, _FEW_OPERATIONS)
 
     def take(self) -> bytes:
         """Returns the next message to send, or nothing. Serialized requests add up when joined."""
