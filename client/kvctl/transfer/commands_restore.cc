@@ -263,8 +263,8 @@ CommandSpec RestoreCommand() {
       .text = "put the keys of a backup into any cluster",
       .more =
           "Keys that exist are kept, keys that have expired are left out, and both are\n"
-          "counted. No key is deleted. After an interruption, run it again. Each partition\n"
-          "of the backup is exact at its own moment, see kvctl help backup.\n"
+          "counted. No key is deleted. After an interruption, run it again. For the moment\n"
+          "that a backup shows, see kvctl help backup.\n"
           "\n"
           "--overwrite asks first if the backup is of another cluster and there are keys\n"
           "to overwrite; --yes answers. With an empty prefix it needs --confirm.\n"

@@ -192,14 +192,17 @@ std::string RenderRestorePlan(const RestorePlanView& view, bool json) {
       "backup: {} of cluster {}{}, begun {}\n"
       "to restore: {} ({}){}\n"
       "target: {}\n"
-      "Each partition is exact at its own moment, within {} after the beginning.\n"
+      "{}, within {} after the beginning.\n"
       "So that no old version matches by accident, found a new cluster with\n"
       "cluster.first_index: {}\n",
       Visible(id.name), Visible(manifest.cluster),
       prefix.empty() ? "" : ", prefix " + ShowKey(prefix), FormatTimestamp(manifest.started_at),
       Plural(view.plan.keys, "key"), FormatBytes(view.plan.bytes),
       view.plan.expired == 0 ? "" : fmt::format(", without {} expired", view.plan.expired),
-      Visible(view.target), FormatAge(TimeTaken(manifest)), view.first_index);
+      Visible(view.target),
+      manifest.is_one_moment ? "All partitions are exact at one moment"
+                             : "Each partition is exact at its own moment",
+      FormatAge(TimeTaken(manifest)), view.first_index);
 }
 
 std::string RenderRestored(const RestoreTotals& totals, bool json) {
