@@ -21,6 +21,7 @@ enum class TransactionRule : uint8_t {
   kLockedKeyExpires,        // A read finds a locked key expired.
   kReleaseIgnoresGrant,     // Any hold of a read counts as the one that gave it its values.
   kSnapshotWithoutIntents,  // A Raft snapshot leaves out the open transactions.
+  kBatchAsksNobody,         // A waiting write does not ask a younger transaction to yield.
   kCutOmitsIntents,         // A cut lacks the writes that are committed but not finished.
 };
 

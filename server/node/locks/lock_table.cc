@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "server/node/core/shard.h"
+#include "server/partition/rules.h"
 
 namespace kvd::node {
 namespace {
@@ -223,6 +224,10 @@ bool LockTable::MeetsIntent(PartitionId id, Partition& partition, const Place& p
     if (claim.kind == Claim::Kind::kPrepare && claim.attempt == intent.attempt) return;
     meets = true;
     requests_.Find(place.second)->awaited_home = intent.attempt.home;
+    if (claim.kind == Claim::Kind::kWrite &&
+        partition::IsBroken(partition::TransactionRule::kBatchAsksNobody)) {
+      return;
+    }
     Inquiry& inquiry = partition.inquiries.at(intent.vote);
     if (place.first < intent.age && !std::exchange(inquiry.must_yield, true)) {
       AskAbout(id, intent, inquiry);

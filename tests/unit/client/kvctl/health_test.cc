@@ -222,6 +222,19 @@ TEST_F(HealthTest, NodesThatAreUpMayStillBeUnwell) {
                                            Says("the data of n3 is damaged")));
 }
 
+TEST_F(HealthTest, KeysThatStayLockedNameThePartitionThatHasToDecide) {
+  Build(3, {});
+  client::Locks& locks = status_.nodes[1].load.emplace().locks;
+  locks = {.intents = 1, .waiters = 2, .partition = PartitionId{4}, .home = PartitionId{9}};
+  EXPECT_TRUE(Judged().problems.empty());
+  locks.oldest = std::chrono::seconds(5);
+  const Health health = Judged();
+  ASSERT_EQ(health.problems.size(), 1U);
+  EXPECT_THAT(
+      health.problems[0].message,
+      ::testing::ContainsRegex("partition 4 on n2 .* partition 9 has to decide.* 2 requests"));
+}
+
 TEST_F(HealthTest, WithoutTheRingNothingIsForetold) {
   Build(3, {2});
   const Health health = CheckHealth(status_);
