@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <csignal>
 #include <iostream>
 #include <map>
@@ -15,7 +16,8 @@
 #include <utility>
 #include <vector>
 
-#include <algorithm>
+#include "tests/integration/support/backups.h"
+#include "tests/integration/support/watching.h"
 #include "tests/support/binaries.h"
 #include "tests/support/cluster.h"
 #include "tests/support/eventually.h"
@@ -220,12 +222,52 @@ TEST_F(HostsTest, ABankKeepsItsSumWhileHostsAreCutOff) {
   await_more();
   hosts_->Unplug(1);
   await_more();
+  const std::string backups = folder_.path() / "backups";
+  EXPECT_TRUE(Eventually([&] { return Kvctl({3}, {"backup", "create", backups}).code == 0; }));
   hosts_->Plug(1);
   AwaitHealthy({1, 2, 3});
   hosts_->Lose(2, 1);
   hosts_->Lose(2, 3);
   await_more();
   EXPECT_EQ(reader.out().find_first_not_of("=\n"), std::string::npos) << reader.out();
+
+  const Cluster restored({.nodes = 1, .partitions = 16});
+  KvctlJson(restored, {"restore", backups});
+  int sum = 0;
+  for (const auto& [account, balance] : ContentsOf(restored)) sum += std::stoi(balance);
+  EXPECT_EQ(sum, 800'000);
+}
+
+TEST_F(HostsTest, WatchersMissNothingWhileHostsAreCutOff) {
+  hosts_->Enter();
+  const auto client_at = [](int first) {
+    return *client::Client::Open(
+        {.endpoints = {EndpointOf(first), EndpointOf(first % kMembers + 1)},
+         .timeout = kTimeout,
+         .insecure = true});
+  };
+  KnownWrites writes(client_at(3));
+  KeptWatch at_first(client_at(1));
+  KeptWatch at_second(client_at(2));
+  const auto mirror = client::Mirror::Open(client_at(1), "w/");
+  ASSERT_TRUE(mirror.ok()) << mirror.error().message;
+  const SecondCluster copy(EndpointOf(2));
+  at_first.AwaitCaughtUp();
+  at_second.AwaitCaughtUp();
+
+  hosts_->Unplug(1);
+  writes.Await(200);
+  hosts_->Plug(1);
+  AwaitHealthy({1, 2, 3});
+  hosts_->Lose(2, 1);
+  hosts_->Lose(2, 3);
+  writes.Await(200);
+
+  const TrueKeys& truth = writes.Stop();
+  EXPECT_TRUE(EqualsAScan(*mirror, client_at(3)));
+  EXPECT_TRUE(copy.EqualsAScan(client_at(3)));
+  EXPECT_EQ(at_first.Judge(client_at(3), truth), "");
+  EXPECT_EQ(at_second.Judge(client_at(3), truth), "");
 }
 
 TEST_F(HostsTest, ANodeOfAnotherHostJoinsByTheAddressOfOne) {

@@ -7,8 +7,10 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <csignal>
 #include <future>
 #include <map>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -27,14 +29,6 @@ namespace {
 using namespace std::chrono_literals;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-
-bool EqualsAScan(const client::Mirror& mirror, const client::Client& client) {
-  return Eventually([&] {
-    std::map<std::string, std::string> values;
-    for (const auto& [key, entry] : mirror.All()) values[key] = entry.value;
-    return values == ValuesBelow(client, "w/");
-  });
-}
 
 // The events up to the next update that has caught up, and has any if `needs_events` is set.
 std::vector<client::WatchEvent> NextEvents(client::Watcher& watcher, bool needs_events = true) {
@@ -59,6 +53,14 @@ client::Error NextError(client::Watcher& watcher) {
   return error.value_or(client::Error());
 }
 
+void RecoverFirstNode(Cluster& cluster) {
+  const Finished recovered = RunToEnd({.command = {KvdBinary(), "recover", "--data-dir",
+                                                   cluster.data_dir(1), "--accept-data-loss"}});
+  ASSERT_EQ(recovered.code, 0) << recovered;
+  cluster.Start(1);
+  cluster.AwaitReady();
+}
+
 bool HasWatches(const Cluster& cluster, int count) {
   const std::string line = fmt::format("\nkvd_node_watches {}\n", count);
   return Eventually([&] {
@@ -68,13 +70,14 @@ bool HasWatches(const Cluster& cluster, int count) {
 
 TEST(WatchFaultsTest, NothingIsMissedWhileNodesAreKilledFreezeJoinAndLeave) {
   Cluster cluster({.nodes = 4, .founders = 3, .partitions = 16, .divided = true});
-  KnownWrites writes(cluster);
+  KnownWrites writes(ClientOfAll(cluster));
   writes.Await(50);
   KeptWatch at_first(ClientOfAll(cluster, 1));
   KeptWatch at_second(ClientOfAll(cluster, 2), {.from_now = true});
   const auto mirror = client::Mirror::Open(ClientOfAll(cluster, 3), "w/");
   ASSERT_TRUE(mirror.ok()) << mirror.error().message;
   at_second.AwaitCaughtUp();
+  const SecondCluster copy(cluster.address(1));
 
   cluster.Kill(1);
   writes.Await(200);
@@ -94,6 +97,7 @@ TEST(WatchFaultsTest, NothingIsMissedWhileNodesAreKilledFreezeJoinAndLeave) {
   EXPECT_EQ(at_second.Judge(cluster.ClientOf(1), truth), "");
   EXPECT_GT(at_first.Count(SeenEvent::Kind::kPut, /*catching_up=*/false), 100U);
   EXPECT_TRUE(EqualsAScan(*mirror, cluster.ClientOf(1)));
+  EXPECT_TRUE(copy.EqualsAScan(cluster.ClientOf(1)));
 }
 
 TEST(WatchTest, AReaderThatSleptPastTheLogIsToldToRestart) {
@@ -102,38 +106,75 @@ TEST(WatchTest, AReaderThatSleptPastTheLogIsToldToRestart) {
        .partitions = 16,
        .settings = std::string(Cluster::kQuickStop) + "storage: { write_buffer: 1MiB }\n"});
   const auto client = cluster.ClientOf(1);
-  KnownWrites writes(cluster);
+  KnownWrites writes(ClientOfAll(cluster));
   writes.Await(50);
   KeptWatch watch(client);
   watch.AwaitCaughtUp();
   watch.Stop();
+  SecondCluster copy(cluster.address(1));
+  copy.process().Signal(SIGSTOP);
+  std::mutex awake;
+  const auto mirror = client::Mirror::Open(
+      client, "w/", {.on_change = [&](const auto&...) { const std::lock_guard wait(awake); }});
+  ASSERT_TRUE(mirror.ok());
+  std::unique_lock asleep(awake);
   writes.Await(50);
   const TrueKeys& truth = writes.Stop();
   // More than a node keeps in memory, and than many flushes.
-  for (int i = 0; i < 100; ++i) ASSERT_TRUE(client.Put("other", std::string(500'000, 'v')).ok());
+  const auto flood = [&](const std::string& key) {
+    for (int i = 0; i < 100; ++i) ASSERT_TRUE(client.Put(key, std::string(500'000, 'v')).ok());
+  };
+  flood("other");
   EXPECT_EQ(watch.Judge(client, truth), "");
   EXPECT_GT(watch.Count(SeenEvent::Kind::kRestart, /*catching_up=*/true), 0U);
+
+  // The other two are still connected, so first their buffers have to be full.
+  flood("w/large");
+  for (const auto& [key, history] : truth) ASSERT_TRUE(client.Delete(key).ok());
+  flood("w/large");
+  asleep.unlock();
+  copy.process().Signal(SIGCONT);
+  EXPECT_TRUE(EqualsAScan(*mirror, client));
+  EXPECT_TRUE(copy.EqualsAScan(client));
 }
 
-TEST(WatchTest, AMirrorForgetsWhatARecoveryHasLost) {
+TEST(WatchTest, AMirrorForgetsWhatARecoveryHasLostAndASecondClusterOnlyWhenToldTo) {
   Cluster cluster({.partitions = 16});
   ASSERT_TRUE(cluster.ClientOf(1).Put("w/kept", "1").ok());
   const auto mirror = client::Mirror::Open(ClientOfAll(cluster), "w/");
   ASSERT_TRUE(mirror.ok());
+  SecondCluster copy(cluster.endpoints());
   cluster.Kill(1);
   ASSERT_TRUE(cluster.ClientOf(2).Put("w/lost", "2").ok());
+  ASSERT_TRUE(copy.EqualsAScan(cluster.ClientOf(2)));
   ASSERT_TRUE(Eventually([&] { return mirror->Get("w/lost").has_value(); }));
   cluster.Kill(2);
   cluster.Kill(3);
-  const Finished recovered = RunToEnd({.command = {KvdBinary(), "recover", "--data-dir",
-                                                   cluster.data_dir(1), "--accept-data-loss"}});
-  ASSERT_EQ(recovered.code, 0) << recovered;
   EXPECT_TRUE(mirror->Get("w/lost")) << "an outage leaves the last state";
-  cluster.Start(1);
-  cluster.AwaitReady();
+  ASSERT_NO_FATAL_FAILURE(RecoverFirstNode(cluster));
   ASSERT_TRUE(cluster.ClientOf(1).Put("w/new", "3").ok());
   EXPECT_TRUE(EqualsAScan(*mirror, cluster.ClientOf(1)));
   EXPECT_FALSE(mirror->Get("w/lost"));
+  EXPECT_TRUE(copy.process().Wait(kTimeout));
+  EXPECT_THAT(copy.process().err(), HasSubstr("copying has stopped"));
+  copy.SetUp();
+  EXPECT_TRUE(copy.EqualsAScan(cluster.ClientOf(1)));
+}
+
+// Of two nodes, the survivor has all that was acknowledged.
+TEST(WatchFaultsTest, AWatchResumesAfterARecovery) {
+  Cluster cluster({.nodes = 2, .partitions = 16});
+  KnownWrites writes(ClientOfAll(cluster));
+  KeptWatch watch(ClientOfAll(cluster));
+  writes.Await(50);
+  watch.AwaitCaughtUp();
+  watch.Stop();
+  writes.Await(50);
+  const TrueKeys& truth = writes.Stop();
+  for (const int node : {1, 2}) cluster.Kill(node);
+  ASSERT_NO_FATAL_FAILURE(RecoverFirstNode(cluster));
+  EXPECT_EQ(watch.Judge(cluster.ClientOf(1), truth), "");
+  EXPECT_GT(watch.Count(SeenEvent::Kind::kRestart, /*catching_up=*/true), 0U);
 }
 
 TEST(WatchFaultsTest, ANodeWithoutAMajorityAndASilentOneAreReportedAndTheWatchGoesOn) {

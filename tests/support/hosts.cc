@@ -1,13 +1,17 @@
 #include "tests/support/hosts.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <gtest/gtest.h>
+#include <sched.h>
+#include <unistd.h>
 
 #include <filesystem>
 #include <iterator>
 #include <system_error>
 #include <utility>
 
+#include "common/check.h"
 #include "tests/support/eventually.h"
 
 namespace kvd::testing {
@@ -53,6 +57,21 @@ Hosts::Hosts(int count) {
   Ip(0, {"link", "set", kBridge, "up"});
   Ip(0, {"address", "add", "10.93.0.254/24", "dev", kBridge});
   for (int host = 1; host <= count; ++host) Connect(host);
+}
+
+Hosts::~Hosts() {
+  if (home_ < 0) return;
+  EXPECT_EQ(setns(home_, CLONE_NEWNET), 0);
+  close(home_);
+}
+
+void Hosts::Enter() {
+  Ip(0, {"link", "set", "lo", "up"});
+  home_ = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
+  const std::string path = fmt::format("/proc/{}/ns/net", namespaces_.front()->pid());
+  const int host = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  KVD_CHECK(setns(host, CLONE_NEWNET) == 0, "enter " + path);
+  close(host);
 }
 
 std::string Hosts::AddressOf(int host) {

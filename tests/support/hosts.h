@@ -19,6 +19,13 @@ class Hosts {
 
   // Numbered from 1. REQUIRES: WhyNone() is empty.
   explicit Hosts(int count);
+  Hosts(const Hosts&) = delete;
+  Hosts& operator=(const Hosts&) = delete;
+  ~Hosts();
+
+  // Moves this thread to host 0 until the hosts are gone. The threads and processes that it starts
+  // are there too. REQUIRES: the process has no gRPC channel, whose threads would stay behind.
+  void Enter();
 
   // "10.93.0.1"
   [[nodiscard]] static std::string AddressOf(int host);
@@ -41,6 +48,7 @@ class Hosts {
 
   // A process in each namespace, which keeps it; the first one has the bridge.
   std::vector<std::unique_ptr<Process>> namespaces_;
+  int home_ = -1;  // The namespace from before Enter().
 };
 
 }  // namespace kvd::testing

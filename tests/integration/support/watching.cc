@@ -5,11 +5,14 @@
 
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
 #include <limits>
 #include <optional>
 #include <stop_token>
+#include <utility>
 
 #include "client/scan.h"
+#include "tests/support/binaries.h"
 #include "tests/support/eventually.h"
 
 namespace kvd::testing {
@@ -33,8 +36,36 @@ std::map<std::string, std::string> ValuesBelow(const client::Client& client,
   return values;
 }
 
-KnownWrites::KnownWrites(const Cluster& cluster)
-    : client_(ClientOfAll(cluster)), thread_([this](const std::stop_token& stop) {
+bool EqualsAScan(const client::Mirror& mirror, const client::Client& client) {
+  return Eventually([&] {
+    std::map<std::string, std::string> values;
+    for (const auto& [key, entry] : mirror.All()) values[key] = entry.value;
+    return values == ValuesBelow(client, "w/");
+  });
+}
+
+SecondCluster::SecondCluster(std::string endpoints) : source_(std::move(endpoints)) {
+  SetUp();
+}
+
+void SecondCluster::SetUp() {
+  const std::string state = target_.folder() / "copy.json";
+  process_.reset();
+  std::filesystem::remove(state);
+  process_ = std::make_unique<Process>(
+      KvctlCommand({"--insecure", "-e", source_, "replicate", "w/", "--to", target_.endpoints(),
+                    "--state", state, "--yes"}));
+  EXPECT_TRUE(Eventually([&] { return process_->err().find("following") != std::string::npos; }))
+      << process_->err();
+}
+
+bool SecondCluster::EqualsAScan(const client::Client& source) const {
+  const client::Client target = target_.ClientOf(1);
+  return Eventually([&] { return ValuesBelow(source, "w/") == ValuesBelow(target, "w/"); });
+}
+
+KnownWrites::KnownWrites(client::Client client)
+    : client_(std::move(client)), thread_([this](const std::stop_token& stop) {
         while (!stop.stop_requested()) WriteOne();
       }) {}
 

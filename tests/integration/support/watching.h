@@ -6,11 +6,13 @@
 
 #include <atomic>
 #include <map>
+#include <memory>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "client/client.h"
+#include "client/mirror.h"
 #include "client/watch.h"
 #include "common/random.h"
 #include "tests/support/cluster.h"
@@ -25,9 +27,29 @@ namespace kvd::testing {
 [[nodiscard]] std::map<std::string, std::string> ValuesBelow(const client::Client& client,
                                                              const std::string& prefix);
 
+// Whether the mirror of "w/" comes to equal a scan.
+[[nodiscard]] bool EqualsAScan(const client::Mirror& mirror, const client::Client& client);
+
+// A second cluster, into which kvctl replicate copies "w/" from the nodes at `endpoints`.
+class SecondCluster {
+ public:
+  explicit SecondCluster(std::string endpoints);
+
+  [[nodiscard]] bool EqualsAScan(const client::Client& source) const;
+
+  // Sets the copy up, again if it was before, and waits until it follows.
+  void SetUp();
+  [[nodiscard]] Process& process() { return *process_; }
+
+ private:
+  const std::string source_;
+  const Cluster target_{{.nodes = 1, .partitions = 32}};
+  std::unique_ptr<Process> process_;
+};
+
 class KnownWrites {
  public:
-  explicit KnownWrites(const Cluster& cluster);
+  explicit KnownWrites(client::Client client);
 
   // Waits for so many further writes.
   void Await(int writes) const;
