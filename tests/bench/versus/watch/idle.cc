@@ -54,6 +54,11 @@ void AddIdleCosts(const char* name, const IdleStreams& streams, double seconds,
   findings.ratios[fmt::format("idle_{}_stream_kib", name)] = kib;
 }
 
+// Puts more than a watched node keeps of recent changes, so that its memory has stopped growing.
+void WarmUp(const KvdNodes& nodes) {
+  for (int pass = 0; pass < 30; ++pass) PutRecords(nodes, kUnwatchedKeys);
+}
+
 // The difference is small beside the machine's noise, so the windows are many and short, and each
 // cluster goes first in half of the pairs.
 Figure PutsInTurns(const Plan& plan, size_t callers, const KvdNodes& without,
@@ -84,8 +89,8 @@ void MeasureIdleWatches(const Plan& plan, Findings& findings) {
 
   // A second cluster, because nodes record changes for a minute after the last watch.
   const KvdNodes unwatched;
-  PutRecords(unwatched, kUnwatchedKeys);
-  PutRecords(watched.nodes, kUnwatchedKeys);
+  WarmUp(unwatched);
+  WarmUp(watched.nodes);
   PrintHeader();
   for (const size_t callers : {size_t{64}, size_t{kPipelined}}) {
     findings.ratios[fmt::format("idle_watches_put_{}", callers)] =
