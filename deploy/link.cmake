@@ -1,7 +1,7 @@
 # kvd_link(<program> <module>...): links the program with modules and all that they need.
 #
 # gRPC consists of 50 shared libraries. To load them takes longer than a get, and calls between them
-# cost a node a tenth of its CPU time. So gRPC, Protocol Buffers, abseil and what only they need are
+# cost CPU time in every message. So gRPC, Protocol Buffers, abseil and what only they need are
 # linked statically. All other libraries are shared: OpenSSL and zstd above all, which get the
 # system's security fixes.
 #
