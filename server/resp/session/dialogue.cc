@@ -89,6 +89,9 @@ Task Dialogue::InterpretOther(Words& words) {
   if (const auto* own = FindNamed(Commands(), words[0])) {
     return FitsArity(words, own->arity) ? (this->*own->run)(words) : Refuse(WrongArity(own->name));
   }
+  if (multi_ && (Is(words[0], "save") || Is(words[0], "shutdown"))) {
+    return Refuse(Reply::Error("ERR Command not allowed inside a transaction"));  // As in Redis.
+  }
   const auto* walk = FindNamed(WalkCommands(), words[0]);
   const auto* other = FindNamed(ServerCommands(), words[0]);
   if (walk == nullptr && other == nullptr) return Refuse(UnknownCommand(words[0]));
