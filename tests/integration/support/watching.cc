@@ -53,8 +53,8 @@ void SecondCluster::SetUp() {
   process_.reset();
   std::filesystem::remove(state);
   process_ = std::make_unique<Process>(
-      KvctlCommand({"--insecure", "-e", source_, "replicate", "w/", "--to", target_.endpoints(),
-                    "--state", state, "--yes"}));
+      Process::Options{.command = {KvctlBinary(), "--insecure", "-e", source_, "replicate", "w/",
+                                   "--to", target_.endpoints(), "--state", state, "--yes"}});
   EXPECT_TRUE(Eventually([&] { return process_->err().find("following") != std::string::npos; }))
       << process_->err();
 }
