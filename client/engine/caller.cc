@@ -35,7 +35,7 @@ class Caller::Operation {
 
   Result<Answered> Run() {
     while (HasTime(retry_.LeastTime())) {
-      auto connected = caller_.failover_.Connect(passed_over_, deadline_);
+      auto connected = caller_.failover_.Connect(passed_over_, ConnectDeadline());
       if (connected.ok()) {
         if (auto result = Try(*connected)) return *std::move(result);
       } else if (!attempts_.OnUnreachable(connected.error(), caller_.failover_.has_connected()) ||
@@ -50,6 +50,13 @@ class Caller::Operation {
   [[nodiscard]] bool HasTime(Duration time) const {
     return deadline_ == Deadline::max() || time == Duration::zero() ||
            deadline_ - SteadyClock::now() > time;
+  }
+
+  // The remaining endpoints may never answer, while one that was passed over serves again.
+  [[nodiscard]] Deadline ConnectDeadline() const {
+    constexpr Duration kSearchOthersFor = std::chrono::seconds(2);
+    if (passed_over_.empty()) return deadline_;
+    return std::min<Deadline>(deadline_, SteadyClock::now() + kSearchOthersFor);
   }
 
   // Sleeps for `pause`. Returns false at once if the deadline is too near or after a cancellation.

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <chrono>
 #include <csignal>
 #include <iostream>
 #include <map>
@@ -236,6 +237,20 @@ TEST_F(HostsTest, ABankKeepsItsSumWhileHostsAreCutOff) {
   int sum = 0;
   for (const auto& [account, balance] : ContentsOf(restored)) sum += std::stoi(balance);
   EXPECT_EQ(sum, 800'000);
+}
+
+// The first attempt ends before the failover, and the only other endpoint swallows all packets.
+TEST_F(HostsTest, AClientReturnsToANodeThatWasSlowIfTheOtherIsUnplugged) {
+  hosts_->Enter();
+  const auto client = *client::Client::Open({.endpoints = {EndpointOf(3), EndpointOf(1)},
+                                             .timeout = std::chrono::seconds(15),
+                                             .try_timeout = std::chrono::milliseconds(50),
+                                             .insecure = true});
+  hosts_->Unplug(1);
+  for (int i = 0; i < kKeysForAll; ++i) {
+    const auto put = client.Put(KeyOf(i), "v");
+    ASSERT_TRUE(put.ok()) << put.error().message;
+  }
 }
 
 TEST_F(HostsTest, WatchersMissNothingWhileHostsAreCutOff) {
