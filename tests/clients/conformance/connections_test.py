@@ -1,10 +1,11 @@
-"""Endpoints that fail, TLS, the environment, and nodes of other releases."""
+"""Endpoints that fail, TLS, permissions, the environment, and nodes of other releases."""
 
 import re
 import subprocess
+import threading
 from pathlib import Path
 
-from cluster import Port
+from cluster import Port, fetch
 from driver import Json, Program
 from expect import expect, expect_equal, expect_fields
 from nodes import ROOT, Nodes
@@ -90,15 +91,22 @@ def issue_certificates(folder: Path) -> None:
                    cwd=folder, check=True, capture_output=True)
 
 
-@scenario()
-def renewed_certificates_are_used_also_those_of_the_environment(stage: Stage) -> None:
+def start_tls_node(stage: Stage, settings: str = "") -> tuple[Nodes, str, str, str]:
+    """Returns a cluster of one node, and the authority, certificate and key of the client `app`."""
     issue_certificates(stage.folder)
     ca, cert, key = (str(stage.folder / name) for name in ("ca.pem", "app.pem", "app.key"))
     own = stage.folder / "n1"
     tls = f"tls: {{ mode: mutual, ca_file: '{ca}', cert_file: '{own}.pem', key_file: '{own}.key' }}"
-    nodes = Nodes(stage.folder, ("n1",), tls, ("--cacert", ca, "--cert", cert, "--key", key))
+    nodes = Nodes(stage.folder, ("n1",), f"{tls}\n{settings}",
+                  ("--cacert", ca, "--cert", cert, "--key", key))
     stage.cleanup.callback(nodes.cluster.end)
     nodes.found()
+    return nodes, ca, cert, key
+
+
+@scenario()
+def renewed_certificates_are_used_also_those_of_the_environment(stage: Stage) -> None:
+    nodes, ca, cert, key = start_tls_node(stage)
 
     @stage.each
     def users(me: Player) -> list[Player]:
@@ -118,6 +126,36 @@ def renewed_certificates_are_used_also_those_of_the_environment(stage: Stage) ->
     nodes.heal()
     stage.each(lambda me: [user.ok("increment", key="n", by=1) for user in users[me]])
     stage.each(lambda me: expect_equal(nodes.value_of(me.space + "n"), str(2 * len(users[me]))))
+
+
+def denials(nodes: Nodes) -> int:
+    page = fetch(nodes.cluster.http("n1"), "/metrics") or ""
+    return sum(map(int, re.findall(r'kvd_rpc_requests_total.*"PERMISSION_DENIED".* (\d+)', page)))
+
+
+@scenario()
+def a_call_without_permission_is_refused_and_not_retried(stage: Stage) -> None:
+    rules = [{"identity": "*", "allow": [], "prefix": me.space + "secret"} for me in stage.players]
+    rules.append({"identity": "*", "allow": ["read", "write"]})
+    nodes, ca, cert, key = start_tls_node(stage, f"auth: {{ rules: {rules} }}")
+    calls: list[Json] = [
+        {"op": "put", "key": "secret", "value": "v"}, {"op": "get", "key": "secret"},
+        {"op": "delete_many", "keys": ["a", "b", "secret"]},  # In a pipeline.
+        {"op": "increments", "key": "secret", "times": 1},  # In C++, by the class Pipeline.
+        {"op": "watch", "prefix": "secret"}]
+    turn = threading.Lock()  # The node counts the denials of all players together.
+
+    @stage.each
+    def _(me: Player) -> None:
+        me.open(nodes.endpoints(), ca_file=ca, cert_file=cert, key_file=key)
+        for done, call in enumerate(calls, 1):
+            with turn:
+                before = denials(nodes)
+                refusal = me.send(**call).error("refused", says="client 'app' may not")
+                attempts = denials(nodes) - before
+            expect_fields(refusal, reason="PERMISSION_DENIED")
+            expect(attempts == 1, f"one attempt of {call}", attempts)
+            expect_equal(count(me), done)  # The client goes on.
 
 
 def start_mock(stage: Stage, kind: str) -> str:
