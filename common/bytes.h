@@ -91,9 +91,10 @@ class ByteReader {
  public:
   explicit ByteReader(std::string_view bytes) : rest_(bytes) {}
 
-  std::optional<uint8_t> U8() { return Integer<uint8_t>(); }
-  std::optional<uint32_t> U32() { return Integer<uint32_t>(); }
-  std::optional<uint64_t> U64() { return Integer<uint64_t>(); }
+  // A call would return the optional through memory, which costs more than the read.
+  [[gnu::always_inline]] std::optional<uint8_t> U8() { return Integer<uint8_t>(); }
+  [[gnu::always_inline]] std::optional<uint32_t> U32() { return Integer<uint32_t>(); }
+  [[gnu::always_inline]] std::optional<uint64_t> U64() { return Integer<uint64_t>(); }
 
   // Reads a u32 length and that many bytes. The result points into the reader's input.
   std::optional<std::string_view> String() {

@@ -11,8 +11,8 @@ namespace kvd::driver {
 namespace {
 
 template <typename T>
-std::vector<T> Collect(std::span<node::Effects> all, std::vector<T> node::Effects::*kind) {
-  std::vector<T> merged = std::move(all.front().*kind);
+std::vector<T>& Collect(std::span<node::Effects> all, std::vector<T> node::Effects::*kind) {
+  std::vector<T>& merged = all.front().*kind;
   for (node::Effects& effects : all.subspan(1)) {
     std::ranges::move(effects.*kind, std::back_inserter(merged));
   }
@@ -20,7 +20,7 @@ std::vector<T> Collect(std::span<node::Effects> all, std::vector<T> node::Effect
 }
 
 void CarryOutOnDisk(std::span<node::Effects> all, Host& host) {
-  auto appends = Collect(all, &node::Effects::appends);
+  auto& appends = Collect(all, &node::Effects::appends);
   if (!appends.empty()) host.Write(std::move(appends));
   for (node::Effects& effects : all) {
     if (effects.founding.bind) host.Write(*effects.founding.bind);
@@ -34,7 +34,7 @@ void CarryOutOnDisk(std::span<node::Effects> all, Host& host) {
     for (node::ScanJob& job : effects.scans) host.Scan(std::move(job));
     for (node::EventsJob& job : effects.event_reads) host.Scan(std::move(job));
   }
-  auto truncations = Collect(all, &node::Effects::truncations);
+  auto& truncations = Collect(all, &node::Effects::truncations);
   if (!truncations.empty()) host.Write(std::move(truncations));
 }
 
@@ -57,14 +57,14 @@ void CarryOut(std::span<node::Effects> all, Host& host, Transport& transport) {
       transport.AnswerHello(id, std::move(response));
     }
   }
-  auto updates = Collect(all, &node::Effects::updates);
+  auto& updates = Collect(all, &node::Effects::updates);
   if (!updates.empty()) transport.SendUpdates(std::move(updates));
-  auto answers = Collect(all, &node::Effects::answers);
+  auto& answers = Collect(all, &node::Effects::answers);
   if (!answers.empty()) transport.AnswerCalls(std::move(answers));
   for (const node::Effects& effects : all) {
     for (const node::StepAnswer& answer : effects.step_answers) host.OnStepAnswer(answer);
   }
-  auto frames = Collect(all, &node::Effects::frames);
+  auto& frames = Collect(all, &node::Effects::frames);
   if (!frames.empty()) transport.Send(std::move(frames));
   for (const node::Effects& effects : all) {
     if (effects.removed) host.OnRemoved();

@@ -120,7 +120,7 @@ Effects Node::TakeEffects() {
   // This runs for every batch of events, and does half the work of std::exchange(effects_, {}).
   Effects taken = std::move(effects_);
   std::destroy_at(&effects_);
-  std::construct_at(&effects_);
+  std::uninitialized_default_construct_n(&effects_, 1);
   return taken;
 }
 

@@ -107,6 +107,7 @@ struct DiskJobs {
   std::vector<partition::SweepJob> sweeps;  // Searches for expired keys; see OnSwept().
 };
 
+// Every scalar needs an initializer, because Node::TakeEffects() does not zero the struct.
 struct Effects : DiskJobs {
   // Raft log writes, to be made durable in order. OnDurable() reports each group's last one.
   std::vector<raft::Write> appends;

@@ -43,6 +43,7 @@ void PeerOutbox::Send() {
       continue;
     }
     frame.envelope = EnvelopeTo(peer);
+    effects_.frames.reserve(frames_.size());
     effects_.frames.emplace_back(peer, std::move(frame));
     answer_now_.erase(peer);
     at = frames_.erase(at);

@@ -213,6 +213,43 @@ void Write(const node::Frame& in, peer_pb::LogReach& out) {
   forgotten.set_heard(in.membership.forgotten->heard);
 }
 
+bool ReadFrame(peer_pb::Frame& in, node::Frame& out) {
+  if (!Read(in.envelope(), out.envelope)) return false;
+  if (in.has_heartbeat()) {
+    out.heartbeat = Read(in.heartbeat());
+    if (!out.heartbeat) return false;
+  }
+  if (!ReadRaft(in, out.raft)) return false;
+  out.reply_now = in.reply_now();
+  out.forwards.reserve(in.forwards_size());
+  for (peer_pb::Forward& forward : *in.mutable_forwards()) {
+    auto read = rpc::Read(forward);
+    if (!read) return false;
+    out.forwards.push_back(*std::move(read));
+  }
+  out.replies.reserve(in.replies_size());
+  for (peer_pb::ForwardReply& reply : *in.mutable_replies()) {
+    auto read = rpc::Read(reply);
+    if (!read) return false;
+    out.replies.push_back(*std::move(read));
+  }
+  for (const peer_pb::SnapshotAck& ack : in.chunk_acks()) out.chunk_acks.push_back(Read(ack));
+  for (peer_pb::SnapshotChunk& chunk : *in.mutable_chunks()) out.chunks.push_back(Read(chunk));
+  if (in.has_membership()) {
+    auto membership = rpc::Read(in.membership());
+    if (!membership) return false;
+    out.membership = *std::move(membership);
+  }
+  out.cuts.assign(in.cuts().begin(), in.cuts().end());
+  for (const peer_pb::RollCall& message : in.roll_calls()) {
+    auto read = Read(message);
+    if (!read) return false;
+    out.roll_calls.push_back(*std::move(read));
+  }
+  if (in.has_log()) Read(in.log(), out);
+  return true;
+}
+
 }  // namespace
 
 bool ReadUuid(const std::string& bytes, Uuid& out) {
@@ -295,38 +332,8 @@ peer_pb::HelloResponse ToProto(const topology::HelloResponse& response) {
 }
 
 std::optional<node::Frame> Take(peer_pb::Frame& in) {
-  node::Frame out;
-  if (!Read(in.envelope(), out.envelope)) return std::nullopt;
-  if (in.has_heartbeat()) {
-    out.heartbeat = Read(in.heartbeat());
-    if (!out.heartbeat) return std::nullopt;
-  }
-  if (!ReadRaft(in, out.raft)) return std::nullopt;
-  out.reply_now = in.reply_now();
-  for (peer_pb::Forward& forward : *in.mutable_forwards()) {
-    auto read = Read(forward);
-    if (!read) return std::nullopt;
-    out.forwards.push_back(*std::move(read));
-  }
-  for (peer_pb::ForwardReply& reply : *in.mutable_replies()) {
-    auto read = Read(reply);
-    if (!read) return std::nullopt;
-    out.replies.push_back(*std::move(read));
-  }
-  for (const peer_pb::SnapshotAck& ack : in.chunk_acks()) out.chunk_acks.push_back(Read(ack));
-  for (peer_pb::SnapshotChunk& chunk : *in.mutable_chunks()) out.chunks.push_back(Read(chunk));
-  if (in.has_membership()) {
-    auto membership = Read(in.membership());
-    if (!membership) return std::nullopt;
-    out.membership = *std::move(membership);
-  }
-  out.cuts.assign(in.cuts().begin(), in.cuts().end());
-  for (const peer_pb::RollCall& message : in.roll_calls()) {
-    const auto read = Read(message);
-    if (!read) return std::nullopt;
-    out.roll_calls.push_back(*read);
-  }
-  if (in.has_log()) Read(in.log(), out);
+  std::optional<node::Frame> out(std::in_place);  // A frame is large, so it is not moved.
+  if (!ReadFrame(in, *out)) out.reset();
   return out;
 }
 

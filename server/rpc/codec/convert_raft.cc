@@ -1,6 +1,7 @@
 // Converts Raft messages. Raft heartbeats travel as parallel arrays, one element per group, because
 // a message for each group would cost more than all other traffic.
 
+#include <algorithm>
 #include <utility>
 
 #include "server/rpc/codec/convert_frame.h"
@@ -18,6 +19,23 @@ void WriteLine(const node::GroupMessage& in, uint64_t round, Index index, bool c
   out.add_round(round);
   out.add_index(index);
   out.add_current(current);
+}
+
+template <typename Body>
+int CountBodies(std::span<const node::GroupMessage> messages) {
+  return static_cast<int>(std::ranges::count_if(messages, [](const node::GroupMessage& one) {
+    return std::holds_alternative<Body>(one.message.body);
+  }));
+}
+
+void ReserveLines(int lines, peer_pb::Beats& out) {
+  out.mutable_group()->Reserve(lines);
+  out.mutable_from()->Reserve(lines);
+  out.mutable_to()->Reserve(lines);
+  out.mutable_term()->Reserve(lines);
+  out.mutable_round()->Reserve(lines);
+  out.mutable_index()->Reserve(lines);
+  out.mutable_current()->Reserve(lines);
 }
 
 struct WriteBody {
@@ -175,6 +193,11 @@ bool ReadRaft(peer_pb::Frame& in, std::vector<node::GroupMessage>& out) {
 }
 
 void WriteRaft(std::span<const node::GroupMessage> messages, Appends appends, peer_pb::Frame& out) {
+  if (const int lines = CountBodies<raft::Beat>(messages))
+    ReserveLines(lines, *out.mutable_beats());
+  if (const int lines = CountBodies<raft::BeatReply>(messages)) {
+    ReserveLines(lines, *out.mutable_beat_replies());
+  }
   ByteWriter packed;
   if (appends == Appends::kPacked) packed.Reserve(PackedBytes(messages));
   for (const node::GroupMessage& message : messages) {

@@ -148,6 +148,11 @@ std::vector<uint64_t> FrameQueue::Add(node::Frame frame) {
 }
 
 std::optional<node::Frame> FrameQueue::Take() {
+  if (queued_bytes_ == 0 && heartbeats_.empty() && membership_.empty() && cuts_.empty() &&
+      roll_calls_.empty()) {
+    reply_now_ = false;
+    return std::nullopt;
+  }
   node::Frame frame{.envelope = envelope_,
                     .heartbeat = std::nullopt,
                     .raft = {},
@@ -170,7 +175,6 @@ std::optional<node::Frame> FrameQueue::Take() {
   Fill(chunk_acks_, frame.chunk_acks, options_.max_frame_bytes, bytes);
   Fill(chunks_, frame.chunks, options_.max_frame_bytes, bytes);
   queued_bytes_ -= bytes;
-  if (frame.empty()) return std::nullopt;
   return frame;
 }
 
