@@ -2,7 +2,8 @@
 // adds an event while no other thread runs a round runs one itself. Events that arrive during a
 // round are handled in the next one, by the shard's own thread. A single event therefore causes no
 // thread switch, which would cost more than most rounds, and under load events are handled in
-// batches. A thread that adds several events at once can gather them for one round.
+// batches. A thread that adds several events at once can gather them for one round, and others can
+// leave their events for that round.
 //
 // Timers are run by the event loop's thread (round_runner.h), which learns from Watch() when to
 // wake up. The shard's thread runs them if there is no event loop, or if the event loop would wake
@@ -45,6 +46,15 @@ class Mailbox {
     return Put::kRunRound;
   }
 
+  // Adds an item for the event loop's next round, or for any earlier one. If it returns true, the
+  // caller must have the event loop call Gather().
+  [[nodiscard]] bool AddForLoop(T item) {
+    const std::lock_guard lock(mu_);
+    if (closed_) return false;
+    items_.push_back(std::move(item));
+    return ++for_loop_ == 1;
+  }
+
   [[nodiscard]] size_t pending() {
     const std::lock_guard lock(mu_);
     return items_.size();
@@ -59,7 +69,7 @@ class Mailbox {
   std::vector<T> Take() {
     const std::lock_guard lock(mu_);
     CheckMine();
-    work_ = 0;
+    work_ = for_loop_ = 0;
     return std::exchange(items_, {});
   }
 
@@ -91,6 +101,7 @@ class Mailbox {
   // handled together. Returns false if the mailbox is closed or a round is running or pending.
   [[nodiscard]] bool Gather() {
     const std::lock_guard lock(mu_);
+    for_loop_ = 0;  // If this round does not take them, the shard's thread has to.
     if (closed_ || state_ != State::kFree) return false;
     BeginRound();
     return true;
@@ -120,6 +131,7 @@ class Mailbox {
   void Unwatch() {
     const std::lock_guard lock(mu_);
     watch_back_at_ = Instant::max();
+    if (std::exchange(for_loop_, 0) > 0 && state_ == State::kFree) state_ = State::kHanded;
     changed_.notify_all();
   }
 
@@ -171,7 +183,7 @@ class Mailbox {
   }
 
   void EndRound() {
-    state_ = items_.empty() ? State::kFree : State::kHanded;
+    state_ = items_.size() == for_loop_ ? State::kFree : State::kHanded;
     const bool too_late = wake_at_ < asleep_until_ && wake_at_ < watch_back_at_;
     if (closed_ || state_ == State::kHanded || too_late) changed_.notify_all();
   }
@@ -192,7 +204,8 @@ class Mailbox {
   std::mutex mu_;
   std::condition_variable changed_;
   std::vector<T> items_;
-  size_t work_ = 0;  // The sum of the `work` arguments of Add() for all of `items_`.
+  size_t work_ = 0;      // The sum of the `work` arguments of Add() for all of `items_`.
+  size_t for_loop_ = 0;  // How many of `items_` wait for the event loop, which is being woken.
   State state_ = State::kHanded;
   std::thread::id runner_;
   Instant wake_at_ = Instant::max();

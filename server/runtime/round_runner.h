@@ -3,6 +3,8 @@
 // gathers all ready events into one round.
 #pragma once
 
+#include <functional>
+
 #include "common/clock.h"
 
 namespace kvd::runtime {
@@ -11,6 +13,13 @@ namespace kvd::runtime {
 class RoundRunner {
  public:
   virtual ~RoundRunner() = default;
+
+  // Call first. Any thread may call `wake`, which must lead to a Gather() while the loop runs.
+  // It must stay valid until the runner has stopped.
+  virtual void StartWatching(std::function<void()> wake) = 0;
+
+  // Whether recent rounds had many events, so that it pays to look for more before the next one.
+  [[nodiscard]] virtual bool IsBusy() const = 0;
 
   // Call before sleeping. Returns the time of the next timer; Instant::max() if none is set.
   [[nodiscard]] virtual Instant SleepUntil() = 0;

@@ -24,6 +24,14 @@ UnixMillis WallClock() {
 // separately would cost more than it saves.
 constexpr size_t kWorthAThread = 256;
 
+// The event loop counts as busy for a while after it has gathered so many events for one round.
+constexpr size_t kManyEvents = 4;
+constexpr Duration kBusyFor = std::chrono::milliseconds(5);
+
+// Fewer results of the disk than this join the next round of a busy event loop. A round of their
+// own would send frames of their own.
+constexpr size_t kWorthARound = 64;
+
 }  // namespace
 
 Runtime::Runtime(Options options, storage::Log& log, storage::DataDir& data_dir,
@@ -132,7 +140,11 @@ void Runtime::Deliver(driver::Reports reports) {
     auto event = [mine = std::move(dealt[i])](node::Node& node, Instant now) mutable {
       for (driver::Report& report : mine) driver::Deliver(std::move(report), node, now);
     };
-    events.push_back({i, std::move(event), work});
+    if (shards() > 1 || work >= kWorthARound || !IsBusy()) {
+      events.push_back({i, std::move(event), work});
+    } else if (shards_[i]->mailbox.AddForLoop(std::move(event))) {
+      wake_loop_();
+    }
   }
   PostEach(std::move(events));
 }
@@ -177,6 +189,7 @@ void Runtime::RoundOfGathered() {
   std::vector<Shard*> mine;
   for (const auto& shard : shards_) {
     if (!std::exchange(shard->gathered, false)) continue;
+    if (shard->mailbox.pending() >= kManyEvents) busy_until_ = clock_.Now() + kBusyFor;
     if (shards() > 1 && shard->mailbox.LeaveToShardThread(kWorthAThread)) continue;
     if (shard->mailbox.HasGathered()) mine.push_back(shard.get());
   }
@@ -184,6 +197,7 @@ void Runtime::RoundOfGathered() {
 }
 
 void Runtime::StopWatching() {
+  busy_until_ = Instant::min();
   for (const auto& shard : shards_) shard->mailbox.Unwatch();
 }
 

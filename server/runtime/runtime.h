@@ -129,6 +129,8 @@ class Runtime final : public RoundRunner, private driver::Host {
     return Duration(shards_[shard]->busy.load(std::memory_order_relaxed));
   }
 
+  void StartWatching(std::function<void()> wake) override { wake_loop_ = std::move(wake); }
+  [[nodiscard]] bool IsBusy() const override { return clock_.Now() < busy_until_.load(); }
   [[nodiscard]] Instant SleepUntil() override;
   void RoundIfDue() override;
   [[nodiscard]] bool Gather() override;
@@ -154,8 +156,7 @@ class Runtime final : public RoundRunner, private driver::Host {
     bool gathered = false;  // Gather() began a round. Used only by the event loop.
 
     // The events of the current round, kept until the round's outgoing frames are sent. Destroying
-    // the event of a received frame starts the next read on that frame's link. If that read starts
-    // before the link has written anything, gRPC sends an extra packet for flow control.
+    // the event of a received frame may start its link's next read (rpc/peer/read_ahead.h).
     std::vector<Event> events;
   };
 
@@ -201,6 +202,8 @@ class Runtime final : public RoundRunner, private driver::Host {
 
   std::vector<std::unique_ptr<Shard>> shards_;
   std::atomic<bool> fatal_ = false;
+  std::function<void()> wake_loop_;
+  std::atomic<Instant> busy_until_ = Instant::min();  // Set by the event loop, after `wake_loop_`.
   std::unique_ptr<LogWriter> writer_;
   std::atomic<bool> disk_full_ = false;  // Set by the applier on a full disk, for the scan thread.
   std::unique_ptr<ApplierThread> applier_;

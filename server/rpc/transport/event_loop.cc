@@ -14,7 +14,11 @@ namespace kvd::rpc {
 namespace {
 
 // The most gRPC events batched into one run of the node, so that it responds promptly under load.
-constexpr int kMaxEventsPerRound = 64;
+constexpr int kMaxEventsPerRound = 256;
+
+// gRPC looks at one socket per poll. It reports nothing if that one had only flow control, although
+// others are ready. So a busy loop goes on after this many empty polls.
+constexpr int kEmptyPollsWhenBusy = 2;
 
 // The completion queue to register with the server that this thread is building.
 thread_local grpc::ServerCompletionQueue* queue_to_share = nullptr;
@@ -101,6 +105,7 @@ void EventLoop::Start() {
 void EventLoop::Run() {
   runtime::NameThread("kvd-loop");
   current = this;
+  rounds_.StartWatching([this] { PostAtOnce([] {}); });
   while (true) {
     const Next next = Await(ToGrpc(rounds_.SleepUntil()));
     if (next.status == Status::SHUTDOWN) return rounds_.StopWatching();
@@ -125,8 +130,10 @@ void EventLoop::HandleReadyEvents(Next next) {
   const bool gathers = rounds_.Gather();
   next.completion->Proceed(next.ok);
   if (!gathers) return;
+  int empty_polls = rounds_.IsBusy() ? kEmptyPollsWhenBusy : 0;
   for (int i = 1; i < kMaxEventsPerRound; ++i) {
     next = Await(gpr_inf_past(GPR_CLOCK_MONOTONIC));
+    if (next.status == Status::TIMEOUT && empty_polls-- > 0) continue;
     if (next.status != Status::GOT_EVENT) break;
     next.completion->Proceed(next.ok);
   }

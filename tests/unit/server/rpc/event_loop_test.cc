@@ -24,6 +24,8 @@ class DueOnce final : public runtime::RoundRunner {
     due_ = Instant::max();
     done.Notify();
   }
+  void StartWatching(std::function<void()> /*wake*/) override {}
+  [[nodiscard]] bool IsBusy() const override { return false; }
   [[nodiscard]] bool Gather() override { return false; }
   void RoundOfGathered() override {}
   void StopWatching() override {}

@@ -9,6 +9,8 @@ class NothingIsDue final : public runtime::RoundRunner {
  public:
   [[nodiscard]] Instant SleepUntil() override { return Instant::max(); }
   void RoundIfDue() override {}
+  void StartWatching(std::function<void()> /*wake*/) override {}
+  [[nodiscard]] bool IsBusy() const override { return false; }
   [[nodiscard]] bool Gather() override { return false; }
   void RoundOfGathered() override {}
   void StopWatching() override {}

@@ -50,6 +50,34 @@ TEST_F(MailboxTest, WhoeverBringsALoneEventHandlesIt) {
   EXPECT_THAT(mailbox_.Take(), ElementsAre(2));
 }
 
+TEST_F(MailboxTest, EventsForTheLoopWakeItOnceAndShareItsRound) {
+  EXPECT_TRUE(mailbox_.AddForLoop(1));
+  EXPECT_FALSE(mailbox_.AddForLoop(2));
+  ASSERT_TRUE(mailbox_.Gather());
+  ASSERT_TRUE(mailbox_.HasGathered());
+  EXPECT_THAT(mailbox_.Take(), ElementsAre(1, 2));
+  EXPECT_TRUE(mailbox_.AddForLoop(3));
+  mailbox_.Finish(kNever);
+  EXPECT_TRUE(mailbox_.Gather()) << "the shard's thread was not called";
+}
+
+TEST_F(MailboxTest, NoEventOvertakesOneForTheLoop) {
+  EXPECT_TRUE(mailbox_.AddForLoop(1));
+  ASSERT_EQ(mailbox_.Add(2, /*always=*/false), Put::kRunRound);
+  EXPECT_THAT(mailbox_.Take(), ElementsAre(1, 2));
+}
+
+TEST_F(MailboxTest, ALoopThatMeetsAnotherRoundLeavesItsEventsToTheShardThread) {
+  ASSERT_EQ(mailbox_.Add(1, /*always=*/false), Put::kRunRound);
+  EXPECT_THAT(mailbox_.Take(), ElementsAre(1));
+  EXPECT_TRUE(mailbox_.AddForLoop(2));
+  EXPECT_FALSE(mailbox_.Gather());
+  mailbox_.Finish(kNever);
+  ASSERT_EQ(mailbox_.Add(3, /*always=*/false), Put::kQueued);
+  EXPECT_TRUE(mailbox_.AwaitRound());
+  EXPECT_THAT(mailbox_.Take(), ElementsAre(2, 3));
+}
+
 TEST_F(MailboxTest, WhatComesDuringARoundIsTheShardThreadsNext) {
   ASSERT_EQ(mailbox_.Add(1, /*always=*/false), Put::kRunRound);
   EXPECT_THAT(mailbox_.Take(), ElementsAre(1));
