@@ -20,13 +20,13 @@ std::vector<uint64_t> ForwardsOf(const node::Frame& frame) {
 }
 
 ReadToken::~ReadToken() {
-  if (link_ != nullptr) link_->ReadNext();
+  if (link_ != nullptr) link_->Handled();
 }
 
 Link::Link(std::shared_ptr<LinkListener> listener)
     : listener_(std::move(listener)), queue_(FrameQueue::Options{}) {}
 
-std::vector<uint64_t> Link::Queue(node::Frame frame) {
+std::vector<uint64_t> Link::Queue(node::Frame&& frame) {
   runtime::EffectLock lock(&mu_);
   if (!ended_) return queue_.Add(std::move(frame));
   return ForwardsOf(frame);
@@ -42,14 +42,16 @@ void Link::Flush() {
   WriteNext();
 }
 
+std::optional<node::Frame> Link::TakeQueued() {
+  runtime::EffectLock lock(&mu_);
+  std::optional<node::Frame> next = ended_ ? std::nullopt : queue_.Take();
+  sending_ = next.has_value();
+  return next;
+}
+
 // Writes the next queued frame. REQUIRES: the caller has set `sending_`, so it is the only writer.
 void Link::WriteNext() {
-  std::optional<node::Frame> next;
-  {
-    runtime::EffectLock lock(&mu_);
-    if (!ended_) next = queue_.Take();
-    sending_ = next.has_value();
-  }
+  std::optional<node::Frame> next = TakeQueued();
   if (!next) return Release();
   next->log = listener_->LogNow();
   peer_pb::Frame& frame = writing_.Renew();
@@ -98,11 +100,36 @@ void Link::Opened(bool ok) {
   ReadNext();
 }
 
-void Link::Read(bool ok) {
-  if (ok) {
-    peer_reads_packed_ = reading_.frame().reads_packed_appends();
-    return listener_->OnFrame(self_, reading_.frame(), ReadToken(self_));
+void Link::Deliver() {
+  peer_reads_packed_ = reading_.frame().reads_packed_appends();
+  const size_t bytes = sizeof(node::Frame) + reading_.frame().ByteSizeLong();
+  std::optional<node::Frame> frame = Take(reading_.frame());
+  bool reads_on = false;
+  {
+    runtime::EffectLock lock(&mu_);
+    reads_on = read_ahead_.OnRead(bytes, frame && ReadAhead::IsOfBusyPeer(*frame));
   }
+  listener_->OnFrame(self_, std::move(frame), ReadToken(self_));
+  if (reads_on) ReadNext();
+}
+
+void Link::Handled() {
+  {
+    runtime::EffectLock lock(&mu_);
+    if (!read_ahead_.OnHandled()) return;
+  }
+  ReadNext();
+}
+
+bool Link::WillReadAgain() {
+  runtime::EffectLock lock(&mu_);
+  return read_ahead_.OnFailed();
+}
+
+void Link::Read(bool ok) {
+  if (ok) return Deliver();
+  // The stream must not end while the node holds a token of it. The next read fails too.
+  if (WillReadAgain()) return Cancel();
   bool end_now = false;
   bool was_open = false;
   {

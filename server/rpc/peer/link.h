@@ -1,6 +1,6 @@
 // One stream between two members, whichever side opened it. One write is in flight at a time, and
-// the messages queued behind it become the next frame. The next read starts only when the node has
-// handled the previous frame, so a busy node slows its peers down instead of filling its memory.
+// the messages queued behind it become the next frame. It reads only a little ahead of the node
+// (read_ahead.h), so a busy node slows its peers down instead of filling its memory.
 //
 // The stream ends once, when a read fails. Nothing is written after that.
 //
@@ -13,6 +13,7 @@
 
 #include <atomic>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,7 @@
 #include "server/node/core/messages.h"
 #include "server/rpc/codec/wire_frame.h"
 #include "server/rpc/peer/frame_queue.h"
+#include "server/rpc/peer/read_ahead.h"
 #include "server/rpc/transport/credentials.h"
 #include "server/rpc/transport/event_loop.h"
 
@@ -30,7 +32,7 @@ namespace kvd::rpc {
 
 class Link;
 
-// Accompanies a received frame. Destroying the token lets the link read the next frame.
+// Accompanies a received frame. Destroying the token tells the link that it was handled.
 class ReadToken {
  public:
   explicit ReadToken(std::shared_ptr<Link> link) : link_(std::move(link)) {}
@@ -48,8 +50,8 @@ class LinkListener {
   virtual ~LinkListener() = default;
   virtual void OnOpen(const std::shared_ptr<Link>& link) = 0;
 
-  // May move data out of `frame`, which is valid until the method returns.
-  virtual void OnFrame(const std::shared_ptr<Link>& link, ::kvd::peer::v1::Frame& frame,
+  // `frame` is nullopt if it was malformed.
+  virtual void OnFrame(const std::shared_ptr<Link>& link, std::optional<node::Frame>&& frame,
                        ReadToken token) = 0;
   virtual void OnClosed(const std::shared_ptr<Link>& link) = 0;
 
@@ -73,7 +75,7 @@ class Link {
   virtual ~Link() = default;
 
   // Queues `frame`. Returns the ids of its forwarded requests that will not be sent.
-  [[nodiscard]] std::vector<uint64_t> Queue(node::Frame frame) ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] std::vector<uint64_t> Queue(node::Frame&& frame) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Starts sending the queued messages, unless a write is already in flight.
   void Flush() ABSL_LOCKS_EXCLUDED(mu_);
@@ -108,6 +110,10 @@ class Link {
 
   void ReadNext() { StartRead(reading_.Renew(), &read_); }
   void Read(bool ok);
+  void Deliver() ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] bool WillReadAgain() ABSL_LOCKS_EXCLUDED(mu_);
+  void Handled() ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] std::optional<node::Frame> TakeQueued() ABSL_LOCKS_EXCLUDED(mu_);
   void WriteNext();
   void Written(bool ok);
   void Release() ABSL_LOCKS_EXCLUDED(mu_);
@@ -122,6 +128,7 @@ class Link {
   std::atomic<bool> peer_reads_packed_ = false;
   absl::Mutex mu_;
   FrameQueue queue_ ABSL_GUARDED_BY(mu_);
+  ReadAhead read_ahead_ ABSL_GUARDED_BY(mu_);
   bool sending_ ABSL_GUARDED_BY(mu_) = false;
   int busy_ ABSL_GUARDED_BY(mu_) = 0;  // Writes and cancels in progress; StartEnd() waits for 0.
   bool open_ ABSL_GUARDED_BY(mu_) = false;

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "server/rpc/codec/convert.h"
 #include "server/runtime/effect_lock.h"
 
 namespace kvd::rpc {
@@ -104,12 +103,13 @@ void PeerLink::ReportRefused() {
   });
 }
 
-void PeerLink::OnFrame(const std::shared_ptr<Link>& link, peer_pb::Frame& frame, ReadToken token) {
+void PeerLink::OnFrame(const std::shared_ptr<Link>& link, std::optional<node::Frame>&& frame,
+                       ReadToken token) {
   {
     runtime::EffectLock lock(&mu_);
     if (retired_ || link_ != link) return;
   }
-  if (auto read = Take(frame)) return PostFrame(*std::move(read), std::move(token));
+  if (frame) return PostFrame(*std::move(frame), std::move(token));
   // The frame is malformed. Cancel the link, so that the requests in it fail at once on both nodes.
   logger_.Write({LogLevel::kWarn,
                  "rpc",
@@ -118,8 +118,8 @@ void PeerLink::OnFrame(const std::shared_ptr<Link>& link, peer_pb::Frame& frame,
   link->Cancel();
 }
 
-// The link reads the next frame once every shard has handled its part of this one.
-void PeerLink::PostFrame(node::Frame frame, ReadToken token) {
+// The frame counts as handled once every shard has handled its part.
+void PeerLink::PostFrame(node::Frame&& frame, ReadToken token) {
   const NodeId peer = target_.id;
   if (runtime_.shards() == 1) {
     return runtime_.PostToFirst(

@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -50,7 +51,7 @@ class PeerLink final : public LinkListener, public std::enable_shared_from_this<
   void AwaitEndOf(const Link& link) const ABSL_LOCKS_EXCLUDED(mu_);
 
   void OnOpen(const std::shared_ptr<Link>& link) override ABSL_LOCKS_EXCLUDED(mu_);
-  void OnFrame(const std::shared_ptr<Link>& link, ::kvd::peer::v1::Frame& frame,
+  void OnFrame(const std::shared_ptr<Link>& link, std::optional<node::Frame>&& frame,
                ReadToken token) override ABSL_LOCKS_EXCLUDED(mu_);
   void OnClosed(const std::shared_ptr<Link>& link) override ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] storage::LogReach LogNow() const override { return runtime_.LogNow(); }
@@ -59,7 +60,7 @@ class PeerLink final : public LinkListener, public std::enable_shared_from_this<
   [[nodiscard]] bool is_retired() const ABSL_LOCKS_EXCLUDED(mu_);
   void ReportLink();
   void TellOfLink(node::Node& node, Instant now) ABSL_LOCKS_EXCLUDED(mu_);
-  void PostFrame(node::Frame frame, ReadToken token);
+  void PostFrame(node::Frame&& frame, ReadToken token);
 
   const node::LinkTarget target_;
   runtime::Runtime& runtime_;

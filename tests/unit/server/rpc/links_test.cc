@@ -59,6 +59,22 @@ TEST_F(LinksTest, AMemberThatGoesIsCutOffAndTheNodeIsTold) {
   EXPECT_TRUE(world_.AwaitLinked(4));
 }
 
+TEST_F(LinksTest, ALinkThatEndsAheadOfTheNodeIsDownOnceTheNodeHasCaughtUp) {
+  world_.SetTargets({LinksWorld::Target(1, kNowhere)});
+  DiallingPeer first(world_.address(), world_.IntroductionOf(1));
+  ASSERT_TRUE(first.IsAccepted());
+  ASSERT_TRUE(world_.AwaitLinked(1));
+  absl::Notification is_stuck;
+  absl::Notification may_go_on;
+  world_.HoldNode(is_stuck, may_go_on);
+  is_stuck.WaitForNotification();
+  first.SendLastOfManyMessages();
+  EXPECT_EQ(first.AwaitEnd().error_code(), grpc::StatusCode::CANCELLED);
+  may_go_on.Notify();
+  EXPECT_TRUE(world_.AwaitLinked(1, false));
+  EXPECT_EQ(world_.CountInLog("malformed"), 0);
+}
+
 TEST_F(LinksTest, AMemberThatComesBackIsDialledAgain) {
   world_.SetTargets({Third()});
   ASSERT_TRUE(world_.AwaitLinked(3));

@@ -127,6 +127,15 @@ bool DiallingPeer::IsAccepted() {
   return stream_->Read(&frame);  // The node speaks at once.
 }
 
+void DiallingPeer::SendLastOfManyMessages() {
+  node::Frame frame;
+  frame.envelope.from = topology::UuidOf(1);
+  frame.raft.resize(2);
+  peer_pb::Frame sent;
+  Write(std::move(frame), sent, Appends::kSeparate);
+  stream_->WriteLast(sent, {});
+}
+
 grpc::Status DiallingPeer::AwaitEnd() {
   ended_ = true;
   peer_pb::Frame frame;
@@ -203,6 +212,14 @@ Introduction LinksWorld::IntroductionOf(uint8_t number) const {
   return {.cluster_id = topology_.cluster_id.ToString(),
           .from = topology::UuidOf(number).ToString(),
           .to = topology::UuidOf(kSelf).ToString()};
+}
+
+void LinksWorld::HoldNode(absl::Notification& is_stuck, absl::Notification& may_go_on) {
+  runtime_.Enqueue(node::kFirstShard, [&](node::Node& /*node*/, Instant /*now*/) {
+    if (loop_.IsCurrent()) return HoldNode(is_stuck, may_go_on);
+    is_stuck.Notify();
+    may_go_on.WaitForNotification();
+  });
 }
 
 bool LinksWorld::AwaitLinked(uint8_t number, bool linked) {

@@ -16,6 +16,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/synchronization/notification.h"
 #include "kvd/peer/v1/peer.grpc.pb.h"
 #include "server/rpc/peer/hello_client.h"
 #include "server/rpc/peer/links.h"
@@ -78,6 +79,9 @@ class DiallingPeer {
   // True once the stream is open; false if it is refused.
   [[nodiscard]] bool IsAccepted();
 
+  // Sends a frame after which the node reads on at once, and then says that no more will come.
+  void SendLastOfManyMessages();
+
   // Waits for the end of the stream. REQUIRES: called once.
   [[nodiscard]] grpc::Status AwaitEnd();
 
@@ -98,6 +102,9 @@ class LinksWorld {
                   std::vector<topology::Removed> removed = {});
 
   void Send(std::vector<std::pair<NodeId, node::Frame>> frames) { links_.Send(std::move(frames)); }
+
+  // Blocks a round of the node, on another thread than the event loop's.
+  void HoldNode(absl::Notification& is_stuck, absl::Notification& may_go_on);
 
   [[nodiscard]] HelloClient& hello_client() { return hello_client_; }
 

@@ -1,0 +1,52 @@
+// Decides when a link reads its next frame.
+//
+// A busy link reads on at once, so that all frames that have arrived share one round of the node.
+// With one frame per round, each small frame would cause further small frames, and batches would
+// not grow with the load. A quiet link waits for the node, because gRPC sends an extra packet for
+// flow control if a read begins before the reply is written.
+//
+// Pure. Threading: confined to its owner.
+#pragma once
+
+#include <cstddef>
+#include <utility>
+
+#include "server/node/core/messages.h"
+
+namespace kvd::rpc {
+
+class ReadAhead {
+ public:
+  // After so many bytes, the link waits until the node has handled them all.
+  static constexpr size_t kMaxBytes = 256U << 10U;
+
+  [[nodiscard]] static bool IsOfBusyPeer(const node::Frame& frame) {
+    return !frame.heartbeat && frame.raft.size() + frame.forwards.size() + frame.replies.size() > 1;
+  }
+
+  // Both return whether to start the next read.
+  [[nodiscard]] bool OnRead(size_t bytes, bool is_busy) {
+    bytes_ += bytes;
+    is_waiting_ = (!is_busy && unhandled_ == 0) || bytes_ >= kMaxBytes;
+    ++unhandled_;
+    return !is_waiting_;
+  }
+  [[nodiscard]] bool OnHandled() {
+    if (--unhandled_ > 0) return false;
+    bytes_ = 0;
+    return std::exchange(is_waiting_, false);
+  }
+
+  // A read has failed. Returns whether frames are unhandled, after which it is to be repeated.
+  [[nodiscard]] bool OnFailed() {
+    is_waiting_ = unhandled_ > 0;
+    return is_waiting_;
+  }
+
+ private:
+  size_t unhandled_ = 0;
+  size_t bytes_ = 0;
+  bool is_waiting_ = false;
+};
+
+}  // namespace kvd::rpc

@@ -1,0 +1,42 @@
+#include "server/rpc/peer/read_ahead.h"
+
+#include <gtest/gtest.h>
+
+namespace kvd::rpc {
+namespace {
+
+TEST(ReadAheadTest, AQuietLinkReadsWhenItsFrameIsHandled) {
+  ReadAhead link;
+  EXPECT_FALSE(link.OnRead(100, /*is_busy=*/false));
+  EXPECT_TRUE(link.OnHandled());
+}
+
+TEST(ReadAheadTest, ABusyLinkReadsAllThatHasArrivedAndNeverTwiceAtATime) {
+  ReadAhead link;
+  EXPECT_TRUE(link.OnRead(100, /*is_busy=*/true));
+  EXPECT_TRUE(link.OnRead(100, /*is_busy=*/false));
+  EXPECT_FALSE(link.OnHandled());
+  EXPECT_FALSE(link.OnHandled());
+}
+
+TEST(ReadAheadTest, ANodeThatFallsBehindStopsTheLinkUntilItHasCaughtUp) {
+  ReadAhead link;
+  EXPECT_TRUE(link.OnRead(ReadAhead::kMaxBytes / 2, /*is_busy=*/true));
+  EXPECT_FALSE(link.OnRead(ReadAhead::kMaxBytes / 2, /*is_busy=*/true));
+  EXPECT_FALSE(link.OnHandled());
+  EXPECT_TRUE(link.OnHandled());
+  EXPECT_TRUE(link.OnRead(ReadAhead::kMaxBytes / 2, /*is_busy=*/true));
+}
+
+TEST(ReadAheadTest, NeitherOneMessageNorAHeartbeatMakesAPeerBusy) {
+  node::Frame frame;
+  frame.raft.resize(1);
+  EXPECT_FALSE(ReadAhead::IsOfBusyPeer(frame));
+  frame.raft.resize(2);
+  EXPECT_TRUE(ReadAhead::IsOfBusyPeer(frame));
+  frame.heartbeat.emplace();
+  EXPECT_FALSE(ReadAhead::IsOfBusyPeer(frame));
+}
+
+}  // namespace
+}  // namespace kvd::rpc
