@@ -6,6 +6,8 @@
 namespace kvd::partition {
 namespace {
 
+constexpr size_t kUsualEntries = 128;
+
 uint64_t PayloadBytes(const ScanEntry& entry) {
   return entry.key.size() + entry.value.size();
 }
@@ -26,6 +28,7 @@ void PageBuilder::Add(ScanEntry entry) {
     is_ascending_ = false;
     std::ranges::reverse(entries_);
   }
+  if (entries_.empty()) entries_.reserve(std::min<size_t>(limit_, kUsualEntries) + 1);
   entries_.push_back(std::move(entry));
   if (!is_ascending_) std::ranges::push_heap(entries_, {}, &ScanEntry::key);
   while (entries_.size() > 1 && (entries_.size() > limit_ || bytes_ > max_bytes_)) {

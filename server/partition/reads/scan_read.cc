@@ -27,10 +27,14 @@ constexpr uint64_t kHashedPerPageByte = 16;
 constexpr uint64_t kEntriesPerSeek = 64;
 
 const IndexView::Partition* FindPartition(const IndexView& view, const storage::IndexEntry& entry) {
+  const std::vector<IndexView::Partition>& all = view.partitions;
+  const uint32_t number = entry.partition.value;
+  const bool is_in_place = number < all.size() && all[number].id == entry.partition;
   const auto found =
-      std::ranges::lower_bound(view.partitions, entry.partition, {}, &IndexView::Partition::id);
-  const bool is_wanted = found != view.partitions.end() && found->id == entry.partition &&
-                         found->generation == entry.generation;
+      is_in_place ? all.begin() + number
+                  : std::ranges::lower_bound(all, entry.partition, {}, &IndexView::Partition::id);
+  const bool is_wanted =
+      found != all.end() && found->id == entry.partition && found->generation == entry.generation;
   return is_wanted ? &*found : nullptr;
 }
 

@@ -4,9 +4,11 @@
 // Threading: confined to the event loop, except that any thread may call Finish().
 #pragma once
 
+#include <google/protobuf/arena.h>
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/async_unary_call.h>
 
+#include "common/compat.h"
 #include "server/rpc/transport/bytes_service.h"
 #include "server/rpc/transport/event_loop.h"
 
@@ -74,7 +76,8 @@ class UnaryCall : public Completion {
   grpc::ServerContext context_;
   grpc::ByteBuffer bytes_;
   Request request_;
-  Response response_;
+  google::protobuf::Arena arena_;  // A page of a scan has three small parts for each entry.
+  Response& response_ = *compat::NewMessage<Response>(arena_);
   grpc::ServerAsyncResponseWriter<Response> writer_;
   bool finishing_ = false;
   bool is_sent_ = false;
