@@ -18,6 +18,8 @@ namespace kvd::storage {
 namespace {
 
 constexpr uint64_t kPieceBytes = uint64_t{512} << 10U;
+// Linux may cache all of one write in one folio, and walks the whole folio at each later sync.
+constexpr uint64_t kZerosPerWrite = uint64_t{32} << 10U;
 constexpr std::string_view kSuffix = ".segment";
 constexpr std::string_view kSparePrefix = "spare-";
 
@@ -58,15 +60,15 @@ Status Resize(int fd, uint64_t bytes, const std::string& path) {
 // Writes and syncs in small pieces, so that other writes to this disk never wait long.
 Status FillWithZeros(int fd, uint64_t from, uint64_t to, const std::string& path,
                      const std::function<SegmentFile::Filling()>& how) {
-  const std::string zeros(std::min(kPieceBytes, to - from), '\0');
+  const std::string zeros(kZerosPerWrite, '\0');
   for (const uint64_t begin = from; from < to;) {
     if (from > begin && how() != SegmentFile::Filling::kGoOn) {
       return MakeStatus(StatusCode::kCancelled, "not filled");
     }
-    const uint64_t bytes = std::min<uint64_t>(zeros.size(), to - from);
-    KVD_RETURN_IF_ERROR(WriteAt(fd, from, std::string_view(zeros).substr(0, bytes), path));
+    for (const uint64_t end = std::min(from + kPieceBytes, to); from < end; from += zeros.size()) {
+      KVD_RETURN_IF_ERROR(WriteAt(fd, from, std::string_view(zeros).substr(0, end - from), path));
+    }
     KVD_RETURN_IF_ERROR(Sync(fd, path));
-    from += bytes;
   }
   return OkStatus();
 }
