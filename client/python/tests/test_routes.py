@@ -3,12 +3,15 @@
 import asyncio
 import contextlib
 import http.client
+import math
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from conftest import PATIENCE, eventually
 
 import kvd
+from kvd import _fork
 from kvd._core.routes import Routes
 from kvd._threads import finish
 from kvd.v1 import cluster_pb2
@@ -75,6 +78,29 @@ def test_nodes_forward_nothing_for_asyncio(three_nodes: Nodes, endpoints: list[s
     client = kvd.aio.Client(endpoints, timeout=PATIENCE)
     with asyncio.Runner() as loop:
         eventually(lambda: forwards_of(lambda: loop.run(client.get_many(KEYS)), three_nodes) == 0)
+
+
+def test_calls_join_a_crowded_stream_only_while_it_answers(
+    three_nodes: Nodes, endpoints: list[str]
+) -> None:
+    def work() -> None:
+        for key in KEYS:
+            crowded.pipeline().heard_at = heard_at
+            client.get(key)
+
+    with kvd.Client(endpoints, timeout=PATIENCE) as client:
+        eventually(lambda: forwards_of(lambda: client.get_many(KEYS), three_nodes) == 0)
+        crowded, *_ = [client._caller.nodes.acquire(()) for _ in range(8)]
+        heard_at = math.inf
+        assert forwards_of(work, three_nodes) > 0
+        heard_at = -math.inf
+        eventually(lambda: forwards_of(work, three_nodes) == 0)
+
+
+def test_a_call_on_an_open_connection_waits_for_no_lock(client: kvd.Client) -> None:
+    client.get_many(KEYS)
+    with ThreadPoolExecutor() as pool, _fork.gate:
+        pool.submit(client.get_many, KEYS).result(PATIENCE)
 
 
 def test_a_node_of_another_cluster_is_not_kept(endpoints: list[str], endpoint: str) -> None:

@@ -126,6 +126,8 @@ class Caller:
 
     async def _run(self, operation: Operation) -> Any:
         key = operation.request.key if operation.kind in _OF_ONE_KEY else b""
+        if not operation.shared and self.nodes.is_busy():
+            key = b""  # One stream of large messages saves Python more than the hop to the owner.
         while True:
             nodes, retry = self.nodes, operation.retry
             try:
@@ -169,7 +171,7 @@ class Caller:
             limit = _SILENCE * _PAGE_FACTOR * patience + 2 * self._answer_time
             return await _call_alone(operation, connection, limit)
         began, limit = now(), _SILENCE * patience + 2 * self._answer_time
-        if connection.users == 1 and not operation.shared:
+        if len(connection.users) == 1 and not operation.shared:
             response = await _call_alone(operation, connection, limit)
         else:
             response = await connection.pipeline().call(

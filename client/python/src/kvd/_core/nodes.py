@@ -1,4 +1,8 @@
-"""Chooses the node for a call, and keeps one connection to each. Thread-safe."""
+"""Chooses the node for a call, and keeps one connection to each. Thread-safe.
+
+To use an open connection takes no lock. A thread that has waited for a lock holds it while it
+waits for the interpreter, so once one thread waits, all others queue up at every call.
+"""
 
 import contextlib
 import math
@@ -20,6 +24,8 @@ _RING_GOOD_FOR = 60.0
 _LOOK_EVERY = 5.0  # At an endpoint without a connection, which may be the owner of keys.
 _LOOK_FOR = 1.0
 _LEVEL_OF_BASES = 5
+_BUSY_USERS = 4
+_BUSY_SILENCE = 0.03  # Calls also pile up at a node that hangs.
 
 
 class NoGreetingError(Exception):
@@ -32,7 +38,8 @@ class Connection:
         self.link = link
         self.node: tuple[bytes, str] | None = None
         """The id of the cluster and the name of the node, if it is an endpoint."""
-        self.users = 0
+        self.users: list[None] = []
+        """One item for each. Unlike a number, a list is changed in one step."""
         self.is_greeted = False
         self.greeting: Signal | None = None
         self.failure: str | None = None
@@ -42,7 +49,14 @@ class Connection:
         self._mutex = mutex
         weakref.finalize(self, link.abandon).atexit = False
 
+    def is_busy(self) -> bool:
+        if len(self.users) < _BUSY_USERS or self._pipeline is None:
+            return False
+        return now() - self._pipeline.heard_at < _BUSY_SILENCE
+
     def pipeline(self) -> Pipeline:
+        if (running := self._pipeline) and not running.end:
+            return running
         with self._mutex:
             if self._pipeline is None or self._pipeline.end:
                 self._pipeline = Pipeline(self.link)
@@ -67,31 +81,35 @@ class Nodes:
         self._look_at = -math.inf
         self._is_closed = False
 
+    def is_busy(self) -> bool:
+        """Whether calls that name no key share a stream that is answering."""
+        current = self._open.get(self._current)
+        return current is not None and current.is_busy()
+
     def acquire(self, passed_over: Container[str], key: bytes = b"") -> Connection | None:
         """Returns a connection to give to `release`, or None if all nodes are passed over.
 
         It leads to the owner of `key`, if that is an endpoint that is connected.
         """
+        usual = (key and self._find_owner(key)) or self._open.get(self._current)
+        if usual and usual.address not in passed_over and self._join(usual):
+            return usual
         with self._mutex:
-            if self._is_closed:
-                raise ValueError("the client is closed; open a new one")
-            address = (key and self._find_owner(key)) or self._choose(passed_over)
-            if address is None:
-                return None
-            connection = self._open.get(address)
-            if connection and (connection.link.is_closed or connection.users >= self._most_users):
-                self._retire(connection)
-                connection = None
-            if connection is None:
-                connection = self._open[address] = self._connect(address)
-            connection.users += 1
-            return connection
+            while not self._is_closed:
+                address = self._choose(passed_over)
+                if address is None:
+                    return None
+                if address not in self._open:
+                    self._open[address] = self._connect(address)
+                if self._join(connection := self._open[address]):
+                    return connection
+            raise ValueError("the client is closed; open a new one")
 
     def release(self, connection: Connection, *, is_broken: bool = False) -> None:
         """A broken connection gets no further users, and is closed when its last one is done."""
-        with self._mutex:
-            connection.users -= 1
-            if is_broken or connection in self._retired:
+        connection.users.pop()
+        if is_broken or self._open.get(connection.address) is not connection:
+            with self._mutex:
                 self._retire(connection)
 
     async def greet(self, connection: Connection, seconds: float) -> None:
@@ -127,14 +145,25 @@ class Nodes:
         link = self._runtime.link(address, self._settings.credentials())
         return Connection(address, link, self._mutex)
 
-    def _find_owner(self, key: bytes) -> str | None:
+    def _join(self, connection: Connection) -> bool:
+        """The user is counted before the look at `_open`: `_retire` sees it, or is seen by it."""
+        is_closed = self._is_closed or connection.link.is_closed
+        connection.users.append(None)
+        is_open = not is_closed and self._open.get(connection.address) is connection
+        if is_open and len(connection.users) <= self._most_users:
+            return True
+        self.release(connection, is_broken=True)
+        self._look_at = -math.inf
+        return False
+
+    def _find_owner(self, key: bytes) -> Connection | None:
         """Never waits, but connects to the other endpoints for later calls."""
         if len(self._settings.endpoints) == 1 or not (owner := self.routes.owner_of(key)):
             return None
-        for connection in self._open.values():
+        for connection in self._open.copy().values():
             if connection.node == (self.learned[0], owner):
-                return connection.address
-        if now() >= self._look_at:
+                return connection
+        if now() >= self._look_at and not self._is_closed:
             self._look_at = now() + _LOOK_EVERY
             for address in self._settings.endpoints:
                 if address not in self._open:
@@ -147,7 +176,7 @@ class Nodes:
             if self._is_closed:
                 return
             connection = self._connect(address)
-            connection.users = 1
+            connection.users.append(None)
             self._retired.add(connection)
         try:
             await self._ping(connection, _LOOK_FOR, is_spare=True)

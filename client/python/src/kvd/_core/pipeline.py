@@ -36,7 +36,7 @@ class Pipeline:
         self._tags = itertools.count(1)
         self._pending: dict[int, _Pending] = {}
         self._unsent: deque[tuple[int, bytes]] = deque()
-        self._heard_at = 0.0
+        self.heard_at = 0.0
         self._newest_answered = 0.0  # When that operation was sent.
         self._is_excused = False
         self._wake = link.carry(self)
@@ -90,7 +90,7 @@ class Pipeline:
             answers = pb.PipelineResponse.FromString(message).answers
         except DecodeError:
             return  # Its operations count as lost.
-        self._heard_at, self._is_excused = now(), False
+        self.heard_at, self._is_excused = now(), False
         for answer in answers:
             if pending := self._pending.get(answer.tag):
                 self._newest_answered = max(self._newest_answered, pending.sent_at)
@@ -100,7 +100,7 @@ class Pipeline:
     def on_end(self, status: CallError) -> None:
         # A refusal of the stream says nothing about the operations that the node has read.
         is_final = status.code in (StatusCode.UNAUTHENTICATED, StatusCode.PERMISSION_DENIED)
-        is_final &= self._heard_at == 0
+        is_final &= self.heard_at == 0
         self.end = status if is_final else CallError(StatusCode.UNAVAILABLE, status.message)
         for pending in self._pending.copy().values():
             pending.answered.set()
@@ -108,10 +108,10 @@ class Pipeline:
     def _lost_at(self, pending: _Pending, limit: float, due: float) -> float:
         if now() - due > 0.1 and not self._is_excused:
             # This process was busy or paused, so it may not have listened.
-            self._heard_at, self._is_excused = now(), True
+            self.heard_at, self._is_excused = now(), True
         if self._newest_answered - pending.sent_at >= limit:
             return 0
-        return max(pending.sent_at, self._heard_at) + limit
+        return max(pending.sent_at, self.heard_at) + limit
 
     def _response(self, kind: str, answer: Any) -> Any:
         if answer is None:

@@ -3,6 +3,8 @@
 import os
 import re
 import threading
+import time
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 
 from .arguments import wrong_type
@@ -37,7 +39,7 @@ class RequestIds:
         self._draw()
 
     def begin(self) -> RequestId:
-        with self._mutex:
+        with self._when_free():
             if self._last - self._done_below >= _MOST_REMEMBERED:
                 self._draw()
             self._last += 1
@@ -45,7 +47,7 @@ class RequestIds:
 
     def finish(self, write: RequestId) -> None:
         """Lets the partitions forget a write whose outcome is known."""
-        with self._mutex:
+        with self._when_free():
             if write.client != self._client:
                 return
             self._finished.add(write.sequence)
@@ -55,9 +57,15 @@ class RequestIds:
 
     def abandon(self, write: RequestId) -> None:
         """Has the partitions remember a write that the caller may repeat."""
-        with self._mutex:
+        with self._when_free():
             if write.client == self._client:
                 self._draw()
+
+    def _when_free(self) -> AbstractContextManager[bool]:
+        """Threads that blocked on the mutex would form a lasting queue, as nodes.py explains."""
+        while self._mutex.locked():
+            time.sleep(0.0001)
+        return self._mutex
 
     def _draw(self) -> None:
         self._client = int.from_bytes(os.urandom(8))

@@ -33,7 +33,9 @@ _CHANNEL_OPTIONS = (
     # A new channel must not inherit the connection of the one that it replaces.
     ("grpc.use_local_subchannel_pool", 1),
     ("grpc.service_config_disable_resolution", 1),
+    # Neither is used, and both cost time in every call.
     ("grpc.enable_retries", 0),
+    ("grpc.enable_channelz", 0),
 )
 
 
