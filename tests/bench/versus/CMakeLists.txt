@@ -27,11 +27,11 @@ add_executable(versus
   stores/etcd.cc stores/filled_stores.cc stores/kvd_nodes.cc stores/redis.cc
   stores/redis_cluster.cc stores/redis_load.cc stores/redis_server.cc
   watch/delivery.cc watch/idle.cc watch/stream.cc watch/unread.cc watch/watchers.cc)
-target_link_libraries(versus PRIVATE
+# Linked like kvd. The load takes its part of the two cores: all contestants gain when it is cheap.
+kvd_link(versus
   kvd_etcd_proto kvd_health_proto kvd_proto kvd_test_support kvd::client kvd::common kvd::load
   CLI11::CLI11 fmt::fmt GTest::gtest nlohmann_json::nlohmann_json PkgConfig::HIREDIS
-  absl::synchronization kvd_options)
-# As kvd's. The load takes its part of the two cores: all contestants gain when it is cheap.
+  absl::synchronization)
 if(NOT KVD_SANITIZE)
   find_library(KVD_TCMALLOC tcmalloc_minimal REQUIRED)
   target_link_libraries(versus PRIVATE ${KVD_TCMALLOC})

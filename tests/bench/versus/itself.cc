@@ -11,27 +11,27 @@ namespace kvd::bench {
 namespace {
 
 constexpr uint64_t kFewKeys = 100'000;
-constexpr uint64_t kManyKeys = 10'000'000;
 
 struct Shape {
   std::string name;
   Api api;
-  Operation operation;
+  load::Workload workload;
   int outstanding;
 };
 
 const std::vector<Shape>& Shapes() {
   static const std::vector<Shape> all = {
-      {"put_unary_64", Api::kKvd, Operation::kPut, 64},
-      {"get_unary_64", Api::kKvd, Operation::kGet, 64},
-      {"put_pipelined", Api::kKvdPipeline, Operation::kPut, kPipelined},
-      {"get_pipelined", Api::kKvdPipeline, Operation::kGet, kPipelined},
+      {"put_unary_64", Api::kKvd, UniformWorkload(Operation::kPut), 64},
+      {"get_unary_64", Api::kKvd, UniformWorkload(Operation::kGet), 64},
+      {"put_pipelined", Api::kKvdPipeline, UniformWorkload(Operation::kPut), kPipelined},
+      {"get_pipelined", Api::kKvdPipeline, UniformWorkload(Operation::kGet), kPipelined},
+      {"scan_64", Api::kKvd, *load::ParseWorkload("E"), 64},
   };
   return all;
 }
 
 Contestant Variant(const std::string& name, LoadedKvd& store, const Shape& shape) {
-  return store.Under(name, shape.api, UniformWorkload(shape.operation), shape.outstanding);
+  return store.Under(name, shape.api, shape.workload, shape.outstanding);
 }
 
 }  // namespace
@@ -52,16 +52,36 @@ void CompareShards(const Plan& plan, Findings& findings) {
 
 void CompareKeys(const Plan& plan, Findings& findings) {
   PrintHeader();
-  LoadedKvd few(kFewKeys, plan.seconds);
-  LoadedKvd many(kManyKeys, plan.seconds);
+  LoadedKvd few(plan.records / 10, plan.seconds);
+  LoadedKvd many(plan.records, plan.seconds);
   for (const Shape& shape : Shapes()) {
-    const Figure& figure = AddFigure(
-        findings,
-        Measure(shape.name, {Variant("100 k keys", few, shape), Variant("10 M keys", many, shape)},
-                plan.rounds));
+    const Figure& figure = AddFigure(findings, Measure(shape.name,
+                                                       {Variant("a tenth of the keys", few, shape),
+                                                        Variant("all keys", many, shape)},
+                                                       plan.rounds));
     findings.ratios["keys_" + shape.name] =
         figure.standings[1].typical.per_second / figure.standings[0].typical.per_second;
   }
+}
+
+void CompareInserts(const Plan& plan, Findings& findings) {
+  load::RecordCount absent{1'000'000'000};
+  const auto inserts = [&](const char* name, const KvdNodes& nodes) {
+    const LoadOptions options{.api = Api::kKvdPipeline,
+                              .work = {UniformWorkload(Operation::kPut), absent, plan.seconds},
+                              .endpoints = nodes.access().endpoints,
+                              .outstanding = kPipelined};
+    return Contestant{name, [options] { return RunLoad(options); }, nodes.pids()};
+  };
+  PrintHeader();
+  const KvdNodes ours;
+  const KvdNodes previous(3, /*shards=*/0, plan.previous);
+  // A store that is nearly empty holds all writes in memory, and would pay nothing for its index.
+  for (const KvdNodes* nodes : {&ours, &previous}) nodes->Write(plan.records, RecordPut);
+  const Figure& figure = AddFigure(
+      findings,
+      Measure("insert", {inserts("kvd", ours), inserts("previous kvd", previous)}, plan.rounds));
+  findings.ratios["previous_insert_cpu"] = figure.standings[0].cpu_us / figure.standings[1].cpu_us;
 }
 
 }  // namespace kvd::bench

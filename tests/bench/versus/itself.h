@@ -1,5 +1,5 @@
-// kvd beside kvd: what it costs per operation to be divided into shards, and how fast it is with
-// more keys than its block cache holds. One cluster of three nodes under load at a time.
+// kvd beside kvd: what it costs to be divided into shards, to hold more keys, and to insert them.
+// One cluster of three nodes under load at a time.
 //
 // Threading: confined to the program's main thread.
 #pragma once
@@ -9,14 +9,16 @@
 
 namespace kvd::bench {
 
-// Both add to findings.itself and to the ratios, and print as Compare() does.
+// All add to findings.itself and to the ratios, and print as Compare() does.
 
 // "shards_cpu_...": what an operation costs the servers of two shards, by what it costs those of
 // one.
 void CompareShards(const Plan& plan, Findings& findings);
 
-// "keys_...": throughput with ten million keys, which are loaded first, by that with a hundred
-// thousand.
+// "keys_...": throughput with Plan::records keys, by that with a tenth of them.
 void CompareKeys(const Plan& plan, Findings& findings);
+
+// "previous_insert_cpu": CPU time of a pipelined put of a new key, by that of Plan::previous.
+void CompareInserts(const Plan& plan, Findings& findings);
 
 }  // namespace kvd::bench

@@ -38,6 +38,7 @@ struct Options {
   bool quick = false;
   bool shards = false;
   bool keys = false;
+  bool costs = false;
   bool ycsb = false;
   bool growth = false;
   bool transactions = false;
@@ -67,7 +68,10 @@ void AddTo(CLI::App& app, Options& options) {
       ->capture_default_str()
       ->check(CLI::Range(100, 10'000'000));
   app.add_flag("--shards", options.shards, "Only kvd of two shards beside kvd of one");
-  app.add_flag("--keys", options.keys, "Only kvd with ten million keys beside kvd with few");
+  app.add_flag("--keys", options.keys, "Only kvd with --records keys beside kvd with a tenth");
+  app.add_flag("--costs", options.costs,
+               "Only CPU of inserts and of 16 idle nodes, beside --previous")
+      ->needs("--previous");
   app.add_flag("--ycsb", options.ycsb, "Only YCSB's workloads A to F, beside etcd and Valkey");
   app.add_flag("--growth", options.growth, "Only CPU of 1 to 12 nodes at one rate, and of 16 idle");
   app.add_flag("--transactions", options.transactions, "Only transfers beside etcd, and cuts");
@@ -116,6 +120,8 @@ void MeasureWatches(const Options& options, Findings& findings) {
 Findings MeasureAll(const Options& options) {
   Findings findings{.seconds = options.plan.seconds, .rounds = options.plan.rounds};
   if (options.ycsb) findings = CompareYcsb(options.plan);
+  if (options.costs) CompareInserts(options.plan, findings);
+  if (options.costs) CompareIdle(options.plan, findings);
   if (options.growth) MeasureGrowth(options.plan, findings);
   for (const uint64_t keys : options.ttl) CompareTtl(options.plan, keys, findings);
   for (const uint64_t keys : options.expiring) MeasureMassExpiry(options.plan, keys, findings);
