@@ -60,7 +60,7 @@ TEST_F(LinksTest, AMemberThatGoesIsCutOffAndTheNodeIsTold) {
 }
 
 TEST_F(LinksTest, ALinkThatEndsAheadOfTheNodeIsDownOnceTheNodeHasCaughtUp) {
-  world_.SetTargets({LinksWorld::Target(1, kNowhere)});
+  world_.SetTargets({LinksWorld::Target(1, fourth_.address())});
   DiallingPeer first(world_.address(), world_.IntroductionOf(1));
   ASSERT_TRUE(first.IsAccepted());
   ASSERT_TRUE(world_.AwaitLinked(1));
@@ -73,6 +73,7 @@ TEST_F(LinksTest, ALinkThatEndsAheadOfTheNodeIsDownOnceTheNodeHasCaughtUp) {
   may_go_on.Notify();
   EXPECT_TRUE(world_.AwaitLinked(1, false));
   EXPECT_EQ(world_.CountInLog("malformed"), 0);
+  world_.StopLinks();  // Waits until gRPC has released the stream.
 }
 
 TEST_F(LinksTest, AMemberThatComesBackIsDialledAgain) {
