@@ -85,13 +85,14 @@ def test_calls_join_a_crowded_stream_only_while_it_answers(
 ) -> None:
     def work() -> None:
         for key in KEYS:
-            crowded.pipeline().heard_at = heard_at
+            stream.heard_at = heard_at
             client.get(key)
 
     with kvd.Client(endpoints, timeout=PATIENCE) as client:
         eventually(lambda: forwards_of(lambda: client.get_many(KEYS), three_nodes) == 0)
         crowded, *_ = [client._caller.nodes.acquire(()) for _ in range(8)]
-        heard_at = math.inf
+        assert crowded
+        stream, heard_at = crowded.pipeline(), math.inf
         assert forwards_of(work, three_nodes) > 0
         heard_at = -math.inf
         eventually(lambda: forwards_of(work, three_nodes) == 0)
