@@ -21,7 +21,6 @@ namespace {
 using ::kvd::testing::Eventually;
 using ::testing::AllOf;
 using ::testing::HasSubstr;
-using ::testing::IsEmpty;
 
 constexpr char kNowhere[] = "127.0.0.1:1";  // Nobody listens: connections are refused.
 
