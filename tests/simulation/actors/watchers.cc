@@ -117,6 +117,8 @@ void Watchers::Finish() {
   World& world = around_.world;
   is_finishing_ = true;
   if (world.failure()) is_over_ = true;
+  // One at a time: under a tiny max_inflight_bytes, a node has no room beside open watches.
+  for (Client& client : clients_) Close(client);
   for (Client& client : clients_) {
     Call(client);
     const Duration deadline = world.now() + std::chrono::seconds(60);
