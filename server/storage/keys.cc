@@ -60,7 +60,9 @@ void CheckGeneration(Generation generation) {
 
 std::string DataKey(PartitionId partition, Generation generation, std::string_view key) {
   CheckGeneration(generation);
-  return SpacePrefix(partition, generation, static_cast<int>(DataSpace::kValues)).append(key);
+  std::string bytes = SpacePrefix(partition, generation, static_cast<int>(DataSpace::kValues));
+  bytes += key;
+  return bytes;
 }
 
 std::string SessionKey(PartitionId partition, Generation generation, uint64_t client) {
@@ -100,7 +102,7 @@ std::string PurgeKey(PartitionId partition) {
 }
 
 std::string KeyIndexKey(const IndexEntry& entry) {
-  return KeyIndexBound(entry.key).append(DataPrefix(entry.partition, entry.generation));
+  return KeyIndexBound(entry.key) + DataPrefix(entry.partition, entry.generation);
 }
 
 std::string KeyIndexBound(std::string_view key) {
@@ -112,6 +114,10 @@ std::string KeyIndexBound(std::string_view key) {
 
 std::string EndOfKeyIndex() {
   return BeyondPartitions('k' + 1);
+}
+
+bool BeginsRange(std::string_view key) {
+  return key.size() <= kDataPrefixBytes;
 }
 
 std::string EndOfPartition(PartitionId partition) {

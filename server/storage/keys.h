@@ -43,6 +43,9 @@ namespace kvd::storage {
 [[nodiscard]] std::string KeyIndexBound(std::string_view key);
 [[nodiscard]] std::string EndOfKeyIndex();
 
+// Whether `key` is the first of a partition or of a generation.
+[[nodiscard]] bool BeginsRange(std::string_view key);
+
 // Returns a key above every key of `partition`, and below every key of the next partition.
 [[nodiscard]] std::string EndOfPartition(PartitionId partition);
 

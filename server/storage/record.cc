@@ -200,6 +200,7 @@ std::string EncodeStoredValue(const StoredValue& value) {
   ByteWriter record = BeginRecord(RecordKind::kStoredValue, expires ? kFormatWithTime : 1);
   record.U64(value.version);
   if (expires) record.U64(value.expires_at).U8(kPlainBytes);
+  record.Reserve(record.bytes().size() + value.value.size() + kChecksumBytes);
   record.Raw(value.value);
   return Seal(std::move(record));
 }

@@ -13,8 +13,12 @@ constexpr uint64_t kLogAhead = 16 * kMiB;
 
 }  // namespace
 
+uint64_t Sizing::memtable_bytes() const {
+  return has_room_for_index ? write_buffer_bytes / 2 * 3 : write_buffer_bytes;
+}
+
 uint64_t Sizing::flush_bytes() const {
-  return 3 * write_buffer_bytes + kLogAhead;  // Two memtables and the write-back buffer.
+  return 2 * memtable_bytes() + write_buffer_bytes + kLogAhead;
 }
 
 uint64_t Sizing::needed_bytes() const {
@@ -42,6 +46,7 @@ Sizing SizeFor(uint64_t disk_bytes, uint64_t write_buffer_bytes, uint64_t max_va
   sizing.write_buffer_bytes = std::min(write_buffer_bytes, largest_buffer);
   if (disk_bytes >= kSmallDisk) return sizing;
   sizing.kept_log_bytes = std::min(sizing.kept_log_bytes, disk_bytes / 16);
+  sizing.has_room_for_index = false;
   sizing.merge_after = 8;
   sizing.slow_after = 16;
   sizing.stop_after = 24;

@@ -11,19 +11,25 @@ namespace kvd::storage {
 
 // Size settings for RocksDB and the Raft log. The defaults are for a large disk.
 struct Sizing {
-  // The size of a memtable.
+  // What is collected in memory between two flushes.
   uint64_t write_buffer_bytes = uint64_t{32} << 20U;
 
+  // A memtable also holds the entries of the key index. Without room for them, a flush of new keys
+  // leaves two files, which slows reads and doubles the compactions.
+  bool has_room_for_index = true;
+
   // Thresholds for the number of level-0 files. At `merge_after` a compaction starts, and at
-  // `slow_after` writes slow down. needed_bytes() leaves room for `stop_after` files.
+  // `slow_after` writes slow down. needed_bytes() leaves room for `stop_after` write buffers.
   int merge_after = 12;
-  int slow_after = 36;
+  int slow_after = 30;
   int stop_after = 48;
 
   uint64_t level_bytes = uint64_t{256} << 20U;  // The size of level 1.
   uint64_t file_bytes = uint64_t{64} << 20U;    // The size of a file written by a compaction.
 
   uint64_t kept_log_bytes = uint64_t{2} << 30U;  // Limit on the log kept for lagging replicas.
+
+  [[nodiscard]] uint64_t memtable_bytes() const;
 
   // The disk space that flushes and the Raft log still need after a node has begun to refuse puts
   // for lack of space, or when it restarts after a crash.

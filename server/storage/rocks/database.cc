@@ -304,14 +304,19 @@ StatusOr<std::optional<std::string>> Database::VisitUncached(const Moment& momen
   return VisitWith(std::move(options), from, to, visit);
 }
 
-StatusOr<std::optional<std::string>> Database::VisitCached(const Moment& moment,
-                                                           const std::string& from,
-                                                           const std::string& to,
-                                                           uint64_t max_skips,
-                                                           const Visitor& visit) const {
-  rocksdb::ReadOptions options = moment.options();
-  options.max_skippable_internal_keys = max_skips;
-  return VisitWith(std::move(options), from, to, visit);
+StatusOr<std::optional<std::string>> Database::Cursor::Visit(const std::string& from,
+                                                             const std::string& to,
+                                                             const Visitor& visit) {
+  KVD_RETURN_IF_ERROR(db_.Check());
+  end_ = to;
+  bound_ = end_;
+  if (iterator_ == nullptr || !iterator_->status().ok()) {
+    rocksdb::ReadOptions options = moment_.options();
+    options.max_skippable_internal_keys = max_skips_;
+    options.iterate_upper_bound = &bound_;
+    iterator_.reset(db_.db_->NewIterator(options));
+  }
+  return db_.Walk(*iterator_, from, to, visit);
 }
 
 StatusOr<std::optional<std::string>> Database::VisitWith(rocksdb::ReadOptions options,
@@ -323,22 +328,25 @@ StatusOr<std::optional<std::string>> Database::VisitWith(rocksdb::ReadOptions op
   const rocksdb::Slice upper(to);
   const std::unique_ptr<rocksdb::Iterator> it(
       db_->NewIterator(Bounded(lower, upper, std::move(options))));
-  for (it->SeekToFirst(); it->Valid(); it->Next()) {
-    KVD_ASSIGN_OR_RETURN(const bool go_on, visit(View(it->key()), View(it->value())));
+  return Walk(*it, from, to, visit);
+}
+
+StatusOr<std::optional<std::string>> Database::Walk(rocksdb::Iterator& it, const std::string& from,
+                                                    const std::string& to,
+                                                    const Visitor& visit) const {
+  for (it.Seek(from); it.Valid(); it.Next()) {
+    KVD_ASSIGN_OR_RETURN(const bool go_on, visit(View(it.key()), View(it.value())));
     if (!go_on) break;
   }
-  std::optional<std::string> stopped;
-  rocksdb::Status status = it->status();
-  if (status.IsIncomplete()) {
-    status = it->GetProperty("rocksdb.iterator.internal-key", &stopped.emplace());
-  }
+  std::string reached(it.Valid() ? View(it.key()) : std::string_view(to));
+  rocksdb::Status status = it.status();
+  const bool gave_up = status.IsIncomplete();
+  if (gave_up) status = it.GetProperty("rocksdb.iterator.internal-key", &reached);
   if (!status.ok()) return ReadError(status);
-  std::string_view reached = to;
-  if (stopped) reached = *stopped;
-  if (it->Valid()) reached = View(it->key());
-  status = first_blocks_.Check(*db_, *it, from, reached);
+  status = first_blocks_.Check(*db_, it, from, reached);
   if (!status.ok()) return ReadError(status);
-  return stopped;
+  if (gave_up) return reached;
+  return std::nullopt;
 }
 
 uint64_t Database::BytesIn(const std::string& from, const std::string& to) const {
@@ -382,6 +390,13 @@ Status Database::Merge(const std::string& from, const std::string& to) {
 void Database::SetCompactionSpace(uint64_t bytes) {
   if (errors_->has_merge_failed) bytes = 0;
   files_->SetMaxAllowedSpaceUsage(files_->GetTotalSize() + bytes + kBeyondAnyDisk);
+}
+
+void Database::SetMergeTrigger(int files) {
+  if (!Check().ok()) return;
+  const rocksdb::Status set =
+      db_->SetOptions({{"level0_file_num_compaction_trigger", std::to_string(files)}});
+  if (!set.ok()) Fatal(set, "change an option of").IgnoreError();
 }
 
 uint64_t Database::sequence() const {

@@ -113,12 +113,28 @@ class Database {
                                                                    uint64_t max_skips,
                                                                    const Visitor& visit) const;
 
-  // Like VisitUncached(), but fills the block cache.
-  [[nodiscard]] StatusOr<std::optional<std::string>> VisitCached(const Moment& moment,
-                                                                 const std::string& from,
-                                                                 const std::string& to,
-                                                                 uint64_t max_skips,
-                                                                 const Visitor& visit) const;
+  // Visits several ranges of one moment with one iterator, which costs as much to create as to
+  // seek. Must be destroyed before the moment. Confined to one thread.
+  class Cursor {
+   public:
+    Cursor(const Database& db, const Moment& moment, uint64_t max_skips)
+        : db_(db), moment_(moment), max_skips_(max_skips) {}
+    Cursor(const Cursor&) = delete;
+    Cursor& operator=(const Cursor&) = delete;
+
+    // Like VisitUncached(), but fills the block cache. `visit` must not use this cursor.
+    [[nodiscard]] StatusOr<std::optional<std::string>> Visit(const std::string& from,
+                                                             const std::string& to,
+                                                             const Visitor& visit);
+
+   private:
+    const Database& db_;
+    const Moment& moment_;
+    const uint64_t max_skips_;
+    std::string end_;
+    rocksdb::Slice bound_;  // Of `end_`. It is read anew at each seek (rocksdb#5883).
+    std::unique_ptr<rocksdb::Iterator> iterator_;
+  };
 
   // Approximate bytes that [from, to) occupies in the files.
   [[nodiscard]] uint64_t BytesIn(const std::string& from, const std::string& to) const;
@@ -135,6 +151,9 @@ class Database {
   // Lets compactions use at most `bytes` of the currently free disk space. A compaction that needs
   // more is postponed, because running out of space would make the database fail.
   void SetCompactionSpace(uint64_t bytes);
+
+  // Sets the number of files in level 0 at which they are compacted. An error is fatal.
+  void SetMergeTrigger(int files);
 
   [[nodiscard]] uint64_t sequence() const;
 
@@ -162,6 +181,10 @@ class Database {
                                                                const std::string& from,
                                                                const std::string& to,
                                                                const Visitor& visit) const;
+  [[nodiscard]] StatusOr<std::optional<std::string>> Walk(rocksdb::Iterator& it,
+                                                          const std::string& from,
+                                                          const std::string& to,
+                                                          const Visitor& visit) const;
   [[nodiscard]] Status Fatal(const rocksdb::Status& status, std::string_view doing) const;
   [[nodiscard]] Status ReadError(const rocksdb::Status& status) const;
 

@@ -19,7 +19,10 @@
 #include "server/storage/keys.h"
 #include "server/storage/record.h"
 #include "server/storage/rocks/database.h"
+#include "server/storage/rocks/insert_hint.h"
+#include "server/storage/rocks/key_filters.h"
 #include "server/storage/rocks/key_index.h"
+#include "server/storage/rocks/merge_trigger.h"
 #include "server/storage/rocks/reclaimer.h"
 #include "server/storage/rocks/rocks_range.h"
 
@@ -39,8 +42,26 @@ constexpr int kCacheShardBits = 2;
 // The share of the block cache in which data blocks cannot evict index blocks.
 constexpr double kCacheShareOfIndexes = 0.75;
 
+// The key filters take their memory from the block cache.
+uint64_t KeyFilterBytes(const RocksStoreOptions& options) {
+  return options.block_cache_bytes / 16;
+}
+
+// About the size of a batch for RocksDB, with its entries of the key index.
+size_t EncodedBytes(const StoreBatch& batch) {
+  constexpr size_t kPerChange = 96;
+  size_t bytes = kPerChange * batch.changes().size();
+  for (const StoreBatch::Change& change : batch.changes()) {
+    const auto* put = std::get_if<StoreBatch::Put>(&change);
+    if (put != nullptr) bytes += 2 * put->key.size() + put->value.value.size();
+  }
+  return bytes;
+}
+
 class BatchBuilder {
  public:
+  explicit BatchBuilder(size_t reserved_bytes) : batch_(reserved_bytes) {}
+
   void operator()(const StoreBatch::Put& put) {
     Expect(
         batch_.Put(DataKey(put.partition, put.generation, put.key), EncodeStoredValue(put.value)));
@@ -197,9 +218,12 @@ class RocksStore : public StoreOnDisk {
   RocksStore(std::unique_ptr<Database> db, const RocksStoreOptions& options)
       : sizing_(options.sizing),
         db_(std::move(db)),
+        filters_(*db_, KeyFilterBytes(options)),
+        trigger_(*db_, sizing_.merge_after),
         reclaimer_(*db_, sizing_.write_buffer_bytes / 4),
         index_(*db_, {.purge_after = options.purge_after,
-                      .on_deleted = std::bind_front(&Reclaimer::OnEntriesDeleted, &reclaimer_)}) {}
+                      .on_deleted = std::bind_front(&Reclaimer::OnEntriesDeleted, &reclaimer_),
+                      .on_seek = [this] { trigger_.OnSeek(); }}) {}
 
   [[nodiscard]] Status StartIndex() {
     KVD_ASSIGN_OR_RETURN(const std::vector<PartitionId> partitions, Partitions());
@@ -208,11 +232,23 @@ class RocksStore : public StoreOnDisk {
   }
 
   [[nodiscard]] Status Write(StoreBatch batch) override {
-    BatchBuilder builder;
+    BatchBuilder builder(EncodedBytes(batch));
     const std::vector<const StoreBatch::Change*> changes = InKeyOrder(batch);
     for (const StoreBatch::Change* change : changes) std::visit(builder, *change);
     reclaimer_.OnWritten(builder.put_bytes(), builder.removed_due());
-    return index_.Write(changes, builder.batch());
+    KVD_RETURN_IF_ERROR(index_.Write(changes, builder.batch()));
+    filters_.OnWritten(batch);
+    return OkStatus();
+  }
+
+  [[nodiscard]] StatusOr<std::optional<StoredHead>> Head(PartitionId partition,
+                                                         Generation generation,
+                                                         std::string_view key) const override {
+    KVD_RETURN_IF_ERROR(db_->Check());
+    if (!filters_.MayHold(partition, generation, key)) return std::nullopt;
+    KVD_ASSIGN_OR_RETURN(const auto value, Get(partition, generation, key));
+    if (!value) filters_.OnMiss(partition, generation);
+    return HeadOf(value);
   }
 
   [[nodiscard]] StatusOr<std::optional<StoredValue>> Get(PartitionId partition,
@@ -246,6 +282,7 @@ class RocksStore : public StoreOnDisk {
   [[nodiscard]] Status Flush() override {
     KVD_RETURN_IF_ERROR(db_->Flush());
     reclaimer_.OnFlushed();
+    trigger_.OnFlushed();
     return OkStatus();
   }
   [[nodiscard]] uint64_t disk_bytes() const override { return db_->disk_bytes(); }
@@ -257,7 +294,9 @@ class RocksStore : public StoreOnDisk {
   }
   void SetFreeSpace(uint64_t free_bytes) override {
     db_->SetCompactionSpace(free_bytes - std::min(free_bytes, sizing_.flush_bytes()));
-    index_.SetHasSpace(free_bytes > sizing_.needed_bytes());
+    const bool has_space = free_bytes > sizing_.needed_bytes();
+    index_.SetHasSpace(has_space);
+    trigger_.SetHasSpace(has_space);
   }
   [[nodiscard]] uint64_t passing_bytes() const override { return db_->passing_bytes(); }
   [[nodiscard]] uint64_t unmerged_bytes() const override { return db_->unmerged_bytes(); }
@@ -265,6 +304,8 @@ class RocksStore : public StoreOnDisk {
  private:
   const Sizing sizing_;
   const std::unique_ptr<Database> db_;
+  mutable KeyFilters filters_;
+  MergeTrigger trigger_;
   Reclaimer reclaimer_;
   KeyIndex index_;
 };
@@ -368,7 +409,7 @@ rocksdb::CompressionType CompressionType(Compression compression) {
 
 rocksdb::Options StoreOptions(const RocksStoreOptions& options) {
   rocksdb::Options rocks = SafeOptions(options.must_exist);
-  rocks.write_buffer_size = options.sizing.write_buffer_bytes;
+  rocks.write_buffer_size = options.sizing.memtable_bytes();
   rocks.compression = CompressionType(options.compression);
   // Small level-0 files are common, because adding or removing a replica causes a flush. Each such
   // file slows down every read, but compacting them rewrites level 1. The triggers balance the two.
@@ -381,12 +422,14 @@ rocksdb::Options StoreOptions(const RocksStoreOptions& options) {
   // Most lookups miss the memtable. A Bloom filter lets them skip the search.
   rocks.memtable_whole_key_filtering = true;
   rocks.memtable_prefix_bloom_size_ratio = kMemtableFilterShare;
+  rocks.memtable_insert_with_hint_prefix_extractor = std::make_shared<InsertHint>();
   rocks.level_compaction_dynamic_level_bytes = false;  // The default differs between versions.
   rocksdb::BlockBasedTableOptions table;
   table.format_version = kTableFormat;
   table.checksum = rocksdb::kXXH3;
-  table.block_cache = rocksdb::NewLRUCache(options.block_cache_bytes, kCacheShardBits,
-                                           /*strict_capacity_limit=*/false, kCacheShareOfIndexes);
+  table.block_cache =
+      rocksdb::NewLRUCache(options.block_cache_bytes - KeyFilterBytes(options), kCacheShardBits,
+                           /*strict_capacity_limit=*/false, kCacheShareOfIndexes);
   // Indexes and filters grow with the data, so they are partitioned and kept in the block cache.
   table.cache_index_and_filter_blocks = true;
   table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;

@@ -23,6 +23,8 @@
 #include "server/storage/keys.h"
 #include "server/storage/record.h"
 #include "server/storage/rocks/database.h"
+#include "server/storage/rocks/insert_hint.h"
+#include "server/storage/rocks/merge_trigger.h"
 #include "server/storage/rocks/rocks_store.h"
 #include "server/storage/write_back.h"
 #include "tests/unit/server/storage/temp_dir.h"
@@ -227,6 +229,75 @@ TEST_F(KeyIndexTest, AReaderGivesUpAmongManyDeletedKeys) {
   for (int i = 0; i < 3000; ++i) Write(StoreBatch::Delete{kFirst, 1, fmt::format("a{}", i)});
   EXPECT_FALSE(Reader()->Visit({}, [](const IndexEntry&) { return true; }).value());
   EXPECT_THAT(Indexed({.start = "b"}), IsEmpty());
+}
+
+TEST_F(KeyIndexTest, AReaderVisitsOneRangeAfterAnother) {
+  Open();
+  for (const char* key : {"a", "b", "d"}) Put(key);
+  for (int i = 0; i < 3000; ++i) Write(StoreBatch::Delete{kFirst, 1, fmt::format("c{}", i)});
+  const auto reader = Reader();
+  const auto keys_of = [&](const KeyRange& range) {
+    std::string keys;
+    const auto add = [&](const IndexEntry& entry) {
+      keys += entry.key;
+      return true;
+    };
+    return reader->Visit(range, add).value() ? keys : "gave up";
+  };
+  EXPECT_EQ(keys_of({.start = "d"}), "d");
+  EXPECT_EQ(keys_of({"a", "b"}), "a");
+  EXPECT_EQ(keys_of({"a", "c"}), "ab") << "the deleted keys are behind the range";
+  EXPECT_EQ(keys_of({}), "gave up");
+  EXPECT_EQ(keys_of({.start = "d"}), "d");
+}
+
+TEST_F(KeyIndexTest, TheEndOfOneRangeDoesNotLimitTheNextInAnyFile) {
+  Open();
+  Random random(45);
+  const auto draw = [&] { return std::to_string(random.Below(20'000)); };
+  std::set<std::string> keys;
+  for (int file = 0; file < 15; ++file) {  // Twelve are merged meanwhile.
+    for (int i = 0; i < 400; ++i) Put(*keys.insert(draw()).first);
+    ASSERT_TRUE(store_->Flush().ok());
+  }
+  ASSERT_TRUE(Becomes([&] { return disk_->figures().compaction_read_bytes > 0; }));
+  const auto reader = Reader();
+  for (int i = 0; i < 1000; ++i) {
+    const std::string start = i % 4 == 0 ? draw() : "5";
+    const std::string end = start + draw();
+    std::vector<std::string> found;
+    const auto add = [&](const IndexEntry& entry) {
+      found.emplace_back(entry.key);
+      return true;
+    };
+    ASSERT_TRUE(reader->Visit({start, end}, add).value());
+    ASSERT_EQ(found, std::vector(keys.lower_bound(start), keys.lower_bound(end))) << start;
+  }
+}
+
+TEST_F(KeyIndexTest, NoRangeDeletionGetsAnInsertHint) {
+  const InsertHint hint;
+  constexpr PartitionId kLast{UINT32_MAX};
+  EXPECT_TRUE(hint.InDomain(KeyIndexKey({"\xff", kLast, 1})));
+  EXPECT_FALSE(hint.InDomain(AppliedKey(kLast)));
+  EXPECT_FALSE(hint.InDomain(BeginOfGeneration(kLast, UINT64_MAX - 1)));
+}
+
+TEST_F(KeyIndexTest, FilesAreMergedEarlyOnlyWhileManyPagesAreRead) {
+  Open();
+  const auto add_files = [&] {
+    for (int i = 0; i < 2 * MergeTrigger::kFewFiles; ++i) {
+      Put("a");
+      ASSERT_TRUE(store_->Flush().ok());
+    }
+  };
+  add_files();
+  EXPECT_EQ(disk_->figures().compaction_read_bytes, 0U);
+  for (uint64_t i = 0; i < MergeTrigger::kManySeeks; ++i) Indexed();
+  ASSERT_TRUE(Becomes([&] { return disk_->figures().compaction_read_bytes > 0; }));
+  const uint64_t merged = disk_->figures().compaction_read_bytes;
+  add_files();
+  EXPECT_EQ(disk_->figures().compaction_read_bytes, merged);
 }
 
 }  // namespace
