@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "client/backup/piece_writer.h"
+
 namespace kvd::backup {
 namespace {
 
@@ -81,30 +83,31 @@ class Creation {
 
   Status CopyAll() {
     uint64_t least_added = std::numeric_limits<uint64_t>::max();
+    KVD_RETURN_IF_ERROR(pieces_.Flush());
+    uint64_t written = folder_.written_bytes();
+    const size_t sampled_until = interrupted_.size() + kSampledPartitions;
     for (uint32_t partition = 0; partition < manifest_.partition_count; ++partition) {
-      if (partition == interrupted_.size() + kSampledPartitions) {
+      if (partition == sampled_until) {
         KVD_RETURN_IF_ERROR(
             folder_.RequireSpace(least_added * (manifest_.partition_count - partition)));
       }
-      const uint64_t before = folder_.written_bytes();
       const PartitionRecord* next = EarlierCopyOf(partition + 1);
       source_.Expect(next != nullptr ? next->index : 0);
       KVD_ASSIGN_OR_RETURN(PartitionRecord record, Copy(partition));
       manifest_.partitions.push_back(std::move(record));
-      if (partition >= interrupted_.size()) {
-        least_added = std::min(least_added, folder_.written_bytes() - before);
+      if (partition < sampled_until) {
+        KVD_RETURN_IF_ERROR(pieces_.Flush());
+        const uint64_t before = std::exchange(written, folder_.written_bytes());
+        if (partition >= interrupted_.size()) least_added = std::min(least_added, written - before);
       }
       if (source_.Now() >= next_checkpoint_) KVD_RETURN_IF_ERROR(Checkpoint());
     }
-    return OkStatus();
+    return pieces_.Flush();
   }
 
   StatusOr<PartitionRecord> Copy(uint32_t partition) {
     Base base{BaseOf(partition), [this](const Digest& list) { return folder_.ReadKeyList(list); }};
-    const PieceSink sink = [this](const Piece& piece) {
-      KVD_RETURN_IF_ERROR(folder_.RequireSpace(piece.bytes.size()));
-      return folder_.WritePiece(piece);
-    };
+    const PieceSink sink = [this](const Piece& piece) { return pieces_.Add(piece); };
     while (true) {
       auto record = CopyPartition(source_, partition, base, sizes_, sink);
       if (record.status().code() == StatusCode::kAborted) continue;
@@ -177,6 +180,7 @@ class Creation {
   }
 
   Status Checkpoint() {
+    KVD_RETURN_IF_ERROR(pieces_.Flush());
     Manifest checkpoint = manifest_;
     checkpoint.partitions = CopiedSoFar();
     next_checkpoint_ = source_.Now() + kCheckpointEveryMillis;
@@ -184,6 +188,7 @@ class Creation {
   }
 
   Folder& folder_;
+  PieceWriter pieces_{folder_};
   Source& source_;
   const PieceSizes& sizes_;
   const ManifestId checkpoint_id_;

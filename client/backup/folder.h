@@ -12,7 +12,8 @@
 //   kUnavailable         another process uses the folder
 //   kResourceExhausted   the disk is full
 //
-// Threading: confined to one thread.
+// Threading: confined to one thread, but for WritePiece(), which may run beside calls that read
+// files (piece_writer.h).
 #pragma once
 
 #include <cstdint>

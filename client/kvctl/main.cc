@@ -1,4 +1,5 @@
 #include <fcntl.h>
+#include <malloc.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -38,6 +39,15 @@ void SetVerbosityOfGrpc(const std::vector<std::string>& words) {
   setenv("GRPC_VERBOSITY", debug ? "DEBUG" : "NONE", /*overwrite=*/1);
 }
 
+// Bulk commands free and allocate buffers of megabytes for every page. By default glibc returns
+// them to the kernel, which has to map and clear them again.
+void KeepFreedBuffers() {
+#ifdef __GLIBC__
+  mallopt(M_MMAP_THRESHOLD, 4 << 20);
+  mallopt(M_TRIM_THRESHOLD, 16 << 20);
+#endif
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -46,6 +56,7 @@ int main(int argc, char** argv) {
   if (!words.empty() && words[0] == kvd::kvctl::kSuperviseWord) {
     std::_Exit(kvd::kvctl::Supervise(std::span(words).subspan(1)));
   }
+  KeepFreedBuffers();
   SetVerbosityOfGrpc(words);
   // Debian builds Abseil with deadlock detection, which slows down every lock.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);

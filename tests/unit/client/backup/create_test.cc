@@ -13,6 +13,7 @@
 #include <filesystem>
 #include <string>
 
+#include "client/backup/piece_writer.h"
 #include "tests/unit/client/backup/backup_world.h"
 
 namespace kvd::backup {
@@ -40,6 +41,19 @@ TEST_F(BackupCreateTest, AnErrorAtTheCloseOfAFileIsNoSuccess) {
     _exit(Message(TryBackUp().status()).ends_with("writing.tmp: input/output error") ? 0 : 1);
   };
   EXPECT_EXIT(back_up(), ::testing::ExitedWithCode(0), "");
+}
+
+TEST_F(BackupCreateTest, APieceThatFailsInTheBackgroundFailsAllThatFollows) {
+  Folder folder(path_);
+  ASSERT_EQ(folder.Open(Folder::Access::kCreate), OkStatus());
+  const Piece large{DigestOf("large"), std::string(1U << 20U, 'v')};
+  std::filesystem::create_directory(folder.PathOf(large.digest));
+  PieceWriter writer(folder);
+  EXPECT_EQ(writer.Add(large), OkStatus());
+  const Status failed = writer.Flush();
+  EXPECT_FALSE(failed.ok());
+  EXPECT_EQ(writer.Add(Pack("small")), failed);
+  EXPECT_EQ(writer.Flush(), failed) << "or a checkpoint would name the piece";
 }
 
 TEST_F(BackupCreateTest, APieceThatIsGoneAtTheEndIsNoSuccess) {
