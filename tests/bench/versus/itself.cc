@@ -1,16 +1,20 @@
 #include "tests/bench/versus/itself.h"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
+#include "common/check.h"
 #include "tests/bench/versus/contestants.h"
 #include "tests/bench/versus/figure.h"
+#include "tests/bench/versus/load/cpu.h"
 #include "tests/bench/versus/load/load.h"
 
 namespace kvd::bench {
 namespace {
 
 constexpr uint64_t kFewKeys = 100'000;
+constexpr double kPagesToWarmUp = 50'000;
 
 struct Shape {
   std::string name;
@@ -34,6 +38,36 @@ Contestant Variant(const std::string& name, LoadedKvd& store, const Shape& shape
   return store.Under(name, shape.api, shape.workload, shape.outstanding);
 }
 
+// Three nodes that begin empty, and get new keys through a pipeline.
+struct Filling {
+  explicit Filling(const std::string& program) : nodes(3, /*shards=*/0, program) {}
+
+  void Insert(double seconds) {
+    const double before = CpuSeconds(nodes.pids());
+    const LoadResult turn = RunLoad({.api = Api::kKvdPipeline,
+                                     .work = {UniformWorkload(Operation::kPut), absent, seconds},
+                                     .endpoints = nodes.access().endpoints,
+                                     .outstanding = kPipelined});
+    KVD_CHECK(turn.failed == 0, turn.first_failure);
+    AwaitRest(nodes.pids());
+    cpu_seconds += CpuSeconds(nodes.pids()) - before;
+    keys += turn.operations;
+    turns.push_back(turn);
+  }
+
+  // The median turn, with the CPU time of all.
+  Standing Named(const std::string& name) {
+    std::ranges::sort(turns, {}, &LoadResult::per_second);
+    return {name, turns[turns.size() / 2], cpu_seconds * 1e6 / keys};
+  }
+
+  const KvdNodes nodes;
+  load::RecordCount absent{1'000'000'000};
+  std::vector<LoadResult> turns;
+  double keys = 0;
+  double cpu_seconds = 0;
+};
+
 }  // namespace
 
 void CompareShards(const Plan& plan, Findings& findings) {
@@ -54,33 +88,38 @@ void CompareKeys(const Plan& plan, Findings& findings) {
   PrintHeader();
   LoadedKvd few(plan.records / 10, plan.seconds);
   LoadedKvd many(plan.records, plan.seconds);
-  for (const Shape& shape : Shapes()) {
-    const Figure& figure = AddFigure(findings, Measure(shape.name,
-                                                       {Variant("a tenth of the keys", few, shape),
-                                                        Variant("all keys", many, shape)},
-                                                       plan.rounds));
-    findings.ratios["keys_" + shape.name] =
-        figure.standings[1].typical.per_second / figure.standings[0].typical.per_second;
+  const auto both = [&](const Shape& shape) {
+    return std::vector{Variant("a tenth of the keys", few, shape),
+                       Variant("all keys", many, shape)};
+  };
+  const auto measure = [&](const std::string& name, const Shape& shape) {
+    const Figure& figure = AddFigure(findings, Measure(name, both(shape), plan.rounds));
+    findings.ratios["keys_" + name] = 1 / figure.RatioTo("all keys");
+  };
+  for (const Shape& shape : Shapes()) measure(shape.name, shape);
+  // The first scans pay for what the puts have left: cold caches, and files that are not merged.
+  const Shape& scans = Shapes().back();
+  for (const Contestant& store : both(scans)) {
+    for (double pages = 0; pages < kPagesToWarmUp;) {
+      const LoadResult turn = store.run();
+      KVD_CHECK(turn.failed == 0, turn.first_failure);
+      pages += turn.operations;
+    }
   }
+  measure("scan_sustained", scans);
 }
 
+// Flushes and compactions fall into few turns, so all turns are summed. The store that has fewer
+// keys takes the next one.
 void CompareInserts(const Plan& plan, Findings& findings) {
-  load::RecordCount absent{1'000'000'000};
-  const auto inserts = [&](const char* name, const KvdNodes& nodes) {
-    const LoadOptions options{.api = Api::kKvdPipeline,
-                              .work = {UniformWorkload(Operation::kPut), absent, plan.seconds},
-                              .endpoints = nodes.access().endpoints,
-                              .outstanding = kPipelined};
-    return Contestant{name, [options] { return RunLoad(options); }, nodes.pids()};
-  };
+  Filling ours("");
+  Filling previous(plan.previous);
+  while (std::min(ours.keys, previous.keys) < static_cast<double>(plan.records)) {
+    (ours.keys < previous.keys ? ours : previous).Insert(plan.seconds);
+  }
   PrintHeader();
-  const KvdNodes ours;
-  const KvdNodes previous(3, /*shards=*/0, plan.previous);
-  // A store that is nearly empty holds all writes in memory, and would pay nothing for its index.
-  for (const KvdNodes* nodes : {&ours, &previous}) nodes->Write(plan.records, RecordPut);
-  const Figure& figure = AddFigure(
-      findings,
-      Measure("insert", {inserts("kvd", ours), inserts("previous kvd", previous)}, plan.rounds));
+  const Figure& figure =
+      AddFigure(findings, {"insert", {ours.Named("kvd"), previous.Named("previous kvd")}});
   findings.ratios["previous_insert_cpu"] = figure.standings[0].cpu_us / figure.standings[1].cpu_us;
 }
 

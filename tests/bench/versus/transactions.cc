@@ -41,10 +41,27 @@ class Banks {
   }
 
   // Its values are no numbers, so no transfer may follow.
-  [[nodiscard]] Contestant PutOfKvd() {
-    const LoadOptions put{.work = {UniformWorkload(Operation::kPut), records_, seconds_},
+  [[nodiscard]] Contestant PutOfKvd(double seconds) {
+    const LoadOptions put{.work = {UniformWorkload(Operation::kPut), records_, seconds},
                           .endpoints = kvd_.access().endpoints};
     return {"kvd, one put", [put] { return RunLoad(put); }, kvd_.pids()};
+  }
+
+  // A machine's speed drifts within seconds, so this is the median of many short pairs of turns.
+  [[nodiscard]] double LatencyByPut(int pairs) {
+    const double seconds = seconds_ / 10;
+    const TransferOptions two_puts{.endpoints = kvd_.access().endpoints,
+                                   .accounts = kAccounts,
+                                   .seconds = seconds,
+                                   .only_writes = true};
+    std::vector<double> ratios(pairs);
+    for (double& ratio : ratios) {
+      const LoadResult put = PutOfKvd(seconds).run();
+      KVD_CHECK(put.failed == 0, put.first_failure);
+      ratio = RunTransfers(two_puts).p50_ms / put.p50_ms;
+    }
+    std::ranges::sort(ratios);
+    return ratios[ratios.size() / 2];
   }
 
   // Writes pause only within the call, so its time is an upper bound.
@@ -83,10 +100,9 @@ void CompareTransactions(const Plan& plan, Findings& findings) {
       measure("transfer, 1", banks.Under({.accounts = kAccounts})).RatioTo("etcd");
 
   std::vector<Contestant> writers = banks.Under({.accounts = kAccounts, .only_writes = true});
-  writers.push_back(banks.PutOfKvd());
-  const Figure writes = measure("two puts, 1", writers);
-  findings.ratios["transact_latency_by_put"] =
-      writes.Of("kvd").typical.p50_ms / writes.Of("kvd, one put").typical.p50_ms;
+  writers.push_back(banks.PutOfKvd(plan.seconds));
+  measure("two puts, 1", writers);
+  findings.ratios["transact_latency_by_put"] = banks.LatencyByPut(25 * plan.rounds);
   findings.ratios["longest_cut_ms"] = banks.LongestCutMs(plan.rounds);
 }
 
