@@ -147,6 +147,7 @@ if(NOT KVD_PROGRAMS)
   return()
 endif()
 add_subdirectory(server)
+include(deploy/pgo.cmake)
 add_subdirectory(deploy)
 
 if(KVD_TESTS)

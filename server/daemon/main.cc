@@ -36,6 +36,12 @@
 #include "server/observability/line_writer.h"
 #include "server/rpc/transport/library_log.h"
 
+#ifdef KVD_WRITES_PROFILE
+extern "C" {
+#include <gcov.h>
+}
+#endif
+
 namespace kvd::daemon {
 namespace {
 
@@ -254,6 +260,9 @@ int Serve(const NodeCommandLine& line, const Setup& setup, const OnStarted& star
   if (setup.stays && instance.WasSentAway()) Stay(setup.node, **logger);
   observability::AwaitLines();
   RemovePidFile();
+#ifdef KVD_WRITES_PROFILE
+  __gcov_dump();
+#endif
   // The thread that waits for a second signal may still write to the logger.
   _exit(kOk);
 }
