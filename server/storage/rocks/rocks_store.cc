@@ -77,12 +77,12 @@ class BatchBuilder {
   }
 
   void operator()(const StoreBatch::DropGeneration& drop) {
-    Expect(batch_.DeleteRange(BeginOfGeneration(drop.partition, drop.generation),
-                              EndOfGeneration(drop.partition, drop.generation)));
+    DeleteRange(BeginOfGeneration(drop.partition, drop.generation),
+                EndOfGeneration(drop.partition, drop.generation));
   }
 
   void operator()(const StoreBatch::DropPartition& drop) {
-    Expect(batch_.DeleteRange(AppliedKey(drop.partition), EndOfPartition(drop.partition)));
+    DeleteRange(AppliedKey(drop.partition), EndOfPartition(drop.partition));
   }
 
   void operator()(const StoreBatch::PutSession& put) {
@@ -113,6 +113,11 @@ class BatchBuilder {
  private:
   // Building a batch in memory can fail only through a programming error.
   static void Expect(const rocksdb::Status& status) { KVD_CHECK(status.ok(), status.ToString()); }
+
+  void DeleteRange(const std::string& from, const std::string& to) {
+    KVD_CHECK(BeginsRange(from), "a range deletion gets no insert hint");
+    Expect(batch_.DeleteRange(from, to));
+  }
 
   rocksdb::WriteBatch batch_;
   uint64_t put_bytes_ = 0;

@@ -6,6 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <filesystem>
 #include <functional>
@@ -291,13 +292,17 @@ TEST_F(KeyIndexTest, FilesAreMergedEarlyOnlyWhileManyPagesAreRead) {
       ASSERT_TRUE(store_->Flush().ok());
     }
   };
+  const auto files = [&] {
+    return std::ranges::count_if(std::filesystem::directory_iterator(path_), [](const auto& file) {
+      return file.path().extension() == ".sst";
+    });
+  };
   add_files();
-  EXPECT_EQ(disk_->figures().compaction_read_bytes, 0U);
+  EXPECT_EQ(files(), 2 * MergeTrigger::kFewFiles);
   for (uint64_t i = 0; i < MergeTrigger::kManySeeks; ++i) Indexed();
-  ASSERT_TRUE(Becomes([&] { return disk_->figures().compaction_read_bytes > 0; }));
-  const uint64_t merged = disk_->figures().compaction_read_bytes;
+  ASSERT_TRUE(Becomes([&] { return files() == 1; }));
   add_files();
-  EXPECT_EQ(disk_->figures().compaction_read_bytes, merged);
+  EXPECT_EQ(files(), 1 + 2 * MergeTrigger::kFewFiles);
 }
 
 }  // namespace
