@@ -16,7 +16,9 @@ Status PieceWriter::Add(Piece piece) {
   if (waiting_bytes_ < kBytesWorthAThread) return written_;
   KVD_RETURN_IF_ERROR(AwaitWriting());
   writing_bytes_ = std::exchange(waiting_bytes_, 0);
-  writing_ = std::async(std::launch::async, &PieceWriter::Write, this, std::exchange(waiting_, {}));
+  // If no thread can be started, AwaitWriting() writes them.
+  writing_ = std::async(std::launch::async | std::launch::deferred, &PieceWriter::Write, this,
+                        std::exchange(waiting_, {}));
   return OkStatus();
 }
 

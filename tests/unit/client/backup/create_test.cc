@@ -56,6 +56,16 @@ TEST_F(BackupCreateTest, APieceThatFailsInTheBackgroundFailsAllThatFollows) {
   EXPECT_EQ(writer.Flush(), failed) << "or a checkpoint would name the piece";
 }
 
+TEST_F(BackupCreateTest, ACheckpointHasAllPiecesThatItNames) {
+  source_.head.partition_count = 16;
+  Fill(200);
+  InterruptBackupAt(12);
+  const Created created = BackUp();
+  EXPECT_EQ(created.resumed_partitions, 12U);
+  EXPECT_EQ(created.damage, OkStatus());
+  EXPECT_EQ(Read().value(), source_.contents());
+}
+
 TEST_F(BackupCreateTest, APieceThatIsGoneAtTheEndIsNoSuccess) {
   Fill(10);
   source_.before_page = [&](uint32_t partition) {
