@@ -94,6 +94,7 @@ ClusterView Node::ViewCluster(Instant now) const {
     if (member.id == context_.self) {
       node.state = leadership_.is_draining() ? NodeState::kDraining : NodeState::kUp;
       node.load = heartbeats_.LoadAt(now);
+      node.load->lag = peers_->OwnLag();
       view.joining = member.state == topology::MemberState::kJoining;
     } else {
       peers_->Describe(member.id, now, node);

@@ -92,6 +92,10 @@ TEST(SimulationTest, TransactionsAreStrictlySerializableUnderAnyNemesis) {
   }
 }
 
+TEST(SimulationTest, ANodeIsNotReadyWhileOnlyOneShardHasHeardOfItsLag) {
+  SweepCleanly({.from = 5204, .to = 5204});
+}
+
 TEST(SimulationTest, ASeedDecidesEverything) {
   const RunReport report = simulation::Run({.seed = 3});
   EXPECT_EQ(report.digest, simulation::Run({.seed = 3}).digest);

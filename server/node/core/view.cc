@@ -4,6 +4,17 @@
 #include <array>
 
 namespace kvd::node {
+namespace {
+
+// The first shard hears all heartbeats, but another one may hear of its owner, and of its lag,
+// earlier.
+raft::Lag Worst(const raft::Lag& a, const raft::Lag& b) {
+  return {.entries = std::max(a.entries, b.entries),
+          .snapshots = std::max(a.snapshots, b.snapshots),
+          .probed = std::max(a.probed, b.probed)};
+}
+
+}  // namespace
 
 std::string_view NameOf(NodeState state) {
   constexpr std::array<std::string_view, kNodeStates> kNames = {"up", "suspect", "down", "joining",
@@ -27,6 +38,7 @@ void Merge(ClusterView& first, const ClusterView& other) {
     if (!is_self || !to.load || !from.load) continue;
     to.load->keys += from.load->keys;
     to.load->largest = std::max(to.load->largest, from.load->largest);
+    to.load->lag = Worst(to.load->lag, from.load->lag);
     to.load->locks.Add(from.load->locks);
     to.load->disk_stalled = to.load->disk_stalled || from.load->disk_stalled;
   }
