@@ -45,6 +45,11 @@ struct Transactors::Backup {
   uint32_t partition = 0;
   std::string after = {};
   uint32_t refusals = 0;
+
+  // Between distant nodes, each refusal of a lost cut takes seconds.
+  bool TriesAgain(Duration now) {
+    return ++refusals < 20 && now < ended + std::chrono::seconds(40);
+  }
 };
 
 Transactors::Transactors(const Surroundings& around, TransactionCalls::Machines& machines,
@@ -250,7 +255,6 @@ void Transactors::BackUp(const Then& then) {
 }
 
 void Transactors::ReadOn(const std::shared_ptr<Backup>& backup) {
-  constexpr uint32_t kMostRefusals = 20;
   if (backup->partition == backup->tokens.size()) {
     Observe(backup->state, backup->began, backup->ended);
     return backup->then(true);
@@ -260,17 +264,17 @@ void Transactors::ReadOn(const std::shared_ptr<Backup>& backup) {
                                   .partition = PartitionId{backup->partition},
                                   .snapshot = node::ScanSnapshot{},
                                   .cut = backup->tokens[backup->partition]};
-  calls_.Call(std::get<node::Scan>(node::MakeScan(request)),
-              [this, backup](const node::Result& result) {
-                const auto* page = std::get_if<node::ScanPage>(&result);
-                if (page == nullptr)
-                  return ++backup->refusals < kMostRefusals ? ReadOn(backup) : backup->then(false);
-                for (const node::ScanEntry& entry : page->entries)
-                  backup->state[entry.key] = {entry.value, entry.version};
-                backup->after = page->next;
-                if (page->next.empty()) ++backup->partition;
-                ReadOn(backup);
-              });
+  calls_.Call(
+      std::get<node::Scan>(node::MakeScan(request)), [this, backup](const node::Result& result) {
+        const auto* page = std::get_if<node::ScanPage>(&result);
+        if (page == nullptr)
+          return backup->TriesAgain(around_.world.now()) ? ReadOn(backup) : backup->then(false);
+        for (const node::ScanEntry& entry : page->entries)
+          backup->state[entry.key] = {entry.value, entry.version};
+        backup->after = page->next;
+        if (page->next.empty()) ++backup->partition;
+        ReadOn(backup);
+      });
 }
 
 void Transactors::Observe(const State& state, Duration began, Duration ended) {
