@@ -7,7 +7,6 @@
 #include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -32,11 +31,6 @@ namespace {
 constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 
 constexpr Duration kRecheckEvery = std::chrono::milliseconds(10);
-
-ino_t InodeOf(int fd) {
-  struct stat info {};
-  return fstat(fd, &info) == 0 ? info.st_ino : 0;
-}
 
 // The time since the socket last received data or an acknowledgement.
 Duration SilenceOf(int fd) {
@@ -81,18 +75,24 @@ void ConnectionLimiter::Close() {
   if (thread_.joinable()) {
     (void)eventfd_write(stop_, 1);
     thread_.join();
+    std::vector<ino_t> sockets(connections_.size());
+    std::ranges::transform(connections_, sockets.begin(), &Connection::inode);
+    lingering_.emplace(std::move(sockets));
   }
   for (const int fd : std::exchange(listeners_, {})) close(fd);
 }
 
 bool ConnectionLimiter::HasLiveConnection(Duration silence) {
+  const auto is_live = [&](int fd) { return SilenceOf(fd) <= silence; };
+  // In this order, so that a connection which gRPC closes meanwhile is not missed.
   ForgetClosed();
-  return std::ranges::any_of(connections_, [&](const Connection& connection) {
-    return SilenceOf(connection.fd) <= silence;
-  });
+  const bool is_served = std::ranges::any_of(connections_, is_live, &Connection::fd);
+  const bool lingers = lingering_ && std::ranges::any_of(lingering_->Drain(), is_live);
+  return is_served || lingers;
 }
 
 void ConnectionLimiter::CloseConnections() {
+  lingering_.reset();
   for (const Connection& connection : connections_) {
     // Duplicate the descriptor first, because gRPC may close it and its number may be reused.
     const int fd = fcntl(connection.fd, F_DUPFD_CLOEXEC, 0);

@@ -22,6 +22,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -29,6 +30,7 @@
 #include "common/clock.h"
 #include "common/status.h"
 #include "server/rpc/transport/credentials.h"
+#include "server/rpc/transport/lingering_close.h"
 #include "server/rpc/transport/refusals.h"
 
 namespace kvd::rpc {
@@ -54,7 +56,8 @@ class ConnectionLimiter {
   // Starts accepting connections. REQUIRES: the server has started.
   void Start();
 
-  // Accepts no more connections. Repeating is a no-op.
+  // Accepts no more connections. Those that gRPC closes from now on stay open until the other side
+  // closes them too, or until CloseConnections(). Repeating is a no-op.
   void Close();
 
   // Whether any open connection has received something within `silence`. REQUIRES: Close() was
@@ -102,6 +105,7 @@ class ConnectionLimiter {
   // The sockets passed to gRPC. Used only by `thread_`, and by the owner after Close().
   std::vector<Connection> connections_;
   Instant recheck_at_{};  // The earliest time to look for closed connections again.
+  std::optional<LingeringClose> lingering_;  // From Close() until CloseConnections().
 };
 
 }  // namespace kvd::rpc

@@ -4,7 +4,8 @@ kvd_test(rpc_test
           convert_raft_test.cc convert_scan_test.cc convert_transaction_test.cc
           convert_watch_test.cc convert_write_test.cc
           errors_test.cc event_loop_test.cc far_wire.cc file_budget_test.cc frame_queue_test.cc goaway_test.cc
-          handover_test.cc health_service_test.cc library_log_test.cc links_test.cc links_world.cc
+          handover_test.cc health_service_test.cc library_log_test.cc lingering_close_test.cc
+          links_test.cc links_world.cc
           pipeline_flow_test.cc read_ahead_test.cc refusals_test.cc response_timeout_test.cc
   DEPS kvd::rpc kvd::storage kvd_memory_storage kvd_test_support)
 target_link_options(rpc_test PRIVATE LINKER:--wrap=accept4)  # See connection_limiter_test.cc.
