@@ -60,8 +60,8 @@ class ConnectionLimiter {
   // closes them too, or until CloseConnections(). Repeating is a no-op.
   void Close();
 
-  // Whether any open connection has received something within `silence`. REQUIRES: Close() was
-  // called.
+  // Whether any open connection has received something within `silence`. Also drains those that
+  // linger. REQUIRES: Close() was called.
   [[nodiscard]] bool HasLiveConnection(Duration silence = Duration::max());
 
   // Closes all remaining connections. gRPC would wait for a write in progress, which the remote

@@ -29,6 +29,7 @@ Registry& TheRegistry() {
 }
 
 // Lets the socket of `fd` linger if it is registered. Returns whether it lingers.
+// It then stays in gRPC's epoll set, which is made to tolerate events of closed descriptors.
 bool Keep(int fd) {
   const ino_t socket = InodeOf(fd);
   Registry& registry = TheRegistry();
@@ -39,11 +40,14 @@ bool Keep(int fd) {
   return found->second >= 0;
 }
 
-// Discards some input. Returns whether more may come.
+// Discards up to 4 MiB of input. Returns whether more may come.
 bool Discard(int fd) {
   std::array<char, 16384> ignored{};
-  const ssize_t bytes = recv(fd, ignored.data(), ignored.size(), MSG_DONTWAIT);
-  return bytes > 0 || (bytes < 0 && errno == EAGAIN);
+  for (int reads = 0; reads < 256; ++reads) {
+    const ssize_t bytes = recv(fd, ignored.data(), ignored.size(), MSG_DONTWAIT);
+    if (bytes <= 0) return bytes < 0 && errno == EAGAIN;
+  }
+  return true;
 }
 
 }  // namespace
@@ -60,6 +64,7 @@ LingeringClose::LingeringClose(std::vector<ino_t> sockets) : sockets_(std::move(
 }
 
 LingeringClose::~LingeringClose() {
+  (void)Drain();  // Closing with unread input resets the connection.
   Registry& registry = TheRegistry();
   const absl::MutexLock lock(&registry.mu);
   for (const ino_t socket : sockets_) {

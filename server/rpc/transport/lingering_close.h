@@ -21,6 +21,7 @@ namespace kvd::rpc {
 
 class LingeringClose {
  public:
+  // REQUIRES: no other object names one of `sockets`.
   explicit LingeringClose(std::vector<ino_t> sockets);
   ~LingeringClose();  // Closes those that still linger.
   LingeringClose(const LingeringClose&) = delete;

@@ -79,6 +79,7 @@ class ConnectionLimiterTest : public ::testing::Test {
     return connect(client, reinterpret_cast<const sockaddr*>(&to), sizeof(to)) == 0;
   }
 
+  [[nodiscard]] ConnectionLimiter& limiter() { return limiter_; }
   [[nodiscard]] uint16_t port() const { return static_cast<uint16_t>(limiter_.port()); }
 
   [[nodiscard]] bool AwaitLine(const std::string& part) const {
@@ -156,6 +157,24 @@ TEST_F(ConnectionLimiterTest, WhoeverVanishedWithoutAWordIsGivenUpWithinSeconds)
   EXPECT_GT(ms, 0U);
   EXPECT_LE(ms, 20'000U);
   close(client);
+}
+
+TEST_F(ConnectionLimiterTest, WhatGrpcClosesDuringAStopIsOpenUntilTheClientClosesIt) {
+  const int client = socket(AF_INET, SOCK_STREAM, 0);
+  ASSERT_TRUE(Dial(client));
+  char byte = 0;
+  ASSERT_EQ(recv(client, &byte, 1, 0), 1);  // Of the server's settings.
+  limiter().Close();
+  const std::string not_http2(size_t{32} << 10U, 'x');
+  ASSERT_GT(send(client, not_http2.data(), not_http2.size(), MSG_NOSIGNAL), 0);
+  ssize_t received = 1;
+  while (received > 0) received = recv(client, &byte, 1, 0);
+  EXPECT_EQ(received, 0);
+  EXPECT_EQ(send(client, &byte, 1, MSG_NOSIGNAL), 1);
+  EXPECT_EQ(send(client, &byte, 1, MSG_NOSIGNAL), 1) << "the first byte was answered by a reset";
+  EXPECT_TRUE(limiter().HasLiveConnection());
+  close(client);
+  EXPECT_TRUE(Eventually([&] { return !limiter().HasLiveConnection(); }));
 }
 
 }  // namespace
