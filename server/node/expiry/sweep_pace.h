@@ -16,9 +16,8 @@ namespace kvd::node {
 class SweepPace {
  public:
   // Sweeps take 1/kShare of the applier's time, or 1/kShareBesideClients while clients are active.
-  // That goes by their estimated cost. With the key index, the real one is up to twice as high.
   static constexpr int kShare = 4;
-  static constexpr int kShareBesideClients = 12;
+  static constexpr int kShareBesideClients = 8;
   static constexpr Duration kClientsLinger = std::chrono::milliseconds(100);
 
   void OnRequest(Instant now) { has_clients_until_ = now + kClientsLinger; }
