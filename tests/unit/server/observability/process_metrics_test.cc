@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "tests/support/eventually.h"
+
 namespace kvd::observability {
 namespace {
 
@@ -48,12 +50,15 @@ TEST(ProcessMetricsTest, TheStartIsInThePastAndAfterTheMachines) {
 }
 
 TEST(ProcessMetricsTest, OpenFilesAreCounted) {
-  const double before = Shown("process_open_fds");
-  FILE* file = std::fopen("/dev/null", "r");
-  EXPECT_EQ(Shown("process_open_fds"), before + 1);
-  std::fclose(file);
-  EXPECT_EQ(Shown("process_open_fds"), before);
-  EXPECT_GT(Shown("process_max_fds"), before);
+  // The threads of earlier tests may still be closing their files.
+  EXPECT_TRUE(kvd::testing::Eventually([] {
+    const double before = Shown("process_open_fds");
+    FILE* file = std::fopen("/dev/null", "r");
+    const double with_file = Shown("process_open_fds");
+    std::fclose(file);
+    return with_file == before + 1 && Shown("process_open_fds") == before;
+  }));
+  EXPECT_GT(Shown("process_max_fds"), Shown("process_open_fds"));
   EXPECT_GE(Shown("process_threads"), 1);
 }
 
