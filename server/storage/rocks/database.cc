@@ -419,10 +419,10 @@ uint64_t Database::passing_bytes() const {
   return all - std::min(all, live);
 }
 
-uint64_t Database::unmerged_bytes() const {
+uint64_t Database::level_bytes(size_t level) const {
   rocksdb::ColumnFamilyMetaData files;
   db_->GetColumnFamilyMetaData(&files);
-  return files.levels.at(0).size + files.levels.at(1).size;
+  return files.levels.at(level).size;
 }
 
 uint64_t Database::flushed_bytes() const {

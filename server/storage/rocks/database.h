@@ -168,7 +168,8 @@ class Database {
   // The size of the SST files that are obsolete or still being written.
   [[nodiscard]] uint64_t passing_bytes() const;
   // The size of levels 0 and 1, which are the input of the largest compaction.
-  [[nodiscard]] uint64_t unmerged_bytes() const;
+  [[nodiscard]] uint64_t unmerged_bytes() const { return level_bytes(0) + level_bytes(1); }
+  [[nodiscard]] uint64_t level_bytes(size_t level) const;
   [[nodiscard]] uint64_t flushed_bytes() const;
   [[nodiscard]] RocksFigures figures() const;
 

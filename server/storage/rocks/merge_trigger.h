@@ -1,17 +1,21 @@
-// Merges level 0 early while many pages are scanned. Private to rocks/.
+// Merges level 0 early while many pages are scanned, and after a burst of writes. Private to
+// rocks/.
 //
 // Files pile up in level 0 to save compactions. A get passes them by their filters, but a page has
 // to seek in each. From about kManySeeks between two flushes on, that costs more than it saves.
+// And the files of a burst would stay until some small flush sets off their merge, at any time.
 //
 // Threading: thread-safe. A call that changes the trigger waits for the disk.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "server/storage/rocks/database.h"
+#include "server/storage/sizing.h"
 
 namespace kvd::storage {
 
@@ -20,21 +24,31 @@ class MergeTrigger {
   static constexpr uint64_t kManySeeks = 10'000;
   static constexpr int kFewFiles = 4;
 
-  // `db` must outlive this object, and was opened to merge at `usual_files`.
-  MergeTrigger(Database& db, int usual_files)
-      : db_(db), usual_files_(usual_files), files_(usual_files) {}
+  // `db` must outlive this object, and was opened with `sizing`.
+  MergeTrigger(Database& db, const Sizing& sizing)
+      : db_(db), sizing_(sizing), files_(sizing.merge_after) {}
 
   void OnSeek() {
     if (++seeks_ % kManySeeks == 0) Set(kFewFiles);
   }
   void OnFlushed() {
-    if (seeks_.exchange(0) < kManySeeks / 2) Set(usual_files_);
+    const uint64_t flushed = db_.flushed_bytes();
+    const bool is_quiet =
+        flushed - flushed_bytes_.exchange(flushed) < sizing_.write_buffer_bytes / 8;
+    const bool has_few_seeks = seeks_.exchange(0) < kManySeeks / 2;
+    if (is_quiet && IsWorthMerging()) return Set(kFewFiles);
+    if (has_few_seeks) Set(sizing_.merge_after);
   }
 
   // The trigger stays as it is while the disk lacks space, because RocksDB writes it down.
   void SetHasSpace(bool has_space) { has_space_ = has_space; }
 
  private:
+  // A merge rewrites level 1. This one writes at most three bytes for each byte of level 0.
+  [[nodiscard]] bool IsWorthMerging() const {
+    return db_.level_bytes(0) >= std::max(db_.level_bytes(1) / 2, 2 * sizing_.write_buffer_bytes);
+  }
+
   void Set(int files) ABSL_LOCKS_EXCLUDED(mu_) {
     const absl::MutexLock lock(&mu_);
     if (files == files_ || !has_space_) return;
@@ -43,8 +57,9 @@ class MergeTrigger {
   }
 
   Database& db_;
-  const int usual_files_;
-  std::atomic<uint64_t> seeks_ = 0;  // Since the last flush.
+  const Sizing sizing_;
+  std::atomic<uint64_t> flushed_bytes_ = 0;  // Until the last flush.
+  std::atomic<uint64_t> seeks_ = 0;          // Since the last flush.
   std::atomic<bool> has_space_ = true;
   absl::Mutex mu_;
   int files_ ABSL_GUARDED_BY(mu_);

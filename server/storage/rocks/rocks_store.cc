@@ -224,7 +224,7 @@ class RocksStore : public StoreOnDisk {
       : sizing_(options.sizing),
         db_(std::move(db)),
         filters_(*db_, KeyFilterBytes(options)),
-        trigger_(*db_, sizing_.merge_after),
+        trigger_(*db_, sizing_),
         reclaimer_(*db_, sizing_.write_buffer_bytes / 4),
         index_(*db_, {.purge_after = options.purge_after,
                       .on_deleted = std::bind_front(&Reclaimer::OnEntriesDeleted, &reclaimer_),

@@ -79,6 +79,12 @@ class KeyIndexTest : public ::testing::Test {
     ASSERT_TRUE(db->Write({}, batch).ok());
   }
 
+  [[nodiscard]] int64_t files() const {
+    return std::ranges::count_if(std::filesystem::directory_iterator(path_), [](const auto& file) {
+      return file.path().extension() == ".sst";
+    });
+  }
+
   Generation GenerationOf(PartitionId partition) {
     return store_->Applied(partition, Store::Tier::kLatest)->value_or(AppliedRecord()).generation;
   }
@@ -284,7 +290,7 @@ TEST_F(KeyIndexTest, NoRangeDeletionGetsAnInsertHint) {
   EXPECT_FALSE(hint.InDomain(BeginOfGeneration(kLast, UINT64_MAX - 1)));
 }
 
-TEST_F(KeyIndexTest, FilesAreMergedEarlyOnlyWhileManyPagesAreRead) {
+TEST_F(KeyIndexTest, SmallFilesAreMergedEarlyOnlyWhileManyPagesAreRead) {
   Open();
   const auto add_files = [&] {
     for (int i = 0; i < 2 * MergeTrigger::kFewFiles; ++i) {
@@ -292,17 +298,27 @@ TEST_F(KeyIndexTest, FilesAreMergedEarlyOnlyWhileManyPagesAreRead) {
       ASSERT_TRUE(store_->Flush().ok());
     }
   };
-  const auto files = [&] {
-    return std::ranges::count_if(std::filesystem::directory_iterator(path_), [](const auto& file) {
-      return file.path().extension() == ".sst";
-    });
-  };
   add_files();
   EXPECT_EQ(files(), 2 * MergeTrigger::kFewFiles);
   for (uint64_t i = 0; i < MergeTrigger::kManySeeks; ++i) Indexed();
   ASSERT_TRUE(Becomes([&] { return files() == 1; }));
   add_files();
   EXPECT_EQ(files(), 1 + 2 * MergeTrigger::kFewFiles);
+}
+
+TEST_F(KeyIndexTest, TheFilesOfABurstAreMergedWhenItIsOver) {
+  RocksStoreOptions options{.on_fatal = {}};
+  options.sizing.write_buffer_bytes = 1U << 20U;
+  options.compression = Compression::kNone;
+  disk_ = OpenRocksStore(path_, options).value();
+  store_.emplace(*disk_, MemoryLimits{});
+  for (int i = 0; i < 2 * MergeTrigger::kFewFiles; ++i) {
+    Put(std::to_string(i), std::string(options.sizing.write_buffer_bytes / 2, 'v'));
+    ASSERT_TRUE(store_->Flush().ok());
+  }
+  EXPECT_EQ(files(), 2 * MergeTrigger::kFewFiles);
+  ASSERT_TRUE(store_->Flush().ok());
+  EXPECT_TRUE(Becomes([&] { return files() == 1; }));
 }
 
 }  // namespace
