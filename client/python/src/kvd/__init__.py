@@ -14,7 +14,7 @@ from .errors import (
 )
 from .results import Entry, Event, Outcome, Update
 
-__version__ = "0.9.0"
+__version__ = "0.10.0"
 
 __all__ = [
     "Check",
