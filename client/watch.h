@@ -54,6 +54,11 @@ struct WatchOptions {
 
   // How long an outage lasts before Next() reports it. nullopt: Options::timeout. Zero: no limit.
   std::optional<Duration> timeout{};
+
+  // Fail with HISTORY_LOST instead of restarting, if the cluster may lack changes that the watcher
+  // has seen: it was started from old copies of its data, or is another cluster. NODE_TOO_OLD
+  // below feature level 7.
+  bool strict = false;
 };
 
 struct WatchEvent {
@@ -62,8 +67,9 @@ struct WatchEvent {
     kDeleted,
     kExpired,  // The key was removed because its time was up.
 
-    // The watcher was away for longer than the log of `partition` reaches. Forget the keys of that
-    // partition from `key` up to `end`. Those that still exist follow as puts in the same update.
+    // The watcher was away for longer than the log of `partition` reaches, or has seen changes that
+    // the cluster has lost. Forget the keys of that partition from `key` up to `end`. Those that
+    // exist follow as puts in the same update.
     kRestart,
   };
 

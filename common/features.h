@@ -21,7 +21,7 @@
 namespace kvd {
 
 // The highest feature level that this build supports. Each release raises it by at most one.
-inline constexpr uint32_t kFeatureLevel = 6;
+inline constexpr uint32_t kFeatureLevel = 7;
 
 // The feature level of the first release. Its nodes report their level, but do not check others'.
 inline constexpr uint32_t kFirstFeatureLevel = 1;
@@ -41,6 +41,8 @@ enum class Feature : uint32_t {
   kWatch = 6,              // Nodes ask each other for the changes of keys.
   kTransactions = 6,       // Transactions, atomic reads and cuts, with their entries and records.
   kRollCalls = 6,          // One question to a node confirms the reads of all groups.
+  kReigns = 7,             // Owners log their reigns, and cursors of watches name them.
+  kCopyClaims = 7,         // A cluster knows which copies write to it.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

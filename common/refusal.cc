@@ -38,6 +38,7 @@ constexpr std::array kNames = {
     Named{Reason::kUnsafeChange, "UNSAFE_CHANGE"},
     Named{Reason::kJobConflict, "JOB_CONFLICT"},
     Named{Reason::kNotFound, "NOT_FOUND"},
+    Named{Reason::kHistoryLost, "HISTORY_LOST"},
     Named{Reason::kInternal, "INTERNAL"},
 };
 

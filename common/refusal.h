@@ -43,6 +43,7 @@ enum class Reason : uint8_t {
   kUnsafeChange,     // The cluster change could lose replicas or a majority.
   kJobConflict,      // Another cluster change is in the way. The metadata names its job.
   kNotFound,         // No such node or job. Not used for absent keys.
+  kHistoryLost,      // The cluster may lack changes that a strict watch's token has seen.
   kInternal,
 };
 

@@ -25,10 +25,19 @@ std::optional<WatchEvent::Kind> EventKindOf(v1::WatchResponse::Event::Kind kind)
   }
 }
 
+Error IgnoresStrict(const std::string& endpoint) {
+  return {.kind = ErrorKind::kRefused,
+          .reason = Reason::kNodeTooOld,
+          .message = "the release of " + endpoint + " has no strict watches; upgrade the cluster",
+          .endpoint = endpoint};
+}
+
 }  // namespace
 
 WatchStream::WatchStream(std::shared_ptr<Connection> at, const v1::WatchRequest& request)
-    : at_(std::move(at)), reader_(at_->kv->AsyncWatch(&context_, request, &queue_, this)) {}
+    : at_(std::move(at)),
+      is_strict_(request.strict()),
+      reader_(at_->kv->AsyncWatch(&context_, request, &queue_, this)) {}
 
 WatchStream::~WatchStream() {
   context_.TryCancel();
@@ -62,7 +71,9 @@ Result<std::optional<WatchUpdate>> WatchStream::Next(Deadline until) {
     } else if (done == Pending::kRead) {
       silence_ = {};
       if (!TakeResponse()) return Nonsense("an update", at_->name);
-      if (!response_.more()) return std::optional(std::exchange(update_, {}));
+      if (response_.more()) continue;
+      if (is_strict_ && !response_.strict()) return IgnoresStrict(at_->name);
+      return std::optional(std::exchange(update_, {}));
     }
   }
 }

@@ -29,6 +29,7 @@ ExitCode OfRefusal(Reason reason) {
       return ExitCode::kNotPermitted;
     case Reason::kUnsafeChange:
     case Reason::kJobConflict:
+    case Reason::kHistoryLost:
       return ExitCode::kUnsafe;
     case Reason::kNotFound:
       return ExitCode::kNotFound;

@@ -21,6 +21,7 @@ grpc::StatusCode CodeOf(Reason reason) {
     case Reason::kStaleRequest:
     case Reason::kUnsafeChange:
     case Reason::kJobConflict:
+    case Reason::kHistoryLost:
       return grpc::StatusCode::FAILED_PRECONDITION;
     case Reason::kNotFound:
       return grpc::StatusCode::NOT_FOUND;
