@@ -176,6 +176,12 @@ struct NodeLoad {
 
   Locks locks = {};
 
+  // Within one status, nodes with the same number have the same access rules in effect, or the same
+  // users for Redis clients. 0: unknown, or the node has no port for Redis clients.
+  uint32_t rules_variant = 0;
+  uint32_t users_variant = 0;
+  bool reload_failed = false;  // The last reload of the node's cluster file changed nothing.
+
   // Returns the free share of the disk in percent, rounded down; nullopt: the capacity is unknown.
   [[nodiscard]] std::optional<uint64_t> disk_free_percent() const {
     if (disk_capacity_bytes == 0) return std::nullopt;

@@ -81,6 +81,9 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
                           .partition = PartitionId{locks.partition()},
                           .home = PartitionId{locks.home()},
                           .has_transactions = locks.has_transactions()};
+    status.load->rules_variant = node.load().rules_variant();
+    status.load->users_variant = node.load().users_variant();
+    status.load->reload_failed = node.load().reload_failed();
   }
   return status;
 }

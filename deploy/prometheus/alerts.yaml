@@ -129,6 +129,29 @@ groups:
           next: >-
             kvctl status names the nodes. Look at routes and firewalls between their peer addresses, and stop
             no node meanwhile.
+      # Nodes differ for a moment while a new cluster file is rolled out.
+      - alert: KvdAccessDiffers
+        expr: kvd_node_access_differs > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has other access rules or Redis users than other nodes"
+          description: >-
+            A client that one node refuses may be served by another. Either side may have missed a change of
+            the cluster file.
+          next: >-
+            kvctl status says which nodes agree. Give every node the same cluster file, and run systemctl
+            reload kvd@NODE there.
+      - alert: KvdReloadFailed
+        expr: kvd_node_reload_failed > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} could not reload its cluster file"
+          description: >-
+            The node keeps its earlier settings and access rules, and may not start again with this file.
+          next: >-
+            journalctl -u kvd@NODE names the mistake. Correct the file, and run systemctl reload kvd@NODE.
       # A node may mend itself between two scrapes.
       - alert: KvdDataDamaged
         expr: >-

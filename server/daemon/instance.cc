@@ -17,6 +17,7 @@
 #include "server/daemon/setup/reach.h"
 #include "server/rpc/transport/file_budget.h"
 #include "server/runtime/collect_view.h"
+#include "server/security/access_digest.h"
 
 namespace kvd::daemon {
 namespace {
@@ -195,6 +196,7 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
   }
   if (certificate_watch_ != nullptr) certificate_watch_->Start();
   runtime_->Start(*server_);
+  TellConfigured(/*reload_failed=*/false);
   if (resp_ != nullptr) resp_->Start();
   LogServing();
   NotifyReady();
@@ -405,6 +407,15 @@ void Instance::SetAccess(const Setup& setup) {
   certificate_watch_->SetFiles(FilesOf(setup.node));
 }
 
+void Instance::TellConfigured(bool reload_failed) {
+  const config::ClusterFile& file = setup_.file;
+  const node::Configured configured{
+      .rules_digest = security::DigestOfRules(file.tls.mode, file.auth.rules),
+      .users_digest = resp_ != nullptr ? security::DigestOfUsers(file.resp.users) : 0,
+      .reload_failed = reload_failed};
+  runtime_->PostToAll([configured](node::Node& node, Instant) { node.SetConfigured(configured); });
+}
+
 std::vector<std::string> Instance::Reload(const Setup& setup) {
   main_.Check();
   const auto changes = config::Compare(setup_.file, setup.file);
@@ -452,6 +463,7 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
   server_->SetResponseBudget(setup_.file.limits.max_inflight_bytes);
   setup_.file.resp.order = setup.file.resp.order;
   if (resp_ != nullptr) resp_->SetSettings(RespSettings());
+  TellConfigured(/*reload_failed=*/false);
   return need_restart;
 }
 

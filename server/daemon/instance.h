@@ -57,6 +57,9 @@ class Instance {
   // Applies the settings that can change at run time. Returns the changed keys that need a restart.
   [[nodiscard]] std::vector<std::string> Reload(const Setup& setup);
 
+  // Lets the cluster know that the file could not be read again, until the next Reload().
+  void NoteFailedReload() { TellConfigured(/*reload_failed=*/true); }
+
   ~Instance();
 
  private:
@@ -75,6 +78,7 @@ class Instance {
   void NotifyReady();
   void ExamineFiles() const;
   void SetAccess(const Setup& setup);
+  void TellConfigured(bool reload_failed);
 
   runtime::OwnThread main_;
   Setup setup_;

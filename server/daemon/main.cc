@@ -114,6 +114,7 @@ sigset_t HandledSignals() {
 void ReadFileAgain(const NodeCommandLine& line, Instance& instance, Logger& logger) {
   auto setup = MakeSetup(line);
   if (const auto* failure = std::get_if<ExitError>(&setup)) {
+    instance.NoteFailedReload();
     return logger.Write({LogLevel::kError,
                          "daemon",
                          "configuration not reloaded, nothing changed: " + failure->message,

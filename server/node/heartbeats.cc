@@ -10,11 +10,11 @@ namespace {
 
 // The fields that peers act on. A change in them is sent even during a heartbeat pause.
 auto NewsIn(const Heartbeat& heartbeat) {
-  return std::tuple(heartbeat.draining, heartbeat.unfit, heartbeat.weakened,
-                    heartbeat.takes_up_to.has_value(), heartbeat.load.disk_stalled,
-                    heartbeat.load.disk_full, heartbeat.load.damaged,
-                    IsCaughtUp(heartbeat.load.lag), heartbeat.watched, heartbeat.load.locks.is_used,
-                    heartbeat.load.locks.oldest >= std::chrono::seconds(1));
+  return std::tuple(
+      heartbeat.draining, heartbeat.unfit, heartbeat.weakened, heartbeat.takes_up_to.has_value(),
+      heartbeat.load.disk_stalled, heartbeat.load.disk_full, heartbeat.load.damaged,
+      IsCaughtUp(heartbeat.load.lag), heartbeat.watched, heartbeat.load.locks.is_used,
+      heartbeat.load.locks.oldest >= std::chrono::seconds(1), heartbeat.load.configured);
 }
 
 }  // namespace
@@ -91,7 +91,8 @@ Load Heartbeats::LoadAt(Instant now) const {
           .largest = replicas_ ? replicas_->FindLargest() : PartitionKeys{},
           .damaged = damage_.is_found(),
           .wall_clock_ahead = clocks_.WallClockLead(),
-          .locks = locks_.Load()};
+          .locks = locks_.Load(),
+          .configured = configured_};
 }
 
 // Uses the count that this shard last sent to its peers, not a fresh one, so that all nodes show

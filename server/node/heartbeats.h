@@ -50,6 +50,8 @@ class Heartbeats {
   // Sends a heartbeat over a new link, so that `peer` knows at once that the link works.
   void SendTo(NodeId peer, Instant now);
 
+  void SetConfigured(const Configured& configured) { configured_ = configured; }
+
   // The state that this shard reports in heartbeats. Only shard 0 fills in Load::lag.
   [[nodiscard]] Load LoadAt(Instant now) const;
 
@@ -74,6 +76,7 @@ class Heartbeats {
   const Clocks& clocks_;
   const RecentEvents& recent_;
   const LockTable& locks_;
+  Configured configured_;
   Heartbeat common_;  // The fields that are the same for all peers, as last sent.
 };
 

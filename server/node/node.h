@@ -195,6 +195,9 @@ class Node {
   // Sends a membership change to `leader`, possibly this node. Replies: Effects::step_answers.
   void SendStep(NodeId leader, const Step& step, Instant now);
 
+  // Sets what heartbeats report of this node's cluster file.
+  void SetConfigured(const Configured& configured) { heartbeats_.SetConfigured(configured); }
+
   // StartDraining() hands over all leaderships and notifies the peers at once. StopAccepting()
   // refuses new requests. GiveUp() answers all requests in flight as if they had timed out.
   void SetLimits(const RequestLimits& limits) { admission_.SetLimits(limits); }

@@ -102,6 +102,7 @@ ClusterView Node::ViewCluster(Instant now) const {
     node.clock_ahead = clocks_.LeadOf(member.id);
     view.nodes.push_back(std::move(node));
   }
+  NumberVariants(view.nodes);
   CountReplicas(context_, routes_, view.nodes);
   CountReplicasHere(context_, *replicas_, view);
   for (uint32_t p = 0; p < topology->partitions(); ++p) {

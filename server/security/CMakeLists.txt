@@ -1,4 +1,4 @@
 kvd_module(server/security
-  SOURCES certificates.cc handshakes.cc identity.cc pem.cc rules.cc tls_server.cc
+  SOURCES access_digest.cc certificates.cc handshakes.cc identity.cc pem.cc rules.cc tls_server.cc
   DEPS kvd::common kvd::config
   PRIVATE fmt::fmt OpenSSL::Crypto OpenSSL::SSL)

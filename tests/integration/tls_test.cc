@@ -232,6 +232,37 @@ TEST_F(TlsTest, NewRulesEndTheWatchesThatTheyDoNotAllow) {
   EXPECT_TRUE(Eventually([&] { return !of_app.Next()->events.empty(); }));
 }
 
+TEST_F(TlsTest, StatusNamesANodeThatHasMissedNewRulesOrFailedToReload) {
+  Cluster cluster(
+      {.partitions = 16, .settings = Settings("mutual"), .tls = FilesOf("root"), .http = true});
+  const auto reload = [&](int node, const std::string& allow) {
+    const std::string rules = "auth: { rules: [ { identity: '*', allow: " + allow + " } ] }\n";
+    WriteWholeFile(cluster.file(), cluster.FileText(Settings("mutual", rules)));
+    cluster.process(node).Signal(SIGHUP);
+  };
+  const auto status_says = [&](int code, const std::string& text) {
+    return Eventually([&] {
+      const Finished status = cluster.KvctlAt(1, {"status"});
+      return status.code == code && status.out.find(text) != std::string::npos;
+    });
+  };
+  reload(1, "[read, admin]");
+  ASSERT_TRUE(status_says(12, "n1 has other access rules than n2 and n3"));
+  reload(2, "[admin,  read]");
+  ASSERT_TRUE(status_says(12, "n3 has other access rules than n1 and n2"));
+  EXPECT_EQ(cluster.Kvctl({"wait", "--ready"}).code, 0) << "a rolling restart goes on";
+
+  reload(3, "[raed]");
+  ASSERT_TRUE(status_says(12, "n3 could not reload its cluster file"));
+  EXPECT_TRUE(Eventually([&] {
+    return ::testing::Value(HttpGet(cluster.http_address(3), "/metrics").body,
+                            AllOf(HasSubstr("\nkvd_node_access_differs 1\n"),
+                                  HasSubstr("\nkvd_node_reload_failed 1\n")));
+  }));
+  reload(3, "[read, admin]");
+  EXPECT_TRUE(status_says(0, "healthy"));
+}
+
 TEST_F(TlsTest, RulesSayWhatAClientMayDo) {
   const std::string rules =
       "auth:\n  rules:\n"

@@ -184,6 +184,24 @@ tests:
           - labels: 'ALERTS{alertname="KvdLinkCut", alertstate="firing", severity="warning", cluster="c"}'
             value: 1
 
+  - name: a node misses new rules and another fails to reload, but not a rollout of a few minutes
+    interval: 1m
+    input_series:
+      - { series: 'kvd_node_access_differs{cluster="c", instance="n1"}', values: "1x3 0x10" }
+      - { series: 'kvd_node_access_differs{cluster="c", instance="n3"}', values: "0x3 1x10" }
+      - { series: 'kvd_node_reload_failed{cluster="c", instance="n1"}', values: "1 1 0x12" }
+      - { series: 'kvd_node_reload_failed{cluster="c", instance="n2"}', values: "0x3 1x10" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 3m, exp_samples: [] }
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 8m, exp_samples: [] }
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 10m
+        exp_samples:
+          - labels: 'ALERTS{alertname="KvdAccessDiffers", alertstate="firing", severity="warning", cluster="c", instance="n3"}'
+            value: 1
+          - labels: 'ALERTS{alertname="KvdReloadFailed", alertstate="firing", severity="warning", cluster="c", instance="n2"}'
+            value: 1
+
   - name: damage, and the hour after a node has mended it
     interval: 1m
     input_series:

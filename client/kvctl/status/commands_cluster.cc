@@ -59,8 +59,8 @@ Frame Describe(Session& session, const client::ClusterStatus& status) {
   const auto running_jobs = JobsOf(session, cluster);
   const JobCount jobs = running_jobs ? JobCount(running_jobs->size()) : std::nullopt;
   const auto ring = RingOf(session, cluster, status);
-  const Health health =
-      CheckHealth(status, ring ? &*ring : nullptr, running_jobs.value_or(JobList{}));
+  Health health = CheckHealth(status, ring ? &*ring : nullptr, running_jobs.value_or(JobList{}));
+  AddProblems(health, CheckSettings(status));
   Frame frame{.page = session.json()
                           ? StatusJson(status, health, jobs)
                           : RenderStatus(status, health, jobs, session.settings().out_colour,
@@ -283,8 +283,9 @@ std::vector<CommandSpec> StatusCommands() {
        .run = Doctor,
        .text = "examine the cluster, and say what to do",
        .more = "Asks every endpoint and every node, and checks versions, majorities, replicas,\n"
-               "zones, balance and jobs. For each finding it says what it means and what to do\n"
-               "next. rc 0, or 12 if something is wrong that needs doing; advice alone is 0.",
+               "zones, balance, jobs and access rules. For each finding it says what it means\n"
+               "and what to do next. rc 0, or 12 if something is wrong that needs doing; advice\n"
+               "alone is 0.",
        .examples = {"kvctl doctor"}},
       {.name = "ring",
        .run = ShowRing,

@@ -40,6 +40,7 @@ class Examiner {
     ExamineReach();
     ExamineDisks();
     ExamineVersions();
+    ExamineSettings();
     ExamineClocks();
     if (found_.ring) {
       ExamineMajorities(*found_.ring);
@@ -92,10 +93,25 @@ class Examiner {
     if (health.state == Health::State::kHealthy) {
       return AddFine("nodes", fmt::format("all {} are up", health.nodes_up));
     }
+    AddWrong("nodes", health);
+  }
+
+  void ExamineSettings() {
+    const Health health = CheckSettings(found_.status);
+    if (!health.problems.empty()) return AddWrong("settings", health);
+    const auto& nodes = found_.status.nodes;
+    const auto compared = static_cast<size_t>(std::ranges::count_if(
+        nodes, [](const auto& node) { return node.load && node.load->rules_variant != 0; }));
+    if (compared < 2) return;
+    AddFine("settings", fmt::format("{} of {} nodes report their access rules, and all agree",
+                                    compared, nodes.size()));
+  }
+
+  void AddWrong(std::string_view subject, const Health& health) {
     std::vector<std::string> what;
     for (const Problem& problem : health.problems) what.push_back(problem.message);
     Add({.grade = Grade::kWrong,
-         .subject = "nodes",
+         .subject = subject,
          .what = fmt::format("{}", fmt::join(what, "; ")),
          .meaning = fmt::format("{}", fmt::join(health.meaning, "; ")),
          .next = fmt::format("{}", fmt::join(health.next, "; "))});

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <utility>
 
 #include <chrono>
@@ -368,6 +369,46 @@ class HealthCheck {
   Health health_;
 };
 
+// Adds a problem unless the nodes agree on `what`. No group is called wrong, because the largest
+// one may be the one that has missed a change. It comes last, and only its list may be shortened.
+void CheckVariants(const ClusterStatus& status, uint32_t client::NodeLoad::*variant,
+                   std::string_view what, Health& health) {
+  std::map<uint32_t, std::vector<std::string>> nodes;
+  for (const NodeStatus& node : status.nodes) {
+    if (node.load && *node.load.*variant != 0) nodes[*node.load.*variant].push_back(node.name);
+  }
+  if (nodes.size() < 2) return;
+  std::vector<std::vector<std::string>> groups;
+  groups.reserve(nodes.size());
+  for (auto& [number, names] : nodes) groups.push_back(std::move(names));
+  std::ranges::stable_sort(groups, {}, [](const auto& names) { return names.size(); });
+  const std::string most = Listed(groups.back());
+  groups.pop_back();
+  for (const std::vector<std::string>& names : groups) {
+    const bool is_one = names.size() == 1;
+    health.problems.push_back(
+        {.node = is_one ? names.front() : "",
+         .message = fmt::format("{} {} other {} than {}", fmt::join(names, ", "),
+                                is_one ? "has" : "have", what, most)});
+  }
+}
+
+void CheckReloads(const ClusterStatus& status, Health& health) {
+  std::vector<std::string> failed;
+  for (const NodeStatus& node : status.nodes) {
+    if (node.state != NodeState::kUp || !node.load || !node.load->reload_failed) continue;
+    failed.push_back(node.name);
+    health.problems.push_back(
+        {.node = node.name, .message = node.name + " could not reload its cluster file"});
+  }
+  if (failed.empty()) return;
+  health.meaning.emplace_back(
+      "a node whose reload failed keeps its earlier settings, and may not start again");
+  health.next.push_back(fmt::format(
+      "correct the cluster file of {} (journalctl -u kvd@{} names the mistake), and reload",
+      Listed(failed), failed.front()));
+}
+
 }  // namespace
 
 bool IsDiskLow(const client::NodeLoad& load) {
@@ -377,6 +418,28 @@ bool IsDiskLow(const client::NodeLoad& load) {
 
 Health CheckHealth(const ClusterStatus& status, const Ring* ring, std::span<const Job> jobs) {
   return HealthCheck(status, ring, jobs).Run();
+}
+
+Health CheckSettings(const ClusterStatus& status) {
+  Health health;
+  CheckVariants(status, &client::NodeLoad::rules_variant, "access rules", health);
+  CheckVariants(status, &client::NodeLoad::users_variant, "Redis users", health);
+  if (!health.problems.empty()) {
+    health.meaning.emplace_back("a client that one node refuses may be served by another");
+    health.next.emplace_back(
+        "give every node the same cluster file, and reload it there: systemctl reload kvd@NODE");
+  }
+  CheckReloads(status, health);
+  if (!health.problems.empty()) health.state = Health::State::kDegraded;
+  return health;
+}
+
+void AddProblems(Health& health, const Health& other) {
+  if (other.problems.empty()) return;
+  health.state = Health::State::kDegraded;
+  std::ranges::copy(other.problems, std::back_inserter(health.problems));
+  std::ranges::copy(other.meaning, std::back_inserter(health.meaning));
+  std::ranges::copy(other.next, std::back_inserter(health.next));
 }
 
 std::string_view HealthName(Health::State state) {

@@ -38,6 +38,14 @@ struct Health {
                                  const client::Ring* ring = nullptr,
                                  std::span<const client::Job> jobs = {});
 
+// Finds nodes that are up and differ in their access rules or Redis users, or whose last reload
+// failed. CheckHealth() leaves these out: such a cluster is ready, and a rolling restart with a new
+// cluster file must be able to go on.
+[[nodiscard]] Health CheckSettings(const client::ClusterStatus& status);
+
+// Adds the problems of `other` to `health`, which is then degraded if there are any.
+void AddProblems(Health& health, const Health& other);
+
 [[nodiscard]] bool IsDiskLow(const client::NodeLoad& load);
 
 [[nodiscard]] std::string_view HealthName(Health::State state);

@@ -156,6 +156,9 @@ std::string NodesJson(const ClusterStatus& status) {
       object["disk_full"] = node.load->disk_full;
       object["disk_stalled"] = node.load->disk_stalled;
       object["damaged"] = node.load->damaged;
+      object["reload_failed"] = node.load->reload_failed;
+      if (node.load->rules_variant != 0) object["rules_variant"] = node.load->rules_variant;
+      if (node.load->users_variant != 0) object["users_variant"] = node.load->users_variant;
       if (const client::Locks& locks = node.load->locks; locks.intents > 0) {
         object["locks"] = {{"intents", locks.intents},
                            {"waiters", locks.waiters},

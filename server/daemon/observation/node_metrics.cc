@@ -175,6 +175,11 @@ void AddPartitions(MetricsPage& page, const NodeFacts& facts) {
     page.AddGauge("kvd_node_wall_clock_ahead_seconds",
                   "How far the machine's clock is ahead of the one by which keys expire.",
                   Seconds(each.load->wall_clock_ahead));
+    AddGauge(page, "kvd_node_access_differs",
+             "1 if at least as many nodes agree on other access rules or Redis users.",
+             HasOtherAccess(each, facts.view.nodes) ? 1 : 0);
+    AddGauge(page, "kvd_node_reload_failed", "1 if the last reload of the cluster file failed.",
+             each.load->configured.reload_failed ? 1 : 0);
   }
 }
 

@@ -80,6 +80,16 @@ struct PartitionKeys {
   friend auto operator<=>(const PartitionKeys&, const PartitionKeys&) = default;
 };
 
+// What a node has taken from its cluster file. The digests never reach a client, who could test
+// guessed passwords against them.
+struct Configured {
+  uint64_t rules_digest = 0;  // Of the access rules in effect; 0: not reported.
+  uint64_t users_digest = 0;  // Of the users for Redis clients; 0 also without a port for them.
+  bool reload_failed = false;
+
+  friend bool operator==(const Configured&, const Configured&) = default;
+};
+
 // The state that a node reports about itself.
 struct Load {
   uint64_t keys = 0;
@@ -99,6 +109,7 @@ struct Load {
   bool damaged = false;
   std::chrono::milliseconds wall_clock_ahead = {};  // Wall clock minus the node's clock (Clocks).
   LockLoad locks = {};
+  Configured configured = {};
 };
 
 // One of the `count` shards of a node, see shard.h. REQUIRES: index < count.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 
 namespace kvd::node {
 namespace {
@@ -14,12 +15,43 @@ raft::Lag Worst(const raft::Lag& a, const raft::Lag& b) {
           .probed = std::max(a.probed, b.probed)};
 }
 
+void NumberDigests(std::vector<NodeView>& nodes, uint64_t Configured::*digest,
+                   uint32_t NodeView::*variant) {
+  std::map<uint64_t, uint32_t> numbers;
+  for (NodeView& node : nodes) {
+    if (node.state != NodeState::kUp || !node.load || node.load->configured.*digest == 0) continue;
+    const auto next = static_cast<uint32_t>(numbers.size() + 1);
+    node.*variant = numbers.try_emplace(node.load->configured.*digest, next).first->second;
+  }
+}
+
+bool IsOutnumbered(const NodeView& node, const std::vector<NodeView>& nodes,
+                   uint32_t NodeView::*variant) {
+  if (node.*variant == 0) return false;
+  std::map<uint32_t, size_t> counts;
+  for (const NodeView& each : nodes) ++counts[each.*variant];
+  const size_t alike = counts[node.*variant];
+  counts.erase(node.*variant);
+  counts.erase(0);
+  return std::ranges::any_of(counts, [&](const auto& other) { return other.second >= alike; });
+}
+
 }  // namespace
 
 std::string_view NameOf(NodeState state) {
   constexpr std::array<std::string_view, kNodeStates> kNames = {"up", "suspect", "down", "joining",
                                                                 "draining"};
   return kNames.at(static_cast<size_t>(state));
+}
+
+void NumberVariants(std::vector<NodeView>& nodes) {
+  NumberDigests(nodes, &Configured::rules_digest, &NodeView::rules_variant);
+  NumberDigests(nodes, &Configured::users_digest, &NodeView::users_variant);
+}
+
+bool HasOtherAccess(const NodeView& node, const std::vector<NodeView>& nodes) {
+  return IsOutnumbered(node, nodes, &NodeView::rules_variant) ||
+         IsOutnumbered(node, nodes, &NodeView::users_variant);
 }
 
 void Merge(ClusterView& first, const ClusterView& other) {

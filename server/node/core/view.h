@@ -36,6 +36,9 @@ struct NodeView {
   uint64_t suspicions = 0;  // How often the local node has suspected this member since starting.
   // How far this member's clock is ahead of the local node's; nullopt: unknown.
   std::optional<std::chrono::milliseconds> clock_ahead = {};
+  // Nodes of one view have the same number if their digests in Configured are equal. 0: unknown.
+  uint32_t rules_variant = 0;
+  uint32_t users_variant = 0;
 };
 
 // The sorted names of two nodes that are up but cannot reach each other. See CutLinks.
@@ -91,6 +94,12 @@ struct RingView {
   std::vector<PartitionView> partitions;  // For other shards' partitions only `replicas` is valid.
   bool key_tags = false;
 };
+
+// Sets `rules_variant` and `users_variant` of the nodes that are up and have reported a digest.
+void NumberVariants(std::vector<NodeView>& nodes);
+
+// Whether `node`, one of `nodes`, has other rules or users than most. In a tie, all nodes differ.
+[[nodiscard]] bool HasOtherAccess(const NodeView& node, const std::vector<NodeView>& nodes);
 
 // Merges the view of another shard of this node into the view of shard 0. If the two briefly have
 // different topologies, only the totals over the other shard's replicas are added.

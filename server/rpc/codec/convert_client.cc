@@ -351,6 +351,9 @@ void ToProto(const node::ClusterView& view, pb::GetStatusResponse& out) {
     status.mutable_load()->set_awaited_snapshots(node.load->lag.snapshots);
     status.mutable_load()->set_damaged(node.load->damaged);
     status.mutable_load()->set_wall_clock_ahead_ms(node.load->wall_clock_ahead.count());
+    status.mutable_load()->set_rules_variant(node.rules_variant);
+    status.mutable_load()->set_users_variant(node.users_variant);
+    status.mutable_load()->set_reload_failed(node.load->configured.reload_failed);
     if (node.load->locks != node::LockLoad())
       WriteLocks(node.load->locks, *status.mutable_load()->mutable_locks());
   }

@@ -113,6 +113,9 @@ std::optional<node::Heartbeat> Read(const peer_pb::Heartbeat& in) {
   for (const uint32_t node : in.missed()) out.missed.push_back(NodeId{node});
   out.watched = in.watched();
   out.load.locks = ReadLocks(in.locks());
+  out.load.configured = {.rules_digest = in.rules_digest(),
+                         .users_digest = in.users_digest(),
+                         .reload_failed = in.reload_failed()};
   out.clock = in.clock_ms();
   for (const auto& clock : in.silent_clocks()) {
     out.silent_clocks.emplace_back(NodeId{clock.node()}, clock.ms());
@@ -155,6 +158,9 @@ void Write(const node::Heartbeat& in, peer_pb::Heartbeat& out) {
   for (const NodeId node : in.missed) out.add_missed(node.value);
   out.set_watched(in.watched);
   if (in.load.locks != node::LockLoad()) WriteLocks(in.load.locks, *out.mutable_locks());
+  out.set_rules_digest(in.load.configured.rules_digest);
+  out.set_users_digest(in.load.configured.users_digest);
+  out.set_reload_failed(in.load.configured.reload_failed);
   out.set_clock_ms(in.clock);
   for (const auto& [member, time] : in.silent_clocks) {
     auto& clock = *out.add_silent_clocks();

@@ -66,6 +66,30 @@ class DiagnosisTest : public ::testing::Test {
   Examination found_;
 };
 
+TEST_F(DiagnosisTest, NodesWithOtherRulesOrUsersAreNamed) {
+  auto& nodes = found_.status.nodes;
+  nodes[0].load->rules_variant = nodes[1].load->rules_variant = 1;
+  EXPECT_EQ(On("settings").what, "2 of 3 nodes report their access rules, and all agree");
+  nodes[2].load->rules_variant = 2;
+  EXPECT_EQ(On("settings").grade, Grade::kWrong);
+  EXPECT_EQ(On("settings").what, "n3 has other access rules than n1 and n2");
+  EXPECT_THAT(On("settings").next, HasSubstr("systemctl reload"));
+  EXPECT_EQ(On("nodes").grade, Grade::kFine);
+  nodes[2].load->rules_variant = 1;
+  nodes[0].load->users_variant = 1;
+  nodes[1].load->users_variant = 2;
+  EXPECT_EQ(On("settings").what, "n1 has other Redis users than n2");
+}
+
+TEST_F(DiagnosisTest, AFailedReloadIsWrongWhileTheNodeIsUp) {
+  for (client::NodeStatus& node : found_.status.nodes) node.load->rules_variant = 1;
+  found_.status.nodes[1].load->reload_failed = true;
+  EXPECT_EQ(On("settings").what, "n2 could not reload its cluster file");
+  EXPECT_THAT(On("settings").next, HasSubstr("journalctl -u kvd@n2"));
+  found_.status.nodes[1].state = client::NodeState::kDown;
+  EXPECT_EQ(On("settings").grade, Grade::kFine);
+}
+
 TEST_F(DiagnosisTest, HealthyClusterIsFineInEveryRespect) {
   const auto findings = Diagnose(found_);
   EXPECT_THAT(findings, Each(::testing::Field(&Finding::grade, Grade::kFine)));

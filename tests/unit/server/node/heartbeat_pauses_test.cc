@@ -49,6 +49,17 @@ TEST(HeartbeatPausesTest, SixteenIdleNodesSendAThirdOfTheFramesAndKeepTheirOwner
   for (const NodeId node : world.nodes()) EXPECT_EQ(world.CountSuspecting(node), 0);
 }
 
+TEST(HeartbeatPausesTest, AllNodesLearnOfAReloadWithinOneInterval) {
+  IdleWorld world({.nodes = 24, .partitions = 32});
+  for (const Configured& configured : {Configured{1}, Configured{1, 2}, Configured{1, 2, true}}) {
+    world.at(kOpposite).SetConfigured(configured);
+    world.Pass(110ms);
+    for (const NodeId by : world.nodes()) {
+      ASSERT_EQ(world.Seen(by, kOpposite).load->configured, configured);
+    }
+  }
+}
+
 TEST(HeartbeatPausesTest, MoreNodesDoNotSendMoreFrames) {
   IdleWorld world({.nodes = 24, .partitions = 32});
   EXPECT_LE(world.CountFramesPerNodeAndSecond(), 55U);

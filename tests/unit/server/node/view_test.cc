@@ -18,6 +18,28 @@ using namespace std::chrono_literals;
 using ::testing::SizeIs;
 using ::testing::UnorderedElementsAre;
 
+std::string NodesWithOtherAccess(World& world, NodeId by) {
+  world.Pass(1s);
+  const std::vector<NodeView> nodes = world.at(by).ViewCluster(world.now()).nodes;
+  std::string names;
+  for (const NodeView& node : nodes) names += HasOtherAccess(node, nodes) ? node.card.name : "";
+  return names;
+}
+
+TEST(ViewTest, NodesWhoseRulesOrUsersAreOutnumberedDifferUntilTheyAreDown) {
+  World world(5);  // n5 reports nothing, like an earlier release. n4 has no port for Redis clients.
+  for (const NodeId node : {kN1, kN2, kN3}) world.at(node).SetConfigured({70, 80});
+  world.at(kN4).SetConfigured({70});
+  EXPECT_EQ(NodesWithOtherAccess(world, kN1), "");
+  world.at(kN3).SetConfigured({71, 80});
+  EXPECT_EQ(NodesWithOtherAccess(world, kN1), "n3");
+  EXPECT_EQ(NodesWithOtherAccess(world, kN3), "n3");
+  world.Kill(kN3);
+  EXPECT_EQ(NodesWithOtherAccess(world, kN1), "");
+  world.at(kN2).SetConfigured({70, 81});
+  EXPECT_EQ(NodesWithOtherAccess(world, kN1), "n1n2");
+}
+
 TEST(ViewTest, BeforeFoundingTheFileIsShown) {
   Node::Options options = World(3).OptionsOf(kN2);
   options.founding.topology.reset();

@@ -341,6 +341,26 @@ TEST(ConvertClientTest, RingShowsPartitionsByPositionOfTheirNodes) {
   EXPECT_EQ(out.partitions(1).owner(), 0U);
 }
 
+TEST(ConvertClientTest, TheStatusSaysWhichNodesAgreeAndNothingOfTheirPasswords) {
+  const auto status_with = [](uint64_t digest) {
+    node::ClusterView view;
+    for (const uint64_t users : {digest, digest + 1, digest}) {
+      node::NodeView& node = view.nodes.emplace_back();
+      node.state = node::NodeState::kUp;
+      node.load.emplace().configured = {.rules_digest = digest, .users_digest = users};
+    }
+    NumberVariants(view.nodes);
+    pb::GetStatusResponse out;
+    ToProto(view, out);
+    return out;
+  };
+  const pb::GetStatusResponse status = status_with(1000);
+  EXPECT_EQ(status.SerializeAsString(), status_with(7).SerializeAsString());
+  EXPECT_EQ(status.nodes(1).load().rules_variant(), 1U);
+  EXPECT_EQ(status.nodes(1).load().users_variant(), 2U);
+  EXPECT_EQ(status.nodes(2).load().users_variant(), 1U);
+}
+
 TEST(ConvertClientTest, ChangesAreReadAsPlansAndAsWhatBegins) {
   pb::ChangeRequest change;
   change.mutable_leave()->set_node("n1");

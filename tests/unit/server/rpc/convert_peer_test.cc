@@ -55,7 +55,8 @@ node::Frame SomeFrame() {
                                              .disk_capacity_bytes = 7,
                                              .disk_full = true,
                                              .damaged = true,
-                                             .wall_clock_ahead = -8s},
+                                             .wall_clock_ahead = -8s,
+                                             .configured = {9, 10, true}},
                                     .lag = {.entries = 5, .snapshots = 6, .probed = 7},
                                     .seen_ago = 30ms,
                                     .draining = true,
@@ -155,6 +156,7 @@ TEST(ConvertPeerTest, FrameComesBackAsItWas) {
   EXPECT_TRUE(back->heartbeat->load.disk_stalled);
   EXPECT_EQ(back->heartbeat->lag, (raft::Lag{.entries = 5, .snapshots = 6, .probed = 7}));
   EXPECT_TRUE(back->heartbeat->load.damaged);
+  EXPECT_EQ(back->heartbeat->load.configured, (node::Configured{9, 10, true}));
   EXPECT_EQ(back->heartbeat->load.wall_clock_ahead, -8s);
   EXPECT_EQ(back->heartbeat->seen_ago, Duration(30ms));
   EXPECT_TRUE(back->heartbeat->draining);

@@ -1,3 +1,3 @@
 kvd_test(security_test
-  SOURCES certificates_test.cc handshakes_test.cc identity_test.cc rules_test.cc
+  SOURCES access_digest_test.cc certificates_test.cc handshakes_test.cc identity_test.cc rules_test.cc
   DEPS kvd::security kvd_test_support OpenSSL::SSL)

@@ -1,0 +1,24 @@
+// Digests by which nodes compare who may do what. They cover the parsed settings, so comments and
+// formatting do not count. Nodes of different releases compare them: never change the encoding.
+//
+// The digest of users depends on their passwords. It must stay among the nodes.
+//
+// Pure. Threading: no shared state.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "config/cluster_file.h"
+
+namespace kvd::security {
+
+// The order of rules counts, and that of a rule's rights does not. Never 0. Unless `mode` is mutual
+// TLS, everybody may do everything, which differs from all rules.
+[[nodiscard]] uint64_t DigestOfRules(config::TlsMode mode,
+                                     const std::vector<config::AuthRule>& rules);
+
+// The order of users does not count. Never 0.
+[[nodiscard]] uint64_t DigestOfUsers(const std::vector<config::RespUser>& users);
+
+}  // namespace kvd::security
