@@ -14,12 +14,15 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "client/change.h"
 #include "client/client.h"
 #include "client/result.h"
+#include "common/copy_claim.h"
 #include "common/log.h"
 #include "common/types.h"
 
@@ -28,6 +31,11 @@ namespace kvd::client {
 struct ChangeOptions {
   std::optional<Duration> timeout{};
   std::string asked_by{};  // The requester, shown in Job::asked_by. At most 128 bytes.
+};
+
+struct ClaimOptions {
+  std::optional<Duration> timeout{};  // For the check of the feature level, and again for the call.
+  std::stop_token stop{};             // Ends the call early, with an error.
 };
 
 // Threading: thread-safe.
@@ -65,6 +73,18 @@ class Admin {
   // previous level. The endpoint must be that node: any other node refuses with WRONG_NODE.
   Result<LogLevel> SetLogLevel(const std::string& node, LogLevel level,
                                const ChangeOptions& options = {}) const;
+
+  // Makes or renews the claim of a copy that writes to this cluster, or removes it. Both need only
+  // the right to write the claim's prefix. Below feature level 7 they are refused with
+  // NODE_TOO_OLD, as is ListCopyClaims().
+  Result<std::monostate> ClaimCopy(const CopyClaim& claim, const ClaimOptions& options = {}) const;
+  Result<std::monostate> ReleaseCopy(const CopyClaim& claim,
+                                     const ClaimOptions& options = {}) const;
+
+  // Returns the claims that share keys with `prefix`, and of each only the upstream entries that
+  // do. Needs only the right to read the prefix.
+  Result<std::vector<CopyClaim>> ListCopyClaims(const std::string& prefix,
+                                                const ClaimOptions& options = {}) const;
 
  private:
   std::shared_ptr<Core> core_;

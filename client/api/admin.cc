@@ -10,6 +10,7 @@
 #include "client/codec/own_errors.h"
 #include "client/engine/core.h"
 #include "common/bytes.h"
+#include "common/features.h"
 #include "config/units.h"
 
 namespace kvd::client {
@@ -78,6 +79,43 @@ Result<Job> JobOf(const Result<Reply<v1::JobResponse>>& reply) {
 Result<Job> Abort(Core& core, const v1::AbortJobRequest& request, const CallOptions& options) {
   return JobOf(core.Call(&v1::Admin::Stub::AbortJob, request,
                          {.persistent = true, .timeout = options.timeout}));
+}
+
+// Asks for the feature level first, because a call that a node lacks costs the connection to it.
+template <typename Request, typename Message>
+Result<Reply<Message>> CallOfCopies(Core& core,
+                                    Core::Method<v1::Admin::Stub, Request, Message> method,
+                                    const Request& request, const ClaimOptions& options) {
+  Caller::Plan plan{.timeout = options.timeout, .stop = options.stop};
+  const auto ping = core.Call(&v1::Cluster::Stub::Ping, {}, plan);
+  if (!ping.ok()) return ping.error();
+  if (!Includes(ping->response.feature_level(), Feature::kCopyClaims)) {
+    return Error{.kind = ErrorKind::kRefused,
+                 .reason = Reason::kNodeTooOld,
+                 .message = "the cluster of " + ping->answered.endpoint +
+                            " keeps no claims of copies; upgrade all its nodes",
+                 .endpoint = ping->answered.endpoint};
+  }
+  plan.persistent = true;
+  return core.Call(method, request, plan);
+}
+
+Result<std::monostate> SendCopyClaim(Core& core, const CopyClaim& claim, bool release,
+                                     const ClaimOptions& options) {
+  v1::ClaimCopyRequest request;
+  request.set_release(release);
+  v1::CopyClaim& out = *request.mutable_claim();
+  out.set_prefix(claim.prefix);
+  out.set_source(claim.source.ToBytes());
+  out.set_copier(claim.copier);
+  for (const CopyClaim::Upstream& upstream : claim.upstream) {
+    v1::CopyClaim::Upstream& written = *out.add_upstream();
+    written.set_cluster_id(upstream.cluster.ToBytes());
+    written.set_prefix(upstream.prefix);
+  }
+  const auto reply = CallOfCopies(core, &v1::Admin::Stub::ClaimCopy, request, options);
+  if (!reply.ok()) return reply.error();
+  return std::monostate();
 }
 
 }  // namespace
@@ -166,6 +204,26 @@ Result<LogLevel> Admin::SetLogLevel(const std::string& node, LogLevel level,
     return Nonsense("a log level", reply->answered.endpoint);
   }
   return static_cast<LogLevel>(before - v1::LOG_LEVEL_TRACE);
+}
+
+Result<std::monostate> Admin::ClaimCopy(const CopyClaim& claim, const ClaimOptions& options) const {
+  return SendCopyClaim(*core_, claim, /*release=*/false, options);
+}
+
+Result<std::monostate> Admin::ReleaseCopy(const CopyClaim& claim,
+                                          const ClaimOptions& options) const {
+  return SendCopyClaim(*core_, claim, /*release=*/true, options);
+}
+
+Result<std::vector<CopyClaim>> Admin::ListCopyClaims(const std::string& prefix,
+                                                     const ClaimOptions& options) const {
+  v1::ListCopyClaimsRequest request;
+  request.set_prefix(prefix);
+  const auto reply = CallOfCopies(*core_, &v1::Admin::Stub::ListCopyClaims, request, options);
+  if (!reply.ok()) return reply.error();
+  auto claims = FromProto(reply->response);
+  if (!claims) return Nonsense("a list of claims", reply->answered.endpoint);
+  return *std::move(claims);
 }
 
 }  // namespace kvd::client

@@ -345,4 +345,22 @@ std::vector<Group> FromProto(const v1::ListGroupsResponse& response) {
   return groups;
 }
 
+std::optional<std::vector<CopyClaim>> FromProto(const v1::ListCopyClaimsResponse& response) {
+  std::vector<CopyClaim> claims;
+  for (const v1::CopyClaim& claim : response.claims()) {
+    const auto source = Uuid::FromBytes(claim.source());
+    if (!source) return std::nullopt;
+    claims.push_back({.prefix = claim.prefix(),
+                      .source = *source,
+                      .copier = claim.copier(),
+                      .lapses_in = FromMilliseconds(claim.lapses_in_ms())});
+    for (const v1::CopyClaim::Upstream& upstream : claim.upstream()) {
+      const auto cluster = Uuid::FromBytes(upstream.cluster_id());
+      if (!cluster) return std::nullopt;
+      claims.back().upstream.push_back({.cluster = *cluster, .prefix = upstream.prefix()});
+    }
+  }
+  return claims;
+}
+
 }  // namespace kvd::client

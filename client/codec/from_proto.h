@@ -10,11 +10,13 @@
 
 #include "client/answers.h"
 #include "client/change.h"
+#include "common/copy_claim.h"
 
 namespace kvd::v1 {
 class GetRingResponse;
 class GetStatusResponse;
 class JobResponse;
+class ListCopyClaimsResponse;
 class ListGroupsResponse;
 class ListJobsResponse;
 class PingResponse;
@@ -34,5 +36,7 @@ namespace kvd::client {
 [[nodiscard]] std::optional<Job> FromProto(const v1::JobResponse& response);
 [[nodiscard]] std::optional<std::vector<Job>> FromProto(const v1::ListJobsResponse& response);
 [[nodiscard]] std::vector<Group> FromProto(const v1::ListGroupsResponse& response);
+[[nodiscard]] std::optional<std::vector<CopyClaim>> FromProto(
+    const v1::ListCopyClaimsResponse& response);
 
 }  // namespace kvd::client

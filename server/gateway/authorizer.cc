@@ -18,6 +18,16 @@ constexpr std::array kAdmin = {Permission::kAdmin};
 
 // Maps an admin request to the permissions it needs, and a phrase that completes "may not ...".
 struct AccessRequestOf {
+  KeyRange& range;  // Holds the range that the result points to, if any.
+
+  AccessRequest operator()(const node::ClaimCopy& copy) const {
+    range = KeyRange::OfPrefix(copy.claim.prefix);
+    return {.what = "copy to", .needs = kWrite, .range = &range};
+  }
+  AccessRequest operator()(const node::ListCopyClaims& list) const {
+    range = KeyRange::OfPrefix(list.prefix);
+    return {.what = "copy from", .needs = kRead, .range = &range};
+  }
   AccessRequest operator()(const node::ListJobs&) const { return {"list jobs", {}}; }
   AccessRequest operator()(const node::ListGroups&) const { return {"look at replicas", {}}; }
   AccessRequest operator()(const node::PlanChange&) const { return {"plan a change", kAdmin}; }
@@ -43,7 +53,8 @@ AccessRequest AccessFor(std::string_view verb, const node::KeyWrite& write) {
 template <typename WhyNot>
 std::optional<Refusal> CheckAccess(const node::Operation& operation, const WhyNot& why_not) {
   if (const auto* asked = std::get_if<node::Administer>(&operation)) {
-    return why_not(std::visit(AccessRequestOf(), asked->request));
+    KeyRange range;
+    return why_not(std::visit(AccessRequestOf{range}, asked->request));
   }
   if (const auto* scan = std::get_if<node::Scan>(&operation)) {
     return why_not({.what = "scan", .needs = kRead, .range = &scan->query.range});

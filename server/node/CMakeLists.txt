@@ -1,8 +1,8 @@
 kvd_module(server/node
   SOURCES heartbeats.cc node.cc node_view.cc readiness.cc replica_lifecycle.cc
           cluster/admin_requests.cc cluster/admin_view.cc cluster/awaited_changes.cc
-          cluster/cluster_membership.cc cluster/job_watch.cc cluster/system_group.cc
-          cluster/system_group_client.cc cluster/transfer_budget.cc
+          cluster/cluster_membership.cc cluster/copy_claim_table.cc cluster/job_watch.cc
+          cluster/system_group.cc cluster/system_group_client.cc cluster/transfer_budget.cc
           core/context.cc core/liveness_reports.cc core/operation.cc core/request_table.cc
           core/scan.cc core/shard.cc core/validation.cc core/view.cc core/watch.cc
           expiry/expiry.cc
@@ -14,7 +14,8 @@ kvd_module(server/node
           replicas/kept_cuts.cc replicas/leader_selection.cc replicas/leadership.cc replicas/led_groups.cc
           replicas/local_replica.cc replicas/recovery.cc replicas/replica_registry.cc
           replicas/replicas.cc replicas/snapshots.cc replicas/timeline.cc
-          requests/admission.cc requests/read_confirmations.cc requests/refusals.cc
+          requests/admission.cc requests/copy_claim_executor.cc
+          requests/read_confirmations.cc requests/refusals.cc
           requests/request_answers.cc requests/request_base.cc requests/get_executor.cc requests/write_executor.cc
           requests/request_router.cc requests/roll_calls.cc requests/routing_table.cc requests/slow_log.cc
           scan/local_scans.cc scan/scan_executor.cc scan/scan_gatherer.cc

@@ -501,12 +501,13 @@ void Node::Settle() {
       if (replica != nullptr) replica->OnSnapshotSent(follower, std::move(sent));
     }
     SettleSystemGroup();
+    if (claims_.HasWork()) claims_.Settle();
     if (transactions_.HasWork()) transactions_.Settle();
     SettleScans();
     SettleWatches();
   } while (replicas_->HasEffects() || gets_.MayConfirm() || !scans_.empty() || polls_.HasWork() ||
            answers_.has_poll_results() || transactions_.HasWork() || roll_calls_.HasWork() ||
-           local_scans_.HasWork());
+           local_scans_.HasWork() || claims_.HasWork());
 }
 
 void Node::SettleReplicas() {

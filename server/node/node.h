@@ -5,7 +5,7 @@
 // Node passes each event to the components that it concerns, until no more work results:
 //
 //   requests               Admission, RequestTable, RequestRouter, RoutingTable, RequestAnswers
-//   executing them         GetExecutor, WriteExecutor, AdminExecutor
+//   executing them         GetExecutor, WriteExecutor, AdminExecutor, CopyClaimExecutor
 //   scans                  ScanGatherer for clients, ScanExecutor as an owner
 //   watches                Watches for clients; PollExecutor and RecentEvents as an owner
 //   transactions           LockTable, TransactionService, KeptCuts
@@ -289,7 +289,8 @@ class Node {
   LocalScans local_scans_;
   GetExecutor gets_{context_, effects_, replicas_, expiry_, locks_, roll_calls_, requests_};
   WriteExecutor writes_{context_, replicas_, routes_, disk_, expiry_, locks_, requests_};
-  AdminExecutor admin_{context_, system_, requests_};
+  CopyClaimExecutor claims_{context_, clocks_, answers_, requests_};
+  AdminExecutor admin_{context_, system_, claims_, requests_};
   ScanGatherer scan_gatherer_{context_, effects_,     routes_,   admission_,
                               cuts_,    local_scans_, requests_, scans_};
   ScanExecutor scan_executor_{context_, effects_, peers_,      replicas_, expiry_,

@@ -1,7 +1,7 @@
 // The work of the system group's leader: it reads the stored topology, decides commands one at a
 // time, and drives the cluster to the desired state (topology/reconciler.h).
 //
-// The group stores one value, the newest topology, and each write is conditional on the previous
+// The group stores the newest topology as one value, and each write is conditional on the previous
 // version. Only the leader computes a change; followers just store the result. Replicas therefore
 // agree even if they run different kvd releases. A new leader starts with a linearizable read. From
 // then on, only its own writes change the topology.

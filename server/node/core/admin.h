@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/clock.h"
+#include "common/copy_claim.h"
 #include "server/topology/topology.h"
 
 namespace kvd::node {
@@ -92,9 +93,30 @@ struct ListGroups {
   friend bool operator==(const ListGroups&, const ListGroups&) = default;
 };
 
+// Makes or renews the claim of a copy, or removes it.
+struct ClaimCopy {
+  CopyClaim claim;
+  bool release = false;
+
+  friend bool operator==(const ClaimCopy&, const ClaimCopy&) = default;
+};
+
+// Lists the claims that share keys with `prefix`.
+struct ListCopyClaims {
+  std::string prefix;
+
+  friend bool operator==(const ListCopyClaims&, const ListCopyClaims&) = default;
+};
+
 // An operator's request. Idempotent: a change that is finished or in progress is not started again.
 struct Administer {
-  std::variant<ListJobs, PlanChange, StartChange, AbortJob, ListGroups> request;
+  std::variant<ListJobs, PlanChange, StartChange, AbortJob, ListGroups, ClaimCopy, ListCopyClaims>
+      request;
+
+  [[nodiscard]] bool is_of_copies() const {
+    return std::holds_alternative<ClaimCopy>(request) ||
+           std::holds_alternative<ListCopyClaims>(request);
+  }
 
   friend bool operator==(const Administer&, const Administer&) = default;
 };
@@ -206,6 +228,13 @@ struct Jobs {
   std::vector<JobView> jobs = {};
 
   friend bool operator==(const Jobs&, const Jobs&) = default;
+};
+
+// The response to ListCopyClaims. That to ClaimCopy is empty.
+struct CopyClaims {
+  std::vector<CopyClaim> claims = {};
+
+  friend bool operator==(const CopyClaims&, const CopyClaims&) = default;
 };
 
 }  // namespace kvd::node

@@ -76,9 +76,10 @@ inline constexpr std::array<std::string_view, 11> kKindNames = {
 inline constexpr uint64_t kOverheadPerKey = 512;
 [[nodiscard]] uint64_t SizeOf(const Operation& operation);
 
-// PlanChange is answered with a PlanView, ListGroups with Groups, other admin requests with Jobs.
+// PlanChange is answered with a PlanView, ListGroups with Groups, the requests of copies with
+// CopyClaims, and other admin requests with Jobs.
 using Result = std::variant<Found, Written, Absent, Refusal, Mismatch, PlanView, Jobs, Groups,
-                            ScanPage, WatchPage, Values, CutTokens, Held>;
+                            ScanPage, WatchPage, Values, CutTokens, Held, CopyClaims>;
 
 [[nodiscard]] uint64_t DataBytesOf(std::span<const Found> values);
 

@@ -38,6 +38,8 @@ struct ForwardOrigin {
 
 // The request comes from the system group's leader on this node, and is never forwarded.
 struct SystemOrigin {
+  static constexpr uint64_t kOfCopyClaims = 0;  // All other numbers are those of SystemGroup.
+
   uint64_t number = 0;
 };
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "server/node/cluster/system_group.h"
+#include "server/node/requests/copy_claim_executor.h"
 #include "server/node/requests/executor.h"
 #include "server/node/requests/request_router.h"
 
@@ -11,18 +12,22 @@ namespace kvd::node {
 
 class AdminExecutor final : public Executor {
  public:
-  AdminExecutor(const Context& context, SystemGroup& system, RequestRouter& router)
-      : context_(context), system_(system), router_(router) {}
+  AdminExecutor(const Context& context, SystemGroup& system, CopyClaimExecutor& claims,
+                RequestRouter& router)
+      : context_(context), system_(system), claims_(claims), router_(router) {}
 
   void Execute(Ticket ticket, Request& request) override {
     if (!system_.term()) return router_.Wait(ticket, context_.now);
     router_.table().Move(ticket, Stage::kReading, context_.now);
-    system_.OnAsked(ticket, std::get<Administer>(request.operation), context_.now);
+    const auto& asked = std::get<Administer>(request.operation);
+    if (asked.is_of_copies()) return claims_.Add(ticket);
+    system_.OnAsked(ticket, asked, context_.now);
   }
 
  private:
   const Context& context_;
   SystemGroup& system_;
+  CopyClaimExecutor& claims_;
   RequestRouter& router_;
 };
 

@@ -9,6 +9,7 @@
 #include "common/bytes.h"
 #include "common/key_placement.h"
 #include "common/names.h"
+#include "server/node/cluster/copy_claim_table.h"
 
 namespace kvd::node {
 namespace {
@@ -123,16 +124,23 @@ std::string_view NameIfOfTransactions(const Operation& operation) {
   return std::holds_alternative<Cut>(operation) ? "backups of one moment" : "";
 }
 
+Refusal UntilUpgraded(std::string_view name, Feature feature) {
+  return {.reason = Reason::kNodeTooOld,
+          .message = fmt::format("{} are refused until every node runs a release that has "
+                                 "them; finish the upgrade",
+                                 name),
+          .metadata = {{"expected", fmt::to_string(static_cast<uint32_t>(feature))}}};
+}
+
 std::optional<Refusal> RefuseTooNew(const Operation& operation,
                                     const topology::Topology& topology) {
+  const auto* asked = std::get_if<Administer>(&operation);
+  if (asked != nullptr && asked->is_of_copies() && !topology.Permits(Feature::kCopyClaims)) {
+    return UntilUpgraded("claims of copies", Feature::kCopyClaims);
+  }
   const std::string_view name = NameIfOfTransactions(operation);
   if (!name.empty() && !topology.Permits(Feature::kTransactions)) {
-    return Refusal{
-        .reason = Reason::kNodeTooOld,
-        .message = fmt::format("{} are refused until every node runs a release that has "
-                               "them; finish the upgrade",
-                               name),
-        .metadata = {{"expected", fmt::to_string(static_cast<uint32_t>(Feature::kTransactions))}}};
+    return UntilUpgraded(name, Feature::kTransactions);
   }
   for (const KeyWrite& write : WritesOf(operation)) {
     const Feature feature = write.traits().feature;
@@ -191,6 +199,11 @@ std::optional<Refusal> RefuseNames(const Administer& asked) {
   }
   if (const auto* abort = std::get_if<AbortJob>(&asked.request)) {
     return RefuseName("node", abort->node, RefuseNamesOf::kLongest);
+  }
+  if (const auto* copy = std::get_if<ClaimCopy>(&asked.request))
+    return RefuseCopyClaim(copy->claim);
+  if (const auto* list = std::get_if<ListCopyClaims>(&asked.request)) {
+    return RefuseCopyClaim({.prefix = list->prefix});
   }
   const auto* start = std::get_if<StartChange>(&asked.request);
   if (start == nullptr) return std::nullopt;

@@ -57,6 +57,10 @@ void RequestAnswers::Give(const Request& request, Result result) {
 
 void RequestAnswers::GiveSystemGroup(const Request& request, const Result& result) {
   const uint64_t number = std::get<SystemOrigin>(request.origin).number;
+  if (number == SystemOrigin::kOfCopyClaims) {
+    claims_ = result;
+    return;
+  }
   if (request.is_write()) return system_.OnWritten(number, result, context_.now);
   system_.OnRead(number, result, *context_.topology, context_.now);
   // Tell the system group's leader about this node too. No peer does that on its behalf.

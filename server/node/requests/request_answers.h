@@ -48,6 +48,12 @@ class RequestAnswers {
     return std::exchange(errands_, {});
   }
 
+  // Likewise, the result of the one read or write that CopyClaimExecutor has in flight.
+  [[nodiscard]] bool has_claims_result() const { return claims_.has_value(); }
+  [[nodiscard]] std::optional<Result> TakeClaimsResult() {
+    return std::exchange(claims_, std::nullopt);
+  }
+
   // Logs the number of slow operations whose lines were suppressed, if that is due.
   void Advance(Instant now);
 
@@ -65,6 +71,7 @@ class RequestAnswers {
   ScanInbox& scans_;
   std::vector<PollResult> polls_;
   std::vector<ErrandResult> errands_;
+  std::optional<Result> claims_;
   SlowLog slow_log_;
 };
 

@@ -82,6 +82,8 @@ using Asked = std::variant<node::Operation, Refusal>;
 [[nodiscard]] Asked FromProto(pb::AbortJobRequest& in);
 [[nodiscard]] Asked FromProto(pb::ListJobsRequest& in);
 [[nodiscard]] Asked FromProto(pb::ListGroupsRequest& in);
+[[nodiscard]] Asked FromProto(pb::ClaimCopyRequest& in);
+[[nodiscard]] Asked FromProto(pb::ListCopyClaimsRequest& in);
 [[nodiscard]] Asked PlanFromProto(pb::ChangeRequest& in);
 [[nodiscard]] Asked StartFromProto(pb::ChangeRequest& in);
 
@@ -101,6 +103,8 @@ void ToProto(node::Answer answer, pb::PlanResponse& out);
 void ToProto(node::Answer answer, pb::JobResponse& out);
 void ToProto(node::Answer answer, pb::ListJobsResponse& out);
 void ToProto(node::Answer answer, pb::ListGroupsResponse& out);
+void ToProto(node::Answer answer, pb::ClaimCopyResponse& out);
+void ToProto(node::Answer answer, pb::ListCopyClaimsResponse& out);
 
 // Converts the result or refusal of a pipeline operation of the kind `asked`.
 void ToProto(node::Answer answer, pb::PipelineRequest::Operation::RequestCase asked,

@@ -54,6 +54,39 @@ struct WriteChange {
   void operator()(const node::Rebalance&) const { out.mutable_rebalance(); }
 };
 
+std::optional<CopyClaim> ReadClaim(const pb::CopyClaim& in) {
+  const auto source = Uuid::FromBytes(in.source());
+  if (!source) return std::nullopt;
+  CopyClaim out{.prefix = in.prefix(),
+                .source = *source,
+                .copier = in.copier(),
+                .lapses_in = FromMilliseconds(in.lapses_in_ms())};
+  for (const pb::CopyClaim::Upstream& upstream : in.upstream()) {
+    const auto cluster = Uuid::FromBytes(upstream.cluster_id());
+    if (!cluster) return std::nullopt;
+    out.upstream.push_back({.cluster = *cluster, .prefix = upstream.prefix()});
+  }
+  return out;
+}
+
+std::optional<node::Administer> ReadClaim(const pb::ClaimCopyRequest& in) {
+  auto claim = ReadClaim(in.claim());
+  if (!claim) return std::nullopt;
+  return node::Administer{node::ClaimCopy{.claim = *std::move(claim), .release = in.release()}};
+}
+
+void WriteClaim(const CopyClaim& in, pb::CopyClaim& out) {
+  out.set_prefix(in.prefix);
+  out.set_source(in.source.ToBytes());
+  out.set_copier(in.copier);
+  out.set_lapses_in_ms(ToMilliseconds(in.lapses_in));
+  for (const CopyClaim::Upstream& upstream : in.upstream) {
+    pb::CopyClaim::Upstream& written = *out.add_upstream();
+    written.set_cluster_id(upstream.cluster.ToBytes());
+    written.set_prefix(upstream.prefix);
+  }
+}
+
 struct WriteRequest {
   peer_pb::Forward::Administer& out;
 
@@ -74,6 +107,13 @@ struct WriteRequest {
   void operator()(const node::ListGroups& list) const {
     out.mutable_groups();
     if (list.partition) out.mutable_groups()->set_partition(list.partition->value);
+  }
+  void operator()(const node::ClaimCopy& copy) const {
+    WriteClaim(copy.claim, *out.mutable_claim()->mutable_claim());
+    out.mutable_claim()->set_release(copy.release);
+  }
+  void operator()(const node::ListCopyClaims& list) const {
+    out.mutable_claims()->set_prefix(list.prefix);
   }
 };
 
@@ -258,6 +298,22 @@ Asked FromProto(pb::ListGroupsRequest& in) {
   return node::Administer{.request = ReadList(in)};
 }
 
+Asked FromProto(pb::ClaimCopyRequest& in) {
+  if (auto asked = ReadClaim(in)) return *std::move(asked);
+  return BadRequest("claim", "the claim needs a source, and each id of a cluster has 16 bytes");
+}
+
+Asked FromProto(pb::ListCopyClaimsRequest& in) {
+  return node::Administer{.request = node::ListCopyClaims{in.prefix()}};
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): all overloads have this signature.
+void ToProto(node::Answer /*answer*/, pb::ClaimCopyResponse& /*out*/) {}
+
+void ToProto(node::Answer answer, pb::ListCopyClaimsResponse& out) {
+  WriteAdmin(std::get<node::CopyClaims>(answer.result), out);
+}
+
 void ToProto(node::Answer answer, pb::ListGroupsResponse& out) {
   WriteAdmin(std::get<node::Groups>(answer.result), out);
 }
@@ -295,6 +351,10 @@ std::optional<node::Administer> ReadAdmin(const peer_pb::Forward::Administer& in
       return node::Administer{ReadList(in.list())};
     case Case::kGroups:
       return node::Administer{ReadList(in.groups())};
+    case Case::kClaim:
+      return ReadClaim(in.claim());
+    case Case::kClaims:
+      return node::Administer{node::ListCopyClaims{in.claims().prefix()}};
     case Case::REQUEST_NOT_SET:
       return std::nullopt;
   }
@@ -369,6 +429,20 @@ std::optional<node::Groups> ReadAdmin(const pb::ListGroupsResponse& in) {
 
 void WriteAdmin(const node::Groups& in, pb::ListGroupsResponse& out) {
   for (const node::GroupView& group : in.groups) WriteGroup(group, *out.add_groups());
+}
+
+std::optional<node::CopyClaims> ReadAdmin(const pb::ListCopyClaimsResponse& in) {
+  node::CopyClaims out;
+  for (const pb::CopyClaim& claim : in.claims()) {
+    auto read = ReadClaim(claim);
+    if (!read) return std::nullopt;
+    out.claims.push_back(*std::move(read));
+  }
+  return out;
+}
+
+void WriteAdmin(const node::CopyClaims& in, pb::ListCopyClaimsResponse& out) {
+  for (const CopyClaim& claim : in.claims) WriteClaim(claim, *out.add_claims());
 }
 
 }  // namespace kvd::rpc

@@ -92,6 +92,10 @@ void AdminService::Start() {
         {service_, service_.IndexOf("ListJobs"), loop_}, &FromProto, port_);
     AdminCall<pb::ListGroupsRequest, pb::ListGroupsResponse>::New(
         {service_, service_.IndexOf("ListGroups"), loop_}, &FromProto, port_);
+    AdminCall<pb::ClaimCopyRequest, pb::ClaimCopyResponse>::New(
+        {service_, service_.IndexOf("ClaimCopy"), loop_}, &FromProto, port_);
+    AdminCall<pb::ListCopyClaimsRequest, pb::ListCopyClaimsResponse>::New(
+        {service_, service_.IndexOf("ListCopyClaims"), loop_}, &FromProto, port_);
     LogLevelCall::New({service_, service_.IndexOf("SetLogLevel"), loop_}, port_, tuning_);
   }
 }

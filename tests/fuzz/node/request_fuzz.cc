@@ -81,7 +81,8 @@ void TryAdmin(std::string_view bytes, Ask ask) {
   if (!std::holds_alternative<Refusal>(answer.result)) {
     Response response;
     ToProto(std::move(answer), response);
-    if constexpr (!std::is_same_v<Response, pb::ListGroupsResponse>) {
+    if constexpr (!std::is_same_v<Response, pb::ListGroupsResponse> &&
+                  !std::is_same_v<Response, pb::ClaimCopyResponse>) {
       KVD_CHECK(client::FromProto(response).has_value(), response.ShortDebugString());
     }
   }
@@ -90,7 +91,7 @@ void TryAdmin(std::string_view bytes, Ask ask) {
 
 void Try(uint8_t choice, std::string_view bytes) {
   const auto read = [](auto& request) { return FromProto(request); };
-  switch (choice % 6) {
+  switch (choice % 8) {
     case 0:
       return TryOperations(bytes);
     case 1:
@@ -101,8 +102,12 @@ void Try(uint8_t choice, std::string_view bytes) {
       return TryAdmin<pb::AbortJobRequest, pb::JobResponse>(bytes, read);
     case 4:
       return TryAdmin<pb::ListJobsRequest, pb::ListJobsResponse>(bytes, read);
-    default:
+    case 5:
       return TryAdmin<pb::ListGroupsRequest, pb::ListGroupsResponse>(bytes, read);
+    case 6:
+      return TryAdmin<pb::ClaimCopyRequest, pb::ClaimCopyResponse>(bytes, read);
+    default:
+      return TryAdmin<pb::ListCopyClaimsRequest, pb::ListCopyClaimsResponse>(bytes, read);
   }
 }
 

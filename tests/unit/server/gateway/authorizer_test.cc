@@ -112,6 +112,17 @@ TEST_F(AuthorizerTest, ChangesOfTheClusterTakeAnAdmin) {
   EXPECT_EQ(Refused(node::Administer{node::ListGroups()}), "");
 }
 
+TEST_F(AuthorizerTest, ACopyClaimsWhatItMayWriteAndSeesClaimsOnWhatItMayRead) {
+  const auto claim = [&](const std::string& prefix, bool release) {
+    return Refused(node::Administer{node::ClaimCopy{{.prefix = prefix}, release}});
+  };
+  EXPECT_EQ(claim("w/", false), "");
+  EXPECT_THAT(claim("r/", false), HasSubstr("may not copy to prefix \"r/\" (needs write)"));
+  EXPECT_THAT(claim("", true), HasSubstr("may not copy to all keys"));
+  EXPECT_EQ(Refused(node::Administer{node::ListCopyClaims{"r/"}}), "");
+  EXPECT_THAT(Refused(node::Administer{node::ListCopyClaims{"w/"}}), HasSubstr("(needs read)"));
+}
+
 TEST_F(AuthorizerTest, HowTheNodeWorksIsForAdminsToChange) {
   const std::vector admin = {Permission::kAdmin};
   const auto refusal = authorizer_.Authorize(alice_, {"set the log level", admin});

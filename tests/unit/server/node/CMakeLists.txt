@@ -1,6 +1,6 @@
 kvd_test(node_test
-  SOURCES administration_test.cc confirmation_test.cc counts_test.cc damage_test.cc
-          expiry_test.cc failover_test.cc
+  SOURCES administration_test.cc confirmation_test.cc copy_claims_test.cc counts_test.cc
+          damage_test.cc expiry_test.cc failover_test.cc
           feature_level_test.cc first_index_test.cc forwarding_test.cc founding_test.cc
           frames_test.cc frugality_test.cc heartbeat_pauses_test.cc job_watch_test.cc
           key_tags_test.cc local_scan_test.cc

@@ -57,6 +57,11 @@ struct Shown {
   }
   std::string operator()(const CutTokens& /*cut*/) const { return "cut"; }
   std::string operator()(const Held& /*held*/) const { return "held"; }
+  std::string operator()(const CopyClaims& all) const {
+    std::string shown = "claims";
+    for (const CopyClaim& claim : all.claims) shown += " " + claim.copier;
+    return shown;
+  }
   std::string operator()(const ScanPage& page) const {
     std::string shown = "page";
     for (const ScanEntry& entry : page.entries) shown += " " + entry.key;

@@ -377,6 +377,15 @@ TEST(ConvertClientTest, ChangesAreReadAsPlansAndAsWhatBegins) {
   EXPECT_EQ(Read(abort), node::Operation(node::Administer{node::AbortJob{topology::JobId{7}}}));
 }
 
+TEST(ConvertClientTest, AClaimNeedsTheIdsOfItsClusters) {
+  pb::ClaimCopyRequest request;
+  EXPECT_TRUE(std::holds_alternative<Refusal>(FromProto(request)));
+  request.mutable_claim()->set_source(std::string(16, 's'));
+  EXPECT_FALSE(std::holds_alternative<Refusal>(FromProto(request)));
+  request.mutable_claim()->add_upstream()->set_cluster_id("short");
+  EXPECT_TRUE(std::holds_alternative<Refusal>(FromProto(request)));
+}
+
 TEST(ConvertClientTest, AChangeThatIsNoneIsRefused) {
   pb::ChangeRequest change;
   for (const Asked& asked : {PlanFromProto(change), StartFromProto(change)}) {

@@ -127,6 +127,8 @@ std::vector<node::Operation> Operations() {
       AdministerOf(node::StartChange{node::ReplaceNode{"n1", "n4", "z"}, "me"}),
       AdministerOf(node::PlanChange{node::Rebalance{}}),
       AdministerOf(node::ListGroups{}),
+      AdministerOf(node::ClaimCopy{{"a", Uuid{{1}}, "\xff", {{Uuid{{2}}, "a\xff"}}}, true}),
+      AdministerOf(node::ListCopyClaims{}),
       AdministerOf(node::ListGroups{.partition = PartitionId{0}}),
   };
 }
@@ -189,6 +191,8 @@ TEST(ConvertForwardTest, EveryResultComesBackAsItWas) {
       node::Jobs{},
       node::Groups{{SomeGroup(), {.partition = PartitionId{0}}}},
       node::Groups{},
+      node::CopyClaims{{{"a", Uuid{{1}}, "\xff", {{Uuid{{2}}, "a\xff"}}, 5ms}}},
+      node::CopyClaims{},
   };
   for (const node::Result& result : results) {
     const auto back = FromProto(OnWire({.id = 6, .result = result}));

@@ -1,0 +1,53 @@
+// The claims of the copies that write to this cluster (common/copy_claim.h). The system group
+// stores them as one value beside the topology, where no operation on keys reaches. Only its leader
+// evaluates requests; followers store the result.
+//
+// Pure. Threading: values.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/clock.h"
+#include "common/copy_claim.h"
+#include "common/refusal.h"
+#include "server/node/core/admin.h"
+
+namespace kvd::node {
+
+inline constexpr std::string_view kCopyClaimsKey = "copy-claims";
+
+// Returns why the claim is malformed or too large, or nullopt.
+[[nodiscard]] std::optional<Refusal> RefuseCopyClaim(const CopyClaim& claim);
+
+class CopyClaimTable {
+ public:
+  static constexpr size_t kMaxClaims = 256;
+  static constexpr size_t kMaxBytes = size_t{256} << 10U;
+
+  // The claims of `record` that have not lapsed at the cluster's time `now`. An empty record has
+  // none. REQUIRES: any other record comes from Encode().
+  CopyClaimTable(std::string_view record, UnixMillis now);
+
+  // Changes nothing if it refuses. REQUIRES: RefuseCopyClaim() accepts the claim.
+  [[nodiscard]] std::optional<Refusal> Apply(const ClaimCopy& asked);
+
+  [[nodiscard]] CopyClaims Overlapping(std::string_view prefix) const;
+  [[nodiscard]] std::string Encode() const;
+
+ private:
+  struct Entry {
+    CopyClaim claim;
+    UnixMillis renewed_at = 0;
+  };
+
+  [[nodiscard]] Duration AgeOf(const Entry& entry) const;
+
+  UnixMillis now_;
+  std::vector<Entry> entries_;
+};
+
+}  // namespace kvd::node

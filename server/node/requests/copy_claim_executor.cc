@@ -1,0 +1,65 @@
+#include "server/node/requests/copy_claim_executor.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "server/node/cluster/copy_claim_table.h"
+
+namespace kvd::node {
+
+void CopyClaimExecutor::Settle() {
+  if (const std::optional<Result> result = answers_.TakeClaimsResult()) {
+    const auto* found = std::get_if<Found>(&*result);
+    const std::optional<UnixMillis> now = clocks_.Median();
+    if (std::holds_alternative<Written>(*result)) {
+      FinishBatch();
+    } else if (now && (found != nullptr || std::holds_alternative<Absent>(*result))) {
+      Evaluate(found != nullptr ? *found : Found{}, *now);
+    } else {
+      RetryBatch();
+    }
+  }
+  if (!batch_.empty() || waiting_.empty()) return;
+  for (const Ticket ticket : std::exchange(waiting_, {})) batch_.push_back({.ticket = ticket});
+  router_.AskSystemGroup(SystemOrigin::kOfCopyClaims, Get{.key = std::string(kCopyClaimsKey)});
+}
+
+void CopyClaimExecutor::Evaluate(const Found& stored, UnixMillis now) {
+  CopyClaimTable table(stored.value, now);
+  bool is_changed = false;
+  for (Asked& asked : batch_) {
+    // A renewal that has timed out must not undo the release that followed it.
+    const Request* request = router_.table().Find(asked.ticket);
+    if (request == nullptr || request->answered) continue;
+    const auto& what = std::get<Administer>(request->operation).request;
+    if (const auto* list = std::get_if<ListCopyClaims>(&what)) {
+      asked.result = table.Overlapping(list->prefix);
+    } else if (auto refusal = table.Apply(std::get<ClaimCopy>(what))) {
+      asked.result = *std::move(refusal);
+    } else {
+      is_changed = true;
+    }
+  }
+  if (!is_changed) return FinishBatch();
+  router_.AskSystemGroup(SystemOrigin::kOfCopyClaims,
+                         Command{.mutation = KeyWrite{.key = std::string(kCopyClaimsKey),
+                                                      .value = table.Encode(),
+                                                      .if_version = stored.version,
+                                                      .is_plain = true}});
+}
+
+void CopyClaimExecutor::FinishBatch() {
+  for (Asked& asked : std::exchange(batch_, {})) {
+    router_.Finish(asked.ticket, std::move(asked.result));
+  }
+}
+
+void CopyClaimExecutor::RetryBatch() {
+  for (const Asked& asked : std::exchange(batch_, {})) {
+    if (router_.Queue(asked.ticket)) router_.Wait(asked.ticket, context_.now);
+  }
+}
+
+}  // namespace kvd::node
