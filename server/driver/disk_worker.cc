@@ -74,7 +74,8 @@ Status DiskWorker::Install(const node::InstallJob& job, Done& done) {
   }
   Reports& reports = keys.ok() ? done.after_flush : done.now;
   reports.emplace_back(InstallResult{job.partition, job.snapshot, std::move(keys),
-                                     machines_.transactions(job.partition)});
+                                     machines_.transactions(job.partition),
+                                     machines_.history(job.partition)});
   return OkStatus();
 }
 

@@ -56,7 +56,7 @@ struct Delivery {
   }
   void operator()(InstallResult& installed) const {
     node.OnInstalled(installed.partition, installed.snapshot, std::move(installed.keys), now,
-                     installed.transactions);
+                     installed.transactions, installed.history);
   }
   void operator()(SweepResult& sweep) const {
     node.OnSwept(sweep.partition, std::move(sweep.swept), sweep.took, now);

@@ -65,6 +65,7 @@ struct InstallResult {
   raft::SnapshotPoint snapshot;
   StatusOr<uint64_t> keys;
   partition::SharedTransactions transactions = {};
+  partition::SharedHistory history = {};
 };
 
 struct SweepResult {

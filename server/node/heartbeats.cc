@@ -35,7 +35,7 @@ void Heartbeats::SendDue(bool is_beat, Instant now) {
     frame.heartbeat = Make(peer, now);
     frame.heartbeat->grant = grant;
     frame.heartbeat->missed = peers_->pacer().missed();
-    const bool has_lines = replicas_->led().Beat(peer, frame, /*of_all=*/is_sparse);
+    const bool has_lines = replicas_->led().Beat(peer, frame, now, /*of_all=*/is_sparse);
     if (has_lines && !led_since) {
       led_since = replicas_->led().LedSince([this](NodeId id) { return peers_->SeenBy(id); }, now);
     }
@@ -48,7 +48,7 @@ void Heartbeats::SendTo(NodeId peer, Instant now) {
   Refresh(now);
   Frame& frame = outbox_.FrameTo(peer);
   frame.heartbeat = Make(peer, now);
-  replicas_->led().Beat(peer, frame);
+  replicas_->led().Beat(peer, frame, now);
 }
 
 void Heartbeats::Refresh(Instant now) {

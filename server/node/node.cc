@@ -196,6 +196,7 @@ void Node::Adopt(Instant now) {
   peers_.emplace(options_.peers, context_.shard, *context_.topology, context_.self, now);
   options_.replicas.seed ^= ClientId(context_);
   replicas_.emplace(options_.replicas, context_.self);
+  LogReignsIfPermitted();
   for (const RecoveredReplica& one : options_.recovered) {
     locks_.OnReplaced(one.partition, one.transactions);
   }
@@ -208,6 +209,7 @@ void Node::AdoptNext(Instant now) {
   const topology::Topology& topology = *context_.topology;
   incarnations_.KeepOnly(topology);
   peers_->SetMembers(topology, context_.self, now);
+  LogReignsIfPermitted();
   for (uint32_t p = 0; p < topology.partitions(); ++p) {
     replicas_->SetOrder(PartitionId{p}, context_.DesiredNodes(PartitionId{p}));
   }
@@ -215,6 +217,11 @@ void Node::AdoptNext(Instant now) {
                       context_.DesiredNodes(topology::kSystemPartition));
   membership_.Publish();
   requests_.RouteWaiting(now);
+}
+
+void Node::LogReignsIfPermitted() {
+  if (context_.topology->Permits(Feature::kReigns))
+    replicas_->LogReigns(context_.incarnation.nonce);
 }
 
 void Node::OnLinkUp(NodeId peer, Instant now) {
@@ -360,6 +367,7 @@ void Node::OnApplied(const partition::Applied& applied, Instant now) {
   writes_.OnApplied(applied);
   KVD_CHECK(!applied.outcomes.empty(), "a job applies at least one entry");
   const Index index = applied.outcomes.back().index;
+  if (applied.history) replicas_->SetHistory(applied.partition, applied.history);
   polls_.OnApplied(applied);
   replicas_->OnApplied(applied.partition, {index, applied.time});
   gets_.OnApplied(applied.partition, index);
@@ -424,7 +432,8 @@ void Node::OnChunkWritten(partition::StreamId stream, NodeId peer, bool ok, Inst
 
 void Node::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot,
                        StatusOr<uint64_t> keys, Instant now,
-                       const partition::SharedTransactions& open) {
+                       const partition::SharedTransactions& open,
+                       partition::SharedHistory history) {
   context_.now = now;
   LocalReplica* replica = replicas_->Change(partition);
   if (replica == nullptr) return;
@@ -434,6 +443,7 @@ void Node::OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapsho
   recent_.Forget(partition);
   locks_.OnReplaced(partition, open);
   replica->OnInstalled(snapshot);
+  replicas_->SetHistory(partition, std::move(history));
   writes_.OnInstalled(partition, snapshot);
   effects_.log.push_back(
       {LogLevel::kDebug,

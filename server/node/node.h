@@ -169,10 +169,12 @@ class Node {
   void OnChunkWritten(partition::StreamId stream, NodeId peer, bool ok, Instant now);
 
   // A snapshot install ended. `keys` is the partition's new key count, or an error if the snapshot
-  // that Raft asked to install has not been received in full. `open`: its transactions.
+  // that Raft asked to install has not been received in full. `open` and `history`: its
+  // transactions and reigns.
   void OnInstalled(PartitionId partition, const raft::SnapshotPoint& snapshot,
                    StatusOr<uint64_t> keys, Instant now,
-                   const partition::SharedTransactions& open = nullptr);
+                   const partition::SharedTransactions& open = nullptr,
+                   partition::SharedHistory history = nullptr);
 
   // A sweep for expired keys ended. `took`: the time that the applier thread spent on it.
   void OnSwept(PartitionId partition, StatusOr<partition::Swept> swept, Duration took, Instant now);
@@ -238,6 +240,7 @@ class Node {
   void OnTopology(Instant now);
   void Adopt(Instant now);
   void AdoptNext(Instant now);
+  void LogReignsIfPermitted();
 
   void OnMembership(NodeId peer, const topology::Envelope& envelope, const Membership& membership,
                     Instant now);

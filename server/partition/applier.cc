@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -43,12 +44,13 @@ void Explain(Decision decision, Index index, const Mutation& mutation, Outcome& 
 class Run {
  public:
   Run(PartitionId partition, storage::AppliedRecord applied, Sessions& sessions, ExpiryIndex& index,
-      Transactions& open, const storage::Store& store, const AfterExpiredKey& after_key,
-      EventBatch::Builder* events)
+      Transactions& open, SharedHistory& history, const storage::Store& store,
+      const AfterExpiredKey& after_key, EventBatch::Builder* events)
       : partition_(partition),
         applied_(std::move(applied)),
         sessions_(sessions),
         open_(open),
+        history_(history),
         keys_(partition, applied_, index, store, after_key, events),
         phases_(partition, applied_, open, keys_) {}
 
@@ -56,6 +58,8 @@ class Run {
     KVD_CHECK_OP(==, entry.index, applied_.index + 1);
     Outcome outcome{.index = entry.index, .term = entry.term, .what = Nothing{}};
     sessions_.Expire(entry.index);
+    std::optional<uint64_t> nonce;
+    if (applied_.reign_nonce && entry.term != applied_.term) nonce = 0;
     if (entry.kind == storage::EntryKind::kConfiguration) {
       applied_.configuration = std::string(entry.payload);
     } else if (!entry.payload.empty()) {
@@ -64,7 +68,9 @@ class Run {
       applied_.time = std::max(applied_.time, command->now);
       KVD_RETURN_IF_ERROR(command->phase ? ExecutePhase(*command, outcome)
                                          : Execute(*command, outcome));
+      if (const auto* begun = command->phase_as<BeginReign>()) nonce = begun->nonce;
     }
+    if (nonce) Begin(entry.index, {entry.term, *nonce});
     applied_.index = entry.index;
     applied_.term = entry.term;
     return outcome;
@@ -75,6 +81,10 @@ class Run {
     has_changed_transactions_ = phases_.MoveChangesTo(batch);
     sessions_.AddChangesTo(batch, partition_, applied_.generation);
     applied_.floor = sessions_.floor();
+    if (has_begun_reign_) {
+      batch.Add(
+          storage::StoreBatch::SetHistory{partition_, applied_.generation, history_->Encode()});
+    }
     batch.Add(storage::StoreBatch::SetApplied{partition_, applied_});
     return applied_;
   }
@@ -84,6 +94,15 @@ class Run {
   [[nodiscard]] const std::optional<Mark>& mark() const { return mark_; }
 
  private:
+  // The node shares the history, so a new one takes its place.
+  void Begin(Index first, Reign reign) {
+    auto history = std::make_shared<History>(history_ ? *history_ : History());
+    history->Begin(first, reign);
+    history_ = std::move(history);
+    applied_.reign_nonce = reign.nonce;
+    has_begun_reign_ = true;
+  }
+
   // Executes `command` and sets `outcome`. Moves the keys and values out of `command`.
   Status Execute(Command& command, Outcome& outcome) {
     if (command.id && !Admit(command, outcome)) return OkStatus();
@@ -153,21 +172,24 @@ class Run {
   storage::AppliedRecord applied_;
   Sessions& sessions_;
   const Transactions& open_;
+  SharedHistory& history_;
   KeySpace keys_;
   PhaseApplier phases_;
   bool has_changed_transactions_ = false;
+  bool has_begun_reign_ = false;
   std::optional<Mark> mark_;
 };
 
 }  // namespace
 
 Applier::Applier(PartitionId partition, storage::AppliedRecord applied, Sessions sessions,
-                 Transactions open)
+                 Transactions open, SharedHistory history)
     : partition_(partition),
       applied_(std::move(applied)),
       sessions_(std::move(sessions)),
       index_(partition, applied_),
-      open_(std::move(open)) {
+      open_(std::move(open)),
+      history_(std::move(history)) {
   KVD_CHECK_OP(==, applied_.floor, sessions_.floor());
 }
 
@@ -176,7 +198,7 @@ StatusOr<std::vector<Outcome>> Applier::Apply(std::span<const storage::LogEntry>
                                               storage::StoreBatch& batch,
                                               const AfterExpiredKey& after_key,
                                               EventBatch::Builder* events) {
-  Run run(partition_, applied_, sessions_, index_, open_, store, after_key, events);
+  Run run(partition_, applied_, sessions_, index_, open_, history_, store, after_key, events);
   std::vector<Outcome> outcomes;
   outcomes.reserve(entries.size());
   for (const storage::LogEntry& entry : entries) {

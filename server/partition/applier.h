@@ -14,6 +14,7 @@
 #include "common/types.h"
 #include "server/partition/event_batch.h"
 #include "server/partition/expiry_index.h"
+#include "server/partition/history.h"
 #include "server/partition/key_space.h"
 #include "server/partition/outcome.h"
 #include "server/partition/sessions.h"
@@ -30,9 +31,9 @@ class Applier {
   static constexpr uint64_t kEnoughTouchedBytes = uint64_t{4} << 20U;
 
   // `applied`: the partition's record in the store, or a default one if it was never applied.
-  // `sessions` and `open`: what is stored with that record.
+  // `sessions`, `open` and `history`: what is stored with that record.
   Applier(PartitionId partition, storage::AppliedRecord applied, Sessions sessions = Sessions(),
-          Transactions open = {});
+          Transactions open = {}, SharedHistory history = nullptr);
 
   // Adds the effects of `entries` and the new applied record to `batch`, and returns one outcome
   // per entry. The caller writes `batch` before the next call and before it reveals an outcome. An
@@ -53,6 +54,7 @@ class Applier {
   [[nodiscard]] ExpiryIndex& expiry_index() { return index_; }
 
   [[nodiscard]] const Transactions& transactions() const { return open_; }
+  [[nodiscard]] const SharedHistory& history() const { return history_; }
 
   // Of the last Apply(): its counts, whether it changed transactions(), and the Mark that ended it.
   [[nodiscard]] const RunCounts& counts() const { return counts_; }
@@ -65,6 +67,7 @@ class Applier {
   Sessions sessions_;
   ExpiryIndex index_;
   Transactions open_;
+  SharedHistory history_;
   RunCounts counts_;
   bool has_changed_transactions_ = false;
   std::optional<Mark> mark_;

@@ -33,8 +33,9 @@ struct Command {
   // In a request, never in the log: the keys of `mutation` may be in several partitions.
   bool is_transaction = false;
 
-  // In the log, never in a request: the entry is a step of a transaction. `mutation` then holds the
-  // items of a Prepare or a Decide, or the Intent::Names() of the intent that the entry finishes.
+  // In the log, never in a request: the entry is a step of a transaction, or another of phase.h.
+  // `mutation` then holds the items of a Prepare or a Decide, or the Intent::Names() of the intent
+  // that the entry finishes.
   std::optional<Phase> phase = {};
 
   template <typename T>

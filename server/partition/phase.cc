@@ -36,6 +36,7 @@ struct PhaseWriter {
   }
   void operator()(const Forget& forget) const { (*this)(forget.attempts); }
   void operator()(const Mark& mark) const { out.U64(mark.cut); }
+  void operator()(const BeginReign& reign) const { out.U64(reign.nonce); }
 };
 
 Attempt TakeAttempt(ByteReader& in) {
@@ -92,6 +93,8 @@ std::optional<Phase> DecodePhase(ByteReader& in) {
       return Forget{TakeAll(in, TakeAttempt)};
     case 4:
       return Mark{in.U64().value_or(0)};
+    case 5:
+      return BeginReign{in.U64().value_or(0)};
     default:
       return std::nullopt;
   }

@@ -1,5 +1,5 @@
 // The log entries of transactions, which are committed in two phases. server/node/transactions/
-// README.md explains the protocol.
+// README.md explains the protocol. Two further entries write no key either: Mark and BeginReign.
 //
 // Pure values.
 #pragma once
@@ -85,8 +85,15 @@ struct Mark {
   friend bool operator==(const Mark&, const Mark&) = default;
 };
 
+// An owner's first entry, with the nonce of its process; see history.h.
+struct BeginReign {
+  uint64_t nonce = 0;
+
+  friend bool operator==(const BeginReign&, const BeginReign&) = default;
+};
+
 // The log stores the position of the alternative, so new ones go to the end.
-using Phase = std::variant<Prepare, Decide, Finish, Forget, Mark>;
+using Phase = std::variant<Prepare, Decide, Finish, Forget, Mark, BeginReign>;
 
 void EncodePhase(const Phase& phase, ByteWriter& out);
 

@@ -9,6 +9,7 @@
 #include "common/bytes.h"
 #include "common/check.h"
 #include "common/hash.h"
+#include "server/partition/history.h"
 #include "server/partition/rules.h"
 
 namespace kvd::partition {
@@ -41,6 +42,14 @@ StatusOr<std::vector<storage::StoredTransaction>> TransactionsIn(
     const storage::PartitionSnapshot& stored) {
   if (!stored.applied().transactions) return std::vector<storage::StoredTransaction>();
   return stored.OpenRange({})->Transactions(stored.applied().generation);
+}
+
+StatusOr<std::string> HistoryIn(const storage::PartitionSnapshot& stored) {
+  if (!stored.applied().reign_nonce) return std::string();
+  KVD_ASSIGN_OR_RETURN(std::string state,
+                       stored.OpenRange({})->History(stored.applied().generation));
+  KVD_RETURN_IF_ERROR(History::Decode(state).status());
+  return state;
 }
 
 template <typename See>
@@ -88,6 +97,9 @@ class Digest {
     if (const auto& open = applied.transactions) {
       Add(ByteWriter().Integers(hash_, open->intents, open->records));
     }
+  }
+  void AddHistory(std::string_view history) {
+    if (!history.empty()) Add(ByteWriter().U64(hash_).Raw(history));
   }
 
   [[nodiscard]] uint64_t hash() const { return hash_; }
@@ -181,6 +193,7 @@ StatusOr<std::string> SnapshotReader::Next(uint64_t max_bytes) {
                                  .configuration = point().configuration,
                                  .time = point().time,
                                  .transactions = point().transactions};
+  KVD_ASSIGN_OR_RETURN(chunk.end->history, HistoryIn(*stored_));
   if (!transactions_->empty()) chunk.end->transactions.emplace();  // Only if the rule is broken.
   done_ = true;
   return EncodeChunk(chunk);
@@ -278,6 +291,12 @@ Status SnapshotWriter::Add(std::string_view bytes) {
   if (chunk.end) KVD_RETURN_IF_ERROR(CheckSums(chunk));
 
   storage::StoreBatch batch;
+  if (chunk.end && !chunk.end->history.empty()) {
+    const auto history = History::Decode(chunk.end->history);
+    if (!history.ok()) return Refuse(chunk, Message(history.status()));
+    reign_nonce_ = history->At(chunk.index).nonce;
+    batch.Add(storage::StoreBatch::SetHistory{partition_, generation_, chunk.end->history});
+  }
   for (auto& [index, state] : chunk.transactions) {
     batch.Add(
         storage::StoreBatch::SetTransaction{partition_, generation_, index, std::move(state)});
@@ -306,12 +325,15 @@ storage::AppliedRecord SnapshotWriter::received() const {
           .floor = end_->floor,
           .snapshot_index = index_,
           .time = end_->time,
-          .transactions = end_->transactions};
+          .transactions = end_->transactions,
+          .reign_nonce = reign_nonce_};
 }
 
 StatusOr<uint64_t> DigestOf(const storage::PartitionSnapshot& stored) {
   Digest digest;
   digest(stored.applied());
+  KVD_ASSIGN_OR_RETURN(const std::string history, HistoryIn(stored));
+  digest.AddHistory(history);
   KVD_RETURN_IF_ERROR(VisitAll(stored, [&](const auto& record) { digest(record); }));
   return digest.hash();
 }

@@ -18,6 +18,9 @@
 // A chunk that speaks of transactions has format 3, which is format 2 with these additions. Before
 // the sessions: count u32, each index u64 | state. After the time: intents u32 | records u32.
 //
+// The last chunk of a partition with reigns has format 4, which is format 3 with a flag u8 for
+// whether the intents and records follow, and after them the history.
+//
 // Pure except for access to the store.
 #pragma once
 
@@ -62,6 +65,7 @@ struct ChunkContents {
     std::string configuration = {};
     UnixMillis time = 0;
     std::optional<storage::TransactionCounts> transactions = {};
+    std::string history = {};  // From History::Encode(); empty without reigns.
 
     friend bool operator==(const End&, const End&) = default;
   };
@@ -153,11 +157,12 @@ class SnapshotWriter {
   std::optional<uint64_t> last_client_;
   std::optional<std::string> last_key_;
   std::optional<ChunkContents::End> end_;
+  std::optional<uint64_t> reign_nonce_;
 };
 
 // Returns a hash of a partition's replicated state: its applied record, values, versions, expiry
-// times, sessions and transactions. Barring collisions, two replicas are equal exactly if their
-// hashes are.
+// times, sessions, transactions and reigns. Barring collisions, two replicas are equal exactly if
+// their hashes are.
 [[nodiscard]] StatusOr<uint64_t> DigestOf(const storage::PartitionSnapshot& stored);
 
 }  // namespace kvd::partition

@@ -14,7 +14,8 @@ namespace {
 
 constexpr uint8_t kChunkFormatWithoutTimes = 1;
 constexpr uint8_t kChunkFormatWithTimes = 2;
-constexpr uint8_t kChunkFormat = 3;
+constexpr uint8_t kChunkFormatWithTransactions = 3;
+constexpr uint8_t kChunkFormat = 4;
 constexpr size_t kChecksumBytes = 4;
 
 Status Damaged(std::string_view why) {
@@ -29,7 +30,10 @@ bool HasTimes(const ChunkContents& chunk) {
 
 // The oldest format that can hold the chunk, so that earlier releases can read it.
 uint8_t FormatFor(const ChunkContents& chunk) {
-  if (!chunk.transactions.empty() || (chunk.end && chunk.end->transactions)) return kChunkFormat;
+  if (chunk.end && !chunk.end->history.empty()) return kChunkFormat;
+  if (!chunk.transactions.empty() || (chunk.end && chunk.end->transactions)) {
+    return kChunkFormatWithTransactions;
+  }
   return HasTimes(chunk) ? kChunkFormatWithTimes : kChunkFormatWithoutTimes;
 }
 
@@ -61,7 +65,8 @@ void ReadValues(ByteReader& in, bool has_times, ChunkContents& chunk) {
   }
 }
 
-ChunkContents::End ReadEnd(ByteReader& in, uint8_t format) {
+// nullopt: the flag is neither 0 nor 1.
+std::optional<ChunkContents::End> ReadEnd(ByteReader& in, uint8_t format) {
   ChunkContents::End end;
   end.keys = in.U64().value_or(0);
   end.value_bytes = in.U64().value_or(0);
@@ -69,7 +74,12 @@ ChunkContents::End ReadEnd(ByteReader& in, uint8_t format) {
   end.floor = in.U64().value_or(0);
   end.configuration = in.String().value_or("");
   if (format >= kChunkFormatWithTimes) end.time = in.U64().value_or(0);
-  if (format >= kChunkFormat) end.transactions = {in.U32().value_or(0), in.U32().value_or(0)};
+  const uint8_t flag = format == kChunkFormat ? in.U8().value_or(0) : 0;
+  if (flag > 1) return std::nullopt;
+  if (flag == 1 || format == kChunkFormatWithTransactions) {
+    end.transactions = {in.U32().value_or(0), in.U32().value_or(0)};
+  }
+  if (format == kChunkFormat) end.history = in.String().value_or("");
   return end;
 }
 
@@ -82,7 +92,8 @@ std::string EncodeChunk(const ChunkContents& chunk) {
   out.U8(format);
   out.U32(chunk.partition.value).U64(chunk.index).U64(chunk.term);
   out.U32(chunk.sequence).U8(chunk.end ? 1 : 0);
-  if (format >= kChunkFormat) out.U32(static_cast<uint32_t>(chunk.transactions.size()));
+  if (format >= kChunkFormatWithTransactions)
+    out.U32(static_cast<uint32_t>(chunk.transactions.size()));
   for (const auto& [index, state] : chunk.transactions) out.U64(index).String(state);
   out.U32(static_cast<uint32_t>(chunk.sessions.size()));
   for (const auto& session : chunk.sessions) out.U64(session.client).String(session.state);
@@ -95,7 +106,9 @@ std::string EncodeChunk(const ChunkContents& chunk) {
     out.U64(end->keys).U64(end->value_bytes).U64(end->sessions).U64(end->floor);
     out.String(end->configuration);
     if (has_times) out.U64(end->time);
+    if (format == kChunkFormat) out.U8(end->transactions ? 1 : 0);
     if (const auto& open = end->transactions) out.Integers(open->intents, open->records);
+    if (format == kChunkFormat) out.String(end->history);
   }
   out.U32(Checksum32(out.bytes()));
   return out.Take();
@@ -121,11 +134,12 @@ StatusOr<ChunkContents> DecodeChunk(std::string_view bytes) {
   chunk.term = in.U64().value_or(0);
   chunk.sequence = in.U32().value_or(0);
   const uint8_t last = in.U8().value_or(0);
-  if (format >= kChunkFormat) ReadTransactions(in, chunk);
+  if (format >= kChunkFormatWithTransactions) ReadTransactions(in, chunk);
   ReadSessions(in, chunk);
   ReadValues(in, format >= kChunkFormatWithTimes, chunk);
   if (last == 1) chunk.end = ReadEnd(in, format);
-  if (!in.exhausted() || last > 1) return Damaged("fields are missing or too many");
+  if (!in.exhausted() || last != (chunk.end ? 1 : 0))
+    return Damaged("fields are missing or too many");
   if (format != FormatFor(chunk)) return Damaged("a newer format than it needs");
   return chunk;
 }

@@ -41,6 +41,7 @@ Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, st
                 const AfterExpiredKey& after_key, bool is_watched, Applied& done) {
   EventBatch::Builder events;
   bool has_changed_transactions = false;
+  const SharedHistory history = applier.history();
   do {
     storage::StoreBatch batch;
     // Expect one change per entry, plus one for a client session and one for the applied record.
@@ -63,6 +64,7 @@ Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, st
   if (has_changed_transactions) {
     done.transactions = std::make_shared<const TransactionList>(applier.transactions().list());
   }
+  if (applier.history() != history) done.history = applier.history();
   const storage::DataSize held = applier.applied().size_estimate.total();
   if (is_watched) done.events = events.Build();
   done.keys = held.keys;
@@ -70,6 +72,14 @@ Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, st
   done.time = applier.applied().time;
   done.next_due = applier.expiry_index().next_due();
   return OkStatus();
+}
+
+StatusOr<SharedHistory> LoadHistory(const storage::RangeReader& reader,
+                                    const storage::AppliedRecord& record) {
+  if (!record.reign_nonce) return SharedHistory();
+  KVD_ASSIGN_OR_RETURN(const std::string state, reader.History(record.generation));
+  KVD_ASSIGN_OR_RETURN(History history, History::Decode(state));
+  return std::make_shared<const History>(std::move(history));
 }
 
 bool WasRemoved(PartitionId partition, std::span<const storage::GroupExtent> extents) {
@@ -115,6 +125,11 @@ SharedTransactions StateMachines::transactions(PartitionId partition) const {
   return std::make_shared<const TransactionList>(appliers_.at(partition).transactions().list());
 }
 
+SharedHistory StateMachines::history(PartitionId partition) const {
+  const auto it = appliers_.find(partition);
+  return it == appliers_.end() ? nullptr : it->second.history();
+}
+
 uint64_t StateMachines::average_bytes() const {
   uint64_t bytes = 0;
   for (const PartitionId partition : appliers_.SortedKeys()) {
@@ -135,7 +150,7 @@ Applier& StateMachines::ApplierOf(const ApplyJob& job) {
   const auto it = appliers_.find(job.partition);
   if (it != appliers_.end()) return it->second;
   Applier blank = NewApplier(job.partition, {.index = job.first_index, .floor = job.first_index},
-                             Sessions(job.first_index), {});
+                             Sessions(job.first_index), {}, nullptr);
   return appliers_.try_emplace(job.partition, std::move(blank)).first->second;
 }
 
@@ -143,17 +158,20 @@ StatusOr<Applier> StateMachines::Load(PartitionId partition,
                                       const storage::AppliedRecord& record) const {
   KVD_ASSIGN_OR_RETURN(Sessions sessions, LoadSessions(store_, partition, record));
   Transactions open;
-  if (record.transactions) {
+  SharedHistory history;
+  if (record.transactions || record.reign_nonce) {
     KVD_ASSIGN_OR_RETURN(const auto reader, store_.OpenRange(partition, {}));
     KVD_ASSIGN_OR_RETURN(open, Transactions::Load(*reader, record));
+    KVD_ASSIGN_OR_RETURN(history, LoadHistory(*reader, record));
   }
-  return NewApplier(partition, record, std::move(sessions), std::move(open));
+  return NewApplier(partition, record, std::move(sessions), std::move(open), std::move(history));
 }
 
 Applier StateMachines::NewApplier(PartitionId partition, storage::AppliedRecord record,
-                                  Sessions sessions, Transactions open) const {
+                                  Sessions sessions, Transactions open,
+                                  SharedHistory history) const {
   sessions.set_forget_after(forget_after_);
-  return {partition, std::move(record), std::move(sessions), std::move(open)};
+  return {partition, std::move(record), std::move(sessions), std::move(open), std::move(history)};
 }
 
 StatusOr<std::vector<Applied>> StateMachines::Apply(std::span<const ApplyJob> jobs,

@@ -54,6 +54,7 @@ struct Applied {
   std::optional<EventBatch> events = {};
 
   SharedTransactions transactions = {};  // The open ones afterwards; null if they did not change.
+  SharedHistory history = {};            // The reigns afterwards; null if none began.
   std::vector<CutState> cuts = {};       // One for each Mark.
 };
 
@@ -103,6 +104,9 @@ class StateMachines {
   // The partition's open transactions; null if it has never taken part in one.
   [[nodiscard]] SharedTransactions transactions(PartitionId partition) const;
 
+  // The partition's reigns; null if it has none.
+  [[nodiscard]] SharedHistory history(PartitionId partition) const;
+
   [[nodiscard]] uint64_t average_bytes() const;
 
   // Approximate memory used by the recorded outcomes of requests, in all partitions.
@@ -145,7 +149,8 @@ class StateMachines {
   [[nodiscard]] StatusOr<Applier> Load(PartitionId partition,
                                        const storage::AppliedRecord& record) const;
   [[nodiscard]] Applier NewApplier(PartitionId partition, storage::AppliedRecord record,
-                                   Sessions sessions, Transactions open) const;
+                                   Sessions sessions, Transactions open,
+                                   SharedHistory history) const;
 
   storage::Store& store_;
   const Index forget_after_;

@@ -75,4 +75,37 @@ std::optional<std::vector<WatchCursor>> DecodeCursors(ByteReader& in) {
   return cursors;
 }
 
+std::string EncodeReigns(std::span<const WatchCursor> cursors) {
+  std::vector<uint64_t> nonces;
+  std::string reigns;
+  for (const WatchCursor& cursor : cursors) {
+    PutVarint(cursor.reign.term, reigns);
+    if (cursor.reign.term == 0) continue;
+    const size_t position = std::ranges::find(nonces, cursor.reign.nonce) - nonces.begin();
+    if (position == nonces.size()) nonces.push_back(cursor.reign.nonce);
+    PutVarint(position, reigns);
+  }
+  if (nonces.empty()) return std::string(kNoReigns);
+  std::string count;
+  PutVarint(nonces.size(), count);
+  ByteWriter out(std::move(count));
+  for (const uint64_t nonce : nonces) out.U64(nonce);
+  return out.Raw(reigns).Take();
+}
+
+bool DecodeReigns(ByteReader& in, std::span<WatchCursor> cursors) {
+  const uint64_t count = TakeVarint(in);
+  if (count == 0 || count > cursors.size()) return count == 0 && in.ok();
+  std::vector<uint64_t> nonces(count);
+  for (uint64_t& nonce : nonces) nonce = in.U64().value_or(0);
+  for (WatchCursor& cursor : cursors) {
+    const Term term = TakeVarint(in);
+    if (term == 0) continue;
+    const uint64_t position = TakeVarint(in);
+    if (position >= count) return false;
+    cursor.reign = {term, nonces[position]};
+  }
+  return in.ok();
+}
+
 }  // namespace kvd::partition

@@ -17,6 +17,7 @@
 #include "common/key_range.h"
 #include "common/shared_bytes.h"
 #include "common/types.h"
+#include "server/partition/history.h"
 
 namespace kvd::partition {
 
@@ -72,6 +73,7 @@ struct WatchCursor {
   // there, it is served from states at least as new, since single changes would take it back.
   Index view = 0;
   std::string next = {};  // Empty: no key was read yet.
+  Reign reign = {};       // The reign in which the watcher has seen entry newest().
 
   [[nodiscard]] bool reads_keys() const {
     return phase == Phase::kState || phase == Phase::kRestart;
@@ -86,7 +88,7 @@ struct WatchPage {
   std::vector<WatchEvent> events = {};
   std::vector<WatchCursor> cursors = {};  // In order of partition.
   bool behind = false;                    // There are further events already.
-  UnixMillis as_of = 0;                   // The partitions' time when the page was begun.
+  UnixMillis as_of = 0;                   // Unless `behind`, it has all changes before this time.
   NodeId node = {};                       // The node and the shard that made the page.
   uint32_t shard = 0;
 
@@ -102,5 +104,14 @@ struct WatchPage {
 
 // Reads what one call of EncodeCursors() wrote. nullopt if that is malformed or empty.
 [[nodiscard]] std::optional<std::vector<WatchCursor>> DecodeCursors(ByteReader& in);
+
+// Encodes the reigns of cursors, which EncodeCursors() leaves out: the number of nonces, each nonce
+// as u64, and for each cursor its term and, unless that is 0, the position of its nonce. All but
+// the nonces are varints. If no cursor has a reign, that is kNoReigns.
+inline constexpr std::string_view kNoReigns("\0", 1);
+[[nodiscard]] std::string EncodeReigns(std::span<const WatchCursor> cursors);
+
+// Gives `cursors` the reigns that EncodeReigns() wrote of them. False if these are malformed.
+[[nodiscard]] bool DecodeReigns(ByteReader& in, std::span<WatchCursor> cursors);
 
 }  // namespace kvd::partition

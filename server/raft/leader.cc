@@ -22,7 +22,7 @@ Leader::Leader(const Replica::Options& options, const ElectionTimer& timer, Term
   for (Index i = log_.commit() + 1; i <= log_.last(); ++i) {
     uncommitted_bytes_ += BytesOf(log_.entries().At(i));
   }
-  own_term_from_ = Append(storage::EntryKind::kCommand, {}).index;
+  own_term_from_ = Append(storage::EntryKind::kCommand, options.first_entry).index;
 }
 
 void Leader::Leave() {
@@ -125,18 +125,32 @@ std::optional<Index> Leader::ReadIndexIf(Replica::IsInTerm is_in_term) const {
   return log_.commit();
 }
 
-void Leader::ConfirmReads() {
-  if (!reads_.newest_round()) return;
+// The latest round of heartbeats that a majority has answered.
+uint64_t Leader::AnsweredRound() const {
   const auto answered = [this](const ReplicaDescriptor& member) -> uint64_t {
     if (member.id == options_.self.id) return std::numeric_limits<uint64_t>::max();
     const Progress* progress = followers_.Find(member.id);
     return progress == nullptr ? 0 : progress->answered_round();
   };
-  const uint64_t confirmed = log_.configuration().MajorityIndex(answered);
-  std::ranges::copy(reads_.TakeConfirmed(confirmed), std::back_inserter(outcomes_.confirmed));
+  return log_.configuration().MajorityIndex(answered);
 }
 
-std::optional<Message> Leader::BeatFor(NodeId node) {
+void Leader::ConfirmReads() {
+  if (!reads_.newest_round()) return;
+  std::ranges::copy(reads_.TakeConfirmed(AnsweredRound()), std::back_inserter(outcomes_.confirmed));
+}
+
+std::optional<Instant> Leader::ConfirmedAt(Instant now) const {
+  const uint64_t answered = AnsweredRound();
+  if (answered > followers_.round()) return now;  // This replica alone is a majority.
+  return timed_beat_ && answered >= timed_beat_->first ? timed_beat_->second : confirmed_at_;
+}
+
+std::optional<Message> Leader::BeatFor(NodeId node, Instant now) {
+  if (!timed_beat_ || (timed_beat_->second < now && AnsweredRound() >= timed_beat_->first)) {
+    if (timed_beat_) confirmed_at_ = timed_beat_->second;
+    timed_beat_ = {followers_.round() + 1, now};
+  }
   return followers_.BeatFor(node, HasCommittedInTerm());
 }
 

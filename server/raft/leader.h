@@ -27,7 +27,7 @@ namespace kvd::raft {
 
 class Leader {
  public:
-  // Appends an empty entry, because older entries commit only with an entry of this term. All
+  // Appends Options::first_entry, because older entries commit only with an entry of this term. All
   // references must outlive this object. Heartbeats are numbered across terms, and `round` is the
   // number of the last one that this replica sent.
   Leader(const Replica::Options& options, const ElectionTimer& timer, Term term, uint64_t round,
@@ -47,7 +47,8 @@ class Leader {
       const Replica::Change& change);
   void Read(ReadId read);
   [[nodiscard]] std::optional<Index> ReadIndexIf(Replica::IsInTerm is_in_term) const;
-  [[nodiscard]] std::optional<Message> BeatFor(NodeId node);
+  [[nodiscard]] std::optional<Message> BeatFor(NodeId node, Instant now);
+  [[nodiscard]] std::optional<Instant> ConfirmedAt(Instant now) const;
   [[nodiscard]] bool WantsBeat() const;
   [[nodiscard]] bool IsQuietWith(NodeId node) const;
   [[nodiscard]] bool IsQuiet() const;
@@ -74,6 +75,7 @@ class Leader {
   Replica::Proposed Append(storage::EntryKind kind, std::string payload);
   [[nodiscard]] bool AfterCommit();
   [[nodiscard]] bool HasCommittedInTerm() const { return log_.commit() >= own_term_from_; }
+  [[nodiscard]] uint64_t AnsweredRound() const;
   void ConfirmReads();
   [[nodiscard]] bool IsAtRest() const;
   void MaybeSendTimeoutNow();
@@ -100,6 +102,10 @@ class Leader {
   uint64_t uncommitted_bytes_ = 0;
   Instant check_quorum_at_;
   std::optional<Transferring> transfer_;
+
+  // One heartbeat at a time is timed: its round, and when it was sent.
+  std::optional<std::pair<uint64_t, Instant>> timed_beat_;
+  std::optional<Instant> confirmed_at_;  // When the timed heartbeat before that one was sent.
 };
 
 }  // namespace kvd::raft

@@ -199,6 +199,10 @@ void Replica::SetRoundTrip(Duration round_trip) {
   state_->timer.SetRoundTrip(round_trip);
 }
 
+void Replica::SetFirstEntry(std::string payload) {
+  state_->options.first_entry = std::move(payload);
+}
+
 void Replica::Step(const Message& message, NodeId from, Instant now) {
   state_->timer.Advance(now);
   state_->Step(message, from);
@@ -236,8 +240,12 @@ void Replica::OnCommitted(Index index, Term term) {
   state_->OnCommitted({index, term});
 }
 
-std::optional<Message> Replica::BeatFor(NodeId node) {
-  return state_->leadership ? state_->leadership->BeatFor(node) : std::nullopt;
+std::optional<Message> Replica::BeatFor(NodeId node, Instant now) {
+  return state_->leadership ? state_->leadership->BeatFor(node, now) : std::nullopt;
+}
+
+std::optional<Instant> Replica::ConfirmedAt(Instant now) const {
+  return state_->leadership ? state_->leadership->ConfirmedAt(now) : std::nullopt;
 }
 
 bool Replica::WantsBeat() const {

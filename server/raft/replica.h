@@ -164,6 +164,9 @@ class Replica {
     // The group's log begins after this index, which counts as an entry of term 0. Even a member
     // with an empty log therefore matches the leader up to here.
     Index first_index = 0;
+
+    // The payload of the entry with which this replica begins each term that it leads.
+    std::string first_entry = {};
   };
 
   Replica(Options options, const Restored& restored, Instant now);
@@ -177,6 +180,9 @@ class Replica {
 
   // Sets the longest round-trip time to another member, which is added to future timeouts.
   void SetRoundTrip(Duration round_trip);
+
+  // Replaces Options::first_entry, for later terms.
+  void SetFirstEntry(std::string payload);
 
   // Handles a message from a replica on node `from`, which also gets the reply. Ignores malformed
   // and misaddressed messages, and replies from non-members. Requests from non-members are handled,
@@ -222,8 +228,12 @@ class Replica {
   // BeatFor() returns the next heartbeat for the member on `node`; nullopt if this replica is not
   // the leader or no member is there. WantsBeat() is true if heartbeats should be sent at once,
   // because some live voter has not been sent one since the newest pending read arrived.
-  [[nodiscard]] std::optional<Message> BeatFor(NodeId node);
+  [[nodiscard]] std::optional<Message> BeatFor(NodeId node, Instant now);
   [[nodiscard]] bool WantsBeat() const;
+
+  // A recent time before which no later leader has committed anything: a majority has answered
+  // heartbeats that were sent since. nullopt if this is not the leader, or none was answered yet.
+  [[nodiscard]] std::optional<Instant> ConfirmedAt(Instant now) const;
 
   // Whether a heartbeat to the member on `node`, or to every member, would carry nothing new.
   [[nodiscard]] bool IsQuietWith(NodeId node) const;

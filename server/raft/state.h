@@ -69,7 +69,7 @@ struct Replica::State {
   [[nodiscard]] const Configuration& configuration() const { return log.configuration(); }
   [[nodiscard]] ReplicaId id() const { return options.self.id; }
 
-  const Options options;
+  Options options;
   ElectionTimer timer;
   Term term;
   ReplicaId vote;

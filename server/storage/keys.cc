@@ -10,7 +10,13 @@ namespace {
 constexpr size_t kDataPrefixBytes = 12;
 
 // The kinds of records within one copy (generation) of a partition's data, in key order.
-enum class DataSpace : uint8_t { kTransactions = 0, kSessions = 1, kValues = 2, kExpiryIndex = 3 };
+enum class DataSpace : uint8_t {
+  kTransactions = 0,
+  kSessions = 1,
+  kValues = 2,
+  kExpiryIndex = 3,
+  kHistory = 4
+};
 
 template <typename T>
 void AppendBigEndian(std::string& out, T value) {
@@ -87,6 +93,11 @@ std::string IndexKey(PartitionId partition, Generation generation, const DueKey&
   return key;
 }
 
+std::string HistoryKey(PartitionId partition, Generation generation) {
+  CheckGeneration(generation);
+  return SpacePrefix(partition, generation, static_cast<int>(DataSpace::kHistory));
+}
+
 std::string AppliedKey(PartitionId partition) {
   return DataPrefix(partition, 0);
 }
@@ -142,6 +153,11 @@ std::string EndOfSessions(PartitionId partition, Generation generation) {
 std::string EndOfValues(PartitionId partition, Generation generation) {
   CheckGeneration(generation);
   return SpacePrefix(partition, generation, static_cast<int>(DataSpace::kValues) + 1);
+}
+
+std::string EndOfExpiryIndex(PartitionId partition, Generation generation) {
+  CheckGeneration(generation);
+  return SpacePrefix(partition, generation, static_cast<int>(DataSpace::kExpiryIndex) + 1);
 }
 
 std::string EndOfGeneration(PartitionId partition, Generation generation) {

@@ -4,6 +4,7 @@
 //
 //   data             partition u32 | generation u64 | space u8 | key, client u64, or index u64
 //   expiry index     partition u32 | generation u64 | space u8 | due u64 | key
+//   history          partition u32 | generation u64 | space u8
 //   applied record   partition u32 | generation 0, which no data has
 //   its seal         partition u32 | generation 0 | 's'
 //   note to purge    12 bytes 0xff | 'd' | partition u32
@@ -34,6 +35,7 @@ namespace kvd::storage {
 [[nodiscard]] std::string TransactionKey(PartitionId partition, Generation generation, Index index);
 [[nodiscard]] std::string IndexKey(PartitionId partition, Generation generation,
                                    const DueKey& entry);
+[[nodiscard]] std::string HistoryKey(PartitionId partition, Generation generation);
 [[nodiscard]] std::string AppliedKey(PartitionId partition);
 [[nodiscard]] std::string SealKey(PartitionId partition);
 [[nodiscard]] std::string PurgeKey(PartitionId partition);
@@ -54,6 +56,7 @@ namespace kvd::storage {
 [[nodiscard]] std::string EndOfTransactions(PartitionId partition, Generation generation);
 [[nodiscard]] std::string EndOfSessions(PartitionId partition, Generation generation);
 [[nodiscard]] std::string EndOfValues(PartitionId partition, Generation generation);
+[[nodiscard]] std::string EndOfExpiryIndex(PartitionId partition, Generation generation);
 [[nodiscard]] std::string EndOfGeneration(PartitionId partition, Generation generation);
 
 // Extracts the client's key from a database key. REQUIRES: `data_key` was made by DataKey().

@@ -46,6 +46,9 @@ class RangeReader {
   // All transactions of a generation, whatever the range is, in order of index.
   [[nodiscard]] virtual StatusOr<std::vector<StoredTransaction>> Transactions(
       Generation generation) const = 0;
+
+  // What SetHistory has stored in a generation; empty if nothing.
+  [[nodiscard]] virtual StatusOr<std::string> History(Generation generation) const = 0;
 };
 
 }  // namespace kvd::storage

@@ -14,6 +14,8 @@ constexpr uint8_t kEntryFormat = 1;
 constexpr uint8_t kFormatWithTime = 2;
 // The format of applied records that count transactions. They have a time too, which may be 0.
 constexpr uint8_t kFormatWithTransactions = 3;
+// The format of applied records that name their reign. They may count transactions too.
+constexpr uint8_t kFormatWithReign = 4;
 constexpr uint8_t kPlainBytes = 0;  // The only kind of value so far.
 constexpr size_t kChecksumBytes = 4;
 constexpr size_t kLeastBytes = 2 + kChecksumBytes;
@@ -241,9 +243,12 @@ SizeEstimate ReadSizeEstimate(const DataSize& total, ByteReader& fields) {
 std::string EncodeApplied(const AppliedRecord& record) {
   uint8_t format = record.time != 0 ? kFormatWithTime : 1;
   if (record.transactions) format = kFormatWithTransactions;
+  if (record.reign_nonce) format = kFormatWithReign;
   ByteWriter writer = BeginRecord(RecordKind::kApplied, format);
   if (format >= kFormatWithTime) writer.U64(record.time);
+  if (format == kFormatWithReign) writer.U8(record.transactions ? 1 : 0);
   if (const auto& open = record.transactions) writer.Integers(open->intents, open->records);
+  if (record.reign_nonce) writer.U64(*record.reign_nonce);
   writer.U64(record.index).U64(record.term).U64(record.generation);
   const DataSize total = record.size_estimate.total();
   writer.U64(total.keys).U64(total.bytes).String(record.configuration);
@@ -254,17 +259,21 @@ std::string EncodeApplied(const AppliedRecord& record) {
 }
 
 StatusOr<AppliedRecord> DecodeApplied(PartitionId partition, std::string_view bytes) {
-  auto fields = Unseal(RecordKind::kApplied, bytes, kFormatWithTransactions);
+  auto fields = Unseal(RecordKind::kApplied, bytes, kFormatWithReign);
   if (!fields.ok()) return Annotate(fields.status(), AppliedName(partition));
   AppliedRecord record;
-  if (bytes.front() == kFormatWithTime) {
-    record.time = fields->U64().value_or(0);
-    if (record.time == 0) return Annotate(MalformedRecord("time 0"), AppliedName(partition));
-  } else if (bytes.front() == kFormatWithTransactions) {
-    record.time = fields->U64().value_or(0);
+  const auto format = static_cast<uint8_t>(bytes.front());
+  if (format >= kFormatWithTime) record.time = fields->U64().value_or(0);
+  if (format == kFormatWithTime && record.time == 0) {
+    return Annotate(MalformedRecord("time 0"), AppliedName(partition));
+  }
+  const uint8_t flag = format == kFormatWithReign ? fields->U8().value_or(0) : 0;
+  if (flag > 1) return Annotate(MalformedRecord("unknown flag"), AppliedName(partition));
+  if (flag == 1 || format == kFormatWithTransactions) {
     record.transactions = {.intents = fields->U32().value_or(0),
                            .records = fields->U32().value_or(0)};
   }
+  if (format == kFormatWithReign) record.reign_nonce = fields->U64().value_or(0);
   record.index = fields->U64().value_or(0);
   record.term = fields->U64().value_or(0);
   record.generation = fields->U64().value_or(0);
@@ -292,6 +301,18 @@ StatusOr<StoredTransaction> DecodeTransaction(PartitionId partition, std::string
   const auto index = fields->U64();
   if (!index) return Annotate(MalformedRecord("too short"), name());
   return StoredTransaction{.index = *index, .state = std::string(fields->rest())};
+}
+
+std::string EncodeHistory(std::string_view state) {
+  ByteWriter record = BeginRecord(RecordKind::kHistory);
+  record.Raw(state);
+  return Seal(std::move(record));
+}
+
+StatusOr<std::string> DecodeHistory(PartitionId partition, std::string_view bytes) {
+  const auto fields = Unseal(RecordKind::kHistory, bytes);
+  if (fields.ok()) return std::string(fields->rest());
+  return Annotate(fields.status(), fmt::format("history of partition {}", partition.value));
 }
 
 std::string EncodeSession(const StoredSession& session) {

@@ -95,6 +95,10 @@ struct AppliedRecord {
   // nullopt until the partition takes part in a transaction.
   std::optional<TransactionCounts> transactions = {};
 
+  // The nonce of the reign that covers `index`; nullopt until the partition has a history of reigns
+  // (partition/history.h).
+  std::optional<uint64_t> reign_nonce = {};
+
   friend bool operator==(const AppliedRecord&, const AppliedRecord&) = default;
 };
 
@@ -181,8 +185,14 @@ class StoreBatch {
     Index index = 0;
     std::optional<std::string> state = {};
   };
+  // Replaces the partition's history of reigns. `state` is opaque; see partition/history.h.
+  struct SetHistory {
+    PartitionId partition;
+    Generation generation;
+    std::string state;
+  };
   using Change = std::variant<Put, Delete, SetApplied, DropGeneration, PutSession, DeleteSession,
-                              DropPartition, SetDue, SetTransaction>;
+                              DropPartition, SetDue, SetTransaction, SetHistory>;
 
   template <typename T>
   void Add(T change) {

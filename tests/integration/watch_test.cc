@@ -8,6 +8,7 @@
 
 #include <chrono>
 #include <csignal>
+#include <filesystem>
 #include <future>
 #include <map>
 #include <mutex>
@@ -175,6 +176,40 @@ TEST(WatchFaultsTest, AWatchResumesAfterARecovery) {
   ASSERT_NO_FATAL_FAILURE(RecoverFirstNode(cluster));
   EXPECT_EQ(watch.Judge(cluster.ClientOf(1), truth), "");
   EXPECT_GT(watch.Count(SeenEvent::Kind::kRestart, /*catching_up=*/true), 0U);
+}
+
+TEST(WatchTest, AWatchNoticesThatTheClusterWentBackInTime) {
+  Cluster cluster({.nodes = 1, .partitions = 16});
+  const auto put = [&](const std::string& key, const std::string& value, int times) {
+    for (int i = 0; i < times; ++i) ASSERT_TRUE(cluster.ClientOf(1).Put(key, value).ok());
+  };
+  const auto restart = [&](const auto& meanwhile) {
+    ASSERT_EQ(cluster.Stop(1), 0);
+    meanwhile();
+    cluster.Start(1);
+    cluster.AwaitReady();
+  };
+  const std::filesystem::path copy = cluster.folder() / "copy";
+  put("mode", "good", 1);
+  restart([&] {
+    std::filesystem::copy(cluster.data_dir(1), copy, std::filesystem::copy_options::recursive);
+  });
+  put("mode", "bad", 3);
+  const client::WatchedKeys mode{.key = "mode"};
+  const std::string token = client::Watcher(cluster.ClientOf(1), mode).Next()->token;
+  restart([&] {
+    std::filesystem::remove_all(cluster.data_dir(1));
+    std::filesystem::rename(copy, cluster.data_dir(1));
+  });
+  put("{mode}other", "v", 8);
+
+  client::Watcher strict(cluster.ClientOf(1), mode, {.resume = token, .strict = true});
+  EXPECT_EQ(strict.Next().error().reason, Reason::kHistoryLost);
+  client::Watcher watcher(cluster.ClientOf(1), mode, {.resume = token});
+  const auto events = NextEvents(watcher);
+  ASSERT_EQ(events.size(), 2U);
+  EXPECT_EQ(events[0].kind, client::WatchEvent::Kind::kRestart);
+  EXPECT_EQ(events[1].value, "good");
 }
 
 TEST(WatchFaultsTest, ANodeWithoutAMajorityAndASilentOneAreReportedAndTheWatchGoesOn) {

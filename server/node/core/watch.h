@@ -35,6 +35,7 @@ struct WatchRequest {
   bool from_now = false;
   std::string resume = {};
   Duration progress = std::chrono::minutes(1);
+  bool strict = false;
 };
 
 // What a watcher is sent next. The node sends no further update until Node::OnWatchSent(), except
@@ -46,6 +47,7 @@ struct WatchUpdate {
   bool caught_up = false;
   UnixMillis as_of = 0;
   Uuid cluster_id = {};
+  bool strict = false;
   std::optional<Refusal> end = {};  // If set, the watch is over, and the other fields are empty.
 };
 
@@ -62,6 +64,9 @@ struct WatchPoll {
   // True: the owner may read from its disk, and the last log entry may exceed `max_bytes`.
   bool catch_up = false;
   Duration wait = {};  // How long the owner waits for an event, if it has none.
+
+  // A cursor of another history is refused with HISTORY_LOST. Otherwise it restarts.
+  bool strict = false;
 
   friend bool operator==(const WatchPoll&, const WatchPoll&) = default;
 };

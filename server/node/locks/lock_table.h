@@ -59,6 +59,11 @@ class LockTable {
   void OnReplaced(PartitionId partition, const partition::SharedTransactions& open);
 
   [[nodiscard]] const partition::Transactions& Of(PartitionId partition) const;
+  // When this replica learned of the intent with this vote. REQUIRES: Of() has it.
+  [[nodiscard]] Instant Since(PartitionId partition, Index vote) const {
+    return partitions_.at(partition).inquiries.at(vote).since;
+  }
+
   [[nodiscard]] const Queue& QueueOf(PartitionId partition) const;
   [[nodiscard]] std::vector<PartitionId> WithRecords() const;
 

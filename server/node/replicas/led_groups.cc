@@ -22,7 +22,7 @@ void LedGroups::Remove(const LocalReplica& replica) {
 // hundreds of groups are most of an idle node's work. That is safe: followers campaign only after
 // ten heartbeat intervals. If there are few groups, all use the same frame, which is cheapest. If
 // there are many, they are spread over the four frames, so that no frame takes long to handle.
-bool LedGroups::Beat(NodeId peer, Frame& frame, bool of_all) {
+bool LedGroups::Beat(NodeId peer, Frame& frame, Instant now, bool of_all) {
   constexpr uint32_t kTurns = 4;
   constexpr size_t kFew = 200;
   const uint32_t turn = beats_[peer]++ % kTurns;
@@ -30,7 +30,7 @@ bool LedGroups::Beat(NodeId peer, Frame& frame, bool of_all) {
   const size_t before = frame.raft.size();
   if (turn < slots) frame.raft.reserve(before + leaders_.size() / slots + 1);
   for (LocalReplica* leader : leaders_) {
-    leader->Beat(peer, /*is_turn=*/of_all || leader->partition().value % slots == turn, frame);
+    leader->Beat(peer, /*is_turn=*/of_all || leader->partition().value % slots == turn, frame, now);
   }
   return frame.raft.size() > before;
 }

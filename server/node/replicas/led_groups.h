@@ -26,7 +26,7 @@ class LedGroups {
 
   // Adds to the frame for `peer` the Raft heartbeats of all active groups, and of the idle groups
   // that are due to send one (of all idle groups, if `of_all`). Returns false if none was added.
-  bool Beat(NodeId peer, Frame& frame, bool of_all = false);
+  bool Beat(NodeId peer, Frame& frame, Instant now, bool of_all = false);
 
   // The latest time at which this node was certainly the leader of all groups that it leads now.
   // `seen_by` returns the send time of the newest heartbeat that a node has echoed.

@@ -16,9 +16,20 @@ LocalReplica::LocalReplica(const raft::Replica::Options& options, const Recovere
       initial_(found.initial),
       settled_(found.restored.configuration),
       applied_(found.restored.applied),
+      history_(found.history),
       size_{.keys = found.keys},
       heard_at_(now) {
   timeline_.Add({applied_, found.time});
+}
+
+const partition::History& LocalReplica::history() const {
+  static const partition::History kNone;
+  return history_ ? *history_ : kNone;
+}
+
+void LocalReplica::LogReigns(const std::string& entry) {
+  raft_.SetFirstEntry(entry);
+  if (raft_.role() == raft::Role::kLeader) owed_reign_ = entry;
 }
 
 bool LocalReplica::Step(const raft::Message& message, NodeId peer, Instant settled, Instant now) {
@@ -96,6 +107,11 @@ Index LocalReplica::OnFlushed(Index through, size_t kept, size_t kept_at_most) {
 }
 
 raft::ReplicaEffects LocalReplica::TakeEffects(Instant now, GroupCounts& counts) {
+  if (!owed_reign_.empty() &&
+      (raft_.role() != raft::Role::kLeader ||
+       std::holds_alternative<raft::Replica::Proposed>(raft_.Propose(owed_reign_)))) {
+    owed_reign_.clear();
+  }
   raft::ReplicaEffects wanted = raft_.TakeEffects();
   if (wanted.election) ++counts.elections.at(static_cast<size_t>(*wanted.election));
   if (wanted.write) {
@@ -131,12 +147,12 @@ std::optional<raft::Configuration> LocalReplica::TakeReplaced() {
   return std::exchange(settled_, raft_.configuration());
 }
 
-void LocalReplica::Beat(NodeId peer, bool is_turn, Frame& frame) {
+void LocalReplica::Beat(NodeId peer, bool is_turn, Frame& frame, Instant now) {
   const bool is_quiet = !busy_ || raft_.IsQuietWith(peer);
   if (is_quiet && busy_) busy_ = !raft_.IsQuiet();
   if (is_quiet && !is_turn) return;
   frame.reply_now = frame.reply_now || raft_.WantsBeat();
-  auto beat = raft_.BeatFor(peer);
+  auto beat = raft_.BeatFor(peer, now);
   if (!beat) return;
   frame.raft.push_back({GroupOf(partition_), *std::move(beat)});
   busy_ = true;  // The group stays active until the follower answers this heartbeat.

@@ -51,6 +51,13 @@ class LocalReplica {
 
   [[nodiscard]] Index applied() const { return applied_; }
 
+  // The reigns of the applied entries. SetHistory() may run ahead of applied() within one event.
+  void SetHistory(partition::SharedHistory history) { history_ = std::move(history); }
+  [[nodiscard]] const partition::History& history() const;
+
+  // Begins each later term with `entry`. A leader also proposes it, as soon as it can.
+  void LogReigns(const std::string& entry);
+
   // Maps times to log indexes. Installing a snapshot empties it.
   [[nodiscard]] const Timeline& timeline() const { return timeline_; }
   [[nodiscard]] Timeline& timeline() { return timeline_; }
@@ -104,7 +111,7 @@ class LocalReplica {
   void SetBusy() { busy_ = true; }
 
   // Adds this leader's Raft heartbeat to `frame`. An idle group adds it only if `is_turn` is set.
-  void Beat(NodeId peer, bool is_turn, Frame& frame);
+  void Beat(NodeId peer, bool is_turn, Frame& frame, Instant now);
 
   [[nodiscard]] raft::Lag LagOn(NodeId peer) const {
     return busy_ ? raft_.LagOn(peer) : raft::Lag{};
@@ -171,6 +178,8 @@ class LocalReplica {
   Proposals proposals_;
   Index applied_;
   Timeline timeline_;
+  partition::SharedHistory history_;
+  std::string owed_reign_;  // The entry that this leader has yet to propose; empty: none.
   Size size_;
   std::optional<Instant> as_of_;
   // A commit index not applied yet, and the time that `as_of_` becomes once it is applied.

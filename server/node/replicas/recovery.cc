@@ -62,7 +62,8 @@ StatusOr<Recovery> Recover(storage::Log& log, partition::StateMachines& machines
                                  .restored = std::move(loaded->restored),
                                  .keys = applied.size_estimate.total().keys,
                                  .time = applied.time,
-                                 .transactions = machines.transactions(partition)});
+                                 .transactions = machines.transactions(partition),
+                                 .history = machines.history(partition)});
   }
   return recovery;
 }

@@ -29,6 +29,7 @@ struct RecoveredReplica {
   UnixMillis time = 0;
   Index first_index = 0;  // The group's log starts after this index. Not set by Recover().
   partition::SharedTransactions transactions = {};
+  partition::SharedHistory history = {};
 };
 
 struct Recovery {

@@ -7,6 +7,7 @@
 #include "common/check.h"
 #include "common/hash.h"
 #include "server/node/replicas/group_members.h"
+#include "server/partition/command.h"
 #include "server/topology/reports.h"
 
 namespace kvd::node {
@@ -25,7 +26,8 @@ void Replicas::Add(const RecoveredReplica& found, std::vector<NodeId> order, Ins
       .cache_bytes = options_.cache_bytes,
       .applied_together = options_.applied_together,
       .seed = options_.seed ^ Hash64(std::to_string(partition.value)),
-      .first_index = found.first_index};
+      .first_index = found.first_index,
+      .first_entry = partition == topology::kSystemPartition ? "" : reign_entry_};
   const auto [it, fresh] = replicas_.try_emplace(partition, options, found, std::move(order), now);
   KVD_CHECK(fresh, "a node holds one replica of a partition");
   LocalReplica& replica = it->second;
@@ -36,6 +38,14 @@ void Replicas::Add(const RecoveredReplica& found, std::vector<NodeId> order, Ins
   wakes_.emplace(slots_[group].wake_at, partition);
   Touch(slots_[group]);
   key_totals_.reset();
+}
+
+void Replicas::LogReigns(uint64_t nonce) {
+  if (!reign_entry_.empty()) return;
+  reign_entry_ = partition::EncodeCommand({.mutation = {}, .phase = partition::BeginReign{nonce}});
+  for (const auto& [partition, replica] : replicas_) {
+    if (partition != topology::kSystemPartition) Change(partition)->LogReigns(reign_entry_);
+  }
 }
 
 void Replicas::Remove(PartitionId partition) {
@@ -166,6 +176,10 @@ void Replicas::SetSize(PartitionId partition, LocalReplica::Size size) {
   key_totals_.reset();
 }
 
+void Replicas::SetHistory(PartitionId partition, partition::SharedHistory history) {
+  if (Get(partition) != nullptr) SlotOf(partition).replica->SetHistory(std::move(history));
+}
+
 Index Replicas::OnFlushed(PartitionId partition, Index through, bool is_disk_full) {
   if (Get(partition) == nullptr) return 0;
   return SlotOf(partition).replica->OnFlushed(through, options_.flushes_kept,
@@ -257,7 +271,7 @@ void Replicas::SendBeats(Slot& slot, const std::function<Frame&(NodeId)>& frame_
   LocalReplica& leader = *slot.replica;
   for (const raft::ReplicaDescriptor& member : leader.raft().configuration().All()) {
     if (member.node == self_) continue;
-    auto beat = leader.raft().BeatFor(member.node);
+    auto beat = leader.raft().BeatFor(member.node, now_);
     if (!beat) continue;
     frame_to(member.node).raft.push_back({GroupOf(leader.partition()), *std::move(beat)});
     frame_to(member.node).reply_now = true;

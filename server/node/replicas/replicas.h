@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -79,6 +80,10 @@ class Replicas {
   // Updates the partition's desired nodes, in ring order. No-op without a local replica.
   void SetOrder(PartitionId partition, std::vector<NodeId> order);
 
+  // From now on, the owners of partitions begin their terms with a partition::BeginReign of
+  // `nonce`. Present owners log one too. Calling it again is a no-op.
+  void LogReigns(uint64_t nonce);
+
   // Destroys a replica at once. Its pending effects are discarded, and later completions for it are
   // ignored. REQUIRES: the replica exists.
   void Remove(PartitionId partition);
@@ -120,6 +125,7 @@ class Replicas {
   // still exists. They produce no effects for Collect().
   void OnApplied(PartitionId partition, LogTime applied);
   void SetSize(PartitionId partition, LocalReplica::Size size);
+  void SetHistory(PartitionId partition, partition::SharedHistory history);
   [[nodiscard]] Index OnFlushed(PartitionId partition, Index through, bool is_disk_full);
 
   // These call OnLeaderSuspected(), Transfer() and HoldBack() of the partition's raft::Replica.
@@ -176,6 +182,7 @@ class Replicas {
 
   const Options options_;
   const NodeId self_;
+  std::string reign_entry_;  // Empty before LogReigns().
   std::map<PartitionId, LocalReplica> replicas_;
   std::vector<Slot> slots_;  // The scheduling state of each group, indexed by group id.
   LedGroups led_;

@@ -229,14 +229,16 @@ std::optional<Refusal> Admission::RefuseAll() const {
   return std::nullopt;
 }
 
-std::optional<Refusal> Admission::Refuse(const WatchQuery& query) const {
+std::optional<Refusal> Admission::Refuse(const WatchRequest& watch) const {
   if (auto refusal = RefuseAll()) return refusal;
-  if (!context_.topology->Permits(Feature::kWatch)) {
+  if (!context_.topology->Permits(watch.strict ? Feature::kReigns : Feature::kWatch)) {
     return Refusal{.reason = Reason::kNodeTooOld,
-                   .message =
-                       "watches are refused until every node runs a release that has them; "
-                       "finish the upgrade"};
+                   .message = fmt::format(
+                       "{}watches are refused until every node runs a release that has them; "
+                       "finish the upgrade",
+                       watch.strict ? "strict " : "")};
   }
+  const WatchQuery& query = watch.query;
   return query.is_prefix && query.key.empty() ? std::nullopt : RefuseKey(query.key, limits_);
 }
 

@@ -45,8 +45,8 @@ class Admission {
   // operations.
   [[nodiscard]] std::optional<Refusal> Refuse(const Operation& operation, uint64_t in_flight) const;
 
-  // Returns a refusal if the node does not serve, or the cluster has no watches or no such keys.
-  [[nodiscard]] std::optional<Refusal> Refuse(const WatchQuery& query) const;
+  // Returns a refusal if the node does not serve, or the cluster has no such watches or keys.
+  [[nodiscard]] std::optional<Refusal> Refuse(const WatchRequest& watch) const;
 
   [[nodiscard]] std::optional<Refusal> Refuse(NodeId peer, const Forward& forward,
                                               uint64_t in_flight) const;

@@ -19,16 +19,17 @@ constexpr Duration kLongestWait = RecentEvents::kWatchedFor / 2;
 LanePtr MakeLane(WatchPoll poll, WatchId only_for) {
   if (!poll.confirm) only_for = {};
   std::string cursors = partition::EncodeCursors(poll.cursors);
+  std::string reigns = partition::EncodeReigns(poll.cursors);
   ByteWriter name;
-  name.Reserve(cursors.size() + poll.query.key.size() + 32);
+  name.Reserve(cursors.size() + reigns.size() + poll.query.key.size() + 32);
   name.U64(only_for.value).U64(static_cast<uint64_t>(poll.wait.count()));
   for (const bool flag :
-       {poll.query.is_prefix, poll.query.omit_values, poll.confirm, poll.catch_up}) {
+       {poll.query.is_prefix, poll.query.omit_values, poll.confirm, poll.catch_up, poll.strict}) {
     name.U8(flag ? 1 : 0);
   }
-  name.String(poll.query.key).Raw(cursors);
+  name.String(poll.query.key).Raw(cursors).Raw(reigns);
   return std::make_shared<const Lane>(
-      Lane{std::move(poll), only_for, std::move(cursors), name.Take()});
+      Lane{std::move(poll), only_for, std::move(cursors), std::move(reigns), name.Take()});
 }
 
 // A poll like that of `lane`, for other cursors.
@@ -37,7 +38,8 @@ WatchPoll PollLike(const Lane& lane, std::vector<WatchCursor> cursors) {
           .cursors = std::move(cursors),
           .confirm = lane.poll.confirm,
           .catch_up = lane.poll.catch_up,
-          .wait = lane.poll.wait};
+          .wait = lane.poll.wait,
+          .strict = lane.poll.strict};
 }
 
 }  // namespace
@@ -55,7 +57,8 @@ std::vector<LanePtr> FirstLanes(WatchId watch, const WatchRequest& request,
                               .cursors = std::move(of_shard),
                               .confirm = true,
                               .catch_up = true,
-                              .wait = std::min(request.progress, kLongestWait)},
+                              .wait = std::min(request.progress, kLongestWait),
+                              .strict = request.strict},
                              watch));
   }
   return lanes;

@@ -24,6 +24,7 @@ struct Lane {
   // A poll that confirms must begin after its watch, and is not shared. Otherwise 0.
   WatchId only_for;
   std::string cursors;  // `poll.cursors`, encoded.
+  std::string reigns;   // Their reigns, encoded.
   std::string name;     // Equal for equal lanes.
 
   // Whether the lane has caught up, and its poll waits for events.

@@ -1,12 +1,21 @@
 #include "server/node/watch/poll_executor.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <iterator>
+#include <string>
 #include <variant>
+
+#include "server/node/requests/refusals.h"
+#include "server/node/watch/applied_through.h"
 #include "server/node/watch/coarse_time.h"
+#include "server/partition/rules.h"
 
 namespace kvd::node {
 namespace {
+
+using Verdict = partition::History::Verdict;
 
 // nullptr if none of `cursors` is of the partition.
 WatchCursor* CursorOf(PartitionId partition, std::vector<WatchCursor>& cursors) {
@@ -22,13 +31,20 @@ size_t FirstTurn(const std::vector<WatchCursor>& cursors) {
   return (sum * kGoldenRatio >> 32U) % cursors.size();
 }
 
-// Places a cursor in a log whose confirmed end is `applied`. A cursor beyond that end is from a
-// history that was lost, as when a cluster is started from old copies of its data.
-void Place(WatchCursor& cursor, Index applied) {
-  if (cursor.newest() > applied) cursor = {cursor.partition, WatchCursor::Phase::kRestart};
-  if (cursor.phase == WatchCursor::Phase::kNow) {
-    cursor = {cursor.partition, WatchCursor::Phase::kFollow, applied};
-  }
+Refusal HistoryLost(PartitionId partition, Verdict verdict) {
+  const bool is_lost = verdict == Verdict::kLost;
+  const std::string why =
+      is_lost ? "has lost changes that the token has seen, as when a cluster is started from old "
+                "copies of its data"
+              : fmt::format(
+                    "has changed its owner {} times since the token was made, and cannot "
+                    "tell whether it has lost changes",
+                    partition::History::kMaxReigns);
+  return RefusalOf(Reason::kHistoryLost, partition,
+                   fmt::format("partition {} {}; to follow the cluster nevertheless, begin without "
+                               "a token",
+                               partition.value, why),
+                   {{"history", is_lost ? "lost" : "unknown"}});
 }
 
 }  // namespace
@@ -40,6 +56,36 @@ const WatchPoll& PollExecutor::PollOf(Ticket ticket) {
 bool PollExecutor::Owns(PartitionId partition) const {
   const raft::Replica* replica = replicas_->Find(partition);
   return replica != nullptr && replica->role() == raft::Role::kLeader;
+}
+
+// A cursor beyond the applied entries is lost only if this owner is confirmed and has caught up.
+Verdict PollExecutor::Judge(const WatchCursor& cursor) const {
+  const LocalReplica& replica = *replicas_->Get(cursor.partition);
+  if (cursor.newest() > replica.applied()) return Verdict::kLost;
+  if (partition::IsBroken(partition::ReadRule::kAnyReignCounts)) return Verdict::kSame;
+  return replica.history().Judge(cursor.newest(), cursor.reign);
+}
+
+// Names the reign of a cursor that was judged the same, and may have moved up to `known_through`.
+void PollExecutor::Stamp(WatchCursor& cursor, Index known_through) const {
+  const LocalReplica* replica = replicas_->Get(cursor.partition);
+  if (replica == nullptr || cursor.newest() > known_through) return;
+  const partition::Reign reign = replica->history().At(cursor.newest());
+  if (reign != partition::Reign{}) cursor.reign = reign;
+}
+
+UnixMillis PollExecutor::AsOf(const WatchQuery& query, std::span<const WatchCursor> cursors) const {
+  Instant earliest = context_.now;
+  for (const WatchCursor& cursor : cursors) {
+    const LocalReplica* replica = replicas_->Get(cursor.partition);
+    if (replica == nullptr) return 0;
+    const auto through = AppliedThrough(*replica, locks_, query, context_.now);
+    if (!through) return 0;
+    earliest = std::min(earliest, *through);
+  }
+  const UnixMillis now = expiry_.Now(cursors.front().partition);
+  const auto age = std::chrono::ceil<std::chrono::milliseconds>(context_.now - earliest);
+  return now - std::min<UnixMillis>(now, age.count());
 }
 
 void PollExecutor::Execute(Ticket ticket, Request& /*request*/) {
@@ -65,10 +111,11 @@ void PollExecutor::Begin(Ticket ticket) {
   std::ranges::copy_if(poll.cursors, std::back_inserter(cursors),
                        [this](const WatchCursor& cursor) { return Owns(cursor.partition); });
   if (cursors.empty()) return router_.RouteElsewhere(ticket, context_.now);
-  const auto needs_disk = [this](const WatchCursor& cursor) {
-    return !recent_.Covers(cursor, router_.AppliedOf(cursor.partition));
+  const auto needs_confirmation = [&](const WatchCursor& cursor) {
+    return Judge(cursor) != Verdict::kSame ||
+           (poll.catch_up && !recent_.Covers(cursor, router_.AppliedOf(cursor.partition)));
   };
-  if (poll.confirm || (poll.catch_up && std::ranges::any_of(cursors, needs_disk))) {
+  if (poll.confirm || std::ranges::any_of(cursors, needs_confirmation)) {
     return Confirm({ticket, std::move(cursors)});
   }
   const bool has_all = cursors.size() == poll.cursors.size();
@@ -108,16 +155,29 @@ bool PollExecutor::TryServe(Confirming& poll) {
   }
   std::vector<WatchCursor> cursors;
   for (size_t i = 0; i < poll.cursors.size() && !is_answered; ++i) {
-    if (is_lost(i)) continue;
-    WatchCursor& cursor = cursors.emplace_back(std::move(poll.cursors[i]));
-    Place(cursor, router_.AppliedOf(cursor.partition));
+    if (!is_lost(i)) cursors.push_back(std::move(poll.cursors[i]));
   }
   if (cursors.empty()) {
     router_.RouteElsewhere(poll.ticket, context_.now);
   } else {
-    Serve(poll.ticket, std::move(cursors), /*may_wait=*/false);
+    Place(poll.ticket, std::move(cursors));
   }
   return true;
+}
+
+// Places the cursors in the logs of their partitions, whose ends are confirmed, and serves them.
+void PollExecutor::Place(Ticket ticket, std::vector<WatchCursor> cursors) {
+  using Phase = WatchCursor::Phase;
+  for (WatchCursor& cursor : cursors) {
+    const PartitionId partition = cursor.partition;
+    if (const Verdict verdict = Judge(cursor); verdict != Verdict::kSame) {
+      if (PollOf(ticket).strict) return router_.Finish(ticket, HistoryLost(partition, verdict));
+      cursor = {partition, Phase::kRestart};
+    } else if (cursor.phase == Phase::kNow) {
+      cursor = {partition, Phase::kFollow, router_.AppliedOf(partition)};
+    }
+  }
+  Serve(ticket, std::move(cursors), /*may_wait=*/false);
 }
 
 // A transaction that was acknowledged before the watch began may not be finished here yet.
@@ -142,15 +202,17 @@ void PollExecutor::Serve(Ticket ticket, std::vector<WatchCursor> cursors, bool m
     const Index applied = router_.AppliedOf(cursor.partition);
     if (!recent_.Covers(cursor, applied)) {
       on_disk.emplace_back(cursor).view = std::max(cursor.view, applied);
+      Stamp(on_disk.back(), applied);
     } else if (!recent_.Read(poll, applied, cursor, page.events, bytes)) {
       page.behind = true;
     }
+    Stamp(cursor, applied);
   }
   const bool reads = !on_disk.empty() && poll.catch_up && bytes < poll.max_bytes;
   page.behind = page.behind || (!on_disk.empty() && !reads);
   if (may_wait && !reads && !page.behind && page.events.empty())
     return Wait(ticket, std::move(cursors));
-  page.as_of = expiry_.Now(cursors.front().partition);
+  page.as_of = AsOf(poll.query, cursors);
   page.cursors = std::move(cursors);
   if (!reads) return Answer(ticket, std::move(page));
   effects_.event_reads.push_back({ticket, poll.query, std::move(on_disk), poll.max_bytes - bytes,
@@ -213,6 +275,7 @@ void PollExecutor::NoteChange(Ticket ticket, PartitionId partition, Index index)
   WatchCursor* cursor = CursorOf(partition, poll.cursors);
   if (cursor == nullptr || std::ranges::find(poll.changed, partition) != poll.changed.end()) return;
   cursor->index = std::max(cursor->index, index - 1);
+  Stamp(*cursor, index - 1);
   poll.changed.push_back(partition);
   woken_.insert(ticket);
 }

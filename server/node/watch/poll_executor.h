@@ -3,9 +3,9 @@
 // its time is up or one of its partitions gets another owner, so that its sender never waits in
 // vain.
 //
-// Ownership is confirmed only for the first polls of a watch and before the disk is read. Other
-// polls need no majority: whatever a replica has applied is committed, and an owner that is cut off
-// steps down within two election timeouts.
+// Ownership is confirmed only for the first polls of a watch, before the disk is read, and before a
+// cursor is judged to be of another history. Other polls need no majority: whatever a replica has
+// applied is committed, and an owner that is cut off steps down within two election timeouts.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -14,6 +14,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -85,11 +86,16 @@ class PollExecutor final : public Executor {
 
   [[nodiscard]] const WatchPoll& PollOf(Ticket ticket);
   [[nodiscard]] bool Owns(PartitionId partition) const;
+  [[nodiscard]] partition::History::Verdict Judge(const WatchCursor& cursor) const;
+  void Stamp(WatchCursor& cursor, Index known_through) const;
+  [[nodiscard]] UnixMillis AsOf(const WatchQuery& query,
+                                std::span<const WatchCursor> cursors) const;
   void Begin(Ticket ticket);
   void Confirm(Confirming poll);
 
   // Serves the poll or routes it elsewhere. Returns false if it still has to wait.
   [[nodiscard]] bool TryServe(Confirming& poll);
+  void Place(Ticket ticket, std::vector<WatchCursor> cursors);
   [[nodiscard]] bool AwaitsIntent(Ticket ticket, PartitionId partition, Index confirmed);
   void Serve(Ticket ticket, std::vector<WatchCursor> cursors, bool may_wait);
   void Wait(Ticket ticket, std::vector<WatchCursor> cursors);

@@ -15,7 +15,8 @@
 namespace kvd::node {
 namespace {
 
-constexpr uint8_t kWatchTokenFormat = 1;
+constexpr uint8_t kTokenWithoutReigns = 1;
+constexpr uint8_t kTokenWithReigns = 2;
 
 uint64_t HashOf(const WatchQuery& query) {
   return Hash64(query.key + (query.is_prefix ? '*' : '='));
@@ -47,12 +48,14 @@ bool HasRightChecksum(std::string_view token) {
 }
 
 // Reads the cursors of a token. nullopt unless they are of the same partitions as `expected`.
-std::optional<std::vector<WatchCursor>> ReadCursors(ByteReader& in, const WatchQuery& query,
+std::optional<std::vector<WatchCursor>> ReadCursors(ByteReader& in, uint8_t format,
+                                                    const WatchQuery& query,
                                                     const std::vector<WatchCursor>& expected) {
   std::vector<WatchCursor> cursors;
   while (!in.rest().empty() && cursors.size() < expected.size()) {
     auto lane = partition::DecodeCursors(in);
     if (!lane) return std::nullopt;
+    if (format == kTokenWithReigns && !partition::DecodeReigns(in, *lane)) return std::nullopt;
     std::ranges::move(*lane, std::back_inserter(cursors));
   }
   std::ranges::sort(cursors, {}, &WatchCursor::partition);
@@ -67,15 +70,23 @@ std::optional<std::vector<WatchCursor>> ReadCursors(ByteReader& in, const WatchQ
 
 }  // namespace
 
-std::string BeginToken(const WatchQuery& query, const topology::Topology& cluster) {
-  ByteWriter token;
-  token.U8(kWatchTokenFormat).U64(HashOf(query)).U64(HashOf(cluster));
-  return token.U32(cluster.partitions()).U8(cluster.key_tags ? 1 : 0).bytes();
+std::string TokenHead(const WatchQuery& query, const topology::Topology& cluster) {
+  ByteWriter head;
+  head.U64(HashOf(query)).U64(HashOf(cluster));
+  return head.U32(cluster.partitions()).U8(cluster.key_tags ? 1 : 0).bytes();
 }
 
-std::string EndToken(std::string token) {
-  const uint32_t checksum = Checksum32(token);
-  return ByteWriter(std::move(token)).U32(checksum).Take();
+std::string MakeToken(std::string_view head, std::span<const Lane* const> lanes) {
+  const bool has_reigns = std::ranges::any_of(
+      lanes, [](const Lane* lane) { return lane->reigns != partition::kNoReigns; });
+  ByteWriter token;
+  token.U8(has_reigns ? kTokenWithReigns : kTokenWithoutReigns).Raw(head);
+  for (const Lane* lane : lanes) {
+    token.Raw(lane->cursors);
+    if (has_reigns) token.Raw(lane->reigns);
+  }
+  const uint32_t checksum = Checksum32(token.bytes());
+  return token.U32(checksum).Take();
 }
 
 std::variant<std::vector<WatchCursor>, Refusal> FirstCursors(const WatchRequest& request,
@@ -88,15 +99,25 @@ std::variant<std::vector<WatchCursor>, Refusal> FirstCursors(const WatchRequest&
   }
   if (!HasRightChecksum(token)) return Unusable("is damaged, or is not of a watch");
   ByteReader in(token.substr(0, token.size() - sizeof(uint32_t)));
-  if (in.U8() != kWatchTokenFormat) return Unusable("is of a later release");
+  const uint8_t format = in.U8().value_or(0);
+  if (format != kTokenWithoutReigns && format != kTokenWithReigns) {
+    return Unusable("is of a later release");
+  }
   if (in.U64() != HashOf(request.query)) return Unusable("is of a watch of other keys");
   const bool is_of_this_cluster = in.U64() == HashOf(cluster);
+  if (!is_of_this_cluster && request.strict) {
+    return Refusal{.reason = Reason::kHistoryLost,
+                   .message =
+                       "the token is of another cluster, or of this one before it was "
+                       "recovered; check the endpoints, or begin without a token",
+                   .metadata = {{"history", "lost"}}};
+  }
   if (in.U32() != placement.partitions || in.U8() != (placement.tags ? 1 : 0)) {
     return Unusable("is of another cluster, whose partitions have other keys");
   }
   std::vector<WatchCursor> anew = AllCursors(request.query, placement, Phase::kRestart);
   if (!is_of_this_cluster) return anew;
-  if (auto cursors = ReadCursors(in, request.query, anew)) return *std::move(cursors);
+  if (auto cursors = ReadCursors(in, format, request.query, anew)) return *std::move(cursors);
   return Unusable("is damaged");
 }
 

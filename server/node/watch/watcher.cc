@@ -54,16 +54,18 @@ bool Watcher::IsCaughtUp() const {
 }
 
 WatchUpdate Watcher::TakeUpdate() {
-  std::string token = token_head_;
-  for (const Slot& slot : slots_) token += slot.lane->cursors;
+  std::vector<const Lane*> lanes;
+  lanes.reserve(slots_.size());
+  for (const Slot& slot : slots_) lanes.push_back(slot.lane.get());
   was_caught_up_ = IsCaughtUp();
   // The next update begins with another lane, so that a busy one cannot fill them all.
   std::rotate(slots_.begin(), slots_.begin() + 1, slots_.end());
   return {.id = {},
           .pages = std::exchange(pages_, {}),
-          .token = EndToken(std::move(token)),
+          .token = MakeToken(token_head_, lanes),
           .caught_up = was_caught_up_,
-          .as_of = std::ranges::min_element(slots_, {}, &Slot::as_of)->as_of};
+          .as_of = std::ranges::min_element(slots_, {}, &Slot::as_of)->as_of,
+          .strict = lanes.front()->poll.strict};
 }
 
 }  // namespace kvd::node

@@ -24,7 +24,7 @@ class Watcher {
     std::pair<NodeId, uint32_t> owner = {};  // The node and shard that served it last; 0: none.
   };
 
-  // `token_head`: from BeginToken().
+  // `token_head`: from TokenHead().
   Watcher(const std::vector<LanePtr>& lanes, std::string token_head, uint32_t shards);
 
   [[nodiscard]] std::vector<Slot>& slots() { return slots_; }

@@ -40,13 +40,13 @@ void Watches::Open(WatchId id, const WatchRequest& request) {
   const auto refuse = [&](Refusal why) {
     effects_.updates.push_back({.id = id, .end = std::move(why)});
   };
-  if (auto refusal = admission_.Refuse(request.query)) return refuse(*std::move(refusal));
+  if (auto refusal = admission_.Refuse(request)) return refuse(*std::move(refusal));
   auto cursors = FirstCursors(request, *context_.topology);
   if (auto* refusal = std::get_if<Refusal>(&cursors)) return refuse(std::move(*refusal));
   if (auto refusal = RefuseOneMore()) return refuse(*std::move(refusal));
   const uint32_t shards = context_.shard.count;
   Watcher watcher(FirstLanes(id, request, std::get<0>(std::move(cursors)), shards),
-                  BeginToken(request.query, *context_.topology), shards);
+                  TokenHead(request.query, *context_.topology), shards);
   Watch& watch = watches_[id] = {std::move(watcher), request.progress, context_.now};
   SetTimer(id, watch, context_.now);
   MarkReady(id, watch);

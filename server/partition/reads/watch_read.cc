@@ -7,17 +7,13 @@
 #include <utility>
 
 #include "server/partition/command.h"
+#include "server/partition/reads/removal.h"
 #include "server/storage/range_reader.h"
 
 namespace kvd::partition {
 namespace {
 
 constexpr uint64_t kLogBytesAtATime = 256U << 10U;
-
-bool MayErase(const KeyWrite& write) {
-  return write.action == KeyWrite::Action::kDelete || write.action == KeyWrite::Action::kExpire ||
-         write.lifetime.kind == Lifetime::Kind::kUntil;
-}
 
 // The page that is being filled, and its limits.
 class EventPage {
@@ -78,7 +74,11 @@ class CursorReader {
     if (applied_.index < cursor_.newest()) return false;
     if (cursor_.reads_keys() && cursor_.next.empty()) cursor_.index = applied_.index;
     cursor_.view = applied_.index;
+    const auto first = static_cast<ptrdiff_t>(page_.events().size());
     KVD_RETURN_IF_ERROR(ReadLog());
+    std::ranges::stable_sort(page_.events().begin() + first, page_.events().end(), {},
+                             &WatchEvent::version);
+    if (applied_.reign_nonce) cursor_.reign = {applied_.term, *applied_.reign_nonce};
     if (cursor_.index < applied_.index) return false;
     cursor_.view = 0;
     if (cursor_.reads_keys()) KVD_RETURN_IF_ERROR(ReadKeys());
@@ -86,6 +86,13 @@ class CursorReader {
   }
 
  private:
+  // A key that the log has named.
+  struct NamedKey {
+    std::optional<Version> version;  // In the snapshot; nullopt: the key is absent.
+    RemovalFinder finder;
+    std::optional<size_t> event;  // The place of its removal in the page.
+  };
+
   // Entries from before an installed snapshot may still be in the log, but were never committed.
   Status ReadLog() {
     while (cursor_.index < applied_.index) {
@@ -114,28 +121,30 @@ class CursorReader {
     for (const KeyWrite& write : command.mutation.writes) {
       const bool is_known = !cursor_.reads_keys() || write.key < cursor_.next;
       if (is_known && page_.query().Matches(write.key)) {
-        // A Prepare erases those of its keys that have expired.
-        const bool may_erase = MayErase(write) || command.phase_as<Prepare>() != nullptr;
-        KVD_RETURN_IF_ERROR(ReadWrite(write, may_erase, entry.index));
+        KVD_RETURN_IF_ERROR(ReadWrite(command, write, entry.index));
       }
     }
     return OkStatus();
   }
 
   // The log does not say whether a write took effect. The snapshot does, if the key is there.
-  Status ReadWrite(const KeyWrite& write, bool may_erase, Index index) {
-    const auto [seen, is_new] = due_.try_emplace(write.key);
-    std::optional<Version>& due = seen->second;
-    if (is_new || due == index) {
-      KVD_ASSIGN_OR_RETURN(due, AddIfWrittenAt(write.key, index));
+  Status ReadWrite(const Command& command, const KeyWrite& write, Index index) {
+    const auto [seen, is_new] = named_.try_emplace(write.key);
+    NamedKey& key = seen->second;
+    if (is_new || key.version == index) {
+      KVD_ASSIGN_OR_RETURN(key.version, AddIfWrittenAt(write.key, index));
     }
-    if (due || !may_erase) return OkStatus();
-    const bool expired = write.action == KeyWrite::Action::kExpire;
-    page_.Add({.kind = expired ? WatchEvent::Kind::kExpired : WatchEvent::Kind::kDeleted,
-               .partition = cursor_.partition,
-               .version = index,
-               .key = write.key});
-    due = 0;
+    if (key.version) return OkStatus();
+    key.finder.Note(command, write, index);
+    const auto& removal = key.finder.removal();
+    if (!removal) return OkStatus();
+    if (!key.event) {
+      key.event = page_.events().size();
+      page_.Add({.partition = cursor_.partition, .key = write.key});
+    }
+    WatchEvent& event = page_.events()[*key.event];
+    event.kind = removal->has_expired ? WatchEvent::Kind::kExpired : WatchEvent::Kind::kDeleted;
+    event.version = removal->index;
     return OkStatus();
   }
 
@@ -185,9 +194,7 @@ class CursorReader {
   WatchCursor& cursor_;
   EventPage& page_;
 
-  // For each key that the log has named, the entry at which it is reported. nullopt: the key is
-  // absent, and waits for an entry that may have erased it. 0: that has been reported.
-  std::map<std::string, std::optional<Version>> due_;
+  std::map<std::string, NamedKey> named_;
 };
 
 // Partitions that are known stay current, and one partition's keys are finished before the next

@@ -40,10 +40,14 @@ std::optional<node::WatchEvent> ReadEvent(ProtoEvent& in) {
       .expires_at = in.expires_at_ms()};
 }
 
-std::optional<std::vector<node::WatchCursor>> ReadCursors(const std::string& bytes) {
-  ByteReader in(bytes);
+template <typename PollOrPage>
+std::optional<std::vector<node::WatchCursor>> ReadCursors(const PollOrPage& message) {
+  ByteReader in(message.cursors());
   auto cursors = partition::DecodeCursors(in);
-  if (!in.exhausted()) return std::nullopt;
+  if (!cursors || !in.exhausted()) return std::nullopt;
+  if (message.reigns().empty()) return cursors;
+  ByteReader reigns(message.reigns());
+  if (!partition::DecodeReigns(reigns, *cursors) || !reigns.exhausted()) return std::nullopt;
   return cursors;
 }
 
@@ -66,7 +70,8 @@ std::variant<node::WatchRequest, Refusal> WatchFromProto(pb::WatchRequest& in) {
                 .is_prefix = is_prefix,
                 .omit_values = in.omit_values()},
       .from_now = in.from() == pb::WatchRequest::FROM_NOW,
-      .resume = std::move(*in.mutable_resume())};
+      .resume = std::move(*in.mutable_resume()),
+      .strict = in.strict()};
   if (in.progress_ms() != 0) request.progress = std::chrono::milliseconds(in.progress_ms());
   return request;
 }
@@ -85,17 +90,19 @@ void UpdateWriter::WriteNext(pb::WatchResponse& out) {
   out.set_caught_up(update_.caught_up);
   out.set_as_of_ms(update_.as_of);
   out.set_cluster_id(update_.cluster_id.ToBytes());
+  out.set_strict(update_.strict);
 }
 
 std::optional<node::WatchPoll> ReadWatch(const peer_pb::WatchPoll& in) {
-  auto cursors = ReadCursors(in.cursors());
+  auto cursors = ReadCursors(in);
   if (!cursors) return std::nullopt;
   return node::WatchPoll{.query = {in.key(), in.is_prefix(), in.omit_values()},
                          .cursors = *std::move(cursors),
                          .max_bytes = in.max_bytes(),
                          .confirm = in.confirm(),
                          .catch_up = in.catch_up(),
-                         .wait = FromMilliseconds(in.wait_ms())};
+                         .wait = FromMilliseconds(in.wait_ms()),
+                         .strict = in.strict()};
 }
 
 void WriteWatch(const node::WatchPoll& in, peer_pb::WatchPoll& out) {
@@ -103,14 +110,16 @@ void WriteWatch(const node::WatchPoll& in, peer_pb::WatchPoll& out) {
   out.set_is_prefix(in.query.is_prefix);
   out.set_omit_values(in.query.omit_values);
   out.set_cursors(partition::EncodeCursors(in.cursors));
+  out.set_reigns(partition::EncodeReigns(in.cursors));
   out.set_max_bytes(in.max_bytes);
   out.set_confirm(in.confirm);
   out.set_catch_up(in.catch_up);
   out.set_wait_ms(ToMilliseconds(in.wait));
+  out.set_strict(in.strict);
 }
 
 std::optional<node::WatchPage> ReadWatch(peer_pb::WatchPage& in) {
-  auto cursors = ReadCursors(in.cursors());
+  auto cursors = ReadCursors(in);
   if (!cursors) return std::nullopt;
   node::WatchPage page{.cursors = *std::move(cursors),
                        .behind = in.behind(),
@@ -129,6 +138,7 @@ std::optional<node::WatchPage> ReadWatch(peer_pb::WatchPage& in) {
 void WriteWatch(const node::WatchPage& in, peer_pb::WatchPage& out) {
   for (const node::WatchEvent& event : in.events) WriteEvent(event, *out.add_events());
   out.set_cursors(partition::EncodeCursors(in.cursors));
+  out.set_reigns(partition::EncodeReigns(in.cursors));
   out.set_behind(in.behind);
   out.set_as_of_ms(in.as_of);
   out.set_node(in.node.value);

@@ -33,6 +33,13 @@ StatusOr<std::vector<StoredTransaction>> RocksRange::Transactions(Generation gen
   return found;
 }
 
+StatusOr<std::string> RocksRange::History(Generation generation) const {
+  KVD_ASSIGN_OR_RETURN(const auto bytes,
+                       db_.Get(moment_->options(), HistoryKey(partition_, generation)));
+  if (!bytes) return std::string();
+  return DecodeHistory(partition_, *bytes);
+}
+
 Status RocksRange::Visit(Generation generation, const Visitor& visit) const {
   std::string unseen = DataKey(partition_, generation, range_.start);  // The next key to visit.
   const std::string end = range_.end.empty() ? EndOfValues(partition_, generation)

@@ -100,6 +100,10 @@ class BatchBuilder {
                      : batch_.Delete(key));
   }
 
+  void operator()(const StoreBatch::SetHistory& set) {
+    Expect(batch_.Put(HistoryKey(set.partition, set.generation), EncodeHistory(set.state)));
+  }
+
   void operator()(const StoreBatch::SetDue& set) {
     const std::string key = IndexKey(set.partition, set.generation, set.entry);
     Expect(set.present ? batch_.Put(key, "") : batch_.Delete(key));
@@ -365,7 +369,7 @@ StatusOr<std::vector<DueKey>> RocksStore::ScanDue(PartitionId partition, Generat
     return entries.size() < max_entries && entries.back().due <= through;
   };
   KVD_RETURN_IF_ERROR(db_->Visit(IndexKey(partition, generation, from),
-                                 EndOfGeneration(partition, generation), collect));
+                                 EndOfExpiryIndex(partition, generation), collect));
   return entries;
 }
 

@@ -8,12 +8,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
+#include <functional>
 #include <string>
 #include <string_view>
 
 #include "common/bytes.h"
 #include "common/hash.h"
 #include "server/partition/command.h"
+#include "server/partition/history.h"
 #include "server/partition/sessions.h"
 #include "server/partition/snapshot.h"
 #include "server/partition/state_machines.h"
@@ -201,6 +203,11 @@ void Decode(uint8_t choice, std::string_view bytes) {
       return Try(bytes, raft::DecodeConfiguration(bytes), raft::EncodeConfiguration);
     case 16:
       return TryIncarnations(bytes);
+    case 32:
+      return Try(bytes, DecodeHistory(PartitionId{1}, bytes), EncodeHistory);
+    case 33:
+      return Try(bytes, partition::History::Decode(bytes),
+                 std::mem_fn(&partition::History::Encode));
     default:
       return TryKey(bytes);
   }

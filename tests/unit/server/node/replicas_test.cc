@@ -203,12 +203,12 @@ TEST_F(ReplicasTest, BeatsAreOfTheGroupsLedOnly) {
   Add(kP4, {1, 2, 3}, 0);
   Lead(kP4, 10);
   Frame frame;
-  replicas_->led().Beat(kN2, frame);
+  replicas_->led().Beat(kN2, frame, Instant());
   ASSERT_THAT(frame.raft, SizeIs(1));
   EXPECT_EQ(frame.raft[0].group, GroupOf(kP4));
   EXPECT_FALSE(frame.reply_now) << "no read waits";
   frame = {};
-  replicas_->led().Beat(NodeId{9}, frame);
+  replicas_->led().Beat(NodeId{9}, frame, Instant());
   EXPECT_THAT(frame.raft, IsEmpty());
 }
 
@@ -217,7 +217,7 @@ TEST_F(ReplicasTest, GroupInWhichNothingHappensBeatsEveryFourthTime) {
   Lead(kP4, 10);
   const auto beat = [this]() -> std::optional<raft::Beat> {
     Frame frame;
-    replicas_->led().Beat(kN2, frame);
+    replicas_->led().Beat(kN2, frame, Instant());
     if (frame.raft.empty()) return std::nullopt;
     return std::get<raft::Beat>(frame.raft[0].message.body);
   };
@@ -243,7 +243,7 @@ TEST_F(ReplicasTest, GroupThatWasQuietWithAllBeatsEveryTimeWhenALinkBreaks) {
   Lead(kP4, 10);
   const auto beat = [this](NodeId peer) {
     Frame frame;
-    replicas_->led().Beat(peer, frame);
+    replicas_->led().Beat(peer, frame, Instant());
     if (frame.raft.empty()) return 0;
     const auto round = std::get<raft::Beat>(frame.raft[0].message.body).round;
     Say(peer.value, kP4, 1, raft::BeatReply{.round = round, .last = 1}, 20);
@@ -256,7 +256,7 @@ TEST_F(ReplicasTest, GroupThatWasQuietWithAllBeatsEveryTimeWhenALinkBreaks) {
   replicas_->OnLinkDown(kN3);
   Frame frame;
   for (int i = 1; i <= 10; ++i) {
-    replicas_->led().Beat(kN3, frame);
+    replicas_->led().Beat(kN3, frame, Instant());
     EXPECT_EQ(frame.raft.size(), static_cast<size_t>(i));
   }
 }

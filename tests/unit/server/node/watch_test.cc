@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <optional>
@@ -48,7 +49,10 @@ class WatchClient {
     const std::vector<WatchUpdate> updates = world_.TakeUpdates(node_, id_);
     for (const WatchUpdate& update : updates) {
       for (const auto& page : update.pages) {
-        for (const WatchEvent& event : page->events) events.push_back(Show(event));
+        for (const WatchEvent& event : page->events) {
+          events.push_back(Show(event));
+          version = event.version;
+        }
       }
       (update.end ? end : last) = update;
       ++received;
@@ -64,6 +68,7 @@ class WatchClient {
   std::optional<WatchUpdate> last;
   std::optional<WatchUpdate> end;
   int received = 0;
+  Version version = 0;  // Of the last event.
 
  private:
   static std::string Show(const WatchEvent& event) {
@@ -100,6 +105,29 @@ class WatchTest : public ::testing::Test {
     (void)watch.Read();
     watch.Close();
     return watch.last->token;
+  }
+
+  // A token of the partition of {t}, in a cluster like `cluster`.
+  std::string TokenAt(const topology::Topology& cluster, Index index, partition::Reign reign = {}) {
+    const WatchCursor cursor{
+        .partition = world_.PartitionOfKey("{t}"), .index = index, .reign = reign};
+    const LanePtr lane = FirstLanes({}, {}, {cursor}, 1).front();
+    return MakeToken(TokenHead({"{t}"}, cluster), std::array{lane.get()});
+  }
+
+  // "lost" or "unknown"; "same" if a strict watch goes on from the token.
+  std::string HistoryOf(const std::string& token) {
+    WatchClient watch(world_, other_, {.query = {"{t}"}, .resume = token, .strict = true});
+    (void)watch.Read();
+    watch.Close();
+    if (!watch.end) return watch.last->strict && watch.last->caught_up ? "same" : "not served";
+    EXPECT_EQ(watch.end->end->reason, Reason::kHistoryLost);
+    return watch.end->end->metadata.at("history");
+  }
+
+  const LocalReplica& Owner() {
+    const PartitionId partition = world_.PartitionOfKey("{t}");
+    return *world_.at(*world_.ServerOf(partition)).replicas()->Get(partition);
   }
 
   // Ends the recording of recent changes, so that the next ones are only in the log.
@@ -239,21 +267,89 @@ TEST_F(WatchTest, ATokenOfAnotherClusterRestartsAllOrIsRefusedIfKeysLieElsewhere
   Set("{t}a", "v");
   topology::Topology other = world_.topology();
   other.cluster_id.bytes[0] ^= 1U;
-  EXPECT_THAT(Open("{t}", EndToken(BeginToken({"{t}"}, other))).Read(),
-              ElementsAre("restart", "~{t}a=v"));
+  EXPECT_THAT(Open("{t}", TokenAt(other, 1)).Read(), ElementsAre("restart", "~{t}a=v"));
+  EXPECT_EQ(HistoryOf(TokenAt(other, 1)), "lost");
   other.ring.resize(8);
-  WatchClient watch = Open("{t}", EndToken(BeginToken({"{t}"}, other)));
+  WatchClient watch = Open("{t}", TokenAt(other, 1));
   (void)watch.Read();
   EXPECT_THAT(watch.end->end->message, HasSubstr("another cluster"));
 }
 
 TEST_F(WatchTest, ATokenBeyondTheEndOfTheLogRestarts) {
   Set("{t}a", "v");
-  const std::array cursors = {
-      WatchCursor{.partition = world_.PartitionOfKey("{t}"), .index = 1000}};
-  const std::string token =
-      EndToken(BeginToken({"{t}"}, world_.topology()) + EncodeCursors(cursors));
+  const std::string token = TokenAt(world_.topology(), 1000);
   EXPECT_THAT(Open("{t}", token).Read(), ElementsAre("restart", "~{t}a=v"));
+  EXPECT_EQ(HistoryOf(token), "lost");
+}
+
+TEST_F(WatchTest, ATokenOfAnotherReignRestartsOrIsRefusedIfStrict) {
+  Set("{t}a", "v");
+  const Index index = Owner().applied();
+  const partition::Reign reign = Owner().history().At(index);
+  EXPECT_EQ(HistoryOf(TokenAt(world_.topology(), index, reign)), "same");
+  const std::string token = TokenAt(world_.topology(), index, {reign.term, reign.nonce + 1});
+  EXPECT_THAT(Open("{t}", token).Read(), ElementsAre("restart", "~{t}a=v"));
+  EXPECT_EQ(HistoryOf(token), "lost");
+}
+
+TEST_F(WatchTest, ATokenOfAnEarlierReleaseGoesOnAndGetsItsReign) {
+  const std::string token = TokenAt(world_.topology(), Owner().applied());
+  ASSERT_EQ(token.front(), '\x01');
+  WatchClient watch = Open("{t}", token);
+  EXPECT_THAT(watch.Read(), IsEmpty());
+  const Index index = Owner().applied();
+  EXPECT_EQ(watch.last->token, TokenAt(world_.topology(), index, Owner().history().At(index)));
+  EXPECT_EQ(watch.last->token.front(), '\x02');
+}
+
+TEST_F(WatchTest, NeitherNewOwnersNorTruncatedLogsLoseHistory) {
+  const std::string token = TokenOf("{t}");
+  LetRecordingEnd();
+  Set("{t}", "v");
+  TruncateLogs();
+  for (const NodeId node : world_.nodes()) world_.Restart(node);
+  (void)world_.PassUntil([this] { return world_.IsServedAsDesired(); });
+  EXPECT_EQ(HistoryOf(token), "same");
+}
+
+TEST_F(WatchTest, WhoCatchesUpGetsTheVersionAndKindOfTheRemoval) {
+  Set("{t}", "first");
+  const std::string token = TokenOf("{t}");
+  LetRecordingEnd();
+  Write(Delete{"{t}"});
+  Set("{t}", "second");
+  Write(Delete{"{t}"});
+  const Version removal = Owner().applied();
+  Write(Delete{"{t}"});
+  WatchClient watch = Open("{t}", token);
+  EXPECT_THAT(watch.Read(), ElementsAre("~{t} deleted"));
+  EXPECT_EQ(watch.version, removal);
+  watch.Close();
+  Write(KeyWrite{.key = "{t}", .value = "v", .lifetime = {partition::Lifetime::Kind::kTtl, 1000}});
+  LetRecordingEnd();
+  EXPECT_THAT(Open("{t}", token).Read(), ElementsAre("~{t} expired"));
+}
+
+TEST_F(WatchTest, AsOfStaysBeforeAWriteThatIsNotToldYet) {
+  WatchClient watch(world_, other_, {.query = {"{t}"}, .progress = 100ms});
+  (void)watch.Read();
+  world_.HoldApplier(owner_);
+  (void)world_.Put(owner_, "{t}", "v");
+  const UnixMillis proposed = *world_.at(owner_).ClusterTime();
+  (void)world_.PassUntil([&] { return watch.Read(), watch.received == 12; });
+  EXPECT_LE(watch.last->as_of, proposed + 1);
+  world_.ReleaseApplier(owner_);
+  (void)world_.PassUntil([&] { return watch.Read(), watch.last->as_of > proposed + 1000; }, 1s);
+}
+
+TEST_F(WatchTest, AsOfStopsWhenTheOwnerIsCutOff) {
+  WatchClient watch(world_, owner_, {.query = {"{t}"}, .progress = 100ms});
+  world_.Pass(1s);
+  world_.Isolate(owner_);
+  const UnixMillis isolated = *world_.at(owner_).ClusterTime();
+  (void)world_.PassUntil([&] { return watch.Read(), watch.end.has_value(); });
+  EXPECT_THAT(watch.last->as_of,
+              ::testing::AllOf(::testing::Ge(isolated - 500), ::testing::Le(isolated + 1)));
 }
 
 TEST_F(WatchTest, ANodeThatIsCutOffSaysSoWithinSeconds) {
@@ -368,6 +464,19 @@ TEST(WatchUpgradeTest, WatchesAreRefusedUntilEveryNodeHasThem) {
   (void)watch.Read();
   EXPECT_EQ(watch.end->end->reason, Reason::kNodeTooOld);
   EXPECT_THAT(watch.end->end->message, StartsWith("watches are refused until every node"));
+}
+
+TEST(WatchUpgradeTest, EveryOwnerLogsAReignWhenTheLevelRises) {
+  World world({.nodes = 3, .old_nodes = 1});
+  const auto count_reigns = [&] {
+    return std::ranges::count_if(world.at(kN1).replicas()->all(), [](const auto& each) {
+      return each.second.history().At(each.second.applied()).nonce != 0;
+    });
+  };
+  world.Pass(1s);
+  EXPECT_EQ(count_reigns(), 0);
+  world.Upgrade(kN3);
+  (void)world.PassUntil([&] { return count_reigns() == 16; }, 9s);
 }
 
 }  // namespace

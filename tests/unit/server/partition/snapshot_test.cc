@@ -101,6 +101,19 @@ class SnapshotTest : public ::testing::Test {
   Replica receiver_;
 };
 
+TEST_F(SnapshotTest, ReignsComeWithASnapshotAndOutliveACrash) {
+  (void)sender_.Apply({.mutation = {}, .phase = BeginReign{7}});
+  (void)sender_.Apply(LogEntry{62, 4, ""});
+  Install(Chunks());
+  receiver_.Crash();
+  const SharedHistory history = receiver_.machines->history(kP5);
+  EXPECT_EQ(history->At(60), Reign{});
+  EXPECT_EQ(history->At(61), (Reign{3, 7}));
+  EXPECT_EQ(history->At(62), (Reign{4, 0})) << "a term without a nonce ends the reign before it";
+  EXPECT_EQ(receiver_.machines->applied(kP5).reign_nonce, 0U);
+  EXPECT_EQ(receiver_.Digest(), sender_.Digest());
+}
+
 TEST_F(SnapshotTest, AnInstalledSnapshotIsTheSendersState) {
   for (const uint64_t max_bytes : {uint64_t{0}, kSmallChunk, uint64_t{1} << 20U}) {
     receiver_ = Replica();

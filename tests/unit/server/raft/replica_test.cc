@@ -225,7 +225,7 @@ TEST_F(ReplicaTest, RandomMessagesStopNobody) {
 TEST_F(ReplicaTest, FollowerLeadsNothing) {
   EXPECT_TRUE(std::holds_alternative<Replica::Refused>(replica_.Propose("a")));
   EXPECT_FALSE(replica_.Read(ReadId{1}));
-  EXPECT_EQ(replica_.BeatFor(kNode2), std::nullopt);
+  EXPECT_EQ(replica_.BeatFor(kNode2, Instant()), std::nullopt);
   EXPECT_FALSE(replica_.WantsBeat());
   EXPECT_FALSE(replica_.IsServing());
   EXPECT_EQ(replica_.ProgressOf(ReplicaId{2}), std::nullopt);

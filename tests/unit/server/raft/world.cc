@@ -80,7 +80,7 @@ void World::Beat(ReplicaId id) {
 
 void World::BeatTo(ReplicaId id, NodeId node) {
   Site& site = sites_.at(id);
-  std::optional<Message> beat = site.self->BeatFor(node);
+  std::optional<Message> beat = site.self->BeatFor(node, now());
   if (!beat.has_value()) return;
   watcher_->OnMessage(site, *beat);
   network_.push_back({site.self->self().node, node, *std::move(beat)});

@@ -14,14 +14,14 @@ namespace {
 std::vector<node::WatchCursor> SomeCursors() {
   using Phase = node::WatchCursor::Phase;
   return {{PartitionId{0}, Phase::kFollow, Index{1} << 62U},
-          {PartitionId{3}, Phase::kFollow, 7, 900},
+          {PartitionId{3}, Phase::kFollow, 7, 900, "", {.term = 300, .nonce = ~uint64_t{0}}},
           {PartitionId{4}, Phase::kNow},
           {PartitionId{4095}, Phase::kRestart, 5, 0, std::string("a\0b", 3)}};
 }
 
 TEST(ConvertWatchTest, APollAndItsPageArriveAsTheyWereSent) {
-  const node::WatchPoll poll{{"a", true, true},      SomeCursors(), 1000, true, true,
-                             std::chrono::seconds(3)};
+  const node::WatchPoll poll{{"a", true, true},       SomeCursors(), 1000, true, true,
+                             std::chrono::seconds(3), true};
   peer_pb::WatchPoll sent_poll;
   WriteWatch(poll, sent_poll);
   EXPECT_EQ(ReadWatch(sent_poll), poll);
@@ -49,6 +49,14 @@ TEST(ConvertWatchTest, CursorsThatAreCutShortOrGoOnAreMalformed) {
   }
   poll.set_cursors(whole + "x");
   EXPECT_FALSE(ReadWatch(poll));
+}
+
+TEST(ConvertWatchTest, AnEarlierReleaseSendsCursorsWithoutReigns) {
+  peer_pb::WatchPage page;
+  page.set_cursors(partition::EncodeCursors(SomeCursors()));
+  EXPECT_EQ(ReadWatch(page).value().cursors[1].reign, partition::Reign{});
+  page.set_reigns(partition::EncodeReigns(SomeCursors()) + "x");
+  EXPECT_FALSE(ReadWatch(page));
 }
 
 TEST(ConvertWatchTest, ARequestWithAPrefixAndAKeyOrTooShortAnIntervalIsRefused) {

@@ -148,15 +148,25 @@ TEST(RecordTest, OnlyAPartitionThatHasSeenATransactionCountsThem) {
             (StoredTransaction{9, "state"}));
 }
 
+TEST(RecordTest, OnlyAPartitionWithReignsNamesOne) {
+  AppliedRecord applied = kApplied;
+  applied.reign_nonce = 0;
+  EXPECT_EQ(EncodeApplied(applied).front(), '\x04');
+  EXPECT_EQ(DecodeApplied({}, EncodeApplied(applied)).value(), applied);
+  applied.transactions = {.intents = 2, .records = 0};
+  EXPECT_EQ(DecodeApplied({}, EncodeApplied(applied)).value(), applied);
+  EXPECT_EQ(DecodeHistory({}, EncodeHistory("state")).value(), "state");
+}
+
 TEST(RecordTest, FutureFormatIsRefusedNamingBoth) {
   for (const Case& c : Cases()) {
     std::string body = c.bytes.substr(0, c.bytes.size() - 4);
-    body[0] = '\x04';
+    body[0] = '\x05';
     const Status status = c.decode(Sealed(body + "more fields"));
     EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition) << c.name;
     EXPECT_THAT(Message(status),
-                ::testing::AllOf(HasSubstr(c.name), HasSubstr("written in format 4")));
-    EXPECT_THAT(Message(status), ::testing::ContainsRegex("up to format [1-3]"));
+                ::testing::AllOf(HasSubstr(c.name), HasSubstr("written in format 5")));
+    EXPECT_THAT(Message(status), ::testing::ContainsRegex("up to format [1-4]"));
   }
 }
 

@@ -59,6 +59,11 @@ class StoreContractTest : public ::testing::Test {
         StoreBatch::DeleteSession{.partition = kPartition, .generation = 1, .client = client});
     return *this;
   }
+  StoreContractTest& SetHistory(const std::string& state, Generation generation = 1) {
+    batch_.Add(StoreBatch::SetHistory{kPartition, generation, state});
+    return *this;
+  }
+
   StoreContractTest& SetTransaction(Index index, const std::optional<std::string>& state,
                                     Generation generation = 1) {
     batch_.Add(StoreBatch::SetTransaction{kPartition, generation, index, state});
@@ -287,6 +292,19 @@ TYPED_TEST(StoreContractTest, TransactionsAreListedByIndexAndGoWithTheirGenerati
   this->Drop(1).Write();
   EXPECT_THAT(listed(1), IsEmpty());
   EXPECT_THAT(listed(2), ElementsAre(StoredTransaction{9, "later"}));
+}
+
+TYPED_TEST(StoreContractTest, TheHistoryIsReplacedAndGoesWithItsGeneration) {
+  const auto stored = [this](Generation generation) {
+    return this->store().OpenRange(kPartition, {}).value()->History(generation).value();
+  };
+  this->SetHistory("a long one").SetHistory("later", 2).SetApplied(1).Write();
+  this->SetHistory("short").Write();
+  EXPECT_EQ(stored(1), "short");
+  EXPECT_THAT(this->store().ScanDue(kPartition, 1, {}, 1, 1).value(), IsEmpty());
+  this->Drop(1).Write();
+  EXPECT_EQ(stored(1), "");
+  EXPECT_EQ(stored(2), "later");
 }
 
 TYPED_TEST(StoreContractTest, ACrashTakesSessionsAndValuesTogether) {
