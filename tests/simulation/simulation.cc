@@ -16,6 +16,7 @@
 #include "tests/simulation/actors/operator.h"
 #include "tests/simulation/actors/overload.h"
 #include "tests/simulation/actors/scanner.h"
+#include "tests/simulation/actors/time_travel.h"
 #include "tests/simulation/actors/transactors.h"
 #include "tests/simulation/actors/trials.h"
 #include "tests/simulation/actors/watchers.h"
@@ -109,6 +110,7 @@ class Simulation {
     scanner_.Mirror();
     watchers_.Finish();
     UnderTrial();
+    TimeTravel(around_, machines_, options_.seed, [this] { Recover(); }).Run();
     return Judge();
   }
 

@@ -27,6 +27,24 @@ bool IsAbsentFrom(const TrueKey& key, Index index) {
          });
 }
 
+// The last entry up to `index` that gave the key a value; 0: none.
+Index LastPut(const TrueKey& key, Index index) {
+  Index last = 0;
+  for (const TrueChange& change : key.changes) {
+    if (change.value && change.index <= index) last = change.index;
+  }
+  return last;
+}
+
+// The last change of the key that an entry made before `time`; 0: none.
+Index MadeBefore(const TrueKey& key, UnixMillis time) {
+  Index last = 0;
+  for (const TrueChange& change : key.changes) {
+    if (change.made_at != 0 && change.made_at < time) last = change.index;
+  }
+  return last;
+}
+
 class WatchJudge {
  public:
   WatchJudge(const TrueKeys& truth, bool from_now) : truth_(truth), from_now_(from_now) {
@@ -49,9 +67,20 @@ class WatchJudge {
                          event.version, event.partition.value, wrong);
     }
     for (const auto& [key, history] : truth_) {
+      const Index made = MadeBefore(history, update.as_of);
+      if (made != 0 && !IsCurrent(key, history, made)) {
+        return fmt::format("as of {}, but {} is not current at {}", update.as_of, Quoted(key),
+                           made);
+      }
       const auto index = update.must_know.find(history.partition);
-      if (index == update.must_know.end() || IsCurrent(key, history, index->second)) continue;
-      return fmt::format("caught up, but {} is not current at {}", Quoted(key), index->second);
+      if (index == update.must_know.end()) continue;
+      if (!IsCurrent(key, history, index->second)) {
+        return fmt::format("caught up, but {} is not current at {}", Quoted(key), index->second);
+      }
+      if (!KnowsRemoval(key, history, index->second)) {
+        return fmt::format("caught up, but the event of {} at {} is not its removal", Quoted(key),
+                           known_.at(key).version);
+      }
     }
     return "";
   }
@@ -60,6 +89,7 @@ class WatchJudge {
   struct Known {
     Version version = 0;
     bool exists = false;
+    bool has_expired = false;
   };
   struct Place {
     Index index = 0;       // The highest version so far.
@@ -82,7 +112,8 @@ class WatchJudge {
     if (known != known_.end() && event.version <= known->second.version) return "is not unique";
     if (!event.catching_up && event.version < place.index) return "is not ordered";
     if (!event.catching_up && !Follows(event, place)) return "is not complete";
-    known_[event.key] = {event.version, event.kind == SeenKind::kPut};
+    known_[event.key] = {event.version, event.kind == SeenKind::kPut,
+                         event.kind == SeenKind::kExpired};
     place = {std::max(place.index, event.version), !event.catching_up};
     return "";
   }
@@ -127,6 +158,18 @@ class WatchJudge {
     return std::ranges::none_of(history.changes, [&](const TrueChange& change) {
       return change.index > known->second.version && change.index <= index && !change.by_time;
     });
+  }
+
+  [[nodiscard]] bool KnowsRemoval(const std::string& key, const TrueKey& history,
+                                  Index index) const {
+    const auto known = known_.find(key);
+    if (known == known_.end() || known->second.exists) return true;
+    const Index put = LastPut(history, index);
+    if (known->second.version <= put) return false;
+    if (put == 0 || history.last_void > put || history.changes.back().index > index) return true;
+    const TrueChange& removal = history.changes.back();
+    if (removal.by_time) return known->second.has_expired;
+    return !known->second.has_expired && known->second.version == removal.index;
   }
 
   const TrueKeys& truth_;

@@ -5,7 +5,10 @@
 //   unique    no change comes twice, also across resumed calls
 //   complete  nothing is left out between two changes, and a change finds the key as it was
 //   atomic    what one entry wrote comes in one update
-//   current   a watcher that has caught up knows all that was committed when its call began
+//   current   a watcher that has caught up knows all that was committed when its call began,
+//             and every watcher all that was made before its `as_of`
+//   removal   it then knows a removed key by a version above that of the last put. That is the
+//             version and kind of the removal, unless a write since that put had no effect
 //
 // Events that catch up may leave out changes, and a restart forgets the keys of its range.
 //
@@ -17,6 +20,7 @@
 #include <string>
 #include <vector>
 
+#include "common/clock.h"
 #include "common/types.h"
 
 namespace kvd::testing {
@@ -25,11 +29,13 @@ struct TrueChange {
   Index index = 0;
   std::optional<std::string> value = {};  // nullopt: the key is absent from here on.
   bool by_time = false;                   // It has expired, and no entry has said so.
+  UnixMillis made_at = 0;                 // When it was committed; 0: not known.
 };
 
 struct TrueKey {
   PartitionId partition;
   std::vector<TrueChange> changes = {};  // In order.
+  Index last_void = 0;                   // The last entry that tried to write the key, and did not.
 };
 
 // All keys that the watch follows.
@@ -49,6 +55,7 @@ struct SeenEvent {
 struct SeenUpdate {
   std::vector<SeenEvent> events;
   std::map<PartitionId, Index> must_know = {};  // With `caught_up`: committed when the call began.
+  UnixMillis as_of = 0;
 };
 
 // Returns the first rule that `updates` break; empty if they break none. `from_now`: the watcher

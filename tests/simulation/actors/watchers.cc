@@ -107,6 +107,9 @@ void Watchers::Record(Client& client, const node::WatchUpdate& update) {
                                            std::string(event.value), event.catching_up});
     }
   }
+  if (around_.clocks.are_all_right()) {
+    client.seen.back().as_of = update.as_of - std::min(update.as_of, 2 * around_.clocks.Drift());
+  }
   client.token_before = std::exchange(client.request.resume, update.token);
   const bool says_so = update.caught_up || around_.sabotage == Sabotage::kCatchUpTooSoon;
   if (says_so && !std::exchange(client.has_caught_up, true))

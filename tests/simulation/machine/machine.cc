@@ -198,6 +198,13 @@ void Machine::RollBack(const Remembered& remembered) {
   around_.ledger.Wiped(host());
 }
 
+void Machine::GoBack() {
+  KVD_CHECK(process_ == nullptr && copy_ != nullptr, "nobody uses the disk, and it has a copy");
+  around_.world.Trace(name(), "goes back in time");
+  disks_.push_back(std::move(copy_));
+  around_.consensus.AddMachine(host(), name(), disk());
+}
+
 void Machine::Wipe() {
   KVD_CHECK(process_ == nullptr, "nobody uses the disk that is lost");
   around_.world.Trace(name(), "loses its disk");

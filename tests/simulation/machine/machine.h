@@ -83,6 +83,10 @@ class Machine {
   // Whether everybody notices that a process is of the copy.
   [[nodiscard]] bool IsCopyBefore(const Remembered& remembered) const;
 
+  // Likewise, but unnoticed, because all machines go back together. REQUIRES: nothing runs, and
+  // Consensus is as it was when the copy was made.
+  void GoBack();
+
   // Somebody does not remember the log any more: where nothing else tells that the disk was rolled
   // back, it is condemned.
   void NoteForgotten();

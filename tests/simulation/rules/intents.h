@@ -25,6 +25,7 @@ class Intents {
     Index vote = 0;
     Index finished = std::numeric_limits<Index>::max();  // The entry that has removed it.
     bool is_committed = false;                           // A Decide has named its vote.
+    UnixMillis committed_at = 0;                         // The true time of that.
   };
 
   void Add(PartitionId partition, Intent intent) { all_[partition].push_back(std::move(intent)); }

@@ -90,7 +90,22 @@ void Truth::Append(PartitionId partition, const storage::LogEntry& entry,
     if (decide != nullptr) Finish(partition, known, next, {decide->attempt});
     PassTime(partition, known, known.time, entry.index);  // For the keys that it has unlocked.
   }
+  if (next.command) NoteVoidWrites(known, next);
   known.entries.push_back(std::move(next));
+}
+
+// A Prepare writes nothing yet, and a sweep removes what is absent already.
+void Truth::NoteVoidWrites(Partition& partition, const Entry& entry) {
+  const bool prepares = entry.command->phase_as<partition::Prepare>() != nullptr;
+  for (const partition::KeyWrite& write : entry.command->mutation.writes) {
+    const auto changes = partition.changes.find(write.key);
+    if (changes == partition.changes.end()) continue;
+    const testing::TrueChange& last = changes->second.back();
+    bool has_effect = !write.writes() || (last.index == entry.entry.index && !last.by_time);
+    if (prepares) has_effect = last.value.has_value();
+    if (write.action == partition::KeyWrite::Action::kExpire) has_effect = last.by_time;
+    if (!has_effect) partition.last_void[write.key] = entry.entry.index;
+  }
 }
 
 // Each request is decided once, and its repetitions are answered with that.
@@ -143,7 +158,8 @@ void Truth::JudgeWrite(PartitionId id, Partition& partition, const Entry& entry)
   if (entry.outcome.what != expected.what) {
     return Fail(id, fmt::format("entry {} does what it should not", version));
   }
-  for (const auto& [key, state] : expected.changed) Set(partition, key, version, state);
+  for (const auto& [key, state] : expected.changed)
+    Set(partition, key, version, state, clocks_.TrueTime());
 }
 
 void Truth::JudgePrepare(PartitionId id, Partition& partition, const Entry& entry) {
@@ -174,6 +190,7 @@ void Truth::JudgeDecide(PartitionId id, Partition& partition, const Entry& entry
                                   entry.entry.index, of.value));
     }
     intent->is_committed = true;
+    intent->committed_at = clocks_.TrueTime();
     if (of == id) Finish(id, partition, entry, {decide.attempt, vote});
   }
 }
@@ -188,7 +205,8 @@ void Truth::Finish(PartitionId id, Partition& partition, const Entry& entry,
   }
   if (!intent->is_committed) return;
   const Expected expected = Expect(intent->items, partition.present, index, entry.time);
-  for (const auto& [key, state] : expected.changed) Set(partition, key, index, state);
+  for (const auto& [key, state] : expected.changed)
+    Set(partition, key, index, state, intent->committed_at);
 }
 
 void Truth::PassTime(PartitionId id, Partition& partition, UnixMillis time, Index index) {
@@ -209,15 +227,17 @@ void Truth::PassTime(PartitionId id, Partition& partition, UnixMillis time, Inde
   }
   for (const std::string& key : ended) {
     world_.Trace("truth", fmt::format("{} expires at entry {}", Quoted(key), index));
-    Set(partition, key, index, {}, /*by_time=*/true);
+    Set(partition, key, index, {}, /*made_at=*/0);
   }
 }
 
+// `made_at` is 0 if the key has expired.
 void Truth::Set(Partition& partition, const std::string& key, Index index, const KeyState& state,
-                bool by_time) {
+                UnixMillis made_at) {
   if (state.version == 0 && !partition.present.contains(key)) return;
-  partition.changes[key].push_back(
-      {index, state.version != 0 ? std::optional(state.value) : std::nullopt, by_time});
+  partition.changes[key].push_back({index,
+                                    state.version != 0 ? std::optional(state.value) : std::nullopt,
+                                    made_at == 0, made_at});
   partition.keys[key].emplace_back(index, state);
   partition.present.erase(key);
   if (state.version != 0) partition.present.emplace(key, state);
@@ -232,8 +252,12 @@ std::vector<std::string> Truth::Keys(PartitionId partition) const {
 testing::TrueKeys Truth::History(const node::WatchQuery& query, uint32_t partitions) const {
   testing::TrueKeys keys;
   for (uint32_t p = 0; p < partitions; ++p) {
-    for (const auto& [key, changes] : At(PartitionId{p}).changes) {
+    const Partition& partition = At(PartitionId{p});
+    for (const auto& [key, changes] : partition.changes) {
       if (query.Matches(key)) keys[key] = {PartitionId{p}, changes};
+    }
+    for (const auto& [key, index] : partition.last_void) {
+      if (query.Matches(key)) keys[key].last_void = index;
     }
   }
   return keys;

@@ -55,5 +55,25 @@ TEST(WatchHistoryTest, EachBrokenRuleIsNamed) {
   EXPECT_THAT(Judged({{{Live("a", 1), Live("b", 2)}, {{kOnly, 3}}}}), HasSubstr("is not current"));
 }
 
+TEST(WatchHistoryTest, AWatcherKnowsWhatWasMadeBeforeItsAsOf) {
+  const TrueKeys truth = {{"a", {kOnly, {{1, "1", false, 100}, {2, "2", false, 200}}}}};
+  EXPECT_EQ(JudgeWatch(truth, {{.events = {Live("a", 1)}, .as_of = 200}}), "");
+  EXPECT_THAT(JudgeWatch(truth, {{.events = {Live("a", 1)}, .as_of = 201}}),
+              HasSubstr("is not current"));
+}
+
+TEST(WatchHistoryTest, ARemovalHasItsVersionAndKindUnlessAWriteHadNoEffect) {
+  TrueKeys truth = {{"a", {kOnly, {{1, "1"}, {2}, {3, "3"}, {4}}}}};
+  const auto judged = [&](SeenEvent::Kind kind, Version version) {
+    return JudgeWatch(truth, {{{{kind, kOnly, "a", version, "", true}}, {{kOnly, 5}}}});
+  };
+  EXPECT_EQ(judged(SeenEvent::Kind::kDeleted, 4), "");
+  EXPECT_THAT(judged(SeenEvent::Kind::kExpired, 4), EndsWith("is not its removal"));
+  EXPECT_THAT(judged(SeenEvent::Kind::kDeleted, 5), EndsWith("is not its removal"));
+  truth.at("a").last_void = 5;
+  EXPECT_EQ(judged(SeenEvent::Kind::kDeleted, 5), "");
+  EXPECT_THAT(judged(SeenEvent::Kind::kDeleted, 2), EndsWith("is not its removal"));
+}
+
 }  // namespace
 }  // namespace kvd::testing

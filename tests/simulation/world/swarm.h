@@ -183,7 +183,10 @@ enum class Sabotage : uint8_t {
   kRestartInSilence,  // A watcher is not told that a partition begins anew.
   kResumeTooEarly,    // A client resumes from the token before its last.
   kSplitUpdates,      // Each event is an update of its own.
-  kCatchUpTooSoon,    // Every update says that it has caught up.
+  kAnyReignCounts,    // This and the next two: see server/partition/rules.h.
+  kFirstRemovalCounts,
+  kAsOfIsNow,
+  kCatchUpTooSoon,  // Every update says that it has caught up.
 
   // Rules of expiry.
   kExpireWithoutLog,    // The owner deletes expired keys from its own store, and proposes nothing.
