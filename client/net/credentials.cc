@@ -3,16 +3,19 @@
 #include <fmt/format.h>
 #include <grpcpp/security/credentials.h>
 
+#include <array>
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
-#include <iterator>
 #include <string>
 #include <system_error>
 #include <utility>
 
 namespace kvd::client {
 namespace {
+
+// A system's bundle of all public authorities has about 200 KiB.
+constexpr size_t kMaxPemBytes = size_t{16} << 20U;
 
 Error BadFile(std::string message) {
   return {.kind = ErrorKind::kBadRequest, .message = std::move(message)};
@@ -21,9 +24,19 @@ Error BadFile(std::string message) {
 Result<std::string> ReadPem(const std::string& file) {
   errno = 0;
   std::ifstream in(file, std::ios::binary);
-  std::string text{std::istreambuf_iterator<char>(in), {}};
+  std::string text;
+  std::array<char, 16384> chunk{};
+  while (in && text.size() <= kMaxPemBytes) {
+    in.read(chunk.data(), chunk.size());
+    text.append(chunk.data(), static_cast<size_t>(in.gcount()));
+  }
   if (!in.is_open() || in.bad()) {
     return BadFile(fmt::format("read {}: {}", file, std::generic_category().message(errno)));
+  }
+  if (text.size() > kMaxPemBytes) {
+    return BadFile(
+        fmt::format("read {}: larger than {} MiB, so it is no certificate or key; name a PEM file",
+                    file, kMaxPemBytes >> 20U));
   }
   if (text.find("-----BEGIN ") == std::string::npos) {
     return BadFile(fmt::format("read {}: not a PEM file (no -----BEGIN line)", file));

@@ -493,6 +493,8 @@ TEST(ClientTest, BadEndpointsAndFilesAreNamed) {
   EXPECT_THAT(Client::Open({.tls = Tls{.ca_file = "/nonexistent/ca.pem"}}).error().message,
               HasSubstr("/nonexistent/ca.pem"));
   EXPECT_THAT(Client::Open({.tls = Tls{.cert_file = "c.pem"}}).error().message, HasSubstr("both"));
+  EXPECT_THAT(Client::Open({.tls = Tls{.ca_file = "/dev/zero"}}).error().message,
+              HasSubstr("larger than 16 MiB"));
 }
 
 TEST(ClientTest, TlsToANodeWithoutSaysWhatToLeaveOut) {
