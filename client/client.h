@@ -38,6 +38,7 @@
 #include "client/request_id.h"
 #include "client/result.h"
 #include "common/clock.h"
+#include "common/uuid.h"
 
 namespace kvd::client {
 
@@ -62,6 +63,15 @@ struct Tls {
   std::string key_file{};
 };
 
+// The addresses that a cluster has told for its nodes, as in ClusterStatus.
+struct LearnedNodes {
+  std::string cluster{};  // The cluster's name.
+  Uuid cluster_id{};
+  std::vector<std::string> addresses{};
+
+  friend bool operator==(const LearnedNodes&, const LearnedNodes&) = default;
+};
+
 struct Options {
   // host:port, [v6]:port or name:port. Endpoints are tried in this order.
   std::vector<std::string> endpoints = {"127.0.0.1:7400"};
@@ -79,6 +89,15 @@ struct Options {
 
   // Allows plaintext to addresses other than loopback, which exposes keys and values in transit.
   bool insecure = false;
+
+  // If set, no request is sent to a node of another cluster. Calls fail with WRONG_CLUSTER if the
+  // endpoints lead only to others. If not, the client stays in the first cluster that it reaches
+  // while one of `endpoints` leads there. README.md says when it follows them to a new id.
+  std::optional<Uuid> cluster_id{};
+
+  // Further addresses to try after `endpoints`. One is used only if it leads to the client's
+  // cluster, and if `tls` and `insecure` permit it.
+  std::optional<LearnedNodes> learned{};
 };
 
 // Here and in the other per-call options, `timeout` overrides Options::timeout.
@@ -181,6 +200,11 @@ class Client {
 
   // REQUIRES: no call is in progress.
   ~Client();
+
+  // Returns a client with connections of its own, and with these values for the options of the same
+  // names. Unlike Open() it cannot fail, also if the TLS files were pipes or have gone.
+  [[nodiscard]] Client With(const std::optional<Uuid>& cluster_id,
+                            const std::optional<LearnedNodes>& learned) const;
 
   // Returns the value of a key. An absent key is not an error: GetAnswer::entry is then nullopt.
   Result<GetAnswer> Get(std::string_view key, ReadOptions options = {}) const;

@@ -22,6 +22,11 @@ Result<Client> Client::Open(const Options& options) {
   return Client(*std::move(core));
 }
 
+Client Client::With(const std::optional<Uuid>& cluster_id,
+                    const std::optional<LearnedNodes>& learned) const {
+  return Client(core_->With(cluster_id, learned));
+}
+
 Result<uint64_t> Client::Count(const KeyRange& range, ReadOptions options) const {
   auto walk = PartitionWalk::Open(
       *this, range,

@@ -9,7 +9,8 @@
 namespace kvd::client {
 
 Watcher::Watcher(const Client& client, WatchedKeys keys, WatchOptions options)
-    : session_(std::make_unique<WatchSession>(client.core_->EndpointsForWatch(), std::move(keys),
+    : session_(std::make_unique<WatchSession>(client.core_->EndpointsForWatch(),
+                                              client.core_->guard(), std::move(keys),
                                               std::move(options), client.core_->timeout())) {}
 Watcher::Watcher(Watcher&&) noexcept = default;
 Watcher& Watcher::operator=(Watcher&&) noexcept = default;

@@ -30,6 +30,15 @@ Retry::Step Attempts::OnError(const Error& error, size_t node, Deadline now) {
   return step;
 }
 
+void Attempts::OnNotAdmitted(const Error& error, size_t node) {
+  passed_over_.insert(node);
+  if (error.reason == Reason::kNodeJoining) {
+    (void)retry().OnError(error);
+  } else {
+    retry().OnUnreachable(error);
+  }
+}
+
 bool Attempts::OnUnreachable(const Error& error, bool may_connect) {
   retry().OnUnreachable(error);
   passed_over_ = never_there_;

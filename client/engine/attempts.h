@@ -52,6 +52,9 @@ class Attempts {
   // the base that the refusing node suggested, or 0 if it suggested none.
   [[nodiscard]] Retry::Step OnError(const Error& error, size_t node, Deadline now);
 
+  // Records that the ClusterGuard did not admit a node, to which nothing was sent.
+  void OnNotAdmitted(const Error& error, size_t node);
+
   // Call when no node is left to try. Returns whether to try all nodes again after Retry::Pause().
   // Pass true for `may_connect` if the client has connected before, or is connecting right now.
   [[nodiscard]] bool OnUnreachable(const Error& error, bool may_connect);

@@ -38,7 +38,7 @@ class Caller::Operation {
       auto connected = caller_.failover_.Connect(passed_over_, ConnectDeadline());
       if (connected.ok()) {
         if (auto result = Try(*connected)) return *std::move(result);
-      } else if (!attempts_.OnUnreachable(connected.error(), caller_.failover_.has_connected()) ||
+      } else if (!attempts_.OnUnreachable(connected.error(), caller_.has_connected_) ||
                  !Sleep(retry_.Pause())) {
         break;
       }
@@ -68,6 +68,22 @@ class Caller::Operation {
 
   // Makes one attempt. Returns the final result, or nullopt to retry.
   std::optional<Result<Answered>> Try(const std::shared_ptr<Connection>& at) {
+    if (!caller_.guard_.IsChecked(*at)) {
+      v1::PingResponse ping;
+      const grpc::Status status = Ping(*at, ping);
+      if (!status.ok()) return OnError(at, Translate(status, {.endpoint = at->name}));
+      if (const auto refusal = caller_.guard_.Check(*at, ping, deadline_)) {
+        caller_.failover_.Forget(at);
+        attempts_.OnNotAdmitted(*refusal, at->endpoint);
+        return std::nullopt;
+      }
+      caller_.LearnIssued(ping);
+    }
+    if (!caller_.has_connected_) caller_.has_connected_ = true;
+    return SendTo(at);
+  }
+
+  std::optional<Result<Answered>> SendTo(const std::shared_ptr<Connection>& at) {
     if (const auto silence = ChooseBase(*at)) return OnError(at, *silence);
 
     grpc::ClientContext context;
@@ -89,14 +105,23 @@ class Caller::Operation {
     return OnError(at, Translate(status, {plan_.writes, at->name}));
   }
 
+  grpc::Status Ping(const Connection& at, v1::PingResponse& ping) const {
+    grpc::ClientContext context;
+    const std::stop_callback cancel(plan_.stop, [&context] { context.TryCancel(); });
+    return Identify(at, context, TryDeadline(), ping);
+  }
+
   // Sets the RequestId::base (see bases.h) of a write that has none, unless an earlier attempt may
   // have been applied. Returns an error if the node was asked for a base and did not respond.
   std::optional<Error> ChooseBase(const Connection& at) {
     if (!attempts_.owns_id() || attempts_.id().base != 0 || retry_.is_unanswered())
       return std::nullopt;
     if (caller_.names_.bases.AgeAt(SteadyClock::now()) >= Bases::kGoodFor) {
-      const grpc::Status status = caller_.FetchIssuedBase(at, TryDeadline(), plan_.stop);
-      if (!status.ok()) {
+      v1::PingResponse ping;
+      const grpc::Status status = Ping(at, ping);
+      if (status.ok()) {
+        caller_.LearnIssued(ping);
+      } else {
         Error error = Translate(status, {.writes = false, .endpoint = at.name});
         if (error.kind == ErrorKind::kUnreachable || error.timed_out) return error;
       }
@@ -154,28 +179,23 @@ class Caller::Operation {
   std::set<size_t> broke_once_;
 };
 
-Caller::Caller(Options options)
+Caller::Caller(Options options, ClusterGuard& guard)
     : timeout_(options.timeout),
       try_timeout_(options.try_timeout),
-      failover_(std::move(options.endpoints), std::move(options.credentials)) {}
+      guard_(guard),
+      failover_(std::move(options.endpoints), std::move(options.credentials)),
+      has_connected_(failover_.has_learned()) {}
 
 Result<Caller::Answered> Caller::Run(const Plan& plan, const Send& send) {
   return Operation(*this, plan, send).Run();
 }
 
-grpc::Status Caller::FetchIssuedBase(const Connection& at, Deadline deadline,
-                                     const std::stop_token& stop) {
-  grpc::ClientContext context;
-  context.set_deadline(ToGrpc(deadline));
-  const std::stop_callback cancel(stop, [&context] { context.TryCancel(); });
-  v1::PingResponse response;
-  grpc::Status status = at.cluster->Ping(&context, {}, &response);
+void Caller::LearnIssued(const v1::PingResponse& response) {
   // A node that supports issuing a RequestId::base returns 0 until it has joined a cluster. That 0
   // is not recorded, because the next endpoint may issue a base.
   const bool waits =
       response.base() == 0 && Includes(response.feature_level(), Feature::kIssuedBase);
-  if (status.ok() && !waits) names_.bases.LearnIssued(response.base(), SteadyClock::now());
-  return status;
+  if (!waits) names_.bases.LearnIssued(response.base(), SteadyClock::now());
 }
 
 bool Caller::FetchBases(const Connection& at, Deadline deadline) {

@@ -5,6 +5,7 @@
 // Threading: thread-safe. Run() blocks, and holds no lock while it waits for a node.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -14,6 +15,7 @@
 #include <vector>
 
 #include "client/engine/attempts.h"
+#include "client/engine/cluster_guard.h"
 #include "client/net/answer_time.h"
 #include "client/net/failover.h"
 #include "client/request_id.h"
@@ -57,7 +59,8 @@ class Caller {
   using Send = std::function<grpc::Status(const Connection& at, grpc::ClientContext& context,
                                           const RequestId& id)>;
 
-  explicit Caller(Options options);
+  // `guard` must outlive this object.
+  Caller(Options options, ClusterGuard& guard);
 
   Result<Answered> Run(const Plan& plan, const Send& send);
 
@@ -68,8 +71,7 @@ class Caller {
  private:
   class Operation;
 
-  grpc::Status FetchIssuedBase(const Connection& at, Deadline deadline,
-                               const std::stop_token& stop);
+  void LearnIssued(const v1::PingResponse& response);
 
   // Fetches the ring from `at` to learn the partitions' log indexes. Returns true on success.
   bool FetchBases(const Connection& at, Deadline deadline);
@@ -77,7 +79,9 @@ class Caller {
   const Duration timeout_;
   const Duration try_timeout_;
   AnswerTime answer_time_;
+  ClusterGuard& guard_;
   Failover failover_;
+  std::atomic<bool> has_connected_;  // To a node that the guard has admitted.
   WriteNames names_;
 };
 

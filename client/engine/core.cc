@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "client/codec/own_errors.h"
 #include "client/codec/translate.h"
 #include "config/host_port.h"
@@ -26,6 +28,17 @@ Result<std::vector<Endpoint>> ParseEndpoints(const Options& options) {
   }
   if (endpoints.empty()) return BadRequest("no endpoint given");
   return endpoints;
+}
+
+Access WithLearned(Access access, const std::optional<LearnedNodes>& learned) {
+  if (!learned) return access;
+  for (const std::string& address : learned->addresses) {
+    const auto at = config::HostPort::Parse(address);
+    const auto is_it = [&](const Endpoint& each) { return each.at.ToString() == at->ToString(); };
+    if (!at.ok() || !access.Permits(*at) || std::ranges::any_of(access.endpoints, is_it)) continue;
+    access.endpoints.push_back({.name = address, .at = *at, .is_learned = true});
+  }
+  return access;
 }
 
 grpc::Status CallUnary(v1::KV::Stub& kv, grpc::ClientContext* context, const Op::Request& in,
@@ -54,9 +67,22 @@ Result<std::shared_ptr<Core>> Core::Open(const Options& options, const PipelineO
 }
 
 Core::Core(Access access, const Options& options, const PipelineOptions& pipeline)
-    : settings_{options.timeout, options.try_timeout, pipeline.max_underway},
-      access_(std::move(access)),
-      caller_({access_.endpoints, access_.credentials, options.timeout, options.try_timeout}) {}
+    : options_(options),
+      settings_{options.timeout, options.try_timeout, pipeline.max_underway},
+      access_(WithLearned(std::move(access), options.learned)),
+      guard_(std::make_shared<ClusterGuard>(access_, options)),
+      caller_({access_.endpoints, access_.credentials, options.timeout, options.try_timeout},
+              *guard_) {}
+
+std::shared_ptr<Core> Core::With(const std::optional<Uuid>& cluster_id,
+                                 const std::optional<LearnedNodes>& learned) const {
+  Access given = access_;
+  std::erase_if(given.endpoints, [](const Endpoint& endpoint) { return endpoint.is_learned; });
+  Options options = options_;
+  options.cluster_id = cluster_id;
+  options.learned = learned;
+  return std::make_shared<Core>(std::move(given), options, PipelineOptions{settings_.max_underway});
+}
 
 // A node takes 1024 calls at a time on one connection. Watches never end, so they have connections
 // of their own, and as many as they need.
@@ -96,7 +122,7 @@ Result<Caller::Answered> Core::Send(const Op& op, v1::PipelineResponse::Answer& 
 }
 
 PipelineCore& Core::streams() {
-  std::call_once(streams_started_, [this] { streams_.emplace(access_, settings_); });
+  std::call_once(streams_started_, [this] { streams_.emplace(access_, *guard_, settings_); });
   return *streams_;
 }
 

@@ -17,6 +17,7 @@
 #include "client/codec/decode.h"
 #include "client/codec/op.h"
 #include "client/engine/caller.h"
+#include "client/engine/cluster_guard.h"
 #include "client/engine/pipeline_core.h"
 #include "client/net/access.h"
 #include "client/pipeline.h"
@@ -35,7 +36,12 @@ class Core {
   static Result<std::shared_ptr<Core>> Open(const Options& options,
                                             const PipelineOptions& pipeline = {});
 
+  // `access` has only the given endpoints.
   Core(Access access, const Options& options, const PipelineOptions& pipeline);
+
+  // As Client::With().
+  [[nodiscard]] std::shared_ptr<Core> With(const std::optional<Uuid>& cluster_id,
+                                           const std::optional<LearnedNodes>& learned) const;
 
   // Runs the operation and blocks until it has a result. `stop` cancels the operation.
   template <typename Answer>
@@ -97,6 +103,7 @@ class Core {
 
   // The connections for one more watch, which keeps the result for as long as it lasts.
   [[nodiscard]] std::shared_ptr<Failover> EndpointsForWatch();
+  [[nodiscard]] const std::shared_ptr<ClusterGuard>& guard() const { return guard_; }
 
  private:
   template <typename Stub, typename Request, typename Message>
@@ -113,8 +120,10 @@ class Core {
 
   PipelineCore& streams();
 
+  const Options options_;
   const PipelineCore::Settings settings_;
   const Access access_;
+  const std::shared_ptr<ClusterGuard> guard_;  // A Watcher may outlive its client.
   Caller caller_;
   std::once_flag streams_started_;
   std::optional<PipelineCore> streams_;

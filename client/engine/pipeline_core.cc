@@ -66,8 +66,10 @@ std::shared_ptr<Op::Request> PipelineCore::Operation::Try(uint64_t tag, Deadline
   return op.request;
 }
 
-PipelineCore::PipelineCore(Access access, const Settings& settings)
-    : settings_(settings), streams_(std::move(access), queue_, *this), thread_([this] { Run(); }) {}
+PipelineCore::PipelineCore(Access access, ClusterGuard& guard, const Settings& settings)
+    : settings_(settings),
+      streams_(std::move(access), guard, queue_, *this),
+      thread_([this] { Run(); }) {}
 
 PipelineCore::~PipelineCore() {
   AwaitAll();
@@ -241,11 +243,17 @@ void PipelineCore::SendThoseWithoutBase() {
 // Called when every node has been tried or is unreachable. Gives up or schedules a retry.
 void PipelineCore::OnNobody(uint64_t tag, Operation& operation, Deadline now) {
   const bool may_connect = streams_.has_connected() || streams_.IsAnyOpening();
-  if (!operation.attempts.OnUnreachable(streams_.WhyNobody(), may_connect) ||
+  const Error why = streams_.WhyNobody();
+  if (!operation.attempts.OnUnreachable(why, may_connect || why.reason == Reason::kOverloaded) ||
       now >= operation.attempts.deadline()) {
     return End(tag, operation.attempts.GiveUp());
   }
   operation.next_at = now + operation.attempts.retry().Pause();
+}
+
+bool PipelineCore::Admits(PipelineStream& stream, const v1::PingResponse& ping) {
+  absl::MutexLock lock(&mu_);
+  return streams_.Admits(stream, ping, SteadyClock::now());
 }
 
 void PipelineCore::OnOpen(PipelineStream& stream) {
@@ -286,7 +294,7 @@ Deadline PipelineCore::OnAnswer(PipelineStream& stream, Answer& answer) {
 
 void PipelineCore::OnClosed(PipelineStream& stream, bool was_open, const grpc::Status& status) {
   absl::MutexLock lock(&mu_);
-  streams_.OnClosed(stream, was_open, status.error_message(), SteadyClock::now());
+  streams_.OnClosed(stream, was_open, status, SteadyClock::now());
   std::vector<uint64_t> there;
   for (const auto& [tag, operation] : operations_) {
     if (operation->at == &stream) there.push_back(tag);

@@ -34,7 +34,8 @@ class PipelineCore final : public PipelineStreamListener {
     size_t max_underway = 0;
   };
 
-  PipelineCore(Access access, const Settings& settings);
+  // `guard` must outlive this object.
+  PipelineCore(Access access, ClusterGuard& guard, const Settings& settings);
 
   ~PipelineCore() override;
   PipelineCore(const PipelineCore&) = delete;
@@ -76,6 +77,8 @@ class PipelineCore final : public PipelineStreamListener {
     Result<Response> result;
   };
 
+  bool Admits(PipelineStream& stream, const v1::PingResponse& ping) override
+      ABSL_LOCKS_EXCLUDED(mu_);
   void OnOpen(PipelineStream& stream) override ABSL_LOCKS_EXCLUDED(mu_);
   void OnAnswers(PipelineStream& stream, v1::PipelineResponse& response) override
       ABSL_LOCKS_EXCLUDED(mu_);

@@ -27,7 +27,7 @@ bool PipelineStream::was_open() const {
   return was_open_;
 }
 
-void PipelineStream::Open(const std::shared_ptr<grpc::Channel>& channel) {
+void PipelineStream::Open(const ConnectionOptions& options) {
   {
     absl::MutexLock lock(&mu_);
     if (state_ != State::kClosed) return;
@@ -36,6 +36,7 @@ void PipelineStream::Open(const std::shared_ptr<grpc::Channel>& channel) {
     call_ = std::make_unique<Call>();
     ++using_;
   }
+  const auto channel = MakeChannel(options, call_->seal);
   kv_ = v1::KV::NewStub(channel);
   cluster_ = v1::Cluster::NewStub(channel);
   call_->stream = kv_->PrepareAsyncPipeline(&call_->context, &queue_);
@@ -87,11 +88,22 @@ void PipelineStream::Cancel() {
     ++using_;
   }
   call_->context.TryCancel();
+  call_->ping_context.TryCancel();
   End();
 }
 
 void PipelineStream::Started(bool ok) {
   if (!ok) return Read(false);
+  call_->seal.Close();  // The Ping thus takes the connection that the call has.
+  call_->ping_reader = cluster_->AsyncPing(&call_->ping_context, {}, &queue_);
+  call_->ping_reader->Finish(&call_->ping, &call_->ping_status, &pinged_);
+}
+
+void PipelineStream::Pinged() {
+  if (!call_->ping_status.ok() || !listener_.Admits(*this, call_->ping)) {
+    call_->context.TryCancel();
+    return Read(false);
+  }
   {
     absl::MutexLock lock(&mu_);
     state_ = State::kOpen;
@@ -149,7 +161,7 @@ void PipelineStream::Finished() {
     queued_.clear();
     state_ = State::kClosed;
   }
-  listener_.OnClosed(*this, was_open, call->status);
+  listener_.OnClosed(*this, was_open, call->ping_status.ok() ? call->status : call->ping_status);
 }
 
 }  // namespace kvd::client

@@ -1,5 +1,6 @@
 // One gRPC stream of KV.Pipeline to one node. If it breaks, it can be opened again. Operations that
-// are queued while a gRPC write is outstanding are batched into the next message.
+// are queued while a gRPC write is outstanding are batched into the next message. The stream is
+// open, and sends them, only after its listener has admitted the node's answer to a Ping.
 //
 // Threading: thread-safe; completions are reported to the thread that polls the queue. Calls
 // neither gRPC nor its listener with its lock held.
@@ -20,6 +21,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "client/net/connection.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/kv.grpc.pb.h"
 
@@ -41,6 +43,9 @@ class PipelineStream;
 class PipelineStreamListener {
  public:
   virtual ~PipelineStreamListener() = default;
+
+  // Returns whether operations may be sent to this node. If not, the stream closes unopened.
+  virtual bool Admits(PipelineStream& stream, const v1::PingResponse& ping) = 0;
   virtual void OnOpen(PipelineStream& stream) = 0;
   virtual void OnAnswers(PipelineStream& stream, v1::PipelineResponse& response) = 0;
 
@@ -69,8 +74,9 @@ class PipelineStream {
   // Whether the current call has ever been open, so that queued operations may have been sent.
   [[nodiscard]] bool was_open() const ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Starts a new call on `channel`. A no-op unless the stream is closed.
-  void Open(const std::shared_ptr<grpc::Channel>& channel) ABSL_LOCKS_EXCLUDED(mu_);
+  // Starts a new call on a new channel, which uses the current certificate and lets a load
+  // balancer pick a new target. A no-op unless the stream is closed.
+  void Open(const ConnectionOptions& options) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Queues an operation, which must not be modified afterwards. Returns false if the stream is
   // neither open nor opening.
@@ -92,9 +98,15 @@ class PipelineStream {
     size_t reads = 0;
     v1::PipelineResponse* response = nullptr;  // The target of the pending read.
     grpc::Status status;
+    Seal seal;
+    grpc::ClientContext ping_context;
+    std::unique_ptr<grpc::ClientAsyncResponseReader<v1::PingResponse>> ping_reader;
+    v1::PingResponse ping;
+    grpc::Status ping_status;
   };
 
   void Started(bool ok);
+  void Pinged();
   void ReadNext();
   void Read(bool ok);
   void Written();
@@ -110,6 +122,7 @@ class PipelineStream {
   std::unique_ptr<v1::KV::Stub> kv_;
   std::unique_ptr<v1::Cluster::Stub> cluster_;
   CompletionTag started_{[this](bool ok) { Started(ok); }};
+  CompletionTag pinged_{[this](bool) { Pinged(); }};
   CompletionTag read_{[this](bool ok) { Read(ok); }};
   CompletionTag written_{[this](bool) { Written(); }};
   CompletionTag finished_{[this](bool) { Finished(); }};

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/codec/translate.h"
 #include "client/net/connection.h"
 #include "config/host_port.h"
 
@@ -35,6 +36,14 @@ std::shared_future<Trouble> AskWhy(const std::string& address, const std::option
       .share();
 }
 
+// Returns the error if a server has answered the Ping with one, rather than not at all.
+std::optional<Error> RefusalOfPing(const grpc::Status& status, const std::string& address) {
+  if (status.ok()) return std::nullopt;
+  Error error = Translate(status, {.endpoint = address});
+  if (error.kind == ErrorKind::kUnreachable || error.timed_out) return std::nullopt;
+  return error;
+}
+
 bool IsKnown(const std::shared_future<Trouble>& trouble) {
   return trouble.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
 }
@@ -43,13 +52,14 @@ bool IsKnown(const std::shared_future<Trouble>& trouble) {
 
 PipelineStream* PipelineStreams::Choose(std::string_view key, const std::set<size_t>& passed_over,
                                         Deadline now) {
+  FollowGuard();
   if (const std::string* owner = routes_.AddressOf(key)) {
-    if (PipelineStream* stream = Take(*owner, passed_over, /*silent_too=*/false, now)) {
-      return stream;
-    }
+    PipelineStream* stream = Take(*owner, passed_over, /*silent_too=*/false, now);
+    if (stream != nullptr && stream->was_open()) return stream;
   }
   for (auto& [address, place] : places_) {
-    const bool is_open = place.stream->state() == PipelineStream::State::kOpen;
+    const bool is_open =
+        place.stream->state() == PipelineStream::State::kOpen && place.admitted_in == generation_;
     if (is_open && !place.silent_since && !passed_over.contains(place.stream->number())) {
       return place.stream.get();
     }
@@ -65,6 +75,17 @@ PipelineStream* PipelineStreams::Choose(std::string_view key, const std::set<siz
   return nullptr;
 }
 
+// After a change of the client's cluster, forgets its routes and the refusals so far.
+void PipelineStreams::FollowGuard() {
+  const uint64_t generation = guard_.generation();
+  if (std::exchange(generation_, generation) == generation) return;
+  routes_ = {};
+  for (auto& [address, place] : places_) {
+    if (place.refusal) place.left_alone_until = Deadline::min();
+    place.refusal.reset();
+  }
+}
+
 PipelineStream* PipelineStreams::Take(const std::string& address,
                                       const std::set<size_t>& passed_over, bool silent_too,
                                       Deadline now) {
@@ -73,7 +94,9 @@ PipelineStream* PipelineStreams::Take(const std::string& address,
   if (place->silent_since && !silent_too) return nullptr;
   switch (place->stream->state()) {
     case PipelineStream::State::kOpen:
-      return place->stream.get();
+      if (place->admitted_in == generation_) return place->stream.get();
+      place->stream->Cancel();
+      return nullptr;
     case PipelineStream::State::kOpening:
       if (now < place->open_by) return place->stream.get();
       Redial(*place);
@@ -98,10 +121,10 @@ bool PipelineStreams::Open(Place& place, Deadline now) {
     if (!place.is_sought) place.left_alone_until = now + kLeftAlone;
     return false;
   }
-  // A new channel uses the current certificate, and lets a load balancer pick a new target.
-  place.stream->Open(MakeChannel({.target = machine::GrpcTarget(*found),
-                                  .authority = place.authority,
-                                  .credentials = access_.credentials}));
+  place.is_judged = false;
+  place.stream->Open({.target = machine::GrpcTarget(*found),
+                      .authority = place.endpoint.at.ToString(),
+                      .credentials = access_.credentials});
   place.open_by = now + place.open_timeout;
   return true;
 }
@@ -118,10 +141,24 @@ PipelineStreams::Place* PipelineStreams::PlaceAt(const std::string& address) {
   const auto found = places_.find(address);
   if (found != places_.end()) return &found->second;
   const auto at = config::HostPort::Parse(address);
-  if (!at.ok() || at->port == 0) return nullptr;
-  if (!access_.credentials->tls() && !access_.insecure && !at->is_loopback()) return nullptr;
+  if (!at.ok() || !access_.Permits(*at)) return nullptr;
+  const auto listed = std::ranges::find(access_.endpoints, at->ToString(),
+                                        [](const Endpoint& each) { return each.at.ToString(); });
+  const Endpoint endpoint =
+      listed != access_.endpoints.end() ? *listed : Endpoint{address, *at, /*is_learned=*/true};
   auto stream = std::make_unique<PipelineStream>(address, places_.size(), queue_, listener_);
-  return &places_.try_emplace(address, *at, std::move(stream)).first->second;
+  return &places_.try_emplace(address, endpoint, std::move(stream)).first->second;
+}
+
+bool PipelineStreams::Admits(const PipelineStream& stream, const v1::PingResponse& ping,
+                             Deadline now) {
+  Place& place = Find(stream);
+  const Result<uint64_t> admitted = guard_.Admit(place.endpoint, ping, /*until=*/now);
+  FollowGuard();
+  place.is_judged = true;
+  place.admitted_in = admitted.ok() ? *admitted : 0;
+  place.refusal = admitted.ok() ? std::nullopt : std::optional(admitted.error());
+  return admitted.ok();
 }
 
 void PipelineStreams::OnOpen(const PipelineStream& stream) {
@@ -145,15 +182,21 @@ void PipelineStreams::OnAnswers(const PipelineStream& stream, Deadline sent_at, 
 }
 
 void PipelineStreams::OnClosed(const PipelineStream& stream, bool was_open,
-                               const std::string& grpc_message, Deadline now) {
+                               const grpc::Status& status, Deadline now) {
   Place& place = Find(stream);
   place.silent_since.reset();
   if (was_open) return;
+  if (!place.is_judged) place.refusal = RefusalOfPing(status, stream.address());
+  if (place.is_judged || place.refusal) {
+    place.why_closed = place.is_judged ? "is not in this cluster" : "does not tell its cluster";
+    place.left_alone_until = now + kLeftAlone;
+    return;
+  }
   if (place.is_redialled) {
     place.why_closed = "no answer";
     return;
   }
-  place.why_closed = WhyNotConnected(grpc_message);
+  place.why_closed = WhyNotConnected(status.error_message());
   const bool is_asking = place.trouble.valid() && !IsKnown(place.trouble);
   if (place.why_closed.empty() && !is_asking)
     place.trouble = AskWhy(stream.address(), access_.credentials->tls());
@@ -161,13 +204,14 @@ void PipelineStreams::OnClosed(const PipelineStream& stream, bool was_open,
 }
 
 bool PipelineStreams::IsAnyOpening() const {
-  return std::ranges::any_of(places_, [](const auto& each) {
-    const auto& [address, place] = each;
-    const PipelineStream::State state = place.stream->state();
-    return place.is_sought || place.is_redialled || state == PipelineStream::State::kOpening ||
-           state == PipelineStream::State::kClosing ||
-           (place.trouble.valid() && !IsKnown(place.trouble));
-  });
+  return guard_.IsSurveying() || std::ranges::any_of(places_, [](const auto& each) {
+           const auto& [address, place] = each;
+           const PipelineStream::State state = place.stream->state();
+           return place.is_sought || place.is_redialled ||
+                  state == PipelineStream::State::kOpening ||
+                  state == PipelineStream::State::kClosing ||
+                  (place.trouble.valid() && !IsKnown(place.trouble));
+         });
 }
 
 Trouble PipelineStreams::WhyNot(const Place& place) {
@@ -177,9 +221,13 @@ Trouble PipelineStreams::WhyNot(const Place& place) {
 }
 
 Error PipelineStreams::WhyNobody() const {
+  const bool is_any_open = std::ranges::any_of(places_, [](const auto& each) {
+    return each.second.stream->state() == PipelineStream::State::kOpen;
+  });
   std::string whys;
   bool not_authenticated = false;
   for (const auto& [address, place] : places_) {
+    if (place.refusal && !place.endpoint.is_learned && !is_any_open) return *place.refusal;
     const Trouble trouble = WhyNot(place);
     if (trouble.why.empty()) continue;
     whys += fmt::format("{}{} {}", whys.empty() ? "" : ", ", address, trouble.why);

@@ -1,5 +1,6 @@
 // Keeps a pipeline's gRPC streams, one per address, and chooses the stream for each operation: the
-// stream to the owner of its key, else any open stream, else a stream that can be opened.
+// stream to the owner of its key if that is open, else any open stream, else a stream that can be
+// opened. An owner's address that is silent or leads to another cluster thus delays nothing.
 //
 // Threading: confined to its owner; the streams themselves are thread-safe.
 #pragma once
@@ -13,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/engine/cluster_guard.h"
 #include "client/engine/pipeline_stream.h"
 #include "client/engine/routes.h"
 #include "client/net/access.h"
@@ -32,16 +34,19 @@ class PipelineStreams {
   // How long a node may leave a stream without an answer before the stream is cancelled.
   static constexpr Duration kBrokenAfter = std::chrono::seconds(1);
 
-  // `queue` and `listener` must outlive this object.
-  PipelineStreams(Access access, grpc::CompletionQueue& queue, PipelineStreamListener& listener)
-      : access_(std::move(access)), queue_(queue), listener_(listener) {}
+  // `guard`, `queue` and `listener` must outlive this object.
+  PipelineStreams(Access access, ClusterGuard& guard, grpc::CompletionQueue& queue,
+                  PipelineStreamListener& listener)
+      : access_(std::move(access)), guard_(guard), queue_(queue), listener_(listener) {}
 
   // Returns an open or opening stream that is not in `passed_over`; nullptr if there is none.
   [[nodiscard]] PipelineStream* Choose(std::string_view key, const std::set<size_t>& passed_over,
                                        Deadline now);
 
+  [[nodiscard]] bool Admits(const PipelineStream& stream, const v1::PingResponse& ping,
+                            Deadline now);
   void OnOpen(const PipelineStream& stream);
-  void OnClosed(const PipelineStream& stream, bool was_open, const std::string& grpc_message,
+  void OnClosed(const PipelineStream& stream, bool was_open, const grpc::Status& status,
                 Deadline now);
 
   // Marks the stream as unresponsive. It is then used only as a last resort, and is cancelled after
@@ -67,7 +72,8 @@ class PipelineStreams {
   [[nodiscard]] bool IsAnyOpening() const;
 
   // Returns an error that lists why each address is unreachable. The message has the same form as
-  // for unary calls: "no endpoint answered: 127.0.0.1:7400 connection refused, ...".
+  // for unary calls: "no endpoint answered: 127.0.0.1:7400 connection refused, ...". If a
+  // given endpoint was not admitted and no stream is open, returns that refusal instead.
   [[nodiscard]] Error WhyNobody() const;
 
   void FlushAll();
@@ -77,10 +83,12 @@ class PipelineStreams {
 
  private:
   struct Place {
-    Place(const config::HostPort& at, std::unique_ptr<PipelineStream> to)
-        : authority(at.ToString()), host(at.host, at.port), stream(std::move(to)) {}
+    Place(Endpoint where, std::unique_ptr<PipelineStream> to)
+        : endpoint(std::move(where)),
+          host(endpoint.at.host, endpoint.at.port),
+          stream(std::move(to)) {}
 
-    const std::string authority;
+    const Endpoint endpoint;
     machine::Host host;
     bool is_sought = false;  // The lookup of the host name is pending.
     std::unique_ptr<PipelineStream> stream;
@@ -93,11 +101,15 @@ class PipelineStreams {
     AnswerTime answer_time = {};
     std::string why_closed;  // Why connecting failed. If empty, see `trouble`.
     std::shared_future<Trouble> trouble = {};
+    bool is_judged = false;             // The guard has seen the node of the current call.
+    uint64_t admitted_in = 0;           // See ClusterGuard::generation().
+    std::optional<Error> refusal = {};  // Why the node was not admitted at the last attempt.
   };
 
   [[nodiscard]] PipelineStream* Take(const std::string& address,
                                      const std::set<size_t>& passed_over, bool silent_too,
                                      Deadline now);
+  void FollowGuard();
   [[nodiscard]] Place* PlaceAt(const std::string& address);
   [[nodiscard]] bool Open(Place& place, Deadline now);
   static void Redial(Place& place);
@@ -107,6 +119,8 @@ class PipelineStreams {
   }
 
   const Access access_;
+  ClusterGuard& guard_;
+  uint64_t generation_ = 0;  // Of the guard, when FollowGuard() last looked.
   grpc::CompletionQueue& queue_;
   PipelineStreamListener& listener_;
   std::map<std::string, Place> places_;

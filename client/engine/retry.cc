@@ -66,6 +66,7 @@ Retry::Step Retry::OnRefusal(const Error& error) {
 
 void Retry::OnUnreachable(const Error& error) {
   unreachable_ = error;
+  if (error.reason == Reason::kWrongCluster) wrong_cluster_ = error;
 }
 
 bool Retry::MayAskAgain(bool has_connected) const {
@@ -94,6 +95,15 @@ Duration Retry::LeastTime() const {
 }
 
 Error Retry::Conclude(const std::string& request_id) const {
+  Error error = Outcome(request_id);
+  if (!wrong_cluster_ || stopped_) return error;
+  const bool was_reached = last_refusal_ && last_refusal_->reason != Reason::kNodeDraining;
+  if (error.kind != ErrorKind::kOutcomeUnknown && !was_reached) return *wrong_cluster_;
+  error.message += "; " + wrong_cluster_->message;
+  return error;
+}
+
+Error Retry::Outcome(const std::string& request_id) const {
   KVD_CHECK(last_ || unreachable_, "a conclusion from something");
   if (!last_) return *unreachable_;
   const bool base_lost = last_->reason == Reason::kBaseTooOld;

@@ -51,6 +51,7 @@ class Retry {
 
   [[nodiscard]] Step OnError(const Error& error);
 
+  // Records why nothing could be sent. WRONG_CLUSTER is kept, since it explains the other errors.
   void OnUnreachable(const Error& error);
 
   // Whether to start over after all endpoints have been tried. `has_connected`: the client has
@@ -77,6 +78,7 @@ class Retry {
 
  private:
   [[nodiscard]] Step OnRefusal(const Error& error);
+  [[nodiscard]] Error Outcome(const std::string& request_id) const;
   [[nodiscard]] Error Unknown(const std::string& request_id) const;
 
   const Options options_;
@@ -84,6 +86,7 @@ class Retry {
   std::optional<Error> last_;          // The error of the last attempt that reached an endpoint.
   std::optional<Error> last_refusal_;  // The latest refusal; reported rather than a later timeout.
   std::optional<Error> unreachable_;
+  std::optional<Error> wrong_cluster_;  // A given endpoint has led to another cluster.
   bool unanswered_ = false;
   bool stopped_ = false;  // An error ruled out further attempts.
   int timeouts_ = 0;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/codec/own_errors.h"
+#include "client/codec/translate.h"
 #include "client/engine/write_ids.h"
 
 namespace kvd::client {
@@ -41,9 +42,10 @@ bool MayPass(const Error& error) {
 
 }  // namespace
 
-WatchSession::WatchSession(std::shared_ptr<Failover> endpoints, WatchedKeys keys,
-                           WatchOptions options, Duration timeout)
+WatchSession::WatchSession(std::shared_ptr<Failover> endpoints, std::shared_ptr<ClusterGuard> guard,
+                           WatchedKeys keys, WatchOptions options, Duration timeout)
     : endpoints_(std::move(endpoints)),
+      guard_(std::move(guard)),
       timeout_(options.timeout.value_or(timeout)),
       least_silence_(std::max(kLeastSilence, 3 * std::min(options.progress, kMostProgress))),
       invalid_(WhyInvalid(keys, options)),
@@ -62,6 +64,7 @@ Result<std::optional<WatchUpdate>> WatchSession::Next(Deadline until) {
   if (invalid_) return *invalid_;
   do {
     std::optional<Error> failure;
+    if (called_in_ != guard_->generation()) stream_.reset();
     if (stream_) {
       auto next = stream_->Next(std::min(until, SteadyNow() + most_silence_ - stream_->silence()));
       if (next.ok() && *next) {
@@ -81,11 +84,36 @@ Result<std::optional<WatchUpdate>> WatchSession::Next(Deadline until) {
 }
 
 std::optional<Error> WatchSession::Call() {
-  auto connected = endpoints_->Connect(passed_over_, SteadyNow() + kConnectWithin);
-  if (!connected.ok()) return connected.error();
-  stream_.emplace(*std::move(connected), request_);
-  called_at_ = SteadyNow();
-  return std::nullopt;
+  const bool asks_all = passed_over_.empty();
+  std::optional<Error> refusal;
+  while (true) {
+    auto connected = endpoints_->Connect(passed_over_, SteadyNow() + kConnectWithin);
+    if (!connected.ok()) return refusal.value_or(connected.error());
+    auto error = CheckCluster(**connected);
+    if (!error) {
+      stream_.emplace(*std::move(connected), request_);
+      called_in_ = guard_->generation();
+      called_at_ = SteadyNow();
+      return std::nullopt;
+    }
+    endpoints_->Forget(*connected);
+    passed_over_.insert((*connected)->endpoint);
+    // WRONG_CLUSTER is reported at once, so only if no endpoint of the right cluster was left out.
+    if (error->reason == Reason::kWrongCluster) {
+      if (asks_all) refusal = std::move(error);
+    } else if (!refusal && error->kind != ErrorKind::kUnreachable) {
+      refusal = std::move(error);
+    }
+  }
+}
+
+std::optional<Error> WatchSession::CheckCluster(const Connection& at) {
+  if (guard_->IsChecked(at)) return std::nullopt;
+  grpc::ClientContext context;
+  v1::PingResponse ping;
+  const grpc::Status status = Identify(at, context, SteadyNow() + kConnectWithin, ping);
+  if (!status.ok()) return Translate(status, {.endpoint = at.name});
+  return guard_->Check(at, ping, Deadline::max());
 }
 
 // The limit doubles, because a large update on a slow link looks like silence too.

@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 
+#include "client/engine/cluster_guard.h"
 #include "client/engine/watch_stream.h"
 #include "client/net/failover.h"
 #include "client/result.h"
@@ -20,8 +21,8 @@ namespace kvd::client {
 class WatchSession {
  public:
   // `timeout` is used unless `options` has one.
-  WatchSession(std::shared_ptr<Failover> endpoints, WatchedKeys keys, WatchOptions options,
-               Duration timeout);
+  WatchSession(std::shared_ptr<Failover> endpoints, std::shared_ptr<ClusterGuard> guard,
+               WatchedKeys keys, WatchOptions options, Duration timeout);
 
   // As Watcher::NextWithin().
   Result<std::optional<WatchUpdate>> Next(Deadline until);
@@ -29,6 +30,7 @@ class WatchSession {
  private:
   // Each returns an error that ends the current attempt, or nullopt.
   [[nodiscard]] std::optional<Error> Call();
+  [[nodiscard]] std::optional<Error> CheckCluster(const Connection& at);
   [[nodiscard]] std::optional<Error> CheckSilence();
 
   void OnUpdate(const WatchUpdate& update);
@@ -37,6 +39,7 @@ class WatchSession {
   [[nodiscard]] std::optional<Error> OnFailure(Error error);
 
   const std::shared_ptr<Failover> endpoints_;
+  const std::shared_ptr<ClusterGuard> guard_;
   const Duration timeout_;
   const Duration least_silence_;
   std::optional<Error> invalid_;  // Why no node would accept the request.
@@ -44,6 +47,7 @@ class WatchSession {
   Random random_;
 
   std::optional<WatchStream> stream_;
+  uint64_t called_in_ = 0;  // The guard's generation.
   Deadline called_at_;
   Duration most_silence_;
   std::set<size_t> passed_over_;

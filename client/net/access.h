@@ -12,9 +12,14 @@
 namespace kvd::client {
 
 struct Access {
-  std::vector<Endpoint> endpoints;
+  std::vector<Endpoint> endpoints;  // The given ones, then the learned ones.
   std::shared_ptr<Credentials> credentials;
   bool insecure = false;  // Whether plaintext connections to non-loopback addresses are allowed.
+
+  // Whether an address that a node has told may be dialled.
+  [[nodiscard]] bool Permits(const config::HostPort& at) const {
+    return at.port != 0 && (credentials->tls() || insecure || at.is_loopback());
+  }
 };
 
 }  // namespace kvd::client

@@ -18,8 +18,9 @@ namespace {
 // The message size limit. It fits the largest value and its key; gRPC's default of 4 MiB does not.
 constexpr int kMaxMessageBytes = 5 * 1024 * 1024;
 
-grpc::ChannelArguments Arguments(const ConnectionOptions& options) {
+grpc::ChannelArguments Arguments(const ConnectionOptions& options, const Seal& seal) {
   grpc::ChannelArguments arguments;
+  seal.AddTo(arguments);
   arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);
   arguments.SetMaxSendMessageSize(kMaxMessageBytes);
   // Do not share subchannels, or a new channel would inherit an earlier one's reconnect back-off.
@@ -66,11 +67,11 @@ Deadline FromNow(Duration time) {
 // Like AwaitHandshakes(), but races `first` against a new channel. A failure of the new channel is
 // ignored, because it may only have hit a node's limit of connections per address.
 std::optional<OpenedChannel> RaceAFreshChannel(const std::shared_ptr<grpc::Channel>& first,
-                                               const ConnectionOptions& options, Deadline until,
-                                               Deadline deadline) {
+                                               const ConnectionOptions& options, const Seal& seal,
+                                               Deadline until, Deadline deadline) {
   // gRPC only works on a handshake while a thread waits for that channel, so wait for each in turn.
   constexpr Duration kTurn = std::chrono::milliseconds(20);
-  const auto fresh = MakeChannel(options);
+  const auto fresh = MakeChannel(options, seal);
   while (std::chrono::steady_clock::now() < std::min(until, deadline)) {
     if (auto opened = AwaitHandshakes(first, options, FromNow(kTurn), deadline)) return opened;
     if (fresh->GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_READY) return OpenedChannel{fresh};
@@ -81,11 +82,13 @@ std::optional<OpenedChannel> RaceAFreshChannel(const std::shared_ptr<grpc::Chann
 
 OpenedChannel TryToOpen(const ConnectionOptions& options, Duration redial_after,
                         Deadline deadline) {
-  const auto first = MakeChannel(options);
+  const Seal seal;
+  const auto first = MakeChannel(options, seal);
   auto opened = AwaitHandshakes(first, options, FromNow(redial_after), deadline);
   while (!opened && std::chrono::steady_clock::now() < deadline) {
-    opened = RaceAFreshChannel(first, options, FromNow(redial_after), deadline);
+    opened = RaceAFreshChannel(first, options, seal, FromNow(redial_after), deadline);
   }
+  seal.Close();
   if (opened) return *std::move(opened);
   return {.why = "connected, but no answer: frozen, or not kvd", .timed_out = true};
 }
@@ -96,9 +99,9 @@ bool Connection::IsReady() const {
   return channel->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY;
 }
 
-std::shared_ptr<grpc::Channel> MakeChannel(const ConnectionOptions& options) {
+std::shared_ptr<grpc::Channel> MakeChannel(const ConnectionOptions& options, const Seal& seal) {
   return grpc::CreateCustomChannel(options.target, options.credentials->Current(),
-                                   Arguments(options));
+                                   Arguments(options, seal));
 }
 
 // The endpoint may be a balancer with a lost target. gRPC before 1.61 may also take a good

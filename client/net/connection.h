@@ -1,17 +1,20 @@
 // One HTTP/2 connection to one endpoint. It exists only after a successful handshake, so any call
-// made on it must be assumed to have reached the node.
+// made on it must be assumed to have reached the node. It is never re-established.
 //
 // Threading: thread-safe.
 #pragma once
 
 #include <grpcpp/channel.h>
 
+#include <atomic>
+#include <cstdint>
 #include <memory>
 #include <string>
-
 #include <tuple>
+
 #include "client/net/credentials.h"
 #include "client/net/resolve.h"
+#include "client/net/seal.h"
 #include "kvd/v1/admin.grpc.pb.h"
 #include "kvd/v1/cluster.grpc.pb.h"
 #include "kvd/v1/kv.grpc.pb.h"
@@ -25,6 +28,7 @@ struct Connection {
   std::unique_ptr<v1::KV::Stub> kv;
   std::unique_ptr<v1::Cluster::Stub> cluster;
   std::unique_ptr<v1::Admin::Stub> admin;
+  mutable std::atomic<uint64_t> checked_in = 0;  // See ClusterGuard::generation().
 
   template <typename Stub>
   [[nodiscard]] Stub& stub() const {
@@ -41,8 +45,9 @@ struct ConnectionOptions {
   std::shared_ptr<Credentials> credentials;
 };
 
-// Returns a channel that connects on first use, and reconnects after a failure.
-[[nodiscard]] std::shared_ptr<grpc::Channel> MakeChannel(const ConnectionOptions& options);
+// Returns a channel that connects on first use, and reconnects until `seal` is closed.
+[[nodiscard]] std::shared_ptr<grpc::Channel> MakeChannel(const ConnectionOptions& options,
+                                                         const Seal& seal);
 
 struct OpenedChannel {
   std::shared_ptr<grpc::Channel> channel{};  // nullptr if the handshakes failed.
@@ -53,7 +58,7 @@ struct OpenedChannel {
 
 // Does the TLS and HTTP/2 handshakes, blocking at most until the deadline. After each
 // `redial_after` without a response, it tries a fresh connection in parallel to the first one.
-// A connection that is closed for no known reason is tried once more.
+// A connection that is closed for no known reason is tried once more. The channel is sealed.
 [[nodiscard]] OpenedChannel OpenChannel(const ConnectionOptions& options, Duration redial_after,
                                         Deadline deadline);
 

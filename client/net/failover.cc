@@ -59,7 +59,6 @@ Result<std::shared_ptr<Connection>> Failover::Connect(const std::set<size_t>& pa
   if (found.connection == nullptr) {
     return NobodyAnswered(Listed(found.failures), found.not_authenticated);
   }
-  has_connected_ = true;
   left_alone_until_.erase(found.connection->endpoint);
   open_.insert(open_.begin(), found.connection);
   return found.connection;
@@ -88,14 +87,17 @@ std::shared_ptr<Connection> Failover::FindOpen(const std::set<size_t>& passed_ov
 
 std::vector<DialCandidate> Failover::CandidatesLocked(const std::set<size_t>& passed_over) const {
   std::vector<DialCandidate> candidates;
+  // A slow tunnel is not waited for again before each learned address that leads elsewhere.
+  std::vector<DialCandidate> last;
   for (size_t i = 0; i < endpoints_.size(); ++i) {
     if (passed_over.contains(i)) continue;
     const auto left_alone = left_alone_until_.find(i);
     const bool leave_alone =
         left_alone != left_alone_until_.end() && SteadyClock::now() < left_alone->second;
     if (leave_alone && !open_.empty()) continue;
-    candidates.push_back({i, endpoints_[i].at});
+    (leave_alone && has_learned() ? last : candidates).push_back({i, endpoints_[i].at});
   }
+  candidates.insert(candidates.end(), last.begin(), last.end());
   return candidates;
 }
 
@@ -103,11 +105,6 @@ void Failover::Forget(const std::shared_ptr<Connection>& broken) {
   const absl::MutexLock lock(&mu_);
   // The caller still holds a reference, so this does not destroy the connection under the lock.
   std::erase(open_, broken);
-}
-
-bool Failover::has_connected() const {
-  const absl::MutexLock lock(&mu_);
-  return has_connected_;
 }
 
 Failover::Found Failover::Search(std::vector<DialCandidate> candidates, bool is_spare,
@@ -119,7 +116,7 @@ Failover::Found Failover::Search(std::vector<DialCandidate> candidates, bool is_
   // Endpoints whose handshake was cut short to try the others. They are retried at the end.
   std::vector<DialCandidate> slow;
   while (!candidates.empty()) {
-    const DialOutcome dialled = DialFirst(candidates, dial_until);
+    const DialOutcome dialled = Dial(candidates, dial_until);
     for (const auto& [endpoint, why] : dialled.failures) failures[endpoint] = why;
     if (!dialled.connected) {
       candidates.clear();
@@ -129,14 +126,16 @@ Failover::Found Failover::Search(std::vector<DialCandidate> candidates, bool is_
       const bool alone = !is_spare && candidates.size() == 1 && slow.empty();
       const Duration timeout = (is_spare ? kSpareHandshakeLimit : kHandshakeLimit) +
                                kRoundTripsOfHandshake * dialled.connected->took;
-      const Deadline limit = alone ? deadline : std::min(deadline, SteadyClock::now() + timeout);
+      const Deadline end = SteadyClock::now() + (alone ? kLearnedHandshakeLimit : timeout);
+      const Deadline limit = alone && !has_learned() ? deadline : std::min(deadline, end);
       OpenedChannel opened = Open(*dialled.connected, limit);
       if (opened.channel != nullptr) {
         return {MakeConnection(endpoint, std::move(opened.channel)), std::move(failures)};
       }
       not_authenticated |= opened.not_authenticated;
       failures[endpoint] = opened.timed_out ? opened.why : WhyClosed(endpoint, opened.why, limit);
-      if (opened.timed_out && limit < deadline && !is_spare)
+      if (opened.timed_out && limit < deadline && !is_spare && !alone &&
+          !endpoints_[endpoint].is_learned)
         slow.push_back({endpoint, endpoints_[endpoint].at});
       Erase(candidates, endpoint);
     }
@@ -145,6 +144,13 @@ Failover::Found Failover::Search(std::vector<DialCandidate> candidates, bool is_
     slow.erase(slow.begin());
   }
   return {nullptr, std::move(failures), not_authenticated};
+}
+
+DialOutcome Failover::Dial(const std::vector<DialCandidate>& candidates, Deadline deadline) const {
+  const auto is_learned = [&](const DialCandidate& c) { return endpoints_[c.endpoint].is_learned; };
+  if (std::ranges::none_of(candidates, is_learned)) return DialFirst(candidates, deadline);
+  const Duration limit = kLearnedDialLimit + kHeadStart * static_cast<int64_t>(candidates.size());
+  return DialFirst(candidates, std::min(deadline, SteadyClock::now() + limit));
 }
 
 // Explains why a node closed the connection during the handshake. A node that has just died looks

@@ -24,6 +24,7 @@ namespace kvd::client {
 struct Endpoint {
   std::string name;  // The endpoint as written in Options::endpoints.
   config::HostPort at;
+  bool is_learned = false;  // The cluster has told this address, not the user.
 };
 
 class Failover {
@@ -37,6 +38,12 @@ class Failover {
   static constexpr Duration kSpareHandshakeLimit = std::chrono::milliseconds(200);
   static constexpr Duration kLeftAlone = std::chrono::milliseconds(500);
 
+  // Behind a tunnel the learned addresses may be silent for good. With them, one search ends early
+  // so that the next one tries the given endpoints again: these limit each dial and each handshake.
+  static constexpr Duration kLearnedDialLimit = std::chrono::seconds(1);
+  static constexpr Duration kLearnedHandshakeLimit = std::chrono::seconds(3);
+
+  // REQUIRES: learned endpoints come last.
   Failover(std::vector<Endpoint> endpoints, std::shared_ptr<Credentials> credentials);
 
   // Returns an open connection to an endpoint outside `passed_over`, and makes it the current one.
@@ -48,9 +55,10 @@ class Failover {
 
   void Forget(const std::shared_ptr<Connection>& broken) ABSL_LOCKS_EXCLUDED(mu_);
 
-  [[nodiscard]] bool has_connected() const ABSL_LOCKS_EXCLUDED(mu_);
-
   [[nodiscard]] size_t size() const { return endpoints_.size(); }
+  [[nodiscard]] bool has_learned() const {
+    return !endpoints_.empty() && endpoints_.back().is_learned;
+  }
 
  private:
   using Failures = std::map<size_t, std::string>;
@@ -67,6 +75,8 @@ class Failover {
   // Connects to one of `candidates`. `is_spare`: another endpoint is already connected.
   [[nodiscard]] Found Search(std::vector<DialCandidate> candidates, bool is_spare,
                              Deadline deadline) const;
+  [[nodiscard]] DialOutcome Dial(const std::vector<DialCandidate>& candidates,
+                                 Deadline deadline) const;
   [[nodiscard]] OpenedChannel Open(const DialOutcome::Connected& at, Deadline deadline) const;
   [[nodiscard]] std::string WhyClosed(size_t endpoint, std::string why, Deadline deadline) const;
   [[nodiscard]] std::shared_ptr<Connection> MakeConnection(
@@ -79,7 +89,6 @@ class Failover {
 
   mutable absl::Mutex mu_;
   bool connecting_ ABSL_GUARDED_BY(mu_) = false;  // A thread is in Search().
-  bool has_connected_ ABSL_GUARDED_BY(mu_) = false;
   // The open connections. The first one is the connection that calls currently use.
   std::vector<std::shared_ptr<Connection>> open_ ABSL_GUARDED_BY(mu_);
   // For each endpoint that failed to connect, the time until which it is skipped. Endpoints are

@@ -39,8 +39,12 @@ Balancer::Balancer(const std::string& target, int lost_connections, Lost how)
   getsockname(listener_, reinterpret_cast<sockaddr*>(&address), &size);
   port_ = ntohs(address.sin_port);
   listen(listener_, 16);
-  thread_ = std::thread(&Balancer::Serve, this, std::stoi(target.substr(target.rfind(':') + 1)),
-                        lost_connections, how);
+  Repoint(target);
+  thread_ = std::thread(&Balancer::Serve, this, lost_connections, how);
+}
+
+void Balancer::Repoint(const std::string& target) {
+  target_port_ = std::stoi(target.substr(target.rfind(':') + 1));
 }
 
 Balancer::~Balancer() {
@@ -49,7 +53,7 @@ Balancer::~Balancer() {
   close(listener_);
 }
 
-void Balancer::Serve(int target_port, int lost_connections, Lost how) {
+void Balancer::Serve(int lost_connections, Lost how) {
   std::vector<int> clients;
   std::vector<std::thread> relays;
   while (!stopping_) {
@@ -59,7 +63,7 @@ void Balancer::Serve(int target_port, int lost_connections, Lost how) {
     if (client < 0) continue;
     clients.push_back(client);
     if (lost_connections-- <= 0) {
-      relays.emplace_back(&Balancer::Relay, this, client, target_port);
+      relays.emplace_back(&Balancer::Relay, this, client, target_port_.load());
     } else if (how == Lost::kClosed) {
       shutdown(client, SHUT_RDWR);
     }
@@ -75,10 +79,11 @@ void Balancer::Relay(int client, int target_port) const {
   while (is_open && !stopping_) {
     std::array<pollfd, 2> ends = {{{client, POLLIN, 0}, {server, POLLIN, 0}}};
     poll(ends.data(), ends.size(), 10);
-    is_open = (ends[0].revents == 0 || Carry(client, server)) &&
+    is_open = target_port == target_port_ && (ends[0].revents == 0 || Carry(client, server)) &&
               (ends[1].revents == 0 || Carry(server, client));
   }
   close(server);
+  shutdown(client, SHUT_RDWR);
 }
 
 }  // namespace kvd::client

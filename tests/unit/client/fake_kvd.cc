@@ -61,6 +61,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
   ~Services() override { server_->Shutdown(std::chrono::system_clock::now()); }
 
   const std::string& address() const { return address_; }
+  const Options& options() const { return options_; }
   FakeAdmin& admin() { return admin_; }
   Store& store() { return *store_; }
 
@@ -176,9 +177,16 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     return grpc::Status::OK;
   }
 
+  grpc::Status Watch(grpc::ServerContext* /*context*/, const v1::WatchRequest* /*request*/,
+                     grpc::ServerWriter<v1::WatchResponse>* /*writer*/) override {
+    ++watches_;
+    return {grpc::StatusCode::UNIMPLEMENTED, ""};
+  }
+
   grpc::Status Ping(grpc::ServerContext* /*context*/, const v1::PingRequest* /*request*/,
                     v1::PingResponse* response) override {
-    response->set_cluster("demo");
+    response->set_cluster(options_.cluster);
+    ++pings_;
     response->set_node(options_.node);
     if (const std::lock_guard lock(mu_); waiting_for_.empty()) {
       response->set_cluster_id(UuidOf(options_.cluster_id));
@@ -199,7 +207,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     response->set_first_index(options_.first_index);
     response->set_max_value_bytes(options_.max_value_bytes);
     const std::lock_guard lock(mu_);
-    response->set_cluster("demo");
+    response->set_cluster(options_.cluster);
     response->set_epoch(waiting_for_.empty() ? 1 : 0);
     if (waiting_for_.empty()) response->set_cluster_id(UuidOf(options_.cluster_id));
     response->set_partitions(kPartitions);
@@ -230,7 +238,7 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
                        v1::GetRingResponse* response) override {
     if (auto scripted = Scripted(context)) return *scripted;
     const std::lock_guard lock(mu_);
-    response->set_cluster("demo");
+    response->set_cluster(options_.cluster);
     response->set_epoch(1);
     response->set_key_tags(options_.key_tags);
     response->set_base(options_.base);
@@ -252,6 +260,8 @@ class FakeKvd::Services final : public v1::KV::Service, public v1::Cluster::Serv
     return grpc::Status::OK;
   }
 
+  std::atomic<int> pings_ = 0;
+  std::atomic<int> watches_ = 0;
   std::atomic<bool> is_old_ = false;
   std::atomic<size_t> page_keys_ = std::numeric_limits<size_t>::max();
 
@@ -409,6 +419,18 @@ FakeKvd::~FakeKvd() = default;
 
 const std::string& FakeKvd::address() const {
   return services_->address();
+}
+
+int FakeKvd::pings() const {
+  return services_->pings_;
+}
+
+int FakeKvd::watches() const {
+  return services_->watches_;
+}
+
+Uuid FakeKvd::cluster_id() const {
+  return Uuid::FromBytes(UuidOf(services_->options().cluster_id)).value_or(Uuid{});
 }
 
 void FakeKvd::Refuse(Refusal refusal) {

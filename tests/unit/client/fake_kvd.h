@@ -11,6 +11,7 @@
 #include "common/clock.h"
 #include "common/features.h"
 #include "common/refusal.h"
+#include "common/uuid.h"
 #include "tests/unit/client/fake_admin.h"
 
 namespace kvd::client {
@@ -37,6 +38,7 @@ class FakeKvd {
     uint8_t cluster_id = 99;
     uint64_t clock_ahead_ms = 0;  // Of the other nodes' clocks, by which keys expire.
     uint64_t base = 0;            // That Ping and GetRing issue.
+    std::string cluster = "demo";
   };
 
   // A request id as it arrived.
@@ -108,8 +110,12 @@ class FakeKvd {
   // The request ids of the writes that arrived, in order.
   [[nodiscard]] std::vector<SeenId> ids() const;
 
-  // How many calls on keys arrived.
+  // How many calls on keys arrived, how many pings, and how many watches, which it refuses.
   [[nodiscard]] int calls() const;
+  [[nodiscard]] int pings() const;
+  [[nodiscard]] int watches() const;
+
+  [[nodiscard]] Uuid cluster_id() const;
 
  private:
   class Services;
