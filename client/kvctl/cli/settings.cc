@@ -110,9 +110,9 @@ class SettingsMaker {
 
  private:
   [[nodiscard]] std::optional<Given> Find(std::string_view option) const {
-    if (context_.empty() || line_.Has(option) || !IsOfContexts(option)) {
-      return kvctl::Find(option, line_, around_);
-    }
+    auto said = kvctl::Find(option, line_, around_);
+    if (context_.empty() || !IsOfContexts(option)) return said;
+    if (said && (said->by_flag || !is_context_named_)) return said;
     const auto saved = context_.find(option);
     if (saved == context_.end()) return std::nullopt;
     return Given{saved->second, fmt::format("{} of the context", option), false};
@@ -133,16 +133,14 @@ class SettingsMaker {
   }
 
   // A named context overrides the environment variables. The current context is used only if no
-  // option or variable says where the cluster is.
+  // option or variable says where the cluster is, and the others override their part of it.
   void TakeContext() {
     settings_.contexts_file = ContextsFile(around_.environment);
     settings_.history_file = HistoryFile(around_.environment);
     if (line_.command != nullptr && line_.command->name == "context") return;
     const auto named = Find("context");
-    const bool is_said = std::ranges::any_of(kContextOptions, [&](std::string_view option) {
-      return Find(option) || line_.Has(option);
-    });
-    if (!named && is_said) return;
+    is_context_named_ = named.has_value();
+    if (!named && (Find("endpoints") || Find("cluster-file"))) return;
     const auto contexts = LoadContexts(settings_.contexts_file);
     if (!contexts.ok()) return Fail(Message(contexts.status()));
     const std::string& name = named ? named->value : contexts->current;
@@ -258,6 +256,7 @@ class SettingsMaker {
   const CommandLine& line_;
   const Surroundings& around_;
   Contexts::Options context_;
+  bool is_context_named_ = false;
   Settings settings_;
   std::optional<Failure> failure_;
 };

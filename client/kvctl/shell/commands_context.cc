@@ -160,8 +160,9 @@ CommandSpec ContextCommand() {
           .more =
               "add saves what the same line says of --endpoints, --cluster-file, --cacert,\n"
               "--cert, --key and --insecure; use makes it the one that is asked when neither\n"
-              "options nor variables say where the cluster is. --context NAME is for one\n"
-              "command. They are in $XDG_CONFIG_HOME/kvctl/contexts.json.",
+              "options nor variables name endpoints or a cluster file. The other four override\n"
+              "only their part of it. --context NAME is for one command. Contexts are in\n"
+              "$XDG_CONFIG_HOME/kvctl/contexts.json.",
           .examples = {"kvctl context add prod -e 10.0.0.1:7400 --cacert ca.pem",
                        "kvctl context use prod", "kvctl --context prod status"},
           .min_arguments = 1,

@@ -53,6 +53,19 @@ TEST_F(RunContextTest, WhoSaysWhereTheClusterIsNeedsNoContext) {
   EXPECT_EQ(Do({"--context", "gone", "-e", node_.address(), "ping"}), ExitCode::kDone);
 }
 
+TEST_F(RunContextTest, OptionsOfTlsOverrideOnlyTheirPartOfTheCurrentContext) {
+  ASSERT_EQ(Do({"context", "add", "prod", "-e", node_.address()}), ExitCode::kDone);
+  ASSERT_EQ(Do({"context", "use", "prod"}), ExitCode::kDone);
+  EXPECT_THAT(Out({"--insecure", "ping"}), HasSubstr(node_.address()));
+  ASSERT_EQ(Do({"context", "add", "prod", "-e", "a:1", "--cacert", "/saved.pem"}), ExitCode::kDone);
+  EXPECT_THAT(Err(ExitCode::kUsage, {"--cert", "/c.pem", "--key", "/k.pem", "ping"}),
+              HasSubstr("/saved.pem"));
+  EXPECT_THAT(Err(ExitCode::kUsage, {"--cacert", "/typed.pem", "ping"}), HasSubstr("/typed.pem"));
+  variables_["KVCTL_CACERT"] = "/variable.pem";
+  EXPECT_THAT(Err(ExitCode::kUsage, {"ping"}), HasSubstr("/variable.pem"));
+  EXPECT_THAT(Err(ExitCode::kUsage, {"--context", "prod", "ping"}), HasSubstr("/saved.pem"));
+}
+
 TEST_F(RunContextTest, MistakesSayWhatNext) {
   EXPECT_EQ(Do({"context", "add", "prod"}), ExitCode::kUsage);
   EXPECT_EQ(console_.err, "kvctl: context: where is it? kvctl context add prod -e HOST:PORT\n");
