@@ -106,9 +106,14 @@ Result<> Get(Session& session, const CommandLine& line) {
   }
   KVD_RETURN_IF_ERROR(session.Connect());
 
-  if (line.Has("atomic")) return GetAtOnce(session, line, keys);
-  return ForEachKey(session, keys,
-                    [&](const std::string& key) { return GetOne(session, line, key); });
+  const auto get_one = [&](const std::string& key) { return GetOne(session, line, key); };
+  Result<> result =
+      line.Has("atomic") ? GetAtOnce(session, line, keys) : ForEachKey(session, keys, get_one);
+  const bool only_values = !line.Has("with-meta") && session.settings().output != Format::kTable;
+  if (keys.size() > 1 && only_values && result.exit_code() == ExitCode::kNotFound) {
+    session.Note("an absent key has no line, so later values move up; use --default '' or -o json");
+  }
+  return result;
 }
 
 Result<> Exists(Session& session, const CommandLine& line) {
@@ -140,7 +145,8 @@ CommandSpec GetCommand() {
               "is not text is not written to a terminal, and control characters are escaped\n"
               "there. rc 3 if a key does not exist.\n"
               "Of several keys, and in a shell, each value ends in a newline; not with -o raw.\n"
-              "A key that does not exist has no line, unless there is a --default.",
+              "A key that does not exist has no line, so later values move up. A script\n"
+              "that reads values by position needs --default '', or -o json, which names keys.",
           .examples = {"kvctl get greeting", "kvctl get a b c", "kvctl get --atomic a b c",
                        "kvctl get photo:1 --out cat.jpg", "kvctl get greeting --with-meta",
                        "kvctl get colour --default blue", "kvctl get greeting --consistency stale"},

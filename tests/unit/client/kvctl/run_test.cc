@@ -117,7 +117,9 @@ TEST_F(RunTest, OfSeveralKeysEachValueIsALine) {
   EXPECT_EQ(console_.out, "one\ntwo\n");
   EXPECT_EQ(Do({"get", "a", "nosuch", "b"}), ExitCode::kNotFound);
   EXPECT_EQ(console_.out, "one\ntwo\n");
-  EXPECT_EQ(console_.err, "kvctl: key \"nosuch\" not found\n");
+  EXPECT_EQ(console_.err,
+            "kvctl: key \"nosuch\" not found\nkvctl: an absent key has no line, so later values "
+            "move up; use --default '' or -o json\n");
   ASSERT_EQ(Do({"get", "a", "nosuch", "b", "--default", ""}), ExitCode::kDone);
   EXPECT_EQ(console_.out, "one\n\ntwo\n");
   ASSERT_EQ(Do({"get", "a", "b", "-o", "raw"}), ExitCode::kDone);
