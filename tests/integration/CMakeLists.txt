@@ -38,3 +38,8 @@ target_compile_definitions(integration_test PRIVATE
 
 # The tests are of no use without what they run.
 add_dependencies(integration_test kvd kvctl kvd_example)
+
+add_test(NAME kvctl.tunnel
+  COMMAND ${KVD_PYTHON} -B -W ignore::ResourceWarning ${CMAKE_CURRENT_SOURCE_DIR}/kvctl/tunnel_test.py)
+set_tests_properties(kvctl.tunnel PROPERTIES LABELS long FAIL_REGULAR_EXPRESSION "Ran 0 tests"
+  ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support;KVD_BIN_DIR=$<TARGET_FILE_DIR:kvd>")

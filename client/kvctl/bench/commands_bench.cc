@@ -84,6 +84,7 @@ class Bencher {
     const auto status = session_.cluster().GetStatus();
     if (!status.ok()) return status.error();
     session_.Widen(*status);
+    if (status->cluster_id) session_.Pin(*status->cluster_id);
     return Ok();
   }
 

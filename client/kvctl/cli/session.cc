@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "client/kvctl/term/layout.h"
-#include "config/host_port.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -20,23 +19,6 @@ bool IsYes(std::string answer) {
   return answer == "y" || answer == "yes";
 }
 
-bool IsLoopback(const std::string& address) {
-  const auto at = config::HostPort::Parse(address);
-  return at.ok() && at->is_loopback();
-}
-
-// Whether the cluster runs on this machine, that is, a loopback endpoint has the same port as one
-// of the nodes. Otherwise kvctl may be connected through a tunnel, and the loopback addresses that
-// the nodes advertise would lead to unrelated servers on this machine.
-bool IsOnThisMachine(const client::ClusterStatus& status, const client::Options& options) {
-  const auto port_of = [](const std::string& at) { return at.substr(at.rfind(':') + 1); };
-  return std::ranges::any_of(status.nodes, [&](const client::NodeStatus& node) {
-    return std::ranges::any_of(options.endpoints, [&](const std::string& endpoint) {
-      return IsLoopback(endpoint) && port_of(endpoint) == port_of(node.address);
-    });
-  });
-}
-
 }  // namespace
 
 bool AreSame(const client::Options& a, const client::Options& b) {
@@ -45,7 +27,7 @@ bool AreSame(const client::Options& a, const client::Options& b) {
     return std::tuple(options.tls.has_value(), tls.ca_file, tls.cert_file, tls.key_file);
   };
   return a.endpoints == b.endpoints && a.timeout == b.timeout && a.insecure == b.insecure &&
-         files(a) == files(b);
+         files(a) == files(b) && a.cluster_id == b.cluster_id && a.learned == b.learned;
 }
 
 void ReportFailure(Console& console, const Failure& failure, FailureStyle style) {
@@ -77,21 +59,45 @@ Result<client::Pipeline*> Session::OpenPipeline() {
 }
 
 void Session::Widen(const client::ClusterStatus& status) {
-  client::Options options = settings_.client;
-  const bool is_local = IsOnThisMachine(status, options);
-  for (const client::NodeStatus& node : status.nodes) {
-    if (!is_local && IsLoopback(node.address)) continue;
-    const bool is_new =
-        std::ranges::find(options.endpoints, node.address) == options.endpoints.end();
-    client::Options alone = settings_.client;
-    alone.endpoints = {node.address};
-    if (is_new && client::Client::Open(alone).ok()) options.endpoints.push_back(node.address);
+  if (!status.cluster_id) return;
+  client::LearnedNodes learned{.cluster = status.cluster, .cluster_id = *status.cluster_id};
+  for (const client::NodeStatus& node : status.nodes) learned.addresses.push_back(node.address);
+  client::Options options = access_;
+  options.learned = std::move(learned);
+  Reopen(std::move(options));
+}
+
+void Session::Pin(const Uuid& id) {
+  client::Options options = access_;
+  options.cluster_id = id;
+  Reopen(std::move(options));
+}
+
+Result<> Session::PinHere(std::optional<Duration> timeout) {
+  if (access_.cluster_id) return Ok();
+  const auto ping = client_->Ping({.timeout = timeout});
+  if (!ping.ok()) return ping.error();
+  if (!ping->cluster_id) {
+    return Failure{ExitCode::kRefused, "NODE_JOINING",
+                   "the cluster is not founded yet; wait with kvctl wait --ready"};
   }
-  if (options.endpoints.size() == settings_.client.endpoints.size()) return;
-  auto opened = client::Client::Open(options);
-  if (!opened.ok()) return;
-  client_ = std::make_shared<const client::Client>(*std::move(opened));
+  Pin(*ping->cluster_id);
+  return Ok();
+}
+
+void Session::Reopen(client::Options options) {
+  if (AreSame(options, access_)) return;
   access_ = std::move(options);
+  if (client_ == nullptr) return;
+  client_ =
+      std::make_shared<const client::Client>(client_->With(access_.cluster_id, access_.learned));
+}
+
+client::Options Session::AccessTo(const std::string& address, const std::optional<Uuid>& id) const {
+  client::Options options = settings_.client;
+  options.endpoints = {address};
+  options.cluster_id = id;
+  return options;
 }
 
 std::optional<Duration> Session::TimeLeft() const {

@@ -93,11 +93,25 @@ class Session {
   Result<client::Pipeline*> OpenPipeline();
 
   // Adds the nodes in `status` to the endpoints of cluster(), because the current endpoint may
-  // stop. Addresses that the settings do not permit are left out.
+  // stop. Such an address is used only while it leads to the same cluster. Like Pin(), it may
+  // replace cluster(), so references to the old one end.
   void Widen(const client::ClusterStatus& status);
+
+  // Keeps cluster(), access() and the pipelines that are opened later in the cluster `id`. If the
+  // endpoints lead only to others, calls fail with WRONG_CLUSTER. Sends nothing, and may be called
+  // before Connect(). A session that is not pinned follows its endpoints to a new id.
+  void Pin(const Uuid& id);
+
+  // Pins the session to the cluster that answers now, unless it is pinned. A command that writes
+  // or copies many keys calls this first. REQUIRES: Connect() has succeeded.
+  Result<> PinHere(std::optional<Duration> timeout);
 
   // The options of cluster(), for opening further connections.
   [[nodiscard]] const client::Options& access() const { return access_; }
+
+  // The options for a connection to `address` alone, which is pinned if `id` is set.
+  [[nodiscard]] client::Options AccessTo(const std::string& address,
+                                         const std::optional<Uuid>& id) const;
 
   // Restarts the command's timeout, so that waiting for input does not count.
   void StartClock() { started_at_ = std::chrono::steady_clock::now(); }
@@ -153,6 +167,8 @@ class Session {
   void Trace(std::string_view operation, const client::Served& served);
 
  private:
+  void Reopen(client::Options options);
+
   Settings settings_;
   Console& console_;
   std::chrono::steady_clock::time_point started_at_;

@@ -95,8 +95,9 @@ void NoteIfPattern(Session& session, const client::KeyRange& range) {
 
 Result<> WalkRange(Session& session, RangeQuery query, std::string_view title,
                    const PageVisitor& visit) {
-  DiscoverNodes(session);
+  if (const auto id = DiscoverNodes(session).cluster_id) session.Pin(*id);
   query.options.timeout = std::min(session.TimeLeft().value_or(kPageTimeout), kPageTimeout);
+  KVD_RETURN_IF_ERROR(session.PinHere(query.options.timeout));
   auto walk = client::PartitionWalk::Open(session.cluster(), query.range, query.options);
   if (!walk.ok()) return walk.error();
   BulkProgress progress(session, title);
@@ -133,6 +134,7 @@ Result<> ConfirmCluster(Session& session, const CommandLine& line, std::string_v
   }
   const auto ping = session.cluster().Ping({.timeout = session.TimeLeft()});
   if (!ping.ok()) return ping.error();
+  if (ping->cluster_id) session.Pin(*ping->cluster_id);
   if (*name == ping->cluster) return Ok();
   return UsageFailure(fmt::format("{}: --confirm says {}, and the cluster is {}", command,
                                   config::InQuotes(*name), config::InQuotes(ping->cluster)));

@@ -103,7 +103,9 @@ Result<> PrintRange(Session& session, RangeQuery query, uint64_t limit, const Sc
     const auto page = session.cluster().Scan(query.range, query.options);
     if (!page.ok()) return WithToken(BulkFailure(session, page.error()), token);
     keys += page->entries.size();
-    if (token.empty() && !page->next.empty() && keys < limit) DiscoverNodes(session);
+    if (token.empty() && !page->next.empty() && keys < limit) {
+      if (const auto id = DiscoverNodes(session).cluster_id) session.Pin(*id);
+    }
     KVD_RETURN_IF_ERROR(PrintEntries(session, *page, style));
     if (keys == 0 && page->next.empty()) NoteIfPattern(session, query.range);
     if (page->next.empty()) return Ok();

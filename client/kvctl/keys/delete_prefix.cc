@@ -107,6 +107,7 @@ Result<> DeletePrefix(Session& session, const CommandLine& line) {
   KVD_RETURN_IF_ERROR(session.Connect());
   session.LiftDefaultTimeout();
   KVD_ASSIGN_OR_RETURN(const bool may, MayDelete(session, line, query));
+  KVD_RETURN_IF_ERROR(session.PinHere(BulkTimeout(session)));
   KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session.OpenPipeline());
 
   PrefixDeleter deleter(session, *pipeline);

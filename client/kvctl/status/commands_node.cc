@@ -51,7 +51,22 @@ Result<> PingAt(Session& session, const client::Client& at) {
   return session.Print(session.json() ? PingJson(*answer) : PingText(*answer));
 }
 
-// Opens a client for only the node `name`, at the address that the cluster lists.
+// Returns a client for `address` if the node `name` of the cluster answers there soon. A node that
+// has lost its disk has no cluster id, and is known by the name of its cluster.
+std::optional<client::Client> FindAt(const Session& session, const std::string& address,
+                                     const std::string& name, const client::ClusterStatus& status) {
+  constexpr Duration kSoon = std::chrono::seconds(1);
+  const auto at = client::Client::Open(session.AccessTo(address, std::nullopt));
+  if (!at.ok()) return std::nullopt;
+  const auto ping =
+      at->Ping({.timeout = std::min(session.TimeLeft().value_or(2 * kSoon) / 2, kSoon)});
+  if (!ping.ok() || ping->node != name || ping->cluster != status.cluster) return std::nullopt;
+  if (ping->cluster_id && ping->cluster_id != status.cluster_id) return std::nullopt;
+  return at->With(ping->cluster_id, std::nullopt);
+}
+
+// Opens a client for only the node `name`: at the address that the cluster lists, or else at an
+// endpoint that leads to it, as a tunnel does.
 Result<client::Client> Reach(Session& session, const std::string& name) {
   KVD_RETURN_IF_ERROR(session.Connect());
   const auto status = session.cluster().GetStatus({.timeout = session.TimeLeft()});
@@ -63,9 +78,14 @@ Result<client::Client> Reach(Session& session, const std::string& name) {
                    .message = fmt::format("node {} not found in cluster {}; kvctl nodes lists them",
                                           config::InQuotes(name), status->cluster)};
   }
-  client::Options options = session.settings().client;
-  options.endpoints = {node->address};
-  auto at = client::Client::Open(options);
+  if (auto at = FindAt(session, node->address, name, *status)) return *std::move(at);
+  const std::string& address = status->answered_by == name ? status->endpoint : node->address;
+  for (const std::string& endpoint : session.settings().client.endpoints) {
+    if (address != node->address || endpoint == node->address || endpoint == status->endpoint)
+      continue;
+    if (auto at = FindAt(session, endpoint, name, *status)) return *std::move(at);
+  }
+  auto at = client::Client::Open(session.AccessTo(address, status->cluster_id));
   if (!at.ok()) return at.error();
   return *std::move(at);
 }

@@ -74,7 +74,7 @@ class Sampler {
       if (node.state != client::NodeState::kUp || node.name == sample.status.answered_by) continue;
       const auto silent = silent_since_.find(node.name);
       if (silent != silent_since_.end() && sample.at - silent->second < kSkipped) continue;
-      const client::Client* client = ClientOf(node.address);
+      const client::Client* client = ClientOf(node.address, sample.status.cluster_id);
       if (client == nullptr) continue;
       asked[node.name] = std::async(
           std::launch::async, [=, this] { return Ask(*client, with_ring, {.timeout = limit}); });
@@ -114,18 +114,17 @@ class Sampler {
     return known->second;
   }
 
-  const client::Client* ClientOf(const std::string& address) {
-    const auto known = clients_.find(address);
+  const client::Client* ClientOf(const std::string& address,
+                                 const std::optional<Uuid>& cluster_id) {
+    const auto known = clients_.find({address, cluster_id});
     if (known != clients_.end()) return &known->second;
-    client::Options options = session_.settings().client;
-    options.endpoints = {address};
-    auto opened = client::Client::Open(options);
+    auto opened = client::Client::Open(session_.AccessTo(address, cluster_id));
     if (!opened.ok()) return nullptr;
-    return &clients_.emplace(address, *std::move(opened)).first->second;
+    return &clients_.emplace(std::pair(address, cluster_id), *std::move(opened)).first->second;
   }
 
   Session& session_;
-  std::map<std::string, client::Client> clients_;
+  std::map<std::pair<std::string, std::optional<Uuid>>, client::Client> clients_;
   std::map<std::string, Duration> silent_since_;  // By node: when it last failed to answer.
   std::map<PartitionId, std::optional<std::string>> tags_;
   Stopwatch stopwatch_;

@@ -61,19 +61,22 @@ class Examiner {
 
   void ExamineEndpoints() {
     std::vector<std::string> silent;
-    std::set<std::string> clusters;
+    std::set<std::pair<std::string, Uuid>> clusters;
     for (const Probe& probe : found_.endpoints) {
       if (!probe.answer) {
         silent.push_back(fmt::format("{} ({})", probe.address, probe.error));
       } else if (probe.answer->cluster_id) {
-        clusters.insert(probe.answer->cluster);
+        clusters.emplace(probe.answer->cluster, *probe.answer->cluster_id);
       }
     }
     const size_t all = found_.endpoints.size();
     if (clusters.size() > 1) {
+      std::vector<std::string> names;
+      names.reserve(clusters.size());
+      for (const auto& [name, id] : clusters) names.push_back(name);
       Add({.grade = Grade::kWrong,
            .subject = "endpoints",
-           .what = fmt::format("they belong to different clusters: {}", fmt::join(clusters, ", ")),
+           .what = fmt::format("they belong to different clusters: {}", fmt::join(names, ", ")),
            .meaning = "which keys you see depends on who answers first",
            .next = "name the nodes of one cluster only: --endpoints, KVCTL_ENDPOINTS"});
     } else if (silent.empty()) {
@@ -123,6 +126,10 @@ class Examiner {
     for (const Probe& probe : found_.nodes) {
       if (!probe.answer) {
         unreachable.push_back(fmt::format("{} at {} ({})", probe.node, probe.address, probe.error));
+      } else if (probe.answer->cluster_id && found_.status.cluster_id &&
+                 probe.answer->cluster_id != found_.status.cluster_id) {
+        unreachable.push_back(fmt::format("{} at {} (there answers another cluster, {})",
+                                          probe.node, probe.address, probe.answer->cluster));
       } else if (probe.answer->node != probe.node) {
         unreachable.push_back(fmt::format("{} at {} (there answers {})", probe.node, probe.address,
                                           probe.answer->node));

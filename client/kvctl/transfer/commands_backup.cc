@@ -381,6 +381,7 @@ Result<ReachedCluster> ReachAllNodes(Session& session) {
                    "the cluster is not founded yet; wait with kvctl wait --ready"};
   }
   session.Widen(*status);
+  if (status->cluster_id) session.Pin(*status->cluster_id);
   const auto ping = session.cluster().Ping({.timeout = timeout()});
   if (!ping.ok()) return BulkFailure(session, ping.error());
   return ReachedCluster{*std::move(status), ping->feature_level};

@@ -124,6 +124,7 @@ Result<> Export(Session& session, const CommandLine& line) {
   }
   const auto ping = session.cluster().Ping({.timeout = session.TimeLeft()});
   if (!ping.ok()) return ping.error();
+  if (ping->cluster_id) session.Pin(*ping->cluster_id);
   ExportFile file(*target, ping->cluster_id.value_or(Uuid{}).ToString(), format.name());
   if (line.Has("resume")) KVD_RETURN_IF_ERROR(FromLocal(file.Resume()));
   return ExportToFile(session, query, format, file);

@@ -271,6 +271,11 @@ Result<> Import(Session& session, const CommandLine& line) {
     return ReportImport(session, check,
                         {.imported = check.records(), .expired = check.expired(), .dry_run = true});
   }
+  if (const Result<> pinned = session.PinHere(BulkTimeout(session)); !pinned.ok()) {
+    Failure failure = pinned.status();
+    failure.metadata["line"] = failure.metadata["from_line"] = std::to_string(options.first_line);
+    return failure;
+  }
   KVD_ASSIGN_OR_RETURN(client::Pipeline* const pipeline, session.OpenPipeline());
   if (!check.can_be_read_twice()) clock.AskEarly();
   ImportPass reader(session, clock, options, /*max_failures=*/1);

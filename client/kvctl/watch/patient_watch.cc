@@ -44,8 +44,8 @@ void PatientWatch::Discover() {
   DiscoverNodes(session_);
   since_discovery_ = {};
   discovers_after_outage_ = false;
-  if (watcher_ && session_.access().endpoints == endpoints_) return;
-  endpoints_ = session_.access().endpoints;
+  if (watcher_ && AreSame(session_.access(), access_)) return;
+  access_ = session_.access();
   watcher_.emplace(session_.cluster(), keys_, options_);
 }
 

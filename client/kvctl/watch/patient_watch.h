@@ -45,7 +45,7 @@ class PatientWatch {
   client::WatchOptions options_;
   OutageNotes& outage_;
   std::optional<client::Watcher> watcher_;
-  std::vector<std::string> endpoints_;  // Those of `watcher_`.
+  client::Options access_;  // With which `watcher_` was opened.
   Stopwatch since_discovery_;
   bool discovers_after_outage_ = false;
   bool is_caught_up_ = false;

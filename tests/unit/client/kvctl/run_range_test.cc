@@ -104,7 +104,7 @@ TEST_F(RunRangeTest, AListingGoesOnAtAnotherNodeIfItsOnlyEndpointIsLost) {
 }
 
 TEST_F(RunRangeTest, AListingThroughATunnelDoesNotGoOnAtALocalServer) {
-  std::optional<client::FakeKvd> tunnel(client::FakeKvd::Options{});
+  std::optional<client::FakeKvd> tunnel(client::FakeKvd::Options{.cluster_id = 1});
   tunnel->ShortenPages(1);
   tunnel->SetAddress("n1", node_.address());
   endpoints_ = tunnel->address();
