@@ -239,6 +239,14 @@ std::optional<ExitError> Instance::OpenRespPort(const MaybeCertificates& certifi
         "resp " + host + why.substr(0, why.find_first_of("0123456789")),
         {LogLevel::kWarn, "resp", "a connection was closed: " + why, {{"from", host}}});
   };
+  const auto log_wrong_database = [this](const std::string& host) {
+    server_->refusals().Tell("resp database " + host,
+                             {LogLevel::kWarn,
+                              "resp",
+                              "a client asked for a database that does not exist; set database 0 "
+                              "in its configuration, or see resp.allow_wrong_database",
+                              {{"from", host}}});
+  };
   auto opened = resp::Port::Open(
       *at,
       {.settings = RespSettings(),
@@ -249,7 +257,8 @@ std::optional<ExitError> Instance::OpenRespPort(const MaybeCertificates& certifi
            [] {
              return rpc::ConnectionsWithin(rpc::FilesAllowed(), rpc::Refusals::Port::kClients) / 4;
            },
-       .on_dropped = log_dropped},
+       .on_dropped = log_dropped,
+       .on_wrong_database = log_wrong_database},
       server_->gateway(), *runtime_);
   if (!opened.ok()) return ExitError{kPortInUse, "resp_listen: " + Message(opened.status())};
   resp_ = *std::move(opened);
@@ -430,8 +439,9 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
       return change.key.starts_with(prefix);
     };
     const bool applies = change.key == "log.level" || change.key == "log.slow" ||
-                         change.key == "resp.order" || starts_with("limits.") ||
-                         starts_with("timeouts.request") || starts_with("timeouts.drain") ||
+                         change.key == "resp.order" || change.key == "resp.allow_wrong_database" ||
+                         starts_with("limits.") || starts_with("timeouts.request") ||
+                         starts_with("timeouts.drain") ||
                          (access_applies && IsOfAccess(change.key));
     const bool is_first_id = change.key == "cluster.id" && !setup_.file.cluster.id;
     const bool fixed = starts_with("cluster.") && !is_first_id;
@@ -462,6 +472,7 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
   if (before != setup_.file.limits.max_connections) ExamineFiles();
   server_->SetResponseBudget(setup_.file.limits.max_inflight_bytes);
   setup_.file.resp.order = setup.file.resp.order;
+  setup_.file.resp.allow_wrong_database = setup.file.resp.allow_wrong_database;
   if (resp_ != nullptr) resp_->SetSettings(RespSettings());
   TellConfigured(/*reload_failed=*/false);
   return need_restart;

@@ -304,6 +304,28 @@ class OneNodeTest(ClusterCase):
         self.kvctl("del", "ours")
         self.assertEqual(client("mget", "ours", "theirs"), [None, b"43"])
 
+    def test_the_operator_sees_a_client_of_another_database_and_can_let_it_write(self):
+        client = self.connect()
+        self.assertEqual([code(client("select", 1)), code(client("set", "db", 1))], ["ERR", "ERR"])
+        self.await_metric("wrong_database_total", 1)
+        await_that("it is logged", lambda: "asked for a database" in self.cluster.log("n1"))
+        self.reload("resp: { allow_wrong_database: true }\n")
+        self.addCleanup(self.reload, self.SETTINGS)
+        await_that("it may write", lambda: client("set", "db", 1) == "OK")
+        self.assertEqual([code(client("flushdb")), client("get", "db")], ["ERR", b"1"])
+
+    def test_a_flush_whose_client_has_left_spares_newer_writes(self):
+        client, old = self.connect(), [f"flushed:{i:05}" for i in range(20000)]
+        for at in range(0, len(old), 1000):
+            self.assertEqual(client("mset", *(word for key in old[at:at + 1000]
+                                              for word in (key, "old"))), "OK")
+        with Client(self.cluster.resp("n1")) as leaving:
+            leaving.socket.sendall(encode("flushdb"))
+            await_that("the flush has begun", lambda: client("exists", old[0]) == 0)
+        self.assertEqual(client("set", old[-1], "newer"), "OK")
+        await_that("it has ended", lambda: client("exists", *old[-900:-1]) == 0)
+        self.assertEqual(client("get", old[-1]), b"newer")
+
     def test_watch_notices_a_write_of_kvctl(self):
         client = self.connect()
         self.assertEqual(client("watch", "watched"), "OK")

@@ -83,6 +83,9 @@ struct Call {
 // Whether the command treats each key by itself and answers with a count, as DEL does.
 [[nodiscard]] bool CountsKeys(const Command& command);
 
+// Whether SELECT takes this word.
+[[nodiscard]] bool IsDatabaseZero(std::string_view word);
+
 // The parts of AllCommands().
 [[nodiscard]] std::span<const Command> StringCommands();
 [[nodiscard]] std::span<const Command> NumberCommands();

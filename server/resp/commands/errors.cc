@@ -51,6 +51,12 @@ Reply WrongArity(std::string_view command) {
   return Reply::Error(fmt::format("ERR wrong number of arguments for '{}' command", command));
 }
 
+Reply WrongDatabase() {
+  return Reply::Error(
+      "ERR this client has asked for a database that does not exist, so it may not change database "
+      "0; set database 0 in its configuration, or send SELECT 0");
+}
+
 Reply PatternTooLong() {
   return Reply::Error(fmt::format(
       "ERR the pattern is too long: {} bytes may follow its first wildcard", Glob::kMaxPlaces));

@@ -15,6 +15,9 @@ namespace kvd::resp {
 [[nodiscard]] Reply WrongArity(std::string_view command);
 [[nodiscard]] Reply PatternTooLong();
 
+// For a write that follows a refused SELECT.
+[[nodiscard]] Reply WrongDatabase();
+
 // Says what kvd lacks, if the command is one of Redis.
 [[nodiscard]] Reply UnknownCommand(std::string_view name);
 

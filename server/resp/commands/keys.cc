@@ -49,9 +49,8 @@ Reply RenameNx(const Words& words, Workspace& keys) {
 }
 
 std::optional<Reply> RefuseDatabase(std::string_view word) {
-  const auto number = ToInteger(word);
-  if (!number) return NotAnInteger();
-  if (*number == 0) return std::nullopt;
+  if (IsDatabaseZero(word)) return std::nullopt;
+  if (!ToInteger(word)) return NotAnInteger();
   return Reply::Error("ERR DB index is out of range: kvd has only database 0; use key prefixes");
 }
 
@@ -111,6 +110,10 @@ constexpr std::array kKeyCommands = {
 
 bool CountsKeys(const Command& command) {
   return command.run == Del || command.run == Exists;
+}
+
+bool IsDatabaseZero(std::string_view word) {
+  return ToInteger(word) == 0;
 }
 
 std::span<const Command> KeyCommands() {

@@ -129,7 +129,7 @@ void NodeBackend::LookAtCluster() {
     const topology::Topology* topology = node.topology();
     if (topology == nullptr) return;
     const ClusterFacts facts{topology->partitions(),
-                             static_cast<uint32_t>(topology->ring[0].size())};
+                             static_cast<uint32_t>(topology->ring[0].size()), topology->key_tags};
     Post([this, facts, now, time = node.ClusterTime()] {
       cluster_ = facts;
       if (time) cluster_time_ = {now, *time};

@@ -178,7 +178,7 @@ void Port::Read(uint64_t id, Connection& connection) {
   if (read.is_broken || (read.has_ended && connection.session == nullptr)) return Close(id);
   if (connection.session == nullptr && !socket.is_established()) return;
   if (connection.session == nullptr) OpenSession(id, connection);
-  if (read.has_ended) return connection.session->EndInput();
+  if (read.has_ended) return connection.session->OnClientLeft();
   connection.session->OnInput({buffer_.data(), read.bytes});
   if (connection.session->spoke_http())
     Close(id, "it speaks HTTP or gRPC, and this is resp_listen");
@@ -207,6 +207,7 @@ void Port::Serve(uint64_t id) {
   uint32_t events = connection.socket.read_awaits_output() ? EPOLLOUT : EPOLLIN;
   if (Session* session = connection.session.get()) {
     session->Advance();
+    ReportWrongDatabase(connection);
     const size_t unsent = session->unsent().size();
     const auto written = unsent > 0 ? connection.socket.Write(session->unsent()) : Socket::Moved();
     session->OnSent(written.bytes);
@@ -225,6 +226,14 @@ void Port::Serve(uint64_t id) {
     Watch(EPOLL_CTL_MOD, connection.socket.fd(), events, id);
   }
   KeepBudget();
+}
+
+// Libraries hide a refused SELECT, so the operator may be the only one who can notice it.
+void Port::ReportWrongDatabase(Connection& connection) {
+  if (!connection.session->dialogue().wants_other_database()) return;
+  if (std::exchange(connection.is_reported, true)) return;
+  wrong_databases_.Add();
+  options_.on_wrong_database(connection.host);
 }
 
 void Port::KeepBudget() {
@@ -265,6 +274,7 @@ void Port::Close(uint64_t id, std::string_view why_dropped) {
   const std::shared_ptr<Session>& session = connection->session;
   bytes_ -= connection->bytes;
   open_connections_.Subtract(1);
+  if (session != nullptr) session->OnClientLeft();
   if (session.use_count() > 1) orphans_.push_back(session);
   if (why_dropped.empty() && session != nullptr &&
       session->dialogue().client().wrong_passwords > 0) {
@@ -292,6 +302,8 @@ void Port::AddTo(observability::MetricsPage& page) const {
   page.AddCounter("kvd_resp_dropped_connections_total",
                   "Connections that were closed for a limit, HTTP, or failed authentication.",
                   value(dropped_));
+  page.AddCounter("kvd_resp_wrong_database_total",
+                  "Connections that asked for another database than 0.", value(wrong_databases_));
 }
 
 }  // namespace kvd::resp

@@ -43,6 +43,9 @@ class Port {
 
     // Called with the client's host when a connection is closed against its will.
     std::function<void(const std::string& host, const std::string& why)> on_dropped;
+
+    // Called with the client's host, once for a connection, when it asks for a database but 0.
+    std::function<void(const std::string& host)> on_wrong_database;
   };
 
   // Binds `at`. Fails with UNAVAILABLE if that is not possible. See NodeBackend for how long the
@@ -78,10 +81,11 @@ class Port {
     Socket socket;
     std::string host;
     std::shared_ptr<Session> session = nullptr;  // nullptr during the handshake of TLS.
-    Instant welcome_at;   // When it was accepted, or last seen authenticated.
-    uint32_t events = 0;  // What epoll watches for.
-    size_t bytes = 0;     // Its part of `bytes_`.
-    bool is_due = false;  // It is in `due_`.
+    Instant welcome_at;        // When it was accepted, or last seen authenticated.
+    uint32_t events = 0;       // What epoll watches for.
+    size_t bytes = 0;          // Its part of `bytes_`.
+    bool is_due = false;       // It is in `due_`.
+    bool is_reported = false;  // To Options::on_wrong_database.
   };
 
   Port(Options options, std::vector<int> listeners, gateway::Gateway& gateway,
@@ -95,6 +99,7 @@ class Port {
   void OpenSession(uint64_t id, Connection& connection);
   void MarkDue(uint64_t id);
   void Serve(uint64_t id);
+  void ReportWrongDatabase(Connection& connection);
   void KeepBudget();
   [[nodiscard]] std::optional<std::string> WhyNotOneMore();
   void Tick();
@@ -123,6 +128,7 @@ class Port {
   observability::Gauge commands_;
   observability::Gauge conflicts_;
   observability::Counter dropped_;
+  observability::Counter wrong_databases_;
 };
 
 }  // namespace kvd::resp

@@ -29,6 +29,7 @@ struct Settings {
 struct ClusterFacts {
   uint32_t partitions = 0;
   uint32_t replicas = 0;  // Of each partition.
+  bool has_key_tags = false;
 };
 
 class Backend {

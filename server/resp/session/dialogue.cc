@@ -11,6 +11,7 @@
 #include "server/resp/codec/request_parser.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/scripts/script.h"
+#include "server/resp/session/flush.h"
 #include "server/resp/session/walks.h"
 
 namespace kvd::resp {
@@ -73,6 +74,7 @@ absl::InlinedVector<Task, 1> Dialogue::Interpret(Words words) {
   absl::InlinedVector<Task, 1> tasks;
   caller_ = client_.CallerUnder(backend_.settings());
   const Command* command = FindCommand(words[0]);
+  if (Is(words[0], "select")) NoteSelect(words);
   if (!caller_ && !NeedsNoIdentity(words[0])) {
     tasks.push_back(Refuse(Reply::Error("NOAUTH Authentication required.")));
   } else if (command == nullptr) {
@@ -83,6 +85,16 @@ absl::InlinedVector<Task, 1> Dialogue::Interpret(Words words) {
     tasks.push_back(InterpretCall(*command, std::move(words)));
   }
   return tasks;
+}
+
+// A SELECT 0 within MULTI does not count, because its EXEC may never take effect.
+void Dialogue::NoteSelect(const Words& words) {
+  if (words.size() != 2) return;
+  if (!IsDatabaseZero(words[1])) {
+    wants_other_database_ = true;
+  } else if (!multi_) {
+    wants_other_database_ = false;
+  }
 }
 
 Task Dialogue::InterpretOther(Words& words) {
@@ -103,10 +115,12 @@ Task Dialogue::InterpretOther(Words& words) {
     return Refuse(Reply::Error(fmt::format(
         "ERR Command not allowed inside a transaction: send '{}' outside of MULTI", name)));
   }
+  if (wants_other_database_ && IsFlush(words)) return Refuse(WrongDatabase());
   if (walk != nullptr) {
     return {.kind = Task::Kind::kWalk,
             .walk = std::move(words),
             .caller = *caller_,
+            .arrived_at = backend_.Now(),
             .is_barrier = true};
   }
   if (const auto refusal =
@@ -122,6 +136,9 @@ Task Dialogue::InterpretCall(const Command& command, Words words) {
   auto made = Call::Make(command, std::move(words));
   if (auto* error = std::get_if<Reply>(&made)) return Refuse(std::move(*error));
   Call& call = std::get<Call>(made);
+  if (wants_other_database_ && call.use.writes && !backend_.settings().resp.allow_wrong_database) {
+    return Refuse(WrongDatabase());
+  }
   if (auto error = RefuseKeys(call.keys, call.use, command.name)) return Refuse(*std::move(error));
   if (command.keys.are_counted) {
     if (auto error = RefuseScript(call.words[1])) return Refuse(*std::move(error));
@@ -258,6 +275,7 @@ Task Dialogue::EvalSha(Words& words) {
 Task Dialogue::Reset(Words& /*words*/) {
   multi_.reset();
   (void)TakeWatched();
+  wants_other_database_ = false;
   client_.user.reset();
   client_.protocol = Protocol::kResp2;
   client_.name.clear();

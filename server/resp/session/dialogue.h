@@ -1,6 +1,6 @@
 // Turns the requests of one connection into tasks, in the order of their arrival. It knows what
-// they mean for later ones: who the client is, whether MULTI is open, and what is watched. It
-// refuses what the client may not do and what is beyond a limit.
+// they mean for later ones: who the client is, which database it wants, whether MULTI is open,
+// and what is watched. It refuses what the client may not do and what is beyond a limit.
 //
 // Pure. Threading: confined to the port's thread.
 #pragma once
@@ -43,6 +43,9 @@ class Dialogue {
     return client_.CallerUnder(backend_.settings()).has_value();
   }
 
+  // The client's last SELECT named another database than 0. Many clients go on after its refusal.
+  [[nodiscard]] bool wants_other_database() const { return wants_other_database_; }
+
   // The client has said QUIT, or has guessed too many passwords.
   [[nodiscard]] bool is_over() const;
 
@@ -56,6 +59,7 @@ class Dialogue {
     bool has_failed = false;
   };
 
+  void NoteSelect(const Words& words);
   [[nodiscard]] Task InterpretOther(Words& words);
   [[nodiscard]] Task InterpretCall(const Command& command, Words words);
   [[nodiscard]] absl::InlinedVector<Task, 1> InParts(const Command& command, Words words);
@@ -82,6 +86,7 @@ class Dialogue {
   std::shared_ptr<Watched> watched_ = std::make_shared<Watched>();
   size_t watched_bytes_ = 0;
   bool has_refused_watch_ = false;
+  bool wants_other_database_ = false;
   bool has_quit_ = false;
 };
 

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "absl/container/flat_hash_set.h"
+#include "server/resp/session/flush.h"
 #include "server/resp/session/walks.h"
 
 namespace kvd::resp {
@@ -141,7 +142,11 @@ void Session::Begin(std::vector<Entry*> entries) {
     self->OnEnded(entries);
   };
   if (tasks.front()->kind == Task::Kind::kWalk) {
-    return RunWalk(*tasks.front(), commons_.backend, commons_.cursors, std::move(ended));
+    Task& task = *tasks.front();
+    if (IsFlush(task.walk)) {
+      return RunFlush(task, commons_.backend, client_has_left_, std::move(ended));
+    }
+    return RunWalk(task, commons_.backend, commons_.cursors, std::move(ended));
   }
   commons_.scheduler.Run({std::move(tasks), std::move(ended)});
 }

@@ -54,6 +54,12 @@ class Session : public std::enable_shared_from_this<Session> {
   // No more requests are taken. Those that were taken are still answered.
   void EndInput() { takes_input_ = false; }
 
+  // The client has closed the connection, or its own direction of it.
+  void OnClientLeft() {
+    client_has_left_ = true;
+    EndInput();
+  }
+
   // Writes the replies that are due, and begins the tasks that may.
   void Advance();
 
@@ -95,6 +101,7 @@ class Session : public std::enable_shared_from_this<Session> {
   std::string output_;
   size_t sent_ = 0;
   bool takes_input_ = true;
+  bool client_has_left_ = false;
   bool is_halted_ = false;
   bool spoke_http_ = false;
 };

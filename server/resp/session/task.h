@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/clock.h"
 #include "server/gateway/authorizer.h"
 #include "server/resp/codec/reply.h"
 #include "server/resp/commands/command.h"
@@ -47,6 +48,7 @@ struct Task {
   std::shared_ptr<Watched> watched = nullptr;
   Words walk = {};
   gateway::Caller caller = {};  // Of a walk. The rights of other tasks are judged at their arrival.
+  Instant arrived_at = {};      // Of a walk.
 
   std::vector<std::string_view> keys = {};   // Without repetitions.
   std::vector<std::string_view> reads = {};  // Those that have to be read.

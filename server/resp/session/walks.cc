@@ -36,8 +36,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
     if (Is(words[0], "keys")) return StartKeys(words[1]);
     if (Is(words[0], "scan")) return StartScan(std::span(words).subspan(1));
     if (Is(words[0], "randomkey")) return Fetch(&Walk::OnPageToDrawFrom);
-    if (Is(words[0], "dbsize")) return StartCount();
-    StartFlush(std::span(words).subspan(1));
+    StartCount();
   }
 
  private:
@@ -61,10 +60,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
                  });
   }
 
-  void Fail(const Refusal& refusal) {
-    if (!has_deleted_) return End(ErrorOf(refusal));
-    End(Reply::Error("ERR only a part of the keys was deleted: " + refusal.message));
-  }
+  void Fail(const Refusal& refusal) { End(ErrorOf(refusal)); }
 
   void End(Reply reply) {
     task_.reply = std::move(reply);
@@ -158,42 +154,6 @@ class Walk : public std::enable_shared_from_this<Walk> {
     End(ScanReply(cursor, std::move(found_)));
   }
 
-  void StartFlush(std::span<const std::string> words) {
-    constexpr std::array kNeeds = {config::Permission::kAdmin};
-    if (words.size() > 1 ||
-        (words.size() == 1 && !Is(words[0], "sync") && !Is(words[0], "async"))) {
-      return End(SyntaxError());
-    }
-    const auto refusal = backend_.Authorize(task_.caller, {"delete all keys", kNeeds});
-    refusal ? Fail(*refusal) : Fetch(&Walk::OnPageToDelete);
-  }
-
-  void OnPageToDelete(ScanPage& page) {
-    count_ = page.entries.size();
-    if (count_ == 0) return OnPageDeleted();
-    for (node::ScanEntry& entry : page.entries) {
-      node::KeyWrite write{
-          .key = std::move(entry.key), .action = node::KeyWrite::Action::kDelete, .is_plain = true};
-      backend_.Ask(
-          task_.caller, node::Command{.mutation = std::move(write)},
-          [self = shared_from_this()](node::Result result) { self->OnDeleted(std::move(result)); });
-    }
-  }
-
-  void OnDeleted(node::Result result) {
-    auto* refusal = std::get_if<Refusal>(&result);
-    const bool is_unknown = refusal != nullptr && refusal->reason == Reason::kOutcomeUnknown;
-    task_.is_unknown = task_.is_unknown || is_unknown;
-    has_deleted_ = has_deleted_ || refusal == nullptr || is_unknown;
-    if (refusal != nullptr) refused_ = std::move(*refusal);
-    if (--count_ == 0) OnPageDeleted();
-  }
-
-  void OnPageDeleted() {
-    if (refused_) return Fail(*refused_);
-    request_.start.empty() ? End(Reply::Ok()) : Fetch(&Walk::OnPageToDelete);
-  }
-
   Task& task_;
   Backend& backend_;
   Cursors& cursors_;
@@ -202,10 +162,8 @@ class Walk : public std::enable_shared_from_this<Walk> {
   ScanOptions options_{.match = {}};
   Reply found_ = Reply::Array();
   uint64_t found_bytes_ = 0;
-  uint64_t count_ = 0;  // Keys that were counted, were looked at, or are being deleted.
+  uint64_t count_ = 0;  // Keys that were counted or looked at.
   bool ends_partition_ = false;
-  bool has_deleted_ = false;
-  std::optional<Refusal> refused_;
 };
 
 }  // namespace

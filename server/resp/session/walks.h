@@ -1,5 +1,5 @@
 // The commands that go through all keys, or all with a prefix: KEYS, SCAN, RANDOMKEY, DBSIZE,
-// FLUSHDB and FLUSHALL. They are made of scans, and are not atomic.
+// and those of flush.h. They are made of scans, and are not atomic.
 //
 // Pure. Threading: confined to the port's thread.
 #pragma once
@@ -23,6 +23,7 @@ struct WalkCommand {
 [[nodiscard]] std::span<const WalkCommand> WalkCommands();
 
 // Gives a Task::Kind::kWalk its reply, and then calls `ended`, never within this call.
+// REQUIRES: it is no flush.
 void RunWalk(Task& task, Backend& backend, Cursors& cursors, absl::AnyInvocable<void()> ended);
 
 }  // namespace kvd::resp

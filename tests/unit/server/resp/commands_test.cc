@@ -140,5 +140,88 @@ TEST_F(WalksTest, AFlushThatStopsHalfWayIsNoErrorThatClientsRepeat) {
   EXPECT_THAT(Say("FLUSHDB"), StartsWith("-ERR only a part of the keys was deleted"));
 }
 
+class FlushTest : public WalksTest {
+ protected:
+  // Begins a flush. Then a key is written that it is deleting, and two that it has not seen yet.
+  void FlushBesideWrites(bool client_leaves) {
+    backend_.before = [=, this, is_first = true](const node::Operation& operation) mutable {
+      if (WritesOf(operation).empty() || !std::exchange(is_first, false)) return std::nullopt;
+      if (client_leaves) session_.OnClientLeft();
+      for (const char* key : {"k1", "k999", "new"}) backend_.Put(key, "newer");
+      return std::nullopt;
+    };
+    EXPECT_EQ(Say("FLUSHDB"), "+OK");
+  }
+};
+
+TEST_F(FlushTest, WhileItsClientWaitsItAlsoDeletesKeysThatChange) {
+  FlushBesideWrites(/*client_leaves=*/false);
+  EXPECT_THAT(backend_.keys, ::testing::IsEmpty());
+}
+
+TEST_F(FlushTest, OnceItsClientHasLeftItSparesNewerWrites) {
+  FlushBesideWrites(/*client_leaves=*/true);
+  EXPECT_EQ(Say(Connect(), "KEYS *"), "*3 $2 k1 $4 k999 $3 new");
+}
+
+TEST_F(FlushTest, AClientMayCloseItsSideAfterTheCommand) {
+  Send(session_, "FLUSHALL");
+  session_.OnClientLeft();
+  Settle();
+  EXPECT_EQ(Heard(session_), "+OK");
+  EXPECT_THAT(backend_.keys, ::testing::IsEmpty());
+}
+
+TEST_F(FlushTest, ItDeletesNothingIfItsClientGaveUpBeforeItBegan) {
+  Send(session_, "FLUSHALL");
+  backend_.Pass(std::chrono::seconds(2));
+  session_.OnClientLeft();
+  backend_.Put("new", "v");
+  Settle();
+  EXPECT_THAT(Heard(session_), HasSubstr("no key was deleted"));
+  EXPECT_EQ(backend_.keys.size(), size_t{kKeys + 1});
+}
+
+class DatabaseTest : public Talking {
+ protected:
+  DatabaseTest() { backend_.Put("k", "kept"); }
+
+  bool IsKept() { return Say(Connect(), "GET k") == "$4 kept"; }
+};
+
+TEST_F(DatabaseTest, AfterARefusedSelectAConnectionOnlyReads) {
+  EXPECT_THAT(Say("SELECT 1"), StartsWith("-ERR DB index is out of range"));
+  for (const char* write : {"FLUSHDB", "FLUSHALL ASYNC", "SET k v", "DEL k", "GETEX k PX 1",
+                            "EVAL \"return redis.call('del', KEYS[1])\" 1 k"}) {
+    EXPECT_THAT(Say(write), HasSubstr("may not change database 0")) << write;
+  }
+  EXPECT_THAT(Say("DEL k" + Numbered("k", 1500)), HasSubstr("may not change database 0"));
+  EXPECT_EQ(Say("GET k\nDBSIZE"), "$4 kept :1");
+}
+
+TEST_F(DatabaseTest, SelectZeroAndResetEndTheRefusal) {
+  EXPECT_THAT(Say("SELECT 1\nSELECT 0\nSET k v"), ::testing::EndsWith("+OK +OK"));
+  EXPECT_THAT(Say("SELECT one\nRESET\nFLUSHDB"), ::testing::EndsWith("+RESET +OK"));
+}
+
+TEST_F(DatabaseTest, ATransactionCannotHideTheRefusal) {
+  EXPECT_THAT(Say("MULTI\nSELECT 1\nDEL k\nEXEC"), HasSubstr("-EXECABORT"));
+  EXPECT_THAT(Say("MULTI\nSELECT 0\nUNWATCH\nDISCARD\nFLUSHDB"), HasSubstr("may not change"));
+  EXPECT_TRUE(IsKept());
+}
+
+TEST_F(DatabaseTest, AScriptCannotHideTheRefusal) {
+  EXPECT_THAT(Say("EVAL \"redis.pcall('select', 1) redis.call('del', KEYS[1])\" 1 k"),
+              HasSubstr("may not change"));
+  EXPECT_TRUE(IsKept());
+  EXPECT_EQ(Say("DEL k"), ":1");
+}
+
+TEST_F(DatabaseTest, TheOperatorCanAllowWritesButNoFlush) {
+  backend_.in_effect.resp.allow_wrong_database = true;
+  EXPECT_THAT(Say("SELECT 1\nSET new v\nFLUSHDB"), HasSubstr("+OK -ERR this client has asked"));
+  EXPECT_TRUE(IsKept());
+}
+
 }  // namespace
 }  // namespace kvd::resp

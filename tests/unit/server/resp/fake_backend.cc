@@ -97,6 +97,7 @@ node::Result FakeBackend::Write(const node::KeyWrite& write) {
 
 node::ScanPage FakeBackend::Page(const node::Scan& scan) const {
   node::ScanPage page;
+  if (scan.query.snapshot) page.index = version_;
   for (auto at = keys.lower_bound(scan.query.range.start);
        at != keys.end() && scan.query.range.Contains(at->first); ++at) {
     const auto& [key, stored] = *at;
@@ -107,7 +108,9 @@ node::ScanPage FakeBackend::Page(const node::Scan& scan) const {
       --page.count;
       break;
     }
-    if (scan.query.want != node::ScanWant::kCount) page.entries.push_back({key, stored.value});
+    if (scan.query.want == node::ScanWant::kCount) continue;
+    const bool has_version = scan.query.want != node::ScanWant::kKeys;
+    page.entries.push_back({key, stored.value, has_version ? stored.version : 0});
   }
   return page;
 }

@@ -1,0 +1,177 @@
+#include "server/resp/session/flush.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "server/resp/commands/errors.h"
+
+namespace kvd::resp {
+namespace {
+
+constexpr uint32_t kKeysPerFlushPage = 1000;
+constexpr size_t kIndexesAtOnce = 64;
+
+// A client may close its side right after the command. Indexes that are noted this soon still
+// count as those of the command's moment.
+constexpr Duration kFlushBeginsWithin = std::chrono::seconds(1);
+
+// One flush on its way. It keeps itself alive until it has ended.
+class Flush : public std::enable_shared_from_this<Flush> {
+ public:
+  Flush(Task& task, Backend& backend, const bool& client_has_left, absl::AnyInvocable<void()> ended)
+      : task_(task),
+        backend_(backend),
+        client_has_left_(client_has_left),
+        ended_(std::move(ended)) {}
+
+  void Start() {
+    constexpr std::array kNeeds = {config::Permission::kAdmin};
+    const Words& words = task_.walk;
+    if (words.size() > 2 ||
+        (words.size() == 2 && !Is(words[1], "sync") && !Is(words[1], "async"))) {
+      return End(SyntaxError());
+    }
+    const auto refusal = backend_.Authorize(task_.caller, {"delete all keys", kNeeds});
+    refusal ? Fail(*refusal) : FetchPage(&Flush::OnFirstPage);
+  }
+
+ private:
+  using Step = void (Flush::*)();
+
+  // Gives the result to `take` unless it is a refusal. When all that was asked is answered, goes on
+  // with `next`, or fails if anything was refused.
+  template <typename Take>
+  void Ask(node::Operation operation, Take take, Step next) {
+    ++unanswered_;
+    auto answered = [self = shared_from_this(), take = std::move(take), next](node::Result result) {
+      if (auto* refusal = std::get_if<Refusal>(&result)) {
+        self->task_.is_unknown |= refusal->reason == Reason::kOutcomeUnknown;
+        self->refused_ = std::move(*refusal);
+      } else {
+        take(result);
+      }
+      if (--self->unanswered_ > 0) return;
+      self->refused_ ? self->Fail(*self->refused_) : (*self.*next)();
+    };
+    backend_.Ask(task_.caller, std::move(operation), std::move(answered));
+  }
+
+  // REQUIRES: `request` is well-formed.
+  static node::Scan ScanOf(const node::ScanRequest& request) {
+    return std::get<node::Scan>(node::MakeScan(request));
+  }
+
+  void FetchPage(Step next) {
+    Ask(
+        ScanOf({.start = node::KeyOfScanToken(page_.next),
+                .limit = kKeysPerFlushPage,
+                .want = node::ScanWant::kHeads}),
+        [this](node::Result& result) { page_ = std::get<node::ScanPage>(std::move(result)); },
+        next);
+  }
+
+  // A page that has all keys needs no indexes: its versions say what is old.
+  void OnFirstPage() {
+    if (page_.next.empty()) return BeginDeleting();
+    if (backend_.cluster().partitions > 0) return NoteIndexes();
+    Fail({Reason::kNodeJoining, "the node is just learning its cluster; try again"});
+  }
+
+  // A page of a snapshot names its index. The range has room for one key, so no snapshot is held.
+  void NoteIndexes() {
+    const size_t first = indexes_.size();
+    indexes_.resize(std::min<size_t>(first + kIndexesAtOnce, backend_.cluster().partitions));
+    if (first == indexes_.size()) return BeginDeleting();
+    for (size_t at = first; at < indexes_.size(); ++at) {
+      Ask(
+          ScanOf({.start = std::string(1, '\0'),
+                  .end = std::string(2, '\0'),
+                  .max_bytes = 1,
+                  .partition = PartitionId{static_cast<uint32_t>(at)},
+                  .snapshot = node::ScanSnapshot{}}),
+          [this, at](node::Result& page) { indexes_[at] = std::get<node::ScanPage>(page).index; },
+          &Flush::NoteIndexes);
+    }
+  }
+
+  void BeginDeleting() {
+    if (!client_has_left_ || backend_.Now() - task_.arrived_at <= kFlushBeginsWithin) {
+      return DeletePage();
+    }
+    End(Reply::Error(
+        "ERR the client has closed the connection before the flush could begin, so no key was "
+        "deleted; keep it open until the reply"));
+  }
+
+  [[nodiscard]] bool IsSpared(const node::ScanEntry& entry) {
+    if (!client_has_left_ || indexes_.empty()) return false;
+    const ClusterFacts cluster = backend_.cluster();
+    const KeyPlacement placement{cluster.partitions, cluster.has_key_tags};
+    return entry.version > indexes_[placement.PartitionOf(entry.key).value];
+  }
+
+  // The condition protects a write that overtakes the deletion, as during a failover.
+  void DeletePage() {
+    for (const node::ScanEntry& entry : page_.entries) {
+      if (!IsSpared(entry)) Delete(entry.key, entry.version);
+    }
+    if (unanswered_ == 0) OnPageDeleted();
+  }
+
+  void Delete(const std::string& key, std::optional<Version> version) {
+    const auto take = [this, key](node::Result& result) {
+      const auto* changed = std::get_if<node::Mismatch>(&result);
+      has_deleted_ |= changed == nullptr;
+      if (changed == nullptr || changed->actual == 0 || client_has_left_) return;
+      Delete(key, std::nullopt);
+    };
+    node::KeyWrite write{.key = key,
+                         .action = node::KeyWrite::Action::kDelete,
+                         .if_version = version,
+                         .is_plain = true};
+    Ask(node::Command{.mutation = std::move(write)}, take, &Flush::OnPageDeleted);
+  }
+
+  void OnPageDeleted() { page_.next.empty() ? End(Reply::Ok()) : FetchPage(&Flush::DeletePage); }
+
+  void Fail(const Refusal& refusal) {
+    if (!has_deleted_ && !task_.is_unknown) return End(ErrorOf(refusal));
+    End(Reply::Error("ERR only a part of the keys was deleted: " + refusal.message));
+  }
+
+  void End(Reply reply) {
+    task_.reply = std::move(reply);
+    ended_();
+  }
+
+  Task& task_;
+  Backend& backend_;
+  const bool& client_has_left_;
+  absl::AnyInvocable<void()> ended_;
+  node::ScanPage page_;
+  std::vector<Index> indexes_;  // By partition.
+  size_t unanswered_ = 0;
+  bool has_deleted_ = false;
+  std::optional<Refusal> refused_;
+};
+
+}  // namespace
+
+bool IsFlush(const Words& words) {
+  return Is(words[0], "flushdb") || Is(words[0], "flushall");
+}
+
+void RunFlush(Task& task, Backend& backend, const bool& client_has_left,
+              absl::AnyInvocable<void()> ended) {
+  auto flush = std::make_shared<Flush>(task, backend, client_has_left, std::move(ended));
+  backend.After(Duration::zero(), [flush = std::move(flush)] { flush->Start(); });
+}
+
+}  // namespace kvd::resp
