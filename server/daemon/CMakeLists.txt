@@ -1,10 +1,11 @@
 kvd_module(server/daemon
-  SOURCES background.cc instance.cc
+  SOURCES background.cc instance.cc stop.cc
           data/data_claim.cc data/disk_monitor.cc data/fitness.cc data/node_data.cc
           data/renewal.cc
           observation/checks.cc observation/node_metrics.cc observation/node_probe.cc
           observation/observation.cc
-          process/help.cc process/manual.cc process/options.cc process/pid_file.cc
+          process/help.cc process/lock_holder.cc
+          process/manual.cc process/options.cc process/pid_file.cc
           process/service_manager.cc process/stack.cc process/timeout_extender.cc
           process/watchdog.cc
           recover/recover.cc recover/recover_report.cc recover/survivor.cc

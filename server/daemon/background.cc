@@ -15,7 +15,6 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -168,12 +167,6 @@ ExitError WhyItEnded(const Service& service, off_t log_offset, int status) {
   return {code, fmt::format("it ended before it served{}; see {}", last, service.log_file)};
 }
 
-bool HasEnded(pid_t pid) {
-  std::ifstream stat(fmt::format("/proc/{}/stat", pid));
-  std::string text;
-  return !std::getline(stat, text) || text.substr(text.rfind(')')).starts_with(") Z");
-}
-
 }  // namespace
 
 OrFailure<Ended> StartInBackground(NodeCommandLine line, RunNode run) {
@@ -205,30 +198,11 @@ OrFailure<Ended> StartInBackground(NodeCommandLine line, RunNode run) {
   return WhyItEnded(service, log_offset, status);
 }
 
-OrFailure<Ended> StopInBackground(const NodeCommandLine& line) {
-  const auto service = line.pid_file ? Service{.pid_file = *line.pid_file} : ServiceOf(line);
-  if (const auto* failure = std::get_if<ExitError>(&service)) {
-    const bool has_lines = failure->message.ends_with('\n');
-    return ExitError{failure->code,
-                     fmt::format("{}{}kvd --stop --pid-file FILE needs no cluster file{}",
-                                 failure->message, has_lines ? "" : "; ", has_lines ? "\n" : "")};
-  }
-  const std::string& pid_file = std::get<Service>(service).pid_file;
-  const auto holder = FindHolderOfPidFile(pid_file);
-  if (const auto* failure = std::get_if<ExitError>(&holder)) return *failure;
-  const auto pid = std::get<std::optional<pid_t>>(holder);
-  if (!pid)
-    return Ended{
-        .out = fmt::format("nothing is stopped: no process has the pid file {}\n", pid_file),
-        .error = {}};
-  // A pid of 0 means that the process is in another pid namespace.
-  if (*pid <= 0 || kill(*pid, SIGTERM) != 0) {
-    return ExitError{kNoPermission, fmt::format("the kvd of {} runs as another user, or in another "
-                                                "container; stop it there",
-                                                pid_file)};
-  }
-  while (!HasEnded(*pid)) std::this_thread::sleep_for(std::chrono::milliseconds(10));
-  return Ended{.out = fmt::format("kvd has stopped (pid {})\n", *pid), .error = {}};
+OrFailure<std::string> PidFileOf(const NodeCommandLine& line) {
+  if (line.pid_file) return *line.pid_file;
+  const auto service = ServiceOf(line);
+  if (const auto* failure = std::get_if<ExitError>(&service)) return *failure;
+  return std::get<Service>(service).pid_file;
 }
 
 }  // namespace kvd::daemon

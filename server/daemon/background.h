@@ -1,7 +1,9 @@
-// `kvd --background` and `kvd --stop`: run a node as a service without a service manager.
+// `kvd --background`: runs a node as a service without a service manager.
 //
 // Threading: call before any thread is started.
 #pragma once
+
+#include <string>
 
 #include "server/daemon/process/options.h"
 #include "server/daemon/setup/dev.h"
@@ -13,8 +15,7 @@ namespace kvd::daemon {
 // for a node that needs other nodes to serve.
 [[nodiscard]] OrFailure<Ended> StartInBackground(NodeCommandLine line, RunNode run);
 
-// Stops the process that StartInBackground() started for the same command line, and waits until it
-// exits. Succeeds if there is no such process.
-[[nodiscard]] OrFailure<Ended> StopInBackground(const NodeCommandLine& line);
+// The pid file that StartInBackground() uses for the same command line and environment.
+[[nodiscard]] OrFailure<std::string> PidFileOf(const NodeCommandLine& line);
 
 }  // namespace kvd::daemon

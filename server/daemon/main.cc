@@ -31,6 +31,7 @@
 #include "server/daemon/recover/recover.h"
 #include "server/daemon/setup/dev.h"
 #include "server/daemon/setup/setup.h"
+#include "server/daemon/stop.h"
 #include "server/observability/http_server.h"
 #include "server/observability/line_logger.h"
 #include "server/observability/line_writer.h"
@@ -335,7 +336,7 @@ int Main(int argc, const char* const* argv) {
       return Report(PrintConfig(line));
     case NodeCommandLine::Action::kDev:
     case NodeCommandLine::Action::kRun:
-      if (line.stops) return Report(StopInBackground(line));
+      if (line.stops) return Report(StopNode(line));
       if (line.in_background) return Report(StartInBackground(line, RunAsTold));
       return RunAsTold(line, /*started=*/{});
   }

@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <ctime>
 #include <filesystem>
+#include <sstream>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -155,7 +156,7 @@ std::string WrittenAt(int fd) {
   return {text.data(), size};
 }
 
-// Writes pid, host and time into the lock file, for error messages only. flock() does the locking.
+// Writes pid, host and time into the lock file, to describe its holder. flock() does the locking.
 Status SignLock(int fd, const std::string& path) {
   if (ftruncate(fd, 0) != 0) return ErrnoStatus("write " + path);
   KVD_RETURN_IF_ERROR(WriteAll(fd, fmt::format("pid {} on {}", getpid(), HostName()), path));
@@ -175,6 +176,21 @@ Status HeldBy(const std::string& path) {
 }
 
 }  // namespace
+
+std::string LockFileOf(const std::string& path) {
+  return In(path, kLock);
+}
+
+StatusOr<std::optional<NodeIdentity>> PeekIdentity(const std::string& path) {
+  return ReadIdentity(path, DataDir::Condemned::kTaken);
+}
+
+std::optional<int> SignerOfLock(const std::string& path) {
+  std::istringstream words(ReadFile(LockFileOf(path)).value_or(""));
+  std::string first;
+  int pid = 0;
+  return words >> first >> pid && first == "pid" ? std::optional(pid) : std::nullopt;
+}
 
 struct DataDir::State {
   State(std::string folder, int lock_fd) : path(std::move(folder)), lock(lock_fd) {}

@@ -1,9 +1,11 @@
 """kvd --background and --stop, and the first screens that a new user sees."""
 
+import fcntl
 import os
 import random
 import re
 import signal
+import subprocess
 import unittest
 
 from cluster import Cluster, await_that
@@ -60,6 +62,49 @@ class BackgroundTest(HomeTest):
         self.assertIn("nothing is stopped", self.out("kvd --stop --pid-file old.pid"))
         self.assertIsNone(other.poll())
         self.out(f"{NODE} --background --pid-file old.pid && kvd --stop --pid-file old.pid")
+
+    def serves(self):
+        return self.sh("kvctl -t 1m put foo bar").returncode == 0
+
+    def test_stop_finds_a_node_of_the_foreground_and_with_another_home(self):
+        node = self.start(*NODE.split(), stderr=subprocess.DEVNULL)
+        self.out("kvctl wait --ready -t 1m")
+        self.assertIn(f"(pid {node.pid})", self.out(f"HOME=/nonexistent {NODE} --stop"))
+        self.assertEqual(node.poll(), 0)
+        self.assertIn("nothing is stopped", self.out(f"{NODE} --stop"))
+
+    def test_stop_fails_where_it_leaves_a_node_running(self):
+        self.out(f"{NODE} --background && sed 's/name: demo/name: shop/' cluster.yaml >shop.yaml")
+        self.assertEqual(self.sh("kvd --config shop.yaml --node n1 --stop").returncode, 78)
+        self.assertEqual(self.sh(f"{NODE} --data-dir other --stop").returncode, 69)
+        dev = f"kvd --dev --listen {self.cluster.endpoints()} --stop"
+        self.assertEqual(self.sh(dev).returncode, 69)
+        self.assertTrue(self.serves())
+
+    def test_stop_spares_another_program_that_has_the_lock(self):
+        node = f"{NODE} --data-dir data"
+        self.out(f"{node} --background && {node} --stop")
+        with open(self.home / "data/LOCK", encoding="utf-8") as file:
+            fcntl.flock(file, fcntl.LOCK_EX)
+            self.assertEqual(self.sh(f"{node} --stop").returncode, 75)
+
+    def test_stop_does_not_vouch_for_a_node_of_another_machine(self):
+        (self.home / "far.yaml").write_text(
+            "version: 1\ncluster: { name: far }\ntls: { allow_insecure: true }\n"
+            "nodes: [ { name: n1, address: '192.0.2.1:7400', data_dir: data } ]\n")
+        self.assertEqual(self.sh("kvd --config far.yaml --stop").returncode, 69)
+
+    def test_stop_reaches_into_a_container_but_not_out_of_one(self):
+        self.needs_namespaces()
+        container = "unshare -rpfm --kill-child --mount-proc"
+        self.start(*f"{container} {NODE}".split(), stderr=subprocess.DEVNULL)
+        self.out("kvctl wait --ready -t 1m")
+        self.assertEqual(self.sh(f"{container} {NODE} --stop").returncode, 77)
+        self.assertTrue(self.serves())
+        self.assertIn("has stopped", self.out(f"{NODE} --stop"))
+
+    def test_the_option_of_other_servers_gets_advice(self):
+        self.assertIn("use --background", self.sh(f"{NODE} --daemon").stderr)
 
     def test_another_file_is_not_taken_for_the_pid(self):
         before = (self.home / "cluster.yaml").read_text()

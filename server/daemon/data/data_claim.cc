@@ -14,20 +14,6 @@
 namespace kvd::daemon {
 namespace {
 
-// Checks that `found` belongs to this node, and to the cluster in the cluster file.
-Status CheckIsOurs(const storage::NodeIdentity& found, const Setup& setup) {
-  KVD_RETURN_IF_ERROR(storage::CheckBelongsTo(found, setup.node.name, setup.file.cluster.name));
-  const auto& expected = setup.file.cluster.id;
-  if (!expected || found.cluster_id.is_nil() || *expected == found.cluster_id) return OkStatus();
-  return MakeStatus(
-      StatusCode::kFailedPrecondition,
-      fmt::format("{} belongs to cluster {}, but cluster.id in {} is {}; if kvd recover was "
-                  "interrupted, run it again; if it made that cluster without {}, move the "
-                  "directory away: with an empty one it joins",
-                  setup.node.data_dir, found.cluster_id.ToString(), setup.path,
-                  expected->ToString(), setup.node.name));
-}
-
 // Whether this node was removed from its cluster. Its data is then safe to delete, because other
 // nodes hold all of it. `kvd recover` drops nodes without that guarantee, but it also changes the
 // cluster id, so the result is false for them.
@@ -72,6 +58,19 @@ Status Empty(const std::filesystem::path& path, const std::filesystem::path& doo
 }
 
 }  // namespace
+
+Status CheckIsOurs(const storage::NodeIdentity& found, const Setup& setup) {
+  KVD_RETURN_IF_ERROR(storage::CheckBelongsTo(found, setup.node.name, setup.file.cluster.name));
+  const auto& expected = setup.file.cluster.id;
+  if (!expected || found.cluster_id.is_nil() || *expected == found.cluster_id) return OkStatus();
+  return MakeStatus(
+      StatusCode::kFailedPrecondition,
+      fmt::format("{} belongs to cluster {}, but cluster.id in {} is {}; if kvd recover was "
+                  "interrupted, run it again; if it made that cluster without {}, move the "
+                  "directory away: with an empty one it joins",
+                  setup.node.data_dir, found.cluster_id.ToString(), setup.path,
+                  expected->ToString(), setup.node.name));
+}
 
 StatusOr<std::unique_ptr<storage::DataDir>> OpenDataDir(const Setup& setup, Logger& logger) {
   auto opened = storage::DataDir::Open(setup.node.data_dir);

@@ -19,6 +19,9 @@ namespace kvd::daemon {
 [[nodiscard]] StatusOr<std::unique_ptr<storage::DataDir>> OpenDataDir(const Setup& setup,
                                                                       Logger& logger);
 
+// Checks that `found` belongs to this node, and to the cluster in the cluster file.
+[[nodiscard]] Status CheckIsOurs(const storage::NodeIdentity& found, const Setup& setup);
+
 // Increments the incarnation stored in `dir` and returns the identity. A new directory gets a new
 // identity. Fails with FAILED_PRECONDITION, without writing, if `dir` belongs to another node or
 // cluster.

@@ -109,7 +109,7 @@ void Describe(CLI::App& app, Texts& texts) {
   app.add_flag("--background", texts.background,
                "Return when the node serves, or with its error and exit code");
   app.add_flag("--stop", texts.stop,
-               "Stop what the same options started in the background, and wait for its end");
+               "Stop the node that the same options have started, and wait for its end");
   app.add_option("--pid-file", texts.pid_file,
                  "With --background or --stop (default: ~/.local/state/kvd/NODE-PORT.pid)")
       ->option_text("FILE");
@@ -279,6 +279,16 @@ std::optional<std::string> ResolvePaths(NodeCommandLine& line) {
   return std::nullopt;
 }
 
+// What other servers call the option for running in the background.
+std::string AdviceOn(const std::vector<std::string>& unknown) {
+  for (const std::string& word : unknown) {
+    if (word.starts_with("--daemon") || word == "--detach" || word == "--fork" || word == "-D") {
+      return "; use --background, or with systemd: systemctl enable --now kvd@NODE";
+    }
+  }
+  return "";
+}
+
 Ended UsageError(const std::string& message) {
   return {.code = kUsage, .out = {}, .error = fmt::format("kvd: {}. See kvd --help.\n", message)};
 }
@@ -297,7 +307,7 @@ std::variant<NodeCommandLine, Ended> ParseCommandLine(int argc, const char* cons
     std::ostringstream out;
     std::ostringstream mistake;
     if (app.exit(error, out, mistake) == 0) return Ended{.out = out.str(), .error = {}};
-    return UsageError(error.what());
+    return UsageError(error.what() + AdviceOn(app.remaining()));
   }
   FindSources(app, texts);
   NodeCommandLine line;

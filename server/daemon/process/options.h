@@ -32,7 +32,7 @@ struct NodeCommandLine {
   int dev_nodes = 1;
   bool starts_with_all = false;  // All nodes are being started together, as with --dev.
   bool in_background = false;
-  bool stops = false;  // --stop: stop the background process instead of starting one.
+  bool stops = false;  // --stop: stop the node instead of starting one.
   std::optional<std::string> pid_file;
   std::optional<std::string> log_file;    // Overrides log.file.
   std::string access_of;                  // With kCheckAccess: the identity to check.

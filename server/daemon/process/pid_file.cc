@@ -56,9 +56,11 @@ std::optional<ExitError> ClaimPidFile(const std::string& path) {
   if (fcntl(fd, F_SETLK, &lock) != 0) {
     const auto holder = HolderOf(fd);
     if (!holder) return PidFileError(path, "it cannot be locked");
-    return ExitError{kLocked, fmt::format("it runs already, as pid {} of {}; the same command "
-                                          "with --stop stops it",
-                                          *holder, path)};
+    return ExitError{kLocked,
+                     fmt::format("it runs already, as pid {} of {}; the same command "
+                                 "with --stop stops it. Another cluster's node needs another "
+                                 "--pid-file",
+                                 *holder, path)};
   }
   struct stat file {};
   if (fstat(fd, &file) != 0 || !S_ISREG(file.st_mode) || !HasPidOrNothing(fd)) {

@@ -125,23 +125,30 @@ ExitError CannotListen(const config::Listener& listener, const addrinfo& at, int
   }
 }
 
-// A name may resolve to several addresses. Fails if any of them is in use, or if none can be bound.
-std::optional<ExitError> TryListener(const config::Listener& listener) {
+using AddressList = std::unique_ptr<addrinfo, decltype(&freeaddrinfo)>;
+
+// Returns the error of getaddrinfo(), or 0.
+int LookUp(const config::HostPort& at, AddressList& out) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
   addrinfo* list = nullptr;
-  const std::string port = std::to_string(listener.at.port);
-  if (const int failed = getaddrinfo(listener.at.host.c_str(), port.c_str(), &hints, &list);
-      failed != 0) {
+  const int failed = getaddrinfo(at.host.c_str(), std::to_string(at.port).c_str(), &hints, &list);
+  if (failed == 0) out.reset(list);
+  return failed;
+}
+
+// A name may resolve to several addresses. Fails if any of them is in use, or if none can be bound.
+std::optional<ExitError> TryListener(const config::Listener& listener) {
+  AddressList list(nullptr, freeaddrinfo);
+  if (const int failed = LookUp(listener.at, list); failed != 0) {
     return ExitError{kPortInUse,
                      fmt::format("cannot listen on {} ({}): {}; is the name right?",
                                  listener.at.ToString(), listener.key, gai_strerror(failed))};
   }
-  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owned(list, freeaddrinfo);
   std::optional<ExitError> first;
   bool bound = false;
-  for (const addrinfo* at = list; at != nullptr; at = at->ai_next) {
+  for (const addrinfo* at = list.get(); at != nullptr; at = at->ai_next) {
     const int error = TryToBind(*at);
     if (error == EADDRINUSE) return CannotListen(listener, *at, error);
     if (error == 0) bound = true;
@@ -158,6 +165,25 @@ std::optional<ExitError> WhatIsTaken(const config::NodeSettings& node) {
     if (auto failure = TryListener(listener)) return failure;
   }
   return std::nullopt;
+}
+
+std::optional<std::string> WhoListensOn(const config::HostPort& at) {
+  AddressList list(nullptr, freeaddrinfo);
+  if (LookUp(at, list) != 0) return std::nullopt;
+  for (const addrinfo* one = list.get(); one != nullptr; one = one->ai_next) {
+    const std::string address = AsInProc(*one->ai_addr);
+    if (!ListeningInodes(address, at.port).empty()) return HolderOf(address, at.port);
+  }
+  return std::nullopt;
+}
+
+bool IsOfAnotherHost(const config::HostPort& at) {
+  AddressList list(nullptr, freeaddrinfo);
+  if (LookUp({at.host, 0}, list) != 0) return false;
+  for (const addrinfo* one = list.get(); one != nullptr; one = one->ai_next) {
+    if (TryToBind(*one) != EADDRNOTAVAIL) return false;
+  }
+  return true;
 }
 
 }  // namespace kvd::daemon

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 
 #include "config/node_settings.h"
 #include "server/daemon/process/failure.h"
@@ -14,5 +15,11 @@ namespace kvd::daemon {
 // Binds and releases each port that kvd listens on. The error names the address, its setting, and
 // the process that holds the port, if /proc shows it.
 [[nodiscard]] std::optional<ExitError> WhatIsTaken(const config::NodeSettings& node);
+
+// Returns "pid 812 (kvd)" or "another process" if `at` is in use on this machine.
+[[nodiscard]] std::optional<std::string> WhoListensOn(const config::HostPort& at);
+
+// Whether `at` has addresses, none of which is of this machine.
+[[nodiscard]] bool IsOfAnotherHost(const config::HostPort& at);
 
 }  // namespace kvd::daemon

@@ -1,0 +1,144 @@
+#include "server/daemon/stop.h"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <csignal>
+#include <fstream>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <variant>
+
+#include "server/daemon/background.h"
+#include "server/daemon/data/data_claim.h"
+#include "server/daemon/process/lock_holder.h"
+#include "server/daemon/process/pid_file.h"
+#include "server/daemon/setup/dev.h"
+#include "server/daemon/setup/ports.h"
+#include "server/daemon/setup/setup.h"
+#include "server/storage/data_dir.h"
+
+namespace kvd::daemon {
+namespace {
+
+// The first thread of a process is a zombie before the others have ended and closed its files.
+bool HasEnded(pid_t pid) {
+  std::ifstream status(fmt::format("/proc/{}/status", pid));
+  bool is_zombie = false;
+  for (std::string line; std::getline(status, line);) {
+    if (line.starts_with("State:")) is_zombie = line.starts_with("State:\tZ");
+    if (line.starts_with("Threads:")) return is_zombie && line == "Threads:\t1";
+  }
+  return kill(pid, 0) != 0;
+}
+
+// `file` is what the process has locked. A pid of 0 is of another pid namespace.
+OrFailure<Ended> Terminate(pid_t pid, const std::string& file) {
+  if (pid <= 0 || (kill(pid, SIGTERM) != 0 && !HasEnded(pid))) {
+    return ExitError{kNoPermission, fmt::format("the kvd of {} runs as another user, or in another "
+                                                "container; stop it there",
+                                                file)};
+  }
+  while (!HasEnded(pid)) std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  return Ended{.out = fmt::format("kvd has stopped (pid {})\n", pid), .error = {}};
+}
+
+// Returns nullopt if no process has the file.
+std::optional<OrFailure<Ended>> StopByPidFile(const std::string& pid_file) {
+  const auto holder = FindHolderOfPidFile(pid_file);
+  if (const auto* failure = std::get_if<ExitError>(&holder)) return *failure;
+  const auto pid = std::get<std::optional<pid_t>>(holder);
+  if (!pid) return std::nullopt;
+  return Terminate(*pid, pid_file);
+}
+
+Ended NothingStopped(std::string_view why) {
+  return {.out = fmt::format("nothing is stopped: {}\n", why), .error = {}};
+}
+
+// A node that was started with other options is not found, but its port shows that it may run.
+OrFailure<Ended> ConfirmAbsence(std::string_view why, const config::HostPort& listen,
+                                std::string_view advice) {
+  if (IsOfAnotherHost(listen)) {
+    return ExitError{kPortInUse, fmt::format("nothing is stopped: {}, and {} is not of this host; "
+                                             "stop the node on its own machine",
+                                             why, listen.host)};
+  }
+  const auto user = WhoListensOn(listen);
+  if (!user) return NothingStopped(why);
+  return ExitError{kPortInUse, fmt::format("nothing is stopped: {}, but {} listens on {}; {}", why,
+                                           *user, listen.ToString(), advice)};
+}
+
+std::optional<ExitError> WhyNotTheNode(const LockHolder& holder, const Setup& setup) {
+  const std::string& folder = setup.node.data_dir;
+  const auto identity = storage::PeekIdentity(folder);
+  Status ours = identity.status();
+  if (ours.ok() && *identity) ours = CheckIsOurs(**identity, setup);
+  if (!ours.ok()) {
+    return ExitError{kConfiguration,
+                     fmt::format("nothing is stopped: what runs in {} is not known to be node {} "
+                                 "of {}; name the cluster file that it was started with ({})",
+                                 folder, setup.node.name, setup.path, Message(ours))};
+  }
+  const bool has_signed = storage::SignerOfLock(folder).value_or(holder.own_pid) == holder.own_pid;
+  if (holder.pid == 0 || (has_signed && holder.first_argument != "recover")) return std::nullopt;
+  return ExitError{kLocked, fmt::format("nothing is stopped: {} is locked by pid {}, which is no "
+                                        "node; wait for its end",
+                                        folder, holder.pid)};
+}
+
+OrFailure<Ended> StopByDataDir(const Setup& setup) {
+  const std::string& folder = setup.node.data_dir;
+  const auto found = FindHolderOfLock(storage::LockFileOf(folder));
+  if (const auto* failure = std::get_if<ExitError>(&found)) return *failure;
+  const auto& holder = std::get<std::optional<LockHolder>>(found);
+  if (!holder) {
+    return ConfirmAbsence("no process uses the data directory " + folder, setup.node.listen,
+                          "if that is this node, give the --data-dir that it was started with");
+  }
+  if (auto failure = WhyNotTheNode(*holder, setup)) return *failure;
+  auto stopped = Terminate(holder->pid, folder);
+  if (std::holds_alternative<ExitError>(stopped)) return stopped;
+
+  const auto again = FindHolderOfLock(storage::LockFileOf(folder));
+  const auto* successor = std::get_if<std::optional<LockHolder>>(&again);
+  if (successor == nullptr || !*successor) return stopped;
+  return ExitError{kLocked, fmt::format("pid {} has stopped, but {} is in use again; if a service "
+                                        "manager restarts the node, stop it there",
+                                        holder->pid, folder)};
+}
+
+OrFailure<Ended> StopDev(const NodeCommandLine& line) {
+  const auto found = PidFileOf(line);
+  if (const auto* failure = std::get_if<ExitError>(&found)) return *failure;
+  const auto& pid_file = std::get<std::string>(found);
+  if (auto stopped = StopByPidFile(pid_file)) return *stopped;
+  return ConfirmAbsence("no process has the pid file " + pid_file,
+                        *config::HostPort::Parse(DevAddresses(line).front()),
+                        "if that is kvd --dev, give the --pid-file of its start, or kill it");
+}
+
+}  // namespace
+
+OrFailure<Ended> StopNode(const NodeCommandLine& line) {
+  if (line.action == NodeCommandLine::Action::kDev) return StopDev(line);
+  if (line.pid_file) {
+    if (auto stopped = StopByPidFile(*line.pid_file)) return *stopped;
+  }
+  const auto setup = MakeSetup(line);
+  const auto* failure = std::get_if<ExitError>(&setup);
+  const bool names_node = line.config_path || line.node_flag || line.overrides.data_dir;
+  if (line.pid_file && (failure != nullptr || !names_node)) {
+    return NothingStopped("no process has the pid file " + *line.pid_file);
+  }
+  if (failure == nullptr) return StopByDataDir(std::get<Setup>(setup));
+  const bool has_lines = failure->message.ends_with('\n');
+  return ExitError{failure->code,
+                   fmt::format("{}{}kvd --stop --pid-file FILE needs no cluster file{}",
+                               failure->message, has_lines ? "" : "; ", has_lines ? "\n" : "")};
+}
+
+}  // namespace kvd::daemon
