@@ -25,7 +25,7 @@ kvd_module(client/kvctl
           transfer/render_backup.cc transfer/restore_writer.cc
           watch/commands_watch.cc watch/event_command.cc watch/outage_notes.cc
           watch/patient_watch.cc watch/render_event.cc watch/resume_file.cc watch/state_file.cc
-          watch/wait_for_key.cc
+          watch/told_keys.cc watch/wait_for_key.cc
   DEPS kvd::backup kvd::client kvd::common kvd::config kvd::files kvd::formats kvd::load
        nlohmann_json::nlohmann_json
   PRIVATE kvd::machine kvd::version absl::strings fmt::fmt PkgConfig::EDIT)

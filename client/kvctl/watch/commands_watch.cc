@@ -5,9 +5,11 @@
 #include <chrono>
 #include <climits>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/keys/bulk.h"
@@ -17,6 +19,7 @@
 #include "client/kvctl/watch/patient_watch.h"
 #include "client/kvctl/watch/render_event.h"
 #include "client/kvctl/watch/resume_file.h"
+#include "client/kvctl/watch/told_keys.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -55,9 +58,15 @@ class WatchRun {
         command_(line.Value("exec")),
         resume_(resume),
         range_{.prefix = keys.prefix},
+        told_({.keys = keys,
+               .has_values = !options.omit_values,
+               .remembers_keys = command_ != nullptr,
+               .tells_restarts = command_ == nullptr || line.Has("restarts"),
+               .begins_with_state = !options.from_now && options.resume.empty()}),
         watch_(session, std::move(keys), std::move(options), outage_) {}
 
   Result<> Run() {
+    if (resume_ != nullptr) KVD_RETURN_IF_ERROR(resume_->Keep(told_));
     Result<> ended = Follow();
     const Result<> saved = resume_ != nullptr ? resume_->Save() : Ok();
     if (interruption_.asked()) {
@@ -87,7 +96,11 @@ class WatchRun {
   Result<> Handle(const client::WatchUpdate& update) {
     const bool catches_up = update.caught_up && !was_caught_up_;
     has_had_events_ |= !update.events.empty();
-    KVD_RETURN_IF_ERROR(command_ != nullptr ? RunCommands(update) : PrintLines(update, catches_up));
+    const bool prints_all = command_ == nullptr && told_.is_blank();
+    KVD_RETURN_IF_ERROR(prints_all ? PrintAll(update.events) : TellNews(update));
+    if (catches_up && command_ == nullptr && session_.json()) {
+      KVD_RETURN_IF_ERROR(PrintLines(CaughtUpJson()));
+    }
     if (resume_ != nullptr) KVD_RETURN_IF_ERROR(resume_->OnHandled(update));
     if (!catches_up || std::exchange(has_ever_caught_up_, true)) return Ok();
     if (!has_had_events_) NoteIfPattern(session_, range_);
@@ -95,21 +108,71 @@ class WatchRun {
     return Ok();
   }
 
-  Result<> RunCommands(const client::WatchUpdate& update) {
-    const auto time_to_run = [&] {
-      const Duration unlimited = std::chrono::hours(24) * 365;
-      return MustEnd() ? Duration::zero() : session_.TimeLeft().value_or(unlimited);
-    };
-    for (const client::WatchEvent& event : update.events) {
-      KVD_RETURN_IF_ERROR(RunForEvent(*command_, event, time_to_run));
+  Result<> TellNews(const client::WatchUpdate& update) {
+    for (std::span rest(update.events); !rest.empty(); rest = rest.subspan(1)) {
+      KVD_RETURN_IF_ERROR(Tell(rest));
+    }
+    if (update.caught_up) KVD_RETURN_IF_ERROR(SettleDoubts());
+    told_.OnUpdateDone(update.caught_up);
+    if (told_.may_have_missed_deletions() && !std::exchange(has_warned_of_deletions_, true)) {
+      session_.Warn(
+          "DELETIONS_UNKNOWN",
+          "the watch was away too long, and does not remember all keys, so the command "
+          "may have missed deletions; compare its keys with kvctl keys, or see --restarts");
     }
     return Ok();
   }
 
-  Result<> PrintLines(const client::WatchUpdate& update, bool catches_up) {
+  // Tells what the first of `events` means to the reader.
+  Result<> Tell(std::span<const client::WatchEvent> events) {
+    const auto time_to_run = [&] {
+      const Duration unlimited = std::chrono::hours(24) * 365;
+      return MustEnd() ? Duration::zero() : session_.TimeLeft().value_or(unlimited);
+    };
+    for (const client::WatchEvent& event : told_.NewsOf(events)) {
+      KVD_RETURN_IF_ERROR(command_ != nullptr ? RunForEvent(*command_, event, time_to_run)
+                                              : PrintLines(EventLine(event, style_)));
+      told_.OnTold(event);
+      if (resume_ != nullptr) KVD_RETURN_IF_ERROR(resume_->OnTold());
+    }
+    return Ok();
+  }
+
+  // A key that an outage keeps from being read stays in doubt, until a later update.
+  Result<> SettleDoubts() {
+    for (client::WatchEvent& state : told_.Doubts()) {
+      if (MustEnd()) return NotDoneInTime();
+      auto read = session_.cluster().Get(state.key, {.timeout = std::chrono::seconds(1)});
+      if (!read.ok()) return client::IsOutage(read.error()) ? Ok() : Result<>(read.error());
+      if (read->entry) {
+        state.kind = client::WatchEvent::Kind::kPut;
+        state.version = read->entry->version;
+        if (!style_.keys_only) state.value = std::move(read->entry->value);
+        if (read->expires) state.expires_at_ms = read->expires->at;
+      }
+      KVD_RETURN_IF_ERROR(Tell({&state, 1}));
+    }
+    return Ok();
+  }
+
+  // Prints many lines per write. If --timeout ends that half way, it notes which events are out.
+  // After a signal or an error the reader may be gone, with lines that it has not read.
+  Result<> PrintAll(const std::vector<client::WatchEvent>& events) {
     std::string lines;
-    for (const client::WatchEvent& event : update.events) lines += EventLine(event, style_);
-    if (catches_up && session_.json()) lines += CaughtUpJson();
+    for (const client::WatchEvent& event : events) lines += EventLine(event, style_);
+    uint64_t end = printed_bytes_;
+    Result<> printed = PrintLines(lines);
+    if (printed.ok() || resume_ == nullptr || !session_.IsOutOfTime()) return printed;
+    for (const client::WatchEvent& event : events) {
+      end += EventLine(event, style_).size();
+      if (end > printed_bytes_) break;
+      told_.OnTold(event);
+    }
+    if (!told_.is_blank()) session_.Report(resume_->OnTold());
+    return printed;
+  }
+
+  Result<> PrintLines(std::string_view lines) {
     return style_.on_terminal ? session_.Print(lines) : PrintWithoutBlocking(lines);
   }
 
@@ -123,6 +186,7 @@ class WatchRun {
       const std::string_view piece = PieceForPipe(lines);
       KVD_RETURN_IF_ERROR(session_.Print(piece));
       lines.remove_prefix(piece.size());
+      printed_bytes_ += piece.size();
     }
     return Ok();
   }
@@ -132,12 +196,15 @@ class WatchRun {
   const std::string* const command_;  // That of --exec, or null.
   ResumeFile* const resume_;
   const client::KeyRange range_;
+  ToldKeys told_;
   const Interruption interruption_;
   OutageNotes outage_{session_, "the cluster"};
   PatientWatch watch_;
+  uint64_t printed_bytes_ = 0;  // To a pipe or a file.
   bool was_caught_up_ = false;
   bool has_ever_caught_up_ = false;
   bool has_had_events_ = false;
+  bool has_warned_of_deletions_ = false;
 };
 
 Result<> WatchKeys(Session& session, const CommandLine& line) {
@@ -147,6 +214,9 @@ Result<> WatchKeys(Session& session, const CommandLine& line) {
   if (line.Has("exec") && line.Value("exec")->empty()) {
     return UsageFailure("--exec: the command is empty; give one, as in --exec ./reload.sh");
   }
+  if (line.Has("restarts") && !line.Has("exec")) {
+    return UsageFailure("--restarts goes with --exec; the printed lines always have restarts");
+  }
   KVD_RETURN_IF_ERROR(session.Connect());
   client::WatchOptions options{.from_now = line.Has("from-now"),
                                .omit_values = line.Has("keys-only")};
@@ -154,7 +224,8 @@ Result<> WatchKeys(Session& session, const CommandLine& line) {
   if (name == nullptr) return WatchRun(session, line, std::move(keys), options, nullptr).Run();
 
   ResumeFile resume(session.console());
-  KVD_ASSIGN_OR_RETURN(options.resume, resume.Open(*name));
+  KVD_RETURN_IF_ERROR(resume.Open(*name));
+  options.resume = resume.token();
   Result<> ended = WatchRun(session, line, std::move(keys), options, &resume).Run();
   if (ended.ok() || !IsRefusedToken(ended.status())) return ended;
   return WithSuffix(ended.status(), fmt::format(". To begin anew, remove {}", *name));
@@ -176,8 +247,8 @@ CommandSpec WatchCommand() {
               "--exec runs COMMAND with sh, once per event and in order. The value is on\n"
               "standard input. KVCTL_WATCH_EVENT, KVCTL_WATCH_KEY and KVCTL_WATCH_VERSION have\n"
               "the rest. A key with a NUL byte is in hex, and KVCTL_WATCH_ENCODING is then hex.\n"
-              "If COMMAND fails, the watch ends with its rc, and --resume repeats the event\n"
-              "and those that arrived with it.\n"
+              "If COMMAND fails, the watch ends with its rc, and --resume repeats the event.\n"
+              "Instead of a restart, COMMAND gets the keys that were changed or deleted.\n"
               "\n"
               "The watch goes on through outages, and reports them on standard error. --timeout\n"
               "ends it: rc 0 if it has caught up, else 12. KVCTL_TIMEOUT does not. The private\n"
@@ -193,6 +264,7 @@ CommandSpec WatchCommand() {
                       {"keys-only", 0, "", "", "without the values"},
                       {"exec", 0, "COMMAND", "", "run it for each event, and print no lines", false,
                        "FILE", true},
+                      {"restarts", 0, "", "", "tell COMMAND of restarts, and all their keys"},
                       kKeyEncoding}};
 }
 

@@ -4,6 +4,7 @@
 
 #include <sstream>
 #include <string_view>
+#include <utility>
 
 #include "client/formats/encoding.h"
 
@@ -11,22 +12,41 @@ namespace kvd::kvctl {
 namespace {
 
 constexpr std::string_view kResumeFormat = "kvctl-watch-1";
+constexpr std::string_view kNoToken = "-";
 
 }  // namespace
 
-Result<std::string> ResumeFile::Open(const std::string& name) {
+Result<> ResumeFile::Open(const std::string& name) {
   KVD_ASSIGN_OR_RETURN(const std::string content, file_.Open("resume", name));
-  if (content.empty()) return std::string();
+  if (content.empty()) return Ok();
   std::istringstream words(content);
   std::string format;
   std::string encoded;
-  words >> format >> encoded;
+  words >> format >> encoded >> told_line_;
+  if (format != kResumeFormat) return NotOurs();
+  if (encoded == kNoToken) return Ok();
   const auto token = formats::FromBase64(encoded);
-  if (format != kResumeFormat || !token.ok() || token->empty()) {
-    return UsageFailure(fmt::format(
-        "--resume: {} is not what kvctl watch wrote; name another file, or remove it", name));
-  }
-  return saved_ = token_ = *token;
+  if (!token.ok() || token->empty()) return NotOurs();
+  saved_ = token_ = *token;
+  return Ok();
+}
+
+Result<> ResumeFile::Keep(ToldKeys& told) {
+  told_ = &told;
+  if (told_line_.empty()) return Ok();
+  const auto bytes = formats::FromBase64(std::exchange(told_line_, {}));
+  if (!bytes.ok() || !told.Decode(*bytes)) return NotOurs();
+  return Ok();
+}
+
+Failure ResumeFile::NotOurs() const {
+  return UsageFailure(fmt::format(
+      "--resume: {} is not what kvctl watch wrote; name another file, or remove it", file_.name()));
+}
+
+Result<> ResumeFile::OnTold() {
+  has_unsaved_events_ = true;
+  return file_.IsDue(has_unsaved_events_) ? Save() : Ok();
 }
 
 Result<> ResumeFile::OnHandled(const client::WatchUpdate& update) {
@@ -36,10 +56,12 @@ Result<> ResumeFile::OnHandled(const client::WatchUpdate& update) {
 }
 
 Result<> ResumeFile::Save() {
-  if (token_ == saved_) return Ok();
+  if (token_ == saved_ && !has_unsaved_events_) return Ok();
   if (has_unsaved_events_) KVD_RETURN_IF_ERROR(FromLocal(console_.FinishOut()));
   KVD_RETURN_IF_ERROR(
-      file_.Write(fmt::format("{} {}\n", kResumeFormat, formats::ToBase64(token_))));
+      file_.Write(fmt::format("{} {}\n{}", kResumeFormat,
+                              token_.empty() ? std::string(kNoToken) : formats::ToBase64(token_),
+                              told_->is_blank() ? "" : formats::ToBase64(told_->Encode()) + "\n")));
   saved_ = token_;
   has_unsaved_events_ = false;
   return Ok();

@@ -1,4 +1,6 @@
-// The file of `watch --resume`: the token behind the last update that was handled completely.
+// The file of `watch --resume`. Its first line has the token behind the last update that was
+// handled completely. A second line may have what the reader was told (told_keys.h). Releases that
+// do not know that line ignore it.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -8,6 +10,7 @@
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/term/console.h"
 #include "client/kvctl/watch/state_file.h"
+#include "client/kvctl/watch/told_keys.h"
 #include "client/watch.h"
 
 namespace kvd::kvctl {
@@ -16,20 +19,32 @@ class ResumeFile {
  public:
   explicit ResumeFile(Console& console) : console_(console) {}
 
-  // Returns the saved token, or nothing if the file is absent or empty. Refuses any other file.
-  Result<std::string> Open(const std::string& name);
+  // Reads the file, which may be absent or empty. Refuses one that kvctl watch has not written.
+  Result<> Open(const std::string& name);
 
-  // Records that the events of `update` are handled, and saves its token if that is due.
+  // Empty if no update was handled completely yet.
+  [[nodiscard]] const std::string& token() const { return token_; }
+
+  // Gives `told` what the file has of it, and from then on saves it with the token. Call this
+  // before the following methods.
+  Result<> Keep(ToldKeys& told);
+
+  // Record that one event, or all of `update`, is handled, and save if that is due.
+  Result<> OnTold();
   Result<> OnHandled(const client::WatchUpdate& update);
 
-  // Saves the last token, unless it is saved. First makes standard output durable if it is a file.
+  // Saves what is unsaved. First makes standard output durable if it is a file.
   Result<> Save();
 
  private:
+  [[nodiscard]] Failure NotOurs() const;
+
   Console& console_;
   StateFile file_;
   std::string saved_;
   std::string token_;
+  std::string told_line_;  // As it was read.
+  const ToldKeys* told_ = nullptr;
   bool has_unsaved_events_ = false;
 };
 

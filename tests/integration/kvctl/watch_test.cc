@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <csignal>
 #include <filesystem>
 #include <nlohmann/json.hpp>
@@ -124,6 +125,56 @@ TEST_F(KvctlWatchTest, AFailingCommandEndsTheWatchAndItsEventIsRepeated) {
   const Finished failed = RunToEnd(Command({"watch", "--resume", token_, "--exec", "exit 42"}));
   EXPECT_EQ(failed.code, 42) << failed;
   EXPECT_EQ(UntilCaughtUp(Command({"watch", "--resume", token_, "--exec", "cat"})), "v");
+}
+
+TEST_F(KvctlWatchTest, RunsThatEndWithinTheFirstStateGetFurtherAndMissNoDeletion) {
+  for (const char* key : {"a", "b", "c"}) Put(key, "v");
+  const std::string once = R"(mkdir ')" + token_ + R"(.once' && echo "$KVCTL_WATCH_KEY")";
+  std::vector<std::string> handled;
+  for (int run = 0; run < 2; ++run) {
+    const Finished ended = RunToEnd(Command({"watch", "--resume", token_, "--exec", once}));
+    ASSERT_EQ(ended.code, 1) << ended;
+    handled.push_back(ended.out.substr(0, 1));
+    std::filesystem::remove(token_ + ".once");
+  }
+  EXPECT_NE(handled[0], handled[1]);
+  Delete(handled[0]);
+  const std::string out = UntilCaughtUp(Command(
+      {"watch", "--resume", token_, "--exec", R"(echo "$KVCTL_WATCH_EVENT $KVCTL_WATCH_KEY")"}));
+  EXPECT_THAT(out, HasSubstr("deleted " + handled[0]));
+  EXPECT_EQ(out.size(), std::string("put x\ndeleted x\n").size()) << out;
+}
+
+TEST_F(KvctlWatchTest, ARunThatEndsAtAFullPipeGetsFurther) {
+  for (int i = 0; i < 200; ++i) Put("{tag}" + std::to_string(i), std::string(1000, 'v'));
+  const Finished first = RunToEnd(Script("token='" + token_ + R"('
+      { "$@" watch --resume "$token" --timeout 2s; touch "$token.ended"; } |
+        { until [ -e "$token.ended" ]; do sleep 0.05; done; cat; })"));
+  const std::string rest = UntilCaughtUp(Command({"watch", "--resume", token_}));
+  EXPECT_EQ(std::ranges::count(first.out + rest, '\n'), 200) << first.err;
+}
+
+// The token of another cluster restarts all partitions, as a long absence does.
+TEST_F(KvctlWatchTest, ACommandGetsARestartOnlyIfItAsksForIt) {
+  const std::string tell = R"sh(echo "$KVCTL_WATCH_EVENT $KVCTL_WATCH_KEY $(cat)")sh";
+  Put("k", "v");
+  EXPECT_EQ(UntilCaughtUp(Command({"watch", "--resume", token_, "--exec", tell})), "put k v\n");
+  const std::string saved = ReadWholeFile(token_);
+  const Cluster other({.nodes = 1, .partitions = 16});
+  ASSERT_TRUE(other.ClientOf(1).Put("new", "w").ok());
+  const auto resume = [&](const std::string& file, std::vector<std::string> words) {
+    WriteWholeFile(token_, file);
+    words.insert(words.begin(), {"watch", "--resume", token_, "--exec", tell});
+    return At(other.endpoints(), std::move(words));
+  };
+  EXPECT_THAT(UntilCaughtUp(resume(saved, {})),
+              ::testing::AnyOf("deleted k \nput new w\n", "put new w\ndeleted k \n"));
+  EXPECT_THAT(UntilCaughtUp(resume(saved, {"--restarts"})), HasSubstr("restart"));
+
+  const Process of_old_release(resume(saved.substr(0, saved.find('\n') + 1), {}));
+  ASSERT_TRUE(Says(of_old_release, "caught up")) << of_old_release.err();
+  EXPECT_THAT(of_old_release.err(), HasSubstr("may have missed deletions"));
+  EXPECT_EQ(of_old_release.out(), "put new w\n");
 }
 
 TEST_F(KvctlWatchTest, ASignalEndsTheWatchEvenIfTheCommandSurvivesIt) {

@@ -1,0 +1,179 @@
+#include "client/kvctl/watch/told_keys.h"
+
+#include <algorithm>
+
+#include "common/bytes.h"
+#include "common/hash.h"
+
+namespace kvd::kvctl {
+namespace {
+
+using client::WatchEvent;
+
+constexpr uint8_t kToldFormat = 1;
+constexpr uint64_t kAbsentDigest = 0;
+constexpr size_t kBytesPerKnownKey = 16;  // What Encode() writes beside the key.
+
+uint64_t DigestOfEvent(const WatchEvent& event) {
+  ByteWriter fields;
+  if (event.kind == WatchEvent::Kind::kRestart) {
+    fields.U32(event.partition.value).String(event.key).String(event.end);
+  } else if (event.kind == WatchEvent::Kind::kPut) {
+    fields.U64(event.version).U64(event.expires_at_ms).U64(Hash64(event.value));
+  } else {
+    return kAbsentDigest;
+  }
+  return Hash64(fields.bytes());
+}
+
+WatchEvent DeletionAt(PartitionId partition, const std::string& key) {
+  return {
+      .kind = WatchEvent::Kind::kDeleted, .key = key, .partition = partition, .catching_up = true};
+}
+
+// The entries of `places` that a restart covers, as a pair of iterators.
+template <typename Map>
+auto CoveredBy(const WatchEvent& restart, Map& places) {
+  const auto first = places.lower_bound({restart.partition, restart.key});
+  if (!restart.end.empty()) {
+    return std::pair(first,
+                     places.lower_bound({restart.partition, std::max(restart.key, restart.end)}));
+  }
+  return std::pair(first, places.lower_bound({PartitionId{restart.partition.value + 1}, ""}));
+}
+
+}  // namespace
+
+std::vector<WatchEvent> ToldKeys::NewsOf(std::span<const WatchEvent> events) {
+  const WatchEvent& event = events.front();
+  if (event.kind != WatchEvent::Kind::kRestart) {
+    return IsNews(event) ? std::vector{event} : std::vector<WatchEvent>();
+  }
+  if (options_.tells_restarts && !restarts_.contains(DigestOfEvent(event))) return {event};
+  return DeletionsOf(event, events.subspan(1));
+}
+
+bool ToldKeys::IsNews(const WatchEvent& event) {
+  const Place place{event.partition, event.key};
+  const uint64_t digest = DigestOfEvent(event);
+  if (const auto at = ahead_.find(place); at != ahead_.end() && !at->second.is_reached) {
+    Ahead& told = at->second;
+    if (event.version < told.version) return false;
+    told.is_reached = told.digest == digest;
+    return !told.is_reached;
+  }
+  const auto known = known_.find(place);
+  return !options_.has_values || known == known_.end() || known->second != digest;
+}
+
+std::vector<WatchEvent> ToldKeys::DeletionsOf(const WatchEvent& restart,
+                                              std::span<const WatchEvent> following) {
+  std::set<std::string> gone;
+  for (auto [at, end] = CoveredBy(restart, known_); at != end; ++at) gone.insert(at->first.second);
+  if (!knows_all_ && options_.keys.key) gone.insert(*options_.keys.key);
+  for (auto [at, end] = CoveredBy(restart, ahead_); at != end; ++at) {
+    Ahead& told = at->second;
+    told.version = 0;  // Versions may go down at a restart.
+    told.is_reached = false;
+    if (told.digest != kAbsentDigest) gone.insert(at->first.second);
+  }
+  for (const WatchEvent& event : following) {
+    if (event.kind == WatchEvent::Kind::kPut && event.partition == restart.partition) {
+      gone.erase(event.key);
+    }
+  }
+  may_have_missed_deletions_ |= !knows_all_ && !options_.keys.key && !options_.tells_restarts;
+  std::vector<WatchEvent> deletions;
+  deletions.reserve(gone.size());
+  for (const std::string& key : gone) deletions.push_back(DeletionAt(restart.partition, key));
+  return deletions;
+}
+
+void ToldKeys::OnTold(const WatchEvent& event) {
+  const uint64_t digest = DigestOfEvent(event);
+  if (event.kind == WatchEvent::Kind::kRestart) {
+    restarts_.insert(digest);
+    for (auto [at, end] = CoveredBy(event, known_); at != end;) Forget((at++)->first);
+    const auto [first, end] = CoveredBy(event, ahead_);
+    ahead_.erase(first, end);
+    return;
+  }
+  const Place place{event.partition, event.key};
+  knows_all_ |= options_.keys.key && options_.remembers_keys;
+  ahead_[place] = {.digest = digest, .version = event.version, .is_reached = true};
+  digest == kAbsentDigest ? Forget(place) : Remember(place, digest);
+}
+
+void ToldKeys::Remember(const Place& place, uint64_t digest) {
+  const size_t bytes = known_.contains(place) ? 0 : kBytesPerKnownKey + place.second.size();
+  if (!options_.remembers_keys || known_bytes_ + bytes > kMaxKnownBytes) {
+    knows_all_ = false;
+    return;
+  }
+  known_[place] = digest;
+  known_bytes_ += bytes;
+}
+
+void ToldKeys::Forget(const Place& place) {
+  const auto known = known_.find(place);
+  if (known == known_.end()) return;
+  known_bytes_ -= kBytesPerKnownKey + place.second.size();
+  known_.erase(known);
+}
+
+std::vector<WatchEvent> ToldKeys::Doubts() {
+  std::vector<WatchEvent> doubts;
+  for (auto& [place, told] : ahead_) {
+    if (told.is_reached) continue;
+    told.version = 0;
+    doubts.push_back(DeletionAt(place.first, place.second));
+  }
+  return doubts;
+}
+
+void ToldKeys::OnUpdateDone(bool caught_up) {
+  std::erase_if(ahead_, [](const auto& entry) { return entry.second.is_reached; });
+  if (caught_up) restarts_.clear();
+}
+
+bool ToldKeys::IsWatched(std::string_view key) const {
+  const client::WatchedKeys& keys = options_.keys;
+  return keys.key ? key == *keys.key : key.starts_with(keys.prefix);
+}
+
+std::string ToldKeys::Encode() const {
+  ByteWriter out;
+  out.U8(kToldFormat).U8(knows_all_ ? 1 : 0).U64(known_.size());
+  for (const auto& [place, digest] : known_) {
+    out.U32(place.first.value).String(place.second).U64(digest);
+  }
+  out.U64(ahead_.size());
+  for (const auto& [place, told] : ahead_) {
+    out.U32(place.first.value).String(place.second).U64(told.digest).U64(told.version);
+  }
+  for (const uint64_t digest : restarts_) out.U64(digest);
+  return out.Take();
+}
+
+// A file without a token may be of a watch of other keys, which nothing else would notice.
+bool ToldKeys::Decode(std::string_view bytes) {
+  ByteReader in(bytes);
+  if (in.U8() != kToldFormat) return false;
+  knows_all_ = in.U8() == 1 && options_.remembers_keys;
+  for (const bool is_ahead : {false, true}) {
+    for (uint64_t left = in.U64().value_or(0); left > 0; --left) {
+      const PartitionId partition{in.U32().value_or(0)};
+      const Place place{partition, in.String().value_or("")};
+      const auto digest = in.U64();
+      if (!digest) return false;
+      const Version version = is_ahead ? in.U64().value_or(0) : 0;
+      if (!IsWatched(place.second)) continue;
+      if (is_ahead) ahead_[place] = {.digest = *digest, .version = version};
+      if (!is_ahead) Remember(place, *digest);
+    }
+  }
+  while (in.rest().size() >= sizeof(uint64_t)) restarts_.insert(in.U64().value_or(0));
+  return in.exhausted();
+}
+
+}  // namespace kvd::kvctl

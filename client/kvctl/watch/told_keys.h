@@ -1,0 +1,99 @@
+// What the reader of a watch has been told about keys: the command of --exec, or a pipe. It decides
+// which events are news to that reader:
+//
+// - A restart becomes what has happened to keys. A known key that does not follow it was deleted,
+//   and a put that the reader knows is left out.
+// - A run that ends within an update resumes before that update. What the reader was told of it is
+//   *ahead* of the token, and is left out when the watch repeats it. The watch may not repeat it: a
+//   first state lacks a key that was deleted meanwhile, and a cluster can lose history. Such a key
+//   is *in doubt* when the watch has caught up, and has to be read.
+//
+// Events are compared by a digest of version, expiry time and value, because after lost history a
+// version can come again with another value.
+//
+// Pure. Threading: confined to one thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "client/watch.h"
+#include "common/types.h"
+
+namespace kvd::kvctl {
+
+class ToldKeys {
+ public:
+  // Further keys are not remembered, so that the resume file stays small.
+  static constexpr size_t kMaxKnownBytes = size_t{4} << 20U;
+
+  struct Options {
+    client::WatchedKeys keys{};
+    bool has_values = true;
+    bool remembers_keys = true;     // Otherwise only what is ahead of the token.
+    bool tells_restarts = false;    // The reader gets restarts, and all puts that follow them.
+    bool begins_with_state = true;  // Otherwise there may be keys that it was never told of.
+  };
+
+  explicit ToldKeys(Options options)
+      : options_(std::move(options)),
+        knows_all_(options_.begins_with_state && options_.remembers_keys) {}
+
+  // Returns what to tell the reader for the first of `events`, which are the rest of an update.
+  // Call OnTold() for each as soon as the reader has handled it.
+  [[nodiscard]] std::vector<client::WatchEvent> NewsOf(std::span<const client::WatchEvent> events);
+  void OnTold(const client::WatchEvent& event);
+
+  // Returns a deletion for each key in doubt. Give it to NewsOf() if the key is absent, and
+  // otherwise a put of its state. REQUIRES: the update has `caught_up`, and its events are told.
+  [[nodiscard]] std::vector<client::WatchEvent> Doubts();
+
+  // The token is now behind the update.
+  void OnUpdateDone(bool caught_up);
+
+  // Whether nothing is ahead of the token or remembered, so that every event is news.
+  [[nodiscard]] bool is_blank() const {
+    return !knows_all_ && known_.empty() && ahead_.empty() && restarts_.empty();
+  }
+
+  // Whether a restart may have hidden the deletion of a key that is not remembered.
+  [[nodiscard]] bool may_have_missed_deletions() const { return may_have_missed_deletions_; }
+
+  [[nodiscard]] std::string Encode() const;
+
+  // Takes what Encode() has returned. Returns false if `bytes` are anything else.
+  [[nodiscard]] bool Decode(std::string_view bytes);
+
+ private:
+  using Place = std::pair<PartitionId, std::string>;
+
+  struct Ahead {
+    uint64_t digest = 0;
+    Version version = 0;      // Events of lower versions are repetitions.
+    bool is_reached = false;  // The current update has it, so its token is behind it.
+  };
+
+  [[nodiscard]] bool IsNews(const client::WatchEvent& event);
+  [[nodiscard]] std::vector<client::WatchEvent> DeletionsOf(
+      const client::WatchEvent& restart, std::span<const client::WatchEvent> following);
+  void Remember(const Place& place, uint64_t digest);
+  void Forget(const Place& place);
+  [[nodiscard]] bool IsWatched(std::string_view key) const;
+
+  Options options_;
+  std::map<Place, uint64_t> known_;  // The keys that exist, with the digests of their puts.
+  size_t known_bytes_ = 0;
+  std::map<Place, Ahead> ahead_;
+  std::set<uint64_t> restarts_;  // Digests of those that were told since the watch last caught up.
+  bool knows_all_;               // A key that `known_` lacks is absent for the reader.
+  bool may_have_missed_deletions_ = false;
+};
+
+}  // namespace kvd::kvctl
