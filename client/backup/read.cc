@@ -1,5 +1,6 @@
 #include "client/backup/read.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -81,6 +82,29 @@ Status ReadBackup(const Folder& folder, const Backup& backup, std::string_view p
     KVD_RETURN_IF_ERROR(Annotate(check.Finish(), folder.PathOf(backup.id)));
   }
   return OkStatus();
+}
+
+std::optional<std::string> FindOlderBackupWith(const Folder& folder, const Backup& backup,
+                                               std::string_view prefix, UnixMillis now,
+                                               const std::function<bool()>& goes_on) {
+  const auto is_wanted = [&](const ListedKey& key) {
+    return key.key.starts_with(prefix) && (key.expires_at == 0 || key.expires_at > now);
+  };
+  std::set<Digest> searched;  // Backups share key lists.
+  const std::vector<ManifestId>& ids = folder.backups();
+  for (auto at = std::ranges::find(ids, backup.id.name, &ManifestId::name); at != ids.begin();) {
+    const auto older = folder.ReadManifest(*--at);
+    if (!older.ok() || older->series.cluster_id != backup.manifest.series.cluster_id) continue;
+    for (const PartitionRecord& partition : older->partitions) {
+      for (const Digest& digest : partition.key_lists) {
+        if (!goes_on()) return std::nullopt;
+        if (!searched.insert(digest).second) continue;
+        const auto list = folder.ReadKeyList(digest);
+        if (list.ok() && std::ranges::any_of(list->keys, is_wanted)) return at->name;
+      }
+    }
+  }
+  return std::nullopt;
 }
 
 }  // namespace kvd::backup

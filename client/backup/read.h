@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -66,5 +67,14 @@ class PartitionCheck {
 // Visits every key that begins with `prefix` once, and perhaps other keys.
 [[nodiscard]] Status ReadBackup(const Folder& folder, const Backup& backup, std::string_view prefix,
                                 const Visitor& visit);
+
+// Returns the name of the latest backup of the same cluster before `backup` that has a key which
+// begins with `prefix` and has not expired at `now`. Reads only key lists, and passes over those
+// that are damaged. The search ends without a result when `goes_on` returns false.
+[[nodiscard]] std::optional<std::string> FindOlderBackupWith(const Folder& folder,
+                                                             const Backup& backup,
+                                                             std::string_view prefix,
+                                                             UnixMillis now,
+                                                             const std::function<bool()>& goes_on);
 
 }  // namespace kvd::backup

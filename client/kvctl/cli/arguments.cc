@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "client/formats/encoding.h"
@@ -101,6 +103,30 @@ Result<> TakeRange(const CommandLine& line, const std::string* prefix, client::K
                                   ShowKey(range.start), ShowKey(range.end)));
 }
 
+// Whether `path` is a URL, or names another machine as scp and rclone do. Local names have colons
+// too: in a time of day, and in a key after which a file is named. So NAME:REST counts only for the
+// main file of a command, and not before a number.
+bool LooksRemote(std::string_view path, bool is_main_file) {
+  const size_t colon = path.find(':');
+  if (colon == std::string_view::npos || colon > path.find('/')) return false;
+  const std::string_view host = path.substr(0, colon);
+  const std::string_view rest = path.substr(colon + 1);
+  const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
+  if (host.find('@') != std::string_view::npos) return true;
+  if (!rest.empty() && is_digit(rest.front())) return false;
+  return is_main_file || rest.find('/') != std::string_view::npos;
+}
+
+Result<> CheckIsLocal(const std::string& path, bool is_main_file) {
+  std::error_code ignored;
+  if (!LooksRemote(path, is_main_file)) return Ok();
+  if (std::filesystem::exists(path.substr(0, path.find('/')), ignored)) return Ok();
+  return UsageFailure(fmt::format(
+      "{} names another machine or a bucket, but kvctl uses only local files; name a local one, "
+      "and copy it with rsync, rclone or restic (see deploy/backup.md). For a local name, write {}",
+      config::InQuotes(path), config::InQuotes("./" + path)));
+}
+
 }  // namespace
 
 Result<> ResolvePaths(CommandLine& line, std::string_view home) {
@@ -115,6 +141,10 @@ Result<> ResolvePaths(CommandLine& line, std::string_view home) {
   const bool ends_in_path = line.command->choices.ends_with("FILE") && !line.command->runs_command;
   if (ends_in_path && !line.arguments.empty()) paths.push_back(&line.arguments.back());
   for (std::string* path : paths) {
+    // For "export user:" the command has better advice: that is meant as a prefix.
+    const bool is_main_file = !line.arguments.empty() && path == &line.arguments.back() &&
+                              !(line.command->name == "export" && path->ends_with(':'));
+    KVD_RETURN_IF_ERROR(CheckIsLocal(*path, is_main_file));
     auto resolved = machine::ResolveUserPath(*path, home);
     if (!resolved.ok()) return UsageFailure(Message(resolved.status()));
     *path = *std::move(resolved);

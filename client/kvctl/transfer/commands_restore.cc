@@ -139,6 +139,7 @@ class Restoration {
   Result<> ShowPlan(bool is_reached) {
     const auto plan = MakePlan();
     if (!plan.ok()) return FaultFailure({plan.status()});
+    if (!prefix_.empty()) NoteWhatIsAbsent(*plan);
     const auto misfit = is_reached ? FindMisfit(*plan, target_, feature_level_) : std::nullopt;
     std::string verdict =
         fmt::format("cluster {} {} take it", target_.cluster, misfit ? "cannot" : "can");
@@ -190,7 +191,7 @@ class Restoration {
     if (!read.ok()) return FailAfter(writer.written(), FaultFailure({read}));
     // Warn only now, because a piped backup's highest log index is known only at its end.
     WarnOf(sent_, backup_.manifest.series, backup_.manifest.highest_index());
-    NoteWhatIsAbsent();
+    NoteWhatIsAbsent(sent_);
     const RestoreTotals totals{backup_.id.name, writer.written(), writer.existing(), sent_.expired,
                                versions_may_repeat_};
     return PrintSummary(session_, RenderRestored(totals, session_.json()));
@@ -215,14 +216,21 @@ class Restoration {
     return CheckTimeLeft(session_);
   }
 
-  void NoteWhatIsAbsent() {
+  void NoteWhatIsAbsent(const backup::RestorePlan& found) {
     const std::string& covered = backup_.manifest.series.prefix;
+    const bool found_none = found.keys + found.expired == 0 && !prefix_.empty();
     if (!prefix_.starts_with(covered)) {
       session_.Note("the backup has only the keys that begin with " + ShowKey(covered));
-    } else if (sent_.keys + sent_.expired == 0 && !prefix_.empty()) {
+    } else if (found_none) {
       session_.Note("no key of the backup begins with " + ShowKey(prefix_));
       NoteIfPattern(session_, {.prefix = prefix_});
     }
+    if (!found_none || !folder_) return;
+    const auto older = backup::FindOlderBackupWith(*folder_, backup_, prefix_, clock_.Now(),
+                                                   [&] { return !session_.IsOutOfTime(); });
+    if (!older) return;
+    session_.Note(fmt::format("an older backup has such keys; to restore them, add --backup {}",
+                              Visible(*older)));
   }
 
   static Failure FailAfter(uint64_t written, Failure failure) {

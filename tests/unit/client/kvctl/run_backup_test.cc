@@ -185,6 +185,19 @@ TEST_F(RunBackupTest, RestoreSaysWhatTheBackupLacks) {
   EXPECT_THAT(console_.err, HasSubstr("no key of the backup begins with"));
 }
 
+TEST_F(RunBackupTest, RestoreNamesTheLatestOlderBackupThatHasThePrefix) {
+  Out({"backup", "create", dir_});
+  Out({"backup", "create", dir_});
+  Out({"del", "a"});
+  Out({"backup", "create", dir_});
+  Out({"restore", dir_, "--prefix", "a"});
+  EXPECT_THAT(console_.err, HasSubstr("add --backup 000002-"));
+  Out({"restore", dir_, "--prefix", "a", "--plan"});
+  EXPECT_THAT(console_.err, HasSubstr("add --backup 000002-"));
+  Out({"restore", dir_, "--prefix", "never"});
+  EXPECT_THAT(console_.err, ::testing::Not(HasSubstr("older backup")));
+}
+
 TEST_F(RunBackupTest, ALostSnapshotCostsOnlyTime) {
   node_.RefuseNext(2, {.reason = Reason::kNotFound, .message = "the snapshot is lost"});
   EXPECT_THAT(Out({"backup", "create", dir_}), HasSubstr("backed up 3 keys"));

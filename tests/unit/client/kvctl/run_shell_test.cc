@@ -127,6 +127,20 @@ TEST_F(RunShellTest, NoFolderIsNamedAfterWhatAShellWouldHaveExpanded) {
               ::testing::HasSubstr("not expanded"));
 }
 
+TEST_F(RunShellTest, ANameOfAnotherMachineOrABucketIsNoLocalPath) {
+  for (const char* remote : {"user@host:/path", "host:/path", "10.0.0.5:backups", "remote:bucket",
+                             "s3://bucket/kvd", "remote:", ":s3:bucket"}) {
+    EXPECT_THAT(Err(ExitCode::kUsage, {"backup", "create", remote}),
+                ::testing::HasSubstr("only local files"));
+  }
+  EXPECT_THAT(Err(ExitCode::kUsage, {"get", "k", "--out", "host:/tmp/k"}),
+              ::testing::HasSubstr("./host:/tmp/k"));
+  for (const char* local : {"./remote:bucket", "2030-01-31T02:00:00", "a/b:c"}) {
+    (void)Do({"backup", "list", local});
+    EXPECT_THAT(console_.err, ::testing::Not(::testing::HasSubstr("only local files"))) << local;
+  }
+}
+
 TEST_F(RunShellTest, ValueOnStandardInputIsNeverTakenForCommands) {
   const std::string evil = "\nput a evil\n";
   ASSERT_EQ(Do({"put", "a", "good"}), ExitCode::kDone);
