@@ -77,6 +77,14 @@ std::string InUtf8(std::string text) {
   return out;
 }
 
+// YAML takes a lone CR for a line end, but yaml-cpp does not.
+std::string WithLineFeeds(std::string text) {
+  for (size_t at = text.find('\r'); at != std::string::npos; at = text.find('\r', at + 1)) {
+    if (text[at + 1] != '\n') text[at] = '\n';
+  }
+  return text;
+}
+
 }  // namespace
 
 StatusOr<std::string> Load(const std::string& path) {
@@ -88,7 +96,7 @@ StatusOr<std::string> Load(const std::string& path) {
     const ssize_t size = ::read(file.fd(), chunk.data(), chunk.size());
     if (size < 0 && errno == EINTR) continue;
     if (size < 0) return ReadError(path, errno);
-    if (size == 0) return InUtf8(std::move(out));
+    if (size == 0) return WithLineFeeds(InUtf8(std::move(out)));
     out.append(chunk.data(), static_cast<size_t>(size));
   }
   return MakeStatus(StatusCode::kInvalidArgument,

@@ -79,11 +79,24 @@ class EnvRecords final : public RecordReader {
     std::optional<Flaw> flaw;
     if (first == '"' || first == '\'') {
       flaw = ReadQuoted(value);
+    } else if (first == '`' && HasClosingBacktick()) {
+      flaw = Flaw{value.place,
+                  "backticks are quotes for some programs and a command for a shell; put the value "
+                  "in single or double quotes",
+                  /*is_final=*/true};
     } else if (first != '#' || in_.offset() == after_sign) {
       ReadPlain(value.text);
     }
     if (first != '\'' && value.text.find("${") != std::string::npos) ++variables_;
     return flaw;
+  }
+
+  // As with other quotes, it may be in a later line.
+  bool HasClosingBacktick() {
+    for (size_t ahead = 1; ahead < kEnvLookahead && in_.Peek(ahead) != Cursor::kEnd; ++ahead) {
+      if (in_.Peek(ahead) == '`') return true;
+    }
+    return false;
   }
 
   // In an unquoted value, # begins a comment only after a space or tab.

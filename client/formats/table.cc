@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
 #include "client/formats/encoding.h"
 #include "client/formats/unicode.h"
@@ -125,6 +126,27 @@ std::string ExportRow(std::string_view key, std::string_view value, UnixMillis e
   return fmt::format("{1}{0}{2}{0}{3}{0}{4}\n", delimiter, cell(key), cell(value),
                      are_text ? "utf-8" : "base64",
                      expires_at == 0 ? "" : std::to_string(expires_at));
+}
+
+bool MayBeRetyped(std::string_view text) {
+  constexpr std::string_view kDigits = "0123456789";
+  constexpr size_t kMostDigitsShown = 11;
+  if (text == "true" || text == "false" || text == "True" || text == "False") return true;
+  if (text.find_first_not_of("0123456789.,-/:%$eET ") != text.npos) return false;
+  if (NeedsFormulaGuard(text) || text.find_first_of(kDigits) == text.npos) return false;
+  if (absl::ascii_isalpha(text.front()) || absl::ascii_isalpha(text.back())) return false;
+  if (std::ranges::count(text, '.') > 2) return false;  // Such as an IP address.
+
+  // Only a short number in its shortest spelling is saved as it was.
+  if (text.starts_with('-')) text.remove_prefix(1);
+  const std::string_view whole = text.substr(0, text.find('.'));
+  const std::string_view fraction = text.substr(std::min(whole.size() + 1, text.size()));
+  const auto is_digits = [&](std::string_view part) {
+    return !part.empty() && part.find_first_not_of(kDigits) == part.npos;
+  };
+  if (!is_digits(whole) || (whole.size() > 1 && whole.front() == '0')) return true;
+  if (whole != text && (!is_digits(fraction) || fraction.back() == '0')) return true;
+  return whole.size() + fraction.size() > kMostDigitsShown;
 }
 
 void RemoveFormulaGuard(std::string& cell) {

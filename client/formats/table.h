@@ -37,6 +37,10 @@ struct Row {
 [[nodiscard]] std::string ExportRow(std::string_view key, std::string_view value,
                                     UnixMillis expires_at, char delimiter);
 
+// Whether a spreadsheet may read `text` as a number, a date or a truth value, and save it in
+// another spelling: 007, 1.10, 1e5, 3-4, true, or a number of more than 11 digits.
+[[nodiscard]] bool MayBeRetyped(std::string_view text);
+
 // Removes the apostrophe that ExportRow() has added.
 void RemoveFormulaGuard(std::string& cell);
 

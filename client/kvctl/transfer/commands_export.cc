@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "client/files/file.h"
+#include "client/formats/table.h"
 #include "client/kvctl/cli/arguments.h"
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/keys/bulk.h"
@@ -56,6 +57,34 @@ Result<> CheckExportName(const std::string& name) {
       "export: FILE {0} looks like a prefix; did you mean --prefix {0}?", config::InQuotes(name)));
 }
 
+// Finds the cells of a table that a spreadsheet would change, and warns of them at the end.
+class RetypedCells {
+ public:
+  explicit RetypedCells(const ExportFormat& format) : is_table_(format.delimiter.has_value()) {}
+
+  void Add(const client::ScanPage& page) {
+    if (!is_table_) return;
+    for (const client::ScanEntry& entry : page.entries) {
+      for (const std::string* cell : {&entry.key, &entry.value}) {
+        if (formats::MayBeRetyped(*cell) && count_++ == 0) example_ = *cell;
+      }
+    }
+  }
+
+  void Warn(Session& session) const {
+    if (count_ == 0) return;
+    session.Warn("MAY_BE_RETYPED",
+                 fmt::format("a spreadsheet may read {} as numbers or dates, such as {}, and save "
+                             "other keys or values; import all columns into it as text",
+                             Plural(count_, "cell"), config::InQuotes(example_)));
+  }
+
+ private:
+  const bool is_table_;
+  uint64_t count_ = 0;
+  std::string example_;
+};
+
 Result<> ExportToStream(Session& session, const RangeQuery& query, const ExportFormat& format,
                         const std::string& name) {
   static constexpr std::string_view kIncomplete = "the export is incomplete";
@@ -63,9 +92,11 @@ Result<> ExportToStream(Session& session, const RangeQuery& query, const ExportF
   uint64_t keys = 0;
   bool cannot_print = false;
   bool is_first = true;
+  RetypedCells retyped(format);
   const bool shows_lines = name == "-" && session.console().out_is_terminal();
   const auto write = [&](const client::ScanPage& page, const client::PartitionWalk&) {
     keys += page.entries.size();
+    retyped.Add(page);
     std::string part = format.Encode(page.entries, std::exchange(is_first, false));
     if (shows_lines) part = format.delimiter ? TextOnTerminal(part) : JsonOnTerminal(part);
     if (name == "-") {
@@ -83,6 +114,7 @@ Result<> ExportToStream(Session& session, const RangeQuery& query, const ExportF
   if (result.ok())
     result = FromLocal(file.is_open() ? file.Finish() : session.console().FinishOut());
   if (!result.ok()) return WithSuffix(result.status(), fmt::format("; {}", kIncomplete));
+  retyped.Warn(session);
   session.Note("exported " + Plural(keys, "key") + (name == "-" ? "" : " to " + name));
   return Ok();
 }
@@ -90,7 +122,9 @@ Result<> ExportToStream(Session& session, const RangeQuery& query, const ExportF
 Result<> ExportToFile(Session& session, RangeQuery query, const ExportFormat& format,
                       ExportFile& file) {
   query.options.after = file.position();
+  RetypedCells retyped(format);
   const auto write = [&](const client::ScanPage& page, const client::PartitionWalk& walk) {
+    retyped.Add(page);
     const std::string part = format.Encode(page.entries, /*is_first=*/file.position().empty());
     return FromLocal(file.Append(part, page.entries.size(), walk.position()));
   };
@@ -103,6 +137,7 @@ Result<> ExportToFile(Session& session, RangeQuery query, const ExportFormat& fo
     if (result.status().reason != "LOCAL_FILE") file.Checkpoint().IgnoreError();
     return WithSuffix(result.status(), ". To continue: --resume");
   }
+  retyped.Warn(session);
   const std::string done = "exported " + Plural(file.keys(), "key") + " to " + file.name();
   if (!session.json()) return PrintSummary(session, Visible(done) + "\n");
   return session.Print(nlohmann::json{{"exported", file.keys()}}.dump() + "\n", done);

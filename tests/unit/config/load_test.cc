@@ -59,6 +59,10 @@ TEST_F(LoadTest, WhatWindowsCallsUnicodeIsRead) {
   EXPECT_EQ(*Load(Write(torn)), torn);
 }
 
+TEST_F(LoadTest, ALoneCarriageReturnEndsALine) {
+  EXPECT_EQ(*Load(Write("a\r\rb\r\nc\r")), "a\n\nb\r\nc\n");
+}
+
 TEST_F(LoadTest, MissingFileSaysWhatToDo) {
   const std::string path = folder_ / "none.yaml";
   const Status status = Load(path).status();

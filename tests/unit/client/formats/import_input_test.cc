@@ -229,6 +229,24 @@ TEST(ImportInputTest, ValuesOfEnvKeepWhatTheirQuotesHold) {
   EXPECT_THAT(all.caveats, ElementsAre(HasSubstr("not expanded")));
 }
 
+TEST(ImportInputTest, BackticksAroundAValueOfEnvAreNotGuessedAt) {
+  for (const char* value : {"`it's \"x\"`", "`date` # when", "`one\nB=two`"}) {
+    EXPECT_THAT(FirstFlaw("Z=1\nA="s + value + "\n"), StartsWith("line 2, column 3: backticks"));
+  }
+  EXPECT_THAT(Import("A='`x`'\nB=a`b`\nC=`pw\n").pairs,
+              ElementsAre(Pair("A", "`x`"), Pair("B", "a`b`"), Pair("C", "`pw")));
+}
+
+TEST(ImportInputTest, CellsThatASpreadsheetSavesDifferentlyAreKnown) {
+  for (const char* cell : {"007", "1.10", "1e5", "3-4", "2030-01-31", "12:30", "50%", ".5", "1,000",
+                           "true", "4111111111111111"}) {
+    EXPECT_TRUE(MayBeRetyped(cell)) << cell;
+  }
+  for (const char* cell : {"", "0", "42", "-1.5", "user:007", "10.0.0.1", "e1", "-", "TRUE"}) {
+    EXPECT_FALSE(MayBeRetyped(cell)) << cell;
+  }
+}
+
 TEST(ImportInputTest, HalfARecordBeforeTheEndOfCutGzipIsNoRecord) {
   std::string table = "key,value\n";
   for (int i = 0; i < 100; ++i) table += std::to_string(i * 7919) + ",whole\n";

@@ -183,6 +183,16 @@ TEST_F(RunTransferTest, AnExportIsWhatItsNamePromisesAndComesBackTheSame) {
   EXPECT_THAT(Err(ExitCode::kUsage, {"export", file_ + ".xlsx"}), HasSubstr("writes no .xlsx"));
 }
 
+TEST_F(RunTransferTest, ATableWarnsOfCellsThatASpreadsheetWouldChange) {
+  Out({"put", "zip", "01234"});
+  Out({"export", file_ + ".csv", "-o", "json"});
+  EXPECT_THAT(console_.err, HasSubstr("MAY_BE_RETYPED"));
+  Out({"export", "--format", "tsv"});
+  EXPECT_THAT(console_.err, HasSubstr("01234"));
+  Out({"export", file_});
+  EXPECT_EQ(console_.err, "");
+}
+
 TEST_F(RunTransferTest, AnExportIsNotResumedInAnotherFormat) {
   ASSERT_TRUE(ExportFile(file_, "id", "csv").Append("one\n", 1, "behind-one").ok());
   EXPECT_THAT(Message(ExportFile(file_, "id").Resume()), HasSubstr("another format"));
