@@ -12,12 +12,18 @@ bool IsFinalRefusal(const client::Error& error) {
   return error.kind == client::ErrorKind::kBadRequest || error.reason == Reason::kBadRequest ||
          error.reason == Reason::kKeyTooLarge || error.reason == Reason::kValueTooLarge ||
          error.reason == Reason::kUnauthenticated || error.reason == Reason::kPermissionDenied ||
-         error.reason == Reason::kNodeTooOld;
+         error.reason == Reason::kNodeTooOld || error.reason == Reason::kHistoryLost ||
+         error.reason == Reason::kWrongCluster;
 }
 
 void OutageNotes::OnError(const client::Error& error) {
   if (!outage_) outage_ = Outage{.cause = {}};
   outage_->cause = error.message;
+  outage_->has_answered = false;
+}
+
+void OutageNotes::OnAnswer() {
+  if (outage_) outage_->has_answered = true;
 }
 
 void OutageNotes::OnSuccess() {
@@ -31,7 +37,7 @@ void OutageNotes::OnSuccess() {
 }
 
 void OutageNotes::WarnIfDue() {
-  if (!outage_) return;
+  if (!is_failing()) return;
   const Duration age = outage_->age.Elapsed();
   const Duration due = outage_->warned_at ? *outage_->warned_at + std::chrono::minutes(1)
                                           : Duration(std::chrono::seconds(1));

@@ -14,7 +14,8 @@
 
 namespace kvd::kvctl {
 
-// Whether the same request would fail again until somebody changes it, the rules or the release.
+// Whether the same request would fail again until somebody changes it, the rules, the release or
+// the cluster.
 [[nodiscard]] bool IsFinalRefusal(const client::Error& error);
 
 class OutageNotes {
@@ -24,13 +25,22 @@ class OutageNotes {
       : session_(session), subject_(std::move(subject)) {}
 
   void OnError(const client::Error& error);
+
+  // The cluster has served all partitions that the command needs. Ends the outage.
   void OnSuccess();
+
+  // A node has answered, or some partitions have. That does not end the outage, but there are no
+  // warnings until the next error.
+  void OnAnswer();
 
   // Warns of an outage that has lasted a second, and repeats the warning every minute.
   void WarnIfDue();
 
   [[nodiscard]] const std::string& subject() const { return subject_; }
   [[nodiscard]] bool is_out() const { return outage_.has_value(); }
+
+  // Whether nothing was answered since the last error.
+  [[nodiscard]] bool is_failing() const { return outage_ && !outage_->has_answered; }
 
   // "; waiting for the target: CAUSE", to end a message with. Empty without an outage.
   [[nodiscard]] std::string CauseSuffix() const;
@@ -40,6 +50,7 @@ class OutageNotes {
     std::string cause;
     Stopwatch age{};
     std::optional<Duration> warned_at{};  // The age at the last warning.
+    bool has_answered = false;
   };
 
   Session& session_;

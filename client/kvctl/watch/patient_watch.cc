@@ -19,19 +19,31 @@ Result<std::optional<client::WatchUpdate>> PatientWatch::Next(Duration wait) {
   if (IsDiscoveryDue()) Discover();
   auto next = watcher_->NextWithin(wait);
   if (!next.ok()) {
-    if (IsFinalRefusal(next.error())) return next.error();
+    // A session that is not pinned waits for its cluster, or follows its endpoints to a new id.
+    const bool may_pass = next.error().reason == Reason::kWrongCluster && !access_.cluster_id;
+    if (IsFinalRefusal(next.error()) && !may_pass) return next.error();
     outage_.OnError(next.error());
     is_caught_up_ = false;
+    since_events_.reset();
     discovers_after_outage_ = true;
   } else if (const std::optional<client::WatchUpdate>& update = *next) {
     options_.resume = update->token;
     is_caught_up_ = update->caught_up;
-    // A node without a majority may send empty updates before it gives up.
-    if (update->caught_up || !update->events.empty()) outage_.OnSuccess();
+    NoteProgress(*update);
     return *std::move(next);
   }
   outage_.WarnIfDue();
   return std::optional<client::WatchUpdate>();
+}
+
+// A node sends the events of the partitions that serve, and empty updates, until it gives up on a
+// missing one. A watch that takes long to catch up is back when it has outlasted that time.
+void PatientWatch::NoteProgress(const client::WatchUpdate& update) {
+  constexpr Duration kLongerThanANodeWaits = std::chrono::seconds(10);
+  if (update.caught_up) return outage_.OnSuccess();
+  if (update.events.empty()) return;
+  if (!since_events_) since_events_.emplace();
+  since_events_->Elapsed() < kLongerThanANodeWaits ? outage_.OnAnswer() : outage_.OnSuccess();
 }
 
 bool PatientWatch::IsDiscoveryDue() const {

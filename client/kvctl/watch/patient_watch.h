@@ -39,6 +39,7 @@ class PatientWatch {
   // Starts the watcher anew, behind the last update, if the session has other endpoints by now.
   void Discover();
   [[nodiscard]] bool IsDiscoveryDue() const;
+  void NoteProgress(const client::WatchUpdate& update);
 
   Session& session_;
   const client::WatchedKeys keys_;
@@ -47,6 +48,7 @@ class PatientWatch {
   std::optional<client::Watcher> watcher_;
   client::Options access_;  // With which `watcher_` was opened.
   Stopwatch since_discovery_;
+  std::optional<Stopwatch> since_events_;  // Since the first events after the last error.
   bool discovers_after_outage_ = false;
   bool is_caught_up_ = false;
 };
