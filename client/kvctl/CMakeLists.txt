@@ -10,9 +10,11 @@ kvd_module(client/kvctl
           keys/commands_scan.cc keys/delete_prefix.cc
           lock/commands_lock.cc lock/descendants.cc lock/signal_relay.cc
           lock/supervised_command.cc lock/supervisor.cc
-          replicate/commands_replicate.cc replicate/copy_monitor.cc replicate/copy_report.cc
-          replicate/copy_state.cc replicate/replicator.cc replicate/sweep.cc
-          replicate/target_writer.cc
+          replicate/clock_check.cc replicate/commands_compare.cc replicate/commands_replicate.cc
+          replicate/comparer.cc replicate/comparison.cc replicate/copy_monitor.cc
+          replicate/copy_report.cc replicate/copy_state.cc replicate/page_merge.cc
+          replicate/replicator.cc replicate/second_cluster.cc replicate/source_watch.cc
+          replicate/target_history.cc replicate/target_writer.cc
           shell/commands_completion.cc shell/commands_context.cc shell/commands_shell.cc
           shell/completion.cc shell/grouped_puts.cc shell/line_reader.cc shell/shell_syntax.cc
           status/commands_cluster.cc status/commands_node.cc status/commands_top.cc

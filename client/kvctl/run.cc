@@ -34,7 +34,7 @@ std::vector<CommandSpec> MakeCommands() {
   add("Keys", {BatchCommand(), TxnCommand(), LockCommand()});
   add("Many keys", ScanCommands());
   add("Many keys", {WatchCommand(), ExportCommand(), ImportCommand()});
-  add("Backups", {BackupCommand(), RestoreCommand(), ReplicateCommand()});
+  add("Backups", {BackupCommand(), RestoreCommand(), ReplicateCommand(), CompareCommand()});
   add("State of the cluster", StatusCommands());
   add("Changes of the cluster", ChangeCommands());
   add("Changes of the cluster", {JobsCommand()});

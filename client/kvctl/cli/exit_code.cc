@@ -46,7 +46,7 @@ ExitCode OfRefusal(Reason reason) {
   return ExitCode::kError;
 }
 
-constexpr std::array<ExitCodeMeaning, 13> kMeanings = {{
+constexpr std::array<ExitCodeMeaning, 15> kMeanings = {{
     {ExitCode::kDone, "done"},
     {ExitCode::kError, "any other error"},
     {ExitCode::kUsage, "usage"},
@@ -60,6 +60,8 @@ constexpr std::array<ExitCodeMeaning, 13> kMeanings = {{
     {ExitCode::kUnsafe, "a change refused as unsafe"},
     {ExitCode::kDamaged, "damaged data"},
     {ExitCode::kDegraded, "degraded cluster, aborted job, lost lock, or not done in time"},
+    {ExitCode::kDifferent, "compare: different"},
+    {ExitCode::kStillChanging, "compare: still changing"},
 }};
 
 }  // namespace

@@ -24,6 +24,8 @@ enum class ExitCode : int {
   kUnsafe = 10,         // A change of the cluster was refused as unsafe.
   kDamaged = 11,        //
   kDegraded = 12,       // Unhealthy cluster, aborted job, lost lock, or not done in time.
+  kDifferent = 13,      // `compare` has found keys that differ.
+  kStillChanging = 14,  // `compare` has found none, but some keys are still changing.
 };
 
 // An exit code and its description in the help. ExitCodeMeanings() lists them by ascending code.

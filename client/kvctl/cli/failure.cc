@@ -90,6 +90,10 @@ Failure NotFound(std::string_view key) {
           .message = fmt::format("key {} not found", ShowKey(key))};
 }
 
+bool HasReason(const Failure& failure, Reason reason) {
+  return failure.reason == ReasonName(reason);
+}
+
 Failure WithSuffix(Failure failure, std::string_view suffix) {
   failure.message += suffix;
   return failure;

@@ -26,6 +26,9 @@ struct Failure {
 [[nodiscard]] Failure LocalFailure(const Status& status);
 [[nodiscard]] Failure NotFound(std::string_view key);
 
+// Whether `failure` was made from a refusal with this reason.
+[[nodiscard]] bool HasReason(const Failure& failure, Reason reason);
+
 [[nodiscard]] Failure WithSuffix(Failure failure, std::string_view suffix);
 
 // Adds to the failure the line of the `kvctl shell` script that caused it. Line 0: no script.

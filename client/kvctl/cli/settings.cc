@@ -278,7 +278,8 @@ Result<client::Options> TargetOptionsOf(const CommandLine& line, Surroundings ar
 }
 
 bool NamesTarget(const CommandLine& line) {
-  return line.command != nullptr && line.command->name == "replicate" &&
+  return line.command != nullptr &&
+         (line.command->name == "replicate" || line.command->name == "compare") &&
          (line.Has("to") || line.Has("to-context") || line.Has("to-cluster-file"));
 }
 

@@ -1,4 +1,4 @@
-// The command that keeps a copy of a prefix in another cluster.
+// The commands that keep a copy of a prefix in another cluster, and compare it with its source.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -8,5 +8,6 @@
 namespace kvd::kvctl {
 
 [[nodiscard]] CommandSpec ReplicateCommand();
+[[nodiscard]] CommandSpec CompareCommand();
 
 }  // namespace kvd::kvctl

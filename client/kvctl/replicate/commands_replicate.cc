@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <filesystem>
+#include <memory>
 #include <optional>
 #include <string>
 #include <system_error>
@@ -15,6 +16,7 @@
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/replicate/commands.h"
 #include "client/kvctl/replicate/replicator.h"
+#include "client/kvctl/replicate/second_cluster.h"
 #include "client/kvctl/term/interrupt.h"
 #include "common/hash.h"
 
@@ -69,10 +71,11 @@ Result<> MayReplaceTarget(CopyMonitor& monitor, const CommandLine& line,
                           "an empty prefix replaces all keys of the target");
   }
   if (session.settings().yes) return Ok();
-  KVD_ASSIGN_OR_RETURN(const SweepPage page, ReadSweepPage(monitor, monitor.target(), prefix, ""));
-  if (page.keys.empty()) return Ok();
+  KVD_ASSIGN_OR_RETURN(const EntryPage page,
+                       ReadSweepPage(monitor, monitor.target(), prefix, "", client::Want::kKeys));
+  if (page.entries.empty()) return Ok();
   const std::string found = fmt::format("target has keys with the prefix {}, such as {}",
-                                        ShowKey(prefix), ShowKey(page.keys.front()));
+                                        ShowKey(prefix), ShowKey(page.entries.front().key));
   if (!session.settings().may_ask) {
     return UsageFailure(fmt::format(
         "replicate: the {}; add --yes to overwrite them, and to delete those that the source lacks",
@@ -92,18 +95,12 @@ Result<CopyState> PrepareCopy(CopyMonitor& monitor, const CommandLine& line, Sta
                               const std::string& prefix, const std::optional<CopyState>& saved) {
   if (saved) monitor.OnCopied(saved->as_of_ms);
   KVD_ASSIGN_OR_RETURN(const Uuid source, monitor.Identify(monitor.source()));
-  monitor.source().outage.OnSuccess();
   if (saved) {
     KVD_RETURN_IF_ERROR(CheckSameCluster("the source", saved->source, source, file.name()));
   }
   monitor.ReadSourceClock();
   KVD_ASSIGN_OR_RETURN(const Uuid target, monitor.Identify(monitor.target()));
-  monitor.target().outage.OnSuccess();
-  if (source == target) {
-    return UsageFailure(fmt::format(
-        "replicate: the target is the source, the cluster {}; name another cluster with --to",
-        source.ToString()));
-  }
+  KVD_RETURN_IF_ERROR(CheckTwoClusters(line, source, target));
   if (saved) {
     KVD_RETURN_IF_ERROR(CheckSameCluster("the target", saved->target, target, file.name()));
     return *saved;
@@ -126,23 +123,20 @@ Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
   StateFile file;
   KVD_ASSIGN_OR_RETURN(const std::optional<CopyState> saved, LoadCopyState(file, name, prefix));
   CopyMonitor monitor(session, target, std::move(metrics));
-  KVD_ASSIGN_OR_RETURN(CopyState state, PrepareCopy(monitor, line, file, prefix, saved));
+  KVD_ASSIGN_OR_RETURN(const CopyState state, PrepareCopy(monitor, line, file, prefix, saved));
   if (!saved) {
     monitor.EraseLine();
     session.Note("the state of this copy is kept in " + name);
   }
 
   const LastWords words(InterruptedText(session, "run it again to go on"));
-  Result<> ended = Replicator(monitor, file, std::move(state)).Run(line.Has("once"));
+  const Result<> ended = Replicator(monitor, file, state).Run(line.Has("once"));
   const CopyReport report = monitor.Finish();
-  const bool ends_in_step = session.IsOutOfTime() && ended.exit_code() == ExitCode::kDegraded &&
-                            report.phase == CopyPhase::kFollowing;
-  const bool has_failed = !ended.ok() && !ends_in_step;
   // The next start must ask again, because the target may get keys of its own until then.
-  if (has_failed && !saved && report.written == 0 && report.phase != CopyPhase::kFollowing) {
+  if (!ended.ok() && !saved && report.written == 0 && report.phase != CopyPhase::kFollowing) {
     std::filesystem::remove(name, ignored);
   }
-  if (has_failed) return ended;
+  if (!ended.ok()) return ExplainStop(ended.status(), state, name);
   if (report.written == 0) NoteIfPattern(session, {.prefix = prefix});
   return PrintSummary(session, session.json()
                                    ? CopyJson(report)
@@ -154,20 +148,9 @@ Result<> CopyPrefix(Session& session, Session& target, const CommandLine& line,
 Result<> Replicate(Session& session, const CommandLine& line) {
   // A timeout from an environment variable is meant for commands that end by themselves.
   if (!line.Has("timeout")) session.LiftTimeout();
-  if (!session.settings().target) {
-    return UsageFailure("replicate: to where? Add --to HOST:PORT, or --to-context NAME");
-  }
   KVD_ASSIGN_OR_RETURN(const std::string prefix, KeyOf(line.arguments[0], line));
-  KVD_RETURN_IF_ERROR(session.Connect());
-  Settings of_target = session.settings();
-  of_target.client = *session.settings().target;
-  Session target(std::move(of_target), session.console());
-  target.LiftTimeout();
-  if (const Result<> opened = target.Connect(); !opened.ok()) {
-    return UsageFailure(
-        fmt::format("the target: {}. Its options begin with --to-", opened.status().message));
-  }
-  return CopyPrefix(session, target, line, prefix);
+  KVD_ASSIGN_OR_RETURN(const std::unique_ptr<Session> target, ConnectBoth(session, line));
+  return CopyPrefix(session, *target, line, prefix);
 }
 
 }  // namespace
@@ -184,25 +167,21 @@ CommandSpec ReplicateCommand() {
               "file, also after kill -9. Nobody else may write PREFIX in the target.\n"
               "\n"
               "The options of all commands name the source, and only the --to options name the\n"
-              "target. rc 10 if either is another cluster than at the first start. --timeout\n"
-              "ends it: rc 0 if the copy is complete, else 12. KVCTL_TIMEOUT does not.",
+              "target. rc 10 if either is another cluster than at the first start, or if the\n"
+              "source has lost changes that were copied; the message says how to go on.\n"
+              "--timeout ends it: rc 0 if the copy is complete, else 12. KVCTL_TIMEOUT does\n"
+              "not.",
           .examples = {"kvctl replicate --to 10.1.0.1:7400 config/",
                        "kvctl replicate --to-context standby user: --state user.json --once"},
           .min_arguments = 1,
           .max_arguments = 1,
           .choices = "KEY",
-          .options = {{"to", 0, "HOST:PORT[,..]", "", "nodes of the target", true},
-                      {"to-context", 0, "NAME", "", "or a saved context", false, "CONTEXT"},
-                      {"to-cluster-file", 0, "FILE", "", "or the cluster file of the target"},
-                      {"to-cacert", 0, "FILE", "", "use TLS to the target, trust this CA"},
-                      {"to-cert", 0, "FILE", "", "client certificate for the target"},
-                      {"to-key", 0, "FILE", "", "its private key"},
-                      {"to-insecure", 0, "", "", "plaintext to a target on other machines"},
-                      {"state", 0, "FILE", "", "default: a file in ~/.local/state/kvctl"},
-                      {"metrics-file", 0, "FILE", "", "the lag for Prometheus, every second"},
-                      {"once", 0, "", "", "end when the copy is complete"},
-                      {"confirm", 0, "CLUSTER", "", "the target's name, for an empty PREFIX"},
-                      kKeyEncoding}};
+          .options = WithTargetOptions(
+              {{"state", 0, "FILE", "", "default: a file in ~/.local/state/kvctl"},
+               {"metrics-file", 0, "FILE", "", "the lag for Prometheus, every second"},
+               {"once", 0, "", "", "copy, compare and mend all keys, and end"},
+               {"confirm", 0, "CLUSTER", "", "the target's name, for an empty PREFIX"},
+               kKeyEncoding})};
 }
 
 }  // namespace kvd::kvctl

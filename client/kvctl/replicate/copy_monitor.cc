@@ -5,7 +5,9 @@
 
 #include "client/kvctl/cli/replace_file.h"
 #include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/replicate/second_cluster.h"
 #include "client/kvctl/transfer/cluster_clock.h"
+#include "client/kvctl/watch/patient_watch.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -14,6 +16,9 @@ constexpr Duration kCopyReportEvery = std::chrono::seconds(1);
 constexpr Duration kCopyLogEvery = std::chrono::minutes(1);
 constexpr Duration kCopyRetryPause = std::chrono::milliseconds(250);
 constexpr Duration kCopyCallLimit = std::chrono::seconds(10);
+
+// A call that --timeout cuts short would look like an outage.
+constexpr Duration kLeastCopyCall = std::chrono::milliseconds(500);
 
 }  // namespace
 
@@ -25,6 +30,7 @@ CopyMonitor::CopyMonitor(Session& source, Session& target, Metrics metrics)
       line_(source) {}
 
 Result<> CopyMonitor::Tick() {
+  if (overtime_) return overtime_->Elapsed() < kPollLimit ? Ok() : NotDoneInTime();
   source_.outage.WarnIfDue();
   target_.outage.WarnIfDue();
   if (session_.IsOutOfTime()) {
@@ -46,8 +52,9 @@ CopyReport CopyMonitor::Finish() {
 }
 
 Result<> CopyMonitor::OnError(CopySide& side, const client::Error& error) {
-  if (IsFinalRefusal(error)) {
-    Failure failure = BulkFailure(session_, error);
+  if (IsFinalRefusal(error) || overtime_) {
+    Failure failure = FromError(error);
+    failure.metadata.erase("request_id");
     failure.message = side.outage.subject() + ": " + failure.message;
     return failure;
   }
@@ -57,25 +64,43 @@ Result<> CopyMonitor::OnError(CopySide& side, const client::Error& error) {
 }
 
 Result<Uuid> CopyMonitor::Identify(CopySide& side) {
-  const auto identify = [&]() -> client::Result<Uuid> {
-    const auto ping = side.session.cluster().Ping({.timeout = PollTimeout(session_)});
-    if (!ping.ok()) return ping.error();
-    if (ping->cluster_id) return *ping->cluster_id;
-    return client::Error{.kind = client::ErrorKind::kRefused,
-                         .reason = Reason::kNodeJoining,
-                         .message = ping->endpoint + " is not in a founded cluster yet"};
-  };
-  return Persist<Uuid>(side, identify);
+  const auto ask = [&] { return AskClusterId(side.session, AskTimeout()); };
+  KVD_ASSIGN_OR_RETURN(const Uuid id, Persist<Uuid>(side, ask));
+  side.outage.OnAnswer();
+  side.session.Pin(id);
+  return id;
+}
+
+Result<client::WatchUpdate> CopyMonitor::CatchUp(CopySide& side, const std::string& prefix,
+                                                 const std::string& token) {
+  client::Watcher watcher(side.session.cluster(), {.prefix = prefix},
+                          {.from_now = true,
+                           .resume = token,
+                           .omit_values = true,
+                           .timeout = kWatchTick,
+                           .strict = true});
+  while (true) {
+    auto next = watcher.NextWithin(kWatchTick);
+    if (next.ok() && *next && (*next)->caught_up) return **std::move(next);
+    KVD_RETURN_IF_ERROR(next.ok() ? Tick() : OnError(side, next.error()));
+  }
 }
 
 Duration CopyMonitor::CallTimeout() const {
-  return std::min(session_.TimeLeft().value_or(kCopyCallLimit), kCopyCallLimit);
+  if (overtime_) return kPollLimit;
+  return std::clamp(session_.TimeLeft().value_or(kCopyCallLimit), kLeastCopyCall, kCopyCallLimit);
 }
 
-void CopyMonitor::ReadSourceClock() {
-  const auto status = session_.cluster().GetStatus({.timeout = PollTimeout(session_)});
+Duration CopyMonitor::AskTimeout() const {
+  return std::min(CallTimeout(), kPollLimit);
+}
+
+bool CopyMonitor::ReadSourceClock() {
+  if (source_.outage.is_failing()) return false;
+  const auto status = session_.cluster().GetStatus({.timeout = AskTimeout()});
   const std::optional<UnixMillis> time = status.ok() ? TimeOfCluster(*status) : std::nullopt;
   if (time) lag_.OnSourceTime(*time, age_.Elapsed());
+  return time.has_value();
 }
 
 CopyReport CopyMonitor::Report() const {

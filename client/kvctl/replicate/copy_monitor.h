@@ -6,6 +6,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "client/kvctl/cli/live_line.h"
@@ -15,6 +16,7 @@
 #include "client/kvctl/replicate/copy_report.h"
 #include "client/kvctl/watch/outage_notes.h"
 #include "client/result.h"
+#include "client/watch.h"
 #include "common/uuid.h"
 
 namespace kvd::kvctl {
@@ -60,13 +62,30 @@ class CopyMonitor {
     }
   }
 
-  // Waits until a node of a founded cluster answers, and returns the id of that cluster.
+  // Waits until a node of a founded cluster answers, keeps the session in that cluster from then
+  // on, and returns its id.
   Result<Uuid> Identify(CopySide& side);
 
-  // The time limit of one scan or write.
-  [[nodiscard]] Duration CallTimeout() const;
+  // Follows a strict watch from `token`, or from now if that is empty, and drops its events.
+  // Returns the first update that has caught up.
+  Result<client::WatchUpdate> CatchUp(CopySide& side, const std::string& prefix,
+                                      const std::string& token);
 
-  void ReadSourceClock();
+  // Allows a few seconds for last calls, whatever --timeout says. Errors are then not retried.
+  void BeginOvertime() { overtime_.emplace(); }
+
+  // The time limit of one scan or write, and of one question to a node.
+  [[nodiscard]] Duration CallTimeout() const;
+  [[nodiscard]] Duration AskTimeout() const;
+
+  void Warn(std::string_view reason, std::string_view message) { session_.Warn(reason, message); }
+
+  // Returns false if the source does not tell its time.
+  bool ReadSourceClock();
+  [[nodiscard]] std::optional<UnixMillis> SourceTime() const {
+    return lag_.SourceTime(age_.Elapsed());
+  }
+  void OnCopyLost() { lag_.OnLost(age_.Elapsed()); }
   void OnCopied(UnixMillis as_of_ms) { lag_.OnCopied(as_of_ms, age_.Elapsed()); }
   void CountWrite(bool is_deletion) { ++(is_deletion ? report_.deleted : report_.written); }
   void set_phase(CopyPhase phase) { report_.phase = phase; }
@@ -90,6 +109,7 @@ class CopyMonitor {
   Duration log_at_{};     // Likewise for a line in a log, unless the phase changes earlier.
   std::optional<CopyPhase> logged_phase_;
   bool metrics_fail_ = false;
+  std::optional<Stopwatch> overtime_;
 };
 
 }  // namespace kvd::kvctl

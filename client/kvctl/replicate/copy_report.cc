@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "absl/strings/str_replace.h"
 #include "client/kvctl/term/layout.h"
@@ -42,13 +43,20 @@ void CopyLag::OnCopied(UnixMillis as_of_ms, Duration now) {
   if (as_of_ms == 0) return;
   as_of_ms_ = as_of_ms;
   // The source's clock has reached `as_of_ms`, even if it could not be read.
-  if (!source_time_ || *source_time_ + Milliseconds(now - read_at_) < as_of_ms) {
-    OnSourceTime(as_of_ms, now);
-  }
+  if (SourceTime(now).value_or(0) < as_of_ms) OnSourceTime(as_of_ms, now);
+}
+
+void CopyLag::OnLost(Duration now) {
+  if (std::exchange(as_of_ms_, 0) != 0) lost_at_ = now;
+}
+
+std::optional<UnixMillis> CopyLag::SourceTime(Duration now) const {
+  if (!source_time_) return std::nullopt;
+  return *source_time_ + Milliseconds(now - read_at_);
 }
 
 Duration CopyLag::At(Duration now) const {
-  if (as_of_ms_ == 0 || !source_time_) return now;
+  if (as_of_ms_ == 0 || !source_time_) return now - lost_at_;
   const std::chrono::milliseconds at_reading(static_cast<int64_t>(*source_time_) -
                                              static_cast<int64_t>(as_of_ms_));
   return std::max<Duration>(at_reading + now - read_at_, Duration::zero());

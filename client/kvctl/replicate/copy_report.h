@@ -21,21 +21,26 @@ class CopyLag {
   // The target has all changes up to `as_of_ms`. 0 is ignored.
   void OnCopied(UnixMillis as_of_ms, Duration now);
 
-  // Until the first copy is complete, the lag is the time since the command began.
+  // The target has lost changes, so it is no longer complete up to any time.
+  void OnLost(Duration now);
+
+  // Until the copy is complete, the lag is the time since the command began, or since OnLost().
   [[nodiscard]] Duration At(Duration now) const;
 
+  [[nodiscard]] std::optional<UnixMillis> SourceTime(Duration now) const;
   [[nodiscard]] UnixMillis as_of_ms() const { return as_of_ms_; }
 
  private:
   UnixMillis as_of_ms_ = 0;
   std::optional<UnixMillis> source_time_;
   Duration read_at_{};
+  Duration lost_at_{};
 };
 
 enum class CopyPhase : uint8_t {
   kWaiting,    // The source or the target does not serve.
   kCopying,    // The watch has not caught up.
-  kSweeping,   // Keys that the source lacks are being removed.
+  kSweeping,   // The keys of both clusters are being compared, and the target is mended.
   kFollowing,  // The copy is complete, but for the lag.
 };
 

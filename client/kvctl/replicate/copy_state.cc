@@ -17,6 +17,17 @@ std::string TextOfField(const nlohmann::json& object, const char* name) {
   return field != object.end() && field->is_string() ? field->get<std::string>() : "?";
 }
 
+Failure ClusterChanged(std::string_view side, const Uuid& known, std::string_view found,
+                       const std::string& state_file) {
+  return {
+      .exit_code = ExitCode::kUnsafe,
+      .reason = "CLUSTER_CHANGED",
+      .message = fmt::format("replicate: {} is now the cluster {}, and was {}; copying has "
+                             "stopped. Check the endpoints. To make the target equal to the source "
+                             "as it is now, remove {} and run it again",
+                             side, found, known.ToString(), state_file)};
+}
+
 }  // namespace
 
 std::string CopyStateText(const CopyState& state) {
@@ -26,39 +37,65 @@ std::string CopyStateText(const CopyState& state) {
                                       {"prefix", formats::ToBase64(state.prefix)},
                                       {"as_of_ms", state.as_of_ms},
                                       {"needs_sweep", state.needs_sweep},
-                                      {"token", formats::ToBase64(state.token)}};
+                                      {"needs_repair", state.needs_repair},
+                                      {"was_strict", state.was_strict},
+                                      {"token", formats::ToBase64(state.token)},
+                                      {"target_token", formats::ToBase64(state.target_token)}};
   return object.dump() + "\n";
 }
 
 std::optional<CopyState> ParseCopyState(std::string_view text) {
   auto object = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!object.is_object() || TextOfField(object, "format") != kCopyStateFormat) return std::nullopt;
+  // Files of earlier releases lack these.
+  object.emplace("needs_repair", false);
+  object.emplace("was_strict", false);
+  object.emplace("target_token", "");
   const auto source = Uuid::Parse(TextOfField(object, "source"));
   const auto target = Uuid::Parse(TextOfField(object, "target"));
   const auto prefix = formats::FromBase64(TextOfField(object, "prefix"));
   const auto token = formats::FromBase64(TextOfField(object, "token"));
-  if (!source || !target || !prefix.ok() || !token.ok()) return std::nullopt;
-  if (!object["as_of_ms"].is_number_unsigned() || !object["needs_sweep"].is_boolean()) {
-    return std::nullopt;
+  const auto target_token = formats::FromBase64(TextOfField(object, "target_token"));
+  if (!source || !target || !prefix.ok() || !token.ok() || !target_token.ok()) return std::nullopt;
+  if (!object["as_of_ms"].is_number_unsigned()) return std::nullopt;
+  for (const char* flag : {"needs_sweep", "needs_repair", "was_strict"}) {
+    if (!object[flag].is_boolean()) return std::nullopt;
   }
   return CopyState{.source = *source,
                    .target = *target,
                    .prefix = *prefix,
                    .token = *token,
                    .as_of_ms = object["as_of_ms"].get<UnixMillis>(),
-                   .needs_sweep = object["needs_sweep"].get<bool>()};
+                   .needs_sweep = object["needs_sweep"].get<bool>(),
+                   .needs_repair = object["needs_repair"].get<bool>(),
+                   .was_strict = object["was_strict"].get<bool>(),
+                   .target_token = *target_token};
 }
 
 Result<> CheckSameCluster(std::string_view side, const Uuid& known, const Uuid& found,
                           const std::string& state_file) {
   if (found == known) return Ok();
-  return Failure{
-      .exit_code = ExitCode::kUnsafe,
-      .reason = "CLUSTER_CHANGED",
-      .message = fmt::format("replicate: {} is now the cluster {}, and was {}; copying has "
-                             "stopped. Check the endpoints. To make the target equal to the source "
-                             "as it is now, remove {} and run it again",
-                             side, found.ToString(), known.ToString(), state_file)};
+  return ClusterChanged(side, known, found.ToString(), state_file);
+}
+
+Failure ExplainStop(Failure failure, const CopyState& state, const std::string& state_file) {
+  if (HasReason(failure, Reason::kWrongCluster)) {
+    const bool is_source = failure.metadata["expected"] == state.source.ToString();
+    return ClusterChanged(is_source ? "the source" : "the target",
+                          is_source ? state.source : state.target, failure.metadata["actual"],
+                          state_file);
+  }
+  if (!HasReason(failure, Reason::kHistoryLost)) return failure;
+  failure.message = fmt::format(
+      "replicate: the source {}. Copying has stopped, because the target may have the only copy of "
+      "them; kvctl compare shows what differs. To keep the target's data, switch over to it, or "
+      "copy it back with --once in the other direction. To make the target equal to the source as "
+      "it is now, remove {} and run it again",
+      failure.metadata["history"] == "unknown"
+          ? "has changed its owners too often to tell whether it still has all copied changes"
+          : "has lost changes that were copied, as after a start from old snapshots",
+      state_file);
+  return failure;
 }
 
 }  // namespace kvd::kvctl

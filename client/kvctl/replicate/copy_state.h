@@ -17,21 +17,28 @@ struct CopyState {
   Uuid source{};
   Uuid target{};
   std::string prefix{};
-  std::string token{};      // The target has all events up to this token. Empty: none yet.
-  UnixMillis as_of_ms = 0;  // The source's time at `token`. 0: the first copy is not complete.
-  bool needs_sweep = true;  // The target may have keys whose deletion no event will report.
+  std::string token{};         // The target has all events up to this token. Empty: none yet.
+  UnixMillis as_of_ms = 0;     // The source's time at `token`. 0: the copy is not complete.
+  bool needs_sweep = true;     // The target may have keys whose deletion no event will report.
+  bool needs_repair = false;   // The target may lack changes from before `token`.
+  bool was_strict = false;     // The source has served a strict watch.
+  std::string target_token{};  // The mark behind the writes up to `token` (target_history.h).
 
   friend bool operator==(const CopyState&, const CopyState&) = default;
 };
 
 [[nodiscard]] std::string CopyStateText(const CopyState& state);
 
-// Returns nullopt unless CopyStateText() has made `text`.
+// Returns nullopt unless CopyStateText() of this or an earlier release has made `text`.
 [[nodiscard]] std::optional<CopyState> ParseCopyState(std::string_view text);
 
 // Fails unless `found` is the cluster that the state file names. `side` is "the source" or "the
 // target".
 Result<> CheckSameCluster(std::string_view side, const Uuid& known, const Uuid& found,
                           const std::string& state_file);
+
+// Says what to do if `failure` is WRONG_CLUSTER, or HISTORY_LOST of the source. Others stay.
+[[nodiscard]] Failure ExplainStop(Failure failure, const CopyState& state,
+                                  const std::string& state_file);
 
 }  // namespace kvd::kvctl

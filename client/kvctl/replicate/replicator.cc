@@ -5,6 +5,8 @@
 #include <chrono>
 #include <utility>
 
+#include "client/kvctl/replicate/target_history.h"
+
 namespace kvd::kvctl {
 namespace {
 
@@ -14,11 +16,24 @@ constexpr size_t kMostGatheredBytes = size_t{4} << 20U;
 constexpr Duration kLongestGathering = std::chrono::milliseconds(20);
 constexpr Duration kNextUpdateWithin = std::chrono::milliseconds(1);
 
+constexpr Duration kCheckpointEvery = std::chrono::seconds(1);
 constexpr Duration kCopyRefreshEvery = std::chrono::seconds(30);
 
 KeyChange ChangeOfEvent(client::WatchEvent& event) {
   if (event.kind != client::WatchEvent::Kind::kPut) return {};
   return {.value = std::move(event.value), .expires_at_ms = event.expires_at_ms};
+}
+
+KeyChanges MendsOf(const MergedPages& merged, bool repairs) {
+  KeyChanges mends;
+  for (const EntryPair& pair : merged.unequal) {
+    if (pair.source == nullptr) {
+      mends[pair.key()] = {};
+    } else if (repairs) {
+      mends[pair.key()] = {pair.source->value, ExpiryTimeOf(*pair.source)};
+    }
+  }
+  return mends;
 }
 
 Failure FailureOfSource(Failure failure, const std::string& state_file) {
@@ -30,19 +45,18 @@ Failure FailureOfSource(Failure failure, const std::string& state_file) {
 
 }  // namespace
 
-Result<SweepPage> ReadSweepPage(CopyMonitor& monitor, CopySide& side, const std::string& prefix,
-                                const std::string& behind) {
-  client::ScanOptions options{.want = client::Want::kKeys};
+Result<EntryPage> ReadSweepPage(CopyMonitor& monitor, CopySide& side, const std::string& prefix,
+                                const std::string& behind, client::Want want) {
+  client::ScanOptions options{.want = want, .limit = kMostGatheredKeys};
   const auto scan = [&] {
     options.timeout = monitor.CallTimeout();
     return side.session.cluster().Scan({.prefix = prefix, .start = behind}, options);
   };
-  SweepPage page{.is_last = false};
-  while (page.keys.empty() && !page.is_last) {
+  EntryPage page{.is_last = false};
+  while (page.entries.empty() && !page.is_last) {
     KVD_ASSIGN_OR_RETURN(client::ScanPage found, monitor.Persist<client::ScanPage>(side, scan));
-    for (client::ScanEntry& entry : found.entries) {
-      if (entry.key != behind) page.keys.push_back(std::move(entry.key));
-    }
+    page.entries = std::move(found.entries);
+    std::erase_if(page.entries, [&](const client::ScanEntry& each) { return each.key == behind; });
     page.is_last = found.next.empty();
     options.after = std::move(found.next);
   }
@@ -53,16 +67,18 @@ Result<SweepPage> ReadSweepPage(CopyMonitor& monitor, CopySide& side, const std:
 Replicator::Replicator(CopyMonitor& monitor, StateFile& file, CopyState state)
     : monitor_(monitor),
       file_(file),
-      state_(std::move(state)),
-      saved_(state_),
-      watch_(monitor.source().session, {.prefix = state_.prefix}, {.resume = state_.token},
-             monitor.source().outage) {}
+      place_{.state = state, .as_of_ms = state.as_of_ms, .repairs = state.needs_repair},
+      confirmed_(place_),
+      saved_(std::move(state)),
+      watch_(monitor, saved_) {}
 
 Result<> Replicator::Run(bool once) {
-  Result<> result = Ok();
+  place_.repairs |= once;
+  RefreshIfDue();
+  Result<> result = Checkpoint();
   while (result.ok() && !(once && Phase() == CopyPhase::kFollowing)) result = Step();
-  const Result<> saved = Save();
-  return result.ok() ? saved : result;
+  KVD_RETURN_IF_ERROR(result.ok() ? Save(confirmed_.state) : End(result.status()));
+  return clocks_.CheckNoneLost();
 }
 
 Result<> Replicator::Step() {
@@ -72,9 +88,7 @@ Result<> Replicator::Step() {
   if (!arrived.token.empty()) KVD_RETURN_IF_ERROR(Apply(arrived));
   // Before the watch has caught up, a crash can still leave keys behind that no event deletes.
   if (Phase() == CopyPhase::kSweeping) KVD_RETURN_IF_ERROR(SweepOnePage());
-  if (state_.needs_sweep != saved_.needs_sweep || file_.IsDue(has_unsaved_events_)) {
-    KVD_RETURN_IF_ERROR(Save());
-  }
+  if (IsCheckpointDue()) KVD_RETURN_IF_ERROR(Checkpoint());
   monitor_.set_phase(Phase());
   return monitor_.Tick();
 }
@@ -88,8 +102,6 @@ Result<Replicator::Arrived> Replicator::Gather(Duration wait) {
     std::optional<client::WatchUpdate>& update = *next;
     if (!update) break;
     if (!since_first) since_first.emplace();
-    KVD_RETURN_IF_ERROR(
-        CheckSameCluster("the source", state_.source, update->cluster_id, file_.name()));
     for (client::WatchEvent& event : update->events) {
       const bool is_restart = event.kind == client::WatchEvent::Kind::kRestart;
       arrived.has_restart |= is_restart;
@@ -105,59 +117,136 @@ Result<Replicator::Arrived> Replicator::Gather(Duration wait) {
 
 Result<> Replicator::Apply(const Arrived& arrived) {
   KVD_RETURN_IF_ERROR(Write(arrived.changes));
-  state_.token = arrived.token;
-  if (arrived.as_of_ms != 0) state_.as_of_ms = arrived.as_of_ms;
-  state_.needs_sweep |= arrived.has_restart;
-  sweeps_again_ |= arrived.has_restart && swept_to_.has_value();
-  has_unsaved_events_ |= !arrived.changes.empty();
-  monitor_.OnCopied(arrived.as_of_ms);
+  place_.state.token = arrived.token;
+  place_.state.was_strict = watch_.was_strict();
+  place_.state.needs_sweep |= arrived.has_restart;
+  place_.sweeps_again |= arrived.has_restart && place_.swept_to.has_value();
+  if (arrived.as_of_ms != 0) place_.as_of_ms = arrived.as_of_ms;
+  PublishTime();
   return Ok();
 }
 
 Result<> Replicator::SweepOnePage() {
-  const std::string behind = swept_to_.value_or("");
-  KVD_ASSIGN_OR_RETURN(const SweepPage of_target,
-                       ReadSweepPage(monitor_, monitor_.target(), state_.prefix, behind));
-  KVD_ASSIGN_OR_RETURN(const SweepPage of_source,
-                       ReadSweepPage(monitor_, monitor_.source(), state_.prefix, behind));
-  // A new, empty cluster at the source's address must not empty the copy.
-  KVD_RETURN_IF_ERROR(Verify(monitor_.source(), state_.source));
-  const SweepStep step = ComparePages(of_source, of_target);
-  KeyChanges deletions;
-  for (const std::string& key : step.surplus) deletions[key] = {};
-  KVD_RETURN_IF_ERROR(Write(deletions));
-  swept_to_ = step.behind;
-  if (!swept_to_) state_.needs_sweep = std::exchange(sweeps_again_, false);
+  const auto read = [&](CopySide& side) {
+    return ReadSweepPage(monitor_, side, place_.state.prefix, place_.swept_to.value_or(""),
+                         place_.repairs ? client::Want::kValues : client::Want::kKeys);
+  };
+  KVD_ASSIGN_OR_RETURN(const EntryPage of_target, read(monitor_.target()));
+  KVD_ASSIGN_OR_RETURN(const EntryPage of_source, read(monitor_.source()));
+  const MergedPages merged = MergePages(of_source, of_target);
+  if (const KeyChanges mends = MendsOf(merged, place_.repairs); !mends.empty()) {
+    // The source may have gone back in time since the last update.
+    KVD_ASSIGN_OR_RETURN(const bool is_confirmed, watch_.Confirm());
+    if (!is_confirmed) return Ok();
+    KVD_RETURN_IF_ERROR(Write(mends));
+  }
+  place_.swept_to = merged.behind;
+  if (!merged.behind) EndSweep();
   return Ok();
+}
+
+void Replicator::EndSweep() {
+  place_.state.needs_sweep = std::exchange(place_.sweeps_again, false);
+  place_.state.needs_repair = false;
+  place_.repairs = false;
+  PublishTime();
+}
+
+// A target that has lost writes is complete up to no time, however far the watch is.
+void Replicator::PublishTime() {
+  if (place_.state.needs_repair) return;
+  place_.state.as_of_ms = place_.as_of_ms;
+  monitor_.OnCopied(place_.as_of_ms);
 }
 
 Result<> Replicator::Write(const KeyChanges& changes) {
-  return WriteToTarget(monitor_, changes, [&] { return Verify(monitor_.target(), state_.target); });
+  if (changes.empty()) return Ok();
+  if (!since_unconfirmed_) since_unconfirmed_.emplace();
+  clocks_.OnWrite(changes);
+  return WriteToTarget(monitor_, changes);
 }
 
-Result<> Replicator::Verify(CopySide& side, const Uuid& known) {
-  KVD_ASSIGN_OR_RETURN(const Uuid found, monitor_.Identify(side));
-  return CheckSameCluster(side.outage.subject(), known, found, file_.name());
+// Only a checkpoint ends an outage of the target, because writes need not reach all partitions.
+bool Replicator::IsCheckpointDue() const {
+  return since_checkpoint_.Elapsed() >= kCheckpointEvery || monitor_.target().outage.is_out() ||
+         place_.state.needs_sweep != confirmed_.state.needs_sweep ||
+         place_.repairs != confirmed_.repairs;
 }
 
-Result<> Replicator::Save() {
-  if (state_ == saved_) return Ok();
-  KVD_RETURN_IF_ERROR(file_.Write(CopyStateText(state_)));
-  saved_ = state_;
-  has_unsaved_events_ = false;
+Result<> Replicator::Checkpoint() {
+  KVD_ASSIGN_OR_RETURN(TargetMark mark,
+                       MarkTarget(monitor_, place_.state.prefix, place_.state.target_token));
+  clocks_.OnTargetTime(mark.time);
+  if (mark.token.empty() && !std::exchange(has_warned_of_target_, true)) {
+    monitor_.Warn("HISTORY_UNCHECKED",
+                  "the target is below feature level 7. If it returns from old snapshots, only "
+                  "replicate --once and compare notice that; upgrade the target");
+  }
+  const std::optional<Stopwatch> unconfirmed = std::exchange(since_unconfirmed_, std::nullopt);
+  if (mark.has_lost) {
+    BeginRepair();
+  } else if (unconfirmed && mark.least_uptime < unconfirmed->Elapsed()) {
+    // The target may have gone back to a moment between the last mark and the writes behind it.
+    place_ = confirmed_;
+    watch_.Rewind(place_.state.token);
+  }
+  place_.state.target_token = std::move(mark.token);
+  confirmed_ = place_;
+  since_checkpoint_ = {};
+  const CopyState& state = confirmed_.state;
+  const bool is_urgent = unconfirmed || mark.has_lost || state.needs_sweep != saved_.needs_sweep ||
+                         state.was_strict != saved_.was_strict;
+  return is_urgent || file_.IsDue(/*had_events=*/false) ? Save(state) : Ok();
+}
+
+// The watch goes on, instead of beginning anew: its token is what shows a loss in the source.
+void Replicator::BeginRepair() {
+  monitor_.Warn("TARGET_WENT_BACK",
+                "the target may have lost writes, as after a start from old snapshots; comparing "
+                "all keys, and copying those that differ");
+  monitor_.OnCopyLost();
+  place_.state.as_of_ms = 0;
+  place_.state.needs_sweep = place_.state.needs_repair = place_.repairs = true;
+  place_.swept_to.reset();
+  place_.sweeps_again = false;
+}
+
+Result<> Replicator::Save(const CopyState& state) {
+  if (state == saved_) return Ok();
+  KVD_RETURN_IF_ERROR(file_.Write(CopyStateText(state)));
+  saved_ = state;
   return Ok();
+}
+
+// Saves what can be saved after a failure. Succeeds if --timeout has ended a complete copy.
+Result<> Replicator::End(const Failure& failure) {
+  if (HasReason(failure, Reason::kHistoryLost)) {
+    // An older token may be from before the loss, and the next start would then go on.
+    CopyState newest = place_.state;
+    if (since_unconfirmed_) newest.needs_sweep = newest.needs_repair = true;
+    monitor_.source().session.Report(Save(newest));
+    return failure;
+  }
+  const bool is_out_of_time =
+      failure.exit_code == ExitCode::kDegraded && monitor_.source().session.IsOutOfTime();
+  const bool was_following = monitor_.Report().phase == CopyPhase::kFollowing;
+  monitor_.BeginOvertime();
+  const bool is_confirmed = !monitor_.target().outage.is_out() && Checkpoint().ok();
+  Result<> saved = Save(confirmed_.state);
+  const bool is_complete = was_following && is_confirmed && Phase() == CopyPhase::kFollowing;
+  return is_out_of_time && is_complete ? saved : failure;
 }
 
 void Replicator::RefreshIfDue() {
   if (since_refresh_ && since_refresh_->Elapsed() < kCopyRefreshEvery) return;
-  if (!monitor_.source().outage.is_out()) monitor_.ReadSourceClock();
+  monitor_.ReadSourceClock();
   DiscoverNodes(monitor_.target().session);
   since_refresh_.emplace();
 }
 
 CopyPhase Replicator::Phase() const {
   if (!watch_.is_caught_up()) return CopyPhase::kCopying;
-  return state_.needs_sweep ? CopyPhase::kSweeping : CopyPhase::kFollowing;
+  return place_.state.needs_sweep || place_.repairs ? CopyPhase::kSweeping : CopyPhase::kFollowing;
 }
 
 }  // namespace kvd::kvctl

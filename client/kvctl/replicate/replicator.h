@@ -1,10 +1,11 @@
-// Keeps the target equal to the source: it writes the events of a watch, and then saves their
-// token.
+// Keeps the target equal to the source: it writes the events of a watch, has the target confirm
+// that it still has them (target_history.h), and then saves their token.
 //
 // No event reports the keys that the target had before the first start, or the deletions that a
-// restart of a partition leaves out. A sweep (sweep.h) removes these. Its steps alternate with the
-// updates, and each step reads both clusters anew. A key that is created after a step has read the
-// source is therefore written after that step's deletions.
+// restart of a partition leaves out. A *sweep* compares the keys of both clusters, and removes
+// these. A *repair* is a sweep that compares and mends values too, for a target that has lost
+// writes. The steps of both alternate with the updates, and each step reads both clusters anew. A
+// key that changes after a step has read the source is therefore written after that step's writes.
 //
 // The state file only ever lags behind the target, so the process may be killed at any moment.
 //
@@ -17,26 +18,27 @@
 
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/jobs/follow.h"
+#include "client/kvctl/replicate/clock_check.h"
 #include "client/kvctl/replicate/copy_monitor.h"
 #include "client/kvctl/replicate/copy_state.h"
-#include "client/kvctl/replicate/sweep.h"
+#include "client/kvctl/replicate/page_merge.h"
+#include "client/kvctl/replicate/source_watch.h"
 #include "client/kvctl/replicate/target_writer.h"
-#include "client/kvctl/watch/patient_watch.h"
 #include "client/kvctl/watch/state_file.h"
 
 namespace kvd::kvctl {
 
 // Reads the first keys of `prefix` behind the key `behind`, which may be empty.
-Result<SweepPage> ReadSweepPage(CopyMonitor& monitor, CopySide& side, const std::string& prefix,
-                                const std::string& behind);
+Result<EntryPage> ReadSweepPage(CopyMonitor& monitor, CopySide& side, const std::string& prefix,
+                                const std::string& behind, client::Want want);
 
 class Replicator {
  public:
-  // REQUIRES: `file` holds `state`.
+  // REQUIRES: `file` holds `state`, and the sessions are pinned to its clusters.
   Replicator(CopyMonitor& monitor, StateFile& file, CopyState state);
 
-  // Copies until it fails. With `once` it returns when the target has all that the source had at
-  // the start.
+  // Copies until it fails. With `once` it returns after a repair, when the target has all that the
+  // source had at the start. If --timeout ends it, it succeeds if the copy is complete.
   Result<> Run(bool once);
 
  private:
@@ -49,24 +51,42 @@ class Replicator {
     UnixMillis as_of_ms = 0;
   };
 
+  // How far the copy is.
+  struct Place {
+    CopyState state{};
+    UnixMillis as_of_ms = 0;                // The source's time at the token, also during a repair.
+    bool repairs = false;                   // The next or running sweep is a repair.
+    std::optional<std::string> swept_to{};  // The last key that the running sweep has compared.
+    bool sweeps_again = false;              // A restart has come since the running sweep began.
+  };
+
   Result<> Step();
   Result<Arrived> Gather(Duration wait);
   Result<> Apply(const Arrived& arrived);
   Result<> SweepOnePage();
+  void EndSweep();
+  void PublishTime();
   Result<> Write(const KeyChanges& changes);
-  Result<> Verify(CopySide& side, const Uuid& known);
-  Result<> Save();
+
+  [[nodiscard]] bool IsCheckpointDue() const;
+  Result<> Checkpoint();
+  void BeginRepair();
+  Result<> Save(const CopyState& state);
+  Result<> End(const Failure& failure);
+
   void RefreshIfDue();
   [[nodiscard]] CopyPhase Phase() const;
 
   CopyMonitor& monitor_;
   StateFile& file_;
-  CopyState state_;
+  Place place_;
+  Place confirmed_;  // At the last checkpoint.
   CopyState saved_;
-  PatientWatch watch_;
-  bool has_unsaved_events_ = false;
-  std::optional<std::string> swept_to_;  // The last key that the running sweep has compared.
-  bool sweeps_again_ = false;            // A restart has come since the running sweep began.
+  SourceWatch watch_;
+  ClockCheck clocks_{monitor_};
+  bool has_warned_of_target_ = false;
+  std::optional<Stopwatch> since_unconfirmed_;  // Since the first write behind the last checkpoint.
+  Stopwatch since_checkpoint_;
   std::optional<Stopwatch> since_refresh_;
 };
 

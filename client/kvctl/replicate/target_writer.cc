@@ -91,7 +91,7 @@ class TargetWriter {
       if (!worst || IsFinalRefusal(*error)) worst = WithKeyAndAdvice(*error, write.change->first);
     }
     if (worst) return monitor_.OnError(monitor_.target(), *worst);
-    monitor_.target().outage.OnSuccess();
+    monitor_.target().outage.OnAnswer();
     return monitor_.Tick();
   }
 
@@ -113,13 +113,9 @@ class TargetWriter {
 
 }  // namespace
 
-Result<> WriteToTarget(CopyMonitor& monitor, const KeyChanges& changes,
-                       const std::function<Result<>()>& check_target) {
+Result<> WriteToTarget(CopyMonitor& monitor, const KeyChanges& changes) {
   TargetWriter writer(monitor, changes);
-  do {
-    KVD_RETURN_IF_ERROR(check_target());
-    KVD_RETURN_IF_ERROR(writer.WriteRound());
-  } while (!writer.is_done());
+  while (!writer.is_done()) KVD_RETURN_IF_ERROR(writer.WriteRound());
   return Ok();
 }
 

@@ -6,7 +6,6 @@
 // Threading: confined to the main thread.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -25,9 +24,8 @@ struct KeyChange {
 // One change per key, so that their order does not matter.
 using KeyChanges = std::map<std::string, KeyChange>;
 
-// Returns when all changes are applied. Calls `check_target` before each round of writes, also if
-// there are no changes. Fails if a write is refused for good; no key is ever skipped.
-Result<> WriteToTarget(CopyMonitor& monitor, const KeyChanges& changes,
-                       const std::function<Result<>()>& check_target);
+// Returns when all changes are applied. Fails if a write is refused for good; no key is ever
+// skipped.
+Result<> WriteToTarget(CopyMonitor& monitor, const KeyChanges& changes);
 
 }  // namespace kvd::kvctl

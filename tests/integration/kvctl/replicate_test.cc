@@ -1,15 +1,18 @@
-// kvctl replicate between two clusters of real nodes, which differ in their number of partitions.
+// kvctl replicate and compare between two clusters of real nodes, which differ in their number of
+// partitions.
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <csignal>
 #include <filesystem>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "client/pipeline.h"
@@ -23,14 +26,17 @@ namespace kvd::testing {
 namespace {
 
 using ::testing::HasSubstr;
+using ::testing::Not;
 
 class ReplicateTest : public ::testing::Test {
  protected:
   // The value and the expiry time of each key.
   using Keys = std::map<std::string, std::pair<std::string, UnixMillis>>;
 
-  explicit ReplicateTest(int source_nodes = 1)
-      : source_({.nodes = source_nodes, .partitions = 16}) {}
+  explicit ReplicateTest(int source_nodes = 1, const std::string& source_settings = "")
+      : source_({.nodes = source_nodes,
+                 .partitions = 16,
+                 .settings = Cluster::kQuickStop + source_settings}) {}
 
   // Returns nullopt if the cluster does not serve.
   static std::optional<Keys> KeysIn(const Cluster& cluster, const std::string& prefix = "a/") {
@@ -67,6 +73,27 @@ class ReplicateTest : public ::testing::Test {
     std::filesystem::remove_all(cluster.data_dir(1));
     cluster.Start(1);
     cluster.AwaitReady();
+  }
+
+  // Copies the disk of a running node, as the snapshot of a machine does.
+  static void TakeSnapshot(Cluster& cluster) {
+    cluster.Freeze(1);
+    std::filesystem::copy(cluster.data_dir(1), cluster.folder() / "snapshot",
+                          std::filesystem::copy_options::recursive);
+    cluster.Thaw(1);
+  }
+
+  static void ReturnToSnapshot(Cluster& cluster) {
+    cluster.Kill(1);
+    std::filesystem::remove_all(cluster.data_dir(1));
+    std::filesystem::rename(cluster.folder() / "snapshot", cluster.data_dir(1));
+    cluster.Start(1);
+    cluster.AwaitReady();
+  }
+
+  [[nodiscard]] Finished Compare(std::vector<std::string> words) const {
+    words.insert(words.begin(), {"compare", "--to", target_.endpoints()});
+    return source_.Kvctl(std::move(words));
   }
 
   [[nodiscard]] Process::Options Copy(std::vector<std::string> words) const {
@@ -145,26 +172,140 @@ TEST_F(ReplicateTest, KeysOfTheTargetAreDeletedOnlyWithConsent) {
   EXPECT_TRUE(KeysIn(target_) == KeysIn(source_));
 }
 
-// A token of another cluster restarts all partitions, as one does that is older than the log.
-TEST_F(ReplicateTest, DeletionsThatTheLogNoLongerHasAreSwept) {
+class ReplicateShortLogTest : public ReplicateTest {
+ protected:
+  ReplicateShortLogTest() : ReplicateTest(1, "storage: { write_buffer: 1MiB }\n") {}
+};
+
+TEST_F(ReplicateShortLogTest, DeletionsThatTheLogNoLongerHasAreSwept) {
   WriteMany(source_, 0, 10, 1, "v");
   ASSERT_EQ(RunToEnd(Copy({"a/", "--once"})).code, 0);
   WriteMany(source_, 0, 10, 2, std::nullopt);
+  const client::Client client = source_.ClientOf(1);
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(client.Put("other", std::string(500'000, 'v')).ok());
 
-  const Cluster other({.nodes = 1, .partitions = 16});
-  const std::string other_state = other.folder() / "copy.json";
-  const Cluster sink({.nodes = 1, .partitions = 16});
-  ASSERT_EQ(
-      other.Kvctl({"replicate", "--to", sink.endpoints(), "a/", "--state", other_state, "--once"})
-          .code,
-      0);
-  auto state = nlohmann::json::parse(ReadWholeFile(state_));
-  state["token"] = nlohmann::json::parse(ReadWholeFile(other_state))["token"];
-  WriteWholeFile(state_, state.dump());
-
-  const Finished copied = RunToEnd(Copy({"a/", "--once"}));
-  EXPECT_EQ(copied.code, 0) << copied;
+  const Process copy(Copy({"a/"}));
+  ASSERT_TRUE(Says(copy, "following")) << copy.err();
   EXPECT_EQ(KeysIn(target_), KeysIn(source_));
+}
+
+TEST_F(ReplicateTest, ASourceThatHasGoneBackChangesTheCopyOnlyAfterADecision) {
+  WriteMany(source_, 0, 20, 1, "old");
+  TakeSnapshot(source_);
+  Process copy(Copy({"a/"}));
+  ASSERT_TRUE(Says(copy, "following")) << copy.err();
+  WriteMany(source_, 10, 60, 1, "new");
+  ASSERT_TRUE(BecomesEqual()) << copy.err();
+  const std::optional<Keys> newest = KeysIn(target_);
+
+  ReturnToSnapshot(source_);
+  EXPECT_EQ(copy.Wait(kTimeout), 10) << copy.err();
+  EXPECT_THAT(copy.err(), HasSubstr("remove " + state_));
+  WriteMany(source_, 0, 500, 1, "other");  // Its logs are then longer than the token says.
+  const Finished again = RunToEnd(Copy({"a/", "--once", "--yes", "-o", "json"}));
+  EXPECT_EQ(again.code, 10) << again;
+  EXPECT_THAT(again.err, HasSubstr("HISTORY_LOST"));
+  EXPECT_TRUE(KeysIn(target_) == newest);
+
+  std::filesystem::remove(state_);
+  EXPECT_EQ(RunToEnd(Copy({"a/", "--once", "--yes"})).code, 0);
+  EXPECT_TRUE(KeysIn(target_) == KeysIn(source_));
+}
+
+TEST_F(ReplicateTest, ATargetThatHasGoneBackIsRepaired) {
+  WriteMany(source_, 0, 20, 1, "old");
+  ASSERT_EQ(RunToEnd(Copy({"a/", "--once"})).code, 0);
+  TakeSnapshot(target_);
+  WriteMany(source_, 0, 5, 1, std::nullopt);
+  WriteMany(source_, 10, 60, 1, "new");
+  ASSERT_EQ(RunToEnd(Copy({"a/", "--once"})).code, 0);
+  ReturnToSnapshot(target_);
+  WriteMany(target_, 100, 600, 1, "own");  // Its logs are then longer than the mark says.
+
+  const Process copy(Copy({"a/"}));
+  ASSERT_TRUE(Says(copy, "following")) << copy.err();
+  EXPECT_THAT(copy.err(), HasSubstr("may have lost writes"));
+  EXPECT_TRUE(KeysIn(target_) == KeysIn(source_));
+}
+
+TEST_F(ReplicateTest, WritesThatTheTargetLosesBeforeItHasConfirmedThemAreRepeated) {
+  Process copy(Copy({"a/"}));
+  ASSERT_TRUE(Says(copy, "following")) << copy.err();
+  TakeSnapshot(target_);
+  Put(source_, "a/late");
+  ASSERT_TRUE(BecomesEqual()) << copy.err();
+  copy.Signal(SIGSTOP);
+  ReturnToSnapshot(target_);
+  copy.Signal(SIGCONT);
+  EXPECT_TRUE(BecomesEqual()) << copy.err();
+}
+
+TEST_F(ReplicateTest, CompareFindsWhatOthersHaveWrittenAndOnceMendsIt) {
+  WriteMany(source_, 0, 10, 1, "v");
+  ASSERT_EQ(RunToEnd(Copy({"a/", "--once"})).code, 0);
+  WriteMany(target_, 1, 2, 1, std::nullopt);
+  Put(target_, "a/2", "other");
+  ASSERT_EQ(target_.Kvctl({"ttl", "a/3", "--set", "1d"}).code, 0);
+  Put(target_, "a/own");
+  const Finished different = Compare({"a/", "--lag", "0"});
+  EXPECT_EQ(different.code, 13) << different;
+  EXPECT_EQ(different.out,
+            "only in the source   \"a/1\"\n"
+            "another value        \"a/2\"\n"
+            "another expiry time  \"a/3\"\n"
+            "only in the target   \"a/own\"\n"
+            "different: 4 of 11 keys\n");
+
+  EXPECT_EQ(RunToEnd(Copy({"a/", "--once"})).code, 0);
+  const Finished equal = Compare({"a/"});
+  EXPECT_EQ(equal.code, 0) << equal;
+  EXPECT_EQ(equal.out, "equal: 10 keys\n");
+
+  EXPECT_EQ(source_.Kvctl({"compare", "--to", source_.endpoints(), "a/"}).code, 2);
+  target_.Kill(1);
+  EXPECT_EQ(Compare({"a/"}).code, 5);
+}
+
+TEST_F(ReplicateTest, CompareDoesNotCallAKeyDifferentThatIsStillWritten) {
+  Put(source_, "a/hot", "0");
+  const std::jthread writer([client = source_.ClientOf(1)](const std::stop_token& stop) {
+    while (!stop.stop_requested()) EXPECT_TRUE(client.Increment("a/hot").ok());
+  });
+  const Finished changing = Compare({"a/", "-o", "json"});
+  EXPECT_EQ(changing.code, 14) << changing;
+  EXPECT_EQ(nlohmann::json::parse(changing.out).at("result"), "changing");
+}
+
+TEST_F(ReplicateTest, KeysThatExpireByTheTargetsWrongClockAreReported) {
+  const std::string why = KVD_WHY_NO_FAKETIME;
+  if (!why.empty()) GTEST_SKIP() << why;
+  target_.Kill(1);
+  target_.Start(1, {"LD_PRELOAD=" KVD_FAKETIME, "FAKETIME=+3h", "FAKETIME_DONT_FAKE_MONOTONIC=1",
+                    "FAKETIME_FORCE_MONOTONIC_FIX=0"});
+  target_.AwaitReady();
+  Put(source_, "a/lasting");
+  const Finished harmless = RunToEnd(Copy({"a/", "--once"}));
+  EXPECT_EQ(harmless.code, 0) << harmless;
+  EXPECT_THAT(harmless.err, HasSubstr("ahead of the source's"));
+
+  ASSERT_EQ(source_.Kvctl({"put", "a/session", "v", "--ttl", "1h"}).code, 0);
+  const Finished lossy = RunToEnd(Copy({"a/", "--once"}));
+  EXPECT_EQ(lossy.code, 10) << lossy;
+  EXPECT_THAT(lossy.err, HasSubstr("\"a/session\""));
+  const Finished compared = Compare({"a/", "--lag", "0"});
+  EXPECT_EQ(compared.code, 0) << compared;
+  EXPECT_THAT(compared.err, HasSubstr("lacks up to 1 key"));
+}
+
+TEST_F(ReplicateFromThreeTest, TheSourceIsNotBackBeforeItsPartitionsAre) {
+  for (int node = 1; node <= 3; ++node) source_.Kill(node);
+  const Process copy(Copy({"a/"}));
+  ASSERT_TRUE(Says(copy, "waiting for the source")) << copy.err();
+  source_.Start(1);
+  ASSERT_TRUE(Says(copy, "the state of this copy")) << copy.err();
+  EXPECT_THAT(copy.err(), Not(HasSubstr("is back")));
+  source_.Start(2);
+  EXPECT_TRUE(Says(copy, "the source is back")) << copy.err();
 }
 
 TEST_F(ReplicateTest, TheSourceIsRefusedAsItsOwnTarget) {
@@ -225,20 +366,23 @@ TEST_F(ReplicateTest, AValueThatTheTargetRefusesIsNeverSkipped) {
   EXPECT_EQ(RunToEnd(CopyTo(small, {"a/", "--once"})).code, 2) << "a failed start is no consent";
 }
 
-TEST_F(ReplicateTest, TheTargetHasCertificatesOfItsOwn) {
+TEST_F(ReplicateTest, TheTargetHasCertificatesOfItsOwnAndGrantsOnlyThePrefix) {
   const TempFolder folder;
   const Authority authority(folder.path());
   authority.Issue("node", "n1", "IP:127.0.0.1");
   authority.Issue("admin", "root");
+  authority.Issue("client", "copier");
   const client::Tls root{authority.ca(), authority.certificate("root"), authority.key("root")};
-  const std::string settings =
-      fmt::format("tls: {{ mode: mutual, ca_file: {}, cert_file: {}, key_file: {} }}\n",
-                  authority.ca(), authority.certificate("n1"), authority.key("n1"));
+  const std::string settings = fmt::format(
+      "tls: {{ mode: mutual, ca_file: {}, cert_file: {}, key_file: {} }}\n"
+      "auth: {{ rules: [ {{ identity: \"kvd://demo/admin/*\", allow: [read, write, admin] }},"
+      " {{ identity: \"*\", allow: [read, write], prefix: a/ }} ] }}\n",
+      authority.ca(), authority.certificate("n1"), authority.key("n1"));
   const Cluster secure({.nodes = 1, .partitions = 16, .settings = settings, .tls = root});
   Put(source_, "a/1");
-  const Finished copied =
-      RunToEnd(CopyTo(secure, {"a/", "--once", "--to-cacert", root.ca_file, "--to-cert",
-                               root.cert_file, "--to-key", root.key_file}));
+  const Finished copied = RunToEnd(
+      CopyTo(secure, {"a/", "--once", "--to-cacert", root.ca_file, "--to-cert",
+                      authority.certificate("copier"), "--to-key", authority.key("copier")}));
   EXPECT_EQ(copied.code, 0) << copied;
   EXPECT_EQ(secure.Kvctl({"wait", "--key", "a/1", "--value", "v"}).code, 0);
 }

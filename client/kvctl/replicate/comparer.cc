@@ -1,0 +1,240 @@
+#include "client/kvctl/replicate/comparer.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <deque>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "client/kvctl/jobs/follow.h"
+#include "client/kvctl/keys/bulk.h"
+#include "client/kvctl/replicate/second_cluster.h"
+#include "client/kvctl/term/layout.h"
+#include "client/kvctl/transfer/cluster_clock.h"
+#include "client/kvctl/watch/outage_notes.h"
+#include "client/scan.h"
+
+namespace kvd::kvctl {
+namespace {
+
+// With this many suspects, or bytes of their keys, the scans pause until those are read again.
+constexpr size_t kMostSuspects = 20'000;
+constexpr size_t kMostSuspectBytes = size_t{4} << 20U;
+
+// With this many differences the result is certain, and a pause for each further batch of suspects
+// would only make the count more exact.
+constexpr uint64_t kEnoughDifferences = 1000;
+
+constexpr size_t kKeysPerReread = 250;
+constexpr size_t kBytesPerReread = size_t{4} << 20U;
+constexpr Duration kComparePause = std::chrono::milliseconds(100);
+constexpr Duration kCompareCallLimit = std::chrono::seconds(5);
+
+using RereadEntries = std::vector<std::optional<client::ScanEntry>>;
+
+// One of the two clusters, and its place in the scan.
+class ComparedCluster {
+ public:
+  ComparedCluster(Session& command, Session& own, const char* name, const std::string& prefix)
+      : command_(command), own_(own), outage_(command, name), prefix_(prefix) {}
+
+  [[nodiscard]] const EntryPage& page() const { return page_; }
+  [[nodiscard]] UnixMillis Now() const { return clock_.Now(); }
+
+  Result<> Open() {
+    DiscoverNodes(own_);
+    scan_.emplace(own_.cluster(), client::KeyRange{.prefix = prefix_},
+                  client::ScanOptions{.timeout = CallTimeout(), .limit = client::kMaxPageEntries});
+    return ReadClock();
+  }
+
+  Result<> ReadClock() {
+    const auto ask = [&] { return own_.cluster().GetStatus({.timeout = CallTimeout()}); };
+    KVD_ASSIGN_OR_RETURN(const auto status, Retry<client::ClusterStatus>(ask));
+    clock_ = ClusterClock(status);
+    return Ok();
+  }
+
+  // Drops the entries up to the key `behind`, and takes the next page if none is left.
+  Result<> Advance(const std::string& behind) {
+    std::erase_if(page_.entries, [&](const client::ScanEntry& each) { return each.key <= behind; });
+    while (page_.entries.empty() && !page_.is_last) {
+      KVD_ASSIGN_OR_RETURN(
+          auto next, Retry<std::optional<client::ScanPage>>([&] { return scan_->NextPage(); }));
+      page_.is_last = !next;
+      if (next) page_.entries = std::move(next->entries);
+    }
+    return Ok();
+  }
+
+  Result<RereadEntries> Reread(const std::vector<std::string>& keys) {
+    return Retry<RereadEntries>([&] { return GetAll(keys); });
+  }
+
+ private:
+  [[nodiscard]] Duration CallTimeout() const {
+    return std::min(command_.TimeLeft().value_or(kCompareCallLimit), kCompareCallLimit);
+  }
+
+  [[nodiscard]] client::Result<RereadEntries> GetAll(const std::vector<std::string>& keys) const {
+    auto answers = own_.cluster().GetMany(keys, {.timeout = CallTimeout()});
+    RereadEntries entries(keys.size());
+    for (size_t i = 0; i < keys.size(); ++i) {
+      if (!answers[i].ok()) return answers[i].error();
+      client::GetAnswer answer = *std::move(answers[i]);
+      if (!answer.entry) continue;
+      entries[i] = {.key = keys[i],
+                    .value = std::move(answer.entry->value),
+                    .version = answer.entry->version,
+                    .expires = answer.expires};
+    }
+    return entries;
+  }
+
+  // Outlasts a failover, but not an outage.
+  template <typename Answer, typename Call>
+  Result<Answer> Retry(const Call& call) {
+    const Duration patience = BulkTimeout(command_).value_or(Duration::max());
+    for (const Stopwatch waited;; Rest(command_, kComparePause)) {
+      client::Result<Answer> answer = call();
+      if (answer.ok()) {
+        outage_.OnSuccess();
+        return *std::move(answer);
+      }
+      const client::Error& error = answer.error();
+      if (IsFinalRefusal(error) || !IsTransient(error) || waited.Elapsed() >= patience) {
+        Failure failure = BulkFailure(command_, error);
+        failure.message = outage_.subject() + ": " + failure.message;
+        return failure;
+      }
+      outage_.OnError(error);
+      outage_.WarnIfDue();
+    }
+  }
+
+  Session& command_;
+  Session& own_;
+  OutageNotes outage_;
+  const std::string prefix_;
+  std::optional<client::ScanIterator> scan_;
+  EntryPage page_{.is_last = false};
+  ClusterClock clock_;
+};
+
+class Comparer {
+ public:
+  Comparer(Session& source, Session& target, const std::string& prefix, Duration lag)
+      : session_(source),
+        source_(source, source, "the source", prefix),
+        target_(source, target, "the target", prefix),
+        lag_(lag) {}
+
+  Result<Comparison> Run() {
+    KVD_RETURN_IF_ERROR(source_.Open());
+    KVD_RETURN_IF_ERROR(target_.Open());
+    for (std::optional<std::string> behind = ""; behind;) {
+      KVD_RETURN_IF_ERROR(source_.Advance(*behind));
+      KVD_RETURN_IF_ERROR(target_.Advance(*behind));
+      MergedPages merged = MergePages(source_.page(), target_.page());
+      found_.AddEqual(merged.equal);
+      for (const EntryPair& pair : merged.unequal) KVD_RETURN_IF_ERROR(OnUnequal(pair));
+      behind = std::move(merged.behind);
+      KVD_RETURN_IF_ERROR(Tick());
+    }
+    KVD_RETURN_IF_ERROR(JudgeSuspects());
+    WarnOfClocks();
+    return found_;
+  }
+
+ private:
+  [[nodiscard]] ClusterTimes Now() const { return {source_.Now(), target_.Now()}; }
+
+  Result<> Tick() {
+    progress_.Show(found_.keys() + suspects_.size(), 0, 0);
+    return session_.IsOutOfTime() ? NotDoneInTime() : Ok();
+  }
+
+  Result<> OnUnequal(const EntryPair& pair) {
+    if (found_.different() >= kEnoughDifferences) {
+      found_.Add(pair.key(), JudgeKey(pair, Now()));
+      return Ok();
+    }
+    suspects_.push_back(SuspectOf(pair));
+    suspect_bytes_ += pair.key().size();
+    since_suspect_ = {};
+    const bool is_full = suspects_.size() >= kMostSuspects || suspect_bytes_ >= kMostSuspectBytes;
+    return is_full ? JudgeSuspects() : Ok();
+  }
+
+  Result<> JudgeSuspects() {
+    if (suspects_.empty()) return Ok();
+    while (since_suspect_.Elapsed() < lag_) {
+      Rest(session_, kComparePause);
+      KVD_RETURN_IF_ERROR(Tick());
+    }
+    KVD_RETURN_IF_ERROR(source_.ReadClock());
+    KVD_RETURN_IF_ERROR(target_.ReadClock());
+    while (!suspects_.empty()) {
+      KVD_RETURN_IF_ERROR(JudgeFirstSuspects());
+      KVD_RETURN_IF_ERROR(Tick());
+    }
+    suspect_bytes_ = 0;
+    return Ok();
+  }
+
+  Result<> JudgeFirstSuspects() {
+    std::vector<std::string> keys;
+    size_t bytes = 0;
+    for (const SuspectKey& suspect : suspects_) {
+      if (keys.size() == kKeysPerReread || bytes >= kBytesPerReread) break;
+      keys.push_back(suspect.key);
+      bytes += suspect.value_bytes;
+    }
+    KVD_ASSIGN_OR_RETURN(const RereadEntries of_source, source_.Reread(keys));
+    KVD_ASSIGN_OR_RETURN(const RereadEntries of_target, target_.Reread(keys));
+    const ClusterTimes now = Now();
+    for (size_t i = 0; i < keys.size(); ++i, suspects_.pop_front()) {
+      const EntryPair pair{of_source[i] ? &*of_source[i] : nullptr,
+                           of_target[i] ? &*of_target[i] : nullptr};
+      found_.Add(keys[i], JudgeSuspect(suspects_.front(), pair, now));
+    }
+    return Ok();
+  }
+
+  // Keys that a wrong clock has removed are no difference, but they are missing all the same.
+  void WarnOfClocks() {
+    const ClusterTimes now = Now();
+    const Duration apart = std::chrono::milliseconds(std::max(now.source, now.target) -
+                                                     std::min(now.source, now.target));
+    if (found_.expired() == 0 || apart <= kClockTolerance) return;
+    progress_.Erase();
+    session_.Warn(
+        "CLOCKS_APART",
+        fmt::format("the clock of the {} is {} ahead, so it lacks up to {} that the other "
+                    "cluster still has; correct the clocks",
+                    now.target > now.source ? "target" : "source", FormatAge(apart),
+                    Plural(found_.expired(), "key")));
+  }
+
+  Session& session_;
+  ComparedCluster source_;
+  ComparedCluster target_;
+  const Duration lag_;
+  BulkProgress progress_{session_, "comparing"};
+  Comparison found_;
+  std::deque<SuspectKey> suspects_;
+  size_t suspect_bytes_ = 0;
+  Stopwatch since_suspect_;
+};
+
+}  // namespace
+
+Result<Comparison> CompareClusters(Session& source, Session& target, const std::string& prefix,
+                                   Duration lag) {
+  return Comparer(source, target, prefix, lag).Run();
+}
+
+}  // namespace kvd::kvctl

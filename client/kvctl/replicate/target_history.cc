@@ -1,0 +1,83 @@
+#include "client/kvctl/replicate/target_history.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/kvctl/transfer/cluster_clock.h"
+#include "client/kvctl/watch/patient_watch.h"
+#include "common/features.h"
+
+namespace kvd::kvctl {
+namespace {
+
+// Sets the mark's token and time. No text has the byte 0xff, and keys that have it do no harm.
+Result<> WatchForMark(CopyMonitor& monitor, const std::string& prefix, const std::string& last,
+                      TargetMark& mark) {
+  auto update = monitor.CatchUp(monitor.target(), prefix + '\xff', last);
+  if (!update.ok() && HasReason(update.status(), Reason::kKeyTooLarge)) {
+    update = monitor.CatchUp(monitor.target(), prefix, last);
+  }
+  if (!update.ok()) return update.status();
+  mark.token = std::move(update->token);
+  mark.time = update->as_of_ms;
+  return Ok();
+}
+
+// Without strict watches there is no token, and a scan shows that the partitions serve.
+Result<> TakeFirstMark(CopyMonitor& monitor, const std::string& prefix, TargetMark& mark) {
+  CopySide& target = monitor.target();
+  const auto ask = [&] { return target.session.cluster().Ping({.timeout = monitor.AskTimeout()}); };
+  KVD_ASSIGN_OR_RETURN(const auto ping, monitor.Persist<client::PingAnswer>(target, ask));
+  if (Includes(ping.feature_level, Feature::kReigns)) {
+    Result<> taken = WatchForMark(monitor, prefix, "", mark);
+    if (taken.ok() || !HasReason(taken.status(), Reason::kNodeTooOld)) return taken;
+  }
+  const auto scan = [&] {
+    return target.session.cluster().Scan(
+        {.prefix = prefix},
+        {.timeout = monitor.CallTimeout(), .want = client::Want::kKeys, .limit = 1});
+  };
+  const auto page = monitor.Persist<client::ScanPage>(target, scan);
+  return page.ok() ? Ok() : page.status();
+}
+
+// A feature level never falls, so a target that has given a token and is too old has gone back.
+bool ShowsLostHistory(const Failure& failure) {
+  return HasReason(failure, Reason::kHistoryLost) || HasReason(failure, Reason::kNodeTooOld) ||
+         IsRefusedToken(failure);
+}
+
+Duration LeastUptime(const client::ClusterStatus& status) {
+  Duration least = Duration::max();
+  for (const client::NodeStatus& node : status.nodes) {
+    const bool runs = node.state == client::NodeState::kUp || node.name == status.answered_by;
+    if (runs && node.load) least = std::min(least, node.load->uptime);
+  }
+  return least;
+}
+
+}  // namespace
+
+Result<TargetMark> MarkTarget(CopyMonitor& monitor, const std::string& prefix,
+                              const std::string& last) {
+  TargetMark mark;
+  if (!last.empty()) {
+    const Result<> resumed = WatchForMark(monitor, prefix, last, mark);
+    if (!resumed.ok() && !ShowsLostHistory(resumed.status())) return resumed;
+    mark.has_lost = !resumed.ok();
+  }
+  if (mark.token.empty()) KVD_RETURN_IF_ERROR(TakeFirstMark(monitor, prefix, mark));
+
+  CopySide& target = monitor.target();
+  const auto ask = [&] {
+    return target.session.cluster().GetStatus({.timeout = monitor.AskTimeout()});
+  };
+  KVD_ASSIGN_OR_RETURN(const auto status, monitor.Persist<client::ClusterStatus>(target, ask));
+  target.outage.OnSuccess();
+  mark.least_uptime = LeastUptime(status);
+  // The time of partitions stays ahead after their nodes' clocks were corrected.
+  mark.time = std::max(mark.time, TimeOfCluster(status).value_or(0));
+  return mark;
+}
+
+}  // namespace kvd::kvctl
