@@ -101,21 +101,30 @@ Result<> ReportHeld(Session& session, const LockRequest& request) {
 }
 
 // Prints why the lock is not acquired yet: after one second, and again when the reason changes.
+// A key that loses its expiry time is such a change, since the wait may then never end.
 class WaitReporter {
  public:
   WaitReporter(Session& session, const std::string& key) : session_(session), key_(key) {}
 
   void operator()(const std::optional<client::Error>& outage) {
-    if (waited_.Elapsed() < std::chrono::seconds(1) || is_outage_ == outage.has_value()) return;
-    is_outage_ = outage.has_value();
-    session_.Note(outage ? "waiting for the cluster: " + outage->message
-                         : "waiting: " + FindHolder(session_.cluster(), key_).text);
+    constexpr Duration kLookEvery = std::chrono::seconds(2);
+    const Duration now = waited_.Elapsed();
+    if (now < std::chrono::seconds(1) || session_.settings().quiet || session_.json()) return;
+    const bool is_new = std::exchange(is_outage_, outage.has_value()) != outage.has_value();
+    if (outage && is_new) session_.Note("waiting for the cluster: " + outage->message);
+    if (outage || (!is_new && now - looked_at_ < kLookEvery)) return;
+    looked_at_ = now;
+    const Holder holder = FindHolder(session_.cluster(), key_);
+    const bool was_plain_key = std::exchange(is_plain_key_, holder.is_plain_key);
+    if (is_new || (is_plain_key_ && !was_plain_key)) session_.Note("waiting: " + holder.text);
   }
 
  private:
   Session& session_;
   const std::string& key_;
   Stopwatch waited_;
+  Duration looked_at_{};
+  bool is_plain_key_ = false;
   std::optional<bool> is_outage_;  // Whether the last note was about an outage; nullopt: none yet.
 };
 

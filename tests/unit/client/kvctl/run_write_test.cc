@@ -156,5 +156,20 @@ TEST_F(RunWriteTest, AShellDoesNotRunTheRestOfABadBatch) {
   EXPECT_EQ(tagged_.calls(), 0);
 }
 
+TEST_F(RunWriteTest, AWaiterForALockSaysWhenTheKeyLosesItsExpiryTime) {
+  Out({"put", "job", "holder", "--ttl", "1m"});
+  const auto client = client::Client::Open({.endpoints = {tagged_.address()}});
+  console_.on_err = [&] {
+    if (console_.err.find("never expires") == std::string::npos) {
+      EXPECT_TRUE(client->Touch("job", {}).ok());
+    } else {
+      tagged_.Refuse({.reason = Reason::kPermissionDenied, .message = "enough"});
+    }
+  };
+  EXPECT_EQ(Do({"lock", "job", "--wait-timeout", "60s", "--", "true"}), ExitCode::kNotPermitted);
+  EXPECT_THAT(console_.err,
+              HasSubstr("\nkvctl: waiting: lock \"job\" is held by a key that never expires"));
+}
+
 }  // namespace
 }  // namespace kvd::kvctl
