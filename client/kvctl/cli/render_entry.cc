@@ -36,7 +36,7 @@ std::string FieldInLine(std::string_view bytes, Format format,
 }
 
 std::string LineOnTerminal(std::string_view value) {
-  return TextOnTerminal(Visible(value));
+  return TextOnTerminal(EscapedKey(value));
 }
 
 }  // namespace
@@ -46,7 +46,7 @@ std::string KeyInLine(std::string_view key, Format format, bool on_terminal) {
 }
 
 std::string ValueInLine(std::string_view value, Format format, bool on_terminal) {
-  return FieldInLine(value, format, on_terminal ? LineOnTerminal : Visible);
+  return FieldInLine(value, format, on_terminal ? LineOnTerminal : EscapedKey);
 }
 
 ordered_json KeyObject(std::string_view key, std::optional<std::string_view> value) {

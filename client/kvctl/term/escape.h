@@ -12,8 +12,8 @@ namespace kvd::kvctl {
 // One line: control characters and what is not UTF-8 are escaped.
 [[nodiscard]] std::string Visible(std::string_view text);
 
-// As Visible(), and also escapes a backslash that looks like an escape, so that different keys give
-// different text.
+// As Visible(), and also escapes a backslash that looks like an escape, so that different keys or
+// values give different text.
 [[nodiscard]] std::string EscapedKey(std::string_view key);
 
 // As EscapedKey(), and also escapes invisible characters and leading or trailing spaces.

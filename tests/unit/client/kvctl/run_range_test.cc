@@ -9,6 +9,8 @@
 #include <string>
 
 #include "client/kvctl/shell/line_reader.h"
+#include "tests/support/eventually.h"
+#include "tests/unit/client/balancer.h"
 #include "tests/unit/client/kvctl/run_world.h"
 
 namespace kvd::kvctl {
@@ -100,6 +102,40 @@ TEST_F(RunRangeTest, AListingGoesOnAtAnotherNodeIfItsOnlyEndpointIsLost) {
     console_.on_out = [&] { first.reset(); };
     EXPECT_EQ(std::ranges::count(Out({command}), '\n'), 4) << command;
     EXPECT_FALSE(first.has_value());
+  }
+}
+
+TEST_F(RunRangeTest, AByteAndTheTextOfItsEscapeAreDifferentValuesInAScan) {
+  Out({"put", "k1", "D:\xff"});
+  Out({"put", "k2", R"(D:\xff)"});
+  Out({"put", "k3", R"(D:\x)"});
+  for (const bool terminal : {false, true}) {
+    console_.terminal = terminal;
+    EXPECT_EQ(Out({"scan", "k"}), "k1\tD:\\xff\nk2\tD:\\x5cxff\nk3\tD:\\x\n");
+  }
+}
+
+TEST_F(RunRangeTest, CommandsOnManyKeysStayInTheClusterInWhichTheyBegan) {
+  const client::FakeKvd other({.cluster_id = 1});
+  client::Balancer tunnel(node_.address());
+  for (const char* key : {"a", "b", "c"}) Out({"put", key, "v"});
+  for (const char* node : {"n1", "n2"}) node_.SetAddress(node, tunnel.address());
+  node_.ShortenPages(1);
+  endpoints_ = tunnel.address();
+  console_.terminal = true;
+  console_.on_out = [&] { tunnel.Repoint(other.address()); };
+  const std::vector<std::vector<std::string>> commands = {
+      {"keys"}, {"export"}, {"del", "--prefix", "a"}};
+  for (std::vector<std::string> words : commands) {
+    words.insert(words.end(), {"--timeout", "1s"});
+    // On a busy machine the time may be over before the other cluster has answered.
+    EXPECT_TRUE(testing::Eventually([&] {
+      tunnel.Repoint(node_.address());
+      console_.in = "y\n";
+      return Do(words) != ExitCode::kDone &&
+             console_.err.find("leads to cluster") != std::string::npos;
+    })) << console_.err;
+    EXPECT_EQ(other.calls(), 0) << words[0];
   }
 }
 
