@@ -72,11 +72,13 @@ TEST(NodeFoundingTest, SingleNodeServesAsSoonAsItsTopologyIsStored) {
     }
     applies.insert(applies.end(), effects.applies.begin(), effects.applies.end());
   }
-  const auto has_payload = [](const partition::ApplyJob& job) {
-    return std::ranges::any_of(job.entries,
-                               [](const auto& entry) { return !entry.payload.empty(); });
+  const auto has_write = [](const partition::ApplyJob& job) {
+    return std::ranges::any_of(job.entries, [](const auto& entry) {
+      const auto command = partition::DecodeCommand(entry.payload);
+      return command.ok() && !command->mutation.writes.empty();
+    });
   };
-  EXPECT_EQ(std::ranges::count_if(applies, has_payload), 1);
+  EXPECT_EQ(std::ranges::count_if(applies, has_write), 1);
 }
 
 TEST(NodeFoundingTest, FounderAsksForTimeToCall) {
