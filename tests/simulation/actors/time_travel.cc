@@ -42,7 +42,8 @@ void TimeTravel::Run() {
   (void)CatchUp(early, /*strict=*/false);
   Write(random_.Below(3));
 
-  for (Machine* machine : running_) machine->CopyDisk();
+  std::vector<std::unique_ptr<Disk>> disks;
+  for (const Machine* machine : running_) disks.push_back(machine->disk().Copy());
   const Truth truth = around_.truth;
   const Consensus consensus = around_.consensus;
   const Ledger ledger = around_.ledger;
@@ -58,7 +59,7 @@ void TimeTravel::Run() {
     Rewind(around_.truth, truth);
     Rewind(around_.consensus, consensus);
     Rewind(around_.ledger, ledger);
-    for (Machine* machine : running_) machine->GoBack();
+    for (size_t i = 0; i < disks.size(); ++i) running_[i]->GoBack(std::move(disks[i]));
   });
   Write(random_.Below(24));
   Resume(early, /*must_be_refused=*/false, /*may_be_refused=*/false);

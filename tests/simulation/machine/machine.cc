@@ -198,10 +198,10 @@ void Machine::RollBack(const Remembered& remembered) {
   around_.ledger.Wiped(host());
 }
 
-void Machine::GoBack() {
-  KVD_CHECK(process_ == nullptr && copy_ != nullptr, "nobody uses the disk, and it has a copy");
+void Machine::GoBack(std::unique_ptr<Disk> copy) {
+  KVD_CHECK(process_ == nullptr, "nobody uses the disk that is replaced");
   around_.world.Trace(name(), "goes back in time");
-  disks_.push_back(std::move(copy_));
+  disks_.push_back(std::move(copy));
   around_.consensus.AddMachine(host(), name(), disk());
 }
 

@@ -83,9 +83,9 @@ class Machine {
   // Whether everybody notices that a process is of the copy.
   [[nodiscard]] bool IsCopyBefore(const Remembered& remembered) const;
 
-  // Likewise, but unnoticed, because all machines go back together. REQUIRES: nothing runs, and
-  // Consensus is as it was when the copy was made.
-  void GoBack();
+  // Puts `copy` in the place of the disk, unnoticed, because all machines go back together.
+  // REQUIRES: nothing runs, and Consensus is as it was when the copy was made.
+  void GoBack(std::unique_ptr<Disk> copy);
 
   // Somebody does not remember the log any more: where nothing else tells that the disk was rolled
   // back, it is condemned.
