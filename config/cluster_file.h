@@ -130,7 +130,6 @@ struct RespUser {
 // The `resp:` section, for the port at resp_listen.
 struct RespSettings {
   RespOrder order = RespOrder::kStrict;
-  bool allow_wrong_database = false;
   std::vector<RespUser> users;
 
   friend bool operator==(const RespSettings&, const RespSettings&) = default;

@@ -101,7 +101,6 @@ void AddSecurity(std::vector<Fact>& out, const TlsSettings& tls, const AuthSetti
 
 void AddResp(std::vector<Fact>& out, const RespSettings& resp) {
   out.push_back({"resp.order", Text(kRespOrders, resp.order)});
-  out.push_back({"resp.allow_wrong_database", Text(resp.allow_wrong_database)});
   for (size_t i = 0; i < resp.users.size(); ++i) {
     Append(out, fmt::format("resp.users[{}].", i), FactsOf(resp.users[i]));
   }

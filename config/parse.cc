@@ -210,7 +210,6 @@ void ReadUser(Section in, RespUser& out) {
 
 void ReadResp(Section in, RespSettings& out) {
   Set(out.order, in.OneOf("order", kRespOrders));
-  Set(out.allow_wrong_database, in.Boolean("allow_wrong_database"));
   for (Section& user : in.Each("users")) ReadUser(std::move(user), out.users.emplace_back());
   in.End();
 }

@@ -73,7 +73,6 @@ defaults:                        # any key of nodes[] but name and address, for 
 #
 # resp:
 #   order: strict                  # of a connection's commands; per_key: only of those that share a key
-#   allow_wrong_database: false    # true: a client whose SELECT was refused may write to database 0
 #   users:
 #     - name: billing              # is kvd://demo/client/billing for auth.rules
 #       role: client               # or admin

@@ -244,7 +244,7 @@ std::optional<ExitError> Instance::OpenRespPort(const MaybeCertificates& certifi
                              {LogLevel::kWarn,
                               "resp",
                               "a client asked for a database that does not exist; set database 0 "
-                              "in its configuration, or see resp.allow_wrong_database",
+                              "in its configuration, because it uses that one",
                               {{"from", host}}});
   };
   auto opened = resp::Port::Open(
@@ -439,9 +439,8 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
       return change.key.starts_with(prefix);
     };
     const bool applies = change.key == "log.level" || change.key == "log.slow" ||
-                         change.key == "resp.order" || change.key == "resp.allow_wrong_database" ||
-                         starts_with("limits.") || starts_with("timeouts.request") ||
-                         starts_with("timeouts.drain") ||
+                         change.key == "resp.order" || starts_with("limits.") ||
+                         starts_with("timeouts.request") || starts_with("timeouts.drain") ||
                          (access_applies && IsOfAccess(change.key));
     const bool is_first_id = change.key == "cluster.id" && !setup_.file.cluster.id;
     const bool fixed = starts_with("cluster.") && !is_first_id;
@@ -472,7 +471,6 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
   if (before != setup_.file.limits.max_connections) ExamineFiles();
   server_->SetResponseBudget(setup_.file.limits.max_inflight_bytes);
   setup_.file.resp.order = setup.file.resp.order;
-  setup_.file.resp.allow_wrong_database = setup.file.resp.allow_wrong_database;
   if (resp_ != nullptr) resp_->SetSettings(RespSettings());
   TellConfigured(/*reload_failed=*/false);
   return need_restart;

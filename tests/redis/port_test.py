@@ -304,14 +304,11 @@ class OneNodeTest(ClusterCase):
         self.kvctl("del", "ours")
         self.assertEqual(client("mget", "ours", "theirs"), [None, b"43"])
 
-    def test_the_operator_sees_a_client_of_another_database_and_can_let_it_write(self):
+    def test_the_operator_sees_a_client_of_another_database_which_cannot_flush(self):
         client = self.connect()
-        self.assertEqual([code(client("select", 1)), code(client("set", "db", 1))], ["ERR", "ERR"])
+        self.assertEqual([code(client("select", 1)), client("set", "db", 1)], ["ERR", "OK"])
         self.await_metric("wrong_database_total", 1)
         await_that("it is logged", lambda: "asked for a database" in self.cluster.log("n1"))
-        self.reload("resp: { allow_wrong_database: true }\n")
-        self.addCleanup(self.reload, self.SETTINGS)
-        await_that("it may write", lambda: client("set", "db", 1) == "OK")
         self.assertEqual([code(client("flushdb")), client("get", "db")], ["ERR", b"1"])
 
     def test_a_flush_whose_client_has_left_spares_newer_writes(self):

@@ -53,7 +53,7 @@ Reply WrongArity(std::string_view command) {
 
 Reply WrongDatabase() {
   return Reply::Error(
-      "ERR this client has asked for a database that does not exist, so it may not change database "
+      "ERR this client has asked for a database that does not exist, so it may not flush database "
       "0; set database 0 in its configuration, or send SELECT 0");
 }
 

@@ -15,7 +15,7 @@ namespace kvd::resp {
 [[nodiscard]] Reply WrongArity(std::string_view command);
 [[nodiscard]] Reply PatternTooLong();
 
-// For a write that follows a refused SELECT.
+// For a flush that follows a refused SELECT.
 [[nodiscard]] Reply WrongDatabase();
 
 // Says what kvd lacks, if the command is one of Redis.

@@ -25,7 +25,6 @@ struct ScriptRun {
   std::span<const std::string> arguments;
   bool may_write = false;
   Workspace& workspace;
-  bool wants_other_database = false;  // redis.pcall hides a refused SELECT.
   Words asked = {};
   Reply answered = {};
   Reply result = {};
@@ -118,8 +117,6 @@ Reply RunAsked(ScriptRun& run) {
   auto made = Call::Make(*command, std::move(run.asked));
   if (auto* error = std::get_if<Reply>(&made)) return std::move(*error);
   const Call& call = std::get<Call>(made);
-  if (command->name == "select") run.wants_other_database = !IsDatabaseZero(call.words[1]);
-  if (call.use.writes && run.wants_other_database) return WrongDatabase();
   if (call.use.writes && !run.may_write) {
     return Reply::Error("ERR Write commands are not allowed from read-only scripts");
   }

@@ -136,9 +136,6 @@ Task Dialogue::InterpretCall(const Command& command, Words words) {
   auto made = Call::Make(command, std::move(words));
   if (auto* error = std::get_if<Reply>(&made)) return Refuse(std::move(*error));
   Call& call = std::get<Call>(made);
-  if (wants_other_database_ && call.use.writes && !backend_.settings().resp.allow_wrong_database) {
-    return Refuse(WrongDatabase());
-  }
   if (auto error = RefuseKeys(call.keys, call.use, command.name)) return Refuse(*std::move(error));
   if (command.keys.are_counted) {
     if (auto error = RefuseScript(call.words[1])) return Refuse(*std::move(error));

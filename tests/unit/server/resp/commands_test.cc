@@ -189,37 +189,23 @@ class DatabaseTest : public Talking {
   bool IsKept() { return Say(Connect(), "GET k") == "$4 kept"; }
 };
 
-TEST_F(DatabaseTest, AfterARefusedSelectAConnectionOnlyReads) {
+TEST_F(DatabaseTest, AfterARefusedSelectAConnectionWritesButCannotFlush) {
   EXPECT_THAT(Say("SELECT 1"), StartsWith("-ERR DB index is out of range"));
-  for (const char* write : {"FLUSHDB", "FLUSHALL ASYNC", "SET k v", "DEL k", "GETEX k PX 1",
-                            "EVAL \"return redis.call('del', KEYS[1])\" 1 k"}) {
-    EXPECT_THAT(Say(write), HasSubstr("may not change database 0")) << write;
+  for (const char* flush : {"FLUSHDB", "FLUSHALL ASYNC"}) {
+    EXPECT_THAT(Say(flush), HasSubstr("may not flush database 0")) << flush;
   }
-  EXPECT_THAT(Say("DEL k" + Numbered("k", 1500)), HasSubstr("may not change database 0"));
-  EXPECT_EQ(Say("GET k\nDBSIZE"), "$4 kept :1");
+  EXPECT_EQ(Say("SET new v\nGET k"), "+OK $4 kept");
 }
 
 TEST_F(DatabaseTest, SelectZeroAndResetEndTheRefusal) {
-  EXPECT_THAT(Say("SELECT 1\nSELECT 0\nSET k v"), ::testing::EndsWith("+OK +OK"));
+  EXPECT_THAT(Say("SELECT 1\nSELECT 0\nFLUSHDB"), ::testing::EndsWith("+OK +OK"));
   EXPECT_THAT(Say("SELECT one\nRESET\nFLUSHDB"), ::testing::EndsWith("+RESET +OK"));
 }
 
-TEST_F(DatabaseTest, ATransactionCannotHideTheRefusal) {
-  EXPECT_THAT(Say("MULTI\nSELECT 1\nDEL k\nEXEC"), HasSubstr("-EXECABORT"));
-  EXPECT_THAT(Say("MULTI\nSELECT 0\nUNWATCH\nDISCARD\nFLUSHDB"), HasSubstr("may not change"));
-  EXPECT_TRUE(IsKept());
-}
-
-TEST_F(DatabaseTest, AScriptCannotHideTheRefusal) {
-  EXPECT_THAT(Say("EVAL \"redis.pcall('select', 1) redis.call('del', KEYS[1])\" 1 k"),
-              HasSubstr("may not change"));
-  EXPECT_TRUE(IsKept());
-  EXPECT_EQ(Say("DEL k"), ":1");
-}
-
-TEST_F(DatabaseTest, TheOperatorCanAllowWritesButNoFlush) {
-  backend_.in_effect.resp.allow_wrong_database = true;
-  EXPECT_THAT(Say("SELECT 1\nSET new v\nFLUSHDB"), HasSubstr("+OK -ERR this client has asked"));
+TEST_F(DatabaseTest, NeitherATransactionNorAScriptHidesTheRefusal) {
+  EXPECT_THAT(Say("MULTI\nSELECT 1\nDISCARD\nFLUSHDB"), HasSubstr("may not flush"));
+  EXPECT_THAT(Say("MULTI\nSELECT 0\nDISCARD\nFLUSHDB"), HasSubstr("may not flush"));
+  EXPECT_THAT(Say("EVAL \"return redis.call('flushdb')\" 0"), StartsWith("-ERR"));
   EXPECT_TRUE(IsKept());
 }
 
