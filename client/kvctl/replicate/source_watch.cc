@@ -13,6 +13,19 @@ constexpr Duration kAskLevelEvery = std::chrono::seconds(2);
 // Nodes learn one after the other that the level has risen.
 constexpr Duration kLevelSpreadsWithin = std::chrono::seconds(10);
 
+// nullopt: the cluster does not answer.
+std::optional<bool> HasStrictWatches(const Session& session) {
+  const auto ping = session.cluster().Ping({.timeout = PollTimeout(session)});
+  if (!ping.ok() || !ping->cluster_id) return std::nullopt;
+  return Includes(ping->feature_level, Feature::kReigns);
+}
+
+client::Error LevelHasFallen() {
+  return {.kind = client::ErrorKind::kRefused,
+          .reason = Reason::kHistoryLost,
+          .metadata = {{"history", "lost"}}};
+}
+
 }  // namespace
 
 SourceWatch::SourceWatch(CopyMonitor& monitor, const CopyState& state)
@@ -25,6 +38,11 @@ Result<std::optional<client::WatchUpdate>> SourceWatch::Next(Duration wait) {
   if (next.ok()) {
     if (*next) OnUpdate(**next);
     return next;
+  }
+  // An earlier release cannot even read the token.
+  if (was_strict_ && IsRefusedToken(next.status()) &&
+      !HasStrictWatches(monitor_.source().session).value_or(true)) {
+    return LevelHasFallen();
   }
   if (!is_strict_ || !HasReason(next.status(), Reason::kNodeTooOld)) return next;
   KVD_RETURN_IF_ERROR(OnTooOld(next.status()));
@@ -67,11 +85,7 @@ void SourceWatch::OnUpdate(const client::WatchUpdate& update) {
   }
   if (since_level_.Elapsed() < kAskLevelEvery) return;
   since_level_ = {};
-  const Session& source = monitor_.source().session;
-  const auto ping = source.cluster().Ping({.timeout = PollTimeout(source)});
-  if (ping.ok() && ping->cluster_id && Includes(ping->feature_level, Feature::kReigns)) {
-    Open(/*strict=*/true);
-  }
+  if (HasStrictWatches(monitor_.source().session).value_or(false)) Open(/*strict=*/true);
 }
 
 Result<> SourceWatch::OnTooOld(const Failure& refusal) {
@@ -80,11 +94,7 @@ Result<> SourceWatch::OnTooOld(const Failure& refusal) {
     return Ok();
   }
   if (!since_too_old_) since_too_old_.emplace();
-  if (since_too_old_->Elapsed() >= kLevelSpreadsWithin) {
-    return client::Error{.kind = client::ErrorKind::kRefused,
-                         .reason = Reason::kHistoryLost,
-                         .metadata = {{"history", "lost"}}};
-  }
+  if (since_too_old_->Elapsed() >= kLevelSpreadsWithin) return LevelHasFallen();
   Open(/*strict=*/true);
   return monitor_.OnError(monitor_.source(),
                           {.kind = client::ErrorKind::kUnreachable, .message = refusal.message});
