@@ -233,8 +233,9 @@ Result<> Replicator::End(const Failure& failure) {
   monitor_.BeginOvertime();
   const bool is_confirmed = !monitor_.target().outage.is_out() && Checkpoint().ok();
   Result<> saved = Save(confirmed_.state);
-  const bool is_complete = was_following && is_confirmed && Phase() == CopyPhase::kFollowing;
-  return is_out_of_time && is_complete ? saved : failure;
+  if (!is_out_of_time || !was_following) return failure;
+  if (is_confirmed && Phase() == CopyPhase::kFollowing) return saved;
+  return WithSuffix(NotDoneInTime(), ": the target has not confirmed the copy; run it again");
 }
 
 void Replicator::RefreshIfDue() {
