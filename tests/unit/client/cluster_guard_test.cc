@@ -107,7 +107,6 @@ TEST_P(ClusterGuardTest, ANodeIsUsedOnceItsClusterIsFounded) {
   EXPECT_TRUE(Eventually([&] { return writer.Put().ok(); }));
 }
 
-// gRPC would reconnect by itself, and send the calls that are pending.
 TEST_P(ClusterGuardTest, APinnedClientUnderLoadDoesNotFollowATunnelThatIsRepointed) {
   Balancer tunnel(ours_.address());
   Writer writer = Open({.endpoints = {tunnel.address()}, .cluster_id = ours_.cluster_id()});
