@@ -11,7 +11,8 @@ kvd_module(client/kvctl
           lock/commands_lock.cc lock/descendants.cc lock/signal_relay.cc
           lock/supervised_command.cc lock/supervisor.cc
           replicate/clock_check.cc replicate/commands_compare.cc replicate/commands_replicate.cc
-          replicate/comparer.cc replicate/comparison.cc replicate/copy_monitor.cc
+          replicate/comparer.cc replicate/comparison.cc replicate/copy_claim.cc
+          replicate/copy_claim_rules.cc replicate/copy_monitor.cc
           replicate/copy_report.cc replicate/copy_state.cc replicate/page_merge.cc
           replicate/replicator.cc replicate/second_cluster.cc replicate/source_watch.cc
           replicate/target_history.cc replicate/target_writer.cc

@@ -167,10 +167,10 @@ CommandSpec ReplicateCommand() {
               "file, also after kill -9. Nobody else may write PREFIX in the target.\n"
               "\n"
               "The options of all commands name the source, and only the --to options name the\n"
-              "target. rc 10 if either is another cluster than at the first start, or if the\n"
-              "source has lost changes that were copied; the message says how to go on.\n"
-              "--timeout ends it: rc 0 if the copy is complete, else 12. KVCTL_TIMEOUT does\n"
-              "not.",
+              "target. rc 10 if either is another cluster than at the first start, if the\n"
+              "source has lost changes that were copied, or if another copy runs the other way;\n"
+              "the message says how to go on. --timeout ends it: rc 0 if the copy is complete,\n"
+              "else 12. KVCTL_TIMEOUT does not.",
           .examples = {"kvctl replicate --to 10.1.0.1:7400 config/",
                        "kvctl replicate --to-context standby user: --state user.json --once"},
           .min_arguments = 1,

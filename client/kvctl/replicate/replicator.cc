@@ -83,6 +83,7 @@ Result<> Replicator::Run(bool once) {
 
 Result<> Replicator::Step() {
   RefreshIfDue();
+  KVD_RETURN_IF_ERROR(claim_.AwaitTurn());
   const bool is_sweeping = Phase() == CopyPhase::kSweeping;
   KVD_ASSIGN_OR_RETURN(const Arrived arrived, Gather(is_sweeping ? kNextUpdateWithin : kWatchTick));
   if (!arrived.token.empty()) KVD_RETURN_IF_ERROR(Apply(arrived));
@@ -163,7 +164,7 @@ Result<> Replicator::Write(const KeyChanges& changes) {
   if (changes.empty()) return Ok();
   if (!since_unconfirmed_) since_unconfirmed_.emplace();
   clocks_.OnWrite(changes);
-  return WriteToTarget(monitor_, changes);
+  return WriteToTarget(monitor_, claim_, changes);
 }
 
 // Only a checkpoint ends an outage of the target, because writes need not reach all partitions.

@@ -113,9 +113,12 @@ class TargetWriter {
 
 }  // namespace
 
-Result<> WriteToTarget(CopyMonitor& monitor, const KeyChanges& changes) {
+Result<> WriteToTarget(CopyMonitor& monitor, CopyClaimKeeper& claim, const KeyChanges& changes) {
   TargetWriter writer(monitor, changes);
-  while (!writer.is_done()) KVD_RETURN_IF_ERROR(writer.WriteRound());
+  while (!writer.is_done()) {
+    KVD_RETURN_IF_ERROR(claim.AwaitTurn());
+    KVD_RETURN_IF_ERROR(writer.WriteRound());
+  }
   return Ok();
 }
 

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "client/kvctl/cli/result.h"
+#include "client/kvctl/replicate/copy_claim.h"
 #include "client/kvctl/replicate/copy_monitor.h"
 #include "common/clock.h"
 
@@ -26,6 +27,6 @@ using KeyChanges = std::map<std::string, KeyChange>;
 
 // Returns when all changes are applied. Fails if a write is refused for good; no key is ever
 // skipped.
-Result<> WriteToTarget(CopyMonitor& monitor, const KeyChanges& changes);
+Result<> WriteToTarget(CopyMonitor& monitor, CopyClaimKeeper& claim, const KeyChanges& changes);
 
 }  // namespace kvd::kvctl

@@ -29,7 +29,7 @@ kvd_test(load_test
 
 kvd_test(kvctl_test
   SOURCES kvctl/bench_plan_test.cc kvctl/command_line_test.cc kvctl/completion_test.cc
-          kvctl/crowding_test.cc
+          kvctl/copy_claim_test.cc kvctl/crowding_test.cc
           kvctl/diagnosis_test.cc kvctl/escape_test.cc kvctl/failure_test.cc kvctl/health_test.cc
           kvctl/layout_test.cc kvctl/manual_test.cc kvctl/progress_test.cc
           kvctl/render_bench_test.cc kvctl/render_jobs_test.cc kvctl/render_plan_test.cc
