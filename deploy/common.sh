@@ -51,16 +51,27 @@ build_jobs() {
   echo "$((cores < by_memory ? cores : by_memory))"
 }
 
-# configure PRESET FOLDER CMAKE-OPTION...: prepares build/FOLDER; speaks only if it fails.
+# configure PRESET FOLDER CMAKE-OPTION...: prepares build/FOLDER; speaks only if it fails. The sources
+# in `edited`, one per line, are compiled alone.
 configure() {
-  local preset="$1" folder="$root/build/$2"
+  local preset="$1" folder="$root/build/$2" wanted
   shift 2
   [[ -z "${KVD_WERROR:-}" ]] || set -- "-DKVD_WERROR=$KVD_WERROR" "$@"
   # CMake would keep the compiler and the libraries that it found in another environment.
   [[ "$(cat "$folder/environment" 2>/dev/null)" == "$environment" ]] || rm -rf "$folder"
   mkdir -p "$folder"
   echo "$environment" >"$folder/environment"
-  (cd "$root" && cmake --preset "$preset" -B "$folder" "$@") >"$folder/configure.log" 2>&1 && return
+  # CMake takes longer than an edited source. The build runs it by itself if one of its files changes.
+  wanted="$preset $* ${edited:-} $(<"$root/CMakePresets.json")"
+  if [[ "$folder/configured" -nt "$folder/CMakeCache.txt" && "$(<"$folder/configured")" == "$wanted" ]]; then
+    return
+  fi
+  rm -f "$folder/configured"
+  echo "${edited:-}" >"$folder/edited.txt"
+  if (cd "$root" && cmake --preset "$preset" -B "$folder" "$@") >"$folder/configure.log" 2>&1; then
+    echo "$wanted" >"$folder/configured"
+    return
+  fi
   cat "$folder/configure.log" >&2
   echo "configuring build/${folder##*/} failed; see above. If a tool or a library is missing, install" \
     "it (deploy/packages.txt has Debian's names), or use deploy/environment.yaml" >&2

@@ -4,6 +4,7 @@ file(MAKE_DIRECTORY ${KVD_GENERATED})
 function(kvd_proto target)
   set(root ${CMAKE_CURRENT_SOURCE_DIR})
   add_library(${target} STATIC)
+  set(services "")
   foreach(file IN LISTS ARGN)
     string(REGEX REPLACE "\\.proto$" "" stem ${file})
     set(out ${KVD_GENERATED}/${stem}.pb.cc ${KVD_GENERATED}/${stem}.pb.h
@@ -13,10 +14,14 @@ function(kvd_proto target)
               --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin> ${file}
       DEPENDS ${root}/${file} protobuf::protoc gRPC::grpc_cpp_plugin VERBATIM)
     target_sources(${target} PRIVATE ${out})
-    # Two files of messages say the same names.
-    set_source_files_properties(${KVD_GENERATED}/${stem}.pb.cc PROPERTIES
-      SKIP_UNITY_BUILD_INCLUSION ON)
+    set_source_files_properties(${KVD_GENERATED}/${stem}.grpc.pb.cc PROPERTIES HEADER_FILE_ONLY ON)
+    string(APPEND services "#include \"${stem}.grpc.pb.cc\"\n")
   endforeach()
+  # The services are compiled as one. CMake's unity file would name the build folder, so that the
+  # demo and the tests could not share it in ccache. Two files of messages say the same names.
+  file(CONFIGURE OUTPUT ${KVD_GENERATED}/${target}_services.cc CONTENT "${services}")
+  target_sources(${target} PRIVATE ${KVD_GENERATED}/${target}_services.cc)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD OFF)
   target_include_directories(${target} SYSTEM PUBLIC ${KVD_GENERATED})
   target_link_libraries(${target} PUBLIC gRPC::grpc++ protobuf::libprotobuf)
 endfunction()

@@ -19,6 +19,15 @@ function(kvd_build_for_long_tests target)
   add_dependencies(long_tests ${target})
 endfunction()
 
+# Lists the sources of each GoogleTest program, for support/programs_of.py.
+file(WRITE ${PROJECT_BINARY_DIR}/test_sources.txt "")
+function(kvd_note_sources program)
+  foreach(source IN LISTS ARGN)
+    cmake_path(ABSOLUTE_PATH source)
+    file(APPEND ${PROJECT_BINARY_DIR}/test_sources.txt "${program} ${source}\n")
+  endforeach()
+endfunction()
+
 # kvd_test(<name> [SEPARATE] SOURCES ... DEPS ... LONG ...): a GoogleTest program. ctest lists each of
 # its tests, to be run by name in a process of its own. It also lists the program as a whole, which
 # takes far less time: a full run therefore leaves out tests with the label "single" (tests/run).
@@ -27,6 +36,7 @@ endfunction()
 function(kvd_test name)
   cmake_parse_arguments(TEST "SEPARATE" "" "SOURCES;DEPS;LONG" ${ARGN})
   add_executable(${name} ${TEST_SOURCES})
+  kvd_note_sources(${name} ${TEST_SOURCES})
   target_link_libraries(${name} PRIVATE ${TEST_DEPS} GTest::gmock_main kvd_options)
   set(label "")
   if(NOT TEST_SEPARATE)
@@ -48,6 +58,7 @@ endfunction()
 function(kvd_long_test name)
   cmake_parse_arguments(TEST "" "" "SOURCES;DEPS" ${ARGN})
   add_executable(${name} ${TEST_SOURCES})
+  kvd_note_sources(${name} ${TEST_SOURCES})
   target_link_libraries(${name} PRIVATE ${TEST_DEPS} GTest::gmock_main kvd_options)
   kvd_build_for_long_tests(${name})
   add_test(NAME ${name} COMMAND ${name} --gtest_shuffle)
