@@ -752,7 +752,14 @@ type NodeLoad struct {
 	// a suspend; negative if behind.
 	WallClockAheadMs int64 `protobuf:"zigzag64,15,opt,name=wall_clock_ahead_ms,json=wallClockAheadMs,proto3" json:"wall_clock_ahead_ms,omitempty"`
 	// Unset until one of the node's replicas takes part in a transaction, or a request waits.
-	Locks         *Locks `protobuf:"bytes,16,opt,name=locks,proto3" json:"locks,omitempty"`
+	Locks *Locks `protobuf:"bytes,16,opt,name=locks,proto3" json:"locks,omitempty"`
+	// Within one response, nodes with the same number have the same access rules in effect, or the
+	// same users for Redis clients. 0: not known, because the node is not up, or it or the answering
+	// node runs a release before 0.10.0. A node without a port for Redis clients has no users.
+	RulesVariant uint32 `protobuf:"varint,17,opt,name=rules_variant,json=rulesVariant,proto3" json:"rules_variant,omitempty"`
+	UsersVariant uint32 `protobuf:"varint,18,opt,name=users_variant,json=usersVariant,proto3" json:"users_variant,omitempty"`
+	// The node's last reload of its cluster file failed, so it keeps its earlier settings.
+	ReloadFailed  bool `protobuf:"varint,19,opt,name=reload_failed,json=reloadFailed,proto3" json:"reload_failed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -883,6 +890,27 @@ func (x *NodeLoad) GetLocks() *Locks {
 		return x.Locks
 	}
 	return nil
+}
+
+func (x *NodeLoad) GetRulesVariant() uint32 {
+	if x != nil {
+		return x.RulesVariant
+	}
+	return 0
+}
+
+func (x *NodeLoad) GetUsersVariant() uint32 {
+	if x != nil {
+		return x.UsersVariant
+	}
+	return 0
+}
+
+func (x *NodeLoad) GetReloadFailed() bool {
+	if x != nil {
+		return x.ReloadFailed
+	}
+	return false
 }
 
 // What waits for transactions in the partitions that a node owns.
@@ -1350,7 +1378,7 @@ const file_kvd_v1_cluster_proto_rawDesc = "" +
 	"\x06behind\x18\f \x01(\x04H\x00R\x06behind\x88\x01\x01\x12)\n" +
 	"\x0eclock_ahead_ms\x18\r \x01(\x12H\x01R\fclockAheadMs\x88\x01\x01B\t\n" +
 	"\a_behindB\x11\n" +
-	"\x0f_clock_ahead_ms\"\x8a\x04\n" +
+	"\x0f_clock_ahead_ms\"\xf9\x04\n" +
 	"\bNodeLoad\x12\x12\n" +
 	"\x04keys\x18\x01 \x01(\x04R\x04keys\x12\x1d\n" +
 	"\n" +
@@ -1367,7 +1395,10 @@ const file_kvd_v1_cluster_proto_rawDesc = "" +
 	"\x11awaited_snapshots\x18\r \x01(\rR\x10awaitedSnapshots\x12\x18\n" +
 	"\adamaged\x18\x0e \x01(\bR\adamaged\x12-\n" +
 	"\x13wall_clock_ahead_ms\x18\x0f \x01(\x12R\x10wallClockAheadMs\x12#\n" +
-	"\x05locks\x18\x10 \x01(\v2\r.kvd.v1.LocksR\x05locks\"\xb5\x01\n" +
+	"\x05locks\x18\x10 \x01(\v2\r.kvd.v1.LocksR\x05locks\x12#\n" +
+	"\rrules_variant\x18\x11 \x01(\rR\frulesVariant\x12#\n" +
+	"\rusers_variant\x18\x12 \x01(\rR\fusersVariant\x12#\n" +
+	"\rreload_failed\x18\x13 \x01(\bR\freloadFailed\"\xb5\x01\n" +
 	"\x05Locks\x12\x18\n" +
 	"\aintents\x18\x01 \x01(\rR\aintents\x12\x18\n" +
 	"\awaiters\x18\x02 \x01(\rR\awaiters\x12\x1b\n" +

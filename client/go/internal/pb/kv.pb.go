@@ -267,9 +267,9 @@ const (
 	WatchResponse_Event_KIND_DELETED WatchResponse_Event_Kind = 2
 	// The key was removed because its time was up. That may be some time after `expires_at_ms`.
 	WatchResponse_Event_KIND_EXPIRED WatchResponse_Event_Kind = 3
-	// The watcher was away for longer than the log of `partition` reaches. Forget the keys of this
-	// partition from `key` up to `end`. Those that still exist follow as puts, before the next
-	// `resume`, and may have the versions that they had.
+	// The watcher was away for longer than the log of `partition` reaches, or has seen changes that
+	// the cluster has lost. Forget the keys of this partition from `key` up to `end`. Those that
+	// exist follow as puts, before the next `resume`, and may have any versions.
 	WatchResponse_Event_KIND_RESTART WatchResponse_Event_Kind = 4
 )
 
@@ -2320,7 +2320,11 @@ type WatchRequest struct {
 	// Events have no values.
 	OmitValues bool `protobuf:"varint,5,opt,name=omit_values,json=omitValues,proto3" json:"omit_values,omitempty"`
 	// A response is sent at least this often, without events if there are none. 0: 60 s. At least 100.
-	ProgressMs    uint32 `protobuf:"varint,6,opt,name=progress_ms,json=progressMs,proto3" json:"progress_ms,omitempty"`
+	ProgressMs uint32 `protobuf:"varint,6,opt,name=progress_ms,json=progressMs,proto3" json:"progress_ms,omitempty"`
+	// Refuse with HISTORY_LOST instead of restarting, if the cluster may lack changes that `resume` has
+	// seen: it was started from old copies of its data, or is another cluster. NODE_TOO_OLD below
+	// feature level 7. Earlier releases ignore this field, so check WatchResponse.strict.
+	Strict        bool `protobuf:"varint,7,opt,name=strict,proto3" json:"strict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2397,6 +2401,13 @@ func (x *WatchRequest) GetProgressMs() uint32 {
 	return 0
 }
 
+func (x *WatchRequest) GetStrict() bool {
+	if x != nil {
+		return x.Strict
+	}
+	return false
+}
+
 type WatchResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Events []*WatchResponse_Event `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
@@ -2408,10 +2419,13 @@ type WatchResponse struct {
 	Resume []byte `protobuf:"bytes,3,opt,name=resume,proto3" json:"resume,omitempty"`
 	// Every write that was acknowledged before this call began has been reported.
 	CaughtUp bool `protobuf:"varint,4,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`
-	// The cluster's Unix time up to which changes have been reported. 0: not known yet.
+	// Every write that was acknowledged before this Unix time of the cluster has been reported. It
+	// trails the present by up to half a second, and stands still during an outage. 0: not known yet.
 	AsOfMs uint64 `protobuf:"varint,5,opt,name=as_of_ms,json=asOfMs,proto3" json:"as_of_ms,omitempty"`
 	// As in PingResponse.
-	ClusterId     []byte `protobuf:"bytes,6,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	ClusterId []byte `protobuf:"bytes,6,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// The watch is strict.
+	Strict        bool `protobuf:"varint,7,opt,name=strict,proto3" json:"strict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2486,6 +2500,13 @@ func (x *WatchResponse) GetClusterId() []byte {
 		return x.ClusterId
 	}
 	return nil
+}
+
+func (x *WatchResponse) GetStrict() bool {
+	if x != nil {
+		return x.Strict
+	}
+	return false
 }
 
 type PipelineRequest struct {
@@ -3715,7 +3736,7 @@ const file_kvd_v1_kv_proto_rawDesc = "" +
 	"\aentries\x18\x01 \x03(\v2\x1a.kvd.v1.ScanResponse.EntryR\aentries\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04next\x18\x03 \x01(\fR\x04next\x12)\n" +
-	"\x10has_transactions\x18\x04 \x01(\bR\x0fhasTransactions\"\xfd\x01\n" +
+	"\x10has_transactions\x18\x04 \x01(\bR\x0fhasTransactions\"\x95\x02\n" +
 	"\fWatchRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12-\n" +
 	"\x04from\x18\x02 \x01(\x0e2\x19.kvd.v1.WatchRequest.FromR\x04from\x12\x16\n" +
@@ -3724,12 +3745,13 @@ const file_kvd_v1_kv_proto_rawDesc = "" +
 	"\vomit_values\x18\x05 \x01(\bR\n" +
 	"omitValues\x12\x1f\n" +
 	"\vprogress_ms\x18\x06 \x01(\rR\n" +
-	"progressMs\":\n" +
+	"progressMs\x12\x16\n" +
+	"\x06strict\x18\a \x01(\bR\x06strict\":\n" +
 	"\x04From\x12\x14\n" +
 	"\x10FROM_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
 	"FROM_STATE\x10\x01\x12\f\n" +
-	"\bFROM_NOW\x10\x02\"\xb6\x04\n" +
+	"\bFROM_NOW\x10\x02\"\xce\x04\n" +
 	"\rWatchResponse\x123\n" +
 	"\x06events\x18\x01 \x03(\v2\x1b.kvd.v1.WatchResponse.EventR\x06events\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x16\n" +
@@ -3737,7 +3759,8 @@ const file_kvd_v1_kv_proto_rawDesc = "" +
 	"\tcaught_up\x18\x04 \x01(\bR\bcaughtUp\x12\x18\n" +
 	"\bas_of_ms\x18\x05 \x01(\x04R\x06asOfMs\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x06 \x01(\fR\tclusterId\x1a\xed\x02\n" +
+	"cluster_id\x18\x06 \x01(\fR\tclusterId\x12\x16\n" +
+	"\x06strict\x18\a \x01(\bR\x06strict\x1a\xed\x02\n" +
 	"\x05Event\x124\n" +
 	"\x04kind\x18\x01 \x01(\x0e2 .kvd.v1.WatchResponse.Event.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +

@@ -109,7 +109,7 @@ class Locks(_message.Message):
     def __init__(self, intents: _Optional[int] = ..., waiters: _Optional[int] = ..., oldest_ms: _Optional[int] = ..., partition: _Optional[int] = ..., home: _Optional[int] = ..., has_transactions: bool = ...) -> None: ...
 
 class NodeLoad(_message.Message):
-    __slots__ = ["awaited_snapshots", "damaged", "disk_bytes", "disk_capacity_bytes", "disk_free_bytes", "disk_full", "disk_stalled", "keys", "largest_partition", "largest_partition_keys", "locks", "uptime_ms", "version", "wall_clock_ahead_ms"]
+    __slots__ = ["awaited_snapshots", "damaged", "disk_bytes", "disk_capacity_bytes", "disk_free_bytes", "disk_full", "disk_stalled", "keys", "largest_partition", "largest_partition_keys", "locks", "reload_failed", "rules_variant", "uptime_ms", "users_variant", "version", "wall_clock_ahead_ms"]
     AWAITED_SNAPSHOTS_FIELD_NUMBER: _ClassVar[int]
     DAMAGED_FIELD_NUMBER: _ClassVar[int]
     DISK_BYTES_FIELD_NUMBER: _ClassVar[int]
@@ -121,7 +121,10 @@ class NodeLoad(_message.Message):
     LARGEST_PARTITION_FIELD_NUMBER: _ClassVar[int]
     LARGEST_PARTITION_KEYS_FIELD_NUMBER: _ClassVar[int]
     LOCKS_FIELD_NUMBER: _ClassVar[int]
+    RELOAD_FAILED_FIELD_NUMBER: _ClassVar[int]
+    RULES_VARIANT_FIELD_NUMBER: _ClassVar[int]
     UPTIME_MS_FIELD_NUMBER: _ClassVar[int]
+    USERS_VARIANT_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
     WALL_CLOCK_AHEAD_MS_FIELD_NUMBER: _ClassVar[int]
     awaited_snapshots: int
@@ -135,10 +138,13 @@ class NodeLoad(_message.Message):
     largest_partition: int
     largest_partition_keys: int
     locks: Locks
+    reload_failed: bool
+    rules_variant: int
     uptime_ms: int
+    users_variant: int
     version: str
     wall_clock_ahead_ms: int
-    def __init__(self, keys: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., uptime_ms: _Optional[int] = ..., version: _Optional[str] = ..., disk_free_bytes: _Optional[int] = ..., disk_capacity_bytes: _Optional[int] = ..., disk_full: bool = ..., disk_stalled: bool = ..., largest_partition: _Optional[int] = ..., largest_partition_keys: _Optional[int] = ..., awaited_snapshots: _Optional[int] = ..., damaged: bool = ..., wall_clock_ahead_ms: _Optional[int] = ..., locks: _Optional[_Union[Locks, _Mapping]] = ...) -> None: ...
+    def __init__(self, keys: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., uptime_ms: _Optional[int] = ..., version: _Optional[str] = ..., disk_free_bytes: _Optional[int] = ..., disk_capacity_bytes: _Optional[int] = ..., disk_full: bool = ..., disk_stalled: bool = ..., largest_partition: _Optional[int] = ..., largest_partition_keys: _Optional[int] = ..., awaited_snapshots: _Optional[int] = ..., damaged: bool = ..., wall_clock_ahead_ms: _Optional[int] = ..., locks: _Optional[_Union[Locks, _Mapping]] = ..., rules_variant: _Optional[int] = ..., users_variant: _Optional[int] = ..., reload_failed: bool = ...) -> None: ...
 
 class NodeStatus(_message.Message):
     __slots__ = ["address", "behind", "clock_ahead_ms", "load", "name", "owned", "peer_address", "replicas", "silent_ms", "silent_reason", "state", "uuid", "zone"]

@@ -419,7 +419,7 @@ class TransactResponse(_message.Message):
     def __init__(self, written: bool = ..., actual_version: _Optional[int] = ..., failed_key: _Optional[bytes] = ..., served: _Optional[_Union[Served, _Mapping]] = ...) -> None: ...
 
 class WatchRequest(_message.Message):
-    __slots__ = ["key", "omit_values", "prefix", "progress_ms", "resume"]
+    __slots__ = ["key", "omit_values", "prefix", "progress_ms", "resume", "strict"]
     class From(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = []
     FROM_FIELD_NUMBER: _ClassVar[int]
@@ -431,15 +431,17 @@ class WatchRequest(_message.Message):
     PREFIX_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_MS_FIELD_NUMBER: _ClassVar[int]
     RESUME_FIELD_NUMBER: _ClassVar[int]
+    STRICT_FIELD_NUMBER: _ClassVar[int]
     key: bytes
     omit_values: bool
     prefix: bytes
     progress_ms: int
     resume: bytes
-    def __init__(self, prefix: _Optional[bytes] = ..., resume: _Optional[bytes] = ..., key: _Optional[bytes] = ..., omit_values: bool = ..., progress_ms: _Optional[int] = ..., **kwargs) -> None: ...
+    strict: bool
+    def __init__(self, prefix: _Optional[bytes] = ..., resume: _Optional[bytes] = ..., key: _Optional[bytes] = ..., omit_values: bool = ..., progress_ms: _Optional[int] = ..., strict: bool = ..., **kwargs) -> None: ...
 
 class WatchResponse(_message.Message):
-    __slots__ = ["as_of_ms", "caught_up", "cluster_id", "events", "more", "resume"]
+    __slots__ = ["as_of_ms", "caught_up", "cluster_id", "events", "more", "resume", "strict"]
     class Event(_message.Message):
         __slots__ = ["catching_up", "end", "expires_at_ms", "key", "kind", "partition", "value", "version"]
         class Kind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
@@ -472,13 +474,15 @@ class WatchResponse(_message.Message):
     EVENTS_FIELD_NUMBER: _ClassVar[int]
     MORE_FIELD_NUMBER: _ClassVar[int]
     RESUME_FIELD_NUMBER: _ClassVar[int]
+    STRICT_FIELD_NUMBER: _ClassVar[int]
     as_of_ms: int
     caught_up: bool
     cluster_id: bytes
     events: _containers.RepeatedCompositeFieldContainer[WatchResponse.Event]
     more: bool
     resume: bytes
-    def __init__(self, events: _Optional[_Iterable[_Union[WatchResponse.Event, _Mapping]]] = ..., more: bool = ..., resume: _Optional[bytes] = ..., caught_up: bool = ..., as_of_ms: _Optional[int] = ..., cluster_id: _Optional[bytes] = ...) -> None: ...
+    strict: bool
+    def __init__(self, events: _Optional[_Iterable[_Union[WatchResponse.Event, _Mapping]]] = ..., more: bool = ..., resume: _Optional[bytes] = ..., caught_up: bool = ..., as_of_ms: _Optional[int] = ..., cluster_id: _Optional[bytes] = ..., strict: bool = ...) -> None: ...
 
 class WriteRequest(_message.Message):
     __slots__ = ["key", "request_id", "write"]

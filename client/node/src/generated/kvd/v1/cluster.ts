@@ -93,6 +93,9 @@ export interface NodeLoad {
   damaged: boolean;
   wallClockAheadMs: bigint;
   locks?: Locks | undefined;
+  rulesVariant: number;
+  usersVariant: number;
+  reloadFailed: boolean;
 }
 
 export interface Locks {
@@ -984,6 +987,9 @@ function createBaseNodeLoad(): NodeLoad {
     damaged: false,
     wallClockAheadMs: 0n,
     locks: undefined,
+    rulesVariant: 0,
+    usersVariant: 0,
+    reloadFailed: false,
   };
 }
 
@@ -1051,6 +1057,15 @@ export const NodeLoad: MessageFns<NodeLoad> = {
     }
     if (message.locks !== undefined) {
       Locks.encode(message.locks, writer.uint32(130).fork()).join();
+    }
+    if (message.rulesVariant !== 0) {
+      writer.uint32(136).uint32(message.rulesVariant);
+    }
+    if (message.usersVariant !== 0) {
+      writer.uint32(144).uint32(message.usersVariant);
+    }
+    if (message.reloadFailed !== false) {
+      writer.uint32(152).bool(message.reloadFailed);
     }
     return writer;
   },
@@ -1178,6 +1193,30 @@ export const NodeLoad: MessageFns<NodeLoad> = {
             }
 
             message.locks = Locks.decode(reader, reader.uint32());
+            continue;
+          }
+          case 17: {
+            if (tag !== 136) {
+              break;
+            }
+
+            message.rulesVariant = reader.uint32();
+            continue;
+          }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.usersVariant = reader.uint32();
+            continue;
+          }
+          case 19: {
+            if (tag !== 152) {
+              break;
+            }
+
+            message.reloadFailed = reader.bool();
             continue;
           }
         }

@@ -250,6 +250,7 @@ export interface WatchRequest {
   key: Buffer;
   omitValues: boolean;
   progressMs: number;
+  strict: boolean;
 }
 
 export enum WatchRequest_From {
@@ -265,6 +266,7 @@ export interface WatchResponse {
   caughtUp: boolean;
   asOfMs: bigint;
   clusterId: Buffer;
+  strict: boolean;
 }
 
 export interface WatchResponse_Event {
@@ -2931,6 +2933,7 @@ function createBaseWatchRequest(): WatchRequest {
     key: Buffer.alloc(0),
     omitValues: false,
     progressMs: 0,
+    strict: false,
   };
 }
 
@@ -2953,6 +2956,9 @@ export const WatchRequest: MessageFns<WatchRequest> = {
     }
     if (message.progressMs !== 0) {
       writer.uint32(48).uint32(message.progressMs);
+    }
+    if (message.strict !== false) {
+      writer.uint32(56).bool(message.strict);
     }
     return writer;
   },
@@ -3018,6 +3024,14 @@ export const WatchRequest: MessageFns<WatchRequest> = {
             message.progressMs = reader.uint32();
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.strict = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3032,7 +3046,15 @@ export const WatchRequest: MessageFns<WatchRequest> = {
 };
 
 function createBaseWatchResponse(): WatchResponse {
-  return { events: [], more: false, resume: Buffer.alloc(0), caughtUp: false, asOfMs: 0n, clusterId: Buffer.alloc(0) };
+  return {
+    events: [],
+    more: false,
+    resume: Buffer.alloc(0),
+    caughtUp: false,
+    asOfMs: 0n,
+    clusterId: Buffer.alloc(0),
+    strict: false,
+  };
 }
 
 export const WatchResponse: MessageFns<WatchResponse> = {
@@ -3057,6 +3079,9 @@ export const WatchResponse: MessageFns<WatchResponse> = {
     }
     if (message.clusterId.length !== 0) {
       writer.uint32(50).bytes(message.clusterId);
+    }
+    if (message.strict !== false) {
+      writer.uint32(56).bool(message.strict);
     }
     return writer;
   },
@@ -3120,6 +3145,14 @@ export const WatchResponse: MessageFns<WatchResponse> = {
             }
 
             message.clusterId = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.strict = reader.bool();
             continue;
           }
         }
