@@ -44,14 +44,14 @@ void Explain(Decision decision, Index index, const Mutation& mutation, Outcome& 
 class Run {
  public:
   Run(PartitionId partition, storage::AppliedRecord applied, Sessions& sessions, ExpiryIndex& index,
-      Transactions& open, SharedHistory& history, const storage::Store& store,
-      const AfterExpiredKey& after_key, EventBatch::Builder* events)
+      RemovalWriter& removals, Transactions& open, SharedHistory& history,
+      const storage::Store& store, const AfterExpiredKey& after_key, EventBatch::Builder* events)
       : partition_(partition),
         applied_(std::move(applied)),
         sessions_(sessions),
         open_(open),
         history_(history),
-        keys_(partition, applied_, index, store, after_key, events),
+        keys_(partition, applied_, index, removals, store, after_key, events),
         phases_(partition, applied_, open, keys_) {}
 
   StatusOr<Outcome> Step(const storage::LogEntry& entry) {
@@ -82,8 +82,8 @@ class Run {
     sessions_.AddChangesTo(batch, partition_, applied_.generation);
     applied_.floor = sessions_.floor();
     if (has_begun_reign_) {
-      batch.Add(
-          storage::StoreBatch::SetHistory{partition_, applied_.generation, history_->Encode()});
+      batch.Add(storage::StoreBatch::SetNote{partition_, applied_.generation, History::kNote,
+                                             history_->Encode()});
     }
     batch.Add(storage::StoreBatch::SetApplied{partition_, applied_});
     return applied_;
@@ -99,6 +99,7 @@ class Run {
     auto history = std::make_shared<History>(history_ ? *history_ : History());
     history->Begin(first, reign);
     history_ = std::move(history);
+    if (!applied_.reign_nonce) applied_.removals.after = first;
     applied_.reign_nonce = reign.nonce;
     has_begun_reign_ = true;
   }
@@ -198,7 +199,8 @@ StatusOr<std::vector<Outcome>> Applier::Apply(std::span<const storage::LogEntry>
                                               storage::StoreBatch& batch,
                                               const AfterExpiredKey& after_key,
                                               EventBatch::Builder* events) {
-  Run run(partition_, applied_, sessions_, index_, open_, history_, store, after_key, events);
+  Run run(partition_, applied_, sessions_, index_, removals_, open_, history_, store, after_key,
+          events);
   std::vector<Outcome> outcomes;
   outcomes.reserve(entries.size());
   for (const storage::LogEntry& entry : entries) {

@@ -17,6 +17,7 @@
 #include "server/partition/history.h"
 #include "server/partition/key_space.h"
 #include "server/partition/outcome.h"
+#include "server/partition/removals.h"
 #include "server/partition/sessions.h"
 #include "server/partition/transactions.h"
 #include "server/storage/log.h"
@@ -66,6 +67,7 @@ class Applier {
   storage::AppliedRecord applied_;
   Sessions sessions_;
   ExpiryIndex index_;
+  RemovalWriter removals_;
   Transactions open_;
   SharedHistory history_;
   RunCounts counts_;

@@ -32,6 +32,7 @@ struct Reign {
 class History {
  public:
   static constexpr size_t kMaxReigns = 256;
+  static constexpr uint32_t kNote = 0;  // The store's note that has them.
 
   enum class Verdict : uint8_t {
     kSame,

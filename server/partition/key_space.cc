@@ -39,11 +39,12 @@ void KeySpace::Erase(const std::string& key, const Before& before) {
   if (before.stored) applied_.size_estimate.Remove(key, before.stored->bytes);
   UpdateExpiryIndex(key, before, 0);
   changed_[key] = std::nullopt;
-  if (events_ == nullptr || (before.is_known && !before.stored)) return;
+  if (before.is_known && !before.stored) return;
   const bool has_expired = before.is_known && !before.exists;
-  events_->Add({.kind = has_expired ? WatchEvent::Kind::kExpired : WatchEvent::Kind::kDeleted,
-                .version = applied_.index + 1,
-                .key = key});
+  const auto kind = has_expired ? WatchEvent::Kind::kExpired : WatchEvent::Kind::kDeleted;
+  const Index index = applied_.index + 1;
+  if (applied_.reign_nonce) removals_.Add(index, key, kind, applied_.removals);
+  if (events_ != nullptr) events_->Add({.kind = kind, .version = index, .key = key});
 }
 
 void KeySpace::Expire(const std::string& key, const Before& before) {
@@ -94,6 +95,7 @@ void KeySpace::MoveChangesTo(storage::StoreBatch& batch) {
   }
   for (auto& change : index_changes_.changes()) batch.changes().push_back(std::move(change));
   index_changes_.changes().clear();
+  removals_.MoveChangesTo(batch, partition_, applied_);
 }
 
 }  // namespace kvd::partition

@@ -14,6 +14,7 @@
 #include "common/types.h"
 #include "server/partition/event_batch.h"
 #include "server/partition/expiry_index.h"
+#include "server/partition/removals.h"
 #include "server/storage/store.h"
 
 namespace kvd::partition {
@@ -43,11 +44,12 @@ class KeySpace {
   // All reference arguments must outlive this object. Changes are added to `events`, unless it is
   // null.
   KeySpace(PartitionId partition, storage::AppliedRecord& applied, ExpiryIndex& index,
-           const storage::Store& store, const AfterExpiredKey& after_key,
+           RemovalWriter& removals, const storage::Store& store, const AfterExpiredKey& after_key,
            EventBatch::Builder* events)
       : partition_(partition),
         applied_(applied),
         index_(index),
+        removals_(removals),
         store_(store),
         after_key_(after_key),
         events_(events) {}
@@ -76,6 +78,7 @@ class KeySpace {
   const PartitionId partition_;
   storage::AppliedRecord& applied_;
   ExpiryIndex& index_;
+  RemovalWriter& removals_;
   const storage::Store& store_;
   const AfterExpiredKey& after_key_;
   EventBatch::Builder* const events_;

@@ -29,7 +29,7 @@ enum class ReadRule : uint8_t {
   kIndexIgnoresIntents,  // A page from the key index does not look for locks.
   kScanSkipsApplying,    // A follower reads a page before it has applied the read indexes.
   kAnyReignCounts,       // A cursor within the log is taken to be of this history.
-  kFirstRemovalCounts,   // A watcher that catches up is told of the first deletion of a key.
+  kRemovalsAreGuessed,   // A watcher that catches up is told of the last attempt to delete a key.
   kAsOfIsNow,            // An owner says that it has told all changes up to the present.
 };
 

@@ -47,7 +47,7 @@ StatusOr<std::vector<storage::StoredTransaction>> TransactionsIn(
 StatusOr<std::string> HistoryIn(const storage::PartitionSnapshot& stored) {
   if (!stored.applied().reign_nonce) return std::string();
   KVD_ASSIGN_OR_RETURN(std::string state,
-                       stored.OpenRange({})->History(stored.applied().generation));
+                       stored.OpenRange({})->Note(stored.applied().generation, History::kNote));
   KVD_RETURN_IF_ERROR(History::Decode(state).status());
   return state;
 }
@@ -88,7 +88,8 @@ class Digest {
             .U64(value.value.expires_at)
             .String(value.value.value));
   }
-  // Omits the generation, `snapshot_index` and the exact key count, which differ between replicas.
+  // Omits the generation, `snapshot_index`, the removals and the exact key count, which differ
+  // between replicas.
   void operator()(const storage::AppliedRecord& applied) {
     const storage::DataSize& sample = applied.size_estimate.sample;
     Add(ByteWriter().U64(hash_).U64(applied.index).U64(applied.term).U64(sample.keys));
@@ -295,7 +296,8 @@ Status SnapshotWriter::Add(std::string_view bytes) {
     const auto history = History::Decode(chunk.end->history);
     if (!history.ok()) return Refuse(chunk, Message(history.status()));
     reign_nonce_ = history->At(chunk.index).nonce;
-    batch.Add(storage::StoreBatch::SetHistory{partition_, generation_, chunk.end->history});
+    batch.Add(
+        storage::StoreBatch::SetNote{partition_, generation_, History::kNote, chunk.end->history});
   }
   for (auto& [index, state] : chunk.transactions) {
     batch.Add(

@@ -77,7 +77,7 @@ Status ApplyAll(std::span<const storage::LogEntry> entries, Applier& applier, st
 StatusOr<SharedHistory> LoadHistory(const storage::RangeReader& reader,
                                     const storage::AppliedRecord& record) {
   if (!record.reign_nonce) return SharedHistory();
-  KVD_ASSIGN_OR_RETURN(const std::string state, reader.History(record.generation));
+  KVD_ASSIGN_OR_RETURN(const std::string state, reader.Note(record.generation, History::kNote));
   KVD_ASSIGN_OR_RETURN(History history, History::Decode(state));
   return std::make_shared<const History>(std::move(history));
 }

@@ -15,7 +15,7 @@ enum class DataSpace : uint8_t {
   kSessions = 1,
   kValues = 2,
   kExpiryIndex = 3,
-  kHistory = 4
+  kNotes = 4
 };
 
 template <typename T>
@@ -93,9 +93,11 @@ std::string IndexKey(PartitionId partition, Generation generation, const DueKey&
   return key;
 }
 
-std::string HistoryKey(PartitionId partition, Generation generation) {
+std::string NoteKey(PartitionId partition, Generation generation, uint32_t number) {
   CheckGeneration(generation);
-  return SpacePrefix(partition, generation, static_cast<int>(DataSpace::kHistory));
+  std::string key = SpacePrefix(partition, generation, static_cast<int>(DataSpace::kNotes));
+  AppendBigEndian(key, number);
+  return key;
 }
 
 std::string AppliedKey(PartitionId partition) {

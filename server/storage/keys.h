@@ -4,10 +4,10 @@
 //
 //   data             partition u32 | generation u64 | space u8 | key, client u64, or index u64
 //   expiry index     partition u32 | generation u64 | space u8 | due u64 | key
-//   history          partition u32 | generation u64 | space u8
+//   note             partition u32 | generation u64 | space u8 | number u32
 //   applied record   partition u32 | generation 0, which no data has
 //   its seal         partition u32 | generation 0 | 's'
-//   note to purge    12 bytes 0xff | 'd' | partition u32
+//   order to purge   12 bytes 0xff | 'd' | partition u32
 //   key index        12 bytes 0xff | 'k' | escaped key | partition u32 | generation u64
 //
 // An escaped key has 0xff after each zero byte, and ends with two zero bytes. The last three kinds
@@ -35,7 +35,7 @@ namespace kvd::storage {
 [[nodiscard]] std::string TransactionKey(PartitionId partition, Generation generation, Index index);
 [[nodiscard]] std::string IndexKey(PartitionId partition, Generation generation,
                                    const DueKey& entry);
-[[nodiscard]] std::string HistoryKey(PartitionId partition, Generation generation);
+[[nodiscard]] std::string NoteKey(PartitionId partition, Generation generation, uint32_t number);
 [[nodiscard]] std::string AppliedKey(PartitionId partition);
 [[nodiscard]] std::string SealKey(PartitionId partition);
 [[nodiscard]] std::string PurgeKey(PartitionId partition);

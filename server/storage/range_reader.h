@@ -47,8 +47,9 @@ class RangeReader {
   [[nodiscard]] virtual StatusOr<std::vector<StoredTransaction>> Transactions(
       Generation generation) const = 0;
 
-  // What SetHistory has stored in a generation; empty if nothing.
-  [[nodiscard]] virtual StatusOr<std::string> History(Generation generation) const = 0;
+  // What SetNote has stored in a generation; empty if nothing.
+  [[nodiscard]] virtual StatusOr<std::string> Note(Generation generation,
+                                                   uint32_t number) const = 0;
 };
 
 }  // namespace kvd::storage

@@ -248,7 +248,9 @@ std::string EncodeApplied(const AppliedRecord& record) {
   if (format >= kFormatWithTime) writer.U64(record.time);
   if (format == kFormatWithReign) writer.U8(record.transactions ? 1 : 0);
   if (const auto& open = record.transactions) writer.Integers(open->intents, open->records);
-  if (record.reign_nonce) writer.U64(*record.reign_nonce);
+  if (record.reign_nonce) {
+    writer.Integers(*record.reign_nonce, record.removals.after, record.removals.pages);
+  }
   writer.U64(record.index).U64(record.term).U64(record.generation);
   const DataSize total = record.size_estimate.total();
   writer.U64(total.keys).U64(total.bytes).String(record.configuration);
@@ -273,7 +275,10 @@ StatusOr<AppliedRecord> DecodeApplied(PartitionId partition, std::string_view by
     record.transactions = {.intents = fields->U32().value_or(0),
                            .records = fields->U32().value_or(0)};
   }
-  if (format == kFormatWithReign) record.reign_nonce = fields->U64().value_or(0);
+  if (format == kFormatWithReign) {
+    record.reign_nonce = fields->U64().value_or(0);
+    record.removals = {.after = fields->U64().value_or(0), .pages = fields->U64().value_or(0)};
+  }
   record.index = fields->U64().value_or(0);
   record.term = fields->U64().value_or(0);
   record.generation = fields->U64().value_or(0);
@@ -303,16 +308,16 @@ StatusOr<StoredTransaction> DecodeTransaction(PartitionId partition, std::string
   return StoredTransaction{.index = *index, .state = std::string(fields->rest())};
 }
 
-std::string EncodeHistory(std::string_view state) {
-  ByteWriter record = BeginRecord(RecordKind::kHistory);
+std::string EncodeNote(std::string_view state) {
+  ByteWriter record = BeginRecord(RecordKind::kNote);
   record.Raw(state);
   return Seal(std::move(record));
 }
 
-StatusOr<std::string> DecodeHistory(PartitionId partition, std::string_view bytes) {
-  const auto fields = Unseal(RecordKind::kHistory, bytes);
+StatusOr<std::string> DecodeNote(PartitionId partition, std::string_view bytes) {
+  const auto fields = Unseal(RecordKind::kNote, bytes);
   if (fields.ok()) return std::string(fields->rest());
-  return Annotate(fields.status(), fmt::format("history of partition {}", partition.value));
+  return Annotate(fields.status(), fmt::format("note of partition {}", partition.value));
 }
 
 std::string EncodeSession(const StoredSession& session) {

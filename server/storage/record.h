@@ -38,7 +38,7 @@ enum class RecordKind : uint8_t {
   kTombstone = 't',
   kCheckpoint = 'x',
   kTransaction = 'n',
-  kHistory = 'y',
+  kNote = 'y',
 };
 
 // The first index of a group's truncated log, and the term of the entry before that index.
@@ -85,7 +85,8 @@ void WriteEntry(const LogEntry& entry, ByteWriter& out);
                                                       std::string_view bytes);
 
 // An applied record with a nonzero `time` has format 2, in which the time is the first field.
-// Format 3 adds the counts of transactions. Format 4 has a flag before these, and then the nonce.
+// Format 3 adds the counts of transactions. Format 4 has a flag before these, and after them the
+// nonce and the removals that are kept.
 [[nodiscard]] std::string EncodeApplied(const AppliedRecord& record);
 [[nodiscard]] StatusOr<AppliedRecord> DecodeApplied(PartitionId partition, std::string_view bytes);
 
@@ -93,8 +94,8 @@ void WriteEntry(const LogEntry& entry, ByteWriter& out);
 [[nodiscard]] StatusOr<StoredTransaction> DecodeTransaction(PartitionId partition,
                                                             std::string_view bytes);
 
-[[nodiscard]] std::string EncodeHistory(std::string_view state);
-[[nodiscard]] StatusOr<std::string> DecodeHistory(PartitionId partition, std::string_view bytes);
+[[nodiscard]] std::string EncodeNote(std::string_view state);
+[[nodiscard]] StatusOr<std::string> DecodeNote(PartitionId partition, std::string_view bytes);
 
 [[nodiscard]] std::string EncodeSession(const StoredSession& session);
 [[nodiscard]] StatusOr<StoredSession> DecodeSession(PartitionId partition, uint64_t client,

@@ -72,6 +72,14 @@ struct TransactionCounts {
   friend bool operator==(const TransactionCounts&, const TransactionCounts&) = default;
 };
 
+// How far a replica has noted the removals of keys, see partition/removals.h.
+struct RemovalsKept {
+  Index after = 0;     // Those of later entries were noted.
+  uint64_t pages = 0;  // How many pages were ever begun.
+
+  friend bool operator==(const RemovalsKept&, const RemovalsKept&) = default;
+};
+
 // How far a partition's Raft log has been applied. Written atomically with the entries' effects.
 struct AppliedRecord {
   Index index = 0;
@@ -98,6 +106,7 @@ struct AppliedRecord {
   // The nonce of the reign that covers `index`; nullopt until the partition has a history of reigns
   // (partition/history.h).
   std::optional<uint64_t> reign_nonce = {};
+  RemovalsKept removals = {};  // Only with `reign_nonce`.
 
   friend bool operator==(const AppliedRecord&, const AppliedRecord&) = default;
 };
@@ -185,14 +194,15 @@ class StoreBatch {
     Index index = 0;
     std::optional<std::string> state = {};
   };
-  // Replaces the partition's history of reigns. `state` is opaque; see partition/history.h.
-  struct SetHistory {
+  // Stores or replaces a note: a small record of the state machine, such as partition/history.h.
+  struct SetNote {
     PartitionId partition;
     Generation generation;
+    uint32_t number = 0;
     std::string state;
   };
   using Change = std::variant<Put, Delete, SetApplied, DropGeneration, PutSession, DeleteSession,
-                              DropPartition, SetDue, SetTransaction, SetHistory>;
+                              DropPartition, SetDue, SetTransaction, SetNote>;
 
   template <typename T>
   void Add(T change) {

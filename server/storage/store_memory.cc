@@ -94,8 +94,8 @@ void StoreMemory::Keep(Partition& kept, StoreBatch::SetTransaction& set) {
   kept.transactions.emplace(std::pair(set.generation, set.index), std::move(set.state));
 }
 
-void StoreMemory::Keep(Partition& kept, StoreBatch::SetHistory& set) {
-  const auto [at, fresh] = kept.histories.try_emplace(set.generation);
+void StoreMemory::Keep(Partition& kept, StoreBatch::SetNote& set) {
+  const auto [at, fresh] = kept.notes.try_emplace({set.generation, set.number});
   const uint64_t growth = (fresh ? kOverhead : 0) + set.state.size() - at->second.size();
   kept.other_bytes += growth;
   bytes_.dirty += growth;
@@ -182,8 +182,8 @@ StoreBatch StoreMemory::TakeChanges(PartitionId partition) {
   for (auto& [name, state] : std::exchange(kept.transactions, {})) {
     batch.Add(StoreBatch::SetTransaction{partition, name.first, name.second, std::move(state)});
   }
-  for (auto& [generation, state] : std::exchange(kept.histories, {})) {
-    batch.Add(StoreBatch::SetHistory{partition, generation, std::move(state)});
+  for (auto& [name, state] : std::exchange(kept.notes, {})) {
+    batch.Add(StoreBatch::SetNote{partition, name.first, name.second, std::move(state)});
   }
   for (auto& [generation, table] : kept.values) AddDirtyValues(partition, generation, table, batch);
   for (const auto& [entry, present] : std::exchange(kept.due, {})) {

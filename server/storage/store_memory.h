@@ -70,7 +70,7 @@ class StoreMemory {
     std::map<std::pair<Generation, uint64_t>, std::optional<std::string>> sessions;
     std::map<std::pair<Generation, DueKey>, bool> due;  // Expiry index: true adds, false removes.
     std::map<std::pair<Generation, Index>, std::optional<std::string>> transactions;
-    std::map<Generation, std::string> histories;
+    std::map<std::pair<Generation, uint32_t>, std::string> notes;
     std::optional<AppliedRecord> applied;
     bool is_applied_dirty = false;
     uint64_t changed_at = 0;   // By `changes_`.
@@ -84,7 +84,7 @@ class StoreMemory {
   void Keep(Partition& kept, const StoreBatch::DeleteSession& gone);
   void Keep(Partition& kept, StoreBatch::SetDue& set);
   void Keep(Partition& kept, StoreBatch::SetTransaction& set);
-  void Keep(Partition& kept, StoreBatch::SetHistory& set);
+  void Keep(Partition& kept, StoreBatch::SetNote& set);
   static void Keep(Partition& kept, StoreBatch::SetApplied& set);
   void KeepSession(Partition& kept, std::pair<Generation, uint64_t> client,
                    std::optional<std::string> state);

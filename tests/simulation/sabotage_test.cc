@@ -39,7 +39,7 @@ const std::map<std::string_view, uint64_t> kSeedThatNotices = {
     {"expire-by-readers-clock", 35},
     {"expire-without-log", 2},
     {"finish-ignores-vote", 114},
-    {"first-removal-counts", 7},
+    {"removals-are-guessed", 7},
     {"forget-answer", 1},
     {"forget-disk", 14},
     {"forget-early", 79},

@@ -166,7 +166,8 @@ class WatchJudge {
     if (known == known_.end() || known->second.exists) return true;
     const Index put = LastPut(history, index);
     if (known->second.version <= put) return false;
-    if (put == 0 || history.last_void > put || history.changes.back().index > index) return true;
+    if (put == 0 || history.last_doubtful > put || history.changes.back().index > index)
+      return true;
     const TrueChange& removal = history.changes.back();
     if (removal.by_time) return known->second.has_expired;
     return !known->second.has_expired && known->second.version == removal.index;

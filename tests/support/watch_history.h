@@ -8,7 +8,7 @@
 //   current   a watcher that has caught up knows all that was committed when its call began,
 //             and every watcher all that was made before its `as_of`
 //   removal   it then knows a removed key by a version above that of the last put. That is the
-//             version and kind of the removal, unless a write since that put had no effect
+//             version and kind of the removal
 //
 // Events that catch up may leave out changes, and a restart forgets the keys of its range.
 //
@@ -35,7 +35,9 @@ struct TrueChange {
 struct TrueKey {
   PartitionId partition;
   std::vector<TrueChange> changes = {};  // In order.
-  Index last_void = 0;                   // The last entry that tried to write the key, and did not.
+
+  // The last entry that may be reported as a removal, although it removed nothing.
+  Index last_doubtful = 0;
 };
 
 // All keys that the watch follows.

@@ -7,13 +7,24 @@
 #include <utility>
 
 #include "server/partition/command.h"
-#include "server/partition/reads/removal.h"
+#include "server/partition/removals.h"
+#include "server/partition/rules.h"
 #include "server/storage/range_reader.h"
 
 namespace kvd::partition {
 namespace {
 
 constexpr uint64_t kLogBytesAtATime = 256U << 10U;
+
+// How a write may have removed its key, if its entry is older than the removals that are kept.
+std::optional<WatchEvent::Kind> GuessRemoval(const Command& command, const KeyWrite& write) {
+  if (write.action == KeyWrite::Action::kExpire || command.phase_as<Prepare>() != nullptr) {
+    return WatchEvent::Kind::kExpired;  // A Prepare erases those of its keys that have expired.
+  }
+  const bool may_delete =
+      write.action == KeyWrite::Action::kDelete || write.lifetime.kind == Lifetime::Kind::kUntil;
+  return may_delete ? std::optional(WatchEvent::Kind::kDeleted) : std::nullopt;
+}
 
 // The page that is being filled, and its limits.
 class EventPage {
@@ -89,8 +100,7 @@ class CursorReader {
   // A key that the log has named.
   struct NamedKey {
     std::optional<Version> version;  // In the snapshot; nullopt: the key is absent.
-    RemovalFinder finder;
-    std::optional<size_t> event;  // The place of its removal in the page.
+    std::optional<size_t> event;     // The place of its removal in the page.
   };
 
   // Entries from before an installed snapshot may still be in the log, but were never committed.
@@ -135,16 +145,20 @@ class CursorReader {
       KVD_ASSIGN_OR_RETURN(key.version, AddIfWrittenAt(write.key, index));
     }
     if (key.version) return OkStatus();
-    key.finder.Note(command, write, index);
-    const auto& removal = key.finder.removal();
-    if (!removal) return OkStatus();
+    if (!removals_) {
+      KVD_ASSIGN_OR_RETURN(removals_,
+                           Removals::Read(*snapshot_.OpenRange({}), applied_, index - 1));
+    }
+    const bool is_kept = removals_->Covers(index) && !IsBroken(ReadRule::kRemovalsAreGuessed);
+    const auto kind = is_kept ? removals_->Find(index, write.key) : GuessRemoval(command, write);
+    if (!kind) return OkStatus();
     if (!key.event) {
       key.event = page_.events().size();
       page_.Add({.partition = cursor_.partition, .key = write.key});
     }
-    WatchEvent& event = page_.events()[*key.event];
-    event.kind = removal->has_expired ? WatchEvent::Kind::kExpired : WatchEvent::Kind::kDeleted;
-    event.version = removal->index;
+    WatchEvent& event = page_.events()[*key.event];  // The last removal counts.
+    event.kind = *kind;
+    event.version = index;
     return OkStatus();
   }
 
@@ -195,6 +209,7 @@ class CursorReader {
   EventPage& page_;
 
   std::map<std::string, NamedKey> named_;
+  std::optional<Removals> removals_;  // Read when the first absent key is named.
 };
 
 // Partitions that are known stay current, and one partition's keys are finished before the next

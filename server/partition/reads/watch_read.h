@@ -1,7 +1,7 @@
 // Reads events from the disk, for watchers that need the state or are too far behind for memory.
 //
 // The log names the keys that may have changed, and a snapshot of the partition says what they are
-// now. A key is reported at the entry that gave it its present version or removed it (removal.h),
+// now. A key is reported at the entry that gave it its present version or removed it (removals.h),
 // so that the events are a part of the true history, in its order. A watcher that reads the state
 // is first told what has changed among the keys that it knows, and then gets the next keys from the
 // same snapshot. Neither the snapshot nor old entries are needed beyond one call, so the slowest

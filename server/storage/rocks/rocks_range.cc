@@ -33,11 +33,11 @@ StatusOr<std::vector<StoredTransaction>> RocksRange::Transactions(Generation gen
   return found;
 }
 
-StatusOr<std::string> RocksRange::History(Generation generation) const {
+StatusOr<std::string> RocksRange::Note(Generation generation, uint32_t number) const {
   KVD_ASSIGN_OR_RETURN(const auto bytes,
-                       db_.Get(moment_->options(), HistoryKey(partition_, generation)));
+                       db_.Get(moment_->options(), NoteKey(partition_, generation, number)));
   if (!bytes) return std::string();
-  return DecodeHistory(partition_, *bytes);
+  return DecodeNote(partition_, *bytes);
 }
 
 Status RocksRange::Visit(Generation generation, const Visitor& visit) const {

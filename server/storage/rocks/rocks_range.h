@@ -22,7 +22,7 @@ class RocksRange final : public RangeReader {
   [[nodiscard]] Status Visit(Generation generation, const Visitor& visit) const override;
   [[nodiscard]] StatusOr<std::vector<StoredTransaction>> Transactions(
       Generation generation) const override;
-  [[nodiscard]] StatusOr<std::string> History(Generation generation) const override;
+  [[nodiscard]] StatusOr<std::string> Note(Generation generation, uint32_t number) const override;
 
  private:
   const Database& db_;

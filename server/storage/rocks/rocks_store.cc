@@ -100,8 +100,8 @@ class BatchBuilder {
                      : batch_.Delete(key));
   }
 
-  void operator()(const StoreBatch::SetHistory& set) {
-    Expect(batch_.Put(HistoryKey(set.partition, set.generation), EncodeHistory(set.state)));
+  void operator()(const StoreBatch::SetNote& set) {
+    Expect(batch_.Put(NoteKey(set.partition, set.generation, set.number), EncodeNote(set.state)));
   }
 
   void operator()(const StoreBatch::SetDue& set) {

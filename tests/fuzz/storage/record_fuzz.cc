@@ -204,7 +204,7 @@ void Decode(uint8_t choice, std::string_view bytes) {
     case 16:
       return TryIncarnations(bytes);
     case 32:
-      return Try(bytes, DecodeHistory(PartitionId{1}, bytes), EncodeHistory);
+      return Try(bytes, DecodeNote(PartitionId{1}, bytes), EncodeNote);
     case 33:
       return Try(bytes, partition::History::Decode(bytes),
                  std::mem_fn(&partition::History::Encode));

@@ -90,21 +90,20 @@ void Truth::Append(PartitionId partition, const storage::LogEntry& entry,
     if (decide != nullptr) Finish(partition, known, next, {decide->attempt});
     PassTime(partition, known, known.time, entry.index);  // For the keys that it has unlocked.
   }
-  if (next.command) NoteVoidWrites(known, next);
+  if (next.command) NoteDoubts(known, next);
   known.entries.push_back(std::move(next));
 }
 
-// A Prepare writes nothing yet, and a sweep removes what is absent already.
-void Truth::NoteVoidWrites(Partition& partition, const Entry& entry) {
-  const bool prepares = entry.command->phase_as<partition::Prepare>() != nullptr;
+// Replicas note removals once there are reigns. A put with a past expiry time does not look whether
+// its key exists.
+void Truth::NoteDoubts(Partition& partition, const Entry& entry) {
+  if (entry.command->phase_as<partition::BeginReign>() != nullptr) partition.has_reigns = true;
   for (const partition::KeyWrite& write : entry.command->mutation.writes) {
-    const auto changes = partition.changes.find(write.key);
-    if (changes == partition.changes.end()) continue;
-    const testing::TrueChange& last = changes->second.back();
-    bool has_effect = !write.writes() || (last.index == entry.entry.index && !last.by_time);
-    if (prepares) has_effect = last.value.has_value();
-    if (write.action == partition::KeyWrite::Action::kExpire) has_effect = last.by_time;
-    if (!has_effect) partition.last_void[write.key] = entry.entry.index;
+    const bool is_past =
+        write.lifetime.kind == partition::Lifetime::Kind::kUntil && write.lifetime.ms <= entry.time;
+    if (partition.changes.contains(write.key) && (is_past || !partition.has_reigns)) {
+      partition.last_doubtful[write.key] = entry.entry.index;
+    }
   }
 }
 
@@ -256,8 +255,8 @@ testing::TrueKeys Truth::History(const node::WatchQuery& query, uint32_t partiti
     for (const auto& [key, changes] : partition.changes) {
       if (query.Matches(key)) keys[key] = {PartitionId{p}, changes};
     }
-    for (const auto& [key, index] : partition.last_void) {
-      if (query.Matches(key)) keys[key].last_void = index;
+    for (const auto& [key, index] : partition.last_doubtful) {
+      if (query.Matches(key)) keys[key].last_doubtful = index;
     }
   }
   return keys;

@@ -89,7 +89,8 @@ class Truth {
     std::map<std::string, std::vector<std::pair<Index, KeyState>>> keys;
     KeyStates present;
     std::map<std::string, std::vector<testing::TrueChange>> changes;
-    std::map<std::string, Index> last_void;
+    std::map<std::string, Index> last_doubtful;
+    bool has_reigns = false;
     UnixMillis time = 0;
     std::map<std::pair<uint64_t, uint64_t>, What> decided;  // By client and sequence.
     std::map<Index, uint64_t> digests;
@@ -107,7 +108,7 @@ class Truth {
   void PassTime(PartitionId id, Partition& partition, UnixMillis time, Index index);
   static void Set(Partition& partition, const std::string& key, Index index, const KeyState& state,
                   UnixMillis made_at);
-  static void NoteVoidWrites(Partition& partition, const Entry& entry);
+  static void NoteDoubts(Partition& partition, const Entry& entry);
   [[nodiscard]] const Partition& At(PartitionId partition) const;
   void JudgeLag(const node::Operation& operation, UnixMillis arrived, const node::Answer& answer);
   [[nodiscard]] bool FitsWrite(const Partition& partition, const node::Operation& operation,

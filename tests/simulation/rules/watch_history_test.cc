@@ -62,7 +62,7 @@ TEST(WatchHistoryTest, AWatcherKnowsWhatWasMadeBeforeItsAsOf) {
               HasSubstr("is not current"));
 }
 
-TEST(WatchHistoryTest, ARemovalHasItsVersionAndKindUnlessAWriteHadNoEffect) {
+TEST(WatchHistoryTest, ARemovalHasItsVersionAndKindUnlessAnEntryIsDoubtful) {
   TrueKeys truth = {{"a", {kOnly, {{1, "1"}, {2}, {3, "3"}, {4}}}}};
   const auto judged = [&](SeenEvent::Kind kind, Version version) {
     return JudgeWatch(truth, {{{{kind, kOnly, "a", version, "", true}}, {{kOnly, 5}}}});
@@ -70,7 +70,7 @@ TEST(WatchHistoryTest, ARemovalHasItsVersionAndKindUnlessAWriteHadNoEffect) {
   EXPECT_EQ(judged(SeenEvent::Kind::kDeleted, 4), "");
   EXPECT_THAT(judged(SeenEvent::Kind::kExpired, 4), EndsWith("is not its removal"));
   EXPECT_THAT(judged(SeenEvent::Kind::kDeleted, 5), EndsWith("is not its removal"));
-  truth.at("a").last_void = 5;
+  truth.at("a").last_doubtful = 5;
   EXPECT_EQ(judged(SeenEvent::Kind::kDeleted, 5), "");
   EXPECT_THAT(judged(SeenEvent::Kind::kDeleted, 2), EndsWith("is not its removal"));
 }

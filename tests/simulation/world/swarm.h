@@ -184,7 +184,7 @@ enum class Sabotage : uint8_t {
   kResumeTooEarly,    // A client resumes from the token before its last.
   kSplitUpdates,      // Each event is an update of its own.
   kAnyReignCounts,    // This and the next two: see server/partition/rules.h.
-  kFirstRemovalCounts,
+  kRemovalsAreGuessed,
   kAsOfIsNow,
   kCatchUpTooSoon,  // Every update says that it has caught up.
 

@@ -56,10 +56,10 @@ class MemoryStore::Snapshot : public PartitionSnapshot {
     return found;
   }
 
-  [[nodiscard]] std::string History(Generation generation) const {
+  [[nodiscard]] std::string Note(Generation generation, uint32_t number) const {
     const absl::ReaderMutexLock lock(&store_.mu_);
-    const auto found = store_.latest_.histories.find({partition_, generation, 0});
-    return found == store_.latest_.histories.end() ? "" : found->second;
+    const auto found = store_.latest_.notes.find({partition_, generation, number});
+    return found == store_.latest_.notes.end() ? "" : found->second;
   }
 
  private:
@@ -95,9 +95,9 @@ class MemoryStore::Range final : public RangeReader {
     return dynamic_cast<const Snapshot&>(**snapshot_).Transactions(generation);
   }
 
-  [[nodiscard]] StatusOr<std::string> History(Generation generation) const override {
+  [[nodiscard]] StatusOr<std::string> Note(Generation generation, uint32_t number) const override {
     KVD_RETURN_IF_ERROR(snapshot_.status());
-    return dynamic_cast<const Snapshot&>(**snapshot_).History(generation);
+    return dynamic_cast<const Snapshot&>(**snapshot_).Note(generation, number);
   }
 
  private:
@@ -156,7 +156,7 @@ void MemoryStore::Drop(State& state, const Place& from, const Place& to) {
   };
   state.due.erase(due(from), due(to));
   state.values.erase(state.values.lower_bound(from), state.values.lower_bound(to));
-  for (auto* records : {&state.sessions, &state.transactions, &state.histories}) {
+  for (auto* records : {&state.sessions, &state.transactions, &state.notes}) {
     records->erase(records->lower_bound(session(from)), records->lower_bound(session(to)));
   }
 }
@@ -181,8 +181,8 @@ void MemoryStore::Apply(State& state, const StoreBatch& batch) {
             const SessionPlace place(c.partition, c.generation, c.index);
             state.transactions.erase(place);
             if (c.state) state.transactions.emplace(place, *c.state);
-          } else if constexpr (std::is_same_v<Change, StoreBatch::SetHistory>) {
-            state.histories.insert_or_assign({c.partition, c.generation, 0}, c.state);
+          } else if constexpr (std::is_same_v<Change, StoreBatch::SetNote>) {
+            state.notes.insert_or_assign({c.partition, c.generation, c.number}, c.state);
           } else if constexpr (std::is_same_v<Change, StoreBatch::SetDue>) {
             state.due.erase({c.partition, c.generation, c.entry});
             if (c.present) state.due.emplace(c.partition, c.generation, c.entry);
@@ -300,8 +300,8 @@ StatusOr<std::unique_ptr<PartitionSnapshot>> MemoryStore::OpenSnapshot(
                     latest_.sessions.lower_bound({partition, kBeyond, 0})};
   state.transactions = {latest_.transactions.lower_bound({partition, 0, 0}),
                         latest_.transactions.lower_bound({partition, kBeyond, 0})};
-  state.histories = {latest_.histories.lower_bound({partition, 0, 0}),
-                     latest_.histories.lower_bound({partition, kBeyond, 0})};
+  state.notes = {latest_.notes.lower_bound({partition, 0, 0}),
+                 latest_.notes.lower_bound({partition, kBeyond, 0})};
   const auto found = latest_.applied.find(partition);
   return std::make_unique<Snapshot>(
       partition, found == latest_.applied.end() ? AppliedRecord() : found->second, std::move(state),

@@ -85,7 +85,7 @@ class MemoryStore : public Store {
     std::map<Place, StoredValue> values;
     std::map<SessionPlace, std::string> sessions;
     std::map<SessionPlace, std::string> transactions;
-    std::map<SessionPlace, std::string> histories;  // The third number is 0.
+    std::map<SessionPlace, std::string> notes;
     std::set<DuePlace> due;
     std::map<PartitionId, AppliedRecord> applied;
   };

@@ -2420,7 +2420,8 @@ type WatchResponse struct {
 	// Every write that was acknowledged before this call began has been reported.
 	CaughtUp bool `protobuf:"varint,4,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`
 	// Every write that was acknowledged before this Unix time of the cluster has been reported. It
-	// trails the present by up to half a second, and stands still during an outage. 0: not known yet.
+	// trails the present by up to `progress_ms` and a few heartbeats, and stands still during an
+	// outage. 0: not known yet.
 	AsOfMs uint64 `protobuf:"varint,5,opt,name=as_of_ms,json=asOfMs,proto3" json:"as_of_ms,omitempty"`
 	// As in PingResponse.
 	ClusterId []byte `protobuf:"bytes,6,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`

@@ -151,11 +151,12 @@ TEST(RecordTest, OnlyAPartitionThatHasSeenATransactionCountsThem) {
 TEST(RecordTest, OnlyAPartitionWithReignsNamesOne) {
   AppliedRecord applied = kApplied;
   applied.reign_nonce = 0;
+  applied.removals = {.after = 3, .pages = 4};
   EXPECT_EQ(EncodeApplied(applied).front(), '\x04');
   EXPECT_EQ(DecodeApplied({}, EncodeApplied(applied)).value(), applied);
   applied.transactions = {.intents = 2, .records = 0};
   EXPECT_EQ(DecodeApplied({}, EncodeApplied(applied)).value(), applied);
-  EXPECT_EQ(DecodeHistory({}, EncodeHistory("state")).value(), "state");
+  EXPECT_EQ(DecodeNote({}, EncodeNote("state")).value(), "state");
 }
 
 TEST(RecordTest, FutureFormatIsRefusedNamingBoth) {

@@ -59,8 +59,8 @@ class StoreContractTest : public ::testing::Test {
         StoreBatch::DeleteSession{.partition = kPartition, .generation = 1, .client = client});
     return *this;
   }
-  StoreContractTest& SetHistory(const std::string& state, Generation generation = 1) {
-    batch_.Add(StoreBatch::SetHistory{kPartition, generation, state});
+  StoreContractTest& SetNote(const std::string& state, Generation generation = 1) {
+    batch_.Add(StoreBatch::SetNote{kPartition, generation, 7, state});
     return *this;
   }
 
@@ -294,12 +294,12 @@ TYPED_TEST(StoreContractTest, TransactionsAreListedByIndexAndGoWithTheirGenerati
   EXPECT_THAT(listed(2), ElementsAre(StoredTransaction{9, "later"}));
 }
 
-TYPED_TEST(StoreContractTest, TheHistoryIsReplacedAndGoesWithItsGeneration) {
+TYPED_TEST(StoreContractTest, ANoteIsReplacedAndGoesWithItsGeneration) {
   const auto stored = [this](Generation generation) {
-    return this->store().OpenRange(kPartition, {}).value()->History(generation).value();
+    return this->store().OpenRange(kPartition, {}).value()->Note(generation, 7).value();
   };
-  this->SetHistory("a long one").SetHistory("later", 2).SetApplied(1).Write();
-  this->SetHistory("short").Write();
+  this->SetNote("a long one").SetNote("later", 2).SetApplied(1).Write();
+  this->SetNote("short").Write();
   EXPECT_EQ(stored(1), "short");
   EXPECT_THAT(this->store().ScanDue(kPartition, 1, {}, 1, 1).value(), IsEmpty());
   this->Drop(1).Write();
