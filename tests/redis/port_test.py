@@ -311,17 +311,29 @@ class OneNodeTest(ClusterCase):
         await_that("it is logged", lambda: "asked for a database" in self.cluster.log("n1"))
         self.assertEqual([code(client("flushdb")), client("get", "db")], ["ERR", b"1"])
 
-    def test_a_flush_whose_client_has_left_spares_newer_writes(self):
+    def leave_a_flush(self, rest):
         client, old = self.connect(), [f"flushed:{i:05}" for i in range(20000)]
         for at in range(0, len(old), 1000):
             self.assertEqual(client("mset", *(word for key in old[at:at + 1000]
                                               for word in (key, "old"))), "OK")
         with Client(self.cluster.resp("n1")) as leaving:
-            leaving.socket.sendall(encode("flushdb"))
+            leaving.socket.sendall(encode("flushdb") + rest)
             await_that("the flush has begun", lambda: client("exists", old[0]) == 0)
         self.assertEqual(client("set", old[-1], "newer"), "OK")
         await_that("it has ended", lambda: client("exists", *old[-900:-1]) == 0)
         self.assertEqual(client("get", old[-1]), b"newer")
+
+    def test_a_flush_whose_client_has_left_spares_newer_writes(self):
+        self.leave_a_flush(b"")
+
+    def test_a_flush_whose_client_has_quit_and_left_spares_newer_writes(self):
+        self.leave_a_flush(encode("quit"))
+
+    def test_a_client_that_has_only_ended_its_writing_gets_all_replies(self):
+        client = self.connect()
+        client.socket.sendall(encode("dbsize") + b"PING\r\n" * 9000 + encode("quit"))
+        client.socket.shutdown(socket.SHUT_WR)
+        self.assertEqual([client.read() for _ in range(9002)][1:], ["PONG"] * 9000 + ["OK"])
 
     def test_watch_notices_a_write_of_kvctl(self):
         client = self.connect()

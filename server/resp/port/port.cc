@@ -124,6 +124,7 @@ void Port::OnEvent(uint64_t id, uint32_t events) {
   if (found == connections_.end()) return;
   Connection& connection = *found->second;
   MarkDue(id);
+  connection.has_hung_up |= (events & EPOLLRDHUP) != 0;
   const bool is_readable = (events & EPOLLIN) != 0 || connection.socket.read_awaits_output();
   if (is_readable && (connection.session == nullptr || connection.session->wants_input())) {
     return Read(id, connection);
@@ -206,6 +207,7 @@ void Port::Serve(uint64_t id) {
   connection.is_due = false;
   uint32_t events = connection.socket.read_awaits_output() ? EPOLLOUT : EPOLLIN;
   if (Session* session = connection.session.get()) {
+    if (connection.has_hung_up && session->dialogue().is_over()) session->OnClientLeft();
     session->Advance();
     ReportWrongDatabase(connection);
     const size_t unsent = session->unsent().size();
@@ -215,7 +217,8 @@ void Port::Serve(uint64_t id) {
     if (session->is_over()) backend_.After(kLingerFor, [this, id] { MarkDue(id); });
     if (written.bytes > 0 && (unsent >= Session::kMaxUnsentBytes || !session->wants_input()))
       MarkDue(id);
-    if (!session->wants_input()) events = 0;
+    // A flush has to learn that its client has left. EPOLLRDHUP stays set, so it is awaited once.
+    if (!session->wants_input()) events = connection.has_hung_up ? 0 : uint32_t{EPOLLRDHUP};
     if (written.bytes < unsent) events |= EPOLLOUT;
     bytes_ += session->bytes();
     bytes_ -= std::exchange(connection.bytes, session->bytes());

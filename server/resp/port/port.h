@@ -85,6 +85,7 @@ class Port {
     uint32_t events = 0;       // What epoll watches for.
     size_t bytes = 0;          // Its part of `bytes_`.
     bool is_due = false;       // It is in `due_`.
+    bool has_hung_up = false;  // The client sends no more, but input may be unread.
     bool is_reported = false;  // To Options::on_wrong_database.
   };
 
