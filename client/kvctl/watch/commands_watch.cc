@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <climits>
 #include <optional>
@@ -20,6 +21,7 @@
 #include "client/kvctl/watch/render_event.h"
 #include "client/kvctl/watch/resume_file.h"
 #include "client/kvctl/watch/told_keys.h"
+#include "common/text.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -47,6 +49,18 @@ std::string_view PieceForPipe(std::string_view lines) {
   return last == std::string_view::npos ? piece : piece.substr(0, last + 1);
 }
 
+std::string WarningOf(const ToldKeys::ClusterChange& change) {
+  constexpr size_t kKeysInWarning = 5;
+  std::string text = fmt::format("the watch has gone from cluster {} to cluster {}",
+                                 change.from.ToString(), change.to.ToString());
+  const std::vector<std::string>& keys = change.stranded;
+  if (!keys.empty()) text += fmt::format(", which lacks {}:", Plural(keys.size(), "key"));
+  for (size_t i = 0; i < std::min(keys.size(), kKeysInWarning); ++i) text += " " + ShowKey(keys[i]);
+  if (keys.size() > kKeysInWarning) text += " and more";
+  if (!keys.empty()) text += ". The command gets no deletion for that";
+  return text + ". If this is the wrong cluster, check the endpoints";
+}
+
 // Hands each update to standard output or to the command, and then to the resume file.
 class WatchRun {
  public:
@@ -62,13 +76,14 @@ class WatchRun {
                .has_values = !options.omit_values,
                .remembers_keys = command_ != nullptr,
                .tells_restarts = command_ == nullptr || line.Has("restarts"),
-               .begins_with_state = !options.from_now && options.resume.empty()}),
+               .begins_with_state = !options.from_now && options.resume.empty(),
+               .has_token = !options.resume.empty()}),
         watch_(session, std::move(keys), std::move(options), outage_) {}
 
   Result<> Run() {
     if (resume_ != nullptr) KVD_RETURN_IF_ERROR(resume_->Keep(told_));
     Result<> ended = Follow();
-    const Result<> saved = resume_ != nullptr ? resume_->Save() : Ok();
+    const Result<> saved = resume_ != nullptr ? resume_->Finish() : Ok();
     if (interruption_.asked()) {
       session_.Report(saved);
       interruption_.EndProcess();
@@ -96,6 +111,7 @@ class WatchRun {
   Result<> Handle(const client::WatchUpdate& update) {
     const bool catches_up = update.caught_up && !was_caught_up_;
     has_had_events_ |= !update.events.empty();
+    told_.OnCluster(update.cluster_id);
     const bool prints_all = command_ == nullptr && told_.is_blank();
     KVD_RETURN_IF_ERROR(prints_all ? PrintAll(update.events) : TellNews(update));
     if (catches_up && command_ == nullptr && session_.json()) {
@@ -114,11 +130,17 @@ class WatchRun {
     }
     if (update.caught_up) KVD_RETURN_IF_ERROR(SettleDoubts());
     told_.OnUpdateDone(update.caught_up);
+    if (update.caught_up && command_ != nullptr) {
+      if (const auto change = told_.TakeClusterChange()) {
+        session_.Warn("CLUSTER_CHANGED", WarningOf(*change));
+      }
+    }
     if (told_.may_have_missed_deletions() && !std::exchange(has_warned_of_deletions_, true)) {
-      session_.Warn(
-          "DELETIONS_UNKNOWN",
-          "the watch was away too long, and does not remember all keys, so the command "
-          "may have missed deletions; compare its keys with kvctl keys, or see --restarts");
+      session_.Warn("DELETIONS_UNKNOWN",
+                    "the watch had to read its keys anew, and does not remember all that the "
+                    "command has, so it may have missed deletions; compare with kvctl keys. To "
+                    "give it that memory, remove the file of --resume once, and start without "
+                    "--from-now. For more than 4 MiB of keys, see --restarts");
     }
     return Ok();
   }
@@ -130,6 +152,7 @@ class WatchRun {
       return MustEnd() ? Duration::zero() : session_.TimeLeft().value_or(unlimited);
     };
     for (const client::WatchEvent& event : told_.NewsOf(events)) {
+      if (resume_ != nullptr && command_ != nullptr) KVD_RETURN_IF_ERROR(resume_->BeforeCommand());
       KVD_RETURN_IF_ERROR(command_ != nullptr ? RunForEvent(*command_, event, time_to_run)
                                               : PrintLines(EventLine(event, style_)));
       told_.OnTold(event);

@@ -36,7 +36,14 @@ Result<> ResumeFile::Keep(ToldKeys& told) {
   if (told_line_.empty()) return Ok();
   const auto bytes = formats::FromBase64(std::exchange(told_line_, {}));
   if (!bytes.ok() || !told.Decode(*bytes)) return NotOurs();
+  is_of_last_run_ = true;
   return Ok();
+}
+
+Result<> ResumeFile::BeforeCommand() {
+  if (!is_of_last_run_) return Ok();
+  has_unsaved_events_ = true;
+  return Save();
 }
 
 Failure ResumeFile::NotOurs() const {
@@ -55,14 +62,16 @@ Result<> ResumeFile::OnHandled(const client::WatchUpdate& update) {
   return saved_.empty() || file_.IsDue(has_unsaved_events_) ? Save() : Ok();
 }
 
-Result<> ResumeFile::Save() {
-  if (token_ == saved_ && !has_unsaved_events_) return Ok();
+Result<> ResumeFile::Save(bool is_final) {
+  if (token_ == saved_ && !has_unsaved_events_ && !(is_final && awaits_final_)) return Ok();
   if (has_unsaved_events_) KVD_RETURN_IF_ERROR(FromLocal(console_.FinishOut()));
-  KVD_RETURN_IF_ERROR(
-      file_.Write(fmt::format("{} {}\n{}", kResumeFormat,
-                              token_.empty() ? std::string(kNoToken) : formats::ToBase64(token_),
-                              told_->is_blank() ? "" : formats::ToBase64(told_->Encode()) + "\n")));
+  KVD_RETURN_IF_ERROR(file_.Write(
+      fmt::format("{} {}\n{}", kResumeFormat,
+                  token_.empty() ? std::string(kNoToken) : formats::ToBase64(token_),
+                  told_->is_blank() ? "" : formats::ToBase64(told_->Encode(is_final)) + "\n")));
   saved_ = token_;
+  is_of_last_run_ = false;
+  awaits_final_ = !is_final && !told_->is_blank();
   has_unsaved_events_ = false;
   return Ok();
 }

@@ -1,6 +1,7 @@
 // The file of `watch --resume`. Its first line has the token behind the last update that was
-// handled completely. A second line may have what the reader was told (told_keys.h). Releases that
-// do not know that line ignore it.
+// handled completely. A second line may have what the reader was told (told_keys.h). Releases
+// before 0.10.0 ignore that line. They refuse the file if it has "-" for a token, as it does until
+// the first update is handled completely.
 //
 // Threading: confined to the main thread.
 #pragma once
@@ -29,14 +30,19 @@ class ResumeFile {
   // before the following methods.
   Result<> Keep(ToldKeys& told);
 
+  // Notes in the file that a run goes on, so that the next one knows if this one is killed.
+  Result<> BeforeCommand();
+
   // Record that one event, or all of `update`, is handled, and save if that is due.
   Result<> OnTold();
   Result<> OnHandled(const client::WatchUpdate& update);
 
-  // Saves what is unsaved. First makes standard output durable if it is a file.
-  Result<> Save();
+  // Saves what is unsaved at the end of a run.
+  Result<> Finish() { return Save(/*is_final=*/true); }
 
  private:
+  // First makes standard output durable if it is a file.
+  Result<> Save(bool is_final = false);
   [[nodiscard]] Failure NotOurs() const;
 
   Console& console_;
@@ -46,6 +52,8 @@ class ResumeFile {
   std::string told_line_;  // As it was read.
   const ToldKeys* told_ = nullptr;
   bool has_unsaved_events_ = false;
+  bool is_of_last_run_ = false;  // The second line is still that which was read.
+  bool awaits_final_ = false;    // The second line says that its run goes on.
 };
 
 }  // namespace kvd::kvctl

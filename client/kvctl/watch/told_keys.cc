@@ -1,6 +1,7 @@
 #include "client/kvctl/watch/told_keys.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/bytes.h"
 #include "common/hash.h"
@@ -10,8 +11,9 @@ namespace {
 
 using client::WatchEvent;
 
-constexpr uint8_t kToldFormat = 1;
+constexpr uint8_t kToldFormat = 2;
 constexpr uint64_t kAbsentDigest = 0;
+constexpr uint64_t kForeignDigest = 1;    // Of a put that another cluster has sent.
 constexpr size_t kBytesPerKnownKey = 16;  // What Encode() writes beside the key.
 
 uint64_t DigestOfEvent(const WatchEvent& event) {
@@ -42,7 +44,38 @@ auto CoveredBy(const WatchEvent& restart, Map& places) {
   return std::pair(first, places.lower_bound({PartitionId{restart.partition.value + 1}, ""}));
 }
 
+Uuid ReadClusterId(ByteReader& in) {
+  return Uuid::FromBytes(in.String().value_or("")).value_or(Uuid());
+}
+
 }  // namespace
+
+void ToldKeys::OnCluster(const Uuid& id) {
+  if (id.is_nil() || id == cluster_) return;
+  const Uuid left = std::exchange(cluster_, id);
+  if (left.is_nil()) return;
+  former_cluster_ = left;
+  may_be_elsewhere_ = true;
+  restarts_.clear();
+  for (auto& [place, told] : ahead_) {
+    told = {.digest = told.digest == kAbsentDigest ? kAbsentDigest : kForeignDigest};
+  }
+  for (const auto& [place, digest] : std::exchange(known_, {})) {
+    stranded_[place.second] = {left, place.first, digest};
+  }
+  std::erase_if(stranded_, [&](const auto& entry) {
+    const auto& [key, origin] = entry;
+    if (origin.cluster == id) known_[{origin.partition, key}] = origin.digest;
+    return origin.cluster == id;
+  });
+}
+
+std::optional<ToldKeys::ClusterChange> ToldKeys::TakeClusterChange() {
+  if (former_cluster_.is_nil()) return std::nullopt;
+  ClusterChange change{std::exchange(former_cluster_, {}), cluster_, {}};
+  for (const auto& [key, origin] : stranded_) change.stranded.push_back(key);
+  return change;
+}
 
 std::vector<WatchEvent> ToldKeys::NewsOf(std::span<const WatchEvent> events) {
   const WatchEvent& event = events.front();
@@ -56,13 +89,17 @@ std::vector<WatchEvent> ToldKeys::NewsOf(std::span<const WatchEvent> events) {
 bool ToldKeys::IsNews(const WatchEvent& event) {
   const Place place{event.partition, event.key};
   const uint64_t digest = DigestOfEvent(event);
+  const auto known = known_.find(place);
+  const bool deletes_unknown = digest == kAbsentDigest && known == known_.end();
   if (const auto at = ahead_.find(place); at != ahead_.end() && !at->second.is_reached) {
     Ahead& told = at->second;
     if (event.version < told.version) return false;
-    told.is_reached = told.digest == digest;
+    const bool is_only_lacking =
+        deletes_unknown && told.digest == kForeignDigest && event.version == 0;
+    told.is_reached = told.digest == digest || is_only_lacking;
     return !told.is_reached;
   }
-  const auto known = known_.find(place);
+  if (deletes_unknown) return !knows_all_ || may_lag_ || stranded_.contains(event.key);
   return !options_.has_values || known == known_.end() || known->second != digest;
 }
 
@@ -70,19 +107,24 @@ std::vector<WatchEvent> ToldKeys::DeletionsOf(const WatchEvent& restart,
                                               std::span<const WatchEvent> following) {
   std::set<std::string> gone;
   for (auto [at, end] = CoveredBy(restart, known_); at != end; ++at) gone.insert(at->first.second);
-  if (!knows_all_ && options_.keys.key) gone.insert(*options_.keys.key);
+  const bool can_name_key = options_.keys.key && !may_be_elsewhere_;
+  if (!knows_all_ && can_name_key) gone.insert(*options_.keys.key);
   for (auto [at, end] = CoveredBy(restart, ahead_); at != end; ++at) {
     Ahead& told = at->second;
     told.version = 0;  // Versions may go down at a restart.
     told.is_reached = false;
-    if (told.digest != kAbsentDigest) gone.insert(at->first.second);
+    if (told.digest != kAbsentDigest && told.digest != kForeignDigest)
+      gone.insert(at->first.second);
   }
+  bool has_the_key = false;
   for (const WatchEvent& event : following) {
     if (event.kind == WatchEvent::Kind::kPut && event.partition == restart.partition) {
       gone.erase(event.key);
+      has_the_key |= options_.keys.key.has_value();
     }
   }
-  may_have_missed_deletions_ |= !knows_all_ && !options_.keys.key && !options_.tells_restarts;
+  may_have_missed_deletions_ |=
+      !knows_all_ && !can_name_key && !has_the_key && !options_.tells_restarts;
   std::vector<WatchEvent> deletions;
   deletions.reserve(gone.size());
   for (const std::string& key : gone) deletions.push_back(DeletionAt(restart.partition, key));
@@ -100,6 +142,7 @@ void ToldKeys::OnTold(const WatchEvent& event) {
   }
   const Place place{event.partition, event.key};
   knows_all_ |= options_.keys.key && options_.remembers_keys;
+  Unstrand(event.key);
   ahead_[place] = {.digest = digest, .version = event.version, .is_reached = true};
   digest == kAbsentDigest ? Forget(place) : Remember(place, digest);
 }
@@ -121,6 +164,19 @@ void ToldKeys::Forget(const Place& place) {
   known_.erase(known);
 }
 
+void ToldKeys::Strand(const std::string& key, const Stranded& origin) {
+  if (!options_.remembers_keys || !IsWatched(key)) return;
+  if (stranded_.emplace(key, origin).second) known_bytes_ += kBytesPerKnownKey + key.size();
+}
+
+void ToldKeys::Unstrand(const std::string& key) {
+  const auto stranded = stranded_.find(key);
+  if (stranded == stranded_.end()) return;
+  ahead_.erase({stranded->second.partition, key});  // This cluster may place it elsewhere.
+  known_bytes_ -= kBytesPerKnownKey + key.size();
+  stranded_.erase(stranded);
+}
+
 std::vector<WatchEvent> ToldKeys::Doubts() {
   std::vector<WatchEvent> doubts;
   for (auto& [place, told] : ahead_) {
@@ -133,7 +189,9 @@ std::vector<WatchEvent> ToldKeys::Doubts() {
 
 void ToldKeys::OnUpdateDone(bool caught_up) {
   std::erase_if(ahead_, [](const auto& entry) { return entry.second.is_reached; });
-  if (caught_up) restarts_.clear();
+  if (!caught_up) return;
+  restarts_.clear();
+  may_be_elsewhere_ = may_lag_ = false;
 }
 
 bool ToldKeys::IsWatched(std::string_view key) const {
@@ -141,9 +199,17 @@ bool ToldKeys::IsWatched(std::string_view key) const {
   return keys.key ? key == *keys.key : key.starts_with(keys.prefix);
 }
 
-std::string ToldKeys::Encode() const {
+std::string ToldKeys::Encode(bool is_final) const {
   ByteWriter out;
-  out.U8(kToldFormat).U8(knows_all_ ? 1 : 0).U64(known_.size());
+  out.U8(kToldFormat)
+      .U8(knows_all_ ? 1 : 0)
+      .U8(may_be_elsewhere_ ? 1 : 0)
+      .U8(may_lag_ || !is_final ? 1 : 0);
+  out.String(cluster_.ToBytes()).String(former_cluster_.ToBytes()).U64(stranded_.size());
+  for (const auto& [key, origin] : stranded_) {
+    out.String(key).String(origin.cluster.ToBytes()).U32(origin.partition.value).U64(origin.digest);
+  }
+  out.U64(known_.size());
   for (const auto& [place, digest] : known_) {
     out.U32(place.first.value).String(place.second).U64(digest);
   }
@@ -160,6 +226,18 @@ bool ToldKeys::Decode(std::string_view bytes) {
   ByteReader in(bytes);
   if (in.U8() != kToldFormat) return false;
   knows_all_ = in.U8() == 1 && options_.remembers_keys;
+  may_be_elsewhere_ = in.U8() == 1;
+  may_lag_ = in.U8() == 1;
+  cluster_ = ReadClusterId(in);
+  former_cluster_ = ReadClusterId(in);
+  for (uint64_t left = in.U64().value_or(0); left > 0; --left) {
+    const std::string key(in.String().value_or(""));
+    const Uuid cluster = ReadClusterId(in);
+    const PartitionId partition{in.U32().value_or(0)};
+    const auto digest = in.U64();
+    if (!digest) return false;
+    Strand(key, {cluster, partition, *digest});
+  }
   for (const bool is_ahead : {false, true}) {
     for (uint64_t left = in.U64().value_or(0); left > 0; --left) {
       const PartitionId partition{in.U32().value_or(0)};
@@ -172,7 +250,11 @@ bool ToldKeys::Decode(std::string_view bytes) {
       if (!is_ahead) Remember(place, *digest);
     }
   }
-  while (in.rest().size() >= sizeof(uint64_t)) restarts_.insert(in.U64().value_or(0));
+  while (!in.rest().empty()) {
+    const auto digest = in.U64();
+    if (!digest) return false;
+    restarts_.insert(*digest);
+  }
   return in.exhausted();
 }
 

@@ -167,8 +167,12 @@ TEST_F(KvctlWatchTest, ACommandGetsARestartOnlyIfItAsksForIt) {
     words.insert(words.begin(), {"watch", "--resume", token_, "--exec", tell});
     return At(other.endpoints(), std::move(words));
   };
-  EXPECT_THAT(UntilCaughtUp(resume(saved, {})),
-              ::testing::AnyOf("deleted k \nput new w\n", "put new w\ndeleted k \n"));
+  {
+    const Process elsewhere(resume(saved, {}));
+    ASSERT_TRUE(Says(elsewhere, "caught up")) << elsewhere.err();
+    EXPECT_EQ(elsewhere.out(), "put new w\n");
+    EXPECT_THAT(elsewhere.err(), HasSubstr("which lacks 1 key"));
+  }
   EXPECT_THAT(UntilCaughtUp(resume(saved, {"--restarts"})), HasSubstr("restart"));
 
   const Process of_old_release(resume(saved.substr(0, saved.find('\n') + 1), {}));

@@ -53,6 +53,8 @@ class ToldKeysTest : public ::testing::Test {
     EXPECT_TRUE(told_.Decode(saved));
   }
 
+  static Uuid ClusterId(char byte) { return *Uuid::FromBytes(std::string(16, byte)); }
+
   void Use(ToldKeys::Options options) { told_ = ToldKeys(options_ = std::move(options)); }
 
   ToldKeys::Options options_;
@@ -125,6 +127,56 @@ TEST_F(ToldKeysTest, WithoutMemoryOnlyTheDeletionOfOneWatchedKeyIsKnown) {
   Use({.begins_with_state = false});
   EXPECT_EQ(Update({Restart()}), "");
   EXPECT_TRUE(told_.may_have_missed_deletions());
+}
+
+TEST_F(ToldKeysTest, WhatAnotherClusterLacksIsNotDeletedAndMayComeBack) {
+  told_.OnCluster(ClusterId('a'));
+  Update({Put("back", 1), Put("both", 2), Put("never", 3)});
+  Update({Put("ahead", 4), Put("z", 5)}, 1);
+  told_.OnCluster(ClusterId('b'));
+  EXPECT_EQ(Update({Restart(), Put("both", 2)}), "put both=v;");
+  EXPECT_EQ(Update(told_.Doubts()), "");
+  RunAgain();
+  const auto change = told_.TakeClusterChange().value_or(ToldKeys::ClusterChange{});
+  EXPECT_EQ(change.from, ClusterId('a'));
+  EXPECT_EQ(change.to, ClusterId('b'));
+  EXPECT_THAT(change.stranded, ::testing::ElementsAre("ahead", "back", "never"));
+  EXPECT_FALSE(told_.TakeClusterChange());
+
+  EXPECT_EQ(Update({Put("back", 1)}), "put back=v;");
+  EXPECT_EQ(Update({Restart(), Put("both", 2)}), "deleted back=;");
+  EXPECT_EQ(Update({Deleted("never", 9)}), "deleted never=;");
+}
+
+TEST_F(ToldKeysTest, BackAtItsClusterTheWatchTellsWhatHasHappenedThere) {
+  told_.OnCluster(ClusterId('a'));
+  Update({Put("gone", 1), Put("same", 2)});
+  told_.OnCluster(ClusterId('b'));
+  EXPECT_EQ(Update({Restart(), Put("other", 1)}), "put other=v;");
+  RunAgain();
+  told_.OnCluster(ClusterId('a'));
+  EXPECT_EQ(Update({Restart(), Put("same", 2)}), "deleted gone=;");
+}
+
+TEST_F(ToldKeysTest, ATokenOfAnUnknownClusterDeletesNoWatchedKey) {
+  Use({.keys = {.key = "k"}, .begins_with_state = false, .has_token = true});
+  told_.OnCluster(ClusterId('b'));
+  EXPECT_EQ(Update({Restart("k")}), "");
+  EXPECT_TRUE(told_.may_have_missed_deletions());
+}
+
+TEST_F(ToldKeysTest, TheDeletionOfAnAbsentKeyIsNoNewsUnlessTheReaderMayHaveIt) {
+  EXPECT_EQ(Update({Put("k", 1), Deleted("k", 2), Deleted("k", 3), Deleted("never", 4)}),
+            "put k=v;deleted k=;");
+  const std::string of_killed_run = told_.Encode(/*is_final=*/false);
+  Use({});
+  ASSERT_TRUE(told_.Decode(of_killed_run));
+  EXPECT_EQ(Update({Deleted("unsaved", 5)}), "deleted unsaved=;");
+  told_.OnUpdateDone(/*caught_up=*/true);
+  EXPECT_EQ(Update({Deleted("never", 6)}), "");
+
+  Use({.begins_with_state = false});
+  EXPECT_EQ(Update({Deleted("unseen", 1)}), "deleted unseen=;");
 }
 
 TEST_F(ToldKeysTest, ItsMemoryIsBoundedAndItSaysWhenThatMatters) {
