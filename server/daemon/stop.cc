@@ -72,16 +72,35 @@ OrFailure<Ended> ConfirmAbsence(std::string_view why, const config::HostPort& li
                                            *user, listen.ToString(), advice)};
 }
 
-std::optional<ExitError> WhyNotTheNode(const LockHolder& holder, const Setup& setup) {
+constexpr std::string_view kOtherWaysToStop =
+    "use kvd --stop --pid-file FILE with no other option, or kill it";
+
+// For a node that its data directory does not show. Returns nullopt unless the holder of the
+// default pid file listens at the node's address.
+std::optional<OrFailure<Ended>> StopByDefaultPidFile(NodeCommandLine line, const Setup& setup) {
+  if (!WhoListensOn(setup.node.listen)) return std::nullopt;
+  line.pid_file.reset();
+  const auto found = PidFileOf(line);
+  const auto* pid_file = std::get_if<std::string>(&found);
+  if (pid_file == nullptr) return std::nullopt;
+  const auto holder = FindHolderOfPidFile(*pid_file);
+  const auto* pid = std::get_if<std::optional<pid_t>>(&holder);
+  if (pid == nullptr || !*pid || !ListensOn(**pid, setup.node.listen)) return std::nullopt;
+  return Terminate(**pid, *pid_file);
+}
+
+std::optional<ExitError> WhyNotTheNode(const LockHolder& holder,
+                                       const std::optional<storage::NodeIdentity>& identity,
+                                       const Setup& setup) {
   const std::string& folder = setup.node.data_dir;
-  const auto identity = storage::PeekIdentity(folder);
-  Status ours = identity.status();
-  if (ours.ok() && *identity) ours = CheckIsOurs(**identity, setup);
-  if (!ours.ok()) {
-    return ExitError{kConfiguration,
-                     fmt::format("nothing is stopped: what runs in {} is not known to be node {} "
-                                 "of {}; name the cluster file that it was started with ({})",
-                                 folder, setup.node.name, setup.path, Message(ours))};
+  if (identity && !CheckIsOurs(*identity, setup).ok()) {
+    return ExitError{
+        kConfiguration,
+        fmt::format("nothing is stopped: {} is in use by node {} of cluster {} (id {}), "
+                    "which is not node {} of {}; name the cluster file and the node "
+                    "that it was started with",
+                    folder, identity->node_name, identity->cluster_name,
+                    identity->cluster_id.ToString(), setup.node.name, setup.path)};
   }
   const bool has_signed = storage::SignerOfLock(folder).value_or(holder.own_pid) == holder.own_pid;
   if (holder.pid == 0 || (has_signed && holder.first_argument != "recover")) return std::nullopt;
@@ -90,16 +109,25 @@ std::optional<ExitError> WhyNotTheNode(const LockHolder& holder, const Setup& se
                                         folder, holder.pid)};
 }
 
-OrFailure<Ended> StopByDataDir(const Setup& setup) {
+OrFailure<Ended> StopByDataDir(const NodeCommandLine& line, const Setup& setup) {
   const std::string& folder = setup.node.data_dir;
   const auto found = FindHolderOfLock(storage::LockFileOf(folder));
   if (const auto* failure = std::get_if<ExitError>(&found)) return *failure;
   const auto& holder = std::get<std::optional<LockHolder>>(found);
   if (!holder) {
-    return ConfirmAbsence("no process uses the data directory " + folder, setup.node.listen,
-                          "if that is this node, give the --data-dir that it was started with");
+    if (auto stopped = StopByDefaultPidFile(line, setup)) return *stopped;
+    return ConfirmAbsence("no process has locked the data directory " + folder, setup.node.listen,
+                          fmt::format("if that is this node, {}", kOtherWaysToStop));
   }
-  if (auto failure = WhyNotTheNode(*holder, setup)) return *failure;
+  const auto identity = storage::PeekIdentity(folder);
+  if (!identity.ok()) {
+    if (auto stopped = StopByDefaultPidFile(line, setup)) return *stopped;
+    return ExitError{kConfiguration,
+                     fmt::format("nothing is stopped: pid {} has locked {}, whose file IDENTITY is "
+                                 "damaged or unreadable; if that process is node {}, {}",
+                                 holder->pid, folder, setup.node.name, kOtherWaysToStop)};
+  }
+  if (auto failure = WhyNotTheNode(*holder, *identity, setup)) return *failure;
   auto stopped = Terminate(holder->pid, folder);
   if (std::holds_alternative<ExitError>(stopped)) return stopped;
 
@@ -109,6 +137,26 @@ OrFailure<Ended> StopByDataDir(const Setup& setup) {
   return ExitError{kLocked, fmt::format("pid {} has stopped, but {} is in use again; if a service "
                                         "manager restarts the node, stop it there",
                                         holder->pid, folder)};
+}
+
+// Stops the holder of `pid_file` only if it is the node of `setup`. Its address tells that if
+// nobody has locked the data directory.
+OrFailure<Ended> StopByBoth(const NodeCommandLine& line, const std::string& pid_file,
+                            const Setup& setup) {
+  const auto named = FindHolderOfPidFile(pid_file);
+  if (const auto* failure = std::get_if<ExitError>(&named)) return *failure;
+  const auto pid = std::get<std::optional<pid_t>>(named);
+  if (!pid) return StopByDataDir(line, setup);
+  const auto found = FindHolderOfLock(storage::LockFileOf(setup.node.data_dir));
+  if (const auto* failure = std::get_if<ExitError>(&found)) return *failure;
+  const auto& holder = std::get<std::optional<LockHolder>>(found);
+  if (*pid <= 0 || (holder ? holder->pid == *pid : ListensOn(*pid, setup.node.listen))) {
+    return Terminate(*pid, pid_file);
+  }
+  return ExitError{kConfiguration,
+                   fmt::format("nothing is stopped: pid {} of {} has not locked {}, so it is not "
+                               "node {} of {}; give only --pid-file, or only the other options",
+                               *pid, pid_file, setup.node.data_dir, setup.node.name, setup.path)};
 }
 
 OrFailure<Ended> StopDev(const NodeCommandLine& line) {
@@ -125,16 +173,21 @@ OrFailure<Ended> StopDev(const NodeCommandLine& line) {
 
 OrFailure<Ended> StopNode(const NodeCommandLine& line) {
   if (line.action == NodeCommandLine::Action::kDev) return StopDev(line);
-  if (line.pid_file) {
-    if (auto stopped = StopByPidFile(*line.pid_file)) return *stopped;
-  }
   const auto setup = MakeSetup(line);
   const auto* failure = std::get_if<ExitError>(&setup);
   const bool names_node = line.config_path || line.node_flag || line.overrides.data_dir;
-  if (line.pid_file && (failure != nullptr || !names_node)) {
-    return NothingStopped("no process has the pid file " + *line.pid_file);
+  if (line.pid_file) {
+    if (names_node && failure == nullptr)
+      return StopByBoth(line, *line.pid_file, std::get<Setup>(setup));
+    if (auto stopped = StopByPidFile(*line.pid_file)) return *stopped;
+    const std::string why = "no process has the pid file " + *line.pid_file;
+    if (!names_node) return NothingStopped(why);
+    return ExitError{
+        failure->code,
+        fmt::format("nothing is stopped: {}, and the cluster file does not tell the node: {}", why,
+                    failure->message)};
   }
-  if (failure == nullptr) return StopByDataDir(std::get<Setup>(setup));
+  if (failure == nullptr) return StopByDataDir(line, std::get<Setup>(setup));
   const bool has_lines = failure->message.ends_with('\n');
   return ExitError{failure->code,
                    fmt::format("{}{}kvd --stop --pid-file FILE needs no cluster file{}",

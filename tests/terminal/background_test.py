@@ -73,10 +73,46 @@ class BackgroundTest(HomeTest):
         self.assertEqual(node.poll(), 0)
         self.assertIn("nothing is stopped", self.out(f"{NODE} --stop"))
 
+    def assert_stop_fails(self, command, code, says):
+        ended = self.sh(f"{command} --stop")
+        self.assertEqual(ended.returncode, code, ended)
+        self.assertRegex(ended.stderr, says)
+
+    def test_stop_refuses_the_pid_file_of_another_node(self):
+        (self.home / "b").mkdir()
+        other = Cluster(self.home / "b", ("n1",), "shop", 16)
+        self.addCleanup(other.end)
+        self.addCleanup(self.sh, "kvd --stop --pid-file b.pid")
+        node_b = "kvd --config b/cluster.yaml --node n1 --pid-file b.pid"
+        self.out(f"{node_b} --background")
+        self.assert_stop_fails(f"{NODE} --pid-file b.pid", 78, "is not node n1")
+        self.out(f"{NODE} --background")
+        self.assert_stop_fails(f"{NODE} --pid-file b.pid", 78, "is not node n1")
+        self.assertIn("has stopped", self.out(f"{node_b} --stop"))
+
+    def test_stop_finds_a_node_that_its_data_directory_does_not_show(self):
+        node = f"{NODE} --data-dir data"
+        self.out(f"{node} --background && rm data/LOCK")
+        self.assertIn("has stopped", self.out(f"{node} --stop"))
+        self.out(f"{node} --background && mkdir sub")
+        self.assertIn("has stopped", self.out(
+            "cd sub && kvd --config ../cluster.yaml --node n1 --data-dir data --stop"))
+        self.out(f"{node} --background && echo damaged >data/IDENTITY")
+        self.assert_stop_fails(f"HOME=/nonexistent {node}", 78, "IDENTITY is damaged.*--pid-file")
+        self.assertIn("has stopped", self.out(f"{node} --stop"))
+
+    def test_a_local_folder_with_the_name_of_another_machine_gets_a_warning(self):
+        self.out(f"{NODE} --background && kvctl -t 1m put foo bar && mkdir user@host:")
+        for path, warns in (("user@host:/kvd", True), ("./user@host:/kvd", False)):
+            ended = self.sh(f"kvctl backup create {path}")
+            self.assertEqual((ended.returncode, "is a local path" in ended.stderr), (0, warns))
+
     def test_stop_fails_where_it_leaves_a_node_running(self):
         self.out(f"{NODE} --background && sed 's/name: demo/name: shop/' cluster.yaml >shop.yaml")
-        self.assertEqual(self.sh("kvd --config shop.yaml --node n1 --stop").returncode, 78)
-        self.assertEqual(self.sh(f"{NODE} --data-dir other --stop").returncode, 69)
+        self.assert_stop_fails("kvd --config shop.yaml --node n1", 78, "started with\\W*$")
+        self.assert_stop_fails(f"HOME=/nonexistent {NODE} --data-dir other", 69, "--pid-file.*kill")
+        (self.home / "broken.yaml").write_text("version: 1\nnodez: []\n")
+        self.assert_stop_fails("kvd -c broken.yaml -n n1 --pid-file typo.pid", 78, "nodez")
         dev = f"kvd --dev --listen {self.cluster.endpoints()} --stop"
         self.assertEqual(self.sh(dev).returncode, 69)
         self.assertTrue(self.serves())

@@ -76,12 +76,18 @@ bool HasOneOf(const std::set<std::string>& sockets, const std::filesystem::path&
   return false;
 }
 
-// Returns "pid 812 (redis-server)", or "another process" if /proc does not show the holder.
-std::string HolderOf(const std::string& address, uint16_t port) {
+// As the links in /proc/PID/fd name them.
+std::set<std::string> ListeningSockets(const std::string& address, uint16_t port) {
   std::set<std::string> sockets;
   for (const std::string& inode : ListeningInodes(address, port)) {
     sockets.insert("socket:[" + inode + "]");
   }
+  return sockets;
+}
+
+// Returns "pid 812 (redis-server)", or "another process" if /proc does not show the holder.
+std::string HolderOf(const std::string& address, uint16_t port) {
+  const std::set<std::string> sockets = ListeningSockets(address, port);
   std::error_code error;
   for (std::filesystem::directory_iterator at("/proc", error), end;
        !sockets.empty() && !error && at != end; at.increment(error)) {
@@ -175,6 +181,16 @@ std::optional<std::string> WhoListensOn(const config::HostPort& at) {
     if (!ListeningInodes(address, at.port).empty()) return HolderOf(address, at.port);
   }
   return std::nullopt;
+}
+
+bool ListensOn(pid_t pid, const config::HostPort& at) {
+  AddressList list(nullptr, freeaddrinfo);
+  if (LookUp(at, list) != 0) return false;
+  for (const addrinfo* one = list.get(); one != nullptr; one = one->ai_next) {
+    const auto sockets = ListeningSockets(AsInProc(*one->ai_addr), at.port);
+    if (HasOneOf(sockets, fmt::format("/proc/{}", pid))) return true;
+  }
+  return false;
 }
 
 bool IsOfAnotherHost(const config::HostPort& at) {

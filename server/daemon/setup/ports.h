@@ -4,6 +4,8 @@
 // Another process may take a port between this check and gRPC's own attempt. Then gRPC fails.
 #pragma once
 
+#include <sys/types.h>
+
 #include <optional>
 #include <string>
 
@@ -18,6 +20,9 @@ namespace kvd::daemon {
 
 // Returns "pid 812 (kvd)" or "another process" if `at` is in use on this machine.
 [[nodiscard]] std::optional<std::string> WhoListensOn(const config::HostPort& at);
+
+// Whether /proc shows that the process `pid` listens on `at`.
+[[nodiscard]] bool ListensOn(pid_t pid, const config::HostPort& at);
 
 // Whether `at` has addresses, none of which is of this machine.
 [[nodiscard]] bool IsOfAnotherHost(const config::HostPort& at);
