@@ -36,9 +36,17 @@ class EnvRecords final : public RecordReader {
   [[nodiscard]] std::string description() const override { return "a .env file"; }
 
   [[nodiscard]] std::vector<std::string> caveats() const override {
-    if (variables_ == 0) return {};
-    return {"${...} is stored as it is written, and not expanded, in " +
-            Plural(variables_, "value")};
+    std::vector<std::string> all;
+    if (variables_ > 0) {
+      all.push_back("${...} is stored as it is written, and not expanded, in " +
+                    Plural(variables_, "value"));
+    }
+    if (open_backticks_ > 0) {
+      all.push_back(
+          "an opening backtick is stored as it is written, and quotes no further lines, in " +
+          Plural(open_backticks_, "value"));
+    }
+    return all;
   }
 
   // Returns false if a comment exceeds kMaxLineBytes.
@@ -81,19 +89,19 @@ class EnvRecords final : public RecordReader {
       flaw = ReadQuoted(value);
     } else if (first == '`' && HasClosingBacktick()) {
       flaw = Flaw{value.place,
-                  "backticks are quotes for some programs and a command for a shell; put the value "
-                  "in single or double quotes",
-                  /*is_final=*/true};
+                  "backticks around a value are quotes for some programs and a command for a "
+                  "shell; put the value in single or double quotes"};
     } else if (first != '#' || in_.offset() == after_sign) {
       ReadPlain(value.text);
     }
+    if (first == '`' && !flaw) ++open_backticks_;
     if (first != '\'' && value.text.find("${") != std::string::npos) ++variables_;
     return flaw;
   }
 
-  // As with other quotes, it may be in a later line.
+  // Looks only at the current line.
   bool HasClosingBacktick() {
-    for (size_t ahead = 1; ahead < kEnvLookahead && in_.Peek(ahead) != Cursor::kEnd; ++ahead) {
+    for (size_t ahead = 1; ahead < kEnvLookahead && !EndsEnvLine(in_.Peek(ahead)); ++ahead) {
       if (in_.Peek(ahead) == '`') return true;
     }
     return false;
@@ -134,6 +142,7 @@ class EnvRecords final : public RecordReader {
 
   Cursor& in_;
   uint64_t variables_ = 0;
+  uint64_t open_backticks_ = 0;
 };
 
 }  // namespace

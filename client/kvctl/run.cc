@@ -98,7 +98,8 @@ ExitCode RunIn(ShellState* shell, const std::vector<std::string>& words, const W
     return fail_early(line.status());
   }
   line->resumes_shell = resumes_shell;
-  const Result<> resolved = ResolvePaths(*line, environment("HOME").value_or(""));
+  std::vector<std::string> path_warnings;
+  const Result<> resolved = ResolvePaths(*line, environment("HOME").value_or(""), &path_warnings);
   if (!resolved.ok()) return fail_early(resolved.status());
   auto settings = SettingsOf(*line, environment, console);
   if (!settings.ok()) return fail_early(settings.status());
@@ -108,6 +109,7 @@ ExitCode RunIn(ShellState* shell, const std::vector<std::string>& words, const W
     return RunIn(&state, next, instead, environment, console);
   };
   Session session(*std::move(settings), console, shell, launch);
+  for (const std::string& warning : path_warnings) session.Warn("PATH_IS_LOCAL", warning);
   return session.Report(work ? work(session) : Dispatch(session, *line));
 }
 

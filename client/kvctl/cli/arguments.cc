@@ -103,24 +103,38 @@ Result<> TakeRange(const CommandLine& line, const std::string* prefix, client::K
                                   ShowKey(range.start), ShowKey(range.end)));
 }
 
+// Whether the colon is that of HH:MM.
+bool IsInTimeOfDay(std::string_view before, std::string_view after) {
+  constexpr std::string_view kDigits = "0123456789";
+  const size_t digits_after = std::min(after.find_first_not_of(kDigits), after.size());
+  return digits_after == 2 && before.size() >= 2 &&
+         before.find_first_not_of(kDigits, before.size() - 2) == std::string_view::npos;
+}
+
 // Whether `path` is a URL, or names another machine as scp and rclone do. Local names have colons
 // too: in a time of day, and in a key after which a file is named. So NAME:REST counts only for the
-// main file of a command, and not before a number.
+// main file of a command.
 bool LooksRemote(std::string_view path, bool is_main_file) {
   const size_t colon = path.find(':');
   if (colon == std::string_view::npos || colon > path.find('/')) return false;
   const std::string_view host = path.substr(0, colon);
   const std::string_view rest = path.substr(colon + 1);
-  const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
   if (host.find('@') != std::string_view::npos) return true;
-  if (!rest.empty() && is_digit(rest.front())) return false;
+  if (IsInTimeOfDay(host, rest)) return false;
   return is_main_file || rest.find('/') != std::string_view::npos;
 }
 
-Result<> CheckIsLocal(const std::string& path, bool is_main_file) {
+Result<> CheckIsLocal(const std::string& path, bool is_main_file,
+                      std::vector<std::string>* warnings) {
   std::error_code ignored;
   if (!LooksRemote(path, is_main_file)) return Ok();
-  if (std::filesystem::exists(path.substr(0, path.find('/')), ignored)) return Ok();
+  if (std::filesystem::exists(path.substr(0, path.find('/')), ignored)) {
+    if (warnings == nullptr) return Ok();
+    warnings->push_back(fmt::format(
+        "{} is a local path, and not on another machine or in a bucket; write {} if you mean that",
+        config::InQuotes(path), config::InQuotes("./" + path)));
+    return Ok();
+  }
   return UsageFailure(fmt::format(
       "{} names another machine or a bucket, but kvctl uses only local files; name a local one, "
       "and copy it with rsync, rclone or restic (see deploy/backup.md). For a local name, write {}",
@@ -129,7 +143,8 @@ Result<> CheckIsLocal(const std::string& path, bool is_main_file) {
 
 }  // namespace
 
-Result<> ResolvePaths(CommandLine& line, std::string_view home) {
+Result<> ResolvePaths(CommandLine& line, std::string_view home,
+                      std::vector<std::string>* warnings) {
   if (line.command == nullptr) return Ok();
   std::vector<std::string*> paths;
   for (const auto options : {GlobalOptions(), std::span(line.command->options)}) {
@@ -144,7 +159,7 @@ Result<> ResolvePaths(CommandLine& line, std::string_view home) {
     // For "export user:" the command has better advice: that is meant as a prefix.
     const bool is_main_file = !line.arguments.empty() && path == &line.arguments.back() &&
                               !(line.command->name == "export" && path->ends_with(':'));
-    KVD_RETURN_IF_ERROR(CheckIsLocal(*path, is_main_file));
+    KVD_RETURN_IF_ERROR(CheckIsLocal(*path, is_main_file, warnings));
     auto resolved = machine::ResolveUserPath(*path, home);
     if (!resolved.ok()) return UsageFailure(Message(resolved.status()));
     *path = *std::move(resolved);

@@ -66,8 +66,11 @@ Result<T> FromOption(std::string_view option, StatusOr<T> parsed) {
   return UsageFailure("--" + std::string(option) + ": " + Message(parsed.status()));
 }
 
-// Passes every FILE and DIR value of the command line through machine::ResolveUserPath().
-Result<> ResolvePaths(CommandLine& line, std::string_view home);
+// Passes every FILE and DIR value of the command line through machine::ResolveUserPath(). Refuses
+// the name of another machine, unless it exists locally: that adds to `warnings`, if they are
+// given.
+Result<> ResolvePaths(CommandLine& line, std::string_view home,
+                      std::vector<std::string>* warnings = nullptr);
 
 // Whether the command line is a put command that has no value yet.
 [[nodiscard]] bool LacksValue(const CommandLine& line);

@@ -229,8 +229,11 @@ class Restoration {
     const auto older = backup::FindOlderBackupWith(*folder_, backup_, prefix_, clock_.Now(),
                                                    [&] { return !session_.IsOutOfTime(); });
     if (!older) return;
-    session_.Note(fmt::format("an older backup has such keys; to restore them, add --backup {}",
-                              Visible(*older)));
+    session_.Warn(
+        "KEYS_IN_OLDER_BACKUP",
+        fmt::format(
+            "only an older backup has keys that begin with {}; to restore them, add --backup {}",
+            ShowKey(prefix_), *older));
   }
 
   static Failure FailAfter(uint64_t written, Failure failure) {

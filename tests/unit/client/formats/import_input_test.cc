@@ -230,11 +230,14 @@ TEST(ImportInputTest, ValuesOfEnvKeepWhatTheirQuotesHold) {
 }
 
 TEST(ImportInputTest, BackticksAroundAValueOfEnvAreNotGuessedAt) {
-  for (const char* value : {"`it's \"x\"`", "`date` # when", "`one\nB=two`"}) {
+  for (const char* value : {"`it's \"x\"`", "`date` # when"}) {
     EXPECT_THAT(FirstFlaw("Z=1\nA="s + value + "\n"), StartsWith("line 2, column 3: backticks"));
   }
   EXPECT_THAT(Import("A='`x`'\nB=a`b`\nC=`pw\n").pairs,
               ElementsAre(Pair("A", "`x`"), Pair("B", "a`b`"), Pair("C", "`pw")));
+  const auto open = Import("A=`pw\nB=a`b\n");
+  EXPECT_THAT(open.pairs, ElementsAre(Pair("A", "`pw"), Pair("B", "a`b")));
+  EXPECT_THAT(open.caveats, ElementsAre(HasSubstr("opening backtick")));
 }
 
 TEST(ImportInputTest, CellsThatASpreadsheetSavesDifferentlyAreKnown) {

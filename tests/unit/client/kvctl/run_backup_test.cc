@@ -194,6 +194,8 @@ TEST_F(RunBackupTest, RestoreNamesTheLatestOlderBackupThatHasThePrefix) {
   EXPECT_THAT(console_.err, HasSubstr("add --backup 000002-"));
   Out({"restore", dir_, "--prefix", "a", "--plan"});
   EXPECT_THAT(console_.err, HasSubstr("add --backup 000002-"));
+  Out({"restore", dir_, "--prefix", "a", "-o", "json"});
+  EXPECT_THAT(console_.err, HasSubstr("KEYS_IN_OLDER_BACKUP"));
   Out({"restore", dir_, "--prefix", "never"});
   EXPECT_THAT(console_.err, ::testing::Not(HasSubstr("older backup")));
 }

@@ -129,7 +129,8 @@ TEST_F(RunShellTest, NoFolderIsNamedAfterWhatAShellWouldHaveExpanded) {
 
 TEST_F(RunShellTest, ANameOfAnotherMachineOrABucketIsNoLocalPath) {
   for (const char* remote : {"user@host:/path", "host:/path", "10.0.0.5:backups", "remote:bucket",
-                             "s3://bucket/kvd", "remote:", ":s3:bucket"}) {
+                             "s3://bucket/kvd", "remote:", ":s3:bucket", "remote:2026-backups",
+                             "b2:1backup/kvd", "nas:2222/kvd", "nas01:2222/kvd"}) {
     EXPECT_THAT(Err(ExitCode::kUsage, {"backup", "create", remote}),
                 ::testing::HasSubstr("only local files"));
   }
