@@ -47,19 +47,25 @@ class NodeCase(unittest.TestCase):
 
 
 class EncryptedCopyTest(NodeCase):
-    def type(self, commands):
+    def type(self, commands, succeeds=True):
         below_folder = re.sub(r"(?<= )/(?=etc/|var/|restore/)", f"{self.folder}/", commands)
-        self.call("bash", "-euc", below_folder)
+        ended = subprocess.run(("sh", "-c", below_folder), capture_output=True, text=True)
+        self.assertEqual(ended.returncode == 0, succeeds, ended)
 
     def test_a_backup_comes_back_from_the_repository_which_shows_no_key(self):
         create, upload, download = procedures("deploy/backup.md")[
             "An encrypted copy in object storage"]
         repository = self.folder / "bucket"
         (self.folder / "etc/kvd").mkdir(parents=True)
+        page = (ROOT / "deploy/backup.md").read_text(encoding="utf-8")
+        password = re.search("^RESTIC_PASSWORD=.*", page, re.MULTILINE)[0].replace("...", "a$b c")
         (self.folder / "etc/kvd/restic.env").write_text(
-            f"RESTIC_REPOSITORY={repository}\nRESTIC_PASSWORD=secret\n"
-            f"RESTIC_CACHE_DIR={self.folder}/cache\n")
+            f"RESTIC_REPOSITORY={repository}\n{password}\nRESTIC_CACHE_DIR={self.folder}/cache\n")
+        self.type('. /etc/kvd/restic.env; test "$RESTIC_PASSWORD" = \'a$b c\'')
         self.type(create)
+        self.type(upload, succeeds=False)
+        self.type("mkdir -p /var/backups/kvd")
+        self.type(upload, succeeds=False)
         for value in ("first night", "second night"):
             self.type(f"kvctl put customer:7 '{value}'; kvctl backup create /var/backups/kvd")
             self.type(upload)
@@ -101,9 +107,9 @@ class MovingTest(NodeCase):
     def lua(self, script):
         self.assertEqual(self.call(*self.redis, "eval", script, "0").strip(), b"")
 
-    def from_redis(self, *options):
+    def from_redis(self, *options, given=""):
         return subprocess.run((ROOT / "deploy/from-redis", *self.redis[1:], *options),
-                              capture_output=True, text=True)
+                              input=given, capture_output=True, text=True)
 
     def test_every_key_arrives_with_its_bytes_and_its_end(self):
         self.serve_etcd()
@@ -172,6 +178,30 @@ class MovingTest(NodeCase):
 
         self.call(*self.redis, "config", "set", "requirepass", "secret")
         self.assertEqual(self.from_redis().returncode, 1)
+
+    def test_the_password_is_asked_for_once(self):
+        self.call(*self.redis, "set", "k", "v")
+        self.call(*self.redis, "config", "set", "requirepass", "se cret")
+        moved = self.from_redis("--askpass", given="se cret\n")
+        self.assertEqual((moved.returncode, len(moved.stdout.splitlines())), (0, 1), moved)
+        self.assertEqual(self.from_redis("--askpass").returncode, 2)
+
+    def test_a_user_with_few_commands_moves_what_it_may_read(self):
+        self.lua("redis.call('set', 'k', 'v') redis.call('hset', 'h', 'f', 'v')")
+        for rights, expected in (("+eval +scan +time +type +pttl +get", (3, 1)),
+                                 ("+eval +scan +time +type +pttl +get +hscan +info", (0, 2)),
+                                 ("+@read +eval +time +@connection", (0, 2))):
+            self.call(*self.redis, *f"acl setuser mover reset on >pw ~* {rights}".split())
+            moved = self.from_redis("--user", "mover", "--pass", "pw")
+            self.assertEqual((moved.returncode, len(moved.stdout.splitlines())), expected, moved)
+            self.assertIn("other databases could not be looked at", moved.stderr)
+
+    def test_options_that_would_mislead_redis_cli_are_refused(self):
+        self.call(*self.redis, "set", "k", "v")
+        for options in (("-n",), ("-n", ""), ("-n", "--only-this-database"), ("-a",), ("-r", "2")):
+            refused = self.from_redis(*options)
+            self.assertEqual((refused.returncode, refused.stdout), (2, ""), options)
+            self.assertRegex(refused.stderr, f"^from-redis: {options[0]} ")
 
     def test_other_databases_are_named_and_never_taken_for_the_one_asked_for(self):
         self.call(*self.redis, "set", "zero", "0")
