@@ -5,8 +5,8 @@ written against its C++ library runs.
 
 With the programs of a release: an aged cluster of it is upgraded node by node under writes, and one
 node goes back meanwhile; new features wait for the last node; a backup of the upgraded cluster
-restores into both releases; its kvctl works on a cluster with key tags; a copy that it has begun goes
-on; everything that people and programs see of it is still there.
+restores into both releases; its kvctl works on a cluster with key tags; a copy that it has begun
+goes on; everything that people and programs see of it is still there.
 
 Ends with 0, or says what was not so.
 """
