@@ -7,9 +7,8 @@ kvd_module(server/resp
           commands/numbers.cc commands/scan_options.cc commands/strings.cc commands/workspace.cc
           port/node_backend.cc port/port.cc port/socket.cc
           scripts/sandbox.cc scripts/script.cc scripts/script_cache.cc
-          session/catalogue.cc session/client.cc session/dialogue.cc session/flush.cc
-          session/round.cc session/scheduler.cc session/session.cc session/task.cc
-          session/walks.cc
+          session/client.cc session/dialogue.cc session/flush.cc session/round.cc
+          session/scheduler.cc session/session.cc session/task.cc session/walks.cc
   DEPS kvd::common kvd::config kvd::gateway kvd::node kvd::observability kvd::runtime kvd::security
        absl::any_invocable absl::btree absl::flat_hash_map absl::synchronization
   PRIVATE kvd::machine absl::flat_hash_set absl::strings fmt::fmt OpenSSL::Crypto OpenSSL::SSL

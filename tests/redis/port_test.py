@@ -644,6 +644,8 @@ class CertificateTest(TlsCase):
         self.assertEqual(code(client("eval", "return redis.call('get', 'secret')", 0)), "ERR")
         replies = client.pipeline(("multi",), ("incr", "billing/a"), ("del", "secret"), ("exec",))
         self.assertEqual([code(reply) for reply in replies[2:]], ["NOPERM", "EXECABORT"])
+        replies = client.pipeline(("multi",), ("incr", "billing/a"), ("dbsize",), ("exec",))
+        self.assertRegex(replies[-1].line, "^EXECABORT .* NOPERM ")
         self.assertEqual(client("keys", "billing/a*"), [b"billing/a"])
         self.assertEqual(admin("mget", "secret", "billing/a", "billing/b"), [b"s", b"1", None])
 

@@ -32,7 +32,9 @@ std::variant<Call, Reply> Call::Make(const Command& command, Words words) {
 }
 
 Call::Call(const Command& of, Words with)
-    : command(&of), words(std::move(with)), use(of.use_of != nullptr ? of.use_of(words) : of.use) {
+    : command(&of),
+      words(std::move(with)),
+      flags(of.flags_of != nullptr ? of.flags_of(words) : of.flags) {
   const auto [first, last, step, are_counted] = of.keys;
   int64_t end = last < 0 ? std::ssize(words) : last + 1;
   if (are_counted) end = first + *ToInteger(words[first - 1]);
@@ -40,14 +42,16 @@ Call::Call(const Command& of, Words with)
 }
 
 Reply Call::Run(Workspace& workspace) const {
-  return workspace.Attempt(keys, [&] { return command->run(words, workspace); });
+  return workspace.Attempt(
+      keys, [&] { return std::get<Command::OnKeys>(command->run)(words, workspace); });
 }
 
 std::span<const Command> AllCommands() {
   static const auto& kAll = *[] {
     auto* all = new std::vector<Command>;
-    for (const auto part : {StringCommands(), NumberCommands(), BitCommands(), KeyCommands(),
-                            ExpiryCommands(), HashCommands(), ScriptCommands()}) {
+    for (const auto part :
+         {StringCommands(), NumberCommands(), BitCommands(), KeyCommands(), ExpiryCommands(),
+          HashCommands(), ScriptCommands(), WalkCommands(), ServerCommands(), DialogueCommands()}) {
       all->insert(all->end(), part.begin(), part.end());
     }
     return all;

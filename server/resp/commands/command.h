@@ -1,6 +1,5 @@
-// The commands on keys. Each is a function of its words and a Workspace, and says beforehand which
-// keys it uses and what it has to know of them. So the same function serves a lone command, a
-// pipeline, MULTI and a script.
+// The table of all commands. A row says which words are keys, which properties the command has, and
+// which function serves it. Other code asks a row's flags, never its name.
 //
 // Pure. Threading: no shared state.
 #pragma once
@@ -18,9 +17,6 @@
 
 namespace kvd::resp {
 
-// What has to be read of a command's keys before it runs. A head is all but the value.
-enum class Need : uint8_t { kNothing, kHeads, kValues };
-
 // Which words are keys: every `step`th from `first` to `last`, where -1 is the last word.
 struct KeyPlaces {
   int first = 0;  // 0: there are none.
@@ -32,24 +28,50 @@ inline constexpr KeyPlaces kNoKey = {};
 inline constexpr KeyPlaces kOneKey = {1, 1};
 inline constexpr KeyPlaces kTwoKeys = {1, 2};
 inline constexpr KeyPlaces kAllKeys = {1, -1};
+inline constexpr KeyPlaces kDeclaredKeys = {.first = 3, .are_counted = true};
 
-struct Use {
-  Need need = Need::kNothing;
-  bool writes = false;
+using Flags = uint32_t;
+enum Flag : Flags {
+  kReadsHeads = 1U << 0U,  // Its keys are read before it runs. A head is all but the value.
+  kReads = 1U << 1U,       // Its keys are read with their values.
+  kWrites = 1U << 2U,
+  kNoAuth = 1U << 3U,       // A client may send it before it has authenticated.
+  kNoMulti = 1U << 4U,      // MULTI refuses it.
+  kNoScript = 1U << 5U,     // A script may not call it.
+  kBarrier = 1U << 6U,      // It waits for a connection's earlier tasks, and later ones for it.
+  kCountsKeys = 1U << 7U,   // It treats each key by itself and answers with a count, as DEL does.
+  kAdds = 1U << 8U,         // The key's owner can run it as an increment.
+  kSubtracts = 1U << 9U,    // The same, with a negative step.
+  kScripting = 1U << 10U,   // It needs the right to use scripts.
+  kRunsScript = 1U << 11U,  // Its first argument is a script.
+  kSelects = 1U << 12U,     // Its first argument is the database that the client wants.
+  kFlushes = 1U << 13U,     // It is refused after a refused SELECT.
+  kUnwatches = 1U << 14U,   // Outside of MULTI, it ends all watching.
+  kWalks = 1U << 15U,       // It scans the cluster.
 };
-inline constexpr Use kReadsHeads = {Need::kHeads, false};
-inline constexpr Use kReads = {Need::kValues, false};
-inline constexpr Use kOverwrites = {Need::kNothing, true};
-inline constexpr Use kWritesByHeads = {Need::kHeads, true};
-inline constexpr Use kRewrites = {Need::kValues, true};
+inline constexpr Flags kOverwrites = kWrites;
+inline constexpr Flags kWritesByHeads = kReadsHeads | kWrites;
+inline constexpr Flags kRewrites = kReads | kWrites;
+
+class Dialogue;
+class Walk;
+struct ServerContext;
+struct Task;
 
 struct Command {
+  using OnKeys = Reply (*)(const Words&, Workspace&);  // Alone, in MULTI or in a script.
+  using OnAllKeys = void (Walk::*)(const Words&);      // Needs kWalks, kBarrier and kNoScript.
+  using OnServer = Reply (*)(const Words&, const ServerContext&);  // Needs kNoMulti and kNoScript.
+  using OnDialogue = Task (Dialogue::*)(Words&);  // At once, also in MULTI. Needs kNoScript.
+
+  [[nodiscard]] bool has(Flags any) const { return (flags & any) != 0; }
+
   std::string_view name;  // In lower case.
   int arity = 0;          // The number of words, with the name. Negative: at least so many.
   KeyPlaces keys;
-  Use use;
-  Reply (*run)(const Words&, Workspace&) = nullptr;
-  Use (*use_of)(const Words&) = nullptr;  // If set, it replaces `use`.
+  Flags flags = 0;
+  std::variant<OnKeys, OnAllKeys, OnServer, OnDialogue> run;
+  Flags (*flags_of)(const Words&) = nullptr;  // If set, it gives the flags of a call.
 };
 
 // A command with words that fit its arity.
@@ -57,6 +79,7 @@ struct Call {
   // An error if the number of words or keys is wrong.
   [[nodiscard]] static std::variant<Call, Reply> Make(const Command& command, Words words);
 
+  // REQUIRES: the command runs OnKeys.
   [[nodiscard]] Reply Run(Workspace& workspace) const;
 
   Call(Call&&) = default;
@@ -66,7 +89,7 @@ struct Call {
   const Command* command;
   Words words;
   std::vector<std::string_view> keys;  // They point into `words`.
-  Use use;
+  Flags flags;
 
  private:
   Call(const Command& of, Words with);
@@ -74,17 +97,11 @@ struct Call {
 
 [[nodiscard]] std::span<const Command> AllCommands();
 
-// nullptr if `name` is no command on keys.
+// nullptr if `name` is no command.
 [[nodiscard]] const Command* FindCommand(std::string_view name);
 
 // What INCR or one of its kin adds; nullopt for any other call.
 [[nodiscard]] std::optional<int64_t> StepOf(const Call& call);
-
-// Whether the command treats each key by itself and answers with a count, as DEL does.
-[[nodiscard]] bool CountsKeys(const Command& command);
-
-// Whether SELECT takes this word.
-[[nodiscard]] bool IsDatabaseZero(std::string_view word);
 
 // The parts of AllCommands().
 [[nodiscard]] std::span<const Command> StringCommands();
@@ -94,5 +111,8 @@ struct Call {
 [[nodiscard]] std::span<const Command> ExpiryCommands();
 [[nodiscard]] std::span<const Command> HashCommands();
 [[nodiscard]] std::span<const Command> ScriptCommands();
+[[nodiscard]] std::span<const Command> WalkCommands();
+[[nodiscard]] std::span<const Command> ServerCommands();
+[[nodiscard]] std::span<const Command> DialogueCommands();
 
 }  // namespace kvd::resp

@@ -57,12 +57,19 @@ Reply WrongDatabase() {
       "0; set database 0 in its configuration, or send SELECT 0");
 }
 
+Reply ExecAborted(const std::string& why) {
+  return Reply::Error("EXECABORT Transaction discarded because of" + why);
+}
+
 Reply PatternTooLong() {
   return Reply::Error(fmt::format(
       "ERR the pattern is too long: {} bytes may follow its first wildcard", Glob::kMaxPlaces));
 }
 
-Reply UnknownCommand(std::string_view name) {
+Reply UnknownCommand(std::string_view name, bool is_in_multi) {
+  if (is_in_multi && (Is(name, "save") || Is(name, "shutdown"))) {
+    return Reply::Error("ERR Command not allowed inside a transaction");  // As in Redis.
+  }
   const std::string listed = absl::AsciiStrToLower(fmt::format(" {} ", name));
   for (const auto& [what, commands] : kLacking) {
     if (commands.find(listed) == std::string_view::npos) continue;

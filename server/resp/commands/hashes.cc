@@ -24,13 +24,14 @@ Reply FieldOf(const Hash& hash, std::string_view field, Workspace& keys) {
   return found == hash.end() ? Reply::Null() : Copied(found->second, keys);
 }
 
+template <bool kCountsFields>
 Reply HSet(const Words& words, Workspace& keys) {
-  if (words.size() % 2 != 0) return WrongArity(Is(words[0], "hset") ? "hset" : "hmset");
+  if (words.size() % 2 != 0) return WrongArity(kCountsFields ? "hset" : "hmset");
   Hash hash = keys.FindHash(words[1]);
   const size_t before = hash.size();
   for (size_t at = 2; at < words.size(); at += 2) hash[words[at]] = words[at + 1];
   keys.PutHash(words[1], hash);
-  return Is(words[0], "hset") ? Reply::Integer(hash.size() - before) : Reply::Ok();
+  return kCountsFields ? Reply::Integer(hash.size() - before) : Reply::Ok();
 }
 
 Reply HSetNx(const Words& words, Workspace& keys) {
@@ -121,8 +122,8 @@ Reply HRandField(const Words& words, Workspace& keys) {
 }
 
 constexpr std::array kHashCommands = {
-    Command{"hset", -4, kOneKey, kRewrites, HSet},
-    Command{"hmset", -4, kOneKey, kRewrites, HSet},
+    Command{"hset", -4, kOneKey, kRewrites, HSet<true>},
+    Command{"hmset", -4, kOneKey, kRewrites, HSet<false>},
     Command{"hsetnx", 4, kOneKey, kRewrites, HSetNx},
     Command{"hdel", -3, kOneKey, kRewrites, HDel},
     Command{"hget", 3, kOneKey, kReads, HGet},

@@ -49,7 +49,7 @@ Reply RenameNx(const Words& words, Workspace& keys) {
 }
 
 std::optional<Reply> RefuseDatabase(std::string_view word) {
-  if (IsDatabaseZero(word)) return std::nullopt;
+  if (ToInteger(word) == 0) return std::nullopt;
   if (!ToInteger(word)) return NotAnInteger();
   return Reply::Error("ERR DB index is out of range: kvd has only database 0; use key prefixes");
 }
@@ -92,29 +92,21 @@ Reply Time(const Words& /*words*/, Workspace& keys) {
 }
 
 constexpr std::array kKeyCommands = {
-    Command{"del", -2, kAllKeys, kWritesByHeads, Del},
-    Command{"unlink", -2, kAllKeys, kWritesByHeads, Del},
-    Command{"exists", -2, kAllKeys, kReadsHeads, Exists},
-    Command{"touch", -2, kAllKeys, kReadsHeads, Exists},
+    Command{"del", -2, kAllKeys, kWritesByHeads | kCountsKeys, Del},
+    Command{"unlink", -2, kAllKeys, kWritesByHeads | kCountsKeys, Del},
+    Command{"exists", -2, kAllKeys, kReadsHeads | kCountsKeys, Exists},
+    Command{"touch", -2, kAllKeys, kReadsHeads | kCountsKeys, Exists},
     Command{"type", 2, kOneKey, kReads, Type},
     Command{"rename", 3, kTwoKeys, kRewrites, Rename},
     Command{"renamenx", 3, kTwoKeys, kRewrites, RenameNx},
     Command{"copy", -3, kTwoKeys, kRewrites, Copy},
-    Command{"select", 2, kNoKey, {}, Select},
+    Command{"select", 2, kNoKey, kSelects, Select},
     Command{"echo", 2, kNoKey, {}, Echo},
     Command{"ping", -1, kNoKey, {}, Ping},
     Command{"time", 1, kNoKey, {}, Time},
 };
 
 }  // namespace
-
-bool CountsKeys(const Command& command) {
-  return command.run == Del || command.run == Exists;
-}
-
-bool IsDatabaseZero(std::string_view word) {
-  return ToInteger(word) == 0;
-}
 
 std::span<const Command> KeyCommands() {
   return kKeyCommands;

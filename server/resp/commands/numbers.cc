@@ -38,16 +38,17 @@ std::string TextOfSum(const Reply& sum) {
 }
 
 // What INCR, DECR, INCRBY or DECRBY adds.
-Reply StepIn(const Words& words) {
+Reply StepIn(const Words& words, Flags sign) {
   const auto count = words.size() == 2 ? 1 : ToInteger(words[2]);
   if (!count) return NotAnInteger();
-  if (Is(std::string_view(words[0]).substr(0, 4), "incr")) return Reply::Integer(*count);
+  if (sign == kAdds) return Reply::Integer(*count);
   if (*count != std::numeric_limits<int64_t>::min()) return Reply::Integer(-*count);
   return Reply::Error("ERR decrement would overflow");
 }
 
+template <Flags kSign>
 Reply Incr(const Words& words, Workspace& keys) {
-  Reply step = StepIn(words);
+  Reply step = StepIn(words, kSign);
   if (step.is_error()) return step;
   const std::string* value = keys.FindString(words[1]);
   const auto number = value != nullptr ? ToInteger(*value) : 0;
@@ -100,10 +101,10 @@ Reply HIncrByFloat(const Words& words, Workspace& keys) {
 }
 
 constexpr std::array kNumberCommands = {
-    Command{"incr", 2, kOneKey, kRewrites, Incr},
-    Command{"decr", 2, kOneKey, kRewrites, Incr},
-    Command{"incrby", 3, kOneKey, kRewrites, Incr},
-    Command{"decrby", 3, kOneKey, kRewrites, Incr},
+    Command{"incr", 2, kOneKey, kRewrites | kAdds, Incr<kAdds>},
+    Command{"decr", 2, kOneKey, kRewrites | kSubtracts, Incr<kSubtracts>},
+    Command{"incrby", 3, kOneKey, kRewrites | kAdds, Incr<kAdds>},
+    Command{"decrby", 3, kOneKey, kRewrites | kSubtracts, Incr<kSubtracts>},
     Command{"incrbyfloat", 3, kOneKey, kRewrites, IncrByFloat},
     Command{"hincrby", 4, kOneKey, kRewrites, HIncrBy},
     Command{"hincrbyfloat", 4, kOneKey, kRewrites, HIncrByFloat},
@@ -112,8 +113,9 @@ constexpr std::array kNumberCommands = {
 }  // namespace
 
 std::optional<int64_t> StepOf(const Call& call) {
-  if (call.command->run != Incr) return std::nullopt;
-  const Reply step = StepIn(call.words);
+  const Flags sign = call.flags & (kAdds | kSubtracts);
+  if (sign == 0) return std::nullopt;
+  const Reply step = StepIn(call.words, sign);
   return step.is_error() ? std::nullopt : std::optional(step.number);
 }
 

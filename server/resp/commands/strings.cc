@@ -59,7 +59,7 @@ std::optional<SetOptions> ReadSetOptions(const Words& words) {
   return options;
 }
 
-Use UseOfSet(const Words& words) {
+Flags FlagsOfSet(const Words& words) {
   const SetOptions options = ReadSetOptions(words).value_or(SetOptions());
   if (options.returns_old || options.if_value != nullptr) return kRewrites;
   return options.if_exists.has_value() || options.keeps_expiry ? kWritesByHeads : kOverwrites;
@@ -200,7 +200,7 @@ constexpr KeyPlaces kPairs = {1, -1, 2};
 
 constexpr std::array kStringCommands = {
     Command{"get", 2, kOneKey, kReads, Get},
-    Command{"set", -3, kOneKey, kOverwrites, Set, UseOfSet},
+    Command{"set", -3, kOneKey, kOverwrites, Set, FlagsOfSet},
     Command{"setnx", 3, kOneKey, kWritesByHeads, MSetNx},
     Command{"setex", 4, kOneKey, kOverwrites, SetEx<kSeconds>},
     Command{"psetex", 4, kOneKey, kOverwrites, SetEx<kMillis>},

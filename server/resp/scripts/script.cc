@@ -109,7 +109,7 @@ void ReadReply(lua_State* lua, Workspace& workspace, int depth, Reply& out) {
 
 Reply RunAsked(ScriptRun& run) {
   const Command* command = FindCommand(run.asked.front());
-  if (command == nullptr || command->keys.are_counted) {
+  if (command == nullptr || command->has(kNoScript)) {
     Reply error = UnknownCommand(run.asked.front());
     error.text += "; a script may only call commands on single keys";
     return error;
@@ -117,7 +117,7 @@ Reply RunAsked(ScriptRun& run) {
   auto made = Call::Make(*command, std::move(run.asked));
   if (auto* error = std::get_if<Reply>(&made)) return std::move(*error);
   const Call& call = std::get<Call>(made);
-  if (call.use.writes && !run.may_write) {
+  if (command->has(kWrites) && !run.may_write) {
     return Reply::Error("ERR Write commands are not allowed from read-only scripts");
   }
   for (const std::string_view key : call.keys) {
@@ -226,11 +226,11 @@ Reply Eval(const Words& words, Workspace& workspace) {
   return Reply::Error(fmt::format("ERR {:.1000}; the script has written nothing", error));
 }
 
-constexpr KeyPlaces kDeclaredKeys = {.first = 3, .are_counted = true};
+constexpr Flags kEvaluates = kScripting | kRunsScript | kNoScript;
 
 constexpr std::array kScriptCommands = {
-    Command{"eval", -3, kDeclaredKeys, kRewrites, Eval<true>},
-    Command{"eval_ro", -3, kDeclaredKeys, kReads, Eval<false>},
+    Command{"eval", -3, kDeclaredKeys, kRewrites | kEvaluates, Eval<true>},
+    Command{"eval_ro", -3, kDeclaredKeys, kReads | kEvaluates, Eval<false>},
 };
 
 }  // namespace

@@ -10,15 +10,13 @@
 #include <utility>
 
 #include "common/release.h"
+#include "server/resp/commands/command.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/commands/glob.h"
 #include "server/resp/scripts/script.h"
-#include "server/resp/session/catalogue.h"
 
 namespace kvd::resp {
 namespace {
-
-using Context = ServerCommand::Context;
 
 // Libraries choose their commands by it, and avoid RESP3 below 6.
 constexpr char kRedisVersion[] = "7.0.0";
@@ -36,7 +34,7 @@ bool IsPasswordOf(const config::RespUser& user, std::string_view password) {
          CRYPTO_memcmp(hex.data(), user.password_sha256.data(), hex.size()) == 0;
 }
 
-Reply LogIn(std::string_view name, std::string_view password, const Context& context) {
+Reply LogIn(std::string_view name, std::string_view password, const ServerContext& context) {
   const auto& users = context.backend.settings().resp.users;
   if (users.empty()) {
     return Reply::Error(
@@ -52,7 +50,7 @@ Reply LogIn(std::string_view name, std::string_view password, const Context& con
   return Reply::Error("WRONGPASS invalid username-password pair");
 }
 
-Reply Auth(const Words& words, const Context& context) {
+Reply Auth(const Words& words, const ServerContext& context) {
   if (words.size() > 3) return SyntaxError();
   return LogIn(words.size() == 3 ? words[1] : "default", words.back(), context);
 }
@@ -67,7 +65,7 @@ Reply SetName(std::string_view name, Client& client) {
   return Reply::Ok();
 }
 
-Reply Hello(const Words& words, const Context& context) {
+Reply Hello(const Words& words, const ServerContext& context) {
   Client& client = context.client;
   if (words.size() > 1 && words[1] != "2" && words[1] != "3") {
     return Reply::Error("NOPROTO unsupported protocol version");
@@ -92,7 +90,7 @@ Reply Hello(const Words& words, const Context& context) {
                      text("master"), text("modules"), Reply::Array()});
 }
 
-Reply ClientCommand(const Words& words, const Context& context) {
+Reply ClientCommand(const Words& words, const ServerContext& context) {
   Client& client = context.client;
   const auto is = [&](std::string_view name, size_t size) {
     return Is(words[1], name) && words.size() == size;
@@ -106,7 +104,7 @@ Reply ClientCommand(const Words& words, const Context& context) {
                                  client.name, static_cast<int>(client.protocol)));
 }
 
-Reply Info(const Words& words, const Context& /*context*/) {
+Reply Info(const Words& words, const ServerContext& /*context*/) {
   const std::array<std::pair<std::string_view, std::string>, 5> sections = {{
       {"Server", fmt::format("redis_version:{}\r\nkvd_version:{}\r\nredis_mode:standalone",
                              kRedisVersion, ReleaseVersion())},
@@ -128,7 +126,7 @@ Reply Info(const Words& words, const Context& /*context*/) {
   return Reply::Bulk(std::move(text));
 }
 
-Reply Config(const Words& words, const Context& /*context*/) {
+Reply Config(const Words& words, const ServerContext& /*context*/) {
   constexpr size_t kMaxPatterns = 64;
   constexpr std::array<std::pair<const char*, const char*>, 7> kSettings = {
       {{"appendfsync", "always"},
@@ -156,7 +154,7 @@ Reply Config(const Words& words, const Context& /*context*/) {
   return found;
 }
 
-Reply Script(const Words& words, const Context& context) {
+Reply Script(const Words& words, const ServerContext& context) {
   if (Is(words[1], "load") && words.size() == 3) {
     if (auto error = RefuseScript(words[2])) return *std::move(error);
     return Reply::Bulk(context.scripts.Add(words[2]));
@@ -174,35 +172,68 @@ Reply Script(const Words& words, const Context& context) {
 }
 
 // There are no functions, so there is nothing to flush.
-Reply Function(const Words& words, const Context& /*context*/) {
+Reply Function(const Words& words, const ServerContext& /*context*/) {
   return Is(words[1], "flush") ? Reply::Ok() : Reply::Error("ERR kvd has no functions; use EVAL");
 }
 
-Reply Role(const Words& /*words*/, const Context& /*context*/) {
+Reply Role(const Words& /*words*/, const ServerContext& /*context*/) {
   return Reply::Array({Reply::Bulk("master"), Reply::Integer(0), Reply::Array()});
 }
 
 // A write that was answered is on a majority: its owner, and this many others.
-Reply Wait(const Words& words, const Context& context) {
+Reply Wait(const Words& words, const ServerContext& context) {
   if (!ToInteger(words[1]) || !ToInteger(words[2])) return NotAnInteger();
   return Reply::Integer(context.backend.cluster().replicas / 2);
 }
 
-Reply CommandCommand(const Words& words, const Context& /*context*/) {
-  return DescribeCommands(words).value_or(words.size() > 1 ? Unsupported(words) : Reply());
+Reply Describe(const Command& command) {
+  const KeyPlaces keys = command.keys.are_counted ? kNoKey : command.keys;
+  Reply flags = Reply::Array();
+  const Flags reads = command.has(kWrites) ? 0 : kReads | kReadsHeads;
+  for (const auto& [flag, name] : {std::pair<Flags, const char*>{kWrites, "write"},
+                                   {reads, "readonly"},
+                                   {kNoScript, "noscript"},
+                                   {kNoAuth, "no_auth"},
+                                   {kNoMulti, "no_multi"}}) {
+    if (command.has(flag)) flags.items.push_back(Reply::Status(name));
+  }
+  return Reply::Array({Reply::Bulk(std::string(command.name)), Reply::Integer(command.arity), flags,
+                       Reply::Integer(keys.first), Reply::Integer(keys.last),
+                       Reply::Integer(keys.first != 0 ? keys.step : 0), Reply::Array(),
+                       Reply::Array(), Reply::Array(), Reply::Array()});
 }
 
+Reply CommandCommand(const Words& words, const ServerContext& /*context*/) {
+  const std::span<const Command> all = AllCommands();
+  const std::string_view what = words.size() == 1 ? std::string_view("info") : words[1];
+  if (Is(what, "count")) return Reply::Integer(all.size());
+  if (Is(what, "docs")) return Reply::Map();
+  const bool lists = Is(what, "list") && words.size() == 2;
+  if (!lists && (!Is(what, "info") || words.size() > 2 + all.size())) return Unsupported(words);
+  Reply reply = Reply::Array();
+  for (const Command& command : words.size() <= 2 ? all : std::span<const Command>()) {
+    reply.items.push_back(lists ? Reply::Bulk(std::string(command.name)) : Describe(command));
+  }
+  for (size_t at = 2; at < words.size(); ++at) {
+    const Command* found = FindCommand(words[at]);
+    reply.items.push_back(found != nullptr ? Describe(*found) : Reply::Null());
+  }
+  return reply;
+}
+
+constexpr Flags kAtOnce = kNoMulti | kNoScript;
+
 constexpr std::array kServerCommands = {
-    ServerCommand{"auth", -2, Auth},
-    ServerCommand{"hello", -1, Hello},
-    ServerCommand{"client", -2, ClientCommand},
-    ServerCommand{"info", -1, Info},
-    ServerCommand{"config", -2, Config},
-    ServerCommand{"command", -1, CommandCommand},
-    ServerCommand{"script", -2, Script},
-    ServerCommand{"function", -2, Function},
-    ServerCommand{"role", 1, Role},
-    ServerCommand{"wait", 3, Wait},
+    Command{"auth", -2, kNoKey, kAtOnce | kNoAuth, Auth},
+    Command{"hello", -1, kNoKey, kAtOnce | kNoAuth, Hello},
+    Command{"client", -2, kNoKey, kAtOnce, ClientCommand},
+    Command{"info", -1, kNoKey, kAtOnce, Info},
+    Command{"config", -2, kNoKey, kAtOnce, Config},
+    Command{"command", -1, kNoKey, kAtOnce, CommandCommand},
+    Command{"script", -2, kNoKey, kAtOnce | kScripting, Script},
+    Command{"function", -2, kNoKey, kAtOnce, Function},
+    Command{"role", 1, kNoKey, kAtOnce, Role},
+    Command{"wait", 3, kNoKey, kAtOnce | kBarrier, Wait},
 };
 
 }  // namespace
@@ -220,7 +251,7 @@ std::optional<gateway::Caller> Client::CallerUnder(const Settings& settings) con
   return gateway::Caller();
 }
 
-std::span<const ServerCommand> ServerCommands() {
+std::span<const Command> ServerCommands() {
   return kServerCommands;
 }
 

@@ -6,12 +6,8 @@
 
 #include <cstdint>
 #include <optional>
-#include <span>
 #include <string>
-#include <string_view>
 
-#include "server/resp/codec/reply.h"
-#include "server/resp/codec/words.h"
 #include "server/resp/scripts/script_cache.h"
 #include "server/resp/session/backend.h"
 
@@ -32,18 +28,10 @@ struct Client {
   std::string name = {};
 };
 
-struct ServerCommand {
-  struct Context {
-    Client& client;
-    Backend& backend;
-    ScriptCache& scripts;
-  };
-
-  std::string_view name;
-  int arity = 0;  // As in Command.
-  Reply (*run)(const Words&, const Context&) = nullptr;
+struct ServerContext {
+  Client& client;
+  Backend& backend;
+  ScriptCache& scripts;
 };
-
-[[nodiscard]] std::span<const ServerCommand> ServerCommands();
 
 }  // namespace kvd::resp

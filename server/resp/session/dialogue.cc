@@ -11,8 +11,6 @@
 #include "server/resp/codec/request_parser.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/scripts/script.h"
-#include "server/resp/session/flush.h"
-#include "server/resp/session/walks.h"
 
 namespace kvd::resp {
 namespace {
@@ -20,17 +18,10 @@ namespace {
 using config::Permission;
 
 // Like a write of kvd, a command needs the right to read only if it can reveal a value.
-std::span<const Permission> RightsFor(Use use) {
+std::span<const Permission> RightsFor(Flags flags) {
   static constexpr std::array kBoth = {Permission::kRead, Permission::kWrite};
-  if (!use.writes) return std::span(kBoth).first(1);
-  return use.need == Need::kValues ? std::span<const Permission>(kBoth) : std::span(kBoth).last(1);
-}
-
-template <typename T>
-const T* FindNamed(std::span<const T> commands, std::string_view name) {
-  const auto found =
-      std::ranges::find_if(commands, [&](const T& one) { return Is(name, one.name); });
-  return found == commands.end() ? nullptr : &*found;
+  if ((flags & kWrites) == 0) return std::span(kBoth).first(1);
+  return (flags & kReads) != 0 ? std::span<const Permission>(kBoth) : std::span(kBoth).last(1);
 }
 
 std::string TooManyKeys(size_t keys) {
@@ -38,8 +29,9 @@ std::string TooManyKeys(size_t keys) {
                      keys, node::kMaxItems);
 }
 
-bool NeedsNoIdentity(std::string_view name) {
-  return Is(name, "auth") || Is(name, "hello") || Is(name, "quit") || Is(name, "reset");
+// A queued UNWATCH has no effect, because EXEC has ended all watching by then.
+Reply QueuedUnwatch(const Words& /*words*/, Workspace& /*keys*/) {
+  return Reply::Ok();
 }
 
 }  // namespace
@@ -50,17 +42,17 @@ size_t BytesOf(const Words& words) {
   return bytes;
 }
 
-std::span<const Dialogue::OwnCommand> Dialogue::Commands() {
+std::span<const Command> DialogueCommands() {
   static constexpr std::array kCommands = {
-      OwnCommand{"multi", 1, &Dialogue::BeginMulti},
-      OwnCommand{"exec", 1, &Dialogue::Exec},
-      OwnCommand{"discard", 1, &Dialogue::Discard},
-      OwnCommand{"watch", -2, &Dialogue::Watch},
-      OwnCommand{"unwatch", 1, &Dialogue::Unwatch},
-      OwnCommand{"evalsha", -3, &Dialogue::EvalSha},
-      OwnCommand{"evalsha_ro", -3, &Dialogue::EvalSha},
-      OwnCommand{"reset", 1, &Dialogue::Reset},
-      OwnCommand{"quit", -1, &Dialogue::Quit},
+      Command{"multi", 1, kNoKey, kNoScript, &Dialogue::BeginMulti},
+      Command{"exec", 1, kNoKey, kNoScript, &Dialogue::Exec},
+      Command{"discard", 1, kNoKey, kNoScript, &Dialogue::Discard},
+      Command{"watch", -2, kAllKeys, kNoScript, &Dialogue::Watch},
+      Command{"unwatch", 1, kNoKey, kNoScript | kUnwatches, QueuedUnwatch},
+      Command{"evalsha", -3, kDeclaredKeys, kRewrites | kNoScript, &Dialogue::EvalSha<true>},
+      Command{"evalsha_ro", -3, kDeclaredKeys, kReads | kNoScript, &Dialogue::EvalSha<false>},
+      Command{"reset", 1, kNoKey, kNoScript | kNoAuth, &Dialogue::Reset},
+      Command{"quit", -1, kNoKey, kNoScript | kNoAuth, &Dialogue::Quit},
   };
   return kCommands;
 }
@@ -74,15 +66,18 @@ absl::InlinedVector<Task, 1> Dialogue::Interpret(Words words) {
   absl::InlinedVector<Task, 1> tasks;
   caller_ = client_.CallerUnder(backend_.settings());
   const Command* command = FindCommand(words[0]);
-  if (Is(words[0], "select")) NoteSelect(words);
-  if (!caller_ && !NeedsNoIdentity(words[0])) {
+  const auto has = [command](Flag flag) { return command != nullptr && command->has(flag); };
+  if (has(kSelects)) NoteSelect(words);
+  if (!caller_ && !has(kNoAuth)) {
     tasks.push_back(Refuse(Reply::Error("NOAUTH Authentication required.")));
   } else if (command == nullptr) {
-    tasks.push_back(InterpretOther(words));
-  } else if (CountsKeys(*command) && words.size() > 1 + node::kMaxItems && !multi_) {
+    tasks.push_back(Refuse(UnknownCommand(words[0], multi_.has_value())));
+  } else if (has(kCountsKeys) && words.size() > 1 + node::kMaxItems && !multi_) {
     return InParts(*command, std::move(words));
   } else {
-    tasks.push_back(InterpretCall(*command, std::move(words)));
+    Task& task = tasks.emplace_back(InterpretRow(*command, std::move(words)));
+    if (task.has(kWalks)) task.caller = *caller_;
+    if (task.has(kFlushes)) task.arrived_at = backend_.Now();
   }
   return tasks;
 }
@@ -90,59 +85,39 @@ absl::InlinedVector<Task, 1> Dialogue::Interpret(Words words) {
 // A SELECT 0 within MULTI does not count, because its EXEC may never take effect.
 void Dialogue::NoteSelect(const Words& words) {
   if (words.size() != 2) return;
-  if (!IsDatabaseZero(words[1])) {
+  if (ToInteger(words[1]) != 0) {
     wants_other_database_ = true;
   } else if (!multi_) {
     wants_other_database_ = false;
   }
 }
 
-Task Dialogue::InterpretOther(Words& words) {
-  if (const auto* own = FindNamed(Commands(), words[0])) {
-    return FitsArity(words, own->arity) ? (this->*own->run)(words) : Refuse(WrongArity(own->name));
-  }
-  if (multi_ && (Is(words[0], "save") || Is(words[0], "shutdown"))) {
-    return Refuse(Reply::Error("ERR Command not allowed inside a transaction"));  // As in Redis.
-  }
-  const auto* walk = FindNamed(WalkCommands(), words[0]);
-  const auto* other = FindNamed(ServerCommands(), words[0]);
-  if (walk == nullptr && other == nullptr) return Refuse(UnknownCommand(words[0]));
-  const std::string_view name = walk != nullptr ? walk->name : other->name;
-  if (!FitsArity(words, walk != nullptr ? walk->arity : other->arity)) {
-    return Refuse(WrongArity(name));
-  }
-  if (multi_) {
+Task Dialogue::InterpretRow(const Command& command, Words words) {
+  if (!FitsArity(words, command.arity)) return Refuse(WrongArity(command.name));
+  if (const auto* run = std::get_if<Command::OnDialogue>(&command.run)) return (this->**run)(words);
+  if (multi_ && command.has(kNoMulti)) {
     return Refuse(Reply::Error(fmt::format(
-        "ERR Command not allowed inside a transaction: send '{}' outside of MULTI", name)));
+        "ERR Command not allowed inside a transaction: send '{}' outside of MULTI", command.name)));
   }
-  if (wants_other_database_ && IsFlush(words)) return Refuse(WrongDatabase());
-  if (walk != nullptr) {
-    return {.kind = Task::Kind::kWalk,
-            .walk = std::move(words),
-            .caller = *caller_,
-            .arrived_at = backend_.Now(),
-            .is_barrier = true};
-  }
-  if (const auto refusal =
-          name == "script" ? backend_.Authorize(*caller_, {"use scripts", {}}) : std::nullopt) {
-    return Refuse(ErrorOf(*refusal));
-  }
-  Task task = Task::Answered(other->run(words, {client_, backend_, scripts_}));
-  task.is_barrier = name == "wait";
-  return task;
+  if (wants_other_database_ && command.has(kFlushes)) return Refuse(WrongDatabase());
+  if (!multi_ && command.has(kUnwatches)) return Unwatch();
+  return InterpretCall(command, std::move(words));
 }
 
 Task Dialogue::InterpretCall(const Command& command, Words words) {
   auto made = Call::Make(command, std::move(words));
-  if (auto* error = std::get_if<Reply>(&made)) return Refuse(std::move(*error));
+  if (auto* malformed = std::get_if<Reply>(&made)) return Refuse(std::move(*malformed));
   Call& call = std::get<Call>(made);
-  if (auto error = RefuseKeys(call.keys, call.use, command.name)) return Refuse(*std::move(error));
-  if (command.keys.are_counted) {
-    if (auto error = RefuseScript(call.words[1])) return Refuse(*std::move(error));
-    if (const auto refusal = backend_.Authorize(*caller_, {"use scripts", {}})) {
-      return Refuse(ErrorOf(*refusal));
-    }
-    scripts_.Add(call.words[1]);
+  auto error = RefuseKeys(call.keys, call.flags, command.name);
+  if (!error && command.has(kRunsScript)) error = RefuseScript(call.words[1]);
+  if (error) return Refuse(*std::move(error));
+  if (command.has(kScripting)) {
+    const auto refusal = backend_.Authorize(*caller_, {"use scripts", {}});
+    if (refusal) return Refuse(ErrorOf(*refusal));
+  }
+  if (command.has(kRunsScript)) scripts_.Add(call.words[1]);
+  if (const auto* run = std::get_if<Command::OnServer>(&command.run)) {
+    return {.flags = command.flags, .reply = (*run)(call.words, {client_, backend_, scripts_})};
   }
   if (multi_) return Queue(std::move(call));
   Task task = Task::Of(std::move(call));
@@ -167,7 +142,7 @@ absl::InlinedVector<Task, 1> Dialogue::InParts(const Command& command, Words wor
   return parts;
 }
 
-std::optional<Reply> Dialogue::RefuseKeys(std::span<const std::string_view> keys, Use use,
+std::optional<Reply> Dialogue::RefuseKeys(std::span<const std::string_view> keys, Flags flags,
                                           std::string_view verb) {
   const uint64_t longest = backend_.settings().limits.max_key_bytes;
   for (const std::string_view key : keys) {
@@ -176,7 +151,7 @@ std::optional<Reply> Dialogue::RefuseKeys(std::span<const std::string_view> keys
           fmt::format("ERR the key {} is {}; a key has 1 byte to {} (limits.max_key_bytes)",
                       Cited(key), FormatBytesBeside(key.size(), longest), FormatBytes(longest)));
     }
-    if (auto refusal = backend_.Authorize(*caller_, {verb, RightsFor(use), key})) {
+    if (auto refusal = backend_.Authorize(*caller_, {verb, RightsFor(flags), key})) {
       return ErrorOf(*refusal);
     }
   }
@@ -215,23 +190,21 @@ Task Dialogue::Exec(Words& /*words*/) {
   if (!multi_) return Refuse(Reply::Error("ERR EXEC without MULTI"));
   Multi multi = *std::exchange(multi_, std::nullopt);
   Task task = Task::Exec(std::move(multi.calls), TakeWatched());
-  const auto abort = [this](const std::string& why) {
-    return Refuse(Reply::Error("EXECABORT Transaction discarded because of" + why));
-  };
-  if (multi.has_failed) return abort(" previous errors.");
-  if (task.keys.size() > node::kMaxItems) return abort(": " + TooManyKeys(task.keys.size()));
+  if (multi.has_failed) return Refuse(ExecAborted(" previous errors."));
+  if (task.keys.size() > node::kMaxItems)
+    return Refuse(ExecAborted(": " + TooManyKeys(task.keys.size())));
   // The rules may have changed since the commands were queued.
   for (const Call& call : task.calls) {
-    if (auto error = RefuseKeys(call.keys, call.use, call.command->name))
-      return abort(": " + error->text);
+    if (auto error = RefuseKeys(call.keys, call.flags, call.command->name))
+      return Refuse(ExecAborted(": " + error->text));
   }
   return task;
 }
 
-Task Dialogue::Discard(Words& words) {
+Task Dialogue::Discard(Words& /*words*/) {
   if (!multi_) return Refuse(Reply::Error("ERR DISCARD without MULTI"));
   multi_.reset();
-  return Unwatch(words);
+  return Unwatch();
 }
 
 // A refused WATCH still makes the next EXEC fail, because a pipeline does not see the refusal
@@ -253,20 +226,18 @@ Task Dialogue::Watch(Words& words) {
   return task;
 }
 
-// Within MULTI it has no effect: EXEC comes first, and ends all watching.
-Task Dialogue::Unwatch(Words& /*words*/) {
-  if (multi_) return InterpretCall(*FindCommand("select"), {"select", "0"});
+Task Dialogue::Unwatch() {
   (void)TakeWatched();
   return Task::Answered(Reply::Ok());
 }
 
+template <bool kMayWrite>
 Task Dialogue::EvalSha(Words& words) {
   const std::string* source = scripts_.Find(words[1]);
   if (source == nullptr)
     return Refuse(Reply::Error("NOSCRIPT No matching script. Please use EVAL."));
   words[1] = *source;
-  const Command& command = *FindCommand(Is(words[0], "evalsha") ? "eval" : "eval_ro");
-  return InterpretCall(command, std::move(words));
+  return InterpretCall(*FindCommand(kMayWrite ? "eval" : "eval_ro"), std::move(words));
 }
 
 Task Dialogue::Reset(Words& /*words*/) {

@@ -25,13 +25,6 @@ class Dialogue {
   // The limit of a request, and of all that a MULTI has queued.
   static constexpr size_t kMaxRequestBytes = size_t{8} << 20U;
 
-  struct OwnCommand {
-    std::string_view name;
-    int arity = 0;  // As in Command.
-    Task (Dialogue::*run)(Words&) = nullptr;
-  };
-  [[nodiscard]] static std::span<const OwnCommand> Commands();
-
   Dialogue(Client client, Backend& backend, ScriptCache& scripts)
       : client_(std::move(client)), backend_(backend), scripts_(scripts) {}
 
@@ -53,6 +46,8 @@ class Dialogue {
   [[nodiscard]] size_t bytes() const { return (multi_ ? multi_->bytes : 0) + watched_bytes_; }
 
  private:
+  friend std::span<const Command> DialogueCommands();
+
   struct Multi {
     std::vector<Call> calls;
     size_t bytes = 0;
@@ -60,12 +55,13 @@ class Dialogue {
   };
 
   void NoteSelect(const Words& words);
-  [[nodiscard]] Task InterpretOther(Words& words);
+  [[nodiscard]] Task InterpretRow(const Command& command, Words words);
   [[nodiscard]] Task InterpretCall(const Command& command, Words words);
   [[nodiscard]] absl::InlinedVector<Task, 1> InParts(const Command& command, Words words);
-  [[nodiscard]] std::optional<Reply> RefuseKeys(std::span<const std::string_view> keys, Use use,
+  [[nodiscard]] std::optional<Reply> RefuseKeys(std::span<const std::string_view> keys, Flags flags,
                                                 std::string_view verb);
   [[nodiscard]] Task Queue(Call call);
+  [[nodiscard]] Task Unwatch();
   [[nodiscard]] Task Refuse(Reply error);
   [[nodiscard]] std::shared_ptr<Watched> TakeWatched();
 
@@ -73,7 +69,7 @@ class Dialogue {
   Task Exec(Words& words);
   Task Discard(Words& words);
   Task Watch(Words& words);
-  Task Unwatch(Words& words);
+  template <bool kMayWrite>
   Task EvalSha(Words& words);
   Task Reset(Words& words);
   Task Quit(Words& words);

@@ -25,15 +25,12 @@ constexpr Duration kFlushBeginsWithin = std::chrono::seconds(1);
 // One flush on its way. It keeps itself alive until it has ended.
 class Flush : public std::enable_shared_from_this<Flush> {
  public:
-  Flush(Task& task, Backend& backend, const bool& client_has_left, absl::AnyInvocable<void()> ended)
-      : task_(task),
-        backend_(backend),
-        client_has_left_(client_has_left),
-        ended_(std::move(ended)) {}
+  Flush(Task& task, Backend& backend, absl::AnyInvocable<void()> ended)
+      : task_(task), backend_(backend), ended_(std::move(ended)) {}
 
   void Start() {
     constexpr std::array kNeeds = {config::Permission::kAdmin};
-    const Words& words = task_.walk;
+    const Words& words = task_.calls.front().words;
     if (words.size() > 2 ||
         (words.size() == 2 && !Is(words[1], "sync") && !Is(words[1], "async"))) {
       return End(SyntaxError());
@@ -102,7 +99,7 @@ class Flush : public std::enable_shared_from_this<Flush> {
   }
 
   void BeginDeleting() {
-    if (!client_has_left_ || backend_.Now() - task_.arrived_at <= kFlushBeginsWithin) {
+    if (!task_.client_has_left || backend_.Now() - task_.arrived_at <= kFlushBeginsWithin) {
       return DeletePage();
     }
     End(Reply::Error(
@@ -111,7 +108,7 @@ class Flush : public std::enable_shared_from_this<Flush> {
   }
 
   [[nodiscard]] bool IsSpared(const node::ScanEntry& entry) {
-    if (!client_has_left_ || indexes_.empty()) return false;
+    if (!task_.client_has_left || indexes_.empty()) return false;
     const ClusterFacts cluster = backend_.cluster();
     const KeyPlacement placement{cluster.partitions, cluster.has_key_tags};
     return entry.version > indexes_[placement.PartitionOf(entry.key).value];
@@ -129,7 +126,7 @@ class Flush : public std::enable_shared_from_this<Flush> {
     const auto take = [this, key](node::Result& result) {
       const auto* changed = std::get_if<node::Mismatch>(&result);
       has_deleted_ |= changed == nullptr;
-      if (changed == nullptr || changed->actual == 0 || client_has_left_) return;
+      if (changed == nullptr || changed->actual == 0 || task_.client_has_left) return;
       Delete(key, std::nullopt);
     };
     node::KeyWrite write{.key = key,
@@ -153,7 +150,6 @@ class Flush : public std::enable_shared_from_this<Flush> {
 
   Task& task_;
   Backend& backend_;
-  const bool& client_has_left_;
   absl::AnyInvocable<void()> ended_;
   node::ScanPage page_;
   std::vector<Index> indexes_;  // By partition.
@@ -164,14 +160,8 @@ class Flush : public std::enable_shared_from_this<Flush> {
 
 }  // namespace
 
-bool IsFlush(const Words& words) {
-  return Is(words[0], "flushdb") || Is(words[0], "flushall");
-}
-
-void RunFlush(Task& task, Backend& backend, const bool& client_has_left,
-              absl::AnyInvocable<void()> ended) {
-  auto flush = std::make_shared<Flush>(task, backend, client_has_left, std::move(ended));
-  backend.After(Duration::zero(), [flush = std::move(flush)] { flush->Start(); });
+void RunFlush(Task& task, Backend& backend, absl::AnyInvocable<void()> ended) {
+  std::make_shared<Flush>(task, backend, std::move(ended))->Start();
 }
 
 }  // namespace kvd::resp

@@ -7,17 +7,12 @@
 #pragma once
 
 #include "absl/functional/any_invocable.h"
-#include "server/resp/codec/words.h"
 #include "server/resp/session/backend.h"
 #include "server/resp/session/task.h"
 
 namespace kvd::resp {
 
-[[nodiscard]] bool IsFlush(const Words& words);
-
-// Gives a Task::Kind::kWalk its reply, and then calls `ended`, never within this call.
-// REQUIRES: `client_has_left` stays valid until then.
-void RunFlush(Task& task, Backend& backend, const bool& client_has_left,
-              absl::AnyInvocable<void()> ended);
+// Gives the task its reply, and then calls `ended`.
+void RunFlush(Task& task, Backend& backend, absl::AnyInvocable<void()> ended);
 
 }  // namespace kvd::resp

@@ -82,7 +82,7 @@ void Round::OnAdded(node::Result result) {
 
 void Round::Read() {
   attempt_began_ = backend_.Now();
-  const auto needs_values = [](const Task* task) { return task->use.need == Need::kValues; };
+  const auto needs_values = [](const Task* task) { return task->has(kReads); };
   const bool omits_values = std::ranges::none_of(tasks_, needs_values);
   if (reads_.empty()) {
     backend_.After(Duration::zero(), [self = shared_from_this()] { self->OnRead(node::Values{}); });

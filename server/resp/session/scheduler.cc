@@ -22,7 +22,7 @@ bool RunsAlone(const Scheduler::Group& group) {
 
 // A group that only overwrites cannot lose a race. It waits only if it would make another one lose.
 void Scheduler::Run(Group group) {
-  const auto writes = [](const Task* task) { return task->use.writes; };
+  const auto writes = [](const Task* task) { return task->has(kWrites); };
   const auto competes = [this](const Task* task) {
     const auto is_in_use = [this](std::string_view key) {
       return in_use_.contains(std::string(key));

@@ -4,7 +4,6 @@
 #include <variant>
 
 #include "absl/container/flat_hash_set.h"
-#include "server/resp/session/flush.h"
 #include "server/resp/session/walks.h"
 
 namespace kvd::resp {
@@ -19,11 +18,6 @@ constexpr size_t kMaxQueuedBytes = size_t{2} << 20U;
 // How many of the first tasks may run at once in the order `per_key`.
 constexpr size_t kWindow = 64;
 
-bool HasScript(const Task& task) {
-  return std::ranges::any_of(task.calls,
-                             [](const Call& call) { return call.command->keys.are_counted; });
-}
-
 size_t FootprintOf(const Reply& reply) {
   size_t bytes = sizeof reply + reply.text.size();
   for (const Reply& item : reply.items) bytes += FootprintOf(item);
@@ -31,7 +25,7 @@ size_t FootprintOf(const Reply& reply) {
 }
 
 size_t FootprintOf(const Task& task) {
-  size_t bytes = sizeof task + BytesOf(task.walk) + (task.reply ? FootprintOf(*task.reply) : 0);
+  size_t bytes = sizeof task + (task.reply ? FootprintOf(*task.reply) : 0);
   for (const Call& call : task.calls) bytes += sizeof call + BytesOf(call.words);
   return bytes;
 }
@@ -82,7 +76,7 @@ void Session::WriteReplies() {
   for (; !queue_.empty() && queue_.front().task.reply; queue_.pop_front()) {
     Entry& entry = queue_.front();
     // WAIT must not vouch for a write whose outcome is unknown.
-    if (is_halted_ && entry.task.is_barrier && entry.task.kind == Task::Kind::kAnswered) return;
+    if (is_halted_ && entry.task.has(kBarrier) && entry.task.kind == Task::Kind::kAnswered) return;
     queued_bytes_ -= entry.bytes;
     if (const auto reply = Join(entry.task)) Encode(*reply, entry.protocol, output_);
   }
@@ -105,7 +99,7 @@ void Session::BeginInStrictOrder() {
   size_t keys = 0;
   for (Entry& entry : queue_) {
     const Task& task = entry.task;
-    const bool is_single = task.is_barrier || task.runs_alone;
+    const bool is_single = task.has(kBarrier) || task.runs_alone;
     keys += task.keys.size();
     if (!entries.empty() && (is_single || keys > node::kMaxItems)) break;
     if (!task.reply) entries.push_back(&entry);
@@ -119,14 +113,14 @@ void Session::BeginByKey() {
   for (size_t i = 0; i < std::min(queue_.size(), kWindow); ++i) {
     Entry& entry = queue_[i];
     const Task& task = entry.task;
-    if (task.is_barrier && i > 0) return;
+    if (task.has(kBarrier) && i > 0) return;
     if (task.reply) continue;
     bool is_free = true;
     for (const std::string_view key : task.keys) is_free = in_use.insert(key).second && is_free;
     // Scripts can be slow, so a connection runs one at a time. No key is empty.
-    if (HasScript(task)) is_free = in_use.insert("").second && is_free;
+    if (task.has(kRunsScript)) is_free = in_use.insert("").second && is_free;
     if (is_free && !entry.is_running) Begin({&entry});
-    if (task.is_barrier) return;
+    if (task.has(kBarrier)) return;
   }
 }
 
@@ -141,14 +135,13 @@ void Session::Begin(std::vector<Entry*> entries) {
   auto ended = [self = shared_from_this(), entries = std::move(entries)] {
     self->OnEnded(entries);
   };
-  if (tasks.front()->kind == Task::Kind::kWalk) {
-    Task& task = *tasks.front();
-    if (IsFlush(task.walk)) {
-      return RunFlush(task, commons_.backend, client_has_left_, std::move(ended));
-    }
-    return RunWalk(task, commons_.backend, commons_.cursors, std::move(ended));
-  }
-  commons_.scheduler.Run({std::move(tasks), std::move(ended)});
+  Task& first = *tasks.front();
+  Scheduler::Group group{std::move(tasks), std::move(ended)};
+  if (!first.has(kWalks)) return commons_.scheduler.Run(std::move(group));
+  RunWalks(first, commons_.backend, commons_.cursors,
+           [this, &first, group = std::move(group)]() mutable {
+             first.reply ? group.ended() : commons_.scheduler.Run(std::move(group));
+           });
 }
 
 void Session::OnEnded(const std::vector<Entry*>& entries) {
@@ -158,6 +151,7 @@ void Session::OnEnded(const std::vector<Entry*>& entries) {
     entry->bytes += bytes;
     queued_bytes_ += bytes;
     entry->is_running = false;
+    entry->task.walked.clear();
     is_halted_ = is_halted_ || entry->task.is_unknown;
   }
   // Some libraries repeat a whole pipeline if its first reply says so.

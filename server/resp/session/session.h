@@ -56,7 +56,7 @@ class Session : public std::enable_shared_from_this<Session> {
 
   // The client has closed the connection, or its own direction of it.
   void OnClientLeft() {
-    client_has_left_ = true;
+    for (Entry& entry : queue_) entry.task.client_has_left = true;
     EndInput();
   }
 
@@ -101,7 +101,6 @@ class Session : public std::enable_shared_from_this<Session> {
   std::string output_;
   size_t sent_ = 0;
   bool takes_input_ = true;
-  bool client_has_left_ = false;
   bool is_halted_ = false;
   bool spoke_http_ = false;
 };

@@ -3,21 +3,47 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/resp/commands/glob.h"
+
 namespace kvd::resp {
 namespace {
 
 void AddKeysOf(const Call& call, Task& task) {
   task.keys.insert(task.keys.end(), call.keys.begin(), call.keys.end());
-  if (call.use.need != Need::kNothing) {
+  if ((call.flags & (kReadsHeads | kReads)) != 0) {
     task.reads.insert(task.reads.end(), call.keys.begin(), call.keys.end());
   }
-  task.use = {std::max(task.use.need, call.use.need), task.use.writes || call.use.writes};
+  task.flags |= call.flags;
 }
 
 void AddWatchedKey(std::string_view key, Task& task) {
   task.keys.push_back(key);
   task.reads.push_back(key);
-  task.use.need = std::max(task.use.need, Need::kHeads);
+  task.flags |= kReadsHeads;
+}
+
+int64_t CountExisting(const Task& task, Workspace& workspace) {
+  return std::ranges::count_if(task.keys, [&](auto key) { return workspace.Exists(key); });
+}
+
+// Brings the count of DBSIZE or the list of KEYS up to date for the transaction's own keys, of
+// which `existed` existed at its beginning. Another client may have created them since the scan.
+Reply Amend(Reply walked, const Call& call, const Task& task, int64_t existed, Workspace& keys) {
+  for (const std::string_view key : task.keys) keys.Spend(sizeof(Reply) + key.size());
+  if (walked.kind == Reply::Kind::kInteger) {
+    return Reply::Integer(std::max(walked.number, existed) - existed + CountExisting(task, keys));
+  }
+  const auto is_own = [&](const Reply& key) {
+    return std::ranges::binary_search(task.keys, key.text);
+  };
+  std::erase_if(walked.items, is_own);
+  keys.Spend(Glob::kMaxPlaces * 256);  // For compiling the pattern.
+  const Glob match = *Glob::Compile(call.words[1]);
+  for (const std::string_view key : task.keys) {
+    if (keys.Exists(key) && match.Matches(key))
+      walked.items.push_back(Reply::Bulk(std::string(key)));
+  }
+  return walked;
 }
 
 Reply RunExec(const Task& task, Workspace& workspace) {
@@ -25,8 +51,12 @@ Reply RunExec(const Task& task, Workspace& workspace) {
     if (!version || workspace.VersionOf(key) != version) return Reply::NullArray();
   }
   Reply replies = Reply::Array();
+  auto walked = task.walked.begin();
+  const int64_t existed = task.has(kWalks) ? CountExisting(task, workspace) : 0;
   for (const Call& call : task.calls) {
-    replies.items.push_back(call.Run(workspace));
+    replies.items.push_back(call.command->has(kWalks)
+                                ? Amend(*walked++, call, task, existed, workspace)
+                                : call.Run(workspace));
     workspace.Spend(0);  // A command that ran out of work fails the whole transaction.
     if (workspace.has_failed()) break;
   }
@@ -52,12 +82,13 @@ Task Task::Exec(std::vector<Call> calls, std::shared_ptr<Watched> watched) {
   for (const Call& call : task.calls) AddKeysOf(call, task);
   for (const auto& [key, version] : *task.watched) AddWatchedKey(key, task);
   SortUnique(task.keys);
+  if (task.has(kWalks)) task.reads = task.keys;
   SortUnique(task.reads);
   return task;
 }
 
 Task Task::Watch(std::span<const std::string> keys, std::shared_ptr<Watched> watched) {
-  Task task{.kind = Kind::kWatch, .watched = std::move(watched), .is_barrier = true};
+  Task task{.kind = Kind::kWatch, .watched = std::move(watched), .flags = kBarrier};
   for (const std::string& key : keys) {
     const auto [at, is_new] = task.watched->try_emplace(key);
     if (is_new) AddWatchedKey(at->first, task);

@@ -29,7 +29,6 @@ struct Task {
     kCall,      // The one in `calls`.
     kExec,      // All in `calls`, unless a key of `watched` has changed.
     kWatch,     // Notes the versions of `keys` in `watched`.
-    kWalk,      // The command `walk`, which goes through all keys.
   };
 
   [[nodiscard]] static Task Answered(Reply reply) { return {.reply = std::move(reply)}; }
@@ -40,22 +39,23 @@ struct Task {
   [[nodiscard]] static Task Watch(std::span<const std::string> keys,
                                   std::shared_ptr<Watched> watched);
 
-  // REQUIRES: the workspace has loaded `reads`, and the task has keys or calls.
+  // REQUIRES: the workspace has loaded `reads`, and each walk has its reply in `walked`.
   [[nodiscard]] Reply Run(Workspace& workspace) const;
+
+  [[nodiscard]] bool has(Flags any) const { return (flags & any) != 0; }
 
   Kind kind = Kind::kAnswered;
   std::vector<Call> calls = {};
   std::shared_ptr<Watched> watched = nullptr;
-  Words walk = {};
+  std::vector<Reply> walked = {};  // What the walks among `calls` have found.
   gateway::Caller caller = {};  // Of a walk. The rights of other tasks are judged at their arrival.
-  Instant arrived_at = {};      // Of a walk.
+  Instant arrived_at = {};      // Of a flush.
+  bool client_has_left = false;
 
   std::vector<std::string_view> keys = {};   // Without repetitions.
   std::vector<std::string_view> reads = {};  // Those that have to be read.
-  Use use = {};
+  Flags flags = 0;                           // Of all its calls.
 
-  // It waits for all earlier tasks of its connection, and all later ones wait for it.
-  bool is_barrier = false;
   bool runs_alone = false;  // It was refused together with others, and may not be the cause.
   bool is_part = false;     // Its reply is a count, to which that of the next task is added.
 

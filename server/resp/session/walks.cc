@@ -12,34 +12,35 @@
 #include "common/bytes.h"
 #include "server/resp/commands/errors.h"
 #include "server/resp/commands/scan_options.h"
+#include "server/resp/session/flush.h"
 
 namespace kvd::resp {
-namespace {
 
 using node::ScanPage;
 using node::ScanWant;
 
-constexpr std::array kWalkCommands = {WalkCommand{"keys", 2},      WalkCommand{"scan", -2},
-                                      WalkCommand{"randomkey", 1}, WalkCommand{"dbsize", 1},
-                                      WalkCommand{"flushdb", -1},  WalkCommand{"flushall", -1}};
-
-constexpr uint32_t kPageKeys = 1000;
-
-// One command on its way. It keeps itself alive until it has ended.
+// The walks of one task on their way. It keeps itself alive until it has ended.
 class Walk : public std::enable_shared_from_this<Walk> {
  public:
   Walk(Task& task, Backend& backend, Cursors& cursors, absl::AnyInvocable<void()> ended)
       : task_(task), backend_(backend), cursors_(cursors), ended_(std::move(ended)) {}
 
-  void Start() {
-    const Words& words = task_.walk;
-    if (Is(words[0], "keys")) return StartKeys(words[1]);
-    if (Is(words[0], "scan")) return StartScan(std::span(words).subspan(1));
-    if (Is(words[0], "randomkey")) return Fetch(&Walk::OnPageToDrawFrom);
-    StartCount();
+  void StartNext() {
+    next_ = std::find_if(next_, task_.calls.end(),
+                         [](const Call& call) { return call.command->has(kWalks); });
+    if (next_ == task_.calls.end()) return ended_();
+    request_ = {.limit = kPageKeys, .want = ScanWant::kKeys};
+    found_ = Reply::Array();
+    count_ = 0;
+    const Call& call = *next_++;
+    (this->*std::get<Command::OnAllKeys>(call.command->run))(call.words);
   }
 
  private:
+  friend std::span<const Command> WalkCommands();
+
+  static constexpr uint32_t kPageKeys = 1000;
+
   using OnPage = void (Walk::*)(ScanPage&);
 
   // Reads the page that `request_` describes, and then makes that describe the next one.
@@ -63,9 +64,16 @@ class Walk : public std::enable_shared_from_this<Walk> {
   void Fail(const Refusal& refusal) { End(ErrorOf(refusal)); }
 
   void End(Reply reply) {
-    task_.reply = std::move(reply);
+    const bool is_queued = task_.kind == Task::Kind::kExec;
+    if (is_queued && !reply.is_error()) {
+      task_.walked.push_back(std::move(reply));
+      return StartNext();
+    }
+    task_.reply = is_queued && !IsOutage(reply) ? ExecAborted(": " + reply.text) : std::move(reply);
     ended_();
   }
+
+  void StartFlush(const Words& /*words*/) { RunFlush(task_, backend_, std::move(ended_)); }
 
   void Collect(ScanPage& page) {
     for (node::ScanEntry& entry : page.entries) {
@@ -76,21 +84,26 @@ class Walk : public std::enable_shared_from_this<Walk> {
     }
   }
 
-  void StartKeys(std::string_view pattern) {
-    auto match = Glob::Compile(pattern);
+  void StartKeys(const Words& words) {
+    auto match = Glob::Compile(words[1]);
     if (!match) return End(PatternTooLong());
     options_.match = *std::move(match);
     request_.prefix = options_.match.prefix();
-    Fetch(&Walk::OnPageOfKeys);
+    FetchKeys();
   }
 
   void OnPageOfKeys(ScanPage& page) {
     Collect(page);
-    if (page.next.empty()) return End(std::move(found_));
+    page.next.empty() ? End(std::move(found_)) : FetchKeys();
+  }
+
+  void FetchKeys() {
     if (found_bytes_ <= Workspace::kMaxWork) return Fetch(&Walk::OnPageOfKeys);
     End(Reply::Error(fmt::format("ERR the keys that match take more than {}; use SCAN",
                                  FormatBytes(Workspace::kMaxWork))));
   }
+
+  void StartDraw(const Words& /*words*/) { Fetch(&Walk::OnPageToDrawFrom); }
 
   void OnPageToDrawFrom(ScanPage& page) {
     if (page.entries.empty()) return page.next.empty() ? End({}) : Fetch(&Walk::OnPageToDrawFrom);
@@ -103,7 +116,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
   }
 
   // A few keys are on one page of all partitions, which spares asking each partition.
-  void StartCount() { Fetch(&Walk::OnFirstPageOfCount); }
+  void StartCount(const Words& /*words*/) { Fetch(&Walk::OnFirstPageOfCount); }
 
   void OnFirstPageOfCount(ScanPage& page) {
     if (page.next.empty()) return End(Reply::Integer(page.entries.size()));
@@ -116,8 +129,8 @@ class Walk : public std::enable_shared_from_this<Walk> {
     GoesOn(page) ? Fetch(&Walk::OnPageOfCount) : End(Reply::Integer(count_));
   }
 
-  void StartScan(std::span<const std::string> words) {
-    auto read = ScanOptions::Read(words, /*of_hash=*/false);
+  void StartScan(const Words& words) {
+    auto read = ScanOptions::Read(std::span(words).subspan(1), /*of_hash=*/false);
     if (auto* error = std::get_if<Reply>(&read)) return End(std::move(*error));
     options_ = std::get<ScanOptions>(std::move(read));
     request_.prefix = options_.match.prefix();
@@ -158,23 +171,31 @@ class Walk : public std::enable_shared_from_this<Walk> {
   Backend& backend_;
   Cursors& cursors_;
   absl::AnyInvocable<void()> ended_;
-  node::ScanRequest request_{.limit = kPageKeys, .want = ScanWant::kKeys};
+  std::vector<Call>::iterator next_ = task_.calls.begin();
+  node::ScanRequest request_;
   ScanOptions options_{.match = {}};
-  Reply found_ = Reply::Array();
-  uint64_t found_bytes_ = 0;
-  uint64_t count_ = 0;  // Keys that were counted or looked at.
+  Reply found_;
+  uint64_t found_bytes_ = 0;  // By all its walks.
+  uint64_t count_ = 0;        // Keys that were counted or looked at.
   bool ends_partition_ = false;
 };
 
-}  // namespace
-
-std::span<const WalkCommand> WalkCommands() {
-  return kWalkCommands;
+std::span<const Command> WalkCommands() {
+  constexpr Flags kWalk = kWalks | kBarrier | kNoScript;
+  static constexpr std::array kCommands = {
+      Command{"keys", 2, kNoKey, kWalk | kReadsHeads, &Walk::StartKeys},
+      Command{"scan", -2, kNoKey, kWalk | kReadsHeads | kNoMulti, &Walk::StartScan},
+      Command{"randomkey", 1, kNoKey, kWalk | kReadsHeads | kNoMulti, &Walk::StartDraw},
+      Command{"dbsize", 1, kNoKey, kWalk | kReadsHeads, &Walk::StartCount},
+      Command{"flushdb", -1, kNoKey, kWalk | kWrites | kFlushes | kNoMulti, &Walk::StartFlush},
+      Command{"flushall", -1, kNoKey, kWalk | kWrites | kFlushes | kNoMulti, &Walk::StartFlush},
+  };
+  return kCommands;
 }
 
-void RunWalk(Task& task, Backend& backend, Cursors& cursors, absl::AnyInvocable<void()> ended) {
+void RunWalks(Task& task, Backend& backend, Cursors& cursors, absl::AnyInvocable<void()> ended) {
   auto walk = std::make_shared<Walk>(task, backend, cursors, std::move(ended));
-  backend.After(Duration::zero(), [walk = std::move(walk)] { walk->Start(); });
+  backend.After(Duration::zero(), [walk = std::move(walk)] { walk->StartNext(); });
 }
 
 }  // namespace kvd::resp

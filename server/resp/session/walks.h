@@ -1,12 +1,9 @@
 // The commands that go through all keys, or all with a prefix: KEYS, SCAN, RANDOMKEY, DBSIZE,
-// and those of flush.h. They are made of scans, and are not atomic.
+// and those of flush.h. They are made of scans, and are not atomic. In MULTI, KEYS and DBSIZE scan
+// before the round, which then amends their replies by what the transaction does to its own keys.
 //
 // Pure. Threading: confined to the port's thread.
 #pragma once
-
-#include <cstdint>
-#include <span>
-#include <string_view>
 
 #include "absl/functional/any_invocable.h"
 #include "server/resp/session/backend.h"
@@ -15,15 +12,8 @@
 
 namespace kvd::resp {
 
-struct WalkCommand {
-  std::string_view name;
-  int arity = 0;  // As in Command.
-};
-
-[[nodiscard]] std::span<const WalkCommand> WalkCommands();
-
-// Gives a Task::Kind::kWalk its reply, and then calls `ended`, never within this call.
-// REQUIRES: it is no flush.
-void RunWalk(Task& task, Backend& backend, Cursors& cursors, absl::AnyInvocable<void()> ended);
+// Runs the task's walks in turn, and then calls `ended`, never within this call. An EXEC gets a
+// reply only if one of them has failed.
+void RunWalks(Task& task, Backend& backend, Cursors& cursors, absl::AnyInvocable<void()> ended);
 
 }  // namespace kvd::resp

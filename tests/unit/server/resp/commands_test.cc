@@ -4,6 +4,7 @@
 #include <set>
 #include <sstream>
 #include <string>
+#include <variant>
 
 #include "tests/unit/server/resp/talking.h"
 
@@ -12,6 +13,7 @@ namespace {
 
 using namespace std::chrono_literals;
 using ::testing::ElementsAre;
+using ::testing::EndsWith;
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
@@ -62,7 +64,7 @@ TEST_F(CommandsTest, BitsAreCountedWithinARangeOfBytesOrBits) {
 
 TEST_F(CommandsTest, ACommandThatFailsHalfWayChangesNothing) {
   backend_.in_effect.limits.max_value_bytes = 4;
-  EXPECT_THAT(Say("MSET a 1 b 12345\nEXISTS a"), ::testing::EndsWith("max_value_bytes) :0"));
+  EXPECT_THAT(Say("MSET a 1 b 12345\nEXISTS a"), EndsWith("max_value_bytes) :0"));
   EXPECT_THAT(Say("SETRANGE a 9223372036854775807 x"), HasSubstr("maximum allowed size"));
   EXPECT_TRUE(backend_.keys.empty());
 }
@@ -71,6 +73,30 @@ TEST_F(CommandsTest, WhatIsLackingIsNamedAndAbortsATransaction) {
   EXPECT_EQ(Say("LPUSH l x"), "-ERR unknown command 'LPUSH': kvd has no lists");
   EXPECT_THAT(Say("MULTI\nSET k v\nzadd z 1 a\nEXEC"), HasSubstr("no sorted sets -EXECABORT"));
   EXPECT_TRUE(backend_.keys.empty());
+}
+
+TEST_F(CommandsTest, EachRowHasTheFlagsThatItsFunctionNeeds) {
+  for (const Command& command : AllCommands()) {
+    SCOPED_TRACE(command.name);
+    EXPECT_EQ(FindCommand(command.name), &command);
+    EXPECT_EQ(command.has(kWalks), std::holds_alternative<Command::OnAllKeys>(command.run));
+    EXPECT_TRUE(command.has(kBarrier) || !command.has(kWalks));
+    EXPECT_TRUE(command.has(kNoScript) || std::holds_alternative<Command::OnKeys>(command.run));
+    EXPECT_TRUE(command.has(kNoMulti) || !std::holds_alternative<Command::OnServer>(command.run));
+  }
+}
+
+TEST_F(CommandsTest, CommandInfoTellsTheKeysAndFlagsOfAnyCommand) {
+  EXPECT_THAT(Say("COMMAND INFO watch"), HasSubstr("watch :-2 *1 +noscript :1 :-1 :1"));
+  EXPECT_THAT(Say("COMMAND INFO FLUSHALL"), HasSubstr("*3 +write +noscript +no_multi :0 :0 :0"));
+  EXPECT_THAT(Say("COMMAND INFO getset"), HasSubstr("getset :3 *1 +write :1 :1 :1"));
+  EXPECT_THAT(Say("COMMAND INFO dbsize"), HasSubstr("*2 +readonly +noscript :0"));
+}
+
+TEST_F(CommandsTest, UnwatchEndsWatchingOnlyOutsideOfMulti) {
+  EXPECT_EQ(Say("WATCH k\nSET k v\nMULTI\nUNWATCH\nEXEC"), "+OK +OK +OK +QUEUED *-1");
+  EXPECT_EQ(Say("WATCH k\nSET k v\nUNWATCH\nMULTI\nUNWATCH\nEXEC"),
+            "+OK +OK +OK +OK +QUEUED *1 +OK");
 }
 
 TEST_F(CommandsTest, AtomicCommandsRefuseMoreThanAThousandKeysAndCountingOnesTakeThem) {
@@ -130,6 +156,38 @@ TEST_F(WalksTest, AScanEndsAndMissesNothingIfEachCallReachesAnotherNode) {
 TEST_F(WalksTest, AllKeysAreCountedListedAndFlushedInTheirPlaceOfAPipeline) {
   EXPECT_EQ(Say("SET new v\nDBSIZE\nKEYS n*\nFLUSHALL\nSET last v\nDBSIZE"),
             "+OK :2501 *1 $3 new +OK +OK :1");
+}
+
+TEST_F(WalksTest, QueuedDbsizeAndKeysSeeTheTransactionsEarlierWritesOnly) {
+  EXPECT_THAT(Say("MULTI\nDBSIZE\nMSET new v k1 v\nDBSIZE\nDEL k1 k2 absent\nDBSIZE\nEXEC"),
+              EndsWith("*5 :2500 +OK :2501 :2 :2499"));
+  EXPECT_THAT(Say("MULTI\nKEYS n*\nMSET now v other v\nKEYS n*\nDEL new\nKEYS n*\nEXEC"),
+              EndsWith("*5 *1 $3 new +OK *2 $3 new $3 now :1 *1 $3 now"));
+}
+
+TEST_F(WalksTest, ATransactionWithAWalkStillWritesAtOnceAndObeysWatch) {
+  EXPECT_THAT(Say("MULTI\nSET a 1\nKEYS a\nSET b 2\nEXEC"), EndsWith("*3 +OK *1 $1 a +OK"));
+  EXPECT_THAT(backend_.served, ElementsAre("scan", "read", "transact"));
+  EXPECT_THAT(Say("WATCH a\nDEL a\nMULTI\nDBSIZE\nEXEC"), EndsWith("*-1"));
+}
+
+TEST_F(WalksTest, ATransactionWhoseWalkFailsWritesNothing) {
+  EXPECT_THAT(Say("MULTI\nSET a 1\nKEYS " + std::string(300, '?') + "\nEXEC"),
+              HasSubstr("-EXECABORT Transaction discarded because of: ERR the pattern"));
+  EXPECT_THAT(Say("MULTI\nSET a 1\nFLUSHALL\nEXEC"), HasSubstr("outside of MULTI -EXECABORT"));
+  backend_.before = [](const node::Operation& operation) -> std::optional<Refusal> {
+    if (!std::holds_alternative<node::Scan>(operation)) return std::nullopt;
+    return Refusal{Reason::kNoMajority, "no"};
+  };
+  EXPECT_THAT(Say("MULTI\nSET a 1\nDBSIZE\nEXEC"), EndsWith("-CLUSTERDOWN no (NO_MAJORITY)"));
+  EXPECT_EQ(backend_.keys.size(), size_t{kKeys});
+}
+
+TEST_F(WalksTest, TheWalksOfATransactionShareOneLimit) {
+  for (int i = 0; i < 500; ++i) backend_.Put(std::string(4000, 'x') + std::to_string(i), "v");
+  std::string multi = "MULTI";
+  for (int i = 0; i < 40; ++i) multi += "\nKEYS x*";
+  EXPECT_THAT(Say(multi + "\nEXEC"), EndsWith("take more than 64 MiB; use SCAN"));
 }
 
 TEST_F(WalksTest, AFlushThatStopsHalfWayIsNoErrorThatClientsRepeat) {
@@ -198,8 +256,8 @@ TEST_F(DatabaseTest, AfterARefusedSelectAConnectionWritesButCannotFlush) {
 }
 
 TEST_F(DatabaseTest, SelectZeroAndResetEndTheRefusal) {
-  EXPECT_THAT(Say("SELECT 1\nSELECT 0\nFLUSHDB"), ::testing::EndsWith("+OK +OK"));
-  EXPECT_THAT(Say("SELECT one\nRESET\nFLUSHDB"), ::testing::EndsWith("+RESET +OK"));
+  EXPECT_THAT(Say("SELECT 1\nSELECT 0\nFLUSHDB"), EndsWith("+OK +OK"));
+  EXPECT_THAT(Say("SELECT one\nRESET\nFLUSHDB"), EndsWith("+RESET +OK"));
 }
 
 TEST_F(DatabaseTest, NeitherATransactionNorAScriptHidesTheRefusal) {
