@@ -25,6 +25,8 @@
 
 namespace kvd::resp {
 
+class Sandbox;
+
 struct Expiry {
   partition::Lifetime lifetime = {};  // What a write says. A TTL counts from when that is applied.
   UnixMillis at = 0;                  // 0: never.
@@ -42,7 +44,7 @@ class Workspace {
     UnixMillis now = 0;  // The cluster's time.
     uint64_t max_value_bytes = 0;
     uint64_t seed = 0;
-    Duration (*cpu_time)() = nullptr;  // Of this thread. Only scripts read it.
+    Sandbox* sandbox = nullptr;
   };
 
   explicit Workspace(const Surroundings& around) : around_(around) {}

@@ -12,9 +12,10 @@
 namespace kvd::resp {
 namespace {
 
-Duration CpuTimeOfThread() {
+template <clockid_t kClock>
+Duration ReadClock() {
   timespec time{};
-  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+  clock_gettime(kClock, &time);
   return std::chrono::seconds(time.tv_sec) + Duration(time.tv_nsec);
 }
 
@@ -53,7 +54,8 @@ NodeBackend::NodeBackend(gateway::Gateway& gateway, runtime::Runtime& runtime, S
       wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       reader_(gateway.response_budget(), "resp:"),
       settings_(std::move(settings)),
-      random_(seed) {
+      random_(seed),
+      sandbox_(ReadClock<CLOCK_THREAD_CPUTIME_ID>, ReadClock<CLOCK_MONOTONIC>) {
   KVD_CHECK(wake_fd_ >= 0, "an event can be made");
 }
 
@@ -143,7 +145,7 @@ Workspace::Surroundings NodeBackend::Surroundings() {
                                : static_cast<UnixMillis>(Milliseconds(wall)),
           .max_value_bytes = settings_.limits.max_value_bytes,
           .seed = Draw(),
-          .cpu_time = CpuTimeOfThread};
+          .sandbox = &sandbox_};
 }
 
 }  // namespace kvd::resp

@@ -16,6 +16,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/random.h"
 #include "server/gateway/gateway.h"
+#include "server/resp/scripts/sandbox.h"
 #include "server/resp/session/backend.h"
 #include "server/runtime/runtime.h"
 #include "server/runtime/steady_clock.h"
@@ -76,6 +77,7 @@ class NodeBackend final : public Backend, private gateway::Gateway::Batch {
   gateway::ResponseBudget::Reader reader_;
   Settings settings_;
   Random random_;
+  Sandbox sandbox_;
   ClusterFacts cluster_;
   std::optional<std::pair<Instant, UnixMillis>> cluster_time_;  // As last seen.
   std::vector<gateway::Gateway::Asking> asking_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <cstring>
 #include <initializer_list>
 #include <lua.hpp>
 #include <string_view>
@@ -183,37 +184,60 @@ int OpenLibraries(lua_State* lua) {
   return 0;
 }
 
+void* AllocateInImage(void* vector, void* block, size_t old_size, size_t new_size) {
+  auto& image = *static_cast<std::vector<char>*>(vector);
+  if (new_size == 0) return nullptr;
+  const size_t size = (new_size | (alignof(std::max_align_t) - 1)) + 1;
+  KVD_CHECK_OP(<=, image.size() + size, image.capacity());
+  void* added = &*image.insert(image.end(), size, 0);
+  return old_size > 0 ? std::memcpy(added, block, std::min(old_size, new_size)) : added;
+}
+
 }  // namespace
 
-Sandbox::Sandbox(Duration (*cpu_time)())
-    : cpu_time_(cpu_time), began_(cpu_time()), lua_(lua_newstate(Allocate, this)) {
-  KVD_CHECK(lua_ != nullptr, "an empty interpreter fits the limit");
-}
-
-Sandbox::~Sandbox() {
-  lua_close(lua_);
-}
-
-const char* Sandbox::Run(lua_CFunction body, void* argument) {
+Sandbox::Sandbox(Duration (*cpu_time)(), Duration (*steady_time)())
+    : cpu_time_(cpu_time), steady_time_(steady_time) {
+  image_.reserve(size_t{128} << 10U);
+  lua_ = lua_newstate(AllocateInImage, &image_);
   KVD_CHECK_OP(==, lua_cpcall(lua_, OpenLibraries, nullptr), 0);
+  lua_setallocf(lua_, Allocate, this);
   lua_sethook(lua_, CheckTime, LUA_MASKCOUNT | LUA_MASKCALL, kInstructionsPerCheck);
-  if (lua_cpcall(lua_, body, argument) == 0) return nullptr;
-  return lua_type(lua_, -1) == LUA_TSTRING ? lua_tostring(lua_, -1) : "an error without a message";
+  pristine_ = image_;
+}
+
+std::optional<std::string> Sandbox::Run(lua_CFunction body, void* argument) {
+  check_at_ = steady_time_() + kMaxTime;
+  began_ = cpu_time_();
+  std::ranges::copy(pristine_, image_.begin());
+  bytes_ = image_.size();
+  std::optional<std::string> error;
+  if (lua_cpcall(lua_, body, argument) != 0) {
+    error =
+        lua_type(lua_, -1) == LUA_TSTRING ? lua_tostring(lua_, -1) : "an error without a message";
+  }
+  lua_close(lua_);
+  return error;
 }
 
 void* Sandbox::Allocate(void* sandbox, void* block, size_t old_size, size_t new_size) {
   size_t& bytes = static_cast<Sandbox*>(sandbox)->bytes_;
   if (new_size > old_size && new_size - old_size > kMaxBytes - bytes) return nullptr;
   bytes = bytes - old_size + new_size;
-  if (new_size > 0) return std::realloc(block, new_size);
-  std::free(block);
-  return nullptr;
+  const std::vector<char>& image = static_cast<Sandbox*>(sandbox)->image_;
+  const bool is_in_image = block >= image.data() && block < image.data() + image.size();
+  if (!is_in_image && new_size > 0) return std::realloc(block, new_size);
+  if (!is_in_image) std::free(block);
+  void* moved = new_size > 0 ? std::malloc(new_size) : nullptr;
+  return moved != nullptr ? std::memcpy(moved, block, std::min(old_size, new_size)) : nullptr;
 }
 
 void Sandbox::CheckTime(lua_State* lua, lua_Debug* /*where*/) {
-  void* sandbox = nullptr;
-  lua_getallocf(lua, &sandbox);
-  if (static_cast<Sandbox*>(sandbox)->time_used() <= kMaxTime) return;
+  void* self = nullptr;
+  lua_getallocf(lua, &self);
+  Sandbox& sandbox = *static_cast<Sandbox*>(self);
+  const Duration now = sandbox.steady_time_();
+  if (now > sandbox.check_at_) sandbox.check_at_ = now + kMaxTime - sandbox.time_used();
+  if (now <= sandbox.check_at_) return;
   // From now on every instruction fails, also the one behind a pcall.
   lua_sethook(lua, CheckTime, LUA_MASKCOUNT | LUA_MASKCALL, 1);
   luaL_error(lua, "the script ran for more than %d ms", static_cast<int>(Milliseconds(kMaxTime)));

@@ -219,11 +219,11 @@ Reply Eval(const Words& words, Workspace& workspace) {
   const auto rest = std::span(words).subspan(3);
   const auto keys = static_cast<size_t>(*ToInteger(words[2]));
   ScriptRun run{words[1], rest.first(keys), rest.subspan(keys), kMayWrite, workspace};
-  Sandbox sandbox(workspace.around().cpu_time);
-  const char* error = sandbox.Run(RunScript, &run);
-  workspace.Spend(sandbox.time_used().count());  // A byte takes about a nanosecond.
-  if (error == nullptr) return std::move(run.result);
-  return Reply::Error(fmt::format("ERR {:.1000}; the script has written nothing", error));
+  Sandbox& sandbox = *workspace.around().sandbox;
+  const auto error = sandbox.Run(RunScript, &run);
+  workspace.Spend(sandbox.time_used().count());  // A nanosecond of CPU time counts as a byte.
+  if (!error) return std::move(run.result);
+  return Reply::Error(fmt::format("ERR {:.1000}; the script has written nothing", *error));
 }
 
 constexpr Flags kEvaluates = kScripting | kRunsScript | kNoScript;

@@ -1,7 +1,6 @@
 #include "tests/unit/server/resp/fake_backend.h"
 
 #include <algorithm>
-#include <ctime>
 #include <variant>
 
 #include "common/check.h"
@@ -37,8 +36,7 @@ void FakeBackend::Ask(const gateway::Caller& /*caller*/, node::Operation operati
 }
 
 Workspace::Surroundings FakeBackend::Surroundings() {
-  const auto cpu_time = [] { return Duration(std::clock() * (1'000'000'000 / CLOCKS_PER_SEC)); };
-  return {time(), in_effect.limits.max_value_bytes, Draw(), cpu_time};
+  return {time(), in_effect.limits.max_value_bytes, Draw(), &sandbox_};
 }
 
 node::Result FakeBackend::Serve(const node::Operation& operation) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <chrono>
+#include <ctime>
 #include <deque>
 #include <functional>
 #include <map>
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include "common/random.h"
+#include "server/resp/scripts/sandbox.h"
 #include "server/resp/session/backend.h"
 
 namespace kvd::resp {
@@ -62,6 +64,9 @@ class FakeBackend final : public Backend {
   Instant now_;
   Version version_ = 0;
   Random random_{1};
+  Sandbox sandbox_{
+      [] { return Duration(std::clock() * (1'000'000'000 / CLOCKS_PER_SEC)); },
+      []() -> Duration { return std::chrono::steady_clock::now().time_since_epoch(); }};
   std::deque<std::pair<node::Operation, Answered>> asked_;
   std::multimap<Instant, absl::AnyInvocable<void()>> timers_;
 };

@@ -1,4 +1,6 @@
+#include <chrono>
 #include <string>
+#include <variant>
 
 #include "tests/unit/server/resp/talking.h"
 
@@ -51,6 +53,57 @@ TEST_F(ScriptTest, ItReachesNeitherFilesNorClocksNorOtherScripts) {
   EXPECT_THAT(Eval("\\x1bLua"), HasSubstr("not text"));
   Eval("string.len = nil");
   EXPECT_EQ(Eval("return string.len('ab')"), ":2");
+}
+
+TEST_F(ScriptTest, NothingThatAScriptDoesToItsInterpreterReachesTheNext) {
+  const std::string census =
+      "local n = 0 for _, t in ipairs{_G, string, table, math, redis, getmetatable(_G), "
+      "getmetatable('')} do for _ in pairs(t) do n = n + 1 end end return {n, ('a'):upper(), "
+      "math.pi}";
+  const std::string fresh = Eval(census);
+  ASSERT_THAT(fresh, ::testing::EndsWith("$1 A :3"));
+  for (const char* script : {
+           "left = 1 math.pi = 4 string.upper = string.lower redis.call = nil",
+           "getmetatable('').__index = {} setmetatable(_G, nil)",
+           "for i = 1, 3000 do _G['g' .. i] = i string['s' .. i] = {} end",
+           "string, table, math = nil for i = 1, 9000 do local garbage = {i} end",
+           "local s = 'x' while true do s = s .. s table[#s] = s end",
+           "while true do math[1] = {math[1]} end",
+       }) {
+    Eval(script);
+    EXPECT_EQ(Eval(census), fresh) << script;
+  }
+}
+
+// Each reading of the steady clock takes 0.1 ms, of which the script gets a share as CPU time.
+class ScriptTimeTest : public ::testing::Test {
+ protected:
+  static Reply Eval(const std::string& script, int percent_of_cpu) {
+    steady = {};
+    cpu_readings = 0;
+    percent = percent_of_cpu;
+    Sandbox sandbox([] { return ++cpu_readings, steady * percent / 100; },
+                    [] { return steady += std::chrono::microseconds(100); });
+    Workspace workspace({.sandbox = &sandbox});
+    return std::get<Call>(Call::Make(*FindCommand("eval"), {"eval", script, "0"})).Run(workspace);
+  }
+
+  static inline Duration steady;
+  static inline int cpu_readings;
+  static inline int percent;
+};
+
+TEST_F(ScriptTimeTest, AShortScriptReadsTheCpuClockOnlyAtItsBeginningAndEnd) {
+  EXPECT_EQ(Eval("for i = 1, 2000 do end return 1", 100).number, 1);
+  EXPECT_EQ(cpu_readings, 2);
+}
+
+TEST_F(ScriptTimeTest, OnlyTheTimeOnACpuCounts) {
+  EXPECT_THAT(Eval("while true do end", 100).text, HasSubstr("more than 20 ms"));
+  EXPECT_EQ(Milliseconds(steady), 20);
+  EXPECT_THAT(Eval("while true do end", 10).text, HasSubstr("more than 20 ms"));
+  EXPECT_EQ(Milliseconds(steady), 200);
+  EXPECT_LT(cpu_readings, 100);
 }
 
 TEST_F(ScriptTest, ItsTimeAndMemoryAreLimited) {
