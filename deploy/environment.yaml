@@ -1,4 +1,4 @@
-# A compiler and current libraries for any Linux, without root. README.md has the commands.
+# A compiler and current libraries for any Linux, without root. systems.md has the commands.
 # The programs load their libraries from the environment, so keep it where it is.
 name: kvd
 channels: [conda-forge]

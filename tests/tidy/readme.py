@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Runs the commands of a README as a reader would: tests/tidy/readme.py README.md
+"""Runs the commands of pages as a reader would: tests/tidy/readme.py PAGE...
 
-Every ```sh and ```console block is run, in order, in one bash session in the checkout, except
-blocks whose line above is <!-- not run: REASON -->. In an sh block each line is a command. In a
+Every ```sh and ```console block is run, in order, in the checkout, in one bash session a page, but
+for blocks whose line above is <!-- not run: REASON -->. In an sh block each line is a command. In a
 console block a command follows "$ ", goes on after "> ", and what stands below it is the output
 expected, stdout and stderr together; "..." stands for any text, on a line or for whole lines.
 A command must end with 0; `; echo rc=$?` shows one that should not.
@@ -110,21 +110,18 @@ def run(commands: list[Command], folder: Path) -> str | None:
     return problem(commands, ran.stdout.decode(errors="replace"))
 
 
-def main() -> int:
-    if len(sys.argv) != 2:
+def main(pages: list[str]) -> int:
+    if not pages:
         print(__doc__, file=sys.stderr)
         return 2
-    path = Path(sys.argv[1])
-    commands = commands_of(path.read_text(encoding="utf-8"))
-    if not commands:
-        print(f"{path}: no commands found", file=sys.stderr)
-        return 1
-    if different := run(commands, ROOT):
-        print(f"{path}: {different}", file=sys.stderr)
-        return 1
-    print(f"{path}: {len(commands)} commands do what it says")
+    for page in pages:
+        commands = commands_of(Path(page).read_text(encoding="utf-8"))
+        if different := run(commands, ROOT) if commands else "no commands found":
+            print(f"{page}: {different}", file=sys.stderr)
+            return 1
+        print(f"{page}: {len(commands)} commands do what it says")
     return 0
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(sys.argv[1:]))

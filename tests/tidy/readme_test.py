@@ -37,6 +37,14 @@ class ReadmeTest(unittest.TestCase):
         self.assertEqual(readme.commands_of(
             "<!-- not run: takes a day -->\n```sh\nfalse\n```\n```yaml\na: b\n```\n"), [])
 
+    def test_every_page_is_run_in_a_session_of_its_own(self):
+        with tempfile.TemporaryDirectory() as folder:
+            sets, needs = Path(folder, "sets.md"), Path(folder, "needs.md")
+            sets.write_text("```sh\nexport OF_THE_PAGE=1\n```\n", encoding="utf-8")
+            needs.write_text("```sh\nprintenv OF_THE_PAGE\n```\n", encoding="utf-8")
+            self.assertEqual(readme.main([str(sets), str(sets)]), 0)
+            self.assertEqual(readme.main([str(sets), str(needs)]), 1)
+
     def test_dots_stand_for_any_text(self):
         self.assertTrue(readme.matches("a ... c\n...\nz\n", "a b c\nx\ny\nz  \n"))
         self.assertFalse(readme.matches("a ... c\n", "a b d\n"))
