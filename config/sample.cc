@@ -8,110 +8,154 @@ constexpr std::string_view kSample =
 # this machine:
 #   kvd --config cluster.yaml --check-config
 #   kvd --config cluster.yaml --node n1          and n2, n3, each in a terminal of its own
-# Only version, cluster.name and nodes are required; other values shown are the defaults unless
-# they say "example". Sizes: 512, 4KiB, 1MiB, 2GiB (KB and MB are powers of ten).
-# Durations: 250ms, 5s, 10m, 2h, 7d.
-version: 1                       # of this file's schema; required
+# Only version, cluster.name and nodes are required. The values shown are the defaults, unless they
+# are called examples. Sizes are written as 512, 4KiB, 1MiB or 2GiB, and KB and MB are powers of
+# ten. Durations are written as 250ms, 5s, 10m, 2h or 7d.
+version: 1                       # The version of this file's format.
 
-cluster:                         # the same on all nodes, fixed when the cluster is founded
-  name: demo                     # example; 1 to 32 of a-z, 0-9 and -
-  # id: "6f1c2a9e-0b1d-4c3e-8f5a-112233445566"   # the founded cluster's id: join it, never found;
-                                 #   so does kvd --join, and then nodes may list just the new one
-  partitions: 256                # power of two, 16..16384; about 100 x the nodes there will ever be
-  replication: 3                 # replicas of each key, 1..7, at most the nodes listed; not given: 3
-                                 #   as soon as there are 3 nodes
-  # first_index: 1099511627776   # versions begin above it, 0..2^52; for a cluster to restore into:
-                                 #   kvctl restore --plan prints it; not needed after the founding
+cluster:                         # These keys are the same on all nodes, and fixed when the cluster
+                                 # is founded.
+  name: demo                     # An example. A name has 1 to 32 of a-z, 0-9 and -.
+  # id: "6f1c2a9e-0b1d-4c3e-8f5a-112233445566"
+                                 # With the id of a founded cluster, a node joins that cluster and
+                                 # never founds one. kvd --join has the same effect. The list of
+                                 # nodes may then have only the new one.
+  partitions: 256                # The keys are divided into this many partitions: a power of two
+                                 # from 16 to 16384. Choose about 100 for each node that the cluster
+                                 # will ever have.
+  replication: 3                 # Each key has this many replicas: 1 to 7, and at most the number
+                                 # of listed nodes. Without this key there are 3 as soon as the
+                                 # cluster has 3 nodes.
+  # first_index: 1099511627776   # Versions begin above this number, from 0 to 2^52. Set it in a
+                                 # cluster to restore into, as kvctl restore --plan prints it. It is
+                                 # not needed after the founding.
 
-topology:                        # each node goes by its own file: write the same in all of them
-  heartbeat_interval: 100ms      # between nodes that work together; 20ms..200ms
-  remove_after: 5m               # agreed silence before replicas are rebuilt elsewhere; 0: never
-  handback_after: 10s            # health before a returned node owns again; at most 10m
+topology:                        # Each node reads these keys from its own file, so write the same
+                                 # in all files.
+  heartbeat_interval: 100ms      # Nodes that work together send heartbeats at this interval, from
+                                 # 20ms to 200ms.
+  remove_after: 5m               # A node that is silent for this long is removed if that is safe,
+                                 # and its replicas are rebuilt on other nodes. 0 means never.
+  handback_after: 10s            # A node that has returned must stay healthy for this long before
+                                 # it owns partitions again. The maximum is 10m.
 
-nodes:                           # examples
-  - name: n1                     # unique; a-z, 0-9 and -
-    address: 127.0.0.1:7400      # what clients dial: host:port, [v6]:port or a DNS name
-    peer_address: 127.0.0.1:7401 # what nodes dial; default: the host of address, port + 1
-    listen: 127.0.0.1:7400       # where to bind, "0.0.0.0:7400" is everywhere; default: address
-    peer_listen: 127.0.0.1:7401  # default: peer_address
-    zone: rack-a                 # failure domain: a rack, a room; default: each node its own
+nodes:                           # These nodes are examples.
+  - name: n1                     # Each node has a unique name of a-z, 0-9 and -.
+    address: 127.0.0.1:7400      # Clients connect to this address: host:port or [v6]:port. The host
+                                 # may be a DNS name.
+    peer_address: 127.0.0.1:7401 # Other nodes connect to this address. The default is the host of
+                                 # address with the next port.
+    listen: 127.0.0.1:7400       # The node listens here for clients. "0.0.0.0:7400" means all
+                                 # interfaces. The default is address.
+    peer_listen: 127.0.0.1:7401  # The node listens here for other nodes. The default is
+                                 # peer_address.
+    zone: rack-a                 # Nodes that can fail together, such as those of a rack, share a
+                                 # zone. Replicas are spread over zones. By default each node is a
+                                 # zone of its own.
   - { name: n2, address: "127.0.0.1:7410", zone: rack-b }
   - { name: n3, address: "127.0.0.1:7420", zone: rack-c }
 
-defaults:                        # any key of nodes[] but name and address, for all nodes
-  data_dir: /var/lib/kvd/${node} # ${node} is the node's name; a new one is empty, but for what new
-                                 #   volumes have, such as lost+found or .snapshot
-  # http_listen: 127.0.0.1:7480  # /metrics /livez /readyz; "" turns it off; default: loopback,
-                                 #   port of address + 80
-  # resp_listen: 127.0.0.1:6379  # where to bind for Redis clients; default: nowhere
-  shards: 0                      # protocol threads; 0: one for every 4 CPUs that kvd may use, as its
-                                 #   CPU quota and affinity have it
+defaults:                        # These keys apply to all nodes. Any key of a node may stand here,
+                                 # except name and address.
+  data_dir: /var/lib/kvd/${node} # The node keeps its data here. ${node} stands for its name. A new
+                                 # directory must be empty, except for what new volumes have, such
+                                 # as lost+found or .snapshot.
+  # http_listen: 127.0.0.1:7480  # The node serves /metrics, /livez and /readyz here. "" turns this
+                                 # off. The default is loopback, at the port of address plus 80.
+  # resp_listen: 127.0.0.1:6379  # The node listens here for Redis clients. By default, or with "",
+                                 # it does not.
+  shards: 0                      # The node divides its partitions among this many threads. 0 means
+                                 # one for every 4 CPUs that its CPU quota and affinity allow.
 
 # Without this section kvd speaks plaintext, and on loopback only. For addresses that other machines
-# reach, make the files, remove the # in front of each line, and check again; or write, in so many
-# words, tls: { allow_insecure: true }.
+# can reach, make the certificates, remove the # in front of each line, and check the file again.
+# To use plaintext there, write tls: { allow_insecure: true }.
 #
 # tls:
-#   mode: mutual                   # disabled, server or mutual
-#   allow_insecure: false          # true: plaintext also on addresses that other machines reach
-#   ca_file: /etc/kvd/tls/ca.pem            # the authorities that sign nodes and clients
-#   cert_file: /etc/kvd/tls/${node}.pem     # a new file is used within 5 s, after it was validated
-#   key_file: /etc/kvd/tls/${node}.key      # must not be readable by others
-#   uri_prefix: "kvd://demo/"    # roles by the certificate's URI: kvd://demo/{node,admin,client}/NAME
-#                                #   default: kvd://, the cluster's name, /
+#   mode: mutual                   # The mode is disabled, server or mutual. With mutual, clients
+#                                  # need certificates too.
+#   allow_insecure: false          # true allows plaintext on addresses that other machines can
+#                                  # reach.
+#   ca_file: /etc/kvd/tls/ca.pem   # This file has the authorities that sign the certificates of
+#                                  # nodes and clients.
+#   cert_file: /etc/kvd/tls/${node}.pem
+#                                  # This file has the node's certificate. A new file is validated,
+#                                  # and used within 5 s.
+#   key_file: /etc/kvd/tls/${node}.key
+#                                  # This file has the node's private key. Others must not be able
+#                                  # to read it.
+#   uri_prefix: "kvd://demo/"      # The URI of a certificate is this prefix, then node/, admin/ or
+#                                  # client/ as its role, then a name. The default is
+#                                  # kvd://CLUSTER/.
 
-# Needs tls.mode: mutual. Without rules clients read and write, and admins do everything; with rules
-# the first match wins, and what matches none is denied. allow: [] takes every right.
+# Rules need tls.mode: mutual. Without rules, clients may read and write, and admins may do
+# everything. With rules, the first match decides, and a request that matches none is denied.
+# allow: [] grants nothing.
 #
 # auth:
 #   rules:
 #     - { identity: "kvd://demo/client/app-*", allow: [read, write], prefix: "app/" }
 #     - { identity: "kvd://demo/admin/*", allow: [read, write, admin] }
 
-# For Redis clients, at resp_listen. With users they have to give a password, or a certificate. A name
-# may stand twice, while its password is changed.
+# These keys are for Redis clients, which connect to resp_listen. If there are users, a client must
+# give a password or a certificate. A name may be listed twice while its password is changed.
 #
 # resp:
-#   order: strict                  # of a connection's commands; per_key: only of those that share a key
+#   order: strict                  # With strict, the commands of a connection take effect in their
+#                                  # order. With per_key, only those that share a key do.
 #   users:
-#     - name: billing              # is kvd://demo/client/billing for auth.rules
-#       role: client               # or admin
-#       password_sha256: 64e782be6ba01105316f4ec36eff8c1399faa032621150ae7d607ee4860d2f00  # of the password
+#     - name: billing              # A client gives this name in AUTH. For auth.rules, billing has
+#                                  # the identity kvd://CLUSTER/client/billing.
+#       role: client               # The role is client or admin.
+#       password_sha256: 64e782be6ba01105316f4ec36eff8c1399faa032621150ae7d607ee4860d2f00
+#                                  # Compute it with: printf %s PASSWORD | sha256sum
 
 limits:
-  max_key_bytes: 4KiB            # 4KiB at most
-  max_value_bytes: 1MiB          # 4MiB at most
-  max_inflight_bytes: 256MiB     # above it requests are refused as OVERLOADED, with a time to wait
-  max_connections: 4096          # of clients, 7/8 at most of one address; one more is closed
-  max_watches: 20000             # open at one node; one more is refused as OVERLOADED
+  max_key_bytes: 4KiB            # Longer keys are refused. The maximum is 4KiB.
+  max_value_bytes: 1MiB          # Larger values are refused. The maximum is 4MiB.
+  max_inflight_bytes: 256MiB     # Requests in flight may take this much memory. Further ones are
+                                 # refused as OVERLOADED, with a time to wait.
+  max_connections: 4096          # A node accepts this many connections of clients, and closes
+                                 # further ones. One address may have 7/8 of them.
+  max_watches: 20000             # A node serves this many watches, and refuses further ones as
+                                 # OVERLOADED.
 
 timeouts:
-  request: 2s                    # when a client sends no deadline
-  request_max: 30s               # the longest deadline honoured
-  peer_connect: 5s               # of one node with another, TLS included; more than 4 round trips
-  drain_delay: 5s                # after SIGTERM: not ready, still serving
-  drain_grace: 20s               # then: time for calls in flight
+  request: 2s                    # A request without a deadline gets this much time.
+  request_max: 30s               # Longer deadlines are shortened to this.
+  peer_connect: 5s               # A node has this long to connect to another, TLS included. It must
+                                 # be more than 4 round trips.
+  drain_delay: 5s                # After SIGTERM a node reports that it is not ready, and goes on
+                                 # serving for this long.
+  drain_grace: 20s               # After drain_delay, calls in flight have this long to end.
 
-rebalance:                       # per node
-  max_bytes_per_second: 16MiB    # for copying replicas to other nodes
-  max_concurrent: 2              # transfers at a time, on average per receiving node
+rebalance:                       # These limits apply to each node that receives replicas.
+  max_bytes_per_second: 16MiB    # Replicas are copied to a node at this rate at most.
+  max_concurrent: 2              # A node receives this many replicas at a time, on average. Small
+                                 # ones count as one, up to 1MiB together.
 
 storage:
-  block_cache: 256MiB            # memory for reads: 3/4 for values, 1/4 for blocks and indexes
-  write_buffer: 32MiB            # flushed also within 60 s; bounds the replay after a crash
-  compression: lz4               # none, lz4, zstd or snappy
-  min_free: 5%                   # or a size; below it puts are refused, deletes go on
+  block_cache: 256MiB            # Reads are cached in this much memory: 3/4 for values, and 1/4 for
+                                 # blocks and indexes.
+  write_buffer: 32MiB            # The data is flushed after this many bytes of writes, or after a
+                                 # minute. This bounds the replay after a crash.
+  compression: lz4               # The data on disk is compressed with none, lz4, zstd or snappy.
+  min_free: 5%                   # With less free disk space than this share or size, puts are
+                                 # refused. Deletes go on.
 
 log:
-  level: info                    # trace, debug, info, warn or error
-  format: auto                   # text, json, journal; auto: journal under systemd, text on a
-                                 #   terminal, else json
-  file: ""                       # default: stderr
-  keys: hashed                   # stored keys in log lines: hashed or plain
-  slow: 500ms                    # operations that take as long are told; 0: none
+  level: info                    # The lowest level that is logged is trace, debug, info, warn or
+                                 # error.
+  format: auto                   # The format is text, json, journal or auto. auto means journal
+                                 # under systemd, text on a terminal, and otherwise json.
+  file: ""                       # The log is written to this file. "" means stderr.
+  keys: hashed                   # Log lines show stored keys hashed or plain.
+  slow: 500ms                    # An operation that takes this long or longer is logged, with where
+                                 # its time went. 0 turns this off.
 
 debug:
-  reflection: auto               # gRPC reflection: true, false; auto: on loopback or mutual TLS
+  reflection: auto               # true or false turns gRPC reflection on or off. auto turns it on
+                                 # with a loopback address or mutual TLS.
 )yaml";
 
 }  // namespace

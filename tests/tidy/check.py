@@ -10,7 +10,7 @@
             pages lead somewhere; the programs of the first page are tested examples
   scripts   shell scripts pass shellcheck
   recipes   the lists of files in CONTRIBUTING.md are complete
-  config    config/README.md is what config_page.py makes of the sample
+  config    config/README.md is what config_page.py makes of the sample; the schema has its defaults
   errors    deploy/errors.md lists what the code says, and tests meet it
   metrics   alerts and the dashboard go by metrics that there are, and each alert is tested
   releases  deploy/releases.md has every release, and the version has risen since the last one
@@ -24,6 +24,7 @@ Prints every breach as file:line: error: message; exit code 1 if there was one.
 """
 
 import argparse
+import json
 import os
 import shutil
 import subprocess
@@ -100,7 +101,9 @@ def check_recipes(_options: Options) -> list[tree.Finding]:
 
 
 def check_config(_options: Options) -> list[tree.Finding]:
-    return config_page.check(text.texts_of(ROOT))
+    texts = text.texts_of(ROOT)
+    schema = json.loads(texts[config_page.SCHEMA])
+    return config_page.check(texts) + config_page.check_defaults(texts[config_page.SAMPLE], schema)
 
 
 def check_errors(_options: Options) -> list[tree.Finding]:

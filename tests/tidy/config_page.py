@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Writes config/README.md from the sample in config/sample.cc: tests/tidy/config_page.py
 
-`check.py config` fails while the page is not what this script would write.
+`check.py config` fails while the page is not what this script would write, or while the
+schema for editors names another default than the sample.
 """
 
 import re
@@ -13,6 +14,7 @@ from tree import Finding
 ROOT = Path(__file__).resolve().parents[2]
 SAMPLE = "config/sample.cc"
 PAGE = "config/README.md"
+SCHEMA = "config/cluster.schema.json"
 COMMAND = "tests/tidy/config_page.py"
 
 INTRODUCTION = f"""\
@@ -55,18 +57,21 @@ def _parse(lines: list[str]) -> Section:
         gap = lines.index("#")
         section.prose = [line[2:] for line in lines[:gap]]
         lines = [line[2:] for line in lines[gap + 1:]]
-    parent = ""
+    parents: dict[int, str] = {}  # The path of the last key that began at each column.
     for line in lines:
         if more := _CONTINUATION.fullmatch(line):
-            section.keys[-1].text += f" {more[1]}"
+            section.keys[-1].text = f"{section.keys[-1].text} {more[1]}".lstrip()
         elif _ITEM.fullmatch(line):
             section.items.append(line.strip())
         elif key := _KEY.fullmatch(line):
-            parent += "[]" if key["item"] else ""
-            path = f"{parent}.{key['name']}" if parent else key["name"]
+            column = key.start("unset" if key["unset"] else "name")
+            parents = {at: path for at, path in parents.items() if at < column}
+            if key["item"] and not parents[max(parents)].endswith("[]"):
+                parents[max(parents)] += "[]"
+            path = f"{parents[max(parents)]}.{key['name']}" if parents else key["name"]
+            parents[column] = path
             section.keys.append(
                 Key(path, key["value"].strip(), key["text"] or "", is_set and not key["unset"]))
-            parent = parent or path
         else:
             raise ValueError(f"{SAMPLE}: neither a key nor its comment: {line!r}")
     return section
@@ -86,7 +91,7 @@ def _render(section: Section) -> list[str]:
     top = section.keys[0]
     paragraphs = [f"## {top.path}"]
     if top.text and not top.value:
-        paragraphs.append(_escaped(f"{top.text[0].upper()}{top.text[1:]}."))
+        paragraphs.append(_escaped(top.text))
     if section.prose:
         paragraphs.append(_escaped("\n".join(section.prose)))
     if rows := [_row(key) for key in section.keys if key.value]:
@@ -98,15 +103,35 @@ def _render(section: Section) -> list[str]:
     return paragraphs
 
 
-def page_of(source: str) -> str:
+def _split(source: str) -> tuple[str, list[Section]]:
+    """The preamble of the sample, and its sections."""
     sample = source.partition('R"yaml(')[2].partition(')yaml"')[0]
     preamble, version, rest = sample.partition("\nversion:")
+    return preamble, [_parse(each.splitlines()) for each in (version + rest).strip().split("\n\n")]
+
+
+def page_of(source: str) -> str:
+    preamble, sections = _split(source)
     # The preamble's indented commands, and what precedes them, are about the sample as a file.
     notation = re.split(r"^#   .*\n", preamble, flags=re.MULTILINE)[-1]
     paragraphs = [INTRODUCTION.strip(), re.sub(r"^# ", "", notation, flags=re.MULTILINE)]
-    for paragraph in (version + rest).strip().split("\n\n"):
-        paragraphs += _render(_parse(paragraph.splitlines()))
+    for section in sections:
+        paragraphs += _render(section)
     return "\n\n".join(paragraphs) + "\n"
+
+
+def _default_in(schema: dict, path: str) -> str | None:
+    for name in path.split("."):
+        schema = schema["properties"][name.removesuffix("[]")]
+        schema = schema["items"] if name.endswith("[]") else schema
+    return str(schema["default"]) if "default" in schema else None
+
+
+def check_defaults(source: str, schema: dict) -> list[Finding]:
+    """A test of the parser holds the sample to the real defaults."""
+    return [Finding(SCHEMA, 1, f"the default of {key.path} is {key.value}, as in {SAMPLE}")
+            for section in _split(source)[1] for key in section.keys
+            if key.is_set and _default_in(schema, key.path) not in (None, key.value.strip('"'))]
 
 
 def check(texts: dict[str, str]) -> list[Finding]:

@@ -9,7 +9,7 @@ SOURCE = '''R"yaml(# Start it:
 # Sizes: 4KiB.
 version: 1
 
-nodes:                           # all members
+nodes:                           # All members.
   - name: n1                     # unique;
                                  #   a|b
     # zone: a
@@ -19,6 +19,11 @@ nodes:                           # all members
 #
 # tls:
 #   mode: mutual                 # or server
+#   users:
+#     - name: a
+#       role: b
+#                                # Below.
+#   last: c
 )yaml";'''
 
 
@@ -29,6 +34,18 @@ class ConfigPageTest(unittest.TestCase):
                          r"| `nodes[].name` | `n1` | unique; a\|b |", "| `nodes[].zone` | (`a`) |",
                          "| `tls.mode` | (`mutual`) | or server |"):
             self.assertIn(expected, page)
+
+    def test_a_key_has_the_path_of_its_indentation(self) -> None:
+        page = config_page.page_of(SOURCE)
+        for expected in ("| `tls.users[].name` | (`a`) |", "| `tls.last` | (`c`) |",
+                         "| `tls.users[].role` | (`b`) | Below. |"):
+            self.assertIn(expected, page)
+
+    def test_a_wrong_default_of_the_schema_is_found(self) -> None:
+        nodes: dict = {"items": {"properties": {"name": {}}}}
+        for default, findings in ((1, 0), (2, 1)):
+            schema = {"properties": {"version": {"default": default}, "nodes": nodes}}
+            self.assertEqual(len(config_page.check_defaults(SOURCE, schema)), findings)
 
     def test_a_stale_page_is_found(self) -> None:
         texts = {config_page.SAMPLE: SOURCE, config_page.PAGE: config_page.page_of(SOURCE)}
