@@ -329,6 +329,9 @@ class OneNodeTest(ClusterCase):
     def test_a_flush_whose_client_has_quit_and_left_spares_newer_writes(self):
         self.leave_a_flush(encode("quit"))
 
+    def test_a_flush_whose_client_has_left_a_pipeline_spares_newer_writes(self):
+        self.leave_a_flush(b"PING\r\n" * 9000)
+
     def test_a_client_that_has_only_ended_its_writing_gets_all_replies(self):
         client = self.connect()
         client.socket.sendall(encode("dbsize") + b"PING\r\n" * 9000 + encode("quit"))

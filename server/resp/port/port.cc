@@ -207,7 +207,7 @@ void Port::Serve(uint64_t id) {
   connection.is_due = false;
   uint32_t events = connection.socket.read_awaits_output() ? EPOLLOUT : EPOLLIN;
   if (Session* session = connection.session.get()) {
-    if (connection.has_hung_up && session->dialogue().is_over()) session->OnClientLeft();
+    if (connection.has_hung_up) session->OnClientHungUp();
     session->Advance();
     ReportWrongDatabase(connection);
     const size_t unsent = session->unsent().size();

@@ -45,7 +45,7 @@ class Flush : public std::enable_shared_from_this<Flush> {
   // Gives the result to `take` unless it is a refusal. When all that was asked is answered, goes on
   // with `next`, or fails if anything was refused.
   template <typename Take>
-  void Ask(node::Operation operation, Take take, Step next) {
+  void Ask(node::Operation&& operation, Take take, Step next) {
     ++unanswered_;
     auto answered = [self = shared_from_this(), take = std::move(take), next](node::Result result) {
       if (auto* refusal = std::get_if<Refusal>(&result)) {

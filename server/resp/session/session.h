@@ -60,6 +60,9 @@ class Session : public std::enable_shared_from_this<Session> {
     EndInput();
   }
 
+  // As OnClientLeft(), but requests that it has sent before are still to come.
+  void OnClientHungUp() { client_has_left_ = true; }
+
   // Writes the replies that are due, and begins the tasks that may.
   void Advance();
 
