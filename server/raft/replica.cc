@@ -23,8 +23,8 @@ bool IsAnswer(const Message& message) {
 
 }  // namespace
 
-Replica::State::State(const Options& given, const Restored& restored, Instant start)
-    : options(given),
+Replica::State::State(Options given, const Restored& restored, Instant start)
+    : options(std::move(given)),
       timer(options, SeedOf(options), start),
       term(restored.hard_state.term),
       vote(restored.hard_state.voted_for),
@@ -181,7 +181,7 @@ ReplicaEffects Replica::State::TakeEffects() {
 }
 
 Replica::Replica(Options options, const Restored& restored, Instant now)
-    : state_(std::make_unique<State>(options, restored, now)) {}
+    : state_(std::make_unique<State>(std::move(options), restored, now)) {}
 Replica::~Replica() = default;
 Replica::Replica(Replica&&) noexcept = default;
 Replica& Replica::operator=(Replica&&) noexcept = default;

@@ -18,7 +18,7 @@
 namespace kvd::raft {
 
 struct Replica::State {
-  State(const Options& given, const Restored& restored, Instant start);
+  State(Options given, const Restored& restored, Instant start);
 
   // replica.cc: message dispatch, and logic common to all roles.
   void Step(const Message& message, NodeId node);

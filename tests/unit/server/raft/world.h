@@ -68,7 +68,8 @@ class World {
   };
 
   // `options`: all but the group and self.
-  World(Replica::Options options, Watcher* watcher) : options_(options), watcher_(watcher) {}
+  World(Replica::Options options, Watcher* watcher)
+      : options_(std::move(options)), watcher_(watcher) {}
 
   // For replicas started from now on.
   void SetOptions(const Replica::Options& options) { options_ = options; }
