@@ -26,6 +26,12 @@ class ClockCheck {
 
   void OnWrite(const KeyChanges& changes);
 
+  // Looks for the keys that must outlive their write. Only this shows a single partition that is
+  // ahead, as it stays after its nodes' clocks were corrected.
+  Result<> ReadBack(const KeyChanges& written);
+
+  [[nodiscard]] bool has_lost() const { return first_lost_.has_value(); }
+
   // Fails with CLOCKS_APART if a key was written that had expired in the target alone.
   [[nodiscard]] Result<> CheckNoneLost() const;
 
@@ -35,7 +41,7 @@ class ClockCheck {
 
   CopyMonitor& monitor_;
   Duration lead_{};
-  std::optional<Failure> first_loss_;
+  std::optional<std::string> first_lost_;  // A key.
 };
 
 }  // namespace kvd::kvctl

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "client/kvctl/cli/arguments.h"
+#include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/jobs/follow.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/replicate/commands.h"
@@ -45,7 +46,11 @@ Result<> CompareKeys(Session& session, const CommandLine& line) {
 
   const LastWords words(InterruptedText(session, "the comparison has no result"));
   KVD_ASSIGN_OR_RETURN(const Comparison found, CompareClusters(session, *target, prefix, lag));
-  if (found.keys() == 0) NoteIfPattern(session, {.prefix = prefix});
+  if (found.keys() == 0) {
+    session.Warn("NO_KEYS", "neither cluster has a key with the prefix " + ShowKey(prefix) +
+                                "; check the prefix and the endpoints");
+    NoteIfPattern(session, {.prefix = prefix});
+  }
   KVD_RETURN_IF_ERROR(session.json() ? session.Print(found.Json())
                                      : session.PrintUnlessQuiet(found.Text()));
   return ExitWith(found.exit_code());

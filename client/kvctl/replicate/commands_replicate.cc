@@ -17,6 +17,7 @@
 #include "client/kvctl/replicate/commands.h"
 #include "client/kvctl/replicate/replicator.h"
 #include "client/kvctl/replicate/second_cluster.h"
+#include "client/kvctl/replicate/target_history.h"
 #include "client/kvctl/term/interrupt.h"
 #include "common/hash.h"
 
@@ -90,10 +91,24 @@ Result<> MayReplaceTarget(CopyMonitor& monitor, const CommandLine& line,
   return Ok();
 }
 
+// Keeps `file` true while the source is away, because a switch-over goes by it.
+Result<> CheckTargetAlone(CopyMonitor& monitor, StateFile& file, CopyState& state) {
+  KVD_ASSIGN_OR_RETURN(const Uuid target, monitor.Identify(monitor.target()));
+  KVD_RETURN_IF_ERROR(CheckSameCluster("the target", state.target, target, file.name()));
+  KVD_ASSIGN_OR_RETURN(TargetMark mark, MarkTarget(monitor, state.prefix, state.target_token));
+  if (!mark.has_lost) return Ok();
+  OnTargetWentBack(monitor, state);
+  state.target_token = std::move(mark.token);
+  return file.Write(CopyStateText(state));
+}
+
 // Waits for both clusters, and returns the state to go on from, which `file` then holds.
 Result<CopyState> PrepareCopy(CopyMonitor& monitor, const CommandLine& line, StateFile& file,
-                              const std::string& prefix, const std::optional<CopyState>& saved) {
-  if (saved) monitor.OnCopied(saved->as_of_ms);
+                              const std::string& prefix, std::optional<CopyState> saved) {
+  if (saved) {
+    monitor.OnCopied(saved->as_of_ms);
+    if (!monitor.ReadSourceClock()) KVD_RETURN_IF_ERROR(CheckTargetAlone(monitor, file, *saved));
+  }
   KVD_ASSIGN_OR_RETURN(const Uuid source, monitor.Identify(monitor.source()));
   if (saved) {
     KVD_RETURN_IF_ERROR(CheckSameCluster("the source", saved->source, source, file.name()));
@@ -162,9 +177,9 @@ CommandSpec ReplicateCommand() {
           .text = "keep a copy of a prefix in another cluster",
           .more =
               "Copies the keys of PREFIX with their expiry times, and then their changes. Keys\n"
-              "of PREFIX that only the target has are deleted; the first start asks before\n"
-              "that. It shows the lag, goes on through outages, and resumes from its state\n"
-              "file, also after kill -9. Nobody else may write PREFIX in the target.\n"
+              "of PREFIX that only the target has are deleted; it asks before that only if it\n"
+              "has no state file. It shows the lag, goes on through outages, and resumes from\n"
+              "that file, also after kill -9. Nobody else may write PREFIX in the target.\n"
               "\n"
               "The options of all commands name the source, and only the --to options name the\n"
               "target. rc 10 if either is another cluster than at the first start, if the\n"

@@ -204,19 +204,18 @@ class Comparer {
     return Ok();
   }
 
-  // Keys that a wrong clock has removed are no difference, but they are missing all the same.
+  // Names a likely cause of differences.
   void WarnOfClocks() {
     const ClusterTimes now = Now();
     const Duration apart = std::chrono::milliseconds(std::max(now.source, now.target) -
                                                      std::min(now.source, now.target));
-    if (found_.expired() == 0 || apart <= kClockTolerance) return;
+    if (found_.different() == 0 || apart <= kClockTolerance) return;
     progress_.Erase();
     session_.Warn(
         "CLOCKS_APART",
-        fmt::format("the clock of the {} is {} ahead, so it lacks up to {} that the other "
-                    "cluster still has; correct the clocks",
-                    now.target > now.source ? "target" : "source", FormatAge(apart),
-                    Plural(found_.expired(), "key")));
+        fmt::format("the clock of the {} is {} ahead, so keys expire that much earlier there; "
+                    "correct the clocks",
+                    now.target > now.source ? "target" : "source", FormatAge(apart)));
   }
 
   Session& session_;

@@ -12,10 +12,10 @@
 namespace kvd::kvctl {
 namespace {
 
-// The time that is known of a cluster is behind its clock, by the delay of one answer.
-constexpr UnixMillis kExpirySlackMs = 1000;
+// By this much a key may expire earlier in one cluster than in the other.
+constexpr UnixMillis kExpirySlackMs = 5000;
 
-bool HasExpiredBy(const client::ScanEntry& entry, UnixMillis now) {
+bool IsAboutToExpire(const client::ScanEntry& entry, UnixMillis now) {
   return entry.expires && entry.expires->at <= now + kExpirySlackMs;
 }
 
@@ -48,12 +48,12 @@ VerdictNames NamesOfVerdict(KeyVerdict verdict) {
 KeyVerdict JudgeKey(const EntryPair& pair, const ClusterTimes& now) {
   if (pair.is_equal()) return KeyVerdict::kEqual;
   if (pair.target == nullptr) {
-    return HasExpiredBy(*pair.source, now.target) ? KeyVerdict::kExpired
-                                                  : KeyVerdict::kOnlyInSource;
+    return IsAboutToExpire(*pair.source, now.source) ? KeyVerdict::kExpired
+                                                     : KeyVerdict::kOnlyInSource;
   }
   if (pair.source == nullptr) {
-    return HasExpiredBy(*pair.target, now.source) ? KeyVerdict::kExpired
-                                                  : KeyVerdict::kOnlyInTarget;
+    return IsAboutToExpire(*pair.target, now.target) ? KeyVerdict::kExpired
+                                                     : KeyVerdict::kOnlyInTarget;
   }
   return pair.source->value != pair.target->value ? KeyVerdict::kOtherValue
                                                   : KeyVerdict::kOtherExpiry;
@@ -114,7 +114,7 @@ std::string Comparison::Text() const {
   } else if (changing_ != 0) {
     text += fmt::format("still changing: {} of {}", changing_, all);
   } else {
-    text += "equal: " + all;
+    text += "equal: " + Plural(equal_, "key");
   }
   if (expired_ != 0) text += fmt::format("; {} expired in one cluster", expired_);
   return text + "\n";

@@ -21,7 +21,7 @@ namespace kvd::kvctl {
 
 enum class KeyVerdict : uint8_t {
   kEqual,
-  kExpired,  // One cluster lacks the key, and that cluster's clock has reached its expiry time.
+  kExpired,  // One cluster lacks the key, and in the other it has at most a few seconds left.
   kChanging,
   kOnlyInSource,
   kOnlyInTarget,
@@ -61,7 +61,6 @@ class Comparison {
 
   [[nodiscard]] uint64_t keys() const { return equal_ + expired_ + changing_ + different_; }
   [[nodiscard]] uint64_t different() const { return different_; }
-  [[nodiscard]] uint64_t expired() const { return expired_; }
 
   // kDone, kDifferent or kStillChanging.
   [[nodiscard]] ExitCode exit_code() const;

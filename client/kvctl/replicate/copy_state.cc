@@ -89,7 +89,7 @@ Failure ExplainStop(Failure failure, const CopyState& state, const std::string& 
   failure.message = fmt::format(
       "replicate: the source {}. Copying has stopped, because the target may have the only copy of "
       "them; kvctl compare shows what differs. To keep the target's data, switch over to it, or "
-      "copy it back with --once in the other direction. To make the target equal to the source as "
+      "copy it back with --once and a temporary --state. To make the target equal to the source as "
       "it is now, remove {} and run it again",
       failure.metadata["history"] == "unknown"
           ? "has changed its owners too often to tell whether it still has all copied changes"

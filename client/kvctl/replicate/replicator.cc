@@ -140,6 +140,7 @@ Result<> Replicator::SweepOnePage() {
     KVD_ASSIGN_OR_RETURN(const bool is_confirmed, watch_.Confirm());
     if (!is_confirmed) return Ok();
     KVD_RETURN_IF_ERROR(Write(mends));
+    KVD_RETURN_IF_ERROR(clocks_.ReadBack(mends));
   }
   place_.swept_to = merged.behind;
   if (!merged.behind) EndSweep();
@@ -202,20 +203,18 @@ Result<> Replicator::Checkpoint() {
 
 // The watch goes on, instead of beginning anew: its token is what shows a loss in the source.
 void Replicator::BeginRepair() {
-  monitor_.Warn("TARGET_WENT_BACK",
-                "the target may have lost writes, as after a start from old snapshots; comparing "
-                "all keys, and copying those that differ");
-  monitor_.OnCopyLost();
-  place_.state.as_of_ms = 0;
-  place_.state.needs_sweep = place_.state.needs_repair = place_.repairs = true;
+  OnTargetWentBack(monitor_, place_.state);
+  place_.repairs = true;
   place_.swept_to.reset();
   place_.sweeps_again = false;
 }
 
-Result<> Replicator::Save(const CopyState& state) {
+Result<> Replicator::Save(CopyState state) {
+  // Only the next start repairs this: as long as the target is ahead, a repair would never end.
+  state.needs_repair |= clocks_.has_lost();
   if (state == saved_) return Ok();
   KVD_RETURN_IF_ERROR(file_.Write(CopyStateText(state)));
-  saved_ = state;
+  saved_ = std::move(state);
   return Ok();
 }
 

@@ -72,7 +72,7 @@ class Replicator {
   [[nodiscard]] bool IsCheckpointDue() const;
   Result<> Checkpoint();
   void BeginRepair();
-  Result<> Save(const CopyState& state);
+  Result<> Save(CopyState state);
   Result<> End(const Failure& failure);
 
   void RefreshIfDue();

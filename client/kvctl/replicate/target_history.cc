@@ -80,4 +80,13 @@ Result<TargetMark> MarkTarget(CopyMonitor& monitor, const std::string& prefix,
   return mark;
 }
 
+void OnTargetWentBack(CopyMonitor& monitor, CopyState& state) {
+  monitor.Warn("TARGET_WENT_BACK",
+               "the target may have lost writes, as after a start from old snapshots. The copy is "
+               "not complete until all keys are compared with the source, and mended");
+  monitor.OnCopyLost();
+  state.as_of_ms = 0;
+  state.needs_sweep = state.needs_repair = true;
+}
+
 }  // namespace kvd::kvctl

@@ -13,6 +13,7 @@
 
 #include "client/kvctl/cli/result.h"
 #include "client/kvctl/replicate/copy_monitor.h"
+#include "client/kvctl/replicate/copy_state.h"
 #include "common/clock.h"
 
 namespace kvd::kvctl {
@@ -28,5 +29,8 @@ struct TargetMark {
 // one, or empty.
 Result<TargetMark> MarkTarget(CopyMonitor& monitor, const std::string& prefix,
                               const std::string& last);
+
+// Warns of a mark's `has_lost`, and makes `state` that of a copy which needs a repair.
+void OnTargetWentBack(CopyMonitor& monitor, CopyState& state);
 
 }  // namespace kvd::kvctl

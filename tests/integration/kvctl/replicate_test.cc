@@ -8,6 +8,7 @@
 #include <chrono>
 #include <csignal>
 #include <filesystem>
+#include <fstream>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -111,6 +112,10 @@ class ReplicateTest : public ::testing::Test {
       const std::optional<Keys> keys = KeysIn(source_);
       return keys && keys == KeysIn(target_);
     });
+  }
+
+  [[nodiscard]] nlohmann::json SavedState() const {
+    return nlohmann::json::parse(std::ifstream(state_));
   }
 
   static bool Says(const Process& process, const std::string& text) {
@@ -228,6 +233,25 @@ TEST_F(ReplicateTest, ATargetThatHasGoneBackIsRepaired) {
   EXPECT_TRUE(KeysIn(target_) == KeysIn(source_));
 }
 
+TEST_F(ReplicateTest, ATargetThatHasGoneBackIsNoticedWithoutTheSource) {
+  TakeSnapshot(target_);
+  WriteMany(source_, 0, 20, 1, "v");
+  ASSERT_EQ(RunToEnd(Copy({"a/", "--once"})).code, 0);
+  source_.Kill(1);
+  ReturnToSnapshot(target_);
+
+  const Process copy(Copy({"a/"}));
+  ASSERT_TRUE(Says(copy, "waiting for the source")) << copy.err();
+  EXPECT_THAT(copy.err(), HasSubstr("may have lost writes"));
+  EXPECT_EQ(SavedState().at("as_of_ms"), 0);
+  source_.Start(1);
+  EXPECT_TRUE(BecomesEqual()) << copy.err();
+}
+
+TEST_F(ReplicateTest, CompareWarnsOfAPrefixWithoutKeys) {
+  EXPECT_THAT(Compare({"typo/"}).err, HasSubstr("neither cluster has a key"));
+}
+
 TEST_F(ReplicateTest, WritesThatTheTargetLosesBeforeItHasConfirmedThemAreRepeated) {
   Process copy(Copy({"a/"}));
   ASSERT_TRUE(Says(copy, "following")) << copy.err();
@@ -293,8 +317,15 @@ TEST_F(ReplicateTest, KeysThatExpireByTheTargetsWrongClockAreReported) {
   EXPECT_EQ(lossy.code, 10) << lossy;
   EXPECT_THAT(lossy.err, HasSubstr("\"a/session\""));
   const Finished compared = Compare({"a/", "--lag", "0"});
-  EXPECT_EQ(compared.code, 0) << compared;
-  EXPECT_THAT(compared.err, HasSubstr("lacks up to 1 key"));
+  EXPECT_EQ(compared.code, 13) << compared;
+  EXPECT_THAT(compared.err, HasSubstr("the clock of the target"));
+  EXPECT_EQ(SavedState().at("needs_repair"), true);
+
+  target_.Kill(1);
+  target_.Start(1);  // With the correct clock. The partition of the key stays ahead.
+  target_.AwaitReady();
+  const Finished still_lossy = RunToEnd(Copy({"a/", "--once"}));
+  EXPECT_EQ(still_lossy.code, 10) << still_lossy;
 }
 
 TEST_F(ReplicateFromThreeTest, TheSourceIsNotBackBeforeItsPartitionsAre) {

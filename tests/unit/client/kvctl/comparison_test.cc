@@ -31,14 +31,14 @@ TEST(ComparisonTest, ValuesAndExpiryTimesCountAndVersionsDoNot) {
   EXPECT_EQ(JudgeKey({nullptr, &plain}, kBothAtTen), KeyVerdict::kOnlyInTarget);
 }
 
-TEST(ComparisonTest, OnlyTheClockOfTheClusterThatLacksAKeyExcusesIt) {
+TEST(ComparisonTest, AMissingKeyIsExcusedOnlyIfItIsAboutToExpireWhereItLives) {
   const auto key = Stored("a", 1, 50'000);
-  const ClusterTimes target_ahead{.source = 10'000, .target = 60'000};
-  const ClusterTimes source_ahead{.source = 60'000, .target = 10'000};
-  EXPECT_EQ(JudgeKey({&key, nullptr}, target_ahead), KeyVerdict::kExpired);
-  EXPECT_EQ(JudgeKey({nullptr, &key}, source_ahead), KeyVerdict::kExpired);
-  EXPECT_EQ(JudgeKey({&key, nullptr}, source_ahead), KeyVerdict::kOnlyInSource);
-  EXPECT_EQ(JudgeKey({nullptr, &key}, target_ahead), KeyVerdict::kOnlyInTarget);
+  const ClusterTimes target_ahead{.source = 10'000, .target = 46'000};
+  const ClusterTimes source_ahead{.source = 46'000, .target = 10'000};
+  EXPECT_EQ(JudgeKey({&key, nullptr}, target_ahead), KeyVerdict::kOnlyInSource);
+  EXPECT_EQ(JudgeKey({nullptr, &key}, source_ahead), KeyVerdict::kOnlyInTarget);
+  EXPECT_EQ(JudgeKey({&key, nullptr}, source_ahead), KeyVerdict::kExpired);
+  EXPECT_EQ(JudgeKey({nullptr, &key}, target_ahead), KeyVerdict::kExpired);
 }
 
 TEST(ComparisonTest, ASuspectIsDifferentOnlyIfItHasChangedInNeitherCluster) {
@@ -60,7 +60,7 @@ TEST(ComparisonTest, TheWorstKeyDecidesTheResult) {
   found.AddEqual(2);
   found.Add("gone", KeyVerdict::kExpired);
   EXPECT_EQ(found.exit_code(), ExitCode::kDone);
-  EXPECT_EQ(found.Text(), "equal: 3 keys; 1 expired in one cluster\n");
+  EXPECT_EQ(found.Text(), "equal: 2 keys; 1 expired in one cluster\n");
   found.Add("hot", KeyVerdict::kChanging);
   EXPECT_EQ(found.exit_code(), ExitCode::kStillChanging);
   found.Add("\xff", KeyVerdict::kOnlyInSource);
