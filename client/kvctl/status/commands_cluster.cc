@@ -59,8 +59,8 @@ Frame Describe(Session& session, const client::ClusterStatus& status) {
   const auto running_jobs = JobsOf(session, cluster);
   const JobCount jobs = running_jobs ? JobCount(running_jobs->size()) : std::nullopt;
   const auto ring = RingOf(session, cluster, status);
-  Health health = CheckHealth(status, ring ? &*ring : nullptr, running_jobs.value_or(JobList{}));
-  AddProblems(health, CheckSettings(status));
+  const Health health =
+      DisplayedHealth(status, ring ? &*ring : nullptr, running_jobs.value_or(JobList{}));
   Frame frame{.page = session.json()
                           ? StatusJson(status, health, jobs)
                           : RenderStatus(status, health, jobs, session.settings().out_colour,

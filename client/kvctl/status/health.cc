@@ -399,14 +399,15 @@ void CheckReloads(const ClusterStatus& status, Health& health) {
     if (node.state != NodeState::kUp || !node.load || !node.load->reload_failed) continue;
     failed.push_back(node.name);
     health.problems.push_back(
-        {.node = node.name, .message = node.name + " could not reload its cluster file"});
+        {.node = node.name,
+         .message = node.name + " could not reload its cluster file or certificate"});
   }
   if (failed.empty()) return;
   health.meaning.emplace_back(
       "a node whose reload failed keeps its earlier settings, and may not start again");
-  health.next.push_back(fmt::format(
-      "correct the cluster file of {} (journalctl -u kvd@{} names the mistake), and reload",
-      Listed(failed), failed.front()));
+  health.next.push_back(
+      fmt::format("correct the files of {} (journalctl -u kvd@{} names the mistake), and reload",
+                  Listed(failed), failed.front()));
 }
 
 }  // namespace
@@ -434,12 +435,15 @@ Health CheckSettings(const ClusterStatus& status) {
   return health;
 }
 
-void AddProblems(Health& health, const Health& other) {
-  if (other.problems.empty()) return;
+Health DisplayedHealth(const ClusterStatus& status, const Ring* ring, std::span<const Job> jobs) {
+  Health health = CheckHealth(status, ring, jobs);
+  const Health other = CheckSettings(status);
+  if (other.problems.empty()) return health;
   health.state = Health::State::kDegraded;
   std::ranges::copy(other.problems, std::back_inserter(health.problems));
   std::ranges::copy(other.meaning, std::back_inserter(health.meaning));
   std::ranges::copy(other.next, std::back_inserter(health.next));
+  return health;
 }
 
 std::string_view HealthName(Health::State state) {

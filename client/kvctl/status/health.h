@@ -43,8 +43,10 @@ struct Health {
 // cluster file must be able to go on.
 [[nodiscard]] Health CheckSettings(const client::ClusterStatus& status);
 
-// Adds the problems of `other` to `health`, which is then degraded if there are any.
-void AddProblems(Health& health, const Health& other);
+// CheckHealth() and CheckSettings() together: the state that every command displays.
+[[nodiscard]] Health DisplayedHealth(const client::ClusterStatus& status,
+                                     const client::Ring* ring = nullptr,
+                                     std::span<const client::Job> jobs = {});
 
 [[nodiscard]] bool IsDiskLow(const client::NodeLoad& load);
 

@@ -84,7 +84,7 @@ TEST_F(DiagnosisTest, NodesWithOtherRulesOrUsersAreNamed) {
 TEST_F(DiagnosisTest, AFailedReloadIsWrongWhileTheNodeIsUp) {
   for (client::NodeStatus& node : found_.status.nodes) node.load->rules_variant = 1;
   found_.status.nodes[1].load->reload_failed = true;
-  EXPECT_EQ(On("settings").what, "n2 could not reload its cluster file");
+  EXPECT_EQ(On("settings").what, "n2 could not reload its cluster file or certificate");
   EXPECT_THAT(On("settings").next, HasSubstr("journalctl -u kvd@n2"));
   found_.status.nodes[1].state = client::NodeState::kDown;
   EXPECT_EQ(On("settings").grade, Grade::kFine);

@@ -78,6 +78,15 @@ TEST(RenderTopTest, WhatNobodyKnewIsNoBurstOfWrites) {
   EXPECT_THAT(page, HasSubstr("\nnothing is written\n"));
 }
 
+TEST(RenderTopTest, NodesWithOtherRulesAreDegradedAsInStatus) {
+  const Sample before = SampleAt(1, {10, 10});
+  Sample now = SampleAt(2, {10, 10});
+  now.status.nodes[0].load->rules_variant = 1;
+  now.status.nodes[1].load->rules_variant = 2;
+  EXPECT_THAT(RenderTop(before, now, false), HasSubstr("DEGRADED"));
+  EXPECT_THAT(TopJson(before, now), HasSubstr(R"("state":"degraded")"));
+}
+
 TEST(RenderTopTest, JsonIsOneObject) {
   EXPECT_EQ(TopJson(SampleAt(1, {10, 10}), SampleAt(2, {12, 10})),
             R"({"cluster":"demo","state":"healthy","writes_per_second":2,"nodes":[)"
