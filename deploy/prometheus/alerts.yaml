@@ -147,9 +147,9 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} could not reload its cluster file"
+          summary: "{{ $labels.instance }} could not reload its cluster file or certificate"
           description: >-
-            The node keeps its earlier settings and access rules, and may not start again with this file.
+            The node keeps its earlier settings or certificate, and may not start again with these files.
           next: >-
             journalctl -u kvd@NODE names the mistake. Correct the file, and run systemctl reload kvd@NODE.
       # A node may mend itself between two scrapes.

@@ -220,7 +220,8 @@ void Instance::Secure(const MaybeCertificates& certificates) {
                                     [this](const security::Certificates& fresh) {
                                       credentials_->Renew(fresh);
                                       if (resp_ != nullptr) resp_->Renew(fresh);
-                                    }},
+                                    },
+                                .on_valid = [this] { NoteValidCertificates(); }},
       logger_);
   if (const auto refused = WhatClientsRefuse(setup_, *certificates)) {
     logger_.Write({LogLevel::kWarn, "daemon", *refused, {}});
@@ -418,10 +419,35 @@ void Instance::SetAccess(const Setup& setup) {
 
 void Instance::TellConfigured(bool reload_failed) {
   const config::ClusterFile& file = setup_.file;
-  const node::Configured configured{
-      .rules_digest = security::DigestOfRules(file.tls.mode, file.auth.rules),
-      .users_digest = resp_ != nullptr ? security::DigestOfUsers(file.resp.users) : 0,
-      .reload_failed = reload_failed};
+  const absl::MutexLock lock(&configured_mu_);
+  configured_ = {.rules_digest = security::DigestOfRules(file.tls.mode, setup_.node.uri_prefix,
+                                                         file.auth.rules),
+                 .users_digest = resp_ != nullptr ? security::DigestOfUsers(file.resp.users) : 0,
+                 .reload_failed = reload_failed};
+  PostConfigured();
+}
+
+// Reads under the lock, so that a renewal at the same moment has the last word.
+void Instance::CheckCertificates(const Setup& setup) {
+  const absl::MutexLock lock(&configured_mu_);
+  const auto certificates = CertificatesOf(setup);
+  const auto* failure = std::get_if<ExitError>(&certificates);
+  certificates_failed_ = failure != nullptr;
+  if (failure == nullptr) return;
+  logger_.Write({LogLevel::kError,
+                 "daemon",
+                 "certificate not reloaded, and the next start would fail: " + failure->message,
+                 {}});
+}
+
+void Instance::NoteValidCertificates() {
+  const absl::MutexLock lock(&configured_mu_);
+  if (std::exchange(certificates_failed_, false)) PostConfigured();
+}
+
+void Instance::PostConfigured() {
+  node::Configured configured = configured_;
+  configured.reload_failed = configured.reload_failed || certificates_failed_;
   runtime_->PostToAll([configured](node::Node& node, Instant) { node.SetConfigured(configured); });
 }
 
@@ -472,6 +498,7 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
   server_->SetResponseBudget(setup_.file.limits.max_inflight_bytes);
   setup_.file.resp.order = setup.file.resp.order;
   if (resp_ != nullptr) resp_->SetSettings(RespSettings());
+  CheckCertificates(setup);
   TellConfigured(/*reload_failed=*/false);
   return need_restart;
 }

@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
 #include "config/cluster_file.h"
 #include "server/daemon/data/node_data.h"
 #include "server/daemon/observation/observation.h"
@@ -78,13 +80,21 @@ class Instance {
   void NotifyReady();
   void ExamineFiles() const;
   void SetAccess(const Setup& setup);
-  void TellConfigured(bool reload_failed);
+  void TellConfigured(bool reload_failed) ABSL_LOCKS_EXCLUDED(configured_mu_);
+  void CheckCertificates(const Setup& setup) ABSL_LOCKS_EXCLUDED(configured_mu_);
+  void NoteValidCertificates() ABSL_LOCKS_EXCLUDED(configured_mu_);
+  void PostConfigured() ABSL_EXCLUSIVE_LOCKS_REQUIRED(configured_mu_);
 
   runtime::OwnThread main_;
   Setup setup_;
   observability::LineLogger& logger_;
   const ServiceManager& manager_;
   runtime::SteadyClock clock_;
+
+  // Shared with the thread of `certificate_watch_`.
+  absl::Mutex configured_mu_;
+  node::Configured configured_ ABSL_GUARDED_BY(configured_mu_);
+  bool certificates_failed_ ABSL_GUARDED_BY(configured_mu_) = false;  // At the last reload.
 
   // Members refer only to earlier members, so they are destroyed in a safe order.
   NodeData data_;

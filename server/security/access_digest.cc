@@ -17,9 +17,11 @@ uint64_t NonZeroHash(const ByteWriter& writer) {
 
 }  // namespace
 
-uint64_t DigestOfRules(config::TlsMode mode, const std::vector<config::AuthRule>& rules) {
+uint64_t DigestOfRules(config::TlsMode mode, std::string_view uri_prefix,
+                       const std::vector<config::AuthRule>& rules) {
   ByteWriter writer;
   writer.U8(mode == config::TlsMode::kMutual ? 1 : 0);
+  if (mode == config::TlsMode::kMutual) writer.String(uri_prefix);
   for (const config::AuthRule& rule : rules) {
     std::set<std::string_view> rights;
     for (const auto right : rule.allow) rights.insert(config::NameOf(config::kPermissions, right));

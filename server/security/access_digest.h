@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
 #include "config/cluster_file.h"
@@ -14,8 +15,8 @@
 namespace kvd::security {
 
 // The order of rules counts, and that of a rule's rights does not. Never 0. Unless `mode` is mutual
-// TLS, everybody may do everything, which differs from all rules.
-[[nodiscard]] uint64_t DigestOfRules(config::TlsMode mode,
+// TLS, everybody may do everything, which differs from all rules, and `uri_prefix` does not count.
+[[nodiscard]] uint64_t DigestOfRules(config::TlsMode mode, std::string_view uri_prefix,
                                      const std::vector<config::AuthRule>& rules);
 
 // The order of users does not count. Never 0.

@@ -260,7 +260,13 @@ TEST_F(TlsTest, StatusNamesANodeThatHasMissedNewRulesOrFailedToReload) {
                                   HasSubstr("\nkvd_node_reload_failed 1\n")));
   }));
   reload(3, "[read, admin]");
-  EXPECT_TRUE(status_says(0, "healthy"));
+  ASSERT_TRUE(status_says(0, "healthy"));
+
+  WriteWholeFile(ours_.certificate("n3"), "nonsense");
+  cluster.process(3).Signal(SIGHUP);
+  ASSERT_TRUE(status_says(12, "n3 could not reload its cluster file or certificate"));
+  IssueFor(3);
+  EXPECT_TRUE(status_says(0, "healthy")) << "a renewal needs no reload";
 }
 
 TEST_F(TlsTest, RulesSayWhatAClientMayDo) {

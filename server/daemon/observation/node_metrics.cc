@@ -178,7 +178,8 @@ void AddPartitions(MetricsPage& page, const NodeFacts& facts) {
     AddGauge(page, "kvd_node_access_differs",
              "1 if at least as many nodes agree on other access rules or Redis users.",
              HasOtherAccess(each, facts.view.nodes) ? 1 : 0);
-    AddGauge(page, "kvd_node_reload_failed", "1 if the last reload of the cluster file failed.",
+    AddGauge(page, "kvd_node_reload_failed",
+             "1 if the last reload of the cluster file or certificate failed.",
              each.load->configured.reload_failed ? 1 : 0);
   }
 }

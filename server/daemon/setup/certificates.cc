@@ -62,6 +62,7 @@ std::optional<std::string> WhatClientsRefuse(const Setup& setup,
 CertificateWatch::CertificateWatch(Options options, Logger& logger)
     : uri_(std::move(options.uri)),
       use_(std::move(options.use)),
+      on_valid_(std::move(options.on_valid)),
       logger_(logger),
       files_(std::move(options.files)),
       in_effect_(std::move(options.in_effect)) {}
@@ -130,6 +131,7 @@ void CertificateWatch::Renew(const security::CertificateFiles& files, sys_second
                           "new certificate not used, the old one stays: " + broken_,
                           {{"expires", security::FormatTime(in_effect_.expires)}}});
   }
+  if (on_valid_) on_valid_();
   const bool was_broken = !std::exchange(broken_, "").empty();
   if (*read == in_effect_) {
     if (was_broken) {

@@ -44,6 +44,7 @@ class CertificateWatch {
     std::string uri;  // The URI that the node's certificate must contain.
     security::Certificates in_effect;
     std::function<void(const security::Certificates&)> use;  // Called on the polling thread.
+    std::function<void()> on_valid{};  // Likewise, if changed files are valid. May be empty.
   };
 
   CertificateWatch(Options options, Logger& logger);
@@ -69,6 +70,7 @@ class CertificateWatch {
 
   const std::string uri_;
   const std::function<void(const security::Certificates&)> use_;
+  const std::function<void()> on_valid_;
   Logger& logger_;
   mutable absl::Mutex mu_;
   security::CertificateFiles files_ ABSL_GUARDED_BY(mu_);

@@ -13,8 +13,8 @@ namespace {
 TEST(AccessDigestTest, TheOrderOfRightsAndOfUsersDoesNotCount) {
   using enum config::Permission;
   const auto mutual = config::TlsMode::kMutual;
-  EXPECT_EQ(DigestOfRules(mutual, {{"*", {kRead, kWrite}, ""}}),
-            DigestOfRules(mutual, {{"*", {kWrite, kRead, kWrite}, ""}}));
+  EXPECT_EQ(DigestOfRules(mutual, "kvd://a/", {{"*", {kRead, kWrite}, ""}}),
+            DigestOfRules(mutual, "kvd://a/", {{"*", {kWrite, kRead, kWrite}, ""}}));
   EXPECT_EQ(DigestOfUsers({{"a", "1"}, {"b", "2"}}), DigestOfUsers({{"b", "2"}, {"a", "1"}}));
 }
 
@@ -30,9 +30,16 @@ TEST(AccessDigestTest, EveryPartOfARuleAndTheOrderOfRulesCount) {
                                                           {{"a", {}, "b"}},
                                                           {{"ab", {}, "b"}},
                                                           {{"ab", {kWrite}, ""}}};
-  std::set<uint64_t> digests = {0, DigestOfRules(config::TlsMode::kServer, {})};
-  for (const auto& rules : all) digests.insert(DigestOfRules(config::TlsMode::kMutual, rules));
+  std::set<uint64_t> digests = {0, DigestOfRules(config::TlsMode::kServer, "kvd://a/", {})};
+  for (const auto& rules : all)
+    digests.insert(DigestOfRules(config::TlsMode::kMutual, "kvd://a/", rules));
   EXPECT_EQ(digests.size(), all.size() + 2);
+}
+
+TEST(AccessDigestTest, TheUriPrefixCountsWhereItGivesRights) {
+  using enum config::TlsMode;
+  EXPECT_NE(DigestOfRules(kMutual, "kvd://a/", {}), DigestOfRules(kMutual, "kvd://b/", {}));
+  EXPECT_EQ(DigestOfRules(kServer, "kvd://a/", {}), DigestOfRules(kServer, "kvd://b/", {}));
 }
 
 TEST(AccessDigestTest, EveryPartOfAUserCounts) {
@@ -47,8 +54,9 @@ TEST(AccessDigestTest, EveryPartOfAUserCounts) {
 
 // Another value would make nodes of two releases differ.
 TEST(AccessDigestTest, TheDigestsAreTheSameInEveryRelease) {
-  EXPECT_EQ(DigestOfRules(config::TlsMode::kMutual, {{"*", {config::Permission::kRead}, "p"}}),
-            17817547083352655663U);
+  EXPECT_EQ(DigestOfRules(config::TlsMode::kMutual, "kvd://a/",
+                          {{"*", {config::Permission::kRead}, "p"}}),
+            6214931944405090854U);
   EXPECT_EQ(DigestOfUsers({{"a", "1"}}), 10770869497042469777U);
 }
 
