@@ -82,7 +82,7 @@ ExitCode RunIn(ShellState* shell, const std::vector<std::string>& words, const W
   if (words.size() == 2 && words[0] == "__manual") {
     return console.WriteOut(Manual(words[1])).ok() ? ExitCode::kDone : ExitCode::kError;
   }
-  const bool resumes_shell = !words.empty() && words[0] == kResumeShellWord;
+  const bool resumes_shell = !words.empty() && words[0].starts_with(kResumeShellWord);
   const auto fail_early = [&](const Failure& failure) {
     const bool as_json = AsksForJson(words) || environment("KVCTL_OUTPUT") == "json";
     ReportFailure(console, InScript(failure, shell != nullptr ? shell->script_line : 0),
@@ -98,6 +98,7 @@ ExitCode RunIn(ShellState* shell, const std::vector<std::string>& words, const W
     return fail_early(line.status());
   }
   line->resumes_shell = resumes_shell;
+  if (resumes_shell) line->shell_cluster = words[0].substr(kResumeShellWord.size());
   std::vector<std::string> path_warnings;
   const Result<> resolved = ResolvePaths(*line, environment("HOME").value_or(""), &path_warnings);
   if (!resolved.ok()) return fail_early(resolved.status());
@@ -110,7 +111,10 @@ ExitCode RunIn(ShellState* shell, const std::vector<std::string>& words, const W
   };
   Session session(*std::move(settings), console, shell, launch);
   for (const std::string& warning : path_warnings) session.Warn("PATH_IS_LOCAL", warning);
-  return session.Report(work ? work(session) : Dispatch(session, *line));
+  const ExitCode code = session.Report(work ? work(session) : Dispatch(session, *line));
+  // The cluster may have come up while the command ran. If this fails, the next command asks.
+  if (code == ExitCode::kDone) (void)session.PinShell().ok();
+  return code;
 }
 
 }  // namespace

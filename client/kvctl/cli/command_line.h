@@ -25,7 +25,8 @@ struct CommandLine {
   std::map<std::string, std::string, std::less<>> options;
   // The number of arguments that preceded "--"; nullopt: there was no "--".
   std::optional<size_t> arguments_before_dashes{};
-  bool resumes_shell = false;  // The process was restarted after Ctrl-C in kvctl shell.
+  bool resumes_shell = false;   // The process was restarted after Ctrl-C in kvctl shell.
+  std::string shell_cluster{};  // The id of the cluster that this shell had reached, or empty.
 
   [[nodiscard]] bool Has(std::string_view option) const { return options.contains(option); }
 

@@ -11,6 +11,9 @@
 namespace kvd::kvctl {
 namespace {
 
+constexpr std::string_view kShellStays =
+    ". A shell stays in the cluster that it first reached; start a new shell to use another";
+
 bool IsYes(std::string answer) {
   std::ranges::transform(answer, answer.begin(), [](char c) {
     return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
@@ -45,6 +48,27 @@ Session::Session(Settings settings, Console& console, ShellState* shell, Launche
 
 Result<> Session::Connect() {
   if (client_ != nullptr) return Ok();
+  KVD_RETURN_IF_ERROR(ConnectWithoutAsking());
+  return PinShell();
+}
+
+Result<> Session::PinShell() {
+  if (shell_ == nullptr || client_ == nullptr || shell_->clusters.contains(access_.endpoints)) {
+    return Ok();
+  }
+  const Result<> pinned = PinHere(TimeLeft());
+  if (!pinned.ok()) return IsOutOfTime() ? pinned : Ok();
+  shell_->clusters.emplace(access_.endpoints, access_.cluster_id.value_or(Uuid{}));
+  shell_->client.Keep(access_, client_);
+  if (shell_->on_new_cluster) shell_->on_new_cluster();
+  return Ok();
+}
+
+Result<> Session::ConnectWithoutAsking() {
+  if (shell_ != nullptr && shell_->clusters.contains(access_.endpoints)) {
+    Pin(shell_->clusters.at(access_.endpoints));
+  }
+  if (client_ != nullptr) return Ok();
   Kept<client::Client> own;
   auto opened = (shell_ != nullptr ? shell_->client : own).Open(access_);
   if (!opened.ok()) return opened.error();
@@ -53,6 +77,7 @@ Result<> Session::Connect() {
 }
 
 Result<client::Pipeline*> Session::OpenPipeline() {
+  if (shell_ != nullptr) KVD_RETURN_IF_ERROR(Connect());
   auto opened = (shell_ != nullptr ? shell_->pipeline : pipeline_).Open(access_);
   if (!opened.ok()) return opened.error();
   return opened->get();
@@ -89,8 +114,7 @@ void Session::Reopen(client::Options options) {
   if (AreSame(options, access_)) return;
   access_ = std::move(options);
   if (client_ == nullptr) return;
-  client_ =
-      std::make_shared<const client::Client>(client_->With(access_.cluster_id, access_.learned));
+  client_ = std::make_shared<client::Client>(client_->With(access_.cluster_id, access_.learned));
 }
 
 client::Options Session::AccessTo(const std::string& address, const std::optional<Uuid>& id) const {
@@ -151,7 +175,9 @@ Result<> Session::PrintPage(std::string_view page) {
 
 ExitCode Session::Report(const Result<>& result) {
   if (!result.ok() && !result.status().reason.empty()) {
-    ReportFailure(console_, InScript(result.status(), shell_ != nullptr ? shell_->script_line : 0),
+    const bool is_replaced = shell_ != nullptr && HasReason(result.status(), Reason::kWrongCluster);
+    const Failure failure = WithSuffix(result.status(), is_replaced ? kShellStays : "");
+    ReportFailure(console_, InScript(failure, shell_ != nullptr ? shell_->script_line : 0),
                   {.as_json = json(), .colour = settings_.err_colour});
   }
   return result.exit_code();

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,6 +37,12 @@ class Kept {
     return connection_ = std::make_shared<Connection>(*std::move(opened));
   }
 
+  // Replaces the cached connection by one that was made with `options`.
+  void Keep(const client::Options& options, std::shared_ptr<Connection> connection) {
+    options_ = options;
+    connection_ = std::move(connection);
+  }
+
  private:
   client::Options options_;
   std::shared_ptr<Connection> connection_;
@@ -45,6 +52,10 @@ class Kept {
 struct ShellState {
   Kept<client::Client> client;
   Kept<client::Pipeline> pipeline;
+
+  // The first cluster that each list of endpoints has led to. Later commands are pinned to it.
+  std::map<std::vector<std::string>, Uuid> clusters;
+  std::function<void()> on_new_cluster;  // May be empty. Called when `clusters` has grown.
 
   // Whether the last output was a value without a final newline. The next output then adds one.
   bool is_after_value = false;
@@ -83,8 +94,16 @@ class Session {
   [[nodiscard]] const Launcher& launcher() const { return launcher_; }
   [[nodiscard]] bool json() const { return settings_.output == Format::kJson; }
 
-  // Opens cluster() for the endpoints of the settings, unless it is open. Sends nothing.
+  // Opens cluster() for the endpoints of the settings, unless it is open. Sends nothing, except
+  // that a shell asks for the id of its cluster until it knows it.
   Result<> Connect();
+
+  // As Connect(), but never sends anything.
+  Result<> ConnectWithoutAsking();
+
+  // In a shell that does not know its cluster yet, pins this and all later commands to the one that
+  // answers now, if any. Does nothing before Connect(). Fails only if it used up the timeout.
+  Result<> PinShell();
 
   // REQUIRES: Connect() has succeeded.
   [[nodiscard]] const client::Client& cluster() const { return *client_; }
@@ -176,7 +195,7 @@ class Session {
   client::Options access_;
   ShellState* const shell_;
   const Launcher launcher_;
-  std::shared_ptr<const client::Client> client_;
+  std::shared_ptr<client::Client> client_;
   Kept<client::Pipeline> pipeline_;  // Used only outside a shell; a shell has its own pipeline.
 };
 

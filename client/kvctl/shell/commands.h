@@ -16,7 +16,8 @@
 
 namespace kvd::kvctl {
 
-// The first argument of a process that resumes an interactive shell after Ctrl-C.
+// The first argument of a process that resumes an interactive shell after Ctrl-C. The id of the
+// shell's cluster is appended once it is known.
 inline constexpr std::string_view kResumeShellWord = "__shell";
 
 [[nodiscard]] CommandSpec ShellCommand();

@@ -98,7 +98,7 @@ bool NeedsQuotes(std::string_view word) {
 std::vector<Candidate> Known(Session& session, std::string_view wanted, const std::string& begun) {
   if (wanted == "CONTEXT") return SavedContexts(session);
   if (wanted.empty() || wanted == "FILE") return {};
-  if (session.Report(session.Connect()) != ExitCode::kDone) return {};
+  if (session.Report(session.ConnectWithoutAsking()) != ExitCode::kDone) return {};
   if (wanted == "KEY") return KnownKeys(session.cluster(), begun);
   return wanted == "NODE" ? KnownNodes(session.cluster()) : KnownJobs(session.cluster());
 }

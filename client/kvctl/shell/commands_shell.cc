@@ -181,7 +181,9 @@ bool RunTypedCommand(Session& session, Interpreter& interpreter, LineReader& rea
 }
 
 // Runs the interactive shell. Ctrl-C ends only the current command: kvctl re-executes and resumes.
-ExitCode RunTyped(Session& session, Interpreter& interpreter, bool resumes) {
+ExitCode RunTyped(Session& session, Interpreter& interpreter, ShellState& state,
+                  const CommandLine& line) {
+  const bool resumes = line.resumes_shell;
   const Settings& settings = session.settings();
   LineReader reader({.history_file = settings.on_terminal ? settings.history_file : "",
                      .complete = [&](const std::vector<std::string>& words) {
@@ -193,9 +195,19 @@ ExitCode RunTyped(Session& session, Interpreter& interpreter, bool resumes) {
   } else if (settings.on_terminal) {
     session.Note("Tab completes, help lists the commands, Ctrl-D ends");
   }
-  const RestartOnInterrupt on_interrupt(
-      Joined({std::string(kResumeShellWord)}, Joined(interpreter.options(), {"shell"})), resumes);
+  const auto resume_in = [&](const std::string& id) {
+    return Joined({std::string(kResumeShellWord) + id}, Joined(interpreter.options(), {"shell"}));
+  };
+  const std::vector<std::string>& endpoints = settings.client.endpoints;
+  if (const auto id = Uuid::Parse(line.shell_cluster)) state.clusters.emplace(endpoints, *id);
+  const RestartOnInterrupt on_interrupt(resume_in(line.shell_cluster), resumes);
+  std::optional<RestartOnInterrupt> once_pinned;
+  state.on_new_cluster = [&] {
+    if (once_pinned || !state.clusters.contains(endpoints)) return;
+    once_pinned.emplace(resume_in(state.clusters.at(endpoints).ToString()), false);
+  };
   while (RunTypedCommand(session, interpreter, reader)) continue;
+  state.on_new_cluster = nullptr;
   return interpreter.code();
 }
 
@@ -210,7 +222,7 @@ Result<> Shell(Session& outer, const CommandLine& line) {
   }
   Interpreter interpreter(session, line, outer.launcher(), state);
   return ExitWith(session.console().in_is_terminal()
-                      ? RunTyped(session, interpreter, line.resumes_shell)
+                      ? RunTyped(session, interpreter, state, line)
                       : ScriptRunner(session, interpreter, state, line).Run());
 }
 

@@ -12,6 +12,7 @@
 
 #include "client/kvctl/term/interrupt.h"
 #include "tests/support/files.h"
+#include "tests/unit/client/balancer.h"
 #include "tests/unit/client/kvctl/run_world.h"
 
 namespace kvd::kvctl {
@@ -42,6 +43,27 @@ class RunShellBothWaysTest : public RunShellTest,
 INSTANTIATE_TEST_SUITE_P(Ordered, RunShellBothWaysTest,
                          ::testing::Values(std::vector<std::string>{},
                                            std::vector<std::string>{"--unordered"}));
+
+TEST_P(RunShellBothWaysTest, StaysInTheClusterThatItFirstReached) {
+  const client::FakeKvd other({.cluster_id = 7, .cluster = "other"});
+  client::Balancer tunnel(node_.address());
+  endpoints_ = tunnel.address();
+  console_.on_out = [&] {
+    tunnel.Repoint(other.address());
+    // The tunnel serves a new connection only after it has broken the old one.
+    const auto probe = client::Client::Open({.endpoints = {tunnel.address()}});
+    EXPECT_TRUE(probe->Ping().ok());
+  };
+  EXPECT_EQ(Shell("put a 1 --ttl 1h\nget a\ndel keep\nput b 2\n", GetParam()), ExitCode::kError);
+  EXPECT_EQ(other.calls(), 0);
+  EXPECT_THAT(console_.err, ::testing::ContainsRegex("line 4: .*start a new shell"));
+}
+
+TEST_F(RunShellTest, ALineMayNameAnotherCluster) {
+  const client::FakeKvd other({.cluster_id = 7, .cluster = "other"});
+  Shell(fmt::format("put a 1\nput a 2 -e {}\nget a\n", other.address()));
+  EXPECT_EQ(console_.out, "OK\nOK\n1") << console_.err;
+}
 
 TEST_F(RunShellTest, ValuesAreWrittenAsTheyAreAndKeptApart) {
   ASSERT_EQ(Shell("put a one\nput b \"two words\"\nget a\n\n# nothing\nkvctl get b\n"),
