@@ -10,6 +10,7 @@
 #include <csignal>
 #include <filesystem>
 
+#include "client/client.h"
 #include "client/kvctl/term/interrupt.h"
 #include "tests/support/files.h"
 #include "tests/unit/client/balancer.h"
