@@ -56,12 +56,15 @@ class Session : public std::enable_shared_from_this<Session> {
 
   // The client has closed the connection, or its own direction of it.
   void OnClientLeft() {
-    for (Entry& entry : queue_) entry.task.client_has_left = true;
+    OnClientHungUp();
     EndInput();
   }
 
-  // As OnClientLeft(), but requests that it has sent before are still to come.
-  void OnClientHungUp() { client_has_left_ = true; }
+  // As OnClientLeft(), but requests that it has sent before are still to come. It applies to those
+  // that were taken, so call it before each Advance().
+  void OnClientHungUp() {
+    for (Entry& entry : queue_) entry.task.client_has_left = true;
+  }
 
   // Writes the replies that are due, and begins the tasks that may.
   void Advance();
