@@ -69,7 +69,7 @@ class BackgroundTest(HomeTest):
     def test_stop_finds_a_node_of_the_foreground_and_with_another_home(self):
         node = self.start(*NODE.split(), stderr=subprocess.DEVNULL)
         self.out("kvctl wait --ready -t 1m")
-        self.assertIn(f"(pid {node.pid})", self.out(f"HOME=/nonexistent {NODE} --stop"))
+        self.assertIn(f"(pid {node.pid})", self.out(f"HOME=$HOME/other {NODE} --stop"))
         self.assertEqual(node.poll(), 0)
         self.assertIn("nothing is stopped", self.out(f"{NODE} --stop"))
 
@@ -98,7 +98,7 @@ class BackgroundTest(HomeTest):
         self.assertIn("has stopped", self.out(
             "cd sub && kvd --config ../cluster.yaml --node n1 --data-dir data --stop"))
         self.out(f"{node} --background && echo damaged >data/IDENTITY")
-        self.assert_stop_fails(f"HOME=/nonexistent {node}", 78, "IDENTITY is damaged.*--pid-file")
+        self.assert_stop_fails(f"HOME=$HOME/other {node}", 78, "IDENTITY is damaged.*--pid-file")
         self.assertIn("has stopped", self.out(f"{node} --stop"))
 
     def test_a_local_folder_with_the_name_of_another_machine_gets_a_warning(self):
@@ -110,7 +110,7 @@ class BackgroundTest(HomeTest):
     def test_stop_fails_where_it_leaves_a_node_running(self):
         self.out(f"{NODE} --background && sed 's/name: demo/name: shop/' cluster.yaml >shop.yaml")
         self.assert_stop_fails("kvd --config shop.yaml --node n1", 78, "started with\\W*$")
-        self.assert_stop_fails(f"HOME=/nonexistent {NODE} --data-dir other", 69, "--pid-file.*kill")
+        self.assert_stop_fails(f"HOME=$HOME/other {NODE} --data-dir other", 69, "--pid-file.*kill")
         (self.home / "broken.yaml").write_text("version: 1\nnodez: []\n")
         self.assert_stop_fails("kvd -c broken.yaml -n n1 --pid-file typo.pid", 78, "nodez")
         dev = f"kvd --dev --listen {self.cluster.endpoints()} --stop"
