@@ -168,9 +168,11 @@ class WatchJudge {
     if (known->second.version <= put) return false;
     if (put == 0 || history.last_doubtful > put || history.changes.back().index > index)
       return true;
-    const TrueChange& removal = history.changes.back();
-    if (removal.by_time) return known->second.has_expired;
-    return !known->second.has_expired && known->second.version == removal.index;
+    const auto removal = std::ranges::find_if(history.changes, [&](const TrueChange& change) {
+      return change.index > put && !change.by_time;
+    });
+    if (removal == history.changes.end()) return known->second.has_expired;
+    return !known->second.has_expired && known->second.version == removal->index;
   }
 
   const TrueKeys& truth_;
