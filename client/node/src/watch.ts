@@ -75,6 +75,7 @@ function requestOf(options: WatchOptions): pb.WatchRequest {
     resume: toBytes("resume", options.resume ?? EMPTY),
     omitValues: toFlag("omitValues", options.omitValues) ?? false,
     progressMs: PROGRESS,
+    strict: false,
   };
 }
 
