@@ -20,6 +20,7 @@
 #include "client/kvctl/replicate/target_history.h"
 #include "client/kvctl/term/interrupt.h"
 #include "common/hash.h"
+#include "common/text.h"
 
 namespace kvd::kvctl {
 namespace {

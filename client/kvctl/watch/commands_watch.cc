@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "client/kvctl/cli/arguments.h"
+#include "client/kvctl/cli/render_entry.h"
 #include "client/kvctl/keys/bulk.h"
 #include "client/kvctl/term/interrupt.h"
 #include "client/kvctl/watch/commands.h"
