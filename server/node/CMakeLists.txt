@@ -1,5 +1,5 @@
 kvd_module(server/node
-  SOURCES heartbeats.cc node.cc node_view.cc readiness.cc replica_lifecycle.cc
+  SOURCES heartbeats.cc node.cc node_parts.cc node_view.cc options.cc readiness.cc replica_lifecycle.cc
           cluster/admin_requests.cc cluster/admin_view.cc cluster/awaited_changes.cc
           cluster/cluster_membership.cc cluster/copy_claim_table.cc cluster/job_watch.cc
           cluster/system_group.cc cluster/system_group_client.cc cluster/transfer_budget.cc

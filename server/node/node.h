@@ -2,22 +2,7 @@
 // time at which they are handled; what is to be done goes out in TakeEffects(). A driver may report
 // many events before it takes the effects: everything for one disk or one peer is then one batch.
 //
-// Node passes each event to the components that it concerns, until no more work results:
-//
-//   requests               Admission, RequestTable, RequestRouter, RoutingTable, RequestAnswers
-//   executing them         GetExecutor, WriteExecutor, AdminExecutor, CopyClaimExecutor
-//   scans                  ScanGatherer for clients, ScanExecutor as an owner
-//   watches                Watches for clients; PollExecutor and RecentEvents as an owner
-//   transactions           LockTable, TransactionService, KeptCuts
-//   who is in the cluster  ClusterMembership, SystemGroupClient; SystemGroup, if it is led here
-//   the replicas here      Replicas, ReplicaLifecycle, Snapshots
-//   peers                  Peers (who is reachable), CutLinks, PeerIncarnations, PeerOutbox,
-//                          Heartbeats
-//   keys that expire       Clocks, Expiry
-//   this node's health     Leadership, DiskSpace, Damage
-//
-// The components share one Context, query each other through their public methods, and add the I/O
-// that they need to one Effects.
+// The components are in node_parts.h, which only this module includes.
 //
 // Pure: no thread, clock, socket, disk or hidden randomness, so that the simulator runs the same
 // code.
@@ -26,92 +11,30 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "common/status.h"
 #include "common/types.h"
-#include "server/heartbeat/handback.h"
-#include "server/node/cluster/cluster_membership.h"
-#include "server/node/cluster/system_group.h"
-#include "server/node/cluster/system_group_client.h"
-#include "server/node/core/context.h"
 #include "server/node/core/counts.h"
 #include "server/node/core/effects.h"
 #include "server/node/core/messages.h"
 #include "server/node/core/view.h"
-#include "server/node/expiry/expiry.h"
-#include "server/node/heartbeats.h"
-#include "server/node/locks/lock_table.h"
-#include "server/node/peers/clocks.h"
-#include "server/node/peers/cut_links.h"
-#include "server/node/peers/peer_incarnations.h"
-#include "server/node/peers/peer_outbox.h"
-#include "server/node/peers/peers.h"
-#include "server/node/replica_lifecycle.h"
-#include "server/node/replicas/damage.h"
-#include "server/node/replicas/disk_space.h"
-#include "server/node/replicas/kept_cuts.h"
-#include "server/node/replicas/leadership.h"
-#include "server/node/replicas/replicas.h"
-#include "server/node/replicas/snapshots.h"
-#include "server/node/requests/admin_executor.h"
-#include "server/node/requests/admission.h"
-#include "server/node/requests/get_executor.h"
-#include "server/node/requests/request_router.h"
-#include "server/node/requests/roll_calls.h"
-#include "server/node/requests/routing_table.h"
-#include "server/node/requests/write_executor.h"
-#include "server/node/scan/local_scans.h"
-#include "server/node/scan/scan_executor.h"
-#include "server/node/scan/scan_gatherer.h"
-#include "server/node/transactions/transaction_service.h"
-#include "server/node/watch/poll_executor.h"
-#include "server/node/watch/recent_events.h"
-#include "server/node/watch/watches.h"
+#include "server/node/options.h"
 #include "server/partition/state_machines.h"
 #include "server/topology/founding.h"
-#include "server/topology/incarnation_table.h"
 #include "server/topology/topology.h"
 
 namespace kvd::node {
 
+struct NodeParts;
+class Replicas;
+
 class Node {
  public:
-  struct Options {
-    Shard shard = {};
-    topology::Founding::Options founding;
-    Peers::Options peers;
-    Replicas::Options replicas;
-    Snapshots::Options snapshots;
-    heartbeat::Handback::Options handback;
-    SystemGroup::Options system;
-    RequestLimits limits;
-
-    // The retry interval for an operation that found no reachable owner.
-    Duration retry_every = std::chrono::milliseconds(10);
-
-    // How long an operation waits for a majority that is not reachable before it is refused.
-    Duration majority_timeout = std::chrono::milliseconds(200);
-
-    // If a log write takes longer than `stalled_after`, the node hands over all its leaderships and
-    // accepts none for `stall_pause`.
-    Duration stalled_after = std::chrono::milliseconds(500);
-    Duration stall_pause = std::chrono::seconds(10);
-
-    // How often a replica that has lost contact with its group asks whether it is still a member.
-    Duration inquire_every = std::chrono::seconds(1);
-
-    // The memory for recent changes, while the cluster is watched. Split among the shards.
-    uint64_t recent_event_bytes = 32U << 20U;
-
-    // What start-up found on the disk; replicas and tombstones of this shard only.
-    std::vector<RecoveredReplica> recovered;
-    std::map<PartitionId, ReplicaId> tombstones;
-    std::optional<topology::IncarnationTable> incarnations;  // As stored; nullopt: none is on disk.
-  };
+  using Options = NodeOptions;
 
   Node(Options options, Instant now);
   ~Node();
@@ -192,40 +115,36 @@ class Node {
   // Changes the members of a group that is led here. A step that is invalid or not possible now is
   // refused and changes nothing, except that a leader that is to be removed hands over leadership.
   [[nodiscard]] StepResult OnStep(const Step& step, Instant now);
-  [[nodiscard]] std::vector<GroupReport> Reports() const { return lifecycle_.Reports(); }
+  [[nodiscard]] std::vector<GroupReport> Reports() const;
 
   // Sends a membership change to `leader`, possibly this node. Replies: Effects::step_answers.
   void SendStep(NodeId leader, const Step& step, Instant now);
 
   // Sets what heartbeats report of this node's cluster file.
-  void SetConfigured(const Configured& configured) { heartbeats_.SetConfigured(configured); }
+  void SetConfigured(const Configured& configured);
 
   // StartDraining() hands over all leaderships and notifies the peers at once. StopAccepting()
   // refuses new requests. GiveUp() answers all requests in flight as if they had timed out.
-  void SetLimits(const RequestLimits& limits) { admission_.SetLimits(limits); }
+  void SetLimits(const RequestLimits& limits);
   void StartDraining(Instant now);
-  void StopAccepting() { admission_.Close(); }
+  void StopAccepting();
   void GiveUp(Instant now);
 
-  [[nodiscard]] bool IsIdle() const { return table_.IsIdle(); }
+  [[nodiscard]] bool IsIdle() const;
 
   // True if this node leads no partition that another node could lead.
-  [[nodiscard]] bool HasHandedOver() const { return leadership_.HasHandedOver(); }
+  [[nodiscard]] bool HasHandedOver() const;
 
   [[nodiscard]] Effects TakeEffects();
   [[nodiscard]] Instant NextWakeAt() const;
 
-  [[nodiscard]] const Shard& shard() const { return context_.shard; }
-  [[nodiscard]] const topology::Topology* topology() const { return context_.topology; }
-  [[nodiscard]] std::optional<UnixMillis> ClusterTime() const {
-    return topology() != nullptr ? clocks_.Median() : std::nullopt;
-  }
-  [[nodiscard]] const Replicas* replicas() const { return replicas_ ? &*replicas_ : nullptr; }
+  [[nodiscard]] const Shard& shard() const;
+  [[nodiscard]] const topology::Topology* topology() const;
+  [[nodiscard]] std::optional<UnixMillis> ClusterTime() const;
+  [[nodiscard]] const Replicas* replicas() const;
 
   // How many write batches `member` last said its log has synced; 0: no report since this start.
-  [[nodiscard]] uint64_t HeardLogOf(const Uuid& member) const {
-    return incarnations_.HeardLogOf(member);
-  }
+  [[nodiscard]] uint64_t HeardLogOf(const Uuid& member) const;
 
   // ViewCluster(), ViewRing() and CountsAt() cover this shard only; Merge() combines the shards.
   [[nodiscard]] ClusterView ViewCluster(Instant now) const;
@@ -236,77 +155,10 @@ class Node {
   [[nodiscard]] Counts CountsAt(Instant now) const;
 
  private:
-  // Called when a topology takes effect: the first one, which starts the node, or a newer one.
-  void OnTopology(Instant now);
-  void Adopt(Instant now);
-  void AdoptNext(Instant now);
-  void LogReignsIfPermitted();
+  // Sets the time of the event that is being handled.
+  NodeParts& At(Instant now);
 
-  void OnMembership(NodeId peer, const topology::Envelope& envelope, const Membership& membership,
-                    Instant now);
-  void HearAgain(Instant now);
-  void OnHealth(const heartbeat::HealthChange& change, Instant now);
-  void Beat(Instant now);
-
-  // Passes pending work between the components until none is left.
-  void Settle();
-  void SettleReplicas();
-  void SettleRollCalls();
-  void OnOwnershipLost(PartitionId partition);
-  void SettleSystemGroup();
-  void SettleScans();
-  void SettleWatches();
-
-  Options options_;
-  Context context_;
-  Effects effects_;
-  PeerOutbox outbox_;
-  topology::Founding founding_;
-  std::optional<Peers> peers_;        // nullopt until the node has a topology.
-  std::optional<Replicas> replicas_;  // nullopt until the node has a topology.
-  Snapshots snapshots_;
-  SystemGroup system_;
-  PeerIncarnations incarnations_;
-  RoutingTable routes_;
-  DiskSpace disk_;
-  Damage damage_;
-  Leadership leadership_;
-  Clocks clocks_;
-  Expiry expiry_;
-  RecentEvents recent_{context_, options_.recent_event_bytes / context_.shard.count};
-  RequestTable table_;
-  LockTable locks_{context_, table_, replicas_, clocks_};
-  KeptCuts cuts_{context_, outbox_, peers_};
-  Heartbeats heartbeats_;
-  Admission admission_;
-  ScanInbox scans_;
-  RequestAnswers answers_{context_, effects_,   outbox_, replicas_,
-                          routes_,  admission_, system_, scans_};
-  RequestRouter requests_;
-  ReplicaLifecycle lifecycle_;
-  SystemGroupClient system_client_;
-  ClusterMembership membership_;
-  CutLinks cut_links_{context_, peers_};
-  FollowerDigests digests_{replicas_};
-  RollCalls roll_calls_;
-  LocalScans local_scans_;
-  GetExecutor gets_{context_, effects_, replicas_, expiry_, locks_, roll_calls_, requests_};
-  WriteExecutor writes_{context_, replicas_, routes_, disk_, expiry_, locks_, requests_};
-  CopyClaimExecutor claims_{context_, clocks_, answers_, requests_};
-  AdminExecutor admin_{context_, system_, claims_, requests_};
-  ScanGatherer scan_gatherer_{context_, effects_,     routes_,   admission_,
-                              cuts_,    local_scans_, requests_, scans_};
-  ScanExecutor scan_executor_{context_, effects_, peers_,      replicas_, expiry_,
-                              locks_,   cuts_,    roll_calls_, requests_};
-  PollExecutor polls_{context_, effects_, replicas_, expiry_, locks_, recent_, requests_};
-  Watches watches_{context_, effects_, admission_, requests_};
-  TransactionService transactions_{
-      {context_, effects_, replicas_, routes_, expiry_, locks_, requests_, gets_},
-      answers_,
-      writes_};
+  const std::unique_ptr<NodeParts> parts_;
 };
-
-// Splits the options of a whole node into those for each of its `count` shards.
-[[nodiscard]] std::vector<Node::Options> Divide(Node::Options options, uint32_t count);
 
 }  // namespace kvd::node

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/node/node_parts.h"
 #include "server/node/requests/request_base.h"
 
 namespace kvd::node {
@@ -66,72 +67,76 @@ void CountReplicasHere(const Context& context, const Replicas& replicas, Cluster
 
 }  // namespace
 
-ClusterView Node::ViewCluster(Instant now) const {
-  const topology::Topology* topology = context_.topology;
-  ClusterView view{.cluster = options_.founding.terms.name,
-                   .cluster_id = founding_.binding().cluster_id,
-                   .partitions = options_.founding.terms.partitions,
-                   .desired_replication = options_.founding.terms.replication,
-                   .self = context_.card,
+ClusterView NodeParts::ViewCluster(Instant now) const {
+  const topology::Topology* topology = context.topology;
+  ClusterView view{.cluster = options.founding.terms.name,
+                   .cluster_id = founding.binding().cluster_id,
+                   .partitions = options.founding.terms.partitions,
+                   .desired_replication = options.founding.terms.replication,
+                   .self = context.card,
                    .nodes = {},
-                   .waiting_for = founding_.WaitingFor()};
+                   .waiting_for = founding.WaitingFor()};
   if (topology == nullptr) {
-    view.nodes = ListedNodes(options_.founding, founding_);
+    view.nodes = ListedNodes(options.founding, founding);
     return view;
   }
   view.cluster_id = topology->cluster_id;
   view.epoch = topology->epoch;
   view.feature_level = topology->feature_level;
   view.replication = topology->replication;
-  view.halted = system_client_.halted();
-  view.settling = leadership_.IsSettling(now);
+  view.halted = system_client.halted();
+  view.settling = leadership.IsSettling(now);
   view.first_index = topology->first_index;
-  view.clock = clocks_.Of(context_.self).value_or(0);
-  view.max_key_bytes = admission_.limits().max_key_bytes;
-  view.max_value_bytes = admission_.limits().max_value_bytes;
+  view.clock = clocks.Of(context.self).value_or(0);
+  view.max_key_bytes = admission.limits().max_key_bytes;
+  view.max_value_bytes = admission.limits().max_value_bytes;
   for (const topology::Member& member : topology->members) {
     NodeView node{.card = member.card};
-    if (member.id == context_.self) {
-      node.state = leadership_.is_draining() ? NodeState::kDraining : NodeState::kUp;
-      node.load = heartbeats_.LoadAt(now);
-      node.load->lag = peers_->OwnLag();
+    if (member.id == context.self) {
+      node.state = leadership.is_draining() ? NodeState::kDraining : NodeState::kUp;
+      node.load = heartbeats.LoadAt(now);
+      node.load->lag = peers->OwnLag();
       view.joining = member.state == topology::MemberState::kJoining;
     } else {
-      peers_->Describe(member.id, now, node);
+      peers->Describe(member.id, now, node);
     }
-    node.clock_ahead = clocks_.LeadOf(member.id);
+    node.clock_ahead = clocks.LeadOf(member.id);
     view.nodes.push_back(std::move(node));
   }
   NumberVariants(view.nodes);
-  CountReplicas(context_, routes_, view.nodes);
-  CountReplicasHere(context_, *replicas_, view);
+  CountReplicas(context, routes, view.nodes);
+  CountReplicasHere(context, *replicas, view);
   for (uint32_t p = 0; p < topology->partitions(); ++p) {
-    view.leaderless += routes_.IsUnserved(PartitionId{p}, now) ? 1 : 0;
+    view.leaderless += routes.IsUnserved(PartitionId{p}, now) ? 1 : 0;
   }
-  view.weakened = heartbeats_.FindWeakened();
-  view.cut_links = cut_links_.Find();
-  view.base = IssueBase(context_, clocks_);
+  view.weakened = heartbeats.FindWeakened();
+  view.cut_links = cut_links.Find();
+  view.base = IssueBase(context, clocks);
   return view;
 }
 
+ClusterView Node::ViewCluster(Instant now) const {
+  return parts_->ViewCluster(now);
+}
+
 Counts Node::CountsAt(Instant now) const {
-  Counts counts = requests_.counts();
-  counts.duplicates = writes_.duplicates();
-  if (!peers_) return counts;
-  counts.groups = replicas_->counts();
-  counts.led = replicas_->CountLed();
-  counts.late = peers_->Late(now);
-  expiry_.AddTo(counts);
-  counts.scan_records = scan_executor_.records() + local_scans_.records();
-  counts.scans_waiting = scan_gatherer_.waiting();
-  watches_.AddTo(counts);
-  counts.watch_recent_bytes = recent_.bytes();
-  transactions_.AddTo(counts);
+  const NodeParts& parts = *parts_;
+  Counts counts = parts.requests.counts();
+  counts.duplicates = parts.writes.duplicates();
+  if (!parts.peers) return counts;
+  counts.groups = parts.replicas->counts();
+  counts.led = parts.replicas->CountLed();
+  counts.late = parts.peers->Late(now);
+  parts.expiry.AddTo(counts);
+  parts.scans.AddTo(counts);
+  parts.watches.AddTo(counts);
+  parts.transactions.AddTo(counts);
   return counts;
 }
 
 std::optional<RingView> Node::ViewRing(Instant now) const {
-  const topology::Topology* topology = context_.topology;
+  const NodeParts& parts = *parts_;
+  const topology::Topology* topology = parts.context.topology;
   if (topology == nullptr) return std::nullopt;
   RingView view{.cluster = ViewCluster(now), .partitions = {}, .key_tags = topology->key_tags};
   for (uint32_t p = 0; p < topology->partitions(); ++p) {
@@ -140,13 +145,13 @@ std::optional<RingView> Node::ViewRing(Instant now) const {
       partition.replicas.push_back(PositionOf(*topology, replica.node));
     }
     partition.owner = partition.replicas.front();
-    const auto hint = routes_.OwnerOf(PartitionId{p});
+    const auto hint = parts.routes.OwnerOf(PartitionId{p});
     if (hint && topology->Find(hint->node) != nullptr) {
       partition.owner = PositionOf(*topology, hint->node);
       partition.term = hint->term;
     }
-    partition.leaderless = routes_.IsLeaderless(PartitionId{p});
-    partition.base = requests_.AppliedOf(PartitionId{p});
+    partition.leaderless = parts.routes.IsLeaderless(PartitionId{p});
+    partition.base = parts.requests.AppliedOf(PartitionId{p});
     view.partitions.push_back(std::move(partition));
   }
   return view;

@@ -300,7 +300,7 @@ ApplierThread::Callbacks Runtime::ApplierCallbacks() {
 void Runtime::OnApplierFailed(const Status& status) {
   if (status.code() == StatusCode::kDataLoss) {
     PostToFirst([status](node::Node& node, Instant now) { node.OnDamage(status, now); });
-    absl::SleepFor(absl::FromChrono(3 * node::Damage::kAnnouncedFor));
+    absl::SleepFor(absl::FromChrono(3 * node::kDamageAnnouncedFor));
   }
   Fatal(status);
 }

@@ -10,7 +10,7 @@
 #include "server/daemon/process/timeout_extender.h"
 #include "server/daemon/setup/module_options.h"
 #include "server/daemon/setup/rights.h"
-#include "server/node/replicas/damage.h"
+#include "server/node/core/settings.h"
 #include "server/observability/line_writer.h"
 #include "server/storage/segments/segment_log.h"
 #include "server/topology/salvage.h"

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "server/daemon/setup/rights.h"
-#include "server/node/cluster/system_group.h"
+#include "server/node/core/settings.h"
 #include "server/partition/command.h"
 #include "server/raft/configuration.h"
 #include "server/storage/files.h"

@@ -35,7 +35,7 @@ std::vector<std::string> JoinOf(const Setup& setup) {
   return addresses;
 }
 
-node::SystemGroup::Options SystemOf(const config::ClusterFile& file) {
+node::SystemGroupOptions SystemOf(const config::ClusterFile& file) {
   return {.bytes_per_second = file.rebalance.max_bytes_per_second,
           .transfers = file.rebalance.max_concurrent,
           .removal = {.remove_after = file.topology.remove_after}};

@@ -9,7 +9,7 @@
 
 #include "config/cluster_file.h"
 #include "server/daemon/setup/setup.h"
-#include "server/node/node.h"
+#include "server/node/options.h"
 #include "server/storage/rocks/rocks_store.h"
 #include "server/topology/founding.h"
 
@@ -22,7 +22,7 @@ namespace kvd::daemon {
 [[nodiscard]] std::vector<topology::Founding::Peer> PeersOf(const Setup& setup);
 [[nodiscard]] std::vector<std::string> JoinOf(const Setup& setup);
 
-[[nodiscard]] node::SystemGroup::Options SystemOf(const config::ClusterFile& file);
+[[nodiscard]] node::SystemGroupOptions SystemOf(const config::ClusterFile& file);
 [[nodiscard]] node::RequestLimits LimitsOf(const config::ClusterFile& file);
 
 // Returns the number of shards to run. If `requested` is 0, derives it from the usable CPUs.

@@ -30,6 +30,7 @@
 #include "server/node/core/liveness_reports.h"
 #include "server/node/core/messages.h"
 #include "server/node/core/request_table.h"
+#include "server/node/core/settings.h"
 #include "server/topology/command.h"
 #include "server/topology/decision.h"
 #include "server/topology/reconciler.h"
@@ -39,31 +40,9 @@
 
 namespace kvd::node {
 
-// The key under which the system group stores the newest topology.
-inline constexpr std::string_view kTopologyKey = "topology";
-
 class SystemGroup {
  public:
-  struct Options {
-    // The interval between reconciliation passes while there is work, and while there is none.
-    Duration busy_every = std::chrono::milliseconds(100);
-    Duration idle_every = std::chrono::seconds(5);
-
-    // Nodes that ask to join within this time of one another join in one step.
-    Duration join_window = std::chrono::milliseconds(500);
-
-    // A Raft membership change is requested again if its group has not reported it after this long.
-    Duration repeat_after = std::chrono::milliseconds(500);
-
-    // Limits per receiving node: the transfer rate, and the number of concurrent transfers.
-    uint64_t bytes_per_second = 16U << 20U;
-    uint32_t transfers = 2;
-
-    topology::RemovalRules removal;
-
-    // If false, the topology still changes, but no replicas are moved to match it.
-    bool reconciles = true;
-  };
+  using Options = SystemGroupOptions;
 
   struct Write {
     std::string record;

@@ -19,6 +19,7 @@
 #include "server/heartbeat/lateness.h"
 #include "server/heartbeat/pacer.h"
 #include "server/node/core/messages.h"
+#include "server/node/core/settings.h"
 #include "server/node/core/view.h"
 #include "server/topology/topology.h"
 
@@ -26,16 +27,7 @@ namespace kvd::node {
 
 class Peers {
  public:
-  struct Options {
-    Duration heartbeat_interval = std::chrono::milliseconds(100);
-
-    // A peer silent for this long after it was first suspected counts as down.
-    Duration down_after = std::chrono::milliseconds(1000);
-    heartbeat::FailureDetector::Options detector;
-
-    // Idle nodes send fewer heartbeats (heartbeat::Pacer) only if there are more members than this.
-    size_t few_members = heartbeat::kFewMembers;
-  };
+  using Options = PeerOptions;
 
   Peers(Options options, Shard shard, const topology::Topology& topology, NodeId self, Instant now);
 

@@ -45,7 +45,8 @@ void Damage::OnTold() {
 }
 
 void Damage::Tend(const ClusterView& view) {
-  if (context_.now < *found_at_ + kAnnouncedFor || view.replication < kReplicasToRenew) return;
+  if (context_.now < *found_at_ + kDamageAnnouncedFor || view.replication < kReplicasToRenew)
+    return;
   const std::string_view why = WhyNotYet(view);
   effects_.renew = why.empty();
   if (why.empty() || std::exchange(has_told_why_, true)) return;

@@ -10,7 +10,6 @@
 
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -19,19 +18,14 @@
 #include "common/status.h"
 #include "server/node/core/context.h"
 #include "server/node/core/effects.h"
+#include "server/node/core/settings.h"
 #include "server/node/core/view.h"
 #include "server/node/peers/peer_outbox.h"
 
 namespace kvd::node {
 
-// The lowest replication factor at which groups keep a majority while a node is wiped and refilled.
-inline constexpr uint32_t kReplicasToRenew = 3;
-
 class Damage {
  public:
-  // How long a node reports its damage before it wipes its data, so that no two do so at once.
-  static constexpr Duration kAnnouncedFor = std::chrono::seconds(3);
-
   Damage(const Context& context, Effects& effects, PeerOutbox& outbox)
       : context_(context), effects_(effects), outbox_(outbox) {}
 

@@ -19,6 +19,7 @@
 #include "server/node/core/counts.h"
 #include "server/node/core/effects.h"
 #include "server/node/core/messages.h"
+#include "server/node/core/settings.h"
 #include "server/node/replicas/led_groups.h"
 #include "server/node/replicas/local_replica.h"
 #include "server/node/replicas/recovery.h"
@@ -28,39 +29,7 @@ namespace kvd::node {
 
 class Replicas {
  public:
-  struct Options {
-    Duration election_timeout = std::chrono::seconds(1);
-
-    // Replicas campaign one after another, in ring order. Each waits this long, plus a round trip,
-    // for every replica ahead of it.
-    Duration rank_delay = std::chrono::milliseconds(50);
-
-    // Advance() also refreshes the timers due within this time. Heartbeats have postponed most of
-    // them, so they would wake the node for nothing. It must exceed the heartbeat interval.
-    Duration look_ahead = std::chrono::milliseconds(150);
-
-    // How often leadership is handed back to preferred owners.
-    Duration rebalance_every = std::chrono::seconds(1);
-
-    // A replica that has not heard from a leader for this long asks whether it is still a member.
-    Duration in_touch_for = std::chrono::seconds(1);
-
-    // Log entries are kept for this many store flushes after the store no longer needs them, so
-    // that a follower that was briefly offline needs no snapshot.
-    size_t flushes_kept = 4;
-
-    // The limit used instead while a follower catches up and needs the entries after its snapshot.
-    size_t flushes_kept_at_most = 64;
-
-    uint64_t seed = 0;
-
-    // Limits that apply to each replica separately; raft::Replica::Options describes them.
-    uint64_t max_append_bytes = 256U << 10U;
-    uint64_t max_inflight_bytes = 1U << 20U;
-    uint64_t max_uncommitted_bytes = 16U << 20U;
-    uint64_t cache_bytes = 1U << 13U;
-    Index applied_together = 16;
-  };
+  using Options = ReplicaOptions;
 
   // Events for which requests and snapshot transfers wait.
   struct Happened {

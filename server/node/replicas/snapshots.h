@@ -16,6 +16,7 @@
 #include "common/types.h"
 #include "server/node/core/effects.h"
 #include "server/node/core/messages.h"
+#include "server/node/core/settings.h"
 #include "server/node/core/shard.h"
 
 namespace kvd::node {
@@ -23,9 +24,7 @@ namespace kvd::node {
 class Snapshots {
  public:
   // A chunk that is not acknowledged within `timeout` ends its stream. Raft then retries.
-  struct Options {
-    Duration timeout = std::chrono::seconds(10);
-  };
+  using Options = SnapshotOptions;
 
   // Stream ids belong to `shard` and start above `last_stream`. They must not repeat across
   // restarts.

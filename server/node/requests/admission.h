@@ -4,7 +4,6 @@
 // Pure. Threading: confined to the node.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <optional>
 
@@ -13,22 +12,10 @@
 #include "common/types.h"
 #include "server/node/core/context.h"
 #include "server/node/core/messages.h"
+#include "server/node/core/settings.h"
 #include "server/topology/founding.h"
 
 namespace kvd::node {
-
-// The limits on requests. They can be changed at run time.
-struct RequestLimits {
-  uint64_t max_key_bytes = 4096;
-  uint64_t max_value_bytes = 1U << 20U;
-  uint64_t max_inflight_bytes = 256U << 20U;  // Split evenly among the shards.
-  uint32_t max_watches = 20000;
-  Duration request_default = std::chrono::seconds(2);
-  Duration request_max = std::chrono::seconds(30);
-
-  // Operations that take at least this long are logged; 0 disables the slow log.
-  Duration slow = std::chrono::milliseconds(500);
-};
 
 class Admission {
  public:

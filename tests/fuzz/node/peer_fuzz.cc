@@ -21,6 +21,7 @@
 #include "common/hash.h"
 #include "common/key_placement.h"
 #include "server/node/node.h"
+#include "server/node/replicas/replicas.h"
 #include "server/partition/command.h"
 #include "server/rpc/codec/convert.h"
 #include "server/topology/topology.h"

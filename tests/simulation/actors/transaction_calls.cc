@@ -4,6 +4,8 @@
 #include <utility>
 #include <variant>
 
+#include "server/node/replicas/replicas.h"
+
 namespace kvd::simulation {
 
 void TransactionCalls::Call(node::Operation operation,

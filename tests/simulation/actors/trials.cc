@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "server/node/readiness.h"
+#include "server/node/replicas/replicas.h"
 
 namespace kvd::simulation {
 namespace {

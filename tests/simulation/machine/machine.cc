@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "server/node/replicas/replicas.h"
 
 namespace kvd::simulation {
 namespace {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/key_placement.h"
+#include "server/node/replicas/replicas.h"
 #include "tests/simulation/machine/scan_reader.h"
 #include "tests/simulation/world/recovery.h"
 #include "tests/simulation/world/release.h"

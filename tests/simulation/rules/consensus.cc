@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/hash.h"
+#include "server/node/replicas/replicas.h"
 
 namespace kvd::simulation {
 namespace {

@@ -13,7 +13,7 @@
 #include "common/clock.h"
 #include "common/random.h"
 #include "server/heartbeat/handback.h"
-#include "server/node/replicas/replicas.h"
+#include "server/node/core/settings.h"
 #include "server/partition/sessions.h"
 
 namespace kvd::simulation {
@@ -81,7 +81,7 @@ struct Swarm {
   bool begins_old = false;  // The founders run the first release until they are started again.
   heartbeat::Handback::Options handback = {};
   Duration stall_pause{};
-  node::Replicas::Options replicas = {};
+  node::ReplicaOptions replicas = {};
   uint64_t max_chunk_bytes = 256U << 10U;
 
   // Partitions forget a client after so many entries, as those of an old cluster do all the time.

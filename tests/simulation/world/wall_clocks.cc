@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "server/node/replicas/replicas.h"
+
 namespace kvd::simulation {
 
 void WallClocks::ChooseWrong(const std::vector<std::string>& machines) {

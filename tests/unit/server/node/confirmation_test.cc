@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/node/requests/roll_calls.h"
 #include "tests/unit/server/node/world.h"
 
 namespace kvd::node {

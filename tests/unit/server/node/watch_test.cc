@@ -13,7 +13,9 @@
 #include <vector>
 
 #include <tuple>
+#include "server/node/watch/recent_events.h"
 #include "server/node/watch/watch_token.h"
+#include "server/node/watch/watches.h"
 #include "tests/unit/server/node/world.h"
 
 namespace kvd::node {

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "server/node/node.h"
+#include "server/node/replicas/replicas.h"
 #include "server/partition/state_machines.h"
 #include "tests/support/mutations.h"
 #include "tests/support/storage/memory_log.h"

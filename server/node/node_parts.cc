@@ -1,0 +1,293 @@
+#include "server/node/node_parts.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "common/hash.h"
+#include "server/node/core/shard.h"
+
+namespace kvd::node {
+namespace {
+
+// The client number in the request ids that this shard generates. It changes with every restart.
+uint64_t ClientId(const Context& context) {
+  return (Hash64(context.card.uuid.ToBytes()) ^ context.incarnation.nonce) + context.shard.index;
+}
+
+// An upper bound on the request tickets and snapshot stream ids of all earlier runs of this node.
+uint64_t LastNumber(const Context& context) {
+  return context.incarnation.counter << 40U;
+}
+
+}  // namespace
+
+NodeParts::NodeParts(NodeOptions given, Instant now)
+    : options(std::move(given)),
+      context({.shard = options.shard,
+               .card = options.founding.self,
+               .incarnation = options.founding.incarnation,
+               .now = now}),
+      outbox(context, effects),
+      founding(options.founding),
+      snapshots(options.snapshots, context.shard, LastNumber(context)),
+      system(options.system),
+      incarnations(context, effects, outbox),
+      routes(options.majority_timeout, context, peers, replicas),
+      disk(context, outbox, peers, replicas, snapshots),
+      damage(context, effects, outbox),
+      leadership({.handback = options.handback,
+                  .hand_back_every = options.replicas.rebalance_every,
+                  .rank_delay = options.replicas.rank_delay,
+                  .stalled_after = options.stalled_after,
+                  .stall_pause = options.stall_pause},
+                 now, context, effects, peers, replicas, disk, damage),
+      clocks(context),
+      expiry(context, effects, replicas, clocks),
+      table(context.shard, LastNumber(context)),
+      admission(options.limits, context, founding),
+      requests({.retry_every = options.retry_every, .client_id = ClientId(context)}, context, table,
+               answers, outbox, replicas, routes, admission, clocks, expiry, cuts),
+      lifecycle({.inquire_every = options.inquire_every, .reconciles = options.system.reconciles},
+                now, context, effects, outbox, peers, replicas, snapshots, routes, expiry,
+                requests),
+      system_client(context, outbox, peers, replicas, disk, founding, system),
+      membership(options.founding.peers, now, context, effects, outbox, peers, founding,
+                 system_client),
+      roll_calls(context, outbox, peers, replicas, digests, table, LastNumber(context)),
+      scans{.inbox = scan_inbox,
+            .local = {context, effects, outbox, peers, replicas, digests, expiry, scan_inbox,
+                      LastNumber(context)},
+            .gatherer = {context, effects, routes, admission, cuts, scans.local, requests,
+                         scan_inbox},
+            .executor = {context, effects, peers, replicas, expiry, locks, cuts, roll_calls,
+                         requests}},
+      watches{.answers = answers,
+              .recent = {context, options.recent_event_bytes / context.shard.count},
+              .polls = {context, effects, replicas, expiry, locks, watches.recent, requests},
+              .clients = {context, effects, admission, requests}},
+      heartbeats(now, context, outbox, peers, replicas, disk, damage, leadership, clocks,
+                 watches.recent, locks) {
+  requests.SetExecutors({&gets, &writes, &admin, &scans.gatherer, &scans.executor, &watches.polls,
+                         &transactions.reader(), &transactions.reader(), &transactions},
+                        transactions.coordinator());
+  if (founding.topology() != nullptr) Adopt(now);
+  membership.TakeFoundingEffects();
+  effects.shard_messages.clear();  // The other shards load the topology from disk.
+}
+
+void NodeParts::HearAgain(Instant now) {
+  for (auto& [peer, frame] : incarnations.TakeHeldBack()) OnFrame(peer, std::move(frame), now);
+}
+
+void NodeParts::OnTopology(Instant now) {
+  if (peers) return AdoptNext(now);
+  Adopt(now);
+  if (context.topology->epoch == topology::kFoundingEpoch) leadership.OnFounded(now);
+}
+
+void NodeParts::Adopt(Instant now) {
+  membership.Adopt();
+  incarnations.Start(std::move(options.incarnations));
+  peers.emplace(options.peers, context.shard, *context.topology, context.self, now);
+  options.replicas.seed ^= ClientId(context);
+  replicas.emplace(options.replicas, context.self);
+  LogReignsIfPermitted();
+  for (const RecoveredReplica& one : options.recovered) {
+    locks.OnReplaced(one.partition, one.transactions);
+  }
+  lifecycle.Start(std::exchange(options.recovered, {}), options.tombstones, now);
+  membership.Publish();
+}
+
+void NodeParts::AdoptNext(Instant now) {
+  if (!membership.AdoptNext(now)) return admission.Close();
+  const topology::Topology& topology = *context.topology;
+  incarnations.KeepOnly(topology);
+  peers->SetMembers(topology, context.self, now);
+  LogReignsIfPermitted();
+  for (uint32_t p = 0; p < topology.partitions(); ++p) {
+    replicas->SetOrder(PartitionId{p}, context.DesiredNodes(PartitionId{p}));
+  }
+  replicas->SetOrder(topology::kSystemPartition, context.DesiredNodes(topology::kSystemPartition));
+  membership.Publish();
+  requests.RouteWaiting(now);
+}
+
+void NodeParts::LogReignsIfPermitted() {
+  if (context.topology->Permits(Feature::kReigns)) replicas->LogReigns(context.incarnation.nonce);
+}
+
+void NodeParts::OnHealth(const heartbeat::HealthChange& change, Instant now) {
+  leadership.OnHealth(change, now);
+  if (change.to != heartbeat::PeerHealth::kAlive) requests.OnPeerLost(change.peer, now);
+}
+
+void NodeParts::OnFrame(NodeId peer, Frame&& frame, Instant now) {
+  if (!peers) return;
+  const topology::Member* sender = context.topology->Find(peer);
+  const auto& envelope = frame.envelope;
+  auto refusal = CheckEnvelope(envelope, context.topology->cluster_id, context.card);
+  if (context.departed.contains(peer)) return;
+  if (refusal || sender == nullptr || envelope.from != sender->card.uuid) {
+    effects.log.push_back({LogLevel::kWarn,
+                           "node",
+                           refusal ? "peer frame dropped, it is not for this node"
+                                   : "peer frame dropped, unknown sender",
+                           {{"peer", context.NameOf(peer)}, {"from", envelope.from.ToString()}}});
+    return;
+  }
+  if (!incarnations.Accept(peer, frame)) return;
+  if (peers->OnFrame(peer, envelope.from_incarnation, frame.heartbeat, now)) {
+    leadership.OnRestart(peer, now);
+  }
+  if (frame.heartbeat) {
+    clocks.OnHeartbeat(peer, envelope.from_incarnation, *frame.heartbeat);
+    cut_links.OnHeartbeat(peer, *frame.heartbeat);
+    if (frame.heartbeat->watched) watches.recent.OnWatchedPeer();
+  }
+  peers->OnTraffic(peer, frame, now);
+  if (frame.reply_now) outbox.AnswerSoon(peer);
+  const uint64_t settled = frame.heartbeat ? frame.heartbeat->settled : 0;
+  // The peer echoes a timestamp of this node, so a value in the future is invalid.
+  const bool is_stamp =
+      settled != 0 && settled <= static_cast<uint64_t>(now.time_since_epoch().count());
+  const Instant as_of = is_stamp ? Instant(Duration(settled)) : Instant::min();
+  for (const GroupMessage& message : frame.raft) {
+    if (!replicas->Step(peer, message, as_of, now)) lifecycle.OnAbsent(peer, message);
+  }
+  membership.OnMembership(peer, envelope, frame.membership);
+  OnMembership(peer, envelope, frame.membership, now);
+  for (Forward& forward : frame.forwards) requests.OnForward(peer, std::move(forward), now);
+  for (ForwardReply& reply : frame.replies) requests.OnForwardReply(peer, std::move(reply), now);
+  for (RollCall& message : frame.roll_calls) {
+    message.for_scans ? scans.local.OnMessage(peer, std::move(message))
+                      : roll_calls.OnMessage(peer, message);
+  }
+  cuts.Renew(frame.cuts);
+  for (const SnapshotAck& ack : frame.chunk_acks) snapshots.OnAck(peer, ack, now);
+  for (SnapshotChunk& chunk : frame.chunks) {
+    if (replicas->Holds(chunk.group, chunk.to) && !disk.LacksSpaceFor(chunk)) {
+      snapshots.OnChunk(peer, std::move(chunk));
+    } else {
+      snapshots.Refuse(peer, chunk);
+    }
+  }
+  if (frame.heartbeat && peers->IsTimeToBeat(now, /*awake=*/true)) Beat(now);
+}
+
+void NodeParts::OnMembership(NodeId peer, const topology::Envelope& envelope,
+                             const Membership& message, Instant now) {
+  lifecycle.OnMembership(peer, message, now);
+  system_client.OnMembership(peer, envelope, message);
+  lifecycle.OnSteps(peer, envelope.epoch, message, now);
+}
+
+void NodeParts::Beat(Instant now) {
+  leadership.SetRoundTrips(peers->RoundTrips());
+  leadership.HandOver(now);
+  disk.SpareFullDisks(now);
+  heartbeats.Send(now);
+  lifecycle.Inquire(now);
+  membership.SeekSilent(now);
+  if (damage.is_found() && context.shard.is_first() && replicas->CountLed() == 0) {
+    damage.Tend(ViewCluster(now));
+  }
+}
+
+void NodeParts::Settle() {
+  const auto frame_to = [this](NodeId peer) -> Frame& { return outbox.FrameTo(peer); };
+  if (!replicas) return;
+  do {
+    gets.ConfirmReads();
+    SettleReplicas();
+    if (roll_calls.HasWork() && !replicas->HasEffects()) SettleRollCalls();
+    if (scans.local.HasWork() && !replicas->HasEffects()) scans.local.Settle();
+    for (auto& [partition, follower, sent] : snapshots.Collect(effects, frame_to)) {
+      LocalReplica* replica = replicas->Change(partition);
+      if (replica != nullptr) replica->OnSnapshotSent(follower, std::move(sent));
+    }
+    SettleSystemGroup();
+    if (claims.HasWork()) claims.Settle();
+    if (transactions.HasWork()) transactions.Settle();
+    scans.Settle();
+    watches.Settle();
+  } while (replicas->HasEffects() || gets.MayConfirm() || scans.HasWork() || watches.HasWork() ||
+           transactions.HasWork() || roll_calls.HasWork() || claims.HasWork());
+}
+
+void NodeParts::SettleReplicas() {
+  const Replicas::Happened happened =
+      replicas->Collect(effects, [this](NodeId peer) -> Frame& { return outbox.FrameTo(peer); });
+  for (const raft::ConfirmedRead& read : happened.reads) {
+    if (ScanExecutor::IsOfScan(read.id)) {
+      scans.executor.OnConfirmed(read);
+    } else if (PollExecutor::IsOfPoll(read.id)) {
+      watches.polls.OnConfirmed(read);
+    } else {
+      gets.OnConfirmed(read);
+    }
+  }
+  for (const raft::ReadId read : happened.lost_reads) gets.OnReadLost(read);
+  for (const PartitionId partition : happened.leader_changed) {
+    // Remember the leader: if this node loses contact, other nodes can still relay to it.
+    const raft::Replica& replica = *replicas->Find(partition);
+    const auto leader = replica.leader();
+    if (leader && leader->node != context.self) {
+      routes.Learn(partition,
+                   {.term = replica.term(), .node = leader->node, .replica = leader->id});
+    }
+    if (partition == topology::kSystemPartition) system_client.OnLeaderChanged();
+    watches.polls.OnLeaderChanged(partition);
+    if (replica.role() != raft::Role::kLeader) OnOwnershipLost(partition);
+    requests.RouteWaiting(partition, context.now);
+  }
+  for (const auto& [partition, follower] : happened.snapshots_wanted) {
+    snapshots.Want(partition, replicas->Find(partition)->self().id, follower, context.now);
+  }
+  if (!happened.leader_changed.empty()) disk.SpareFullDisks(context.now);
+}
+
+void NodeParts::SettleRollCalls() {
+  for (const RollCalls::Verdict& verdict : roll_calls.Settle()) {
+    Request* request = table.Find(verdict.read);
+    if (request == nullptr) continue;
+    request->is_scan_part() ? scans.executor.OnRollCall(verdict, *request)
+                            : gets.OnRollCall(verdict, *request);
+  }
+}
+
+void NodeParts::OnOwnershipLost(PartitionId partition) {
+  transactions.OnOwnershipLost(partition);
+  gets.OnOwnershipLost(partition);
+}
+
+void NodeParts::SettleSystemGroup() {
+  if (system.NextWakeAt() <= context.now) system.Advance(peers->Unreachable(), context.now);
+  if (!system.HasEffects()) return;
+  SystemGroup::Effects wanted = system.TakeEffects();
+  std::ranges::move(wanted.log, std::back_inserter(effects.log));
+  if (wanted.read) requests.AskSystemGroup(*wanted.read, Get{.key = std::string(kTopologyKey)});
+  if (wanted.write) {
+    requests.AskSystemGroup(wanted.write->number,
+                            Command{.mutation = KeyWrite{.key = std::string(kTopologyKey),
+                                                         .value = std::move(wanted.write->record),
+                                                         .if_version = wanted.write->if_version,
+                                                         .is_plain = true}});
+  }
+  if (wanted.decided) membership.Supersede(*wanted.decided);
+  if (wanted.poll) system_client.Poll(*wanted.poll);
+  for (const auto& [leader, step] : wanted.steps) lifecycle.SendStep(leader, step, context.now);
+  for (auto& [node, refusal] : wanted.join_answers) {
+    system_client.SendJoinAnswer({node, std::move(refusal)});
+  }
+  for (auto& [ticket, result] : wanted.told) {
+    if (result) {
+      requests.Finish(ticket, *std::move(result));
+    } else {
+      requests.RouteElsewhere(ticket, context.now);
+    }
+  }
+}
+
+}  // namespace kvd::node

@@ -1,0 +1,126 @@
+// The components of a Node, and the work that passes between them:
+//
+//   requests               Admission, RequestTable, RequestRouter, RoutingTable, RequestAnswers
+//   executing them         GetExecutor, WriteExecutor, AdminExecutor, CopyClaimExecutor
+//   scans                  ScanService
+//   watches                WatchService
+//   transactions           LockTable, TransactionService, KeptCuts
+//   who is in the cluster  ClusterMembership, SystemGroupClient; SystemGroup, if it is led here
+//   the replicas here      Replicas, ReplicaLifecycle, Snapshots
+//   peers                  Peers (who is reachable), CutLinks, PeerIncarnations, PeerOutbox,
+//                          Heartbeats
+//   keys that expire       Clocks, Expiry
+//   this node's health     Leadership, DiskSpace, Damage
+//
+// The components share one Context, query each other through their public methods, and add the I/O
+// that they need to one Effects.
+//
+// Pure. Threading: confined to one shard.
+#pragma once
+
+#include <optional>
+
+#include "server/node/cluster/cluster_membership.h"
+#include "server/node/cluster/system_group.h"
+#include "server/node/cluster/system_group_client.h"
+#include "server/node/core/context.h"
+#include "server/node/core/effects.h"
+#include "server/node/core/messages.h"
+#include "server/node/core/view.h"
+#include "server/node/expiry/expiry.h"
+#include "server/node/heartbeats.h"
+#include "server/node/locks/lock_table.h"
+#include "server/node/options.h"
+#include "server/node/peers/clocks.h"
+#include "server/node/peers/cut_links.h"
+#include "server/node/peers/peer_incarnations.h"
+#include "server/node/peers/peer_outbox.h"
+#include "server/node/peers/peers.h"
+#include "server/node/replica_lifecycle.h"
+#include "server/node/replicas/damage.h"
+#include "server/node/replicas/disk_space.h"
+#include "server/node/replicas/kept_cuts.h"
+#include "server/node/replicas/leadership.h"
+#include "server/node/replicas/replicas.h"
+#include "server/node/replicas/snapshots.h"
+#include "server/node/requests/admin_executor.h"
+#include "server/node/requests/admission.h"
+#include "server/node/requests/get_executor.h"
+#include "server/node/requests/request_router.h"
+#include "server/node/requests/roll_calls.h"
+#include "server/node/requests/routing_table.h"
+#include "server/node/requests/write_executor.h"
+#include "server/node/scan/scan_service.h"
+#include "server/node/transactions/transaction_service.h"
+#include "server/node/watch/watch_service.h"
+
+namespace kvd::node {
+
+struct NodeParts {
+  NodeParts(NodeOptions given, Instant now);
+  NodeParts(const NodeParts&) = delete;
+  NodeParts& operator=(const NodeParts&) = delete;
+
+  // Called when a topology takes effect: the first one, which starts the node, or a newer one.
+  void OnTopology(Instant now);
+  void Adopt(Instant now);
+  void AdoptNext(Instant now);
+  void LogReignsIfPermitted();
+
+  void OnFrame(NodeId peer, Frame&& frame, Instant now);
+  void OnMembership(NodeId peer, const topology::Envelope& envelope, const Membership& message,
+                    Instant now);
+  void HearAgain(Instant now);
+  void OnHealth(const heartbeat::HealthChange& change, Instant now);
+  void Beat(Instant now);
+
+  // Passes pending work between the components until none is left.
+  void Settle();
+  void SettleReplicas();
+  void SettleRollCalls();
+  void OnOwnershipLost(PartitionId partition);
+  void SettleSystemGroup();
+
+  [[nodiscard]] ClusterView ViewCluster(Instant now) const;
+
+  NodeOptions options;
+  Context context;
+  Effects effects;
+  PeerOutbox outbox;
+  topology::Founding founding;
+  std::optional<Peers> peers;        // nullopt until the node has a topology.
+  std::optional<Replicas> replicas;  // nullopt until the node has a topology.
+  Snapshots snapshots;
+  SystemGroup system;
+  PeerIncarnations incarnations;
+  RoutingTable routes;
+  DiskSpace disk;
+  Damage damage;
+  Leadership leadership;
+  Clocks clocks;
+  Expiry expiry;
+  RequestTable table;
+  LockTable locks{context, table, replicas, clocks};
+  KeptCuts cuts{context, outbox, peers};
+  Admission admission;
+  ScanInbox scan_inbox;
+  RequestAnswers answers{context, effects, outbox, replicas, routes, admission, system, scan_inbox};
+  RequestRouter requests;
+  ReplicaLifecycle lifecycle;
+  SystemGroupClient system_client;
+  ClusterMembership membership;
+  CutLinks cut_links{context, peers};
+  FollowerDigests digests{replicas};
+  RollCalls roll_calls;
+  GetExecutor gets{context, effects, replicas, expiry, locks, roll_calls, requests};
+  WriteExecutor writes{context, replicas, routes, disk, expiry, locks, requests};
+  CopyClaimExecutor claims{context, clocks, answers, requests};
+  AdminExecutor admin{context, system, claims, requests};
+  ScanService scans;
+  WatchService watches;
+  Heartbeats heartbeats;
+  TransactionService transactions{
+      {context, effects, replicas, routes, expiry, locks, requests, gets}, answers, writes};
+};
+
+}  // namespace kvd::node

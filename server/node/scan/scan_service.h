@@ -1,0 +1,53 @@
+// Connects the classes of this folder, and passes each event to the one that it concerns.
+//
+// Pure. Threading: confined to the node.
+#pragma once
+
+#include <utility>
+
+#include "server/node/core/counts.h"
+#include "server/node/scan/local_scans.h"
+#include "server/node/scan/scan_executor.h"
+#include "server/node/scan/scan_gatherer.h"
+
+namespace kvd::node {
+
+struct ScanService {
+  void OnShardMessage(ShardMessage& message) {
+    for (ScanOrder& order : message.scan_orders) gatherer.OnOrder(std::move(order));
+    for (ScanResult& result : message.scan_results) gatherer.OnResult(std::move(result));
+  }
+
+  void OnScanned(Ticket ticket, StatusOr<partition::ScanRead> read) {
+    if (LocalScans::IsOfRound(ticket)) return local.OnScanned(ticket, std::move(read));
+    executor.OnScanned(ticket, std::move(read));
+  }
+
+  [[nodiscard]] bool HasWork() const { return !inbox.empty() || local.HasWork(); }
+
+  void Settle() {
+    if (!inbox.empty()) {
+      ScanInbox taken = std::exchange(inbox, {});
+      for (ScanResult& result : taken.results) gatherer.OnResult(std::move(result));
+      for (const Ticket scan : taken.scans) gatherer.OnScan(scan);
+    }
+    executor.ReadReady();
+  }
+
+  void GiveUp() {
+    local.GiveUp();
+    Settle();
+  }
+
+  void AddTo(Counts& counts) const {
+    counts.scan_records = executor.records() + local.records();
+    counts.scans_waiting = gatherer.waiting();
+  }
+
+  ScanInbox& inbox;
+  LocalScans local;
+  ScanGatherer gatherer;  // Serves clients.
+  ScanExecutor executor;  // Serves as an owner.
+};
+
+}  // namespace kvd::node

@@ -1,0 +1,48 @@
+// Connects the classes of this folder, and passes each event to the one that it concerns.
+//
+// Pure. Threading: confined to the node.
+#pragma once
+
+#include <algorithm>
+#include <utility>
+
+#include "server/node/core/counts.h"
+#include "server/node/requests/request_answers.h"
+#include "server/node/watch/poll_executor.h"
+#include "server/node/watch/recent_events.h"
+#include "server/node/watch/watches.h"
+
+namespace kvd::node {
+
+struct WatchService {
+  [[nodiscard]] bool HasWork() const { return polls.HasWork() || answers.has_poll_results(); }
+
+  void Settle() {
+    polls.Settle();
+    if (answers.has_poll_results()) {
+      for (PollResult& result : answers.TakePollResults()) clients.OnResult(std::move(result));
+    }
+    clients.Settle();
+  }
+
+  void Advance() {
+    polls.Advance();
+    clients.Advance();
+  }
+
+  [[nodiscard]] Instant NextWakeAt() const {
+    return std::min(polls.NextWakeAt(), clients.NextWakeAt());
+  }
+
+  void AddTo(Counts& counts) const {
+    clients.AddTo(counts);
+    counts.watch_recent_bytes = recent.bytes();
+  }
+
+  RequestAnswers& answers;
+  RecentEvents recent;
+  PollExecutor polls;  // Serves as an owner.
+  Watches clients;
+};
+
+}  // namespace kvd::node
