@@ -100,13 +100,7 @@ struct Resume {
 };
 
 // A node's request to the owner of a partition. Each may be repeated, or arrive late.
-//
-//   step             result
-//   Prepare          Written with the vote as its version, or Mismatch
-//   Finish           Written
-//   Ask              Written with the vote that counts, 0 to abort; Absent if it is not decided
-//   Hold, Mark       Held; Absent if it was broken at once
-//   Release, Resume  Written if it was unbroken and the owner is confirmed, else Absent
+// errand_reply.h has the replies.
 struct Errand {
   using Step = std::variant<partition::Prepare, partition::Finish, Ask, Hold, Release,
                             partition::Mark, Resume>;

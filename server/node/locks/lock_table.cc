@@ -1,8 +1,11 @@
 #include "server/node/locks/lock_table.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <iterator>
 
+#include "common/check.h"
 #include "server/node/core/shard.h"
 #include "server/partition/rules.h"
 
@@ -40,9 +43,11 @@ void LockTable::OnApplied(PartitionId partition, const partition::SharedTransact
     known.inquiries.try_emplace(vote, Inquiry{context_.now, NextQuestion()});
     last_stamp_ = std::max(last_stamp_, intent->age.stamp);
   }
+  KVD_CHECK_OP(==, known.inquiries.size(), known.open.list().intents.size());
 }
 
 void LockTable::OnReplaced(PartitionId partition, const partition::SharedTransactions& open) {
+  KVD_CHECK_OP(==, QueueOf(partition).size(), 0U);
   partitions_.erase(partition);
   OnApplied(partition, open);
 }
@@ -89,7 +94,12 @@ bool LockTable::IsInTheWay(PartitionId partition, std::span<const KeyWrite> writ
 }
 
 void LockTable::Enqueue(PartitionId partition, Ticket ticket, Claim claim) {
-  Age& age = requests_.Find(ticket)->age;
+  KVD_CHECK(Owns(partition),
+            fmt::format("only the owner queues for partition {}", partition.value));
+  KVD_CHECK(claim.state == Claim::State::kWaiting, "a claim begins by waiting");
+  Request* request = requests_.Find(ticket);
+  KVD_CHECK(request != nullptr, fmt::format("claim {} has a request", ticket.value));
+  Age& age = request->age;
   if (age.stamp == 0) age = NewAge();
   last_stamp_ = std::max(last_stamp_, age.stamp);
   partitions_[partition].queue.insert_or_assign({age, ticket}, std::move(claim));
@@ -200,6 +210,7 @@ void LockTable::Review(PartitionId id, Partition& partition, std::vector<Turn>& 
     if (MeetsIntent(id, partition, place, claim) || is_overtaken || ahead.ConflictWith(claim)) {
       claim.state = Claim::State::kWaiting;
     } else if (!claim.only_reads()) {
+      KVD_CHECK(claim.state == Claim::State::kWaiting, "a writer has one turn for each claim");
       claim.state = Claim::State::kProposed;
       writing.Add(claim);
       turns.push_back({claim.kind, place.second});
@@ -245,6 +256,8 @@ bool LockTable::MeetsIntent(PartitionId id, Partition& partition, const Place& p
 
 // Writes are not tracked once they are proposed, so a reader waits for all earlier entries.
 bool LockTable::Grant(PartitionId id, Claim& claim) const {
+  KVD_CHECK(claim.only_reads() && claim.state != Claim::State::kGranted,
+            "a reader is granted once");
   const LocalReplica& replica = *replicas_->Get(id);
   if (claim.state == Claim::State::kWaiting) claim.barrier = replica.raft().last();
   claim.state = Claim::State::kDraining;

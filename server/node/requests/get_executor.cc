@@ -14,10 +14,10 @@ void GetExecutor::Execute(Ticket ticket, Request& request) {
   Confirm(ticket, request);
 }
 
-void GetExecutor::AnswerIfOwner(Ticket ticket, Result result) {
+void GetExecutor::AnswerIfOwner(Ticket ticket, ErrandReply reply) {
   Request& request = *requests_.Find(ticket);
   request.if_owner = std::make_shared<Request::IfOwner>(
-      Request::IfOwner{replicas_->Find(request.partition)->term(), std::move(result)});
+      Request::IfOwner{replicas_->Find(request.partition)->term(), EncodeReply(std::move(reply))});
   Confirm(ticket, request);
 }
 
@@ -69,7 +69,7 @@ void GetExecutor::OnConfirmed(Ticket ticket, Request& request, Index index) {
   if (const auto errand = std::move(request.if_owner)) {
     const raft::Replica* replica = replicas_->Find(partition);
     const bool is_owner = replica != nullptr && replica->term() == errand->term;
-    return router_.Finish(ticket, is_owner ? std::move(errand->result) : Result(Absent{}));
+    return router_.Finish(ticket, is_owner ? std::move(errand->result) : EncodeReply(Broken{}));
   }
   if (router_.AppliedOf(partition) >= index) return ReadOrWait(ticket, index);
   confirmed_[partition].emplace(index, ticket);

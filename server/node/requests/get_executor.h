@@ -16,6 +16,7 @@
 #include <vector>
 #include "common/lookup_map.h"
 #include "server/node/core/effects.h"
+#include "server/node/core/errand_reply.h"
 #include "server/node/expiry/expiry.h"
 #include "server/node/locks/lock_table.h"
 #include "server/node/requests/executor.h"
@@ -44,7 +45,7 @@ class GetExecutor final : public Executor {
 
   // Answers an errand once a majority has confirmed the present term of this owner, as for a get.
   // Otherwise the errand is routed again.
-  void AnswerIfOwner(Ticket ticket, Result result);
+  void AnswerIfOwner(Ticket ticket, ErrandReply reply);
 
   void OnRollCall(const RollCalls::Verdict& verdict, Request& request);
 

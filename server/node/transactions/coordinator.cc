@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "common/check.h"
 #include "server/node/requests/refusals.h"
 #include "server/partition/rules.h"
 
@@ -22,15 +23,13 @@ std::map<PartitionId, partition::Mutation> PartsOf(const Command& command, KeyPl
 }
 
 // The answer of the whole transaction, if `vote` is one that its home has to record.
-std::optional<partition::Decision> RejectionIn(Result& vote) {
+std::optional<partition::Decision> RejectionIn(ErrandReply& vote) {
   using Kind = partition::Decision::Kind;
   if (auto* mismatch = std::get_if<Mismatch>(&vote)) {
     return partition::Decision{
         .kind = Kind::kMismatch, .value = mismatch->actual, .bytes = std::move(mismatch->key)};
   }
-  const Refusal& refusal = std::get<Refusal>(vote);
-  const auto field = refusal.metadata.find("field");
-  if (field == refusal.metadata.end() || field->second != "items") return std::nullopt;
+  if (!std::holds_alternative<TouchesTooMuch>(vote)) return std::nullopt;
   return partition::Decision{.kind = Kind::kTouchesTooMuch};
 }
 
@@ -42,11 +41,16 @@ Refusal OfParticipant(Refusal refusal, PartitionId partition) {
 
 }  // namespace
 
+void Coordinator::Running::CheckState(State expected) const {
+  KVD_CHECK_OP(==, static_cast<int>(state), static_cast<int>(expected));
+}
+
 void Coordinator::Execute(Ticket ticket, Request& request) {
   const PartitionId home = request.partition;
   const Instant now = shard_.context.now;
   if (!shard_.Reigns(home)) return shard_.router.Wait(ticket, now);
   const Command& command = std::get<Command>(request.operation);
+  KVD_CHECK(command.id.has_value(), "all attempts of a transaction have one request id");
   if (Running* running = FindRunning(home, *command.id)) {
     if (shard_.router.Queue(ticket)) running->next.push_back(ticket);
     return;
@@ -106,16 +110,18 @@ void Coordinator::Begin(Ticket ticket, Request& request,
 void Coordinator::Prepare(Attempts::iterator running, PartitionId partition,
                           partition::Mutation items) {
   const Attempt attempt = running->first;
-  const Request& request = *shard_.Find(running->second.ticket);
-  running->second.partitions.insert(partition);
+  const Request& request = shard_.RequestOf(running->second.ticket);
+  running->second.CheckState(State::kPreparing);
+  const bool is_new = running->second.partitions.insert(partition).second;
+  KVD_CHECK(is_new, fmt::format("an attempt prepares partition {} once", partition.value));
   errands_.Send({partition, partition::Prepare{attempt, request.age}, std::move(items)},
-                shard_.DeadlineOfErrands(request), [this, attempt, partition](Result vote) {
+                shard_.DeadlineOfErrands(request), [this, attempt, partition](ErrandReply vote) {
                   OnVote(attempt, partition, std::move(vote));
                 });
 }
 
-void Coordinator::OnVote(const Attempt& attempt, PartitionId partition, Result result) {
-  const auto* vote = std::get_if<Written>(&result);
+void Coordinator::OnVote(const Attempt& attempt, PartitionId partition, ErrandReply reply) {
+  const auto* vote = std::get_if<Prepared>(&reply);
   const auto at = attempts_.find(attempt);
   // An attempt commits only with all votes, so one that went on without this vote is aborted.
   if (at == attempts_.end() || at->second.state != State::kPreparing) {
@@ -126,12 +132,13 @@ void Coordinator::OnVote(const Attempt& attempt, PartitionId partition, Result r
   const Request* request = shard_.Find(running.ticket);
   if (request == nullptr) return Abort(at);
   if (vote != nullptr) {
-    running.votes.push_back({partition, vote->version});
+    running.votes.push_back({partition, vote->vote});
+    KVD_CHECK_OP(<=, running.votes.size(), running.partitions.size());
     if (running.votes.size() == running.partitions.size()) OnAllVotes(at, *request);
     return;
   }
-  if (auto rejection = RejectionIn(result)) return Decide(at, *std::move(rejection));
-  Refusal refusal = std::get<Refusal>(std::move(result));
+  if (auto rejection = RejectionIn(reply)) return Decide(at, *std::move(rejection));
+  Refusal refusal = std::get<Refusal>(std::move(reply));
   if (partition != attempt.home) refusal = OfParticipant(std::move(refusal), partition);
   writes_.Refuse(running.ticket, *request, std::move(refusal));
   Abort(at);
@@ -148,6 +155,7 @@ void Coordinator::OnAllVotes(Attempts::iterator running, const Request& request)
 
 void Coordinator::Decide(Attempts::iterator running, partition::Decision decision) {
   auto& [attempt, state] = *running;
+  state.CheckState(State::kPreparing);
   const PartitionId home = attempt.home;
   if (!shard_.Reigns(home) || shard_.TermOf(home) != state.term) {
     state.next.push_back(state.ticket);
@@ -158,12 +166,14 @@ void Coordinator::Decide(Attempts::iterator running, partition::Decision decisio
   partition::Decide entry{attempt, std::move(decision), {}, finisher_.TakeFinished(home)};
   partition::Mutation items;
   if (commits) {
+    KVD_CHECK_OP(==, state.votes.size(), state.partitions.size());
     entry.votes = state.votes;
     items = own != nullptr ? own->Names() : std::move(state.unprepared).value_or(items);
   }
-  state.decide = writes_.Decide(state.ticket, std::move(entry), std::move(items));
-  if (state.decide != 0 && own != nullptr) state.partitions.erase(home);
-  if (state.decide == 0 || !commits) return Abort(running);
+  const Index index = writes_.Decide(state.ticket, std::move(entry), std::move(items));
+  if (index != 0 && own != nullptr) state.partitions.erase(home);
+  if (index == 0 || !commits) return Abort(running);
+  state.decide = index;
   state.state = State::kDeciding;
 }
 
@@ -192,17 +202,24 @@ void Coordinator::OnApplied(PartitionId home) {
 // A further attempt begins only when this one is gone everywhere, or attempts would pile up.
 void Coordinator::Abort(Attempts::iterator running) {
   const Attempt attempt = running->first;
+  KVD_CHECK(running->second.state != State::kAborting, "an attempt is aborted once");
+  KVD_CHECK_OP(<=, running->second.decide, shard_.router.AppliedOf(attempt.home));
+  KVD_CHECK(shard_.locks.Of(attempt.home).RecordOf(attempt) == nullptr,
+            fmt::format("attempt {} of partition {} has not committed", attempt.number,
+                        attempt.home.value));
   running->second.state = State::kAborting;
   if (running->second.partitions.empty()) return End(running);
   for (const PartitionId partition : running->second.partitions) {
-    errands_.Send({partition, partition::Finish{attempt}},
-                  [this, attempt, partition](const Result&) { OnAborted(attempt, partition); });
+    errands_.Send(
+        {partition, partition::Finish{attempt}},
+        [this, attempt, partition](const ErrandReply&) { OnAborted(attempt, partition); });
   }
 }
 
 void Coordinator::OnAborted(const Attempt& attempt, PartitionId partition) {
   const auto running = attempts_.find(attempt);
   if (running == attempts_.end()) return;
+  running->second.CheckState(State::kAborting);
   running->second.partitions.erase(partition);
   if (running->second.partitions.empty()) End(running);
 }
@@ -213,20 +230,25 @@ void Coordinator::End(Attempts::iterator running) {
   for (const Ticket ticket : next) shard_.router.RouteElsewhere(ticket, shard_.context.now);
 }
 
-Result Coordinator::Answer(const Ask& question) {
+TxnStatus Coordinator::Answer(const Ask& question) {
   const Attempt& attempt = question.attempt;
-  if (attempt.index > shard_.router.AppliedOf(attempt.home)) return Absent{};  // Of a later owner.
+  if (!partition::IsBroken(partition::TransactionRule::kAnswerBeforeCaughtUp)) {
+    shard_.CheckReigns(attempt.home);
+  }
+  if (attempt.index > shard_.router.AppliedOf(attempt.home)) return Pending{};  // Of a later owner.
   const auto running = attempts_.find(attempt);
   if (running == attempts_.end()) {
     const partition::Record* record = shard_.locks.Of(attempt.home).RecordOf(attempt);
-    return Written{record != nullptr ? record->VoteOf(question.from) : 0};
+    const Index vote = record != nullptr ? record->VoteOf(question.from) : 0;
+    if (vote == 0) return Aborted{};  // Presumed abort: not running, and not recorded.
+    return Committed{.prepare_index = vote};
   }
   if (running->second.state == State::kPreparing && question.yield) {
     ++yields_;
     running->second.next.push_back(running->second.ticket);
     Abort(running);
   }
-  return Absent{};
+  return Pending{};
 }
 
 // Nobody is told to abort, because a Decide that was proposed may commit under the next owner.

@@ -1,6 +1,6 @@
-// Runs the transactions whose home is owned here, up to their Decide, and tells participants what
-// became of an attempt. Attempts live in memory only. One that is neither here nor in a record of
-// the home is aborted, so a new owner needs to know nothing of them.
+// The coordinator of two-phase commit with presumed abort, for the transactions whose home is owned
+// here. Wound-wait prevents deadlock. Attempts live in memory only. One that is neither here nor in
+// a record of the home is aborted, so a new owner needs to know nothing of them.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -32,7 +32,7 @@ class Coordinator final : public Executor {
   void OnReplicaRemoved(PartitionId partition) override { OnOwnershipLost(partition); }
 
   // Answers an Ask. REQUIRES: this node reigns over the attempt's home.
-  [[nodiscard]] Result Answer(const Ask& question);
+  [[nodiscard]] TxnStatus Answer(const Ask& question);
 
   // Call when the LockTable has followed the entries.
   void OnApplied(PartitionId home);
@@ -41,7 +41,11 @@ class Coordinator final : public Executor {
   void AddTo(Counts& counts) const;
 
  private:
-  enum class State : uint8_t { kPreparing, kDeciding, kAborting };
+  enum class State : uint8_t {
+    kPreparing,  // Votes are missing. Either of the other states may follow.
+    kDeciding,   // The commit is proposed. kAborting follows if its entry does not commit it.
+    kAborting,   // The intents are being removed.
+  };
 
   struct Running {
     Ticket ticket;
@@ -51,8 +55,10 @@ class Coordinator final : public Executor {
     std::set<PartitionId> partitions = {};  // Those that have an intent, or may get one.
     std::vector<partition::Vote> votes = {};
     std::optional<partition::Mutation> unprepared = {};  // The home's items, kept for the Decide.
-    Index decide = 0;
+    Index decide = 0;                                    // The entry that proposes the commit.
     std::vector<Ticket> next = {};  // Requests with the same id, which go on when this has ended.
+
+    void CheckState(State expected) const;
   };
   using Attempts = std::map<Attempt, Running>;
 
@@ -60,7 +66,7 @@ class Coordinator final : public Executor {
   [[nodiscard]] std::optional<Refusal> RefuseMore(PartitionId home) const;
   void Begin(Ticket ticket, Request& request, std::map<PartitionId, partition::Mutation> parts);
   void Prepare(Attempts::iterator running, PartitionId partition, partition::Mutation items);
-  void OnVote(const Attempt& attempt, PartitionId partition, Result result);
+  void OnVote(const Attempt& attempt, PartitionId partition, ErrandReply reply);
   void OnAllVotes(Attempts::iterator running, const Request& request);
   void Decide(Attempts::iterator running, partition::Decision decision);
   void Abort(Attempts::iterator running);

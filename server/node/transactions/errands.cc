@@ -11,8 +11,9 @@ void Errands::Send(Errand errand, Instant deadline, Done done) {
   const uint32_t holder = ShardOf(errand.partition, here.count);
   auto& orders =
       holder == here.index ? unsent_ : shard_.effects.shard_messages[holder].errand_orders;
-  orders.push_back({{here.index, ++last_number_}, std::move(errand), deadline});
-  if (done) awaited_[last_number_] = std::move(done);
+  ++last_number_;
+  if (done) awaited_[last_number_] = {errand.step, std::move(done)};
+  orders.push_back({{here.index, last_number_}, std::move(errand), deadline});
 }
 
 void Errands::Send(Errand errand, Done done) {
@@ -21,7 +22,10 @@ void Errands::Send(Errand errand, Done done) {
 }
 
 void Errands::OnResult(ErrandResult result) {
-  if (const auto done = awaited_.extract(result.number)) done.mapped()(std::move(result.result));
+  const auto awaited = awaited_.extract(result.number);
+  if (!awaited) return;
+  const auto& [step, done] = awaited.mapped();
+  done(DecodeReply(step, std::move(result.result)));
 }
 
 void Errands::Settle() {

@@ -1,5 +1,5 @@
 // Sends errands to the owners of their partitions, through the shard that holds the partition, and
-// calls back with each result. Both happen in Settle(), so no caller is ever re-entered.
+// calls back with each reply. Both happen in Settle(), so no caller is ever re-entered.
 //
 // Pure. Threading: confined to the node.
 #pragma once
@@ -18,7 +18,7 @@ namespace kvd::node {
 
 class Errands {
  public:
-  using Done = std::function<void(Result)>;
+  using Done = std::function<void(ErrandReply)>;
 
   // The time for an errand that no client waits for.
   static constexpr Duration kPatience = std::chrono::seconds(1);
@@ -35,10 +35,15 @@ class Errands {
   void Settle();
 
  private:
+  struct Awaited {
+    Errand::Step step;
+    Done done;
+  };
+
   const ShardParts& shard_;
   RequestAnswers& answers_;
   std::vector<ErrandOrder> unsent_;
-  LookupMap<uint64_t, Done> awaited_;
+  LookupMap<uint64_t, Awaited> awaited_;
   uint64_t last_number_ = 0;
 };
 

@@ -16,6 +16,7 @@ constexpr Duration kForgetAfter = std::chrono::seconds(10);
 
 void Finisher::Pursue(const partition::Record& record) {
   const Attempt& attempt = record.attempt;
+  shard_.CheckReigns(attempt.home);
   const auto [at, is_new] = records_.try_emplace(attempt);
   Progress& progress = at->second;
   if (is_new) {
@@ -26,8 +27,8 @@ void Finisher::Pursue(const partition::Record& record) {
   progress.again_at = shard_.context.now + Errands::kPatience;
   for (const partition::Vote& vote : progress.unfinished) {
     errands_.Send({vote.partition, partition::Finish{attempt, vote.index}},
-                  [this, attempt, partition = vote.partition](const Result& result) {
-                    if (std::holds_alternative<Written>(result)) OnFinished(attempt, partition);
+                  [this, attempt, partition = vote.partition](const ErrandReply& reply) {
+                    if (std::holds_alternative<Finished>(reply)) OnFinished(attempt, partition);
                   });
   }
   if (partition::IsBroken(partition::TransactionRule::kForgetEarly)) progress.unfinished.clear();

@@ -4,6 +4,7 @@
 #include <variant>
 #include <vector>
 
+#include "common/check.h"
 #include "server/partition/rules.h"
 
 namespace kvd::node {
@@ -23,21 +24,23 @@ const Hold& HoldOf(const Request& request) {
 }  // namespace
 
 void Holds::OnHold(Ticket ticket, Request& request) {
+  shard_.CheckReigns(request.partition);
   request.age = HoldOf(request).age;
   Enqueue(ticket, /*blocked_by=*/0);
 }
 
 void Holds::Enqueue(Ticket ticket, Index blocked_by) {
   if (!shard_.router.Queue(ticket)) return;
-  const Errand& errand = ErrandOf(*shard_.Find(ticket));
+  const Errand& errand = ErrandOf(shard_.RequestOf(ticket));
   Claim claim = Claim::Of(Claim::Kind::kHold, errand.items.writes);
   claim.blocked_by = blocked_by;
   shard_.locks.Enqueue(errand.partition, ticket, std::move(claim));
 }
 
 void Holds::OnTurn(Ticket ticket) {
-  const Errand& errand = ErrandOf(*shard_.Find(ticket));
+  const Errand& errand = ErrandOf(shard_.RequestOf(ticket));
   shard_.router.table().Move(ticket, Stage::kReading, shard_.context.now);
+  KVD_CHECK(!reading_.contains(ticket), "a hold has one turn at a time");
   Reading& reading = reading_[ticket];
   reading.held.grant = {shard_.TermOf(errand.partition), ticket.value};
   reading.held.owner = shard_.context.self;
@@ -50,7 +53,7 @@ void Holds::ReadOn() {
   while (!unread_.empty() && reads_.size() < kReadsAtATime) {
     const Ticket ticket = unread_.front();
     Reading& reading = reading_.at(ticket);
-    const Request& request = *shard_.Find(ticket);
+    const Request& request = shard_.RequestOf(ticket);
     const std::vector<KeyWrite>& keys = ErrandOf(request).items.writes;
     const bool is_held = shard_.locks.Find(request.partition, {request.age, ticket}) != nullptr;
     const bool goes_on = is_held && reading.status.ok() && reading.held.bytes <= kMaxReadBytes;
@@ -74,14 +77,17 @@ void Holds::EndIfRead(Ticket ticket, const Reading& reading) {
 }
 
 void Holds::OnRead(Ticket read, StatusOr<std::optional<storage::StoredValue>> value) {
+  KVD_CHECK(reads_.contains(read), "each read is answered once");
   const auto [ticket, item] = reads_.extract(read).mapped();
   Reading& reading = reading_.at(ticket);
+  KVD_CHECK_OP(>, reading.in_flight, 0U);
   --reading.in_flight;
   reading.status.Update(value.status());
   if (value.ok() && value->has_value()) {
     storage::StoredValue& stored = **value;
     reading.held.bytes += stored.value.size();
-    if (reading.held.bytes > HoldOf(*shard_.Find(ticket)).max_bytes) stored.value = std::string();
+    if (reading.held.bytes > HoldOf(shard_.RequestOf(ticket)).max_bytes)
+      stored.value = std::string();
     reading.held.values[item] = {std::move(stored.value), stored.version, stored.expires_at};
   }
   EndIfRead(ticket, reading);
@@ -89,27 +95,30 @@ void Holds::OnRead(Ticket read, StatusOr<std::optional<storage::StoredValue>> va
 }
 
 void Holds::OnAllRead(Ticket ticket, Reading reading) {
-  const Request& request = *shard_.Find(ticket);
+  const Request& request = shard_.RequestOf(ticket);
   const Hold hold = HoldOf(request);
   const LockTable::Place place(hold.age, ticket);
   Claim* claim = shard_.locks.Find(request.partition, place);
-  if (claim == nullptr || !reading.status.ok() || request.answered) {
+  // A deposed owner keeps its claims until the end of the round.
+  if (claim == nullptr || !shard_.Reigns(request.partition) || !reading.status.ok() ||
+      request.answered) {
     shard_.locks.Remove(request.partition, place);
     if (!reading.status.ok()) return shard_.router.OnDamaged(ticket, reading.status);
-    return shard_.router.Finish(ticket, Absent{});
+    return shard_.Reply(ticket, Broken{});
   }
+  KVD_CHECK(claim->state == Claim::State::kGranted, "a hold reads only while it is granted");
   Held& held = reading.held;
   if (held.bytes > hold.max_bytes) held.values.clear();
   if (!JudgeExpiry(ticket, held, *claim)) return;
   claim->until = shard_.context.now + shard_.locks.lapse();
-  if (!hold.is_alone) return shard_.router.Finish(ticket, std::move(held));
+  if (!hold.is_alone) return shard_.Reply(ticket, std::move(held));
   shard_.locks.Remove(request.partition, place);
   shard_.gets.AnswerIfOwner(ticket, std::move(held));
 }
 
 // As for a get, only the log decides that a key has expired, and a locked key does not.
 bool Holds::JudgeExpiry(Ticket ticket, Held& held, Claim& claim) {
-  const Request& request = *shard_.Find(ticket);
+  const Request& request = shard_.RequestOf(ticket);
   const PartitionId partition = request.partition;
   for (size_t item = 0; item < held.values.size(); ++item) {
     Found& found = held.values[item];
@@ -136,6 +145,7 @@ bool Holds::JudgeExpiry(Ticket ticket, Held& held, Claim& claim) {
 
 // The hold may end at once: the moment of the read was before any Release was sent.
 void Holds::OnRelease(Ticket ticket, const Request& request) {
+  shard_.CheckReigns(request.partition);
   const PartitionId partition = request.partition;
   const auto [age, grant] = std::get<Release>(ErrandOf(request).step);
   const Claim* claim = shard_.locks.Find(partition, {age, Ticket{grant.number}});
@@ -146,8 +156,8 @@ void Holds::OnRelease(Ticket ticket, const Request& request) {
     is_unbroken = other != shard_.locks.QueueOf(partition).end() && other->first.first == age;
   }
   Cancel(partition, age);
-  if (!is_unbroken) return shard_.router.Finish(ticket, Absent{});
-  shard_.gets.AnswerIfOwner(ticket, Written{});
+  if (!is_unbroken) return shard_.Reply(ticket, Broken{});
+  shard_.gets.AnswerIfOwner(ticket, Unbroken{});
 }
 
 // Ends all holds of a read, also the copies that a repeated errand has made.
@@ -161,8 +171,7 @@ void Holds::Cancel(PartitionId partition, const Age& age) {
   for (const Ticket ticket : tickets) {
     shard_.locks.Remove(partition, {age, ticket});
     const Request* request = shard_.Find(ticket);
-    if (request != nullptr && request->stage == Stage::kQueued)
-      shard_.router.Finish(ticket, Absent{});
+    if (request != nullptr && request->stage == Stage::kQueued) shard_.Reply(ticket, Broken{});
   }
 }
 

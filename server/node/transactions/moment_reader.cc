@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "common/bytes.h"
+#include "common/check.h"
 #include "server/node/requests/refusals.h"
 #include "server/node/transactions/pauses.h"
 
@@ -72,7 +73,8 @@ MomentReader::Gathering MomentReader::Plan(const Request& request) {
 }
 
 void MomentReader::HoldAll(Ticket ticket, Gathering& gathering) {
-  const auto* read = std::get_if<AtomicRead>(&shard_.Find(ticket)->operation);
+  const auto* read = std::get_if<AtomicRead>(&shard_.RequestOf(ticket).operation);
+  KVD_CHECK_OP(==, gathering.in_flight, 0U);
   ++gathering.rounds;
   gathering.bytes = 0;
   gathering.is_releasing = gathering.is_broken = false;
@@ -91,6 +93,7 @@ void MomentReader::HoldAll(Ticket ticket, Gathering& gathering) {
 }
 
 void MomentReader::ReleaseAll(Ticket ticket, Gathering& gathering) {
+  KVD_CHECK_OP(==, gathering.in_flight, 0U);  // The moment of the read is between the two steps.
   gathering.is_releasing = true;
   for (const auto& [partition, part] : gathering.parts) {
     if (part.held) Send(ticket, gathering, ReleaseOf(gathering, partition, part.held->grant));
@@ -105,22 +108,23 @@ Errand MomentReader::ReleaseOf(const Gathering& gathering, PartitionId partition
 void MomentReader::Send(Ticket ticket, Gathering& gathering, Errand errand) {
   ++gathering.in_flight;
   const PartitionId partition = errand.partition;
-  errands_.Send(
-      std::move(errand), shard_.DeadlineOfErrands(*shard_.Find(ticket)),
-      [this, ticket, partition](Result result) { OnResult(ticket, partition, std::move(result)); });
+  errands_.Send(std::move(errand), shard_.DeadlineOfErrands(shard_.RequestOf(ticket)),
+                [this, ticket, partition](ErrandReply reply) {
+                  OnReply(ticket, partition, std::move(reply));
+                });
 }
 
-void MomentReader::OnResult(Ticket ticket, PartitionId partition, Result result) {
+void MomentReader::OnReply(Ticket ticket, PartitionId partition, ErrandReply reply) {
   const auto found = gatherings_.find(ticket);
   if (found == gatherings_.end()) return;
   Gathering& gathering = found->second;
-  if (auto* refusal = std::get_if<Refusal>(&result)) return Fail(ticket, std::move(*refusal));
+  if (auto* refusal = std::get_if<Refusal>(&reply)) return Fail(ticket, std::move(*refusal));
   if (shard_.Find(ticket) == nullptr) return Fail(ticket, {});
-  if (auto* held = std::get_if<Held>(&result)) {
+  if (auto* held = std::get_if<Held>(&reply)) {
     Take(gathering, gathering.parts.at(partition), std::move(*held));
     if (gathering.bytes > kMaxReadBytes) return Fail(ticket, TooMuchToRead(gathering.bytes));
   }
-  gathering.is_broken = gathering.is_broken || std::holds_alternative<Absent>(result);
+  gathering.is_broken = gathering.is_broken || std::holds_alternative<Broken>(reply);
   if (--gathering.in_flight > 0) return;
   if (!gathering.is_releasing && (gathering.cut != 0 || gathering.parts.size() > 1)) {
     ReleaseAll(ticket, gathering);
@@ -130,6 +134,7 @@ void MomentReader::OnResult(Ticket ticket, PartitionId partition, Result result)
 
 // A partition whose values exceed its share gets what it needs in the next round.
 void MomentReader::Take(Gathering& gathering, Part& part, Held held) {
+  KVD_CHECK(!gathering.is_releasing && !part.held, "a partition is held once in a round");
   gathering.bytes += held.bytes;
   if (held.bytes > part.max_bytes) {
     part.max_bytes = static_cast<uint32_t>(std::min<uint64_t>(2 * held.bytes, kMaxReadBytes));
@@ -139,7 +144,7 @@ void MomentReader::Take(Gathering& gathering, Part& part, Held held) {
 }
 
 void MomentReader::EndRound(Ticket ticket, Gathering& gathering) {
-  const Request& request = *shard_.Find(ticket);
+  const Request& request = shard_.RequestOf(ticket);
   const auto* read = std::get_if<AtomicRead>(&request.operation);
   const bool is_late = shard_.DeadlineOfErrands(request) <= shard_.context.now;
   if (gathering.is_broken) {

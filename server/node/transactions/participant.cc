@@ -3,22 +3,39 @@
 #include <fmt/format.h>
 
 #include <chrono>
+#include <string>
 #include <variant>
 #include <vector>
 
 #include "common/bytes.h"
+#include "common/check.h"
 #include "server/node/requests/refusals.h"
 
 namespace kvd::node {
+namespace {
+
+// `outcome`: of a Prepare or a Finish.
+ErrandReply ReplyTo(const partition::Outcome& outcome) {
+  if (const auto* prepared = std::get_if<Prepared>(&outcome.what)) return *prepared;
+  if (const auto* mismatch = std::get_if<Mismatch>(&outcome.what)) return *mismatch;
+  const auto* impossible = std::get_if<partition::Impossible>(&outcome.what);
+  if (impossible == nullptr) return Finished{};
+  const partition::Decision too_much{.kind = partition::Decision::Kind::kTouchesTooMuch};
+  KVD_CHECK(*impossible == too_much.impossible(), std::string(impossible->why));
+  return TouchesTooMuch{};
+}
+
+}  // namespace
 
 void Participant::OnPrepare(Ticket ticket, Request& request) {
+  shard_.CheckReigns(request.partition);
   const Errand& errand = std::get<Errand>(request.operation);
   const auto& prepare = std::get<partition::Prepare>(errand.step);
   if (const auto* intent = shard_.locks.Of(errand.partition).IntentOf(prepare.attempt)) {
-    return shard_.router.Finish(ticket, Written{intent->vote});
+    return shard_.Reply(ticket, Prepared{intent->vote});
   }
   if (!writes_.Admits(ticket, request, errand.items)) return;
-  if (auto refusal = RefuseMore(errand)) return shard_.router.Finish(ticket, *std::move(refusal));
+  if (auto refusal = RefuseMore(errand)) return shard_.Reply(ticket, *std::move(refusal));
   request.age = prepare.age;
   Enqueue(ticket, /*blocked_by=*/0);
 }
@@ -45,7 +62,7 @@ std::optional<Refusal> Participant::RefuseMore(const Errand& errand) const {
 
 void Participant::Enqueue(Ticket ticket, Index blocked_by) {
   if (!shard_.router.Queue(ticket)) return;
-  const Errand& errand = std::get<Errand>(shard_.Find(ticket)->operation);
+  const Errand& errand = std::get<Errand>(shard_.RequestOf(ticket).operation);
   Claim claim = Claim::Of(Claim::Kind::kPrepare, errand.items.writes);
   claim.attempt = std::get<partition::Prepare>(errand.step).attempt;
   claim.blocked_by = blocked_by;
@@ -53,13 +70,14 @@ void Participant::Enqueue(Ticket ticket, Index blocked_by) {
 }
 
 void Participant::OnTurn(Ticket ticket) {
-  const Errand& errand = std::get<Errand>(shard_.Find(ticket)->operation);
+  const Errand& errand = std::get<Errand>(shard_.RequestOf(ticket).operation);
   Propose(ticket, std::get<partition::Prepare>(errand.step), errand.items);
 }
 
 // Without an intent there is nothing to log. An owner that has been deposed may not know of the
 // vote yet, and must not say that it is finished.
 void Participant::OnFinish(Ticket ticket, const Request& request) {
+  shard_.CheckReigns(request.partition);
   const PartitionId partition = request.partition;
   const auto finish = std::get<partition::Finish>(std::get<Errand>(request.operation).step);
   if (shard_.router.AppliedOf(partition) < finish.vote) {
@@ -67,7 +85,7 @@ void Participant::OnFinish(Ticket ticket, const Request& request) {
   }
   const bool is_proposed = Withdraw(partition, finish.attempt);
   const partition::Intent* intent = shard_.locks.Of(partition).IntentOf(finish.attempt);
-  if (intent == nullptr && !is_proposed) return shard_.router.Finish(ticket, Written{});
+  if (intent == nullptr && !is_proposed) return shard_.Reply(ticket, Finished{});
   const bool writes = intent != nullptr && intent->vote == finish.vote;
   Propose(ticket, finish, writes ? intent->Names() : partition::Mutation());
 }
@@ -83,21 +101,22 @@ bool Participant::Withdraw(PartitionId partition, const Attempt& attempt) {
   for (const LockTable::Place& place : waiting) {
     shard_.locks.Remove(partition, place);
     if (const Request* request = shard_.Find(place.second)) {
-      shard_.router.Finish(place.second, Busy(*request));
+      shard_.Reply(place.second, Busy(*request));
     }
   }
   return is_proposed;
 }
 
 void Participant::Propose(Ticket ticket, partition::Phase phase, partition::Mutation mutation) {
-  const Request& request = *shard_.Find(ticket);
+  const Request& request = shard_.RequestOf(ticket);
   const PartitionId partition = request.partition;
   const Index index = shard_.Propose(partition, std::move(phase), std::move(mutation));
   if (index == 0) {
     shard_.locks.Remove(partition, {request.age, ticket});
     return shard_.router.Wait(ticket, shard_.context.now);
   }
-  proposed_.emplace(std::pair(partition, index), ticket);
+  const bool is_new = proposed_.emplace(std::pair(partition, index), ticket).second;
+  KVD_CHECK(is_new, fmt::format("entry {} is proposed once in a term", index));
   shard_.router.table().Move(ticket, Stage::kLog, shard_.context.now);
 }
 
@@ -111,20 +130,12 @@ void Participant::OnApplied(const partition::Applied& applied) {
 }
 
 void Participant::OnOutcome(Ticket ticket, const partition::Outcome& outcome) {
-  const Request& request = *shard_.Find(ticket);
+  const Request& request = shard_.RequestOf(ticket);
   shard_.locks.Remove(request.partition, {request.age, ticket});
   if (const auto* blocked = std::get_if<partition::Blocked>(&outcome.what)) {
     return Enqueue(ticket, blocked->vote);
   }
-  Result result = Written{};
-  if (const auto* prepared = std::get_if<partition::Prepared>(&outcome.what)) {
-    result = Written{prepared->vote};
-  } else if (const auto* mismatch = std::get_if<Mismatch>(&outcome.what)) {
-    result = *mismatch;
-  } else if (const auto* impossible = std::get_if<partition::Impossible>(&outcome.what)) {
-    result = RefusalOf(*impossible, request.partition);
-  }
-  shard_.router.Finish(ticket, std::move(result));
+  shard_.Reply(ticket, ReplyTo(outcome));
 }
 
 // Errands may be repeated, so they need not wait to learn what became of their entries.
@@ -138,10 +149,14 @@ void Participant::OnOwnershipLost(PartitionId partition) {
 }
 
 void Participant::AskHome(const Ask& question) {
-  errands_.Send({question.attempt.home, question}, [this, question](const Result& result) {
-    if (const auto* fate = std::get_if<Written>(&result)) {
-      errands_.Send({question.from, partition::Finish{question.attempt, fate->version}});
-    }
+  errands_.Send({question.attempt.home, question}, [this, question](const ErrandReply& reply) {
+    const auto* status = std::get_if<TxnStatus>(&reply);
+    if (status == nullptr || std::holds_alternative<Pending>(*status))
+      return;  // It is asked again.
+    partition::Finish finish{question.attempt};
+    if (const auto* committed = std::get_if<Committed>(status))
+      finish.vote = committed->prepare_index;
+    errands_.Send({question.from, finish});
   });
 }
 

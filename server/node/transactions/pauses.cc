@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 #include <variant>
+#include "common/check.h"
 #include "common/hash.h"
 
 namespace kvd::node {
@@ -26,16 +27,18 @@ Refusal TooSoon(uint64_t cut, Duration left) {
 }  // namespace
 
 void Pauses::OnMark(Ticket ticket, const Request& request) {
+  shard_.CheckReigns(request.partition);
   const PartitionId partition = request.partition;
   const Instant now = shard_.context.now;
   const auto mark = std::get<partition::Mark>(std::get<Errand>(request.operation).step);
   Pause& pause = last_[partition];
   if (mark.cut != pause.cut && now < pause.next_cut_at) {
-    return shard_.router.Finish(ticket, TooSoon(mark.cut, pause.next_cut_at - now));
+    return shard_.Reply(ticket, TooSoon(mark.cut, pause.next_cut_at - now));
   }
   End(partition, pause);
   const Index index = shard_.Propose(partition, mark);
   if (index == 0) return shard_.router.Wait(ticket, now);
+  KVD_CHECK(!pause.ticket, "the last Mark is answered before the next one");
   pause = {mark.cut, {shard_.TermOf(partition), index}, now + kCutEvery, ticket};
   shard_.replicas->Change(partition)->PauseUntil(now + shard_.locks.lapse());
   shard_.router.table().Move(ticket, Stage::kLog, now);
@@ -49,18 +52,19 @@ void Pauses::OnMarkApplied(PartitionId partition) {
   for (const auto& [attempt, record] : shard_.locks.Of(partition).list().records) {
     held.votes.insert(held.votes.end(), record->votes.begin(), record->votes.end());
   }
-  shard_.router.Finish(*std::exchange(pause.ticket, std::nullopt), std::move(held));
+  shard_.Reply(*std::exchange(pause.ticket, std::nullopt), std::move(held));
 }
 
 void Pauses::OnResume(Ticket ticket, const Request& request) {
+  shard_.CheckReigns(request.partition);
   const PartitionId partition = request.partition;
   const auto [cut, grant] = std::get<Resume>(std::get<Errand>(request.operation).step);
   if (Pause& pause = last_[partition]; pause.cut == cut) {
     End(partition, pause);
     if (grant == Grant{}) pause.next_cut_at = shard_.context.now + kRetryEvery;
   }
-  if (!IsUnbroken(partition, grant)) return shard_.router.Finish(ticket, Absent{});
-  shard_.gets.AnswerIfOwner(ticket, Written{});
+  if (!IsUnbroken(partition, grant)) return shard_.Reply(ticket, Broken{});
+  shard_.gets.AnswerIfOwner(ticket, Unbroken{});
 }
 
 bool Pauses::IsUnbroken(PartitionId partition, const Grant& grant) const {
@@ -72,7 +76,7 @@ void Pauses::End(PartitionId partition, Pause& pause) {
   if (LocalReplica* replica = shard_.replicas->Change(partition))
     replica->PauseUntil(Instant::min());
   if (const auto ticket = std::exchange(pause.ticket, std::nullopt)) {
-    shard_.router.Finish(*ticket, Absent{});
+    shard_.Reply(*ticket, Broken{});
   }
 }
 

@@ -8,6 +8,7 @@
 #include "common/types.h"
 #include "server/node/core/context.h"
 #include "server/node/core/effects.h"
+#include "server/node/core/errand_reply.h"
 #include "server/node/expiry/expiry.h"
 #include "server/node/locks/lock_table.h"
 #include "server/node/replicas/replicas.h"
@@ -30,18 +31,26 @@ struct ShardParts {
   // nullptr if the request has been answered and removed.
   [[nodiscard]] Request* Find(Ticket ticket) const { return router.table().Find(ticket); }
 
+  // REQUIRES: the request is still in the table.
+  [[nodiscard]] Request& RequestOf(Ticket ticket) const;
+
+  // Answers an errand.
+  void Reply(Ticket ticket, ErrandReply reply) const;
+
+  // Aborts unless Reigns().
+  void CheckReigns(PartitionId partition) const;
+
   // See LocalReplica::Reigns(). An owner takes no step of a transaction before it reigns.
   [[nodiscard]] bool Reigns(PartitionId partition) const {
     const LocalReplica* replica = replicas->Get(partition);
     return replica != nullptr && replica->Reigns();
   }
 
-  // REQUIRES, for both: the partition has a replica here.
-  [[nodiscard]] Term TermOf(PartitionId partition) const {
-    return replicas->Find(partition)->term();
-  }
+  // REQUIRES: the partition has a replica here.
+  [[nodiscard]] Term TermOf(PartitionId partition) const;
 
   // Returns the index of the entry, or 0 if the partition takes none now.
+  // REQUIRES: the partition has a replica here.
   [[nodiscard]] Index Propose(PartitionId partition, partition::Phase phase,
                               partition::Mutation mutation = {}) const;
 

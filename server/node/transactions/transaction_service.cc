@@ -19,7 +19,7 @@ void TransactionService::Execute(Ticket ticket, Request& request) {
   }
   if (question != nullptr) {
     const bool is_home = question->attempt.home == request.partition;
-    return shard_.router.Finish(ticket, is_home ? coordinator_.Answer(*question) : Absent{});
+    return shard_.Reply(ticket, is_home ? coordinator_.Answer(*question) : Pending{});
   }
   if (std::holds_alternative<partition::Prepare>(step))
     return participant_.OnPrepare(ticket, request);
@@ -80,7 +80,7 @@ void TransactionService::RefuseHopeless() {
     Refusal refusal = Busy(*request);
     refusal.retry_after = shard_.routes.majority_timeout();
     shard_.locks.Remove(partition, place);
-    shard_.router.Finish(place.second, std::move(refusal));
+    shard_.Reply(place.second, std::move(refusal));
   }
 }
 

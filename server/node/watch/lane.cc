@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/bytes.h"
+#include "common/check.h"
 #include "server/node/core/shard.h"
 #include "server/node/watch/recent_events.h"
 
@@ -17,6 +18,7 @@ namespace {
 constexpr Duration kLongestWait = RecentEvents::kWatchedFor / 2;
 
 LanePtr MakeLane(WatchPoll poll, WatchId only_for) {
+  KVD_CHECK(!poll.cursors.empty(), "a lane has a partition");
   if (!poll.confirm) only_for = {};
   std::string cursors = partition::EncodeCursors(poll.cursors);
   std::string reigns = partition::EncodeReigns(poll.cursors);
@@ -65,6 +67,7 @@ std::vector<LanePtr> FirstLanes(WatchId watch, const WatchRequest& request,
 }
 
 LaneStep StepOf(const Lane& lane, WatchPage page) {
+  KVD_CHECK(IsPageOf(lane.poll, page), "a page has only what its poll asked for");
   std::vector<WatchCursor> left_out;
   std::ranges::set_difference(lane.poll.cursors, page.cursors, std::back_inserter(left_out), {},
                               &WatchCursor::partition, &WatchCursor::partition);
@@ -87,9 +90,13 @@ LaneStep StepOf(const Lane& lane, WatchPage page) {
 }
 
 LanePtr Join(const Lane& one, const Lane& other) {
+  KVD_CHECK(one.follows() && other.follows(), "only lanes that have caught up are joined");
+  KVD_CHECK(one.poll.query == other.poll.query, "joined lanes are of one watch");
   std::vector<WatchCursor> cursors;
   std::ranges::merge(one.poll.cursors, other.poll.cursors, std::back_inserter(cursors), {},
                      &WatchCursor::partition, &WatchCursor::partition);
+  KVD_CHECK(std::ranges::adjacent_find(cursors, {}, &WatchCursor::partition) == cursors.end(),
+            "a partition is in one lane of a watch");
   return MakeLane(PollLike(one, std::move(cursors)), WatchId{});
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <variant>
 
+#include "common/check.h"
 #include "server/node/requests/refusals.h"
 #include "server/node/watch/applied_through.h"
 #include "server/node/watch/coarse_time.h"
@@ -221,6 +222,7 @@ void PollExecutor::Serve(Ticket ticket, std::vector<WatchCursor> cursors, bool m
 }
 
 void PollExecutor::OnEventsRead(Ticket ticket, StatusOr<WatchPage> read) {
+  KVD_CHECK(reading_.contains(ticket), "each read of events is answered once");
   WatchPage page = std::move(reading_.extract(ticket).mapped());
   if (!read.ok()) return router_.OnDamaged(ticket, read.status());
   std::ranges::move(read->events, std::back_inserter(page.events));
@@ -245,7 +247,8 @@ void PollExecutor::Wait(Ticket ticket, std::vector<WatchCursor> cursors) {
   const Duration left = router_.table().Find(ticket)->deadline - context_.now;
   const Duration wait = std::min(poll.wait, left * 3 / 4);
   const Instant until = Coarse(context_.now + wait, wait);
-  waiting_.try_emplace(ticket, Waiting{std::move(cursors), until});
+  const bool is_new = waiting_.try_emplace(ticket, Waiting{std::move(cursors), until}).second;
+  KVD_CHECK(is_new, fmt::format("poll {} waits once", ticket.value));
   index_.Add(poll.query, ticket);
   timeouts_.emplace(until, ticket);
 }

@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "absl/strings/string_view.h"
+#include "common/check.h"
 #include "common/lookup_map.h"
 #include "server/node/core/request_table.h"
 #include "server/node/core/watch.h"
@@ -28,6 +29,7 @@ class QueryIndex {
   void Remove(const WatchQuery& query, Ticket poll) {
     Polls& polls = query.is_prefix ? prefixes_ : keys_;
     const auto found = polls.find(query.key);
+    KVD_CHECK(found != polls.end() && found->second.contains(poll), "the poll was added");
     found->second.erase(poll);
     if (found->second.empty()) polls.erase(found);
     if (query.is_prefix && --lengths_[query.key.size()] == 0) lengths_.erase(query.key.size());

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "common/check.h"
+
 namespace kvd::node {
 namespace {
 
@@ -45,6 +47,7 @@ void RecentEvents::OnApplied(const partition::Applied& applied) {
   if (!applied.events) return Forget(applied.partition);
   const auto [at, is_new] = partitions_.try_emplace(applied.partition);
   if (is_new) at->second.after = applied.outcomes.front().index - 1;
+  KVD_CHECK_OP(<, at->second.after, applied.outcomes.front().index);
   if (applied.events->empty()) return;
   at->second.runs.push_back({*applied.events, applied.outcomes.back().index});
   bytes_ += at->second.runs.back().bytes();
@@ -85,7 +88,9 @@ bool RecentEvents::Covers(const WatchCursor& cursor, Index applied) const {
 bool RecentEvents::Read(const WatchPoll& poll, Index applied, WatchCursor& cursor,
                         std::vector<WatchEvent>& events, uint64_t& bytes) const {
   if (cursor.index >= applied) return true;
-  const std::deque<Run>& runs = partitions_.at(cursor.partition).runs;
+  const History& history = partitions_.at(cursor.partition);
+  KVD_CHECK_OP(<=, history.after, cursor.index);  // Otherwise events would be left out.
+  const std::deque<Run>& runs = history.runs;
   auto run = std::ranges::upper_bound(runs, cursor.index, {}, &Run::through);
   for (; run != runs.end(); ++run) {
     if (!AddEvents(run->events, poll, cursor, events, bytes)) return false;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/check.h"
 #include "server/node/core/shard.h"
 
 namespace kvd::node {
@@ -53,6 +54,7 @@ void SharedPolls::Send(uint64_t number, uint32_t max_bytes) {
 }
 
 SharedPolls::Poll SharedPolls::Take(uint64_t number) {
+  KVD_CHECK(polls_.contains(number), "each poll is answered once");
   Poll poll = std::move(polls_.extract(number).mapped());
   numbers_.erase(poll.lane->name);
   bytes_ -= MemoryOf(*poll.lane);

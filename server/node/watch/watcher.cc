@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/check.h"
 #include "server/node/core/shard.h"
 #include "server/node/watch/watch_token.h"
 
@@ -21,6 +22,7 @@ std::optional<size_t> Watcher::FindAsked(const Lane& lane) const {
 }
 
 void Watcher::Take(size_t place, const LaneStep& step) {
+  KVD_CHECK(!slots_.at(place).is_asked, "a lane does not move while it waits for its poll");
   const WatchPage& page = *step.page;
   if (!page.events.empty()) pages_.push_back(step.page);
   if (step.left_out) slots_.push_back({.lane = step.left_out, .as_of = slots_[place].as_of});
@@ -57,7 +59,9 @@ WatchUpdate Watcher::TakeUpdate() {
   std::vector<const Lane*> lanes;
   lanes.reserve(slots_.size());
   for (const Slot& slot : slots_) lanes.push_back(slot.lane.get());
-  was_caught_up_ = IsCaughtUp();
+  const bool is_caught_up = IsCaughtUp();
+  KVD_CHECK(is_caught_up || !was_caught_up_, "a watch that has caught up stays so");
+  was_caught_up_ = is_caught_up;
   // The next update begins with another lane, so that a busy one cannot fill them all.
   std::rotate(slots_.begin(), slots_.begin() + 1, slots_.end());
   return {.id = {},

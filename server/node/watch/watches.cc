@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "common/bytes.h"
+#include "common/check.h"
 #include "server/node/watch/watch_token.h"
 
 namespace kvd::node {
@@ -37,6 +38,7 @@ std::optional<Refusal> Watches::RefuseOneMore() const {
 }
 
 void Watches::Open(WatchId id, const WatchRequest& request) {
+  KVD_CHECK(!watches_.contains(id), fmt::format("watch {} is opened once", id.value));
   const auto refuse = [&](Refusal why) {
     effects_.updates.push_back({.id = id, .end = std::move(why)});
   };
@@ -56,6 +58,7 @@ void Watches::OnSent(WatchId id) {
   const auto found = watches_.find(id);
   if (found == watches_.end()) return;
   Watch& watch = found->second;
+  KVD_CHECK_OP(<=, watch.unread, unread_);
   unread_ -= std::exchange(watch.unread, 0);
   watch.is_sending = false;
   MarkReady(id, watch);
@@ -78,6 +81,7 @@ void Watches::MarkReady(WatchId id, Watch& watch) {
 }
 
 void Watches::End(WatchId id, Watch& watch, Refusal why) {
+  KVD_CHECK(watch.watcher.has_value(), fmt::format("watch {} ends once", id.value));
   watch.watcher.reset();
   effects_.updates.push_back({.id = id, .end = std::move(why)});
 }
@@ -155,6 +159,7 @@ bool Watches::MayTake(WatchId id, Watch& watch, const LaneStep& step) {
 }
 
 void Watches::Send(WatchId id, Watch& watch) {
+  KVD_CHECK(!watch.is_sending, fmt::format("watch {} has one update in flight", id.value));
   WatchUpdate update = watch.watcher->TakeUpdate();
   update.id = id;
   update.cluster_id = context_.topology->cluster_id;

@@ -84,6 +84,34 @@ TEST_F(AtomicReadTest, AnExpiredKeyIsAbsent) {
   EXPECT_EQ(world_.InTime(ReadBoth()), "values stays -");
 }
 
+TEST_F(AtomicReadTest, AnOwnerThatIsDeposedWhileItReadsDoesNotQueueForALock) {
+  ExpectWritten(Transact({{.key = b_, .lifetime = {partition::Lifetime::Kind::kTtl, 60'000}}}));
+  Lose<partition::Finish, Ask>();
+  ExpectWritten(Transact(
+      {Set(a_, "new"), {.key = b_, .action = KeyWrite::Action::kCheck, .if_exists = true}}));
+  Node& owner = world_.at(kN2);
+  const CallId read{1000};
+  owner.OnCall(read, AtomicRead{{b_}}, 10s, world_.now());
+  const Ticket job = owner.TakeEffects().reads.at(0).ticket;
+
+  // In one round it hears of a later term, and finds that the locked key is overdue.
+  const raft::Replica& replica = *owner.replicas()->Find(participant_);
+  Frame later;
+  later.envelope = world_.EnvelopeOf(kN1, kN2);
+  later.raft.push_back({GroupOf(participant_),
+                        {.from = world_.at(kN1).replicas()->Find(participant_)->self().id,
+                         .to = replica.self().id,
+                         .term = replica.term() + 1,
+                         .body = raft::BeatReply{}}});
+  owner.OnFrame(kN1, later, world_.now());
+  ASSERT_EQ(replica.role(), raft::Role::kFollower);
+  owner.OnRead(job, storage::StoredValue{.version = 1, .value = "stale", .expires_at = 1},
+               world_.now());
+
+  LoseNothing();
+  EXPECT_EQ(world_.InTime(read), "values ");
+}
+
 TEST_F(AtomicReadTest, ValuesUpToTheLimitAreReturnedHoweverTheyAreSpread) {
   AtomicRead read;
   for (int i = 0; i < 100; ++i) read.keys.push_back(std::to_string(i));
