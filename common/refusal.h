@@ -53,6 +53,10 @@ enum class Reason : uint8_t {
 
 std::ostream& operator<<(std::ostream& out, Reason reason);
 
+// A metadata key of BAD_REQUEST: the node does not know what the named field holds, so the request
+// may be of a later release.
+inline constexpr const char* kUnknownToNode = "unknown_to_node";
+
 // A refusal guarantees that the operation was not applied and never will be, unless its reason is
 // kOutcomeUnknown.
 struct Refusal {

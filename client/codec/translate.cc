@@ -32,11 +32,11 @@ Error TooOld(const std::string& endpoint) {
           .endpoint = endpoint};
 }
 
-// Recognizes how earlier releases reject an unknown pipeline operation or batch item.
+// Nodes up to release 0.9.0 say it only in their message.
 bool IsUnknownToNode(const Error& error) {
   return error.reason == Reason::kBadRequest &&
-         (error.message.ends_with("has no request that this node knows") ||
-          error.message.ends_with("has no action this node knows"));
+         (error.metadata.contains(kUnknownToNode) || error.message.ends_with(" this node knows") ||
+          error.message.ends_with(" later version than this node"));
 }
 
 struct Details {
@@ -91,7 +91,9 @@ Error FromTransport(const grpc::Status& status, const SentCall& call) {
                            " is the port between nodes; clients have another, as a rule the one "
                            "below it"};
       }
-      return {.kind = ErrorKind::kFault, .message = call.endpoint + std::string(kUnimplemented)};
+      return {.kind = ErrorKind::kFault,
+              .message = call.endpoint + std::string(kUnimplemented),
+              .metadata = {{kUnknownToNode, "true"}}};
     case grpc::StatusCode::UNAUTHENTICATED:
     case grpc::StatusCode::PERMISSION_DENIED: {
       const bool who = status.error_code() == grpc::StatusCode::UNAUTHENTICATED;
@@ -144,7 +146,7 @@ Error TranslateRefusal(const google::rpc::Status& refusal, const SentCall& call)
 }
 
 Error ExplainUnimplemented(Error error) {
-  if (error.kind != ErrorKind::kFault || !error.message.ends_with(kUnimplemented)) return error;
+  if (error.kind != ErrorKind::kFault || !error.metadata.contains(kUnknownToNode)) return error;
   return TooOld(error.endpoint);
 }
 

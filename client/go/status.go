@@ -45,11 +45,13 @@ func translate(s *status.Status, endpoint string) error {
 	return refusal
 }
 
-// isUnknownToNode recognizes how earlier releases refuse an operation or an item of a later one.
+// isUnknownToNode recognizes how a node refuses an operation or an option of a later release.
+// Nodes up to release 0.9.0 say it only in their message.
 func isUnknownToNode(refusal *RefusedError) bool {
+	_, marked := refusal.Metadata["unknown_to_node"]
 	return refusal.Reason == ReasonBadRequest &&
-		(strings.HasSuffix(refusal.Message, "has no request that this node knows") ||
-			strings.HasSuffix(refusal.Message, "has no action this node knows"))
+		(marked || strings.HasSuffix(refusal.Message, " this node knows") ||
+			strings.HasSuffix(refusal.Message, " later version than this node"))
 }
 
 // errSilent is the kind of error of a node that did not answer in time.

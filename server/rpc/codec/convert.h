@@ -10,6 +10,8 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <variant>
 
 #include "common/clock.h"
@@ -40,6 +42,13 @@ inline Duration FromMilliseconds(uint64_t ms) {
 }
 
 using node::BadRequest;
+
+// Refuses a field whose value may be of a later release.
+[[nodiscard]] inline Refusal UnknownToNode(std::string_view field, std::string message) {
+  Refusal refusal = BadRequest(field, std::move(message));
+  refusal.metadata[kUnknownToNode] = "true";
+  return refusal;
+}
 
 // Converts a refusal for clients: a status code for generic retry policies, and a google.rpc.Status
 // in the details, with ErrorInfo and, if retry_after is set, RetryInfo.

@@ -132,9 +132,7 @@ node::ListGroups ReadList(const pb::ListGroupsRequest& in) {
 }
 
 Asked NoChange() {
-  return Refusal{.reason = Reason::kBadRequest,
-                 .message = "the request has no change that this node knows",
-                 .metadata = {{"field", "change"}}};
+  return UnknownToNode("change", "the request has no change that this node knows");
 }
 
 // The wire values equal those of the C++ enum. Returns nullopt for an unknown value.

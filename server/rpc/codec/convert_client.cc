@@ -108,7 +108,7 @@ void SetWriteResult(node::Answer& answer, Response& out) {
 
 Asked FromProto(pb::GetRequest& in) {
   if (in.consistency() < pb::CONSISTENCY_UNSPECIFIED || in.consistency() > pb::CONSISTENCY_STALE) {
-    return BadRequest("consistency", "consistency is of a later version than this node");
+    return UnknownToNode("consistency", "consistency is of a later version than this node");
   }
   return node::Get{.key = std::move(*in.mutable_key()),
                    .omit_value = in.omit_value(),
@@ -144,8 +144,8 @@ Asked FromProto(pb::BatchRequest& in) {
   for (pb::BatchItem& item : *in.mutable_items()) {
     const size_t number = batch.writes.size();
     if (item.action_case() == pb::BatchItem::ACTION_NOT_SET) {
-      return BadRequest("items",
-                        fmt::format("item {} of the batch has no action this node knows", number));
+      return UnknownToNode(
+          "items", fmt::format("item {} of the batch has no action this node knows", number));
     }
     const auto action = item.has_delete_() ? KeyWrite::Action::kDelete : KeyWrite::Action::kPut;
     KeyWrite& write =
@@ -186,7 +186,7 @@ Asked FromProto(pb::PipelineRequest::Operation& in) {
     case pb::PipelineRequest::Operation::REQUEST_NOT_SET:
       break;
   }
-  return BadRequest("request", "the operation has no request that this node knows");
+  return UnknownToNode("request", "the operation has no request that this node knows");
 }
 
 void Write(node::Get in, pb::PipelineRequest::Operation& out) {

@@ -64,10 +64,10 @@ Asked AskedScan(const node::ScanRequest& request) {
 
 Asked FromProto(pb::ScanRequest& in) {
   if (!pb::Consistency_IsValid(in.consistency())) {
-    return BadRequest("consistency", "consistency is of a later version than this node");
+    return UnknownToNode("consistency", "consistency is of a later version than this node");
   }
   const auto want = WantFromProto(in.want());
-  if (!want) return BadRequest("want", "want is of a later version than this node");
+  if (!want) return UnknownToNode("want", "want is of a later version than this node");
   node::ScanRequest request{.prefix = std::move(*in.mutable_prefix()),
                             .start = std::move(*in.mutable_start()),
                             .end = std::move(*in.mutable_end()),

@@ -56,7 +56,7 @@ std::optional<std::vector<node::WatchCursor>> ReadCursors(const PollOrPage& mess
 std::variant<node::WatchRequest, Refusal> WatchFromProto(pb::WatchRequest& in) {
   constexpr uint32_t kLeastProgressMs = 100;
   if (!pb::WatchRequest::From_IsValid(in.from())) {
-    return BadRequest("from", "from is of a later version than this node");
+    return UnknownToNode("from", "from is of a later version than this node");
   }
   const bool is_prefix = in.key().empty();
   if (!is_prefix && !in.prefix().empty()) {

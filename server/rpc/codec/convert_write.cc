@@ -97,10 +97,10 @@ void WriteLifetime(const Lifetime& in, pb::KeyWrite& out) {
 
 std::optional<Refusal> ReadKeyWrite(pb::KeyWrite& in, KeyWrite& out) {
   if (!pb::KeyWrite::Touch::IfEnd_IsValid(in.touch().if_end())) {
-    return BadRequest("if_end", "if_end is of a later version than this node");
+    return UnknownToNode("if_end", "if_end is of a later version than this node");
   }
   if (!ReadAction(in, out)) {
-    return BadRequest("action", "the write has no action that this node knows");
+    return UnknownToNode("action", "the write has no action that this node knows");
   }
   if (in.has_keep_ttl() && !in.keep_ttl()) {
     return BadRequest("keep_ttl", "keep_ttl is false; leave it unset");

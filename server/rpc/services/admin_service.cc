@@ -66,7 +66,7 @@ class LogLevelCall final
                      .metadata = {{"expected", request().node()}, {"actual", tuning_.node}}};
     }
     if (!LevelOf(request().level())) {
-      return BadRequest("level", "the request has no log level that this node knows");
+      return UnknownToNode("level", "the request has no log level that this node knows");
     }
     if (request().asked_by().size() > kLongestAsker) {
       return BadRequest("asked_by", "asked_by is longer than 128 bytes");

@@ -169,7 +169,7 @@ def start_mock(stage: Stage, kind: str) -> str:
 
 @scenario()
 def an_older_cluster_is_named_as_too_old(stage: Stage) -> None:
-    mocks = {kind: start_mock(stage, kind) for kind in ("old", "upgrading")}
+    mocks = {kind: start_mock(stage, kind) for kind in ("old", "upgrading", "unmarked", "marked")}
     calls: list[Json] = [
         {"op": "read", "keys": ["a", "b"]}, {"op": "watch", "prefix": ""},
         {"op": "mirror", "prefix": ""}, {"op": "transfer", "from": "a", "to": "b", "amount": 1},

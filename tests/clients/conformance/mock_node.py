@@ -2,6 +2,8 @@
 
   mock_node.py old         does not know transactions, atomic reads and watches, as release 0.4.0
   mock_node.py upgrading   knows them, and refuses them with NODE_TOO_OLD
+  mock_node.py unmarked    refuses them as release 0.9.0 refuses an unknown action
+  mock_node.py marked      refuses them with the metadata key unknown_to_node
 
 It stores nothing. Every key has VERSION, and a condition on the version N finds N + 2. It prints
 its address, and ends with its input. Messages are dicts by the field numbers of proto/kvd/v1.
@@ -48,18 +50,24 @@ def fields(data: bytes) -> Iterator[tuple[int, Any]]:
         yield tag >> 3, bytes(next(stream) for _ in range(value)) if tag & 7 == 2 else value
 
 
-def status(code: int, reason: str, message: str) -> Message:
-    info = {1: "type.googleapis.com/google.rpc.ErrorInfo", 2: {1: reason, 2: "kvd"}}
+def status(code: int, reason: str, message: str, **metadata: str) -> Message:
+    entries = [{1: key, 2: value} for key, value in metadata.items()]
+    info = {1: "type.googleapis.com/google.rpc.ErrorInfo", 2: {1: reason, 2: "kvd", 3: entries}}
     return {1: code, 2: message, 3: info}
 
 
-TOO_OLD = status(9, "NODE_TOO_OLD", "refused until every node has it; finish the upgrade")
-UNKNOWN_OPERATION = status(3, "BAD_REQUEST", "the operation has no request that this node knows")
+REFUSALS = {
+    "old": status(3, "BAD_REQUEST", "the operation has no request that this node knows"),
+    "upgrading": status(9, "NODE_TOO_OLD", "refused until every node has it; finish the upgrade"),
+    "unmarked": status(3, "BAD_REQUEST", "the write has no action that this node knows"),
+    "marked": status(3, "BAD_REQUEST", "in any words", unknown_to_node="true")}
+CODES = {code.value[0]: code for code in grpc.StatusCode}
 
 
 class Node(grpc.GenericRpcHandler):
-    def __init__(self, is_old: bool, address: str) -> None:
-        self._is_old = is_old
+    def __init__(self, kind: str, address: str) -> None:
+        self._is_old = kind == "old"
+        self._refusal = REFUSALS[kind]
         self._address = address
 
     def service(self, details: Any) -> Any:
@@ -87,8 +95,8 @@ class Node(grpc.GenericRpcHandler):
     def _call(self, method: str, request: bytes, context: Any) -> bytes:
         answer = self._answer(method, request)
         if answer is None:
-            context.set_trailing_metadata([("grpc-status-details-bin", encode(TOO_OLD))])
-            context.abort(grpc.StatusCode.FAILED_PRECONDITION, TOO_OLD[2])
+            context.set_trailing_metadata([("grpc-status-details-bin", encode(self._refusal))])
+            context.abort(CODES[self._refusal[1]], self._refusal[2])
         return encode(answer or {})
 
     def _pipeline(self, requests: Iterator[bytes], context: Any) -> Iterator[bytes]:
@@ -98,15 +106,14 @@ class Node(grpc.GenericRpcHandler):
                 operation = dict(fields(data))
                 kind = max(operation)
                 answer = self._answer(IN_PIPELINE.get(kind, ""), operation[kind])
-                refusal = UNKNOWN_OPERATION if self._is_old else TOO_OLD
-                result = {kind: answer} if answer else {2: refusal}
+                result = {kind: answer} if answer else {2: self._refusal}
                 yield encode({1: {1: operation.get(1, 0)} | result})
 
 
 def main() -> None:
     server = grpc.server(ThreadPoolExecutor(64))
     address = f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}"
-    server.add_generic_rpc_handlers([Node(sys.argv[1] == "old", address)])
+    server.add_generic_rpc_handlers([Node(sys.argv[1], address)])
     server.start()
     print(address, flush=True)
     sys.stdin.read()

@@ -60,6 +60,17 @@ TEST_F(ConvertWriteTest, ATtlIsAMillisecondToACentury) {
   EXPECT_EQ(RefusedField(Alone("put {} expires_at_ms: 1800000000000000")), "expires_at_ms");
 }
 
+TEST_F(ConvertWriteTest, OnlyWhatMayBeOfALaterReleaseIsMarkedAsUnknown) {
+  const auto is_marked = [](Request request) {
+    return WhyRefused(FromProto(request)).value().metadata.contains("unknown_to_node");
+  };
+  for (const Request& later : {Parse(""), Alone(""), InBatch(""), Alone("touch { if_end: 9 }"),
+                               Parse("batch { items { key: 'k' } }")}) {
+    EXPECT_TRUE(is_marked(later)) << later.DebugString();
+  }
+  EXPECT_FALSE(is_marked(Alone("put {} ttl_ms: 0")));
+}
+
 TEST_F(ConvertWriteTest, WhatWouldHaveNoEffectIsRefusedAndNotIgnored) {
   EXPECT_EQ(RefusedField(Alone("")), "action");
   EXPECT_EQ(RefusedField(Alone("check {} if_exists: true")), "action");

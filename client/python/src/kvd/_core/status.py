@@ -8,7 +8,7 @@ from ..errors import Error, OutcomeUnknownError, RefusedError, TimedOutError, Un
 from .runtime import CallError
 
 MOVE_ON = frozenset({"NO_MAJORITY", "NODE_DRAINING", "NODE_JOINING", "NOT_OWNER", "OVERLOADED"})
-_UNKNOWN_TO_NODE = ("has no request that this node knows", "has no action this node knows")
+_RELEASED_ENDINGS = (" this node knows", " later version than this node")
 
 
 def is_outage(error: Error) -> bool:
@@ -19,7 +19,7 @@ def is_outage(error: Error) -> bool:
 def translate(status: CallError, address: str, *, writes: bool) -> Error:
     """The error has a reason if a node answered. Otherwise the connection is broken or silent."""
     error = _from_details(status)
-    if status.code == StatusCode.UNIMPLEMENTED or status.message.endswith(_UNKNOWN_TO_NODE):
+    if status.code == StatusCode.UNIMPLEMENTED or _is_unknown_to_node(error):
         return RefusedError(
             f"{address} runs a release that does not know this operation or its options, and "
             "nothing was written; upgrade kvd on every node",
@@ -47,6 +47,13 @@ def why_no_greeting(status: CallError, *, tls: bool) -> str:
         return f"has a name that cannot be resolved ({cause})"
     advice = "check ca_file, cert_file and key_file" if tls else "if it wants TLS, give ca_file"
     return f"made no connection ({cause}); {advice}"
+
+
+def _is_unknown_to_node(error: Error | None) -> bool:
+    """Nodes up to release 0.9.0 say it only in their message."""
+    if error is None or error.reason != "BAD_REQUEST":
+        return False
+    return "unknown_to_node" in error.metadata or str(error).endswith(_RELEASED_ENDINGS)
 
 
 def _from_details(status: CallError) -> Error | None:
