@@ -69,14 +69,18 @@ Swarm SwarmFor(const RunOptions& options, Random& random) {
                                    .is_long = options.is_long});
   const bool forgets = options.sabotage == Sabotage::kForgetPurposes;
   if (options.seed % 4 == 0) swarm.max_shards = 3;
-  swarm.pauses_heartbeats = options.seed >= kFirstPausingSeed && options.seed % 7 == 0;
+  // A sabotage gets only the features that it needs, which keeps the search for its seed short.
+  const bool draws_all = options.sabotage == Sabotage::kNone;
+  swarm.scans_snapshots =
+      (draws_all && options.seed % 11 >= 9) || options.sabotage == Sabotage::kReadPastSnapshot;
+  swarm.pauses_heartbeats = draws_all && options.seed % 7 == 0;
   swarm.watches =
-      (options.seed >= kFirstWatchedSeed && options.seed % 3 == 0) ||
+      (draws_all && options.seed % 3 != 2) ||
       (options.sabotage >= Sabotage::kLoseChange && options.sabotage <= Sabotage::kCatchUpTooSoon);
   if (swarm.watches && options.seed % 9 < 3) swarm.recent_event_bytes = 2000;
   const bool breaks_transactions = options.sabotage >= Sabotage::kFinishIgnoresVote &&
                                    options.sabotage <= Sabotage::kCutOmitsIntents;
-  swarm.transacts = options.seed >= kFirstTransactingSeed || breaks_transactions;
+  swarm.transacts = draws_all || breaks_transactions;
   if (swarm.transacts && (options.seed % 2 == 1 || breaks_transactions)) {
     swarm.late_errand_ppm = options.seed % 4 == 3 ? 200'000 : 500'000;
     swarm.stalls_transactions = options.seed % 8 < 4;
@@ -287,6 +291,7 @@ class Simulation {
       report.refused += op.state == OpState::kRefused ? 1 : 0;
     }
     report.transactions = transactors_.done();
+    report.events = watchers_.events();
     report.steps = oracle_.steps();
     report.failure = world_.failure();
     report.digest = world_.digest();

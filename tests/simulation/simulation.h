@@ -13,15 +13,6 @@
 
 namespace kvd::simulation {
 
-// From this seed on, every seventh one lets heartbeats pause as in a large cluster.
-inline constexpr uint64_t kFirstPausingSeed = 1001;
-
-// From this seed on, every third one has watchers.
-inline constexpr uint64_t kFirstWatchedSeed = 1002;
-
-// From this seed on, every one has transactions.
-inline constexpr uint64_t kFirstTransactingSeed = 2000;
-
 struct RunOptions {
   uint64_t seed = 0;
   NemesisKind nemesis = NemesisKind::kFaults;
@@ -44,6 +35,7 @@ struct RunReport {
   uint32_t refused = 0;
 
   uint32_t transactions = 0;  // Committed, with atomic reads and complete backups.
+  uint32_t events = 0;        // That watchers have received.
   uint32_t steps = 0;         // Changes of a group's members.
   uint32_t processes = 0;
   uint32_t too_hard = 0;  // Histories of keys that were not judged to the end.

@@ -104,14 +104,10 @@ std::string WhatIsWrongWithPage(const Surroundings& around, const node::Scan& sc
 }  // namespace
 
 Scanner::Scanner(const Surroundings& around, Machines& machines, uint64_t seed)
-    : around_(around),
-      machines_(machines),
-      random_(seed ^ Hash64("scans")),
-      reads_snapshots_(seed >= kFirstSnapshotSeed ||
-                       around.sabotage == Sabotage::kReadPastSnapshot) {}
+    : around_(around), machines_(machines), random_(seed ^ Hash64("scans")) {}
 
 void Scanner::Start() {
-  if (random_.Below(2) == 0 && !reads_snapshots_) return;
+  if (random_.Below(2) == 0 && !around_.swarm.scans_snapshots) return;
   for (uint64_t walks = random_.Between(1, 6); walks > 0; --walks) GoOnLater(DrawWalk());
 }
 
@@ -126,7 +122,7 @@ std::string Scanner::DrawBound() {
 
 Scanner::WalkPtr Scanner::DrawWalk() {
   const auto below = [this](uint32_t bound) { return static_cast<uint32_t>(random_.Below(bound)); };
-  if (reads_snapshots_) {
+  if (around_.swarm.scans_snapshots) {
     const PartitionId partition{below(around_.swarm.partitions)};
     const node::ScanSnapshot snapshot{.known = random_.Below(around_.truth.applied(partition) + 1)};
     return std::make_shared<Walk>(Walk{{.limit = 1, .partition = partition, .snapshot = snapshot}});

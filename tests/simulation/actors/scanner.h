@@ -23,9 +23,6 @@ class Scanner {
  public:
   using Machines = std::vector<std::unique_ptr<Machine>>;
 
-  // From this seed on, and under Sabotage::kReadPastSnapshot, every scan reads a snapshot.
-  static constexpr uint64_t kFirstSnapshotSeed = 1'000'000'000'000;
-
   Scanner(const Surroundings& around, Machines& machines, uint64_t seed);
 
   // In half of the seeds it scans until Stop(), and asks any node for each page.
@@ -56,7 +53,6 @@ class Scanner {
   const Surroundings& around_;
   Machines& machines_;
   Random random_;
-  const bool reads_snapshots_;
   bool stopped_ = false;
 };
 

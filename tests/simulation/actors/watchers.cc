@@ -101,6 +101,7 @@ void Watchers::Record(Client& client, const node::WatchUpdate& update) {
       around_.world.Trace("watcher", fmt::format("kind {} of {} at {}, catching up: {}",
                                                  static_cast<int>(event.kind), Quoted(event.key),
                                                  event.version, event.catching_up));
+      ++events_;
       if (around_.sabotage == Sabotage::kSplitUpdates) client.seen.emplace_back();
       client.seen.back().events.push_back({static_cast<testing::SeenEvent::Kind>(event.kind),
                                            event.partition, event.key, event.version,

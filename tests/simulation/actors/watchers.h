@@ -33,6 +33,8 @@ class Watchers {
   // Lets all watchers catch up, ends them, and judges them. REQUIRES: nothing is written any more.
   void Finish();
 
+  [[nodiscard]] uint32_t events() const { return events_; }
+
  private:
   struct Client {
     node::WatchRequest request;
@@ -62,6 +64,7 @@ class Watchers {
   Machines& machines_;
   Random random_;
   std::deque<Client> clients_;
+  uint32_t events_ = 0;
   bool is_finishing_ = false;
   bool is_over_ = false;
 };

@@ -73,6 +73,7 @@ struct Swarm {
   // The nodes. A process has as many shards as it drew when it started.
   uint32_t max_shards = 1;
   bool pauses_heartbeats = false;  // As in a large cluster, however few the nodes are.
+  bool scans_snapshots = false;    // Every scan reads a snapshot of a partition.
   bool watches = false;
   bool transacts = false;
   uint32_t late_errand_ppm = 0;  // Steps of transactions that arrive late or twice, and late scans.
