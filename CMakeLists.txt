@@ -98,6 +98,9 @@ if(KVD_SANITIZE MATCHES thread)
   link_libraries(kvd_witness $<TARGET_OBJECTS:kvd_witness_options>)
 endif()
 
+# For code that takes little of the time of any operation. It compiles in two thirds of the time.
+set(KVD_COLD $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
+
 # kvd_module(<folder> SOURCES ... DEPS ... PRIVATE ...)
 #
 # A module is a folder, a library and an alias of one name: server/ring is kvd_server_ring and

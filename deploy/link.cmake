@@ -10,10 +10,9 @@
 # functions of shared libraries. The program's property KVD_ARCHIVES lists the archives built in.
 set(KVD_PARTS_OF_GRPC "^(absl_.*|address_sorting|cares|gpr|grpc|grpc\\+\\+.*|protobuf|re2|upb.*|utf8_.*)$")
 
-# Sets `archives` to gRPC's static libraries and `shared` to the others that it needs. `archives` is
-# empty if a program does not link with them.
+# Sets KVD_GRPC_ARCHIVES to gRPC's static libraries and KVD_GRPC_SHARED to the others that it needs.
+# Sets neither if a program does not link with them.
 function(kvd_find_static_grpc)
-  set(archives "" PARENT_SCOPE)
   set(found "")
   set(others "")
   # gRPC does not name the parts of abseil that RE2 needs.
@@ -46,16 +45,30 @@ function(kvd_find_static_grpc)
     CMAKE_FLAGS "-DINCLUDE_DIRECTORIES=${GRPC_CPP_INCLUDE_DIRS}"
     LINK_LIBRARIES -Wl,--start-group ${found} -Wl,--end-group ${others})
   if(links)
-    set(archives ${found} PARENT_SCOPE)
-    set(shared ${others} PARENT_SCOPE)
+    set(KVD_GRPC_ARCHIVES ${found} PARENT_SCOPE)
+    set(KVD_GRPC_SHARED ${others} PARENT_SCOPE)
   endif()
 endfunction()
 
+if(KVD_PROGRAMS AND KVD_STATIC_GRPC AND NOT KVD_SANITIZE)
+  kvd_find_static_grpc()
+endif()
+
+# The modules of kvd that every get or put passes through.
+set(KVD_HOT_MODULES driver gateway node partition raft rocks rpc runtime segments storage)
+
+# kvd_link_first(<program> <name>...): of each template and inline function the linker keeps the
+# first copy. That has to be the one of these modules, and not one compiled with KVD_COLD.
+function(kvd_link_first program)
+  foreach(name IN LISTS ARGN)
+    get_target_property(target kvd::${name} ALIASED_TARGET)
+    target_link_libraries(${program} PRIVATE $<TARGET_OBJECTS:${target}>)
+  endforeach()
+endfunction()
+
 function(kvd_link program)
-  set(archives "")
-  if(KVD_STATIC_GRPC AND NOT KVD_SANITIZE)
-    kvd_find_static_grpc()
-  endif()
+  set(archives ${KVD_GRPC_ARCHIVES})
+  set(shared ${KVD_GRPC_SHARED})
   set_target_properties(${program} PROPERTIES KVD_ARCHIVES "${archives}")
   if(NOT archives)
     message(STATUS "${program} is linked with the shared gRPC")

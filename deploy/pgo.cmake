@@ -18,7 +18,7 @@ else()
   target_link_options(kvd PRIVATE -fuse-ld=bfd)  # lld cannot read GCC's intermediate code.
 endif()
 target_link_options(kvd PRIVATE ${flags})
-foreach(module driver gateway node partition raft rocks rpc runtime segments storage)
+foreach(module ${KVD_HOT_MODULES})
   get_target_property(target kvd::${module} ALIASED_TARGET)
   target_compile_options(${target} PRIVATE ${flags})
   set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "")

@@ -15,6 +15,7 @@ kvd_module(server/daemon
        kvd::runtime kvd::rocks kvd::security kvd::storage kvd::topology
   PRIVATE kvd::raft kvd::segments kvd::version absl::failure_signal_handler absl::stacktrace
           absl::symbolize CLI11::CLI11 fmt::fmt)
+target_compile_options(kvd_server_daemon PRIVATE ${KVD_COLD})
 
 # What one thread allots another frees, in every put: glibc's allocator takes locks for it. The
 # sanitizers bring their own.
@@ -27,6 +28,7 @@ if(NOT KVD_SANITIZE)
 endif()
 
 add_executable(kvd main.cc)
+kvd_link_first(kvd ${KVD_HOT_MODULES} common observability resp security topology)
 kvd_link(kvd kvd_allocator kvd::daemon absl::synchronization fmt::fmt)
 set_target_properties(kvd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 kvd_page(kvd man/kvd.8 __manual kvd.8 ${KVD_TODAY})
