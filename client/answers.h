@@ -239,6 +239,7 @@ struct ClusterStatus {
   std::optional<Traffic> traffic;
 
   // The cluster was just founded, and some partitions are still moving to their preferred owners.
+  // Or a node was just removed, and not all others know it yet.
   bool settling = false;
 
   std::optional<Uuid> cluster_id = {};  // nullopt: the cluster is not founded yet.

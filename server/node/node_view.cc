@@ -85,7 +85,7 @@ ClusterView NodeParts::ViewCluster(Instant now) const {
   view.feature_level = topology->feature_level;
   view.replication = topology->replication;
   view.halted = system_client.halted();
-  view.settling = leadership.IsSettling(now);
+  view.settling = leadership.IsSettling(now) || membership.IsRemovalSpreading();
   view.first_index = topology->first_index;
   view.clock = clocks.Of(context.self).value_or(0);
   view.max_key_bytes = admission.limits().max_key_bytes;

@@ -91,7 +91,7 @@ std::optional<Failure> NotReady(const client::ClusterStatus& status, uint64_t no
   } else if (health.nodes_up < nodes) {
     why += fmt::format(", {} wanted", nodes);
   } else if (status.settling) {
-    why += "; just founded, some partitions still move to their owners";
+    why += "; the cluster is still settling after its founding or the removal of a node";
   } else {
     return std::nullopt;
   }

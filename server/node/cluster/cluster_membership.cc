@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -65,7 +66,15 @@ bool ClusterMembership::AdoptNext(Instant now) {
     outbox_.FrameTo(member.id).membership.topology = topology::EncodeTopology(topology);
   }
   members_ = topology.members;
+  at_this_epoch_.clear();
   return true;
+}
+
+bool ClusterMembership::IsRemovalSpreading() const {
+  if (!context_.shard.is_first() || context_.departed.empty()) return false;
+  return std::ranges::any_of(peers_->ids(), [this](NodeId peer) {
+    return peers_->IsReachable(peer) && !at_this_epoch_.contains(peer);
+  });
 }
 
 // More topologies may arrive while the node stops, but the removal is reported only once.
@@ -130,6 +139,7 @@ void ClusterMembership::OnMembership(NodeId peer, const topology::Envelope& enve
                                      const Membership& membership) {
   if (!context_.shard.is_first()) return;
   const topology::Topology& ours = *context_.topology;
+  if (!context_.departed.empty() && envelope.epoch >= ours.epoch) at_this_epoch_.insert(peer);
   if (membership.topology_wanted && envelope.epoch < ours.epoch) {
     outbox_.FrameTo(peer).membership.topology = topology::EncodeTopology(ours);
   }

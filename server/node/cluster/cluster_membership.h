@@ -9,6 +9,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -65,6 +66,9 @@ class ClusterMembership {
   // Closes the links to former members that have had time to learn of their removal.
   void ForgetDeparted(Instant now);
 
+  // Whether a reachable peer may still count a node that has just been removed as a member.
+  [[nodiscard]] bool IsRemovalSpreading() const;
+
   [[nodiscard]] bool has_left() const { return has_left_; }
 
  private:
@@ -85,6 +89,8 @@ class ClusterMembership {
   // New addresses that members have announced. The system group may need a link to the new address
   // before it can commit the change.
   std::map<NodeId, std::string> said_to_be_at_;
+  std::set<NodeId>
+      at_this_epoch_;  // The peers known to have this topology, while a removal spreads.
   Instant fetch_at_ = Instant::min();
   Instant seek_at_;
   bool has_left_ = false;

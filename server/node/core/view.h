@@ -57,7 +57,7 @@ struct ClusterView {
   uint32_t leaderless = 0;  // Partitions with a local replica and no owner, except in a handover.
   std::string waiting_for;  // What the node awaits to found or join a cluster; empty once it has.
   std::string halted = {};  // Why the removal of a node is halted; empty if none is.
-  bool settling = false;    // Just founded: partitions still move to their preferred owners.
+  bool settling = false;    // Owners still move after founding, or a removal still spreads.
 
   bool joining = false;   // This node is a member, but not all of its replicas exist yet.
   uint32_t replicas = 0;  // Local replicas, not counting the system group.

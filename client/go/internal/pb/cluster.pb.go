@@ -286,7 +286,7 @@ type GetStatusResponse struct {
 	// forwarded. Unset by older releases.
 	Traffic *Traffic `protobuf:"bytes,14,opt,name=traffic,proto3" json:"traffic,omitempty"`
 	// The cluster was just founded, and some partitions have not yet moved to their preferred owner.
-	// They are available meanwhile.
+	// Or a node was just removed, and not all others know it yet. All keys are available meanwhile.
 	Settling bool `protobuf:"varint,15,opt,name=settling,proto3" json:"settling,omitempty"`
 	// The cluster.first_index that the cluster was founded with. Every version is greater.
 	FirstIndex uint64 `protobuf:"varint,16,opt,name=first_index,json=firstIndex,proto3" json:"first_index,omitempty"`

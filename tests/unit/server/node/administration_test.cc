@@ -75,6 +75,25 @@ TEST_F(AdministrationTest, ANodeThatLeavesIsNoMemberWhenItsJobIsDone) {
   EXPECT_NE(world_.at(kN4).topology()->FindRemoved(topology::UuidOf(2)), nullptr);
 }
 
+TEST_F(AdministrationTest, TheClusterSettlesUntilEveryNodeKnowsOfARemoval) {
+  const NodeId late = Other();
+  const auto knows = [&](NodeId node) { return world_.at(node).topology()->Find(kN2) == nullptr; };
+  const auto settles = [&] { return world_.at(kN1).ViewCluster(world_.now()).settling; };
+  world_.SetFilter([&](World::Sent& sent) {
+    if (sent.to == late && knows(sent.from)) sent.frame.membership.topology.clear();
+    return true;
+  });
+  (void)world_.Await(Ask(kN1, StartChange{LeaveNode{.node = "n2"}, "me"}));
+  (void)world_.PassUntil([&] { return knows(kN1); });
+  world_.Pass(500ms);
+  ASSERT_FALSE(knows(late));
+  EXPECT_TRUE(settles());
+
+  world_.SetFilter(nullptr);
+  EXPECT_LT(world_.PassUntil([&] { return !settles(); }), 500ms);
+  EXPECT_TRUE(knows(late));
+}
+
 TEST_F(AdministrationTest, ANodeThatWasRemovedSaysSoOnce) {
   (void)world_.Await(Ask(kN4, StartChange{LeaveNode{.node = "n2"}, "me"}));
   (void)world_.PassUntil(
