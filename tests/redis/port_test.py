@@ -445,7 +445,8 @@ class StrictBadInputTest(ClusterCase):
 
         with meanwhile(work):
             yield
-        self.assertLess(self.cluster.peak_bytes("n1"), self.MOST_MEMORY)
+        if "KVD_SANITIZED" not in os.environ:  # A sanitizer multiplies the memory.
+            self.assertLess(self.cluster.peak_bytes("n1"), self.MOST_MEMORY)
 
     def assert_error(self, reply, part):
         self.assertIsInstance(reply, Error)

@@ -16,7 +16,7 @@ from cluster import PATIENCE, Cluster, Port, await_that, fetch
 
 ROOT = Path(__file__).resolve().parents[2]
 KVD = Path(os.environ.get("KVD_BIN", ROOT / "build/release/bin/kvd")).resolve()
-KVCTL = KVD.with_name("kvctl")
+KVCTL = Path(os.environ.get("KVCTL_BIN", KVD.with_name("kvctl")))
 
 Word = bytes | str | int
 

@@ -27,7 +27,8 @@ from cluster import Cluster, await_that
 from copies import check_copies
 from key_tags import check_key_tags
 from programs import programs_of
-from release import CLUSTERS, PARTITIONS, all_releases, ask, compare, expected_of, run, unpack
+from release import (CLUSTERS, PARTITIONS, all_releases, ask, compare, expected_of,
+                     last_of_each_level, run, unpack)
 from writer import Writer
 
 UPGRADED = ("n1", "n2", "n3")
@@ -227,14 +228,16 @@ def main() -> None:
                         help="has a folder COMMIT with kvd and kvctl, or with both in bin.tar.xz "
                              "($KVD_RELEASES). A release that is not there is built from its "
                              "commit, once, into ~/.cache/kvd/releases")
-    parser.add_argument("--upgrades", choices=("all", "last", "none"), default="all",
-                        help="the releases whose own programs are run (%(default)s)")
+    parser.add_argument("--upgrades", choices=("all", "levels", "last", "none"), default="levels",
+                        help="the releases whose own programs are run; by default the last one "
+                             "of each feature level")
     arguments = parser.parse_args()
     if arguments.programs is not None and not arguments.programs.is_dir():
         parser.error(f"--programs {arguments.programs}: there is no such folder")
     binaries = arguments.binaries.resolve()
     releases = all_releases()
-    upgraded = {"all": releases, "last": releases[-1:], "none": releases[:0]}[arguments.upgrades]
+    upgraded = {"all": releases, "levels": last_of_each_level(), "last": releases[-1:],
+                "none": releases[:0]}[arguments.upgrades]
     for release in releases:
         print(f"== {release.name}", flush=True)
         for check in (check_data, backups.check_kept, check_program):
