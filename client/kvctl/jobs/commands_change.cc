@@ -129,9 +129,10 @@ class Changer {
                                       config::InQuotes(remove->node)));
     }
     if (consented() || session_.settings().may_ask) return Ok();
-    return UsageFailure(fmt::format(
-        "{}: nobody can be asked here; add --yes to begin, or --plan to see what it would do",
-        command));
+    return UsageFailure(
+        fmt::format("{}: cannot ask for confirmation without a terminal; add --yes to begin, or "
+                    "--plan to see what it would do",
+                    command));
   }
 
   // Whether a rebalance would move nothing. An error is left for the later calls to report.

@@ -29,7 +29,8 @@ Result<bool> MayDelete(Session& session, const CommandLine& line, const RangeQue
   if (session.settings().yes) return true;
   if (!session.settings().may_ask) {
     return UsageFailure(
-        "del: nobody can be asked here; add --yes to delete, or see the keys with kvctl keys");
+        "del: cannot ask for confirmation without a terminal; add --yes to delete, or see the keys "
+        "with kvctl keys");
   }
   KVD_ASSIGN_OR_RETURN(const uint64_t count, CountRange(session, query));
   if (count == 0) return false;

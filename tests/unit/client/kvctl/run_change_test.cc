@@ -104,7 +104,9 @@ TEST_F(RunChangeTest, WithoutATerminalYesMustBeSaid) {
                              {"rebalance"},
                              {"decommission", "n2", "--no-input"}}) {
     EXPECT_EQ(Do(words), ExitCode::kUsage);
-    EXPECT_THAT(console_.err, HasSubstr("nobody can be asked here; add --yes to begin, or --plan"));
+    EXPECT_THAT(
+        console_.err,
+        HasSubstr("cannot ask for confirmation without a terminal; add --yes to begin, or --plan"));
   }
   console_.terminal = true;
   EXPECT_EQ(Do({"leave", "n2", "--no-input"}), ExitCode::kUsage);
