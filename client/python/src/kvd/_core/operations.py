@@ -54,7 +54,11 @@ class Operations:
         timeout: Seconds | None = None,
         **terms: Unpack[PutTerms],
     ) -> Outcome:
-        """Gives a key a value. Without an expiry among the terms, the key no longer expires."""
+        """Gives a key a value. Without an expiry among the terms, the key no longer expires.
+
+        Conditions: `if_version` (0: absent), `if_value`, `if_exists`. Expiry, at most one: `ttl` or
+        `ttl_if_new` in seconds, `expires_at` as a datetime or in seconds since 1970, `keep_ttl`.
+        """
         kind, request = writes.request("put", key, terms, value=to_value(value))
         return _outcome(await self._caller.write(kind, request, timeout, request_id))
 
@@ -66,7 +70,10 @@ class Operations:
         timeout: Seconds | None = None,
         **conditions: Unpack[Conditions],
     ) -> Outcome:
-        """Deletes a key. The outcome is false if the key was absent."""
+        """Deletes a key. The outcome is false if the key was absent.
+
+        Conditions: `if_version`, `if_value`, `if_exists`.
+        """
         kind, request = writes.request("delete", key, conditions)
         return _outcome(await self._caller.write(kind, request, timeout, request_id))
 
@@ -79,7 +86,10 @@ class Operations:
         timeout: Seconds | None = None,
         **terms: Unpack[PutTerms],
     ) -> Outcome:
-        """Adds to a decimal number, where absent is 0. The outcome's `value` is the sum."""
+        """Adds to a decimal number, where absent is 0. The outcome's `value` is the sum.
+
+        The terms are those of `put`.
+        """
         by = to_integer(by, "the amount", -(2**63), 2**63 - 1)
         kind, request = writes.request("increment", key, terms, by=by)
         response = await self._caller.write(kind, request, timeout, request_id)
@@ -95,7 +105,11 @@ class Operations:
         timeout: Seconds | None = None,
         **terms: Unpack[TouchTerms],
     ) -> Outcome:
-        """Sets the expiry time of a key, or removes it. The outcome is false if it is absent."""
+        """Sets the expiry time of a key, or removes it. The outcome is false if it is absent.
+
+        Expiry: `ttl` in seconds, or `expires_at`. Conditions: those of `put`, and `if_end`, which
+        is "none", "set", "before" or "after".
+        """
         kind, request = writes.request("touch", key, terms)
         return _outcome(await self._caller.write(kind, request, timeout, request_id))
 
