@@ -98,17 +98,20 @@ if(KVD_SANITIZE MATCHES thread)
   link_libraries(kvd_witness $<TARGET_OBJECTS:kvd_witness_options>)
 endif()
 
-# For code that takes little of the time of any operation. It compiles in two thirds of the time.
-set(KVD_COLD $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
+# Less optimization compiles sooner. KVD_COOL is for code that takes little of an operation's time,
+# and KVD_COLD for code that sets a process up.
+set(KVD_COOL $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
+set(KVD_COLD $<$<CONFIG:Release,RelWithDebInfo>:-Og>)
 
-# kvd_module(<folder> SOURCES ... DEPS ... PRIVATE ...)
+# kvd_module(<folder> [EXCEPTIONS] SOURCES ... DEPS ... PRIVATE ...)
 #
 # A module is a folder, a library and an alias of one name: server/ring is kvd_server_ring and
 # kvd::ring. DEPS may be included from its headers, PRIVATE only from its sources. Both lists go to
-# modules.txt, which tests/tidy compares with the includes.
+# modules.txt, which tests/tidy compares with the includes. EXCEPTIONS is for modules that catch those
+# of a library, and for the C++ client, whose users may throw.
 file(WRITE ${PROJECT_BINARY_DIR}/modules.txt "")
 function(kvd_module folder)
-  cmake_parse_arguments(MODULE "" "" "SOURCES;DEPS;PRIVATE" ${ARGN})
+  cmake_parse_arguments(MODULE "EXCEPTIONS" "" "SOURCES;DEPS;PRIVATE" ${ARGN})
   string(REPLACE "/" "_" target kvd_${folder})
   string(REGEX REPLACE ".*/" "" name ${folder})
   list(TRANSFORM MODULE_SOURCES PREPEND ${PROJECT_SOURCE_DIR}/${folder}/)
@@ -117,6 +120,9 @@ function(kvd_module folder)
   target_include_directories(${target} PUBLIC ${PROJECT_SOURCE_DIR})
   target_compile_features(${target} PUBLIC cxx_std_20)
   target_link_libraries(${target} PUBLIC ${MODULE_DEPS} PRIVATE ${MODULE_PRIVATE} kvd_options)
+  if(NOT MODULE_EXCEPTIONS)
+    target_compile_options(${target} PRIVATE -fno-exceptions)
+  endif()
   string(REPLACE ";" " " line "${folder}: ${MODULE_DEPS} | ${MODULE_PRIVATE}")
   file(APPEND ${PROJECT_BINARY_DIR}/modules.txt "${line}\n")
 endfunction()

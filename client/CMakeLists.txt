@@ -1,4 +1,4 @@
-kvd_module(client
+kvd_module(client EXCEPTIONS
   SOURCES api/admin.cc api/answers.cc api/change.cc api/client.cc api/error.cc api/lock.cc
           api/lock_keeper.cc api/mirror.cc api/mirror_table.cc api/operations.cc api/page_fetcher.cc
           api/partition_reader.cc api/pipeline.cc api/request_id.cc api/scan.cc

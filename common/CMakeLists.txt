@@ -1,4 +1,4 @@
-kvd_module(common
+kvd_module(common EXCEPTIONS
   SOURCES bytes.cc check.cc hash.cc key_placement.cc manual_page.cc names.cc refusal.cc
           release.cc text.cc uuid.cc
   DEPS absl::node_hash_map absl::status absl::statusor

@@ -1,10 +1,14 @@
 if(NOT KVD_PROGRAMS)  # The client reads no cluster files, and needs no YAML.
-  kvd_module(config SOURCES host_port.cc units.cc DEPS kvd::common PRIVATE fmt::fmt)
+  kvd_module(config EXCEPTIONS SOURCES host_port.cc units.cc DEPS kvd::common PRIVATE fmt::fmt)
   return()
 endif()
 
-kvd_module(config
+kvd_module(config EXCEPTIONS
   SOURCES cluster_id.cc diagnostic.cc facts.cc host_port.cc identity_pattern.cc load.cc parse.cc print.cc resolve.cc rules.cc sample.cc
           section.cc suggest.cc units.cc which_node.cc yaml_tree.cc
   DEPS kvd::common
   PRIVATE fmt::fmt yaml-cpp::yaml-cpp Iconv::Iconv)
+target_compile_options(kvd_config PRIVATE ${KVD_COLD})
+
+# Access rules match identities for every operation.
+set_source_files_properties(identity_pattern.cc PROPERTIES COMPILE_OPTIONS -O2)

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <span>
 #include <tuple>
 
@@ -58,9 +57,9 @@ void AppendSource(std::string& out, const Diagnostic& diagnostic,
   if (diagnostic.column == 0 || start > line.size()) return;
 
   const size_t width = std::max<size_t>(1, Width(line.substr(start, diagnostic.length)));
-  fmt::format_to(std::back_inserter(out), "{:5} | {}\n", diagnostic.line, Printable(line));
-  fmt::format_to(std::back_inserter(out), "      | {}^{}\n",
-                 std::string(Width(line.substr(0, start)), ' '), std::string(width - 1, '~'));
+  out += fmt::format("{:5} | {}\n", diagnostic.line, Printable(line));
+  out += fmt::format("      | {}^{}\n", std::string(Width(line.substr(0, start)), ' '),
+                     std::string(width - 1, '~'));
 }
 
 std::string Count(size_t count, std::string_view noun) {
@@ -97,12 +96,12 @@ std::string Render(const std::vector<Diagnostic>& diagnostics, std::string_view 
   std::string out;
   for (const Diagnostic& each :
        std::span(diagnostics).first(std::min(kMaxShown, diagnostics.size()))) {
-    fmt::format_to(std::back_inserter(out), "{}:{}:{}: {}: {}\n", file_name, each.line, each.column,
-                   each.severity == Severity::kError ? "error" : "warning", each.message);
+    out += fmt::format("{}:{}:{}: {}: {}\n", file_name, each.line, each.column,
+                       each.severity == Severity::kError ? "error" : "warning", each.message);
     AppendSource(out, each, lines);
   }
   if (diagnostics.size() > kMaxShown) {
-    fmt::format_to(std::back_inserter(out), "... and {} more\n", diagnostics.size() - kMaxShown);
+    out += fmt::format("... and {} more\n", diagnostics.size() - kMaxShown);
   }
   return out + Totals(diagnostics) + "\n";
 }

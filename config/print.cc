@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 
 #include "config/facts.h"
 
@@ -35,18 +34,17 @@ ClusterFile Merged(ClusterFile file, const NodeSettings& settings) {
 void AppendItem(std::string& out, std::string_view indent, const std::vector<Fact>& facts) {
   std::string_view bullet = "- ";
   for (const Fact& each : facts) {
-    fmt::format_to(std::back_inserter(out), "{}{}{}: {}\n", indent, bullet, each.key, each.value);
+    out += fmt::format("{}{}{}: {}\n", indent, bullet, each.key, each.value);
     bullet = "  ";
   }
 }
 
 void AppendSection(std::string& out, const std::vector<Fact>& facts, std::string_view section) {
   const std::string prefix = fmt::format("{}.", section);
-  fmt::format_to(std::back_inserter(out), "{}:\n", section);
+  out += fmt::format("{}:\n", section);
   for (const Fact& each : facts) {
     if (!each.key.starts_with(prefix) || each.key.find('[') != std::string::npos) continue;
-    fmt::format_to(std::back_inserter(out), "  {}: {}\n", each.key.substr(prefix.size()),
-                   each.value);
+    out += fmt::format("  {}: {}\n", each.key.substr(prefix.size()), each.value);
   }
 }
 
@@ -66,12 +64,11 @@ void AppendResp(std::string& out, const std::vector<Fact>& facts, const RespSett
 
 std::string Print(const ClusterFile& file, std::string out) {
   const std::vector<Fact> facts = Facts(file);
-  fmt::format_to(std::back_inserter(out), "version: {}\n", file.version);
+  out += fmt::format("version: {}\n", file.version);
   AppendSection(out, facts, "cluster");
   if (!file.cluster.replication) {
-    fmt::format_to(std::back_inserter(out),
-                   "  # replication: {}, as soon as there are so many nodes\n",
-                   file.cluster.copies());
+    out += fmt::format("  # replication: {}, as soon as there are so many nodes\n",
+                       file.cluster.copies());
   }
   AppendSection(out, facts, "topology");
   out += "nodes:\n";

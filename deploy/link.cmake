@@ -58,7 +58,7 @@ endif()
 set(KVD_HOT_MODULES driver gateway node partition raft rocks rpc runtime segments storage)
 
 # kvd_link_first(<program> <name>...): of each template and inline function the linker keeps the
-# first copy. That has to be the one of these modules, and not one compiled with KVD_COLD.
+# first copy. That has to be the one of these modules, and not one that is optimized less.
 function(kvd_link_first program)
   foreach(name IN LISTS ARGN)
     get_target_property(target kvd::${name} ALIASED_TARGET)

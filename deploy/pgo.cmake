@@ -10,7 +10,7 @@ endif()
 
 if(KVD_PGO STREQUAL generate)
   set(flags -fprofile-generate)
-  target_compile_definitions(kvd PRIVATE KVD_WRITES_PROFILE)
+  target_compile_definitions(kvd_server_daemon PRIVATE KVD_WRITES_PROFILE)
 else()
   # Threads race for the counters. What the training has not run is optimized as usual. Warnings
   # depend on what is inlined, and so on the profile.

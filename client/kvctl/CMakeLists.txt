@@ -32,7 +32,7 @@ kvd_module(client/kvctl
   DEPS kvd::backup kvd::client kvd::common kvd::config kvd::files kvd::formats kvd::load
        nlohmann_json::nlohmann_json
   PRIVATE kvd::machine kvd::version absl::strings fmt::fmt PkgConfig::EDIT)
-target_compile_options(kvd_client_kvctl PRIVATE ${KVD_COLD})
+target_compile_options(kvd_client_kvctl PRIVATE ${KVD_COOL})
 
 add_executable(kvctl main.cc)
 kvd_link_first(kvctl client load formats backup)

@@ -1,5 +1,5 @@
-kvd_module(server/daemon
-  SOURCES background.cc instance.cc stop.cc
+kvd_module(server/daemon EXCEPTIONS
+  SOURCES background.cc instance.cc run.cc stop.cc
           data/data_claim.cc data/disk_monitor.cc data/fitness.cc data/node_data.cc
           data/renewal.cc
           observation/checks.cc observation/node_metrics.cc observation/node_probe.cc
@@ -29,7 +29,7 @@ endif()
 
 add_executable(kvd main.cc)
 kvd_link_first(kvd ${KVD_HOT_MODULES} common observability resp security topology)
-kvd_link(kvd kvd_allocator kvd::daemon absl::synchronization fmt::fmt)
+kvd_link(kvd kvd_allocator kvd::daemon absl::synchronization)
 set_target_properties(kvd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 kvd_page(kvd man/kvd.8 __manual kvd.8 ${KVD_TODAY})
 kvd_page(kvd man/kvd.yaml.5 __manual kvd.yaml.5 ${KVD_TODAY})
