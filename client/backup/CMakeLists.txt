@@ -3,3 +3,4 @@ kvd_module(client/backup
           prune.cc read.cc restore_plan.cc spool.cc stream.cc verify.cc
   DEPS kvd::client kvd::common kvd::files absl::int128
   PRIVATE kvd::machine absl::strings fmt::fmt OpenSSL::Crypto PkgConfig::ZSTD)
+target_compile_options(kvd_client_backup PRIVATE ${KVD_COOL})

@@ -1,3 +1,4 @@
 kvd_module(client/files
   SOURCES file.cc
   DEPS kvd::common)
+target_compile_options(kvd_client_files PRIVATE ${KVD_COLD})

@@ -35,7 +35,7 @@ kvd_module(client/kvctl
 target_compile_options(kvd_client_kvctl PRIVATE ${KVD_COOL})
 
 add_executable(kvctl main.cc)
-kvd_link_first(kvctl client load formats backup)
+kvd_link_first(kvctl client load formats)
 kvd_link(kvctl kvd::kvctl)
 set_target_properties(kvctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 

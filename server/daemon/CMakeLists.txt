@@ -28,7 +28,7 @@ if(NOT KVD_SANITIZE)
 endif()
 
 add_executable(kvd main.cc)
-kvd_link_first(kvd ${KVD_HOT_MODULES} common observability resp security topology)
+kvd_link_first(kvd ${KVD_HOT_MODULES} common resp security topology observability)
 kvd_link(kvd kvd_allocator kvd::daemon absl::synchronization)
 set_target_properties(kvd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 kvd_page(kvd man/kvd.8 __manual kvd.8 ${KVD_TODAY})

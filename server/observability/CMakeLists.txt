@@ -3,3 +3,4 @@ kvd_module(server/observability EXCEPTIONS
           process_metrics.cc
   DEPS kvd::common absl::synchronization prometheus-cpp::core Threads::Threads
   PRIVATE kvd::machine fmt::fmt nlohmann_json::nlohmann_json)
+target_compile_options(kvd_server_observability PRIVATE ${KVD_COOL})

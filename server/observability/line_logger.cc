@@ -105,10 +105,12 @@ std::string FormatLine(const LogLine& line, LineFormat format, const std::string
                                  {"room", line.room},
                                  {"msg", line.message}};
   for (const LogField& field : line.fields) {
-    if (field.kind == LogField::Kind::kNumber) {
-      json[field.name] = nlohmann::ordered_json::parse(field.value);
-    } else {
+    if (field.kind != LogField::Kind::kNumber) {
       json[field.name] = ValueOf(field, keys);
+    } else if (field.value.starts_with('-')) {
+      json[field.name] = std::stoll(field.value);
+    } else {
+      json[field.name] = std::stoull(field.value);
     }
   }
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);

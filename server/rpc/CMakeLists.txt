@@ -1,4 +1,4 @@
-kvd_module(server/rpc EXCEPTIONS
+kvd_module(server/rpc
   SOURCES server.cc
           codec/convert_admin.cc codec/convert_client.cc codec/convert_forward.cc
           codec/convert_membership.cc codec/convert_peer.cc codec/convert_raft.cc

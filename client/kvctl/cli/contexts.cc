@@ -72,7 +72,8 @@ StatusOr<Contexts> LoadContexts(const std::string& file) {
 Status SaveContexts(const std::string& file, const Contexts& contexts) {
   std::error_code error;
   std::filesystem::create_directories(std::filesystem::path(file).parent_path(), error);
-  const json object = {{"current", contexts.current}, {"contexts", contexts.saved}};
+  const nlohmann::ordered_json object = {{"contexts", contexts.saved},
+                                         {"current", contexts.current}};
   const std::string next = file + ".new";
   if (Status written = WriteFile(next, object.dump(2) + "\n"); !written.ok()) return written;
   std::filesystem::rename(next, file, error);

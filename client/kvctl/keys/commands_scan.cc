@@ -50,8 +50,8 @@ const std::string* PrefixArgument(const CommandLine& line) {
 
 void NoteToken(Session& session, const std::string& token) {
   if (session.json()) {
-    return session.console().WriteErr(nlohmann::json{{"next", formats::ToBase64(token)}}.dump() +
-                                      "\n");
+    return session.console().WriteErr(
+        nlohmann::ordered_json{{"next", formats::ToBase64(token)}}.dump() + "\n");
   }
   session.Note("more keys may follow; to continue: --after " + formats::ToBase64(token));
 }
@@ -138,7 +138,7 @@ Result<> CountKeys(Session& session, const CommandLine& line) {
   session.LiftDefaultTimeout();
   KVD_ASSIGN_OR_RETURN(const uint64_t count, CountRange(session, query));
   if (count == 0) NoteIfPattern(session, query.range);
-  return session.Print(session.json() ? nlohmann::json{{"count", count}}.dump() + "\n"
+  return session.Print(session.json() ? nlohmann::ordered_json{{"count", count}}.dump() + "\n"
                                       : fmt::format("{}\n", count));
 }
 

@@ -140,7 +140,7 @@ Result<> ExportToFile(Session& session, RangeQuery query, const ExportFormat& fo
   retyped.Warn(session);
   const std::string done = "exported " + Plural(file.keys(), "key") + " to " + file.name();
   if (!session.json()) return PrintSummary(session, Visible(done) + "\n");
-  return session.Print(nlohmann::json{{"exported", file.keys()}}.dump() + "\n", done);
+  return session.Print(nlohmann::ordered_json{{"exported", file.keys()}}.dump() + "\n", done);
 }
 
 Result<> Export(Session& session, const CommandLine& line) {

@@ -65,7 +65,7 @@ std::string EventLine(const client::WatchEvent& event, const EventStyle& style) 
 }
 
 std::string CaughtUpJson() {
-  return nlohmann::json{{"event", "caught_up"}}.dump() + "\n";
+  return nlohmann::ordered_json{{"event", "caught_up"}}.dump() + "\n";
 }
 
 std::vector<std::string> EventVariables(const client::WatchEvent& event) {

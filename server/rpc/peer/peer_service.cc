@@ -57,8 +57,9 @@ class PeerService::LinkCall final : public Completion {
   static void New(PeerService& owner) {
     auto* call = new LinkCall(owner);
     auto* queue = &owner.loop_.queue();
-    owner.service_.RequestLink(&call->call_->context, &call->call_->stream, queue, queue,
-                               static_cast<Completion*>(call));
+    const int link = BytesService<::kvd::peer::v1::Peer>::IndexOf("Link");
+    owner.service_.RequestStream(link, &call->call_->context, &call->call_->stream, queue,
+                                 static_cast<Completion*>(call));
   }
 
   void Proceed(bool ok) override {

@@ -42,8 +42,8 @@ class HealthService::Watch {
     auto* watch = new Watch(owner);
     auto* queue = &owner.loop_.queue();
     watch->context_.AsyncNotifyWhenDone(&watch->gone_);
-    owner.service_.RequestWatch(&watch->context_, &watch->request_, &watch->writer_, queue, queue,
-                                &watch->matched_);
+    owner.service_.RequestServerStream(owner.watch_, &watch->context_, &watch->request_,
+                                       &watch->writer_, queue, &watch->matched_);
   }
 
   // Sends the status if it has changed. Otherwise finishes the stream if the node is stopping.

@@ -26,13 +26,17 @@ namespace kvd::rpc {
 
 // `Api`: a generated service class, such as kvd::v1::KV.
 template <typename Api>
-class BytesService : public Api::AsyncService {
+class BytesService : public Api::Service {
  public:
+  // Like the generated AsyncService, which is a class template for each method and slow to compile.
+  BytesService() {
+    for (int method = 0; method < Descriptor().method_count(); ++method)
+      this->MarkMethodAsync(method);
+  }
+
   // Returns the index of `method` for the functions below.
   [[nodiscard]] static int IndexOf(const std::string& method) {
-    const auto* api = google::protobuf::DescriptorPool::generated_pool()->FindServiceByName(
-        Api::service_full_name());
-    const auto* found = api == nullptr ? nullptr : api->FindMethodByName(method);
+    const auto* found = Descriptor().FindMethodByName(method);
     KVD_CHECK(found != nullptr, "a method that the service has");
     return found->index();
   }
@@ -43,7 +47,8 @@ class BytesService : public Api::AsyncService {
                     grpc::ServerCompletionQueue* queue, void* tag) {
     this->RequestAsyncUnary(method, context, request, answer, queue, queue, tag);
   }
-  void RequestServerStream(int method, grpc::ServerContext* context, grpc::ByteBuffer* request,
+  template <typename Request>
+  void RequestServerStream(int method, grpc::ServerContext* context, Request* request,
                            grpc::internal::ServerAsyncStreamingInterface* stream,
                            grpc::ServerCompletionQueue* queue, void* tag) {
     this->RequestAsyncServerStreaming(method, context, request, stream, queue, queue, tag);
@@ -52,6 +57,14 @@ class BytesService : public Api::AsyncService {
                      grpc::internal::ServerAsyncStreamingInterface* stream,
                      grpc::ServerCompletionQueue* queue, void* tag) {
     this->RequestAsyncBidiStreaming(method, context, stream, queue, queue, tag);
+  }
+
+ private:
+  [[nodiscard]] static const google::protobuf::ServiceDescriptor& Descriptor() {
+    const auto* api = google::protobuf::DescriptorPool::generated_pool()->FindServiceByName(
+        Api::service_full_name());
+    KVD_CHECK(api != nullptr, "the service is linked into the program");
+    return *api;
   }
 };
 
