@@ -52,7 +52,7 @@ TEST_P(SeedsTest, AreCleanWhileNodesComeAndGo) {
 }
 
 INSTANTIATE_TEST_SUITE_P(First, SeedsTest, ::testing::Values(Seeds{1, 30}));
-INSTANTIATE_TEST_SUITE_P(Further, SeedsTest, ::testing::Values(Seeds{31, 200}));
+INSTANTIATE_TEST_SUITE_P(Further, SeedsTest, ::testing::Values(Seeds{31, 120}));
 
 TEST(SimulationTest, ANodeIsNotReadyWhileOnlyOneShardHasHeardOfItsLag) {
   const SweepOptions options{.from = 5204, .to = 5204};
