@@ -523,8 +523,15 @@ class StrictBadInputTest(ClusterCase):
         with self.frozen("n1"):  # So that all requests arrive at once.
             for client in clients:
                 client.socket.sendall(encode("mget", *["large"] * 40))
+
+        def is_refused(client):  # A slow node refuses some reads, whose replies hold no memory.
+            with contextlib.suppress(ConnectionError):
+                return client.socket.recv(1, socket.MSG_PEEK) == b"-"
+            return False
+
+        served = len(clients) - sum(map(is_refused, clients))
         await_that("all but a few are closed",
-                   lambda: self.metric("dropped_connections_total") >= dropped + 36)
+                   lambda: self.metric("dropped_connections_total") >= dropped + max(served - 4, 1))
 
     def test_a_pattern_that_would_backtrack_is_answered(self):
         key, pattern = b"a" * 4000, "*a" * 100
