@@ -4,6 +4,7 @@
 #include <grpcpp/create_channel.h>
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <memory>
 #include <string>
 #include <utility>
@@ -59,6 +60,15 @@ class HealthServiceTest : public ::testing::Test {
     return response.status();
   }
 
+  // The loop runs what is posted in any order, so this waits for the change itself.
+  void BeginServing(int server) {
+    (server == 0 ? first_ : second_).SetServing(true);
+    const auto give_up_at = std::chrono::steady_clock::now() + std::chrono::minutes(1);
+    while (Check(server, "") != Response::SERVING) {
+      ASSERT_TRUE(std::chrono::steady_clock::now() < give_up_at);
+    }
+  }
+
   bool ended_ = false;
   NothingIsDue watch_;
   EventLoop loop_{watch_};
@@ -74,8 +84,7 @@ TEST_F(HealthServiceTest, NothingIsServedAtFirst) {
 }
 
 TEST_F(HealthServiceTest, KnowsTheServicesForClientsAndNoOthers) {
-  first_.SetServing(true);
-  loop_.AwaitReported();
+  BeginServing(0);
   EXPECT_EQ(Check(0, ""), Response::SERVING);
   EXPECT_EQ(Check(0, "kvd.v1.KV"), Response::SERVING);
   EXPECT_EQ(Check(0, "kvd.v1.Cluster"), Response::SERVING);
@@ -83,8 +92,7 @@ TEST_F(HealthServiceTest, KnowsTheServicesForClientsAndNoOthers) {
 }
 
 TEST_F(HealthServiceTest, ServersThatShareALoopAnswerForThemselves) {
-  second_.SetServing(true);
-  loop_.AwaitReported();
+  BeginServing(1);
   EXPECT_EQ(Check(0, ""), Response::NOT_SERVING);
   EXPECT_EQ(Check(1, ""), Response::SERVING);
 }
@@ -135,8 +143,7 @@ TEST_F(HealthServiceTest, AWatcherThatLeavesHarmsNobody) {
     context.TryCancel();
     EXPECT_EQ(watch->Finish().error_code(), grpc::StatusCode::CANCELLED);
   }
-  first_.SetServing(true);
-  loop_.AwaitReported();
+  BeginServing(0);
   EXPECT_EQ(Check(0, ""), Response::SERVING);
 }
 
