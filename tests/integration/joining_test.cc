@@ -100,7 +100,7 @@ TEST(JoiningTest, APortForClientsIsSaidToBeNoneForNodes) {
   Cluster cluster({.nodes = 1});
   Newcomer n9;
   n9.Start({"--join", cluster.address(1)});
-  EXPECT_TRUE(n9.SaysItWaits(cluster.address(1) + " is no port for nodes"));
+  EXPECT_TRUE(n9.SaysItWaits(cluster.address(1) + " is no port for nodes")) << n9.log();
 }
 
 TEST(JoiningTest, ANodeThatWasToldToJoinFoundsNothingAlone) {
