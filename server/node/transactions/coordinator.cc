@@ -115,12 +115,12 @@ void Coordinator::Prepare(Attempts::iterator running, PartitionId partition,
   const bool is_new = running->second.partitions.insert(partition).second;
   KVD_CHECK(is_new, fmt::format("an attempt prepares partition {} once", partition.value));
   errands_.Send({partition, partition::Prepare{attempt, request.age}, std::move(items)},
-                shard_.DeadlineOfErrands(request), [this, attempt, partition](ErrandReply vote) {
+                shard_.DeadlineOfErrands(request), [this, attempt, partition](ErrandReply&& vote) {
                   OnVote(attempt, partition, std::move(vote));
                 });
 }
 
-void Coordinator::OnVote(const Attempt& attempt, PartitionId partition, ErrandReply reply) {
+void Coordinator::OnVote(const Attempt& attempt, PartitionId partition, ErrandReply&& reply) {
   const auto* vote = std::get_if<Prepared>(&reply);
   const auto at = attempts_.find(attempt);
   // An attempt commits only with all votes, so one that went on without this vote is aborted.

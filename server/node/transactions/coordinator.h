@@ -66,7 +66,7 @@ class Coordinator final : public Executor {
   [[nodiscard]] std::optional<Refusal> RefuseMore(PartitionId home) const;
   void Begin(Ticket ticket, Request& request, std::map<PartitionId, partition::Mutation> parts);
   void Prepare(Attempts::iterator running, PartitionId partition, partition::Mutation items);
-  void OnVote(const Attempt& attempt, PartitionId partition, ErrandReply reply);
+  void OnVote(const Attempt& attempt, PartitionId partition, ErrandReply&& reply);
   void OnAllVotes(Attempts::iterator running, const Request& request);
   void Decide(Attempts::iterator running, partition::Decision decision);
   void Abort(Attempts::iterator running);

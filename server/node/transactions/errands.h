@@ -18,7 +18,7 @@ namespace kvd::node {
 
 class Errands {
  public:
-  using Done = std::function<void(ErrandReply)>;
+  using Done = std::function<void(ErrandReply&&)>;
 
   // The time for an errand that no client waits for.
   static constexpr Duration kPatience = std::chrono::seconds(1);

@@ -109,12 +109,12 @@ void MomentReader::Send(Ticket ticket, Gathering& gathering, Errand errand) {
   ++gathering.in_flight;
   const PartitionId partition = errand.partition;
   errands_.Send(std::move(errand), shard_.DeadlineOfErrands(shard_.RequestOf(ticket)),
-                [this, ticket, partition](ErrandReply reply) {
+                [this, ticket, partition](ErrandReply&& reply) {
                   OnReply(ticket, partition, std::move(reply));
                 });
 }
 
-void MomentReader::OnReply(Ticket ticket, PartitionId partition, ErrandReply reply) {
+void MomentReader::OnReply(Ticket ticket, PartitionId partition, ErrandReply&& reply) {
   const auto found = gatherings_.find(ticket);
   if (found == gatherings_.end()) return;
   Gathering& gathering = found->second;

@@ -44,7 +44,7 @@ class MomentReader final : public Executor {
   void HoldAll(Ticket ticket, Gathering& gathering);
   void ReleaseAll(Ticket ticket, Gathering& gathering);
   void Send(Ticket ticket, Gathering& gathering, Errand errand);
-  void OnReply(Ticket ticket, PartitionId partition, ErrandReply reply);
+  void OnReply(Ticket ticket, PartitionId partition, ErrandReply&& reply);
   static void Take(Gathering& gathering, Part& part, Held held);
   void EndRound(Ticket ticket, Gathering& gathering);
   void Fail(Ticket ticket, Refusal refusal);
