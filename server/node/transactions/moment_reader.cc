@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <string>
 #include <utility>
 #include <variant>
 
@@ -26,7 +27,7 @@ Refusal TooMuchToRead(uint64_t bytes) {
       .message = fmt::format("the values are {} or more, an atomic read returns {} at "
                              "most; read fewer keys at a time",
                              FormatBytesBeside(bytes, kMaxReadBytes), FormatBytes(kMaxReadBytes)),
-      .metadata = {{"field", "keys"}, {"limit", fmt::to_string(kMaxReadBytes)}}};
+      .metadata = {{"field", "keys"}, {"limit", std::to_string(kMaxReadBytes)}}};
 }
 
 Refusal NoCut() {
