@@ -5,11 +5,12 @@ kvd_module(client EXCEPTIONS
           api/transaction.cc api/watch.cc
           codec/decode.cc codec/from_proto.cc codec/op.cc codec/translate.cc
           codec/walk_position.cc
-          engine/attempts.cc engine/bases.cc engine/caller.cc engine/cluster_guard.cc
+          engine/attempts.cc engine/bases.cc engine/blocking_window.cc engine/caller.cc
+          engine/cluster_guard.cc
           engine/core.cc engine/pipeline_core.cc engine/pipeline_stream.cc
           engine/pipeline_streams.cc
           engine/retry.cc engine/routes.cc engine/watch_session.cc engine/watch_stream.cc
-          engine/write_ids.cc
+          engine/send_window.cc engine/write_ids.cc
           net/connection.cc net/credentials.cc net/dial.cc net/failover.cc net/handshake.cc
           net/seal.cc
   DEPS kvd::common kvd::config kvd::machine absl::any_invocable

@@ -42,6 +42,9 @@ struct Op {
     return !request->has_get() && !request->has_read() && !scans();
   }
 
+  // The size of the request of a write; 0 for a read.
+  [[nodiscard]] size_t WriteBytes() const { return writes() ? request->ByteSizeLong() : 0; }
+
   // The key that decides where the operation is sent.
   [[nodiscard]] const std::string& key() const;
 

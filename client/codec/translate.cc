@@ -17,6 +17,9 @@ namespace {
 
 constexpr std::string_view kDomain = "kvd";
 
+// The key of Error::metadata for WasShed().
+constexpr const char* kShed = "shed";
+
 // The start of the error message that a client gets if it connects to a node's peer port.
 constexpr std::string_view kPortOfNodes = "this port is for the nodes of the cluster";
 
@@ -113,8 +116,15 @@ Error FromTransport(const grpc::Status& status, const SentCall& call) {
   Error error{.kind = ErrorKind::kOutcomeUnknown,
               .message = fmt::format("{} broke off without an answer ({})", call.endpoint,
                                      status.error_message())};
+  // gRPC has the same code for a message that is too large, which no pause mends.
+  const bool shed = status.error_code() == grpc::StatusCode::RESOURCE_EXHAUSTED &&
+                    status.error_message().find("larger than max") == std::string::npos;
+  if (shed) {
+    error.message = call.endpoint + " is short of memory and cancelled the call; send less at once";
+    error.metadata[kShed] = "true";
+  }
   if (call.writes) return error;
-  const bool gone = status.error_code() == grpc::StatusCode::UNAVAILABLE ||
+  const bool gone = shed || status.error_code() == grpc::StatusCode::UNAVAILABLE ||
                     status.error_code() == grpc::StatusCode::CANCELLED;
   error.kind = gone ? ErrorKind::kUnreachable : ErrorKind::kFault;
   if (gone) error.message = "no endpoint answered: " + error.message;
@@ -143,6 +153,10 @@ Error TranslateRefusal(const google::rpc::Status& refusal, const SentCall& call)
   const auto code =
       is_code ? static_cast<grpc::StatusCode>(refusal.code()) : grpc::StatusCode::UNKNOWN;
   return Translate(grpc::Status(code, refusal.message(), refusal.SerializeAsString()), call);
+}
+
+bool WasShed(const Error& error) {
+  return error.metadata.contains(kShed);
 }
 
 Error ExplainUnimplemented(Error error) {

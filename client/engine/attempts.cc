@@ -10,7 +10,11 @@ Attempts::Attempts(const Retry::Options& options, const std::optional<RequestId>
       deadline_(options.timeout == Duration::zero() ? Deadline::max() : now + options.timeout),
       id_(given_id.value_or(RequestId())) {
   options_.sent_before = given_id.has_value();
-  if (owns_id()) id_ = names_.ids.Begin();
+}
+
+void Attempts::ChooseId(std::string_view key) {
+  if (id_.sequence == 0) id_ = names_.ids.Begin();
+  id_.base = names_.bases.Of(key);
 }
 
 Retry& Attempts::retry() {
@@ -51,7 +55,7 @@ void Attempts::OnAnswered() {
 
 Error Attempts::GiveUp() {
   Error error = retry().Conclude(options_.writes ? id_.ToString() : "");
-  if (!owns_id()) return error;
+  if (!owns_id() || id_.sequence == 0) return error;
   error.kind == ErrorKind::kOutcomeUnknown ? names_.ids.Abandon(id_) : names_.ids.Finish(id_);
   return error;
 }

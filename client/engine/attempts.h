@@ -24,13 +24,14 @@ struct WriteNames {
 
 class Attempts {
  public:
-  // `given_id`: the caller's id for a write. Without one, a write gets a new id from `names`.
+  // `given_id`: the caller's id for a write. Without one, ChooseId() takes an id from `names`.
   Attempts(const Retry::Options& options, const std::optional<RequestId>& given_id,
            WriteNames& names, Deadline now);
 
   [[nodiscard]] Deadline deadline() const { return deadline_; }
   [[nodiscard]] const RequestId& id() const { return id_; }
   [[nodiscard]] bool owns_id() const { return options_.writes && !options_.sent_before; }
+  [[nodiscard]] bool is_unanswered() const { return retry_ && retry_->is_unanswered(); }
 
   // The nodes that this operation skips until all others have been tried. Each node is identified
   // by the number that was passed to OnError() as `node`.
@@ -44,9 +45,10 @@ class Attempts {
   // Returns the retry state, which is created on first use: most operations succeed at once.
   [[nodiscard]] Retry& retry();
 
-  // Sets id().base, the lower bound on when the write was first sent (see bases.h).
+  // Takes an id unless the write has one, and sets its base (see bases.h). Call it just before
+  // sending, so that a waiting write does not keep nodes from forgetting later ones.
   // REQUIRES: owns_id(), and it is certain that no attempt of the write was applied.
-  void ChooseBase(std::string_view key) { id_.base = names_.bases.Of(key); }
+  void ChooseId(std::string_view key);
 
   // Records a failed attempt and returns what to do next. If that is kNewBase, id().base now holds
   // the base that the refusing node suggested, or 0 if it suggested none.

@@ -80,18 +80,41 @@ class Caller::Operation {
       caller_.LearnIssued(ping);
     }
     if (!caller_.has_connected_) caller_.has_connected_ = true;
-    return SendTo(at);
+    return SendWindow::IsLarge(plan_.write_bytes) ? SendInWindow(at) : SendTo(at);
+  }
+
+  std::optional<Result<Answered>> SendInWindow(const std::shared_ptr<Connection>& at) {
+    const uint64_t generation = caller_.guard_.generation();
+    window_tag_ = caller_.windows_[at->endpoint].Enter({.bytes = plan_.write_bytes,
+                                                        .deadline = deadline_,
+                                                        .is_unanswered = retry_.is_unanswered()},
+                                                       plan_.stop);
+    const bool is_late = !window_tag_ || SteadyClock::now() + retry_.LeastTime() >= deadline_;
+    // During the wait the node may have failed, or the client may have changed its cluster.
+    if (!is_late && caller_.failover_.IsOpen(at) && caller_.guard_.generation() == generation)
+      return SendTo(at);
+    LeaveWindow(*at, SendWindow::Feedback::kNone);
+    if (!is_late) return std::nullopt;
+    retry_.OnNotSent(at->name);
+    return attempts_.GiveUp();
+  }
+
+  void LeaveWindow(const Connection& at, SendWindow::Feedback feedback) {
+    if (!window_tag_) return;
+    caller_.windows_[at.endpoint].Leave(*window_tag_, feedback);
+    window_tag_.reset();
   }
 
   std::optional<Result<Answered>> SendTo(const std::shared_ptr<Connection>& at) {
     if (const auto silence = ChooseBase(*at)) return OnError(at, *silence);
 
     grpc::ClientContext context;
-    context.set_deadline(ToGrpc(TryDeadline()));
+    context.set_deadline(ToGrpc(TryDeadline(*at)));
     const std::stop_callback cancel(plan_.stop, [&context] { context.TryCancel(); });
     const auto sent_at = SteadyClock::now();
     const grpc::Status status = send_(*at, context, attempts_.id());
     if (status.ok()) {
+      LeaveWindow(*at, SendWindow::Feedback::kAnswered);
       attempts_.OnAnswered();
       const Duration took = SteadyClock::now() - sent_at;
       if (plan_.persistent && !plan_.scans) caller_.answer_time_.Note(took);
@@ -108,7 +131,7 @@ class Caller::Operation {
   grpc::Status Ping(const Connection& at, v1::PingResponse& ping) const {
     grpc::ClientContext context;
     const std::stop_callback cancel(plan_.stop, [&context] { context.TryCancel(); });
-    return Identify(at, context, TryDeadline(), ping);
+    return Identify(at, context, TryDeadline(at), ping);
   }
 
   // Sets the RequestId::base (see bases.h) of a write that has none, unless an earlier attempt may
@@ -126,7 +149,7 @@ class Caller::Operation {
         if (error.kind == ErrorKind::kUnreachable || error.timed_out) return error;
       }
     }
-    attempts_.ChooseBase(plan_.key);
+    attempts_.ChooseId(plan_.key);
     return std::nullopt;
   }
 
@@ -135,10 +158,12 @@ class Caller::Operation {
                                           const Error& error) {
     const Index old_base = attempts_.id().base;
     const Retry::Step step = attempts_.OnError(error, at->endpoint, SteadyClock::now());
-    if (step == Retry::Step::kStop || plan_.stop.stop_requested()) return attempts_.GiveUp();
+    const bool stops = step == Retry::Step::kStop || plan_.stop.stop_requested();
     // A connection that broke or is silent is not used again while there is another.
-    if (!error.reason) caller_.failover_.Forget(at);
-    if (step == Retry::Step::kHere && !Sleep(retry_.Pause())) return attempts_.GiveUp();
+    if (!stops && !error.reason && !WasShed(error)) caller_.failover_.Forget(at);
+    LeaveWindow(*at, SendWindow::FeedbackOf(error));
+    const bool pauses = step == Retry::Step::kHere || WasShed(error);
+    if (stops || (pauses && !Sleep(retry_.Pause()))) return attempts_.GiveUp();
     if (step == Retry::Step::kNewBase && FindBase(*at) == old_base)
       passed_over_.insert(at->endpoint);
     // A broken connection may only mean that the node restarted while the connection was idle. So
@@ -150,8 +175,9 @@ class Caller::Operation {
 
   // Returns the deadline of the next attempt. If no other attempt can follow it, the attempt gets
   // all the time that the operation has left.
-  [[nodiscard]] Deadline TryDeadline() const {
-    const Duration limit = caller_.answer_time_.Extend(retry_.TryTimeout());
+  [[nodiscard]] Deadline TryDeadline(const Connection& at) const {
+    const Duration limit =
+        caller_.answer_time_.Extend(retry_.TryTimeout(), caller_.windows_[at.endpoint].delay());
     const bool last = passed_over_.size() + 1 >= caller_.failover_.size();
     if (limit == Duration::zero() || (!plan_.persistent && last)) return deadline_;
     return std::min(deadline_, SteadyClock::now() + limit);
@@ -163,8 +189,8 @@ class Caller::Operation {
   Index FindBase(const Connection& at) {
     const bool is_named = attempts_.id().base != 0;
     const bool needs_ring = !is_named || caller_.names_.bases.Of(plan_.key) == 0;
-    if (needs_ring && caller_.FetchBases(at, TryDeadline()) && !is_named) {
-      attempts_.ChooseBase(plan_.key);
+    if (needs_ring && caller_.FetchBases(at, TryDeadline(at)) && !is_named) {
+      attempts_.ChooseId(plan_.key);
     }
     return attempts_.id().base;
   }
@@ -177,6 +203,7 @@ class Caller::Operation {
   std::set<size_t>& passed_over_ = attempts_.passed_over();
   const Deadline deadline_ = attempts_.deadline();
   std::set<size_t> broke_once_;
+  std::optional<uint64_t> window_tag_;  // Set while the attempt counts in a window.
 };
 
 Caller::Caller(Options options, ClusterGuard& guard)
@@ -184,6 +211,7 @@ Caller::Caller(Options options, ClusterGuard& guard)
       try_timeout_(options.try_timeout),
       guard_(guard),
       failover_(std::move(options.endpoints), std::move(options.credentials)),
+      windows_(failover_.size()),
       has_connected_(failover_.has_learned()) {}
 
 Result<Caller::Answered> Caller::Run(const Plan& plan, const Send& send) {

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "client/engine/attempts.h"
+#include "client/engine/blocking_window.h"
 #include "client/engine/cluster_guard.h"
 #include "client/net/answer_time.h"
 #include "client/net/failover.h"
@@ -48,6 +49,7 @@ class Caller {
     std::optional<Duration> timeout{};      // nullopt: Options::timeout. Zero: no limit.
     std::string_view key{};                 // A write's key, for choosing its RequestId::base.
     std::optional<RequestId> request_id{};  // For a write: an id that the user supplied.
+    size_t write_bytes = 0;                 // The size of a write, for the SendWindow.
     bool scans = false;                     // True for a scan, whose attempts get more time.
     std::stop_token stop{};  // Cancels the current attempt and prevents further ones.
 
@@ -81,7 +83,8 @@ class Caller {
   AnswerTime answer_time_;
   ClusterGuard& guard_;
   Failover failover_;
-  std::atomic<bool> has_connected_;  // To a node that the guard has admitted.
+  std::vector<BlockingWindow> windows_;  // By endpoint.
+  std::atomic<bool> has_connected_;      // To a node that the guard has admitted.
   WriteNames names_;
 };
 

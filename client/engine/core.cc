@@ -104,6 +104,7 @@ Result<Caller::Answered> Core::Send(const Op& op, v1::PipelineResponse::Answer& 
                    .timeout = op.options.timeout,
                    .key = op.key(),
                    .request_id = op.options.request_id,
+                   .write_bytes = op.WriteBytes(),
                    .scans = op.scans(),
                    .stop = stop},
                   [&](const Connection& at, grpc::ClientContext& context, const RequestId& id) {

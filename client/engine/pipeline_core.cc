@@ -120,6 +120,7 @@ void PipelineCore::Run() {
     TickIfDue();
     TellFinished();
     absl::MutexLock lock(&mu_);
+    SendAdmitted();
     streams_.FlushAll();
     if (!closing_ || ring_call_ || !streams_.AreClosed()) continue;
     if (!std::exchange(shut_down_, true)) queue_.Shutdown();
@@ -160,7 +161,7 @@ void PipelineCore::OnTick(uint64_t tag, Operation& operation) {
   }
   const Deadline now = SteadyClock::now();
   const Hearing& hearing = streams_.HearingOf(*at);
-  const Duration limit = streams_.TimeoutOf(*at, operation.attempts.TryTimeout());
+  const Duration limit = streams_.TimeoutOf(*at, operation.attempts.TryTimeout(), operation.delay);
   const Deadline over_at = hearing.TooLongAt(operation.sent_at, limit, now);
   if (now < std::min(over_at, operation.attempts.deadline())) {
     operation.next_at = over_at;
@@ -195,13 +196,53 @@ PipelineStream* PipelineCore::Send(uint64_t tag, Operation& operation) {
   if (now < operation.attempts.deadline()) {
     while (PipelineStream* stream =
                streams_.Choose(operation.op.key(), operation.attempts.passed_over(), now)) {
+      if (!EnterWindow(tag, operation, *stream)) return nullptr;
+      operation.delay = windows_[stream->number()].delay();
       if (!ChooseBase(operation, *stream, now)) return AwaitBase(tag, operation, *stream, now);
       if (stream->Send(operation.Try(tag, now))) return operation.at = stream;
       operation.attempts.passed_over().insert(stream->number());
     }
+  } else if (operation.in_window_of != nullptr && operation.in_window_of->was_open()) {
+    operation.attempts.retry().OnNotSent(operation.in_window_of->address());
   }
+  LeaveWindow(tag, operation, SendWindow::Feedback::kNone);
   OnNobody(tag, operation, now);
   return nullptr;
+}
+
+bool PipelineCore::EnterWindow(uint64_t tag, Operation& operation, PipelineStream& stream) {
+  if (!SendWindow::IsLarge(operation.write_bytes)) return true;
+  if (operation.in_window_of != &stream) {
+    LeaveWindow(tag, operation, SendWindow::Feedback::kNone);
+    operation.in_window_of = &stream;
+    operation.next_at = operation.attempts.deadline();
+    operation.is_waiting =
+        !windows_[stream.number()].Enter({.tag = tag,
+                                          .bytes = operation.write_bytes,
+                                          .deadline = operation.attempts.deadline(),
+                                          .is_unanswered = operation.attempts.is_unanswered()},
+                                         SteadyClock::now());
+  }
+  return !operation.is_waiting;
+}
+
+void PipelineCore::LeaveWindow(uint64_t tag, Operation& operation, SendWindow::Feedback feedback) {
+  if (operation.in_window_of == nullptr) return;
+  SendWindow& window = windows_[std::exchange(operation.in_window_of, nullptr)->number()];
+  operation.is_waiting = false;
+  window.Leave(tag, feedback, SteadyClock::now());
+}
+
+// Send() chooses the stream again, so the writes that waited for a failed node go to another.
+void PipelineCore::SendAdmitted() {
+  const Deadline now = SteadyClock::now();
+  for (auto& [number, window] : windows_) {
+    while (const auto tag = window.AdmitNext(now)) {
+      Operation& operation = *operations_.at(*tag);
+      operation.is_waiting = false;
+      Send(*tag, operation);
+    }
+  }
 }
 
 // The base arrives with the ring, which is fetched again when the base is halfway to expiring. So a
@@ -211,7 +252,7 @@ bool PipelineCore::ChooseBase(Operation& operation, PipelineStream& stream, Dead
   const Duration age = names_.bases.AgeAt(now);
   if (age >= Bases::kGoodFor / 2 && stream.was_open()) FetchRing(stream);
   if (age >= Bases::kGoodFor && now < operation.awaits_base_until) return false;
-  operation.attempts.ChooseBase(operation.op.key());
+  operation.attempts.ChooseId(operation.op.key());
   operation.lacks_base = false;
   return true;
 }
@@ -287,6 +328,9 @@ Deadline PipelineCore::OnAnswer(PipelineStream& stream, Answer& answer) {
   Learn(stream, SummaryOf(answer));
   operation.attempts.OnAnswered();
   const uint64_t tag = answer.tag();
+  LeaveWindow(
+      tag, operation,
+      operation.at == &stream ? SendWindow::Feedback::kAnswered : SendWindow::Feedback::kNone);
   const Duration took = SteadyClock::now() - operation.sent_at;
   End(tag, Response{.message = answer, .endpoint = stream.address(), .took = took});
   return sent_at;
@@ -316,10 +360,11 @@ void PipelineCore::OnClosed(PipelineStream& stream, bool was_open, const grpc::S
 
 void PipelineCore::OnError(uint64_t tag, Operation& operation, const Error& error) {
   const Deadline now = SteadyClock::now();
+  LeaveWindow(tag, operation, SendWindow::FeedbackOf(error));
   Attempts& attempts = operation.attempts;
   const Retry::Step step = attempts.OnError(error, operation.at->number(), now);
   if (step == Retry::Step::kStop) return End(tag, attempts.GiveUp());
-  if (step == Retry::Step::kElsewhere || step == Retry::Step::kNeverHere) {
+  if ((step == Retry::Step::kElsewhere && !WasShed(error)) || step == Retry::Step::kNeverHere) {
     Send(tag, operation);
     return;
   }

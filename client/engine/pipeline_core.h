@@ -10,6 +10,7 @@
 #include <grpcpp/completion_queue.h>
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <thread>
 #include <vector>
@@ -22,6 +23,7 @@
 #include "client/engine/attempts.h"
 #include "client/engine/pipeline_stream.h"
 #include "client/engine/pipeline_streams.h"
+#include "client/engine/send_window.h"
 #include "client/result.h"
 
 namespace kvd::client {
@@ -69,6 +71,10 @@ class PipelineCore final : public PipelineStreamListener {
     bool lacks_base = attempts.owns_id();
     Deadline awaits_base_until = Deadline::max();
     PipelineStream* at = nullptr;  // The stream of the current attempt; nullptr: there is none.
+    const size_t write_bytes = op.WriteBytes();
+    PipelineStream* in_window_of = nullptr;  // Where a large write waits or is admitted.
+    bool is_waiting = false;
+    Duration delay{};  // SendWindow::delay() at `sent_at`.
     Deadline sent_at;
     Deadline next_at;  // When the current attempt may time out, or the next one begins.
   };
@@ -94,6 +100,12 @@ class PipelineCore final : public PipelineStreamListener {
 
   // Returns the stream on which the operation was queued, for flushing; nullptr if none.
   PipelineStream* Send(uint64_t tag, Operation& operation) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Returns false if the operation must wait for SendAdmitted().
+  [[nodiscard]] bool EnterWindow(uint64_t tag, Operation& operation, PipelineStream& stream)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void LeaveWindow(uint64_t tag, Operation& operation, SendWindow::Feedback feedback)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void SendAdmitted() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Sets a write's RequestId::base. Returns false if the write must wait until one is fetched.
   [[nodiscard]] bool ChooseBase(Operation& operation, PipelineStream& stream, Deadline now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -125,6 +137,7 @@ class PipelineCore final : public PipelineStreamListener {
   absl::Mutex mu_;
   PipelineStreams streams_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<uint64_t, std::unique_ptr<Operation>> operations_ ABSL_GUARDED_BY(mu_);
+  std::map<size_t, SendWindow> windows_ ABSL_GUARDED_BY(mu_);  // By the number of the stream.
   std::vector<Told> finished_ ABSL_GUARDED_BY(mu_);
   uint64_t last_tag_ ABSL_GUARDED_BY(mu_) = 0;
   size_t unfinished_ ABSL_GUARDED_BY(mu_) = 0;  // Operations whose callback has yet to run.

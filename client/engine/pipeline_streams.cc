@@ -192,6 +192,9 @@ void PipelineStreams::OnClosed(const PipelineStream& stream, bool was_open,
     place.left_alone_until = now + kLeftAlone;
     return;
   }
+  if (!status.ok() && WasShed(Translate(status, {.endpoint = stream.address()}))) {
+    place.is_redialled = true;
+  }
   if (place.is_redialled) {
     place.why_closed = "no answer";
     return;

@@ -60,9 +60,9 @@ class PipelineStreams {
     return Find(stream).hearing;
   }
 
-  // Extends the timeout `limit` if the stream's node has been slow to respond.
-  [[nodiscard]] Duration TimeoutOf(const PipelineStream& stream, Duration limit) {
-    return Find(stream).answer_time.Extend(limit);
+  // Extends the timeout `limit` if the stream's node has been slow to respond, or for a `delay`.
+  [[nodiscard]] Duration TimeoutOf(const PipelineStream& stream, Duration limit, Duration delay) {
+    return Find(stream).answer_time.Extend(limit, delay);
   }
 
   [[nodiscard]] Routes& routes() { return routes_; }
@@ -95,7 +95,7 @@ class PipelineStreams {
     Deadline left_alone_until = Deadline::min();
     Duration open_timeout = kBrokenAfter;  // Time allowed for opening; grows after a timeout.
     Deadline open_by = {};
-    bool is_redialled = false;  // The stream did not open in time, and was cancelled.
+    bool is_redialled = false;  // The stream was cancelled before it opened: slow, or shed.
     std::optional<Deadline> silent_since = {};
     Hearing hearing = {};
     AnswerTime answer_time = {};

@@ -69,6 +69,15 @@ void Retry::OnUnreachable(const Error& error) {
   if (error.reason == Reason::kWrongCluster) wrong_cluster_ = error;
 }
 
+void Retry::OnNotSent(const std::string& endpoint) {
+  not_sent_ = true;
+  last_ = Error{.kind = ErrorKind::kTimedOut,
+                .message = "not sent, because earlier writes to " + endpoint +
+                           " took all the time; send less at once, or raise the timeout",
+                .endpoint = endpoint,
+                .timed_out = true};
+}
+
 bool Retry::MayAskAgain(bool has_connected) const {
   if (!options_.persistent) return false;
   if (!last_) return has_connected;
@@ -111,6 +120,7 @@ Error Retry::Outcome(const std::string& request_id) const {
     return Unknown(request_id);
   }
   if (last_refusal_) return *last_refusal_;
+  if (not_sent_) return *last_;
   if (last_->timed_out) {
     Error error = *last_;
     error.message = fmt::format("{} from {}", NoAnswer(options_.timeout), last_->endpoint);

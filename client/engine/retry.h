@@ -54,6 +54,9 @@ class Retry {
   // Records why nothing could be sent. WRONG_CLUSTER is kept, since it explains the other errors.
   void OnUnreachable(const Error& error);
 
+  // Records that the time ran out while the write waited in the SendWindow of `endpoint`.
+  void OnNotSent(const std::string& endpoint);
+
   // Whether to start over after all endpoints have been tried. `has_connected`: the client has
   // reached an endpoint before, possibly for another operation.
   [[nodiscard]] bool MayAskAgain(bool has_connected) const;
@@ -73,7 +76,7 @@ class Retry {
   [[nodiscard]] Duration LeastTime() const;
 
   // Returns the final error of a failed operation. `request_id` is its id as text, or empty.
-  // REQUIRES: OnError() or OnUnreachable() was called.
+  // REQUIRES: OnError(), OnUnreachable() or OnNotSent() was called.
   [[nodiscard]] Error Conclude(const std::string& request_id) const;
 
  private:
@@ -88,6 +91,7 @@ class Retry {
   std::optional<Error> unreachable_;
   std::optional<Error> wrong_cluster_;  // A given endpoint has led to another cluster.
   bool unanswered_ = false;
+  bool not_sent_ = false;
   bool stopped_ = false;  // An error ruled out further attempts.
   int timeouts_ = 0;
   Duration pause_ = kFirstPause;

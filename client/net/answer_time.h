@@ -6,6 +6,7 @@
 // Threading: thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 
 #include "common/clock.h"
@@ -19,10 +20,11 @@ class AnswerTime {
     time_ = took < known ? took : known + (took - known) / 16;
   }
 
-  // Adapts `limit`, a timeout that suits nearby nodes, by adding twice the estimated response time.
-  // A `limit` of zero means no timeout, and is returned unchanged.
-  [[nodiscard]] Duration Extend(Duration limit) const {
-    return limit == Duration::zero() ? limit : limit + 2 * time_.load();
+  // Adapts `limit`, a timeout that suits nearby nodes, by adding twice the estimated response time,
+  // or twice `delay` if that is longer. A `limit` of zero means no timeout, and is returned
+  // unchanged.
+  [[nodiscard]] Duration Extend(Duration limit, Duration delay = {}) const {
+    return limit == Duration::zero() ? limit : limit + 2 * std::max(time_.load(), delay);
   }
 
  private:

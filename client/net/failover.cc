@@ -107,6 +107,12 @@ void Failover::Forget(const std::shared_ptr<Connection>& broken) {
   std::erase(open_, broken);
 }
 
+bool Failover::IsOpen(const std::shared_ptr<Connection>& connection) const {
+  if (!connection->IsReady()) return false;
+  const absl::MutexLock lock(&mu_);
+  return std::ranges::find(open_, connection) != open_.end();
+}
+
 Failover::Found Failover::Search(std::vector<DialCandidate> candidates, bool is_spare,
                                  Deadline deadline) const {
   const Deadline dial_until =

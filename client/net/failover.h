@@ -55,6 +55,10 @@ class Failover {
 
   void Forget(const std::shared_ptr<Connection>& broken) ABSL_LOCKS_EXCLUDED(mu_);
 
+  // Whether the connection is neither broken nor forgotten.
+  [[nodiscard]] bool IsOpen(const std::shared_ptr<Connection>& connection) const
+      ABSL_LOCKS_EXCLUDED(mu_);
+
   [[nodiscard]] size_t size() const { return endpoints_.size(); }
   [[nodiscard]] bool has_learned() const {
     return !endpoints_.empty() && endpoints_.back().is_learned;

@@ -3,6 +3,7 @@
 #include "client/pipeline.h"
 
 #include <gmock/gmock.h>
+#include <grpcpp/support/status.h>
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -325,6 +326,38 @@ TEST(PipelineTest, SilenceIsUnknownForWritesAndATimeoutForReads) {
   EXPECT_EQ(written.error().kind, ErrorKind::kOutcomeUnknown);
   EXPECT_TRUE(written.error().metadata.contains("request_id"));
   EXPECT_EQ(get.get().error().kind, ErrorKind::kTimedOut);
+}
+
+TEST(PipelineTest, AWriteBehindAFullWindowIsNotSentAndTakesNoId) {
+  FakeKvd node;
+  auto pipeline =
+      Pipeline::Open({.endpoints = {node.address()}, .timeout = kTimeout, .try_timeout = {}});
+  ASSERT_TRUE(pipeline.ok());
+  Warm(*pipeline, node);
+  node.Hang();
+  const std::string large(size_t{3} << 20U, 'v');
+  auto first = pipeline->Put("first", large);
+  const auto late = pipeline->Put("late", large, {.timeout = std::chrono::milliseconds(200)}).get();
+  auto patient = pipeline->Put("patient", large);
+  auto small = pipeline->Put("small", "v");
+  node.Resume();
+  EXPECT_EQ(late.error().kind, ErrorKind::kTimedOut);
+  EXPECT_THAT(late.error().message, HasSubstr("not sent"));
+  EXPECT_TRUE(first.get().ok());
+  EXPECT_LT(small.get()->version, patient.get()->version);
+  EXPECT_EQ(node.ids().back().sequence, 4U);
+}
+
+TEST(PipelineTest, ANodeThatShedsItsStreamsIsAskedAgain) {
+  FakeKvd node;
+  Pipeline pipeline = PipelineAt({node.address()});
+  Warm(pipeline, node);
+  node.FailWith(grpc::StatusCode::RESOURCE_EXHAUSTED, "Received RST_STREAM with error code 11");
+  const int before = node.calls();
+  auto get = pipeline.Get("warm");
+  ASSERT_TRUE(Eventually([&] { return node.calls() >= before + 3; }));
+  node.RefuseNext(0, {.reason = Reason::kOverloaded, .message = "ends the script"});
+  EXPECT_TRUE(get.get().ok());
 }
 
 TEST(PipelineTest, WritesAreNumberedAndSayWhatIsDone) {

@@ -70,6 +70,16 @@ TEST(TranslateTest, WhateverElseEndsAWriteLeavesItUnknown) {
   }
 }
 
+TEST(TranslateTest, AShedReadMayBeRepeatedButNotOneThatIsTooLarge) {
+  const auto code = grpc::StatusCode::RESOURCE_EXHAUSTED;
+  const Error shed = Translate({code, "Received RST_STREAM with error code 11"}, kSentRead);
+  EXPECT_TRUE(WasShed(shed));
+  EXPECT_TRUE(IsOutage(shed));
+  const Error large = Translate({code, "Received message larger than max (9 vs. 5)"}, kSentRead);
+  EXPECT_FALSE(WasShed(large));
+  EXPECT_EQ(large.kind, ErrorKind::kFault);
+}
+
 TEST(TranslateTest, GarbledDetailsCountAsNone) {
   const grpc::Status garbled(grpc::StatusCode::UNAVAILABLE, "x", "\xff\xff garbage");
   EXPECT_EQ(Translate(garbled, kSentWrite).kind, ErrorKind::kOutcomeUnknown);
