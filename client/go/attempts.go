@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"git.example.org/kvd.git/client/go/internal/pb"
 )
 
@@ -40,6 +42,8 @@ type attempts struct {
 	began, deadline time.Time
 	limit, pause    time.Duration
 	passedOver      []node
+	writeBytes      int
+	hasTakenID      bool
 
 	last        error // Of the last attempt at a node.
 	refusal     error // The last one, which says more than a later timeout.
@@ -58,15 +62,19 @@ func (c *Client) run(ctx context.Context, op operation) (*answer, error) {
 	if op.request.GetScan() != nil {
 		a.limit *= pageFactor
 	}
-	if a.ownsID() {
-		c.ids.begin(op.id)
-		defer func() { c.ids.end(op.id, a.unanswered) }()
+	if op.id != nil {
+		a.writeBytes = proto.Size(op.request)
 	}
+	defer func() {
+		if a.hasTakenID {
+			c.ids.end(op.id, a.unanswered)
+		}
+	}()
 	for a.mayGoOn(ctx) {
 		at, err := a.connect(ctx)
 		if err != nil {
 			a.onUnreachable(ctx, err)
-		} else if answer, err := a.try(ctx, at); err != nil {
+		} else if answer, err := a.tryInWindow(ctx, at); err != nil {
 			a.onError(ctx, at, err)
 		} else {
 			a.unanswered = false
@@ -104,6 +112,29 @@ func (a *attempts) connect(ctx context.Context) (*connection, error) {
 	return a.client.calls.connect(ctx, a.deadline, a.passedOver)
 }
 
+// tryInWindow lets a large write wait for its turn.
+func (a *attempts) tryInWindow(ctx context.Context, at *connection) (*answer, error) {
+	if a.writeBytes <= smallWriteBytes {
+		return a.try(ctx, at)
+	}
+	slot, how := at.window.enter(a.writeBytes, a.deadline, a.unanswered, time.Now()), noFeedback
+	defer func() { at.window.leave(slot, how, time.Now()) }()
+	isAdmitted := slot.await(ctx, at.life)
+	if !a.mayGoOn(ctx) {
+		return nil, notSent(at.address)
+	}
+	if !isAdmitted || !at.isUsable() {
+		return nil, brokeOff(at.address, "the write was not sent yet")
+	}
+	answer, err := a.try(ctx, at)
+	if err == nil {
+		how = answered
+	} else if hasReason(err, ReasonOverloaded) || isOutage(err) && as[*RefusedError](err) == nil {
+		how = congested
+	}
+	return answer, err
+}
+
 func (a *attempts) try(ctx context.Context, at *connection) (_ *answer, err error) {
 	limit := at.pipeline.extend(a.limit)
 	if a.ownsID() && a.id.Base == 0 && !a.unanswered {
@@ -114,6 +145,10 @@ func (a *attempts) try(ctx context.Context, at *connection) (_ *answer, err erro
 			}
 			return nil, err
 		}
+	}
+	if a.ownsID() && !a.hasTakenID {
+		a.client.ids.begin(a.id)
+		a.hasTakenID = true
 	}
 	answer, wasSent, err := at.pipeline.call(ctx, a.request, limit, a.deadline)
 	if err == nil && !isAnswerTo(a.request, answer) {
@@ -136,6 +171,9 @@ func (a *attempts) onError(ctx context.Context, at *connection, err error) {
 	if refusal == nil {
 		if errors.Is(err, errSilent) {
 			a.limit = min(2*a.limit, longestLimit)
+		}
+		if errors.Is(err, errShed) {
+			a.backOff(ctx)
 		}
 		a.isFinal = errors.Is(err, ErrInvalid)
 		a.passedOver = append(a.passedOver, at.node)
@@ -174,6 +212,10 @@ func (a *attempts) onUnreachable(ctx context.Context, err error) {
 		return
 	}
 	a.passedOver = nil
+	a.backOff(ctx)
+}
+
+func (a *attempts) backOff(ctx context.Context) {
 	a.sleep(ctx, jitter(a.pause))
 	a.pause = min(2*a.pause, longestPause)
 }
@@ -208,6 +250,8 @@ func (a *attempts) conclude(ctx context.Context) error {
 		return a.refusal
 	case a.unreachable != nil && !errors.Is(a.last, cause):
 		return a.unreachable
+	case errors.Is(a.last, errNotSent):
+		return a.last
 	}
 	return errorf(cause, "%s", a.noAnswer(cause))
 }

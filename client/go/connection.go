@@ -45,6 +45,7 @@ type connection struct {
 	dialledAt      time.Time
 	number         int // How many connections to the node came before.
 	handshakeLimit time.Duration
+	window         *sendWindow // Shared by all connections to the node.
 	wasAsked       atomic.Bool // The node has asked for a client certificate.
 
 	opened   chan struct{} // Closed when the fields below are set.
@@ -64,10 +65,10 @@ type issuedBase struct {
 // newConnection connects in the background. previous may be nil.
 func newConnection(life context.Context, nodes *nodes, to node, previous *connection) *connection {
 	c := &connection{node: to, dialledAt: time.Now(), handshakeLimit: firstHandshakeLimit,
-		opened: make(chan struct{}), pinging: make(chan struct{}, 1)}
+		opened: make(chan struct{}), pinging: make(chan struct{}, 1), window: newSendWindow()}
 	c.life, c.close = context.WithCancelCause(life)
 	if previous != nil {
-		c.number = previous.number + 1
+		c.number, c.window = previous.number+1, previous.window
 		if errors.Is(context.Cause(previous.life), errSlow) {
 			c.handshakeLimit = min(2*previous.handshakeLimit, lastHandshakeLimit)
 		}
@@ -191,6 +192,8 @@ func (c *connection) explain(s *status.Status, usesTLS bool) error {
 		why = "has a certificate that does not fit: " + why
 	case says("does not look like a TLS handshake"):
 		why = "does not speak TLS; leave out Options.TLS"
+	case wasShed(s):
+		kind, why = errSlow, "is short of memory"
 	case c.wasAsked.Load():
 		kind = errCertificate
 		why = "wants a client certificate of the cluster's authority that has not expired; " +

@@ -2,6 +2,7 @@ package kvd
 
 import (
 	"context"
+	"errors"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -67,9 +68,9 @@ func openPipeline(on *connection) (*pipeline, error) {
 	return p, nil
 }
 
-// extend adapts a time limit to the distance of the node.
+// extend adapts a time limit to the distance of the node, and to the large writes in flight.
 func (p *pipeline) extend(limit time.Duration) time.Duration {
-	return limit + 2*time.Duration(p.usual.Load())
+	return limit + 2*time.Duration(max(p.usual.Load(), p.on.window.delay.Load()))
 }
 
 // call makes one attempt, which it gives up after a silence of limit. wasSent says whether the node
@@ -239,8 +240,9 @@ func (p *pipeline) receive() {
 		// The end of a stream says nothing about its operations, unless it was never admitted.
 		s := status.Convert(err)
 		err = translate(s, p.on.address)
-		if !isFirst ||
-			!hasReason(err, ReasonUnauthenticated, ReasonPermissionDenied, ReasonNodeTooOld) {
+		wasRefused := isFirst &&
+			hasReason(err, ReasonUnauthenticated, ReasonPermissionDenied, ReasonNodeTooOld)
+		if !wasRefused && !errors.Is(err, errShed) {
 			err = brokeOff(p.on.address, s.Message())
 		}
 		p.on.close(err)

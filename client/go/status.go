@@ -39,6 +39,9 @@ func translate(s *status.Status, endpoint string) error {
 		refusal.Reason, refusal.Message = ReasonPermissionDenied, "permission denied: "+s.Message()
 	case s.Code() == codes.DeadlineExceeded:
 		return silence(endpoint)
+	case wasShed(s):
+		return errorf(errShed, "%s is short of memory and cancelled the call; send less at once",
+			endpoint)
 	default:
 		return brokeOff(endpoint, s.Message())
 	}
@@ -52,6 +55,22 @@ func isUnknownToNode(refusal *RefusedError) bool {
 	return refusal.Reason == ReasonBadRequest &&
 		(marked || strings.HasSuffix(refusal.Message, " this node knows") ||
 			strings.HasSuffix(refusal.Message, " later version than this node"))
+}
+
+// errShed is the kind of error of a call that the node's gRPC has cancelled to free memory.
+var errShed = fmt.Errorf("shed: %w", ErrUnreachable)
+
+// wasShed is for a status without a reason. gRPC has the same code for a message that is too large.
+func wasShed(s *status.Status) bool {
+	return s.Code() == codes.ResourceExhausted && !strings.Contains(s.Message(), "larger than max")
+}
+
+// errNotSent is the kind of error of a write that has only waited in a sendWindow.
+var errNotSent = fmt.Errorf("not sent: %w", context.DeadlineExceeded)
+
+func notSent(endpoint string) error {
+	return errorf(errNotSent, "not sent, because earlier writes to %s took all the time; "+
+		"send less at once, or raise the timeout", endpoint)
 }
 
 // errSilent is the kind of error of a node that did not answer in time.

@@ -15,6 +15,7 @@ import {
 import { EMPTY } from "./input";
 import { Pipeline } from "./pipeline";
 import type { Endpoint } from "./settings";
+import type { SendWindow } from "./window";
 
 const BASE_LIFETIME = 9000;
 const LEVEL_WITH_BASES = 5;
@@ -88,12 +89,17 @@ export class Connection {
   #freshUntil = 0;
   #greeting: Promise<void> | undefined;
 
-  constructor(endpoint: Endpoint, context: tls.SecureContext | undefined) {
+  constructor(
+    endpoint: Endpoint,
+    context: tls.SecureContext | undefined,
+    readonly window: SendWindow,
+  ) {
     this.address = endpoint.address;
     this.#channel = openChannel(endpoint, context);
     const [encode, decode] = [encoder(PipelineRequest), decoder(PipelineResponse)];
     this.pipeline = new Pipeline(
       this.address,
+      window,
       () => this.#channel.makeBidiStreamRequest("/kvd.v1.KV/Pipeline", encode, decode),
       () => {
         this.retire();

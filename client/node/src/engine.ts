@@ -2,8 +2,8 @@
 
 import { Budget, now } from "./budget";
 import type { Connection } from "./connection";
-import { ClosedError, KvdError, refusedWith } from "./errors";
-import type { PipelineResponse_Answer as Answer, RequestId } from "./generated/kvd/v1/kv";
+import { ClosedError, KvdError, RefusedError, refusedWith } from "./errors";
+import type { PipelineResponse_Answer as Answer } from "./generated/kvd/v1/kv";
 import { toTimeout } from "./input";
 import { Nodes } from "./nodes";
 import type { Operation } from "./operations";
@@ -11,12 +11,22 @@ import { RequestIds } from "./request-ids";
 import { Retry } from "./retry";
 import type { Settings } from "./settings";
 import type { CallOptions } from "./types";
+import { type Feedback, SMALL_WRITE_BYTES, type Slot } from "./window";
 
-/** Further operations wait for their turn. */
+/** Further operations wait for their turn. Large writes wait in a SendWindow instead. */
 const MOST_IN_FLIGHT = 1000;
 
 /** A connection carries 1024 calls, and watches never end. */
 const WATCHES_PER_CONNECTION = 1000;
+
+function isLarge({ write, bytes }: Operation): boolean {
+  return write !== undefined && bytes > SMALL_WRITE_BYTES;
+}
+
+function feedbackOf(error: KvdError, budget: Budget): Feedback {
+  const isLost = !(error instanceof RefusedError) && !budget.aborted;
+  return isLost || refusedWith(error, "OVERLOADED") ? "congested" : "none";
+}
 
 export class Engine {
   readonly nodes: Nodes;
@@ -44,20 +54,18 @@ export class Engine {
   }
 
   async run<T>(operation: Operation<T>, budget: Budget): Promise<T> {
-    if (this.#inFlight < MOST_IN_FLIGHT) this.#inFlight++;
-    else await this.#awaitTurn(operation, budget);
-    const ownId = operation.write && !operation.givenId ? this.#ids.begin() : undefined;
-    const id = ownId ?? operation.givenId;
-    if (operation.write) operation.write.requestId = id;
-    const retry = new Retry(operation, id, budget);
+    const takesTurn = !isLarge(operation);
+    if (takesTurn && this.#inFlight < MOST_IN_FLIGHT) this.#inFlight++;
+    else if (takesTurn) await this.#awaitTurn(operation, budget);
+    const retry = new Retry(operation, budget);
     let answer;
     try {
-      while (!answer && retry.mayGoOn)
-        answer = await this.#attempt(operation, ownId, retry, budget);
+      while (!answer && retry.mayGoOn) answer = await this.#attempt(operation, retry, budget);
     } finally {
+      const ownId = operation.givenId ? undefined : retry.id;
       if (ownId && !answer && retry.isUnanswered) this.#ids.abandon(ownId);
       else if (ownId) this.#ids.finish(ownId);
-      this.#passTurn();
+      if (takesTurn) this.#passTurn();
     }
     if (!answer) throw retry.conclude();
     return operation.result(answer);
@@ -88,30 +96,53 @@ export class Engine {
   }
 
   /** Takes the next step towards an answer: connects, fetches a base, or sends. */
-  async #attempt(
-    operation: Operation,
-    ownId: RequestId | undefined,
-    retry: Retry,
-    budget: Budget,
-  ): Promise<Answer | undefined> {
+  async #attempt(operation: Operation, retry: Retry, budget: Budget): Promise<Answer | undefined> {
     const connection = this.nodes.pick(retry.passedOver) ?? (await this.#connect(retry, budget));
     if (!connection) return undefined;
-    const needsBase = ownId?.base === 0n && !retry.isUnanswered;
+    const slot =
+      isLarge(operation) && (await this.#awaitSlot(operation, connection, retry, budget));
+    const needsBase =
+      operation.write && !operation.givenId && !retry.id?.base && !retry.isUnanswered;
     if (connection.isStale) {
       const greeted = this.#greet(connection, retry.limit);
       if (needsBase) await budget.race(greeted);
     }
-    if (!connection.isOpen || !retry.mayGoOn) return undefined;
-    if (needsBase) ownId.base = connection.base;
     const sentAt = now();
+    let feedback: Feedback = "none";
+    let pause;
     try {
-      return await connection.pipeline.send(operation, retry.limit, budget);
+      if (!connection.isOpen || !retry.mayGoOn) return undefined;
+      if (needsBase) (retry.id ??= this.#ids.begin()).base = connection.base;
+      if (operation.write) operation.write.requestId = retry.id;
+      const answer = await connection.pipeline.send(operation, retry.limit, budget);
+      feedback = "answered";
+      return answer;
     } catch (error) {
       if (!(error instanceof KvdError)) throw error;
       if (refusedWith(error, "UNAUTHENTICATED")) connection.retire();
-      await budget.sleep(retry.onError(error, connection.address, now() - sentAt));
-      return undefined;
+      feedback = feedbackOf(error, budget);
+      pause = retry.onError(error, connection.address, now() - sentAt);
+    } finally {
+      if (slot) connection.window.leave(slot, feedback, now());
     }
+    await budget.sleep(pause);
+    return undefined;
+  }
+
+  /** The slot is admitted, unless the budget is over. */
+  async #awaitSlot(
+    { bytes }: Operation,
+    connection: Connection,
+    retry: Retry,
+    budget: Budget,
+  ): Promise<Slot> {
+    const slot: Slot = { bytes, deadline: budget.deadline };
+    connection.window.enter(slot, retry.isUnanswered, now());
+    if (!slot.admitted) {
+      await budget.race(new Promise<void>((resolve) => (slot.onAdmitted = resolve)));
+      if (budget.isOver) retry.notSentTo = connection.address;
+    }
+    return slot;
   }
 
   async #connect(retry: Retry, budget: Budget): Promise<Connection | undefined> {
@@ -124,7 +155,7 @@ export class Engine {
 
   async #greet(connection: Connection, limit: number): Promise<void> {
     try {
-      await connection.greet(limit + 2 * connection.pipeline.usualTime);
+      await connection.greet(connection.pipeline.extend(limit));
       this.nodes.learn(connection.ring);
     } catch {
       connection.retire();
@@ -134,8 +165,7 @@ export class Engine {
   async #awaitTurn(operation: Operation, budget: Budget): Promise<void> {
     let wake = (): void => undefined;
     await budget.race(new Promise<void>((resolve) => this.#waiting.add((wake = resolve))));
-    if (this.#waiting.delete(wake))
-      throw new Retry(operation, operation.givenId, budget).conclude();
+    if (this.#waiting.delete(wake)) throw new Retry(operation, budget).conclude();
   }
 
   #passTurn(): void {

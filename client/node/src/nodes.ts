@@ -6,6 +6,7 @@ import { UnreachableError } from "./errors";
 import type { GetRingResponse } from "./generated/kvd/v1/cluster";
 import type { Endpoint, Settings } from "./settings";
 import { NO_ANSWER, type Trouble, troubleOf } from "./status";
+import { SendWindow } from "./window";
 
 /** How long an endpoint may take before the next one is dialled too. */
 const HEAD_START = 250;
@@ -21,6 +22,7 @@ interface Place {
   endpoint: Endpoint;
   connection?: Connection | undefined;
   dialling?: Promise<void> | undefined;
+  window?: SendWindow;
   hasAccepted?: boolean;
   failure?: (Trouble & { at: number; limit: number }) | undefined;
 }
@@ -117,7 +119,8 @@ export class Nodes {
     try {
       if (!place.hasAccepted) await probe(place.endpoint, context, budget.atMost(limit));
       place.hasAccepted = true;
-      connection = new Connection(place.endpoint, context);
+      place.window ??= new SendWindow();
+      connection = new Connection(place.endpoint, context, place.window);
       await budget.race(connection.open(limit));
       trouble = this.#troubleWith(place, connection);
     } catch (error) {

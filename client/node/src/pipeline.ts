@@ -11,7 +11,8 @@ import type {
   PipelineResponse_Answer as Answer,
 } from "./generated/kvd/v1/kv";
 import type { Operation } from "./operations";
-import { brokenOff, fromCall, fromStatus } from "./status";
+import { ShedError, brokenOff, fromCall, fromStatus } from "./status";
+import type { SendWindow } from "./window";
 
 type Stream = ClientDuplexStream<PipelineRequest, PipelineResponse>;
 
@@ -34,7 +35,7 @@ interface Attempt {
 
 export class Pipeline {
   /** The shortest recent response time, which reflects the distance to the node. */
-  usualTime = 500;
+  #usualTime = 500;
   readonly #attempts = new Map<bigint, Attempt>();
   #stream: Stream | undefined;
   #hasAnswered = false;
@@ -51,13 +52,19 @@ export class Pipeline {
 
   constructor(
     private readonly address: string,
+    private readonly window: SendWindow,
     private readonly openStream: () => Stream,
     private readonly onBroken: () => void,
   ) {}
 
+  /** Adapts a time limit to the distance of the node, and to the large writes in flight. */
+  extend(limit: number): number {
+    return limit + 2 * Math.max(this.#usualTime, this.window.delay);
+  }
+
   /** Makes one attempt, which is lost if the node is silent for `limit` longer than usual. */
   send(operation: Operation, limit: number, budget: Budget): Promise<Answer> {
-    const patience = limit + 2 * this.usualTime;
+    const patience = this.extend(limit);
     const [tag, sentAt] = [++this.#tag, now()];
     const timeoutMs = Math.ceil(Math.max(1, Math.min(patience, budget.deadline - sentAt)));
     this.#stream ??= this.#open();
@@ -116,8 +123,8 @@ export class Pipeline {
       if (answer.refusal) {
         attempt.reject(fromStatus(answer.refusal, this.address));
       } else {
-        const longer = time - attempt.sentAt - this.usualTime;
-        this.usualTime += longer < 0 ? longer : longer / 16;
+        const longer = time - attempt.sentAt - this.#usualTime;
+        this.#usualTime += longer < 0 ? longer : longer / 16;
         attempt.resolve(answer);
       }
     }
@@ -129,7 +136,8 @@ export class Pipeline {
     const wasRefused =
       !this.#hasAnswered &&
       refusedWith(error, "NODE_TOO_OLD", "UNAUTHENTICATED", "PERMISSION_DENIED");
-    this.#break(wasRefused ? error : brokenOff(this.address, status.details));
+    const isKnown = wasRefused || error instanceof ShedError;
+    this.#break(isKnown ? error : brokenOff(this.address, status.details));
   }
 
   readonly #tick = (): void => {

@@ -16,6 +16,7 @@ import {
 import type { RequestId } from "./generated/kvd/v1/kv";
 import type { Operation } from "./operations";
 import { formatId } from "./request-ids";
+import { ShedError } from "./status";
 
 /** A write that is cut short has an unknown outcome, so it is not tried again with less time. */
 export const LEAST_TIME = 50;
@@ -25,11 +26,15 @@ export function firstLimit(operation: Operation): number {
 }
 
 export class Retry {
+  /** Of a write. Unless the caller gave it, it is undefined until the first attempt. */
+  id: RequestId | undefined;
   readonly passedOver = new Set<string>();
   /** How much longer than usual the next attempt may take. */
   limit: number;
   /** An attempt of the write may have been applied. */
   isUnanswered = false;
+  /** The node in whose window the write waited when its time ran out. */
+  notSentTo: string | undefined;
   #last: KvdError | undefined;
   #refusal: RefusedError | undefined;
   #isStopped = false;
@@ -38,9 +43,9 @@ export class Retry {
 
   constructor(
     private readonly operation: Operation,
-    private readonly id: RequestId | undefined,
     private readonly budget: Budget,
   ) {
+    this.id = operation.givenId;
     this.limit = firstLimit(operation);
   }
 
@@ -56,7 +61,7 @@ export class Retry {
     if (error instanceof RefusedError) return this.#onRefusal(error, address);
     if (this.id) this.isUnanswered = true;
     this.passedOver.add(address);
-    return 0;
+    return error instanceof ShedError ? this.#backOff() : 0;
   }
 
   /** Every node has failed. Returns the pause before they are tried again. */
@@ -64,6 +69,10 @@ export class Retry {
     if (!this.#last || this.#last instanceof UnreachableError) this.#last = error;
     this.#isStopped = isHopeless;
     this.passedOver.clear();
+    return this.#backOff();
+  }
+
+  #backOff(): number {
     const pause = between(this.#pause / 2, this.#pause);
     this.#pause = Math.min(2 * this.#pause, 50);
     return pause;
@@ -80,6 +89,10 @@ export class Retry {
     if (this.#refusal) {
       const { message, reason, metadata, retryAfter } = this.#refusal;
       return new RefusedError(`${what}: ${message}`, reason, metadata, retryAfter);
+    }
+    if (this.notSentTo !== undefined) {
+      const why = `not sent, because earlier writes to ${this.notSentTo} took all the time`;
+      return new TimeoutError(`${what}: ${why}; send less at once, or raise the timeout`);
     }
     if (this.#last instanceof UnreachableError) {
       const advice = "check that kvd runs and that the endpoints are right";

@@ -49,7 +49,14 @@ export function brokenOff(address: string, why: string): UnreachableError {
   return new UnreachableError(`${address} broke off without an answer (${why})`);
 }
 
+/** The node's gRPC has cancelled the call to free memory. A write may have been applied. */
+export class ShedError extends UnreachableError {}
+
 function fromTransport(code: Code, message: string, address: string): KvdError {
+  // gRPC has the same code for a message that is too large.
+  if (code === Code.RESOURCE_EXHAUSTED && !message.includes("larger than max")) {
+    return new ShedError(`${address} is short of memory and cancelled the call; send less at once`);
+  }
   switch (code) {
     case Code.UNIMPLEMENTED:
       return tooOld(address);
@@ -92,7 +99,7 @@ export function troubleOf(error: unknown, hasTls: boolean): Trouble {
   const text = `${String((error as { code?: unknown }).code)} ${String(error)}`;
   const why = LASTING.find(([pattern]) => pattern.test(text))?.[1];
   if (why !== undefined) return { why, isLasting: true };
-  if (/DEADLINE_EXCEEDED|ETIMEDOUT|EAI_AGAIN/.test(text)) return NO_ANSWER;
+  if (/DEADLINE_EXCEEDED|RESOURCE_EXHAUSTED|ETIMEDOUT|EAI_AGAIN/.test(text)) return NO_ANSWER;
   if (/E(HOST|NET)UNREACH/.test(text)) return { why: "no route to host", isLasting: false };
   const wish = hasTls
     ? "a client certificate of the cluster's authority (tls.certFile, tls.keyFile)"

@@ -4,12 +4,16 @@
   mock_node.py upgrading   knows them, and refuses them with NODE_TOO_OLD
   mock_node.py unmarked    refuses them as release 0.9.0 refuses an unknown action
   mock_node.py marked      refuses them with the metadata key unknown_to_node
+  mock_node.py shedding    see SheddingNode
+  mock_node.py stalling    see StallingNode
 
 It stores nothing. Every key has VERSION, and a condition on the version N finds N + 2. It prints
 its address, and ends with its input. Messages are dicts by the field numbers of proto/kvd/v1.
 """
 
+import io
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Iterator
 
@@ -18,6 +22,8 @@ import grpc
 VERSION = 2**64 - 3
 IN_PIPELINE = {3: "Get", 4: "Put", 8: "Write", 10: "Transact", 11: "Read"}
 SERVED = {2: "n1"}
+IDENTITY = b"0123456789abcdef"
+SHED = grpc.StatusCode.RESOURCE_EXHAUSTED, "Received RST_STREAM with error code 11"
 
 Message = dict[int, Any]
 
@@ -40,14 +46,14 @@ def encode(message: Message) -> bytes:
 
 
 def fields(data: bytes) -> Iterator[tuple[int, Any]]:
-    stream = iter(data)
+    stream = io.BytesIO(data)
 
     def rest_of(byte: int) -> int:
-        return byte if byte < 128 else byte & 127 | rest_of(next(stream)) << 7
+        return byte if byte < 128 else byte & 127 | rest_of(stream.read(1)[0]) << 7
 
-    for first in stream:
-        tag, value = rest_of(first), rest_of(next(stream))
-        yield tag >> 3, bytes(next(stream) for _ in range(value)) if tag & 7 == 2 else value
+    while first := stream.read(1):
+        tag, value = rest_of(first[0]), rest_of(stream.read(1)[0])
+        yield tag >> 3, stream.read(value) if tag & 7 == 2 else value
 
 
 def status(code: int, reason: str, message: str, **metadata: str) -> Message:
@@ -64,10 +70,16 @@ REFUSALS = {
 CODES = {code.value[0]: code for code in grpc.StatusCode}
 
 
+def await_end(context: Any) -> None:
+    ended = threading.Event()
+    if context.add_callback(ended.set):
+        ended.wait()
+
+
 class Node(grpc.GenericRpcHandler):
     def __init__(self, kind: str, address: str) -> None:
         self._is_old = kind == "old"
-        self._refusal = REFUSALS[kind]
+        self._refusal = REFUSALS.get(kind, REFUSALS["upgrading"])
         self._address = address
 
     def service(self, details: Any) -> Any:
@@ -84,15 +96,20 @@ class Node(grpc.GenericRpcHandler):
         if method in ("Put", "Write"):
             wanted = request.get(4) if method == "Put" else dict(fields(request.get(2, b""))).get(6)
             return {15: SERVED} | ({3: wanted + 2} if wanted else {1: VERSION, 2: True})
-        identity = b"0123456789abcdef"
         answers: dict[str, Message] = {
             "Get": {1: True, 2: "v", 3: VERSION, 15: SERVED},
-            "Ping": {1: "demo", 2: "n1", 3: identity, 4: identity, 5: "0.4.0", 6: 5, 7: 1},
-            "GetRing": {1: "demo", 2: identity, 3: 1, 4: 1, 6: [{1: b"\0", 3: 1}] * 16, 8: 1,
-                        5: {1: "n1", 2: identity, 3: self._address, 5: 1}}}
+            "Ping": {1: "demo", 2: "n1", 3: IDENTITY, 4: IDENTITY, 5: "0.4.0", 6: 5, 7: 1},
+            "GetRing": {1: "demo", 2: IDENTITY, 3: 1, 4: 1, 6: [{1: b"\0", 3: 1}] * 16, 8: 1,
+                        5: {1: "n1", 2: IDENTITY, 3: self._address, 5: 1}}}
         return answers.get(method)
 
+    def _ignores(self, method: str, request: Message, context: Any) -> bool:
+        """May also end the call, or the whole pipeline."""
+        return False
+
     def _call(self, method: str, request: bytes, context: Any) -> bytes:
+        if self._ignores(method, dict(fields(request)), context):
+            await_end(context)
         answer = self._answer(method, request)
         if answer is None:
             context.set_trailing_metadata([("grpc-status-details-bin", encode(self._refusal))])
@@ -105,15 +122,72 @@ class Node(grpc.GenericRpcHandler):
             for _, data in fields(request):
                 operation = dict(fields(data))
                 kind = max(operation)
-                answer = self._answer(IN_PIPELINE.get(kind, ""), operation[kind])
+                method = IN_PIPELINE.get(kind, "")
+                if self._ignores(method, dict(fields(operation[kind])), context):
+                    continue
+                answer = self._answer(method, operation[kind])
                 result = {kind: answer} if answer else {2: self._refusal}
                 yield encode({1: {1: operation.get(1, 0)} | result})
+
+
+class SheddingNode(Node):
+    """Ends calls as gRPC does when it is short of memory.
+
+    It sheds a watch without a token after its first update, a get or put until it has come twice
+    with the same key and request id, and everything whose key ends with "always".
+    """
+
+    def __init__(self, kind: str, address: str) -> None:
+        super().__init__(kind, address)
+        self._seen: list[object] = []
+
+    def service(self, details: Any) -> Any:
+        if details.method.endswith("/Watch"):
+            return grpc.unary_stream_rpc_method_handler(self._watch)
+        return super().service(details)
+
+    def _ignores(self, method: str, request: Message, context: Any) -> bool:
+        if method in ("Get", "Put"):
+            self._seen.append(request)
+            if self._seen.count(request) <= 2 or request[1].endswith(b"always"):
+                context.abort(*SHED)
+        return False
+
+    def _watch(self, data: bytes, context: Any) -> Iterator[bytes]:
+        request = dict(fields(data))
+        events = [{1: 1, 2: request[4], 3: "resumed", 4: 1}] if request.get(3) == b"token" else []
+        yield encode({1: events, 3: "token", 4: True, 6: IDENTITY})
+        if not events:
+            context.abort(*SHED)
+        await_end(context)
+
+
+class StallingNode(Node):
+    """Answers no large put before a get of "go on". Every get returns the keys of such puts."""
+
+    def __init__(self, kind: str, address: str) -> None:
+        super().__init__(kind, address)
+        self._stalled = [b"keys:"]
+        self._goes_on = threading.Event()
+
+    def _ignores(self, method: str, request: Message, context: Any) -> bool:
+        if method == "Get" and request[1].endswith(b"go on"):
+            self._goes_on.set()
+        if method != "Put" or len(request[2]) < 10_000 or self._goes_on.is_set():
+            return False
+        self._stalled.append(request[1])
+        return True
+
+    def _answer(self, method: str, data: bytes) -> Message | None:
+        answer = super()._answer(method, data)
+        return answer | {2: b" ".join(self._stalled)} if answer and method == "Get" else answer
 
 
 def main() -> None:
     server = grpc.server(ThreadPoolExecutor(64))
     address = f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}"
-    server.add_generic_rpc_handlers([Node(sys.argv[1], address)])
+    make = {"shedding": SheddingNode, "stalling": StallingNode}.get(sys.argv[1], Node)
+    server.add_generic_rpc_handlers([make(sys.argv[1], address)])
     server.start()
     print(address, flush=True)
     sys.stdin.read()

@@ -1,7 +1,7 @@
 """The runtime of the blocking client. It runs the core's coroutines on the caller's thread.
 
 A coroutine blocks where it waits. Only a `Signal` suspends it once before, so that `gather` can
-send all its requests before it waits for the first answer.
+run other coroutines until the signal is set.
 """
 
 import contextlib
@@ -22,6 +22,7 @@ T = TypeVar("T")
 
 _GATHER_FOR = 0.005
 _GATHER_STEP = 0.001
+_LOOK_AT_ALL_EVERY = 0.005
 
 
 def finish(steps: Steps[T]) -> T:
@@ -35,8 +36,8 @@ def finish(steps: Steps[T]) -> T:
 
 
 @types.coroutine
-def _take_turns() -> Generator[None, None, None]:
-    yield
+def _take_turns(signal: "Signal", until: float) -> Generator[tuple["Signal", float], None, None]:
+    yield signal, until
 
 
 def _start(work: Callable[..., object], *arguments: object) -> None:
@@ -56,7 +57,7 @@ class Signal:
 
     async def wait(self, seconds: float) -> bool:
         until = now() + seconds
-        await _take_turns()
+        await _take_turns(self, until)
         if not self.is_set:
             try:
                 self._token.get(timeout=max(0, until - now()))
@@ -189,6 +190,16 @@ class Link:
             yield
 
 
+def _await_any(waits: dict[int, tuple[Signal, float]]) -> list[int]:
+    """Returns the waits that are over. One may depend on another, as in a `SendWindow`."""
+    while True:
+        at = now()
+        if over := [i for i, (signal, until) in waits.items() if signal.is_set or until <= at]:
+            return over
+        first, _ = next(iter(waits.values()))
+        finish(first.wait(_LOOK_AT_ALL_EVERY))
+
+
 class Threads:
     mutex = _fork.gate
     link = Link
@@ -200,14 +211,15 @@ class Threads:
     async def gather(self, all_steps: Iterable[Steps[T]]) -> list[T]:
         running = dict(enumerate(all_steps))
         results: list[Any] = [None] * len(running)
+        waits = dict.fromkeys(running, (Signal(), 0.0))
         try:
             while running:
-                for index, steps in list(running.items()):
+                for index in _await_any(waits):
                     try:
-                        steps.send(None)
+                        waits[index] = running[index].send(None)
                     except StopIteration as end:
                         results[index] = end.value
-                        del running[index]
+                        del running[index], waits[index]
         finally:
             for steps in running.values():
                 steps.close()

@@ -15,6 +15,7 @@ from .retry import Retry
 from .runtime import CallError, Runtime, now
 from .settings import Settings
 from .status import translate
+from .window import SMALL_WRITE_BYTES, Feedback, Slot
 
 _SILENCE = 0.3
 _HANDSHAKE = 0.5
@@ -27,6 +28,7 @@ _CALLS: dict[str, tuple[str, Callable[[bytes], Any]]] = {
     for name in ("Get", "Put", "Delete", "Increment", "Write", "Batch", "Transact", "Read", "Scan")
 }
 _OF_ONE_KEY = frozenset({"get", "put", "delete", "increment", "write"})
+_NO_ID_YET = RequestId(0, 0)  # Of a write until its first attempt.
 
 
 class Operation:
@@ -41,6 +43,7 @@ class Operation:
         "shared",
         "timeout",
         "write",
+        "write_bytes",
     )
 
     def __init__(self, kind: str, request: Any, timeout: float, shared: bool) -> None:
@@ -50,6 +53,7 @@ class Operation:
         self.deadline = now() + timeout
         self.shared = shared
         self.write: RequestId | None = None
+        self.write_bytes = 0
         self.is_repeated = False
         self.retry: Retry | None = None
 
@@ -105,18 +109,19 @@ class Caller:
         shared: bool = False,
     ) -> Any:
         operation = Operation(kind, request, self.timeout(timeout), shared)
+        operation.write_bytes = request.ByteSize()
         if request_id is not None:
             operation.write, operation.is_repeated = RequestId.parse(request_id), True
             return await self._run(operation)
         ids = self._ids
-        write = operation.write = ids.begin()
+        operation.write = _NO_ID_YET
         try:
             response = await self._run(operation)
         except BaseException as error:
             is_known = isinstance(error, Error) and not isinstance(error, OutcomeUnknownError)
-            (ids.finish if is_known else ids.abandon)(write)
+            (ids.finish if is_known else ids.abandon)(operation.write)
             raise
-        ids.finish(write)
+        ids.finish(operation.write)
         return response
 
     def _begin(self) -> None:
@@ -140,37 +145,75 @@ class Caller:
             if connection is None:
                 pause = operation.failed().begin_again(has_connected=nodes.has_connected)
             else:
-                pause, is_broken = 0, False
-                try:
-                    response = await self._attempt(operation, connection)
+                response, pause = await self._try_at(nodes, connection, operation)
+                if response is not None:
                     if key:
                         nodes.routes.learn(response.served)
                     return response
-                except NoGreetingError as why:
-                    is_broken = connection.failure is not None
-                    operation.failed().on_unreachable(connection.address, str(why))
-                except CallError as status:
-                    pause, is_broken = self._on_status(operation, connection, status)
-                finally:
-                    nodes.release(connection, is_broken=is_broken)
             await self._pause_or_give_up(operation, pause)
+
+    async def _try_at(
+        self, nodes: Nodes, connection: Connection, operation: Operation
+    ) -> tuple[Any, float]:
+        """Returns the response, or None and the pause before the next attempt."""
+        response, pause, is_broken, slot = None, 0.0, False, None
+        feedback: Feedback = "none"
+        try:
+            if operation.write_bytes > SMALL_WRITE_BYTES:
+                slot = Slot(operation.write_bytes, operation.deadline, self.runtime.signal())
+            if slot is None or await self._await_slot(operation, connection, slot):
+                response, feedback = await self._attempt(operation, connection), "answered"
+        except NoGreetingError as why:
+            is_broken = connection.failure is not None
+            operation.failed().on_unreachable(connection.address, str(why))
+        except CallError as status:
+            pause, is_broken, feedback = self._on_status(operation, connection, status)
+        finally:
+            nodes.release(connection, is_broken=is_broken)  # Before a waiting write can use it.
+            if slot:
+                connection.window.leave(slot, feedback, now())
+        return response, pause
+
+    async def _await_slot(self, operation: Operation, connection: Connection, slot: Slot) -> bool:
+        """Returns whether to send the write. Its time may run out, or its node may fail."""
+        if not connection.is_greeted:
+            await self._greet(operation, connection)
+        is_unanswered = operation.retry is not None and operation.retry.is_unanswered
+        connection.window.enter(slot, now(), is_unanswered=is_unanswered)
+        if slot.admitted_at is not None:
+            return True
+        while not slot.admitted.is_set and (left := operation.deadline - now()) > 0:
+            await slot.admitted.wait(min(left, 3600))
+        retry = operation.failed()
+        if retry.may_go_on(operation.deadline - now()):
+            return self.nodes.is_open(connection)
+        retry.not_sent_to = connection.address
+        return False
+
+    async def _greet(self, operation: Operation, connection: Connection) -> None:
+        patience = operation.retry.patience if operation.retry else 1
+        await self.nodes.greet(connection, min(_HANDSHAKE * patience, operation.deadline - now()))
 
     async def _attempt(self, operation: Operation, connection: Connection) -> Any:
         patience = operation.retry.patience if operation.retry else 1
         needs_base = operation.needs_base()
         if not connection.is_greeted or (needs_base and _is_base_old(connection)):
-            seconds = min(_HANDSHAKE * patience, operation.deadline - now())
-            await self.nodes.greet(connection, seconds)
+            await self._greet(operation, connection)
+        if operation.write is _NO_ID_YET:
+            operation.write = self._ids.begin()
+            if operation.retry:
+                operation.retry.write = operation.write
         if write := operation.write:
             if needs_base:
                 write.base = connection.base
             sent = operation.request.request_id
             sent.client, sent.sequence = write.client, write.sequence
             sent.done_below, sent.base = write.done_below, write.base
+        usual = max(self._answer_time, connection.window.delay())
         if operation.kind == "scan":  # A page would hold up the other answers of a pipeline.
-            limit = _SILENCE * _PAGE_FACTOR * patience + 2 * self._answer_time
+            limit = _SILENCE * _PAGE_FACTOR * patience + 2 * usual
             return await _call_alone(operation, connection, limit)
-        began, limit = now(), _SILENCE * patience + 2 * self._answer_time
+        began, limit = now(), _SILENCE * patience + 2 * usual
         if len(connection.users) == 1 and not operation.shared:
             response = await _call_alone(operation, connection, limit)
         else:
@@ -183,14 +226,17 @@ class Caller:
 
     def _on_status(
         self, operation: Operation, connection: Connection, status: CallError
-    ) -> tuple[float, bool]:
-        """Returns the pause before the next attempt, and whether the connection is broken."""
+    ) -> tuple[float, bool, Feedback]:
+        """Returns the next pause, whether the connection is broken, and what the window learns."""
         error = translate(status, connection.address, writes=operation.write is not None)
         if isinstance(error, RefusedError) and error.reason == "BASE_TOO_OLD":
             connection.base_at -= _BASE_GOOD_FOR
         timed_out = status.code == StatusCode.DEADLINE_EXCEEDED
         pause = operation.failed().on_error(error, connection.address, timed_out=timed_out)
-        return pause, error.reason is None
+        if status.was_shed():
+            return operation.failed().back_off(), False, "congested"
+        is_congested = isinstance(error, OutcomeUnknownError) or error.reason == "OVERLOADED"
+        return pause, error.reason is None, "congested" if is_congested else "none"
 
     async def _pause_or_give_up(self, operation: Operation, pause: float) -> None:
         retry = operation.failed()

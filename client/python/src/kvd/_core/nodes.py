@@ -18,6 +18,7 @@ from .routes import Routes
 from .runtime import CallError, Link, Runtime, Signal, now
 from .settings import Settings
 from .status import why_no_greeting
+from .window import SendWindow
 
 _LEFT_ALONE = 1.0  # How long an address that made no connection is skipped while another works.
 _RING_GOOD_FOR = 60.0
@@ -33,9 +34,12 @@ class NoGreetingError(Exception):
 
 
 class Connection:
-    def __init__(self, address: str, link: Link, mutex: AbstractContextManager[object]) -> None:
+    def __init__(
+        self, address: str, link: Link, window: SendWindow, mutex: AbstractContextManager[object]
+    ) -> None:
         self.address = address
         self.link = link
+        self.window = window
         self.node: tuple[bytes, str] | None = None
         """The id of the cluster and the name of the node, if it is an endpoint."""
         self.users: list[None] = []
@@ -75,6 +79,7 @@ class Nodes:
         self._mutex = runtime.mutex
         self._current = settings.endpoints[0]
         self._open: dict[str, Connection] = {}
+        self._windows: dict[str, SendWindow] = {}
         self._retired: set[Connection] = set()
         self._failed_at: dict[str, float] = {}
         self._learned_at = -math.inf
@@ -104,6 +109,9 @@ class Nodes:
                 if self._join(connection := self._open[address]):
                     return connection
             raise ValueError("the client is closed; open a new one")
+
+    def is_open(self, connection: Connection) -> bool:
+        return self._open.get(connection.address) is connection and not connection.link.is_closed
 
     def release(self, connection: Connection, *, is_broken: bool = False) -> None:
         """A broken connection gets no further users, and is closed when its last one is done."""
@@ -143,7 +151,8 @@ class Nodes:
 
     def _connect(self, address: str) -> Connection:
         link = self._runtime.link(address, self._settings.credentials())
-        return Connection(address, link, self._mutex)
+        window = self._windows.setdefault(address, SendWindow())
+        return Connection(address, link, window, self._mutex)
 
     def _join(self, connection: Connection) -> bool:
         """The user is counted before the look at `_open`: `_retire` sees it, or is seen by it."""

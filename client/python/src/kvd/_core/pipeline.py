@@ -101,7 +101,8 @@ class Pipeline:
         # A refusal of the stream says nothing about the operations that the node has read.
         is_final = status.code in (StatusCode.UNAUTHENTICATED, StatusCode.PERMISSION_DENIED)
         is_final &= self.heard_at == 0
-        self.end = status if is_final else CallError(StatusCode.UNAVAILABLE, status.message)
+        is_kept = is_final or status.was_shed()
+        self.end = status if is_kept else CallError(StatusCode.UNAVAILABLE, status.message)
         for pending in self._pending.copy().values():
             pending.answered.set()
 

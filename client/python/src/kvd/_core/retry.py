@@ -24,13 +24,16 @@ class Retry:
         self.is_unanswered = False
         """An attempt of the write may have been applied."""
         self.is_over = False
+        self.write = write
+        self.not_sent_to: str | None = None
+        """The node in whose window the write waited when its time ran out."""
         self._timeout = timeout
-        self._write = write
         self._sent_before = sent_before
         self._last: Error | None = None
         self._refusal: Error | None = None
         self._unreachable: dict[str, str] = {}
         self._rounds = 0
+        self._pause = 0.005
 
     def on_error(self, error: Error, address: str, *, timed_out: bool) -> float:
         """Notes a failed attempt, and returns the pause before the next one."""
@@ -65,14 +68,24 @@ class Retry:
         if not has_connected and "no answer" not in whys:
             # A balancer that closes the connection may have a live target too.
             self.is_over = whys == {"connection refused"} or self._rounds >= _MOST_FIRST_ROUNDS
-        return min(0.005 * 2 ** min(self._rounds - 1, 4), 0.05) * jitter(0.5, 1)
+        return self.back_off()
+
+    def back_off(self) -> float:
+        """Returns a pause, which grows with each call."""
+        longest, self._pause = self._pause, min(2 * self._pause, 0.05)
+        return longest * jitter(0.5, 1)
 
     def may_go_on(self, time_left: float) -> bool:
         """A refused write is not sent at the last moment, because its outcome would get unknown."""
-        is_refused_write = self._write and self._refusal and not self.is_unanswered
+        is_refused_write = self.write and self._refusal and not self.is_unanswered
         return not self.is_over and time_left > (_LAST_MOMENT if is_refused_write else 0)
 
     def conclude(self) -> Error:
+        if self.not_sent_to and not (self.is_unanswered or self._sent_before or self._refusal):
+            return TimedOutError(
+                f"not sent, because earlier writes to {self.not_sent_to} took all the time; "
+                "send less at once, or raise the timeout"
+            )
         last = self._last
         if last is None:
             whys = ", ".join(f"{address} {why}" for address, why in self._unreachable.items())
@@ -92,17 +105,17 @@ class Retry:
 
     def _takes_new_base(self, refusal: Error) -> bool:
         base = refusal.metadata.get("base", "")
-        if not self._write or self.is_unanswered or self._sent_before or not base.isdecimal():
+        if not self.write or self.is_unanswered or self._sent_before or not base.isdecimal():
             return False
-        old, self._write.base = self._write.base, int(base)
-        return old != self._write.base
+        old, self.write.base = self.write.base, int(base)
+        return old != self.write.base
 
     def _unknown(self, last: Error, is_forgotten: bool) -> Error:
         why = last if self.is_over else f"no answer after {format_seconds(self._timeout)} ({last})"
         before = "but it was sent before: " if isinstance(last, RefusedError) else ""
-        advice = "read the key" if is_forgotten else f"repeat it with request_id='{self._write}'"
+        advice = "read the key" if is_forgotten else f"repeat it with request_id='{self.write}'"
         return OutcomeUnknownError(
             f"{why}; {before}the write may or may not be applied; {advice}",
             reason="OUTCOME_UNKNOWN",
-            metadata=last.metadata | ({} if is_forgotten else {"request_id": str(self._write)}),
+            metadata=last.metadata | ({} if is_forgotten else {"request_id": str(self.write)}),
         )

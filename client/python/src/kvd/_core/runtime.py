@@ -55,6 +55,11 @@ class CallError(Exception):
         self.message = message
         self.details = details
 
+    def was_shed(self) -> bool:
+        """Whether the node's gRPC has cancelled the call to free memory."""
+        is_of_grpc = self.code == grpc.StatusCode.RESOURCE_EXHAUSTED and not self.details
+        return is_of_grpc and "larger than max" not in self.message
+
     @classmethod
     def of(cls, error: Any) -> "CallError":
         """Converts a `grpc.RpcError` of either form."""

@@ -34,7 +34,7 @@ def translate(status: CallError, address: str, *, writes: bool) -> Error:
 
 def why_no_greeting(status: CallError, *, tls: bool) -> str:
     """Explains a failed `Ping`, to follow the address in a message."""
-    if status.code == StatusCode.DEADLINE_EXCEEDED:
+    if status.code == StatusCode.DEADLINE_EXCEEDED or status.was_shed():
         return "no answer"
     if "connection refused" in status.message.lower():
         return "connection refused"
@@ -84,5 +84,7 @@ def _from_transport(status: CallError, address: str, writes: bool) -> Error:
     if status.code == StatusCode.DEADLINE_EXCEEDED:
         return (OutcomeUnknownError if writes else TimedOutError)(f"no answer from {address}")
     message = f"{address} broke off without an answer ({status.message})"
+    if status.was_shed():
+        message = f"{address} is short of memory and cancelled the call; send less at once"
     was_sent = not status.message.startswith("failed to connect to all addresses")
     return OutcomeUnknownError(message) if writes and was_sent else UnreachableError(message)
