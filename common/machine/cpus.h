@@ -20,11 +20,6 @@ namespace kvd::machine {
 // content of cgroup v2's cpu.max: "150000 100000", "max 100000".
 [[nodiscard]] std::optional<uint32_t> CpusOfQuota(std::string_view cpu_max);
 
-// The folders of a process's cgroup and all its ancestors, whose quotas also apply, for cgroup v1
-// and v2. The arguments are the contents of /proc/self/cgroup and /proc/self/mountinfo.
-[[nodiscard]] std::vector<std::filesystem::path> FoldersOfCpuGroups(const std::string& groups,
-                                                                    const std::string& mounts);
-
 // The smallest CPU quota of these cgroup folders; nullopt if none has a quota.
 [[nodiscard]] std::optional<uint32_t> SmallestQuota(
     const std::vector<std::filesystem::path>& folders);

@@ -157,6 +157,7 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
   const std::string unreached = WhyNobodyGetsHere(setup_).value_or("");
   if (!unreached.empty()) logger_.Write({LogLevel::kWarn, "daemon", unreached, {}});
   ExamineFiles();
+  if (const auto line = DescribeMemory(setup_.file, setup_.memory)) logger_.Write(*line);
   runtime_ = std::make_unique<runtime::Runtime>(
       runtime::Runtime::Options{
           .node = NodeOptions(std::move(recovered), unreached),
@@ -496,6 +497,8 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
   server_->SetMaxConnections(setup_.file.limits.max_connections);
   if (before != setup_.file.limits.max_connections) ExamineFiles();
   server_->SetResponseBudget(setup_.file.limits.max_inflight_bytes);
+  setup_.memory = {MemoryNeededBy(setup_.file), setup.memory.limit_bytes};
+  if (const auto line = DescribeMemory(setup_.file, setup_.memory)) logger_.Write(*line);
   setup_.file.resp.order = setup.file.resp.order;
   if (resp_ != nullptr) resp_->SetSettings(RespSettings());
   CheckCertificates(setup);

@@ -120,7 +120,7 @@ OrFailure<Loaded> LoadFile(const NodeCommandLine& line) {
 
 }  // namespace
 
-OrFailure<Setup> MakeSetup(const NodeCommandLine& line) {
+OrFailure<Setup> MakeSetup(const NodeCommandLine& line, std::optional<uint64_t> memory_limit) {
   auto loaded = LoadFile(line);
   if (auto* failure = std::get_if<ExitError>(&loaded)) return *failure;
   auto& [path, text, parsed] = std::get<Loaded>(loaded);
@@ -135,6 +135,7 @@ OrFailure<Setup> MakeSetup(const NodeCommandLine& line) {
               .stays = line.stays,
               .warnings = rendered};
   if (line.log_file) setup.file.log.file = *line.log_file;
+  setup.memory = ShrinkDefaults(setup.file, text, memory_limit.value_or(0));
   setup.node = config::Resolve(setup.file, *index, line.overrides);
   if (const Status fits = config::CheckOverridden(setup.file, setup.node); !fits.ok()) {
     return Misconfigured(Message(fits));

@@ -6,10 +6,12 @@
 #include <string>
 #include <vector>
 
+#include "common/machine/memory.h"
 #include "config/cluster_file.h"
 #include "config/node_settings.h"
 #include "server/daemon/process/failure.h"
 #include "server/daemon/process/options.h"
+#include "server/daemon/setup/memory_fit.h"
 
 namespace kvd::daemon {
 
@@ -20,10 +22,13 @@ struct Setup {
   std::vector<config::HostPort> join = {};
   bool stays = false;    // --stay: keep running after leaving the cluster.
   std::string warnings;  // Formatted cluster file warnings; may be empty.
+  MemoryFit memory = {};
 };
 
 // Loads the cluster file and selects this node. Fails with kConfiguration, listing all its errors.
-[[nodiscard]] OrFailure<Setup> MakeSetup(const NodeCommandLine& line);
+// Defaults shrink to fit `memory_limit`.
+[[nodiscard]] OrFailure<Setup> MakeSetup(
+    const NodeCommandLine& line, std::optional<uint64_t> memory_limit = machine::MemoryLimit());
 
 // Implements --check-config: validates the cluster file and reports errors like a compiler. If a
 // node is named, also checks what that node needs. `code` is kOk or kConfiguration.

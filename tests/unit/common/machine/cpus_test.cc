@@ -8,6 +8,7 @@
 
 #include <thread>
 
+#include "common/machine/cgroup.h"
 #include "tests/support/files.h"
 
 namespace kvd::machine {
@@ -30,28 +31,27 @@ TEST(CpusTest, WhatSaysNoQuotaIsNone) {
 
 TEST(CpusTest, TheGroupsAroundAServiceCountToo) {
   EXPECT_THAT(
-      FoldersOfCpuGroups("0::/system.slice/kvd@n1.service\n",
-                         "21 1 8:1 / / rw,relatime - ext4 /dev/sda1 rw\n"
-                         "31 22 0:28 / /sys/fs/cgroup rw,nosuid shared:9 - cgroup2 cgroup2 rw\n"),
+      CgroupFolders("cpu", "0::/system.slice/kvd@n1.service\n",
+                    "21 1 8:1 / / rw,relatime - ext4 /dev/sda1 rw\n"
+                    "31 22 0:28 / /sys/fs/cgroup rw,nosuid shared:9 - cgroup2 cgroup2 rw\n"),
       ElementsAre("/sys/fs/cgroup/system.slice/kvd@n1.service", "/sys/fs/cgroup/system.slice",
                   "/sys/fs/cgroup"));
 }
 
 TEST(CpusTest, VersionOneHasAFolderOfTheController) {
-  EXPECT_THAT(
-      FoldersOfCpuGroups("5:cpuset:/elsewhere\n4:cpu,cpuacct:/kvd\n0::/\n",
-                         "32 31 0:30 / /sys/fs/cgroup/cpuset rw - cgroup cgroup rw,cpuset\n"
-                         "33 31 0:31 / /sys/fs/cgroup/cpu rw - cgroup cgroup rw,cpu,cpuacct\n"),
-      ElementsAre("/sys/fs/cgroup/cpu/kvd", "/sys/fs/cgroup/cpu"));
+  EXPECT_THAT(CgroupFolders("cpu", "5:cpuset:/elsewhere\n4:cpu,cpuacct:/kvd\n0::/\n",
+                            "32 31 0:30 / /sys/fs/cgroup/cpuset rw - cgroup cgroup rw,cpuset\n"
+                            "33 31 0:31 / /sys/fs/cgroup/cpu rw - cgroup cgroup rw,cpu,cpuacct\n"),
+              ElementsAre("/sys/fs/cgroup/cpu/kvd", "/sys/fs/cgroup/cpu"));
 }
 
 TEST(CpusTest, AContainerSeesItsOwnGroupWhereGroupsAreMounted) {
   const std::string in_version_1 = "33 31 0:31 /docker/0a /cpu ro - cgroup cgroup rw,cpu\n";
-  EXPECT_THAT(FoldersOfCpuGroups("4:cpu:/docker/0a\n", in_version_1), ElementsAre("/cpu"));
-  EXPECT_THAT(FoldersOfCpuGroups("4:cpu:/docker/0a/in\n", in_version_1),
+  EXPECT_THAT(CgroupFolders("cpu", "4:cpu:/docker/0a\n", in_version_1), ElementsAre("/cpu"));
+  EXPECT_THAT(CgroupFolders("cpu", "4:cpu:/docker/0a/in\n", in_version_1),
               ElementsAre("/cpu/in", "/cpu"));
   for (const char* group : {"0::/\n", "0::/../other\n", ""}) {
-    EXPECT_THAT(FoldersOfCpuGroups(group, "31 22 0:28 / /groups ro - cgroup2 cgroup rw\n"),
+    EXPECT_THAT(CgroupFolders("cpu", group, "31 22 0:28 / /groups ro - cgroup2 cgroup rw\n"),
                 ElementsAre("/groups"))
         << group;
   }

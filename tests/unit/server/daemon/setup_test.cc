@@ -62,6 +62,42 @@ class SetupTest : public ::testing::Test {
       ::testing::TempDir() + "kvd_setup_" + std::to_string(getpid()) + ".yaml";
 };
 
+class MemoryFitTest : public SetupTest {
+ protected:
+  daemon::Setup Within(uint64_t limit_mib, const std::string& settings = "") {
+    Write(kThreeNodes + settings);
+    return std::get<daemon::Setup>(MakeSetup(LineFor("n1"), limit_mib * config::kMiB));
+  }
+};
+
+TEST_F(MemoryFitTest, DefaultsThatFitStay) {
+  EXPECT_EQ(Within(0).memory.needed_bytes, 1196 * config::kMiB);
+  EXPECT_EQ(Within(1600).memory.needed_bytes, 1196 * config::kMiB);
+}
+
+TEST_F(MemoryFitTest, DefaultsShrinkToThreeQuartersOfTheLimit) {
+  const auto setup = Within(1024);
+  EXPECT_EQ(setup.file.storage.block_cache, 128 * config::kMiB);
+  EXPECT_EQ(setup.file.storage.write_buffer, 16 * config::kMiB);
+  EXPECT_EQ(setup.file.limits.max_inflight_bytes, 128 * config::kMiB);
+  EXPECT_EQ(DescribeMemory(setup.file, setup.memory)->level, LogLevel::kInfo);
+  EXPECT_TRUE(Within(512).memory.fits());
+}
+
+TEST_F(MemoryFitTest, AnExplicitSettingStaysEvenIfItEqualsTheDefault) {
+  const auto setup = Within(1024, "storage: { block_cache: 256MiB }");
+  EXPECT_EQ(setup.file.storage.block_cache, 256 * config::kMiB);
+  EXPECT_TRUE(setup.memory.fits());
+}
+
+TEST_F(MemoryFitTest, SettingsThatDoNotFitAreAWarning) {
+  const auto setup = Within(1024, "limits: { max_inflight_bytes: 1GiB }");
+  EXPECT_EQ(setup.file.storage.block_cache, 16 * config::kMiB);
+  const LogLine line = *DescribeMemory(setup.file, setup.memory);
+  EXPECT_EQ(line.level, LogLevel::kWarn);
+  EXPECT_THAT(line.message, HasSubstr("2.3 GiB of memory, and its cgroup allows 1 GiB"));
+}
+
 TEST_F(SetupTest, NodeIsTheOneOfTheFlag) {
   const daemon::Setup setup = Made(LineFor("n2"));
   EXPECT_EQ(setup.node.name, "n2");
