@@ -43,12 +43,13 @@ class HealthService::Watch {
     auto* queue = &owner.loop_.queue();
     watch->context_.AsyncNotifyWhenDone(&watch->gone_);
     owner.service_.RequestServerStream(owner.watch_, &watch->context_, &watch->request_,
-                                       &watch->writer_, queue, &watch->matched_);
+                                       &watch->writer_, &owner.loop_.watch_queue(), queue,
+                                       &watch->matched_);
   }
 
   // Sends the status if it has changed. Otherwise finishes the stream if the node is stopping.
   void Tell() {
-    if (writing_ || finishing_ || over_) return;
+    if (writing_ || finishing_ || is_finished_ || over_) return;
     const auto status = owner_.StatusOf(request_.service());
     if (status != sent_) {
       sent_ = status;
@@ -83,6 +84,7 @@ class HealthService::Watch {
 
   void OnFinished() {
     finishing_ = false;
+    is_finished_ = true;
     DeleteIfDone();
   }
 
@@ -108,6 +110,7 @@ class HealthService::Watch {
   int sent_ = -1;
   bool writing_ = false;
   bool finishing_ = false;
+  bool is_finished_ = false;
   bool over_ = false;
 };
 

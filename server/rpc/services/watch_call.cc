@@ -12,7 +12,8 @@ void WatchCall::New(const Service& service) {
   auto* call = new WatchCall(service);
   call->context_.AsyncNotifyWhenDone(&call->gone_);
   service.service.RequestServerStream(index, &call->context_, &call->request_, &call->stream_,
-                                      &service.loop.queue(), &call->began_);
+                                      &service.loop.watch_queue(), &service.loop.queue(),
+                                      &call->began_);
 }
 
 void WatchCall::Began(bool ok) {

@@ -50,8 +50,9 @@ class BytesService : public Api::Service {
   template <typename Request>
   void RequestServerStream(int method, grpc::ServerContext* context, Request* request,
                            grpc::internal::ServerAsyncStreamingInterface* stream,
-                           grpc::ServerCompletionQueue* queue, void* tag) {
-    this->RequestAsyncServerStreaming(method, context, request, stream, queue, queue, tag);
+                           grpc::CompletionQueue* call_queue, grpc::ServerCompletionQueue* queue,
+                           void* tag) {
+    this->RequestAsyncServerStreaming(method, context, request, stream, call_queue, queue, tag);
   }
   void RequestStream(int method, grpc::ServerContext* context,
                      grpc::internal::ServerAsyncStreamingInterface* stream,

@@ -88,6 +88,8 @@ std::unique_ptr<grpc::Server> EventLoop::Serve(grpc::ServerBuilder& builder) {
   auto own = builder.AddCompletionQueue();
   if (queue_ == nullptr) {
     queue_ = std::move(own);
+    watch_queue_ =
+        std::make_unique<RelayQueue>([this] { PostAtOnce([this] { HandleRelayed(); }); });
     return builder.BuildAndStart();
   }
   unused_.push_back(std::move(own));
@@ -140,6 +142,12 @@ void EventLoop::HandleReadyEvents(Next next) {
   rounds_.RoundOfGathered();
 }
 
+void EventLoop::HandleRelayed() {
+  for (const auto& [tag, ok] : watch_queue_->TakeBatch()) {
+    static_cast<Completion*>(tag)->Proceed(ok);
+  }
+}
+
 void EventLoop::Post(std::function<void()> function) {
   PostAt(gpr_now(GPR_CLOCK_REALTIME), std::move(function));
 }
@@ -183,6 +191,7 @@ void EventLoop::Stop() {
     Drain(*queue);
   }
   unused_.clear();
+  watch_queue_.reset();  // The calls that were requested on `queue_` kept it open until here.
   queue_.reset();
 }
 

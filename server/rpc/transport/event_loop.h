@@ -1,9 +1,9 @@
-// The process's only gRPC completion queue, and the one thread that polls it. Every call, response
-// and frame passes through this queue.
+// The process's only polling completion queue, and the one thread that polls it. Every call,
+// response and frame passes through this thread.
 //
 // gRPC keeps all sockets in one poll set. If a second thread waited in gRPC, for whatever reason,
 // each event would wake it too, which costs more than the event itself. That is why kvd has no
-// callback services and no second queue.
+// callback services and no second queue that polls.
 //
 // Owns: the queue and the thread. Threading: thread-safe. Completions run on the loop's thread, and
 // must not block.
@@ -21,6 +21,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "server/rpc/transport/relay_queue.h"
 #include "server/runtime/round_runner.h"
 
 namespace kvd::rpc {
@@ -77,6 +78,11 @@ class EventLoop {
 
   [[nodiscard]] grpc::ServerCompletionQueue& queue() { return *queue_; }
 
+  // The queue for streams that are many and mostly idle. Debian's gRPC searches all open calls of a
+  // queue at each completion, so on queue() they would slow every other call. Their completions
+  // also run on the loop's thread.
+  [[nodiscard]] grpc::CompletionQueue& watch_queue() { return *watch_queue_; }
+
  private:
   using Status = grpc::CompletionQueue::NextStatus;
   struct Next {
@@ -89,10 +95,12 @@ class EventLoop {
   void Run();
   Next Await(gpr_timespec deadline);
   void HandleReadyEvents(Next next);
+  void HandleRelayed();
 
   runtime::RoundRunner& rounds_;
   std::unique_ptr<grpc::ServerCompletionQueue> queue_;
   std::vector<std::unique_ptr<grpc::ServerCompletionQueue>> unused_;  // Extra queues, never polled.
+  std::unique_ptr<RelayQueue> watch_queue_;
   std::thread thread_;
   absl::Mutex mu_;
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;

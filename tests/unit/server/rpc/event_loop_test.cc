@@ -1,13 +1,16 @@
 #include "server/rpc/transport/event_loop.h"
 
+#include <grpcpp/alarm.h>
 #include <grpcpp/generic/async_generic_service.h>
 #include <grpcpp/server.h>
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <vector>
 
 #include "absl/synchronization/notification.h"
 #include "server/runtime/steady_clock.h"
+#include "tests/unit/server/rpc/nothing_is_due.h"
 
 namespace kvd::rpc {
 namespace {
@@ -50,6 +53,29 @@ TEST(EventLoopTest, SleepsUntilSomethingIsDue) {
   server->Shutdown();
   loop.Stop();
   EXPECT_LT(watch.early_rounds, 10);
+}
+
+TEST(EventLoopTest, RunsEveryCompletionOfTheWatchQueue) {
+  NothingIsDue rounds;
+  EventLoop loop(rounds);
+  grpc::AsyncGenericService service;
+  grpc::ServerBuilder builder;
+  builder.RegisterAsyncGenericService(&service);
+  const auto server = loop.Serve(builder);
+  loop.Start();
+  std::vector<grpc::Alarm> alarms(1000);
+  size_t completed = 0;
+  absl::Notification done;
+  Tag tag([&](bool ok) {
+    EXPECT_TRUE(ok && loop.IsCurrent());
+    if (++completed == alarms.size()) done.Notify();
+  });
+  for (grpc::Alarm& alarm : alarms) {
+    alarm.Set(&loop.watch_queue(), gpr_inf_past(GPR_CLOCK_MONOTONIC), &tag);
+  }
+  done.WaitForNotification();
+  server->Shutdown();
+  loop.Stop();
 }
 
 }  // namespace
