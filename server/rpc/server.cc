@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/time/clock.h"
+#include "server/rpc/peer/handshake_timeout.h"
 #include "server/rpc/transport/channel.h"
 #include "server/rpc/transport/goaway.h"
 #include "server/runtime/steady_clock.h"
@@ -40,9 +41,10 @@ class WithoutReflection final : public grpc::ServerBuilderOption {
   }
 };
 
-void Configure(grpc::ServerBuilder& builder) {
+void Configure(grpc::ServerBuilder& builder, Duration handshake_timeout) {
   // Limits how long a connection that never completes its handshake occupies a slot.
-  builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, 10000);
+  builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
+                             static_cast<int>(Milliseconds(handshake_timeout)));
   // Limits the calls in flight per connection. Further calls queue in the client.
   builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, 1024);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, 60000);
@@ -130,7 +132,7 @@ Status Server::StartClientServer() {
   grpc::EnableDefaultHealthCheckService(false);
   grpc::reflection::InitProtoReflectionServerBuilderPlugin();
   grpc::ServerBuilder builder;
-  Configure(builder);
+  Configure(builder, /*handshake_timeout=*/std::chrono::seconds(10));
   if (!options_.reflection) builder.SetOption(std::make_unique<WithoutReflection>());
   // This limit is above kvd's own, so that a slightly oversized message reaches BytesService and
   // gets a helpful refusal. Beyond this limit, gRPC stops decompressing and rejects the message.
@@ -150,7 +152,7 @@ Status Server::StartClientServer() {
 
 Status Server::StartPeerServer() {
   grpc::ServerBuilder builder;
-  Configure(builder);
+  Configure(builder, HandshakeTimeout(options_.peer_connect).longest());
   builder.SetOption(std::make_unique<WithoutReflection>());
   builder.SetMaxReceiveMessageSize(kMaxFrameBytes);
   builder.SetMaxSendMessageSize(kMaxFrameBytes);

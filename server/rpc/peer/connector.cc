@@ -1,11 +1,14 @@
 #include "server/rpc/peer/connector.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <chrono>
 #include <utility>
 #include <vector>
 
 #include "absl/time/clock.h"
+#include "config/units.h"
 #include "server/rpc/peer/probe.h"
 #include "server/rpc/transport/channel.h"
 #include "server/runtime/thread_name.h"
@@ -32,15 +35,31 @@ void Connector::Run() {
   runtime::NameThread("kvd-link");
   uint64_t opened = 0;
   Duration pause = options_.retry_soon;
+  bool listened = false;
   while (peer_->AwaitDown()) {
     const auto found = FindAnyone();
-    if (found && peer_->target().dial) Dial(*found);
+    const bool has_changed = std::exchange(listened, found.has_value()) != found.has_value();
+    if (has_changed || !failing_since_ || opened != peer_->opened()) failing_since_ = clock_.Now();
+    if (!found) {
+      Explain(
+          "the peer accepts no connection; check that it runs, and that its peer_address resolves "
+          "and passes the firewalls");
+    } else if (peer_->target().dial) {
+      Dial(*found);
+    } else {
+      Explain("the peer listens, but has not connected to this node; see its log");
+    }
     const uint64_t before = std::exchange(opened, peer_->opened());
     // If the peer listens but no link opens, it is probably busy. Probe it less often, because it
     // must later accept the connection of every probe.
     const Duration longest = found ? options_.redial_every : options_.retry_every;
     pause = opened != before ? options_.retry_soon : std::min(2 * pause, longest);
-    if (opened != before) timeout_ = options_.first_look;
+    if (opened != before) {
+      timeout_ = options_.first_look;
+      handshake_.Reset();
+      failing_since_.reset();
+      explained_.clear();
+    }
     AwaitSettledOr(pause);
   }
   over_ = true;
@@ -94,8 +113,11 @@ std::optional<std::string> Connector::FindAnyone() {
 // Returns when the dialled link has ended and gRPC has released it.
 void Connector::Dial(const std::string& grpc_target) {
   const node::LinkTarget& target = peer_->target();
-  const auto channel = NewPeerChannel(grpc_target, options_.credentials.ToNode(target.name),
-                                      options_.connect_timeout);
+  const Duration timeout = handshake_.current();
+  const uint64_t opened = peer_->opened();
+  const Instant begun = clock_.Now();
+  const auto channel =
+      NewPeerChannel(grpc_target, options_.credentials.ToNode(target.name), timeout);
   const auto stub = ::kvd::peer::v1::Peer::NewStub(channel);
   const auto link = DialledLink::New(peer_, *stub,
                                      {.cluster_id = cluster_id_.ToString(),
@@ -103,17 +125,41 @@ void Connector::Dial(const std::string& grpc_target) {
                                       .to = target.uuid.ToString()},
                                      loop_);
   // Also stop waiting if the call fails early, which happens if the peer's process is just dying.
-  AwaitSettledOr(options_.connect_timeout, link.get());
+  AwaitSettledOr(timeout, link.get());
   peer_->AwaitEndOf(*link);
   link->Cancel();
   link->AwaitDone();
-  NoteRefusal(link->status());
+  const grpc::Status& status = link->status();
+  if (!status.error_details().empty()) return NoteRefusal(status);
+  if (peer_->opened() != opened) return;
+  if (!handshake_.OnFailed(clock_.Now() - begun)) {
+    return Explain(
+        fmt::format("the connection failed ({}); see the peer's log", status.error_message()));
+  }
+  Explain(
+      fmt::format("the handshake took more than {}, and the next may take {}; check the load of "
+                  "both nodes and of the network",
+                  config::FormatDuration(timeout), config::FormatDuration(handshake_.current())));
+}
+
+// Says nothing at first, because links are down for a moment whenever a node restarts.
+void Connector::Explain(const std::string& why) {
+  const Instant now = clock_.Now();
+  const auto pause = std::chrono::seconds(why == explained_ ? 600 : 10);
+  if (now - *failing_since_ < options_.connect_timeout || now < explained_at_ + pause) return;
+  if (peer_->IsSettled()) return;
+  explained_ = why;
+  explained_at_ = now;
+  const node::LinkTarget& target = peer_->target();
+  logger_.Write({LogLevel::kWarn,
+                 "rpc",
+                 "link does not open: " + why,
+                 {{"peer", target.name}, {"peer_address", target.peer_address}}});
 }
 
 // Logs that the peer refused a link. A refusal may be transient, because nodes learn of membership
-// changes at different times. A status without details only reports a lost connection.
+// changes at different times.
 void Connector::NoteRefusal(const grpc::Status& status) {
-  if (status.error_details().empty()) return;
   const uint64_t opened = std::exchange(refused_after_, peer_->opened());
   const bool is_known = std::exchange(refusal_, status.error_message()) == status.error_message();
   if (is_known && opened == refused_after_) return;

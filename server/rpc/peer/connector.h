@@ -1,6 +1,7 @@
 // Connects this node to one peer whenever there is no link. Only one node of a pair opens the link,
 // but both first probe the peer's addresses with plain TCP connections. Two refusals in a row
-// indicate that the peer's process is gone, and are reported to the node.
+// indicate that the peer's process is gone, and are reported to the node. If a link stays down, the
+// log says why.
 //
 // Owns: a thread, which sleeps while the link is up. gRPC's channels are created and destroyed on
 // it.
@@ -19,9 +20,11 @@
 #include "common/log.h"
 #include "common/uuid.h"
 #include "server/rpc/peer/directory.h"
+#include "server/rpc/peer/handshake_timeout.h"
 #include "server/rpc/peer/peer_link.h"
 #include "server/rpc/transport/credentials.h"
 #include "server/rpc/transport/event_loop.h"
+#include "server/runtime/steady_clock.h"
 
 namespace kvd::rpc {
 
@@ -30,7 +33,7 @@ class Connector {
   struct Options {
     const Credentials& credentials;
     Uuid self;
-    Duration connect_timeout;
+    Duration connect_timeout;  // Of the first attempt; see HandshakeTimeout.
 
     // The timeout of the first probe. It doubles with each further probe, up to `connect_timeout`.
     // It is short so that, for a peer that has moved, the second address is tried soon.
@@ -59,6 +62,7 @@ class Connector {
   void Dial(const std::string& grpc_target);
   void AwaitSettledOr(Duration timeout, Link* dialled = nullptr) const;
   void NoteRefusal(const grpc::Status& status);
+  void Explain(const std::string& why);
 
   const Options options_;
   const Uuid cluster_id_;
@@ -70,6 +74,11 @@ class Connector {
   Duration timeout_;            // The timeout of the next probe.
   std::string refusal_;         // The peer's latest refusal message, kept to avoid logging repeats.
   uint64_t refused_after_ = 0;  // How many links had been opened when `refusal_` arrived.
+  const runtime::SteadyClock clock_;
+  HandshakeTimeout handshake_{options_.connect_timeout};
+  std::optional<Instant> failing_since_;  // Begins anew when the peer starts or stops listening.
+  std::string explained_;                 // The reason that was logged last.
+  Instant explained_at_ = Instant::min();
   std::atomic<bool> over_ = false;
   std::thread thread_;  // Declared last, because it uses all other members.
 };

@@ -43,6 +43,7 @@ struct HelloClient::Call final : Completion {
   const std::string target;
   HelloClient& owner;
   const Credentials& credentials;
+  const std::chrono::steady_clock::time_point begun = std::chrono::steady_clock::now();
   bool is_in_flight = true;  // The call has not ended. Guarded by `owner.mu_`.
   bool is_welcome = false;   // The peer responded without a refusal.
   std::shared_ptr<grpc::Channel> channel;
@@ -144,7 +145,7 @@ void HelloClient::SendHello(const topology::FoundingEffects::Hello& hello) {
   const auto target = TargetOf(hello);
   if (!target) return;
   const auto call = std::make_shared<Call>(hello, *target, *this);
-  call->context.set_deadline(std::chrono::system_clock::now() + timeout_);
+  Duration timeout{};
   std::shared_ptr<Call> previous;  // Destroyed here, not under the lock.
   {
     const runtime::EffectLock lock(&mu_);
@@ -152,13 +153,15 @@ void HelloClient::SendHello(const topology::FoundingEffects::Hello& hello) {
     std::shared_ptr<Call>& last = calls_[hello.name];
     if (last != nullptr && last->is_in_flight) return;
     previous = std::exchange(last, call);
+    timeout = timeouts_.try_emplace(hello.name, timeout_).first->second.current();
   }
+  call->context.set_deadline(std::chrono::system_clock::now() + timeout);
   // Reuse the previous channel only if its call succeeded. After a failure, gRPC would delay
   // reconnecting, and the channel may still use outdated certificates.
   const bool is_connected =
       previous != nullptr && previous->is_welcome && previous->target == *target;
   call->channel =
-      is_connected ? previous->channel : NewPeerChannel(*target, credentials_.ToNode(""), timeout_);
+      is_connected ? previous->channel : NewPeerChannel(*target, credentials_.ToNode(""), timeout);
   call->stub = peer_pb::Peer::NewStub(call->channel);
   call->reader = call->stub->AsyncHello(&call->context, ToProto(hello.request), &loop_.queue());
   call->reader->Finish(&call->response, &call->status, static_cast<Completion*>(call.get()));
@@ -170,6 +173,11 @@ void HelloClient::End(Call& call) {
     const runtime::EffectLock lock(&mu_);
     if (!stopping_) {
       call.is_in_flight = false;
+      if (call.status.ok()) {
+        timeouts_.erase(call.name);
+      } else {
+        timeouts_.at(call.name).OnFailed(std::chrono::steady_clock::now() - call.begun);
+      }
       ended = calls_.at(call.name);
       if (is_member_) calls_.erase(call.name);
     }

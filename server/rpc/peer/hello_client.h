@@ -17,6 +17,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "server/rpc/peer/directory.h"
+#include "server/rpc/peer/handshake_timeout.h"
 #include "server/rpc/transport/credentials.h"
 #include "server/rpc/transport/event_loop.h"
 #include "server/runtime/runtime.h"
@@ -26,7 +27,7 @@ namespace kvd::rpc {
 
 class HelloClient {
  public:
-  // `timeout` covers both connecting and the response.
+  // `timeout` covers both connecting and the response. It grows as a HandshakeTimeout.
   HelloClient(Duration timeout, const Credentials& credentials, EventLoop& loop,
               runtime::Runtime& runtime);
   ~HelloClient();
@@ -56,6 +57,7 @@ class HelloClient {
   absl::Mutex mu_;
   // The latest call to each node, by node name.
   std::map<std::string, std::shared_ptr<Call>> calls_ ABSL_GUARDED_BY(mu_);
+  std::map<std::string, HandshakeTimeout> timeouts_ ABSL_GUARDED_BY(mu_);
   Directory directory_ ABSL_GUARDED_BY(mu_);
   bool is_member_ ABSL_GUARDED_BY(mu_) = false;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;

@@ -9,7 +9,7 @@ namespace kvd::rpc {
 void Handover::Pass(security::OnHandshakeFailed on_failed, absl::FunctionRef<void()> give,
                     absl::FunctionRef<bool()> is_closed) {
   constexpr absl::Duration kStep = absl::Milliseconds(1);
-  constexpr int kSteps = 10'000;  // 10 s in total, which is gRPC's handshake timeout.
+  constexpr int kSteps = 10'000;  // 10 s in total.
   {
     const absl::MutexLock lock(&mu_);
     waiting_ = std::move(on_failed);

@@ -155,7 +155,7 @@ int LinksWorld::Lines::Count(const std::string& text) const {
       lines_, [&](const std::string& line) { return line.find(text) != std::string::npos; }));
 }
 
-LinksWorld::LinksWorld(Duration redial_every)
+LinksWorld::LinksWorld(Duration redial_every, Duration connect_timeout)
     : topology_(topology::FoundTopology(topology::UuidOf(0xcc), topology::TermsOf(kNodes),
                                         topology::CardsOf(kNodes))),
       data_dir_(storage::DataDir::Open(temp_ / "n2").value()),
@@ -169,9 +169,10 @@ LinksWorld::LinksWorld(Duration redial_every)
                log_, *data_dir_, machines_, clock_, logger_),
       links_({.credentials = plaintext_,
               .self = topology::UuidOf(kSelf),
-              .connect_timeout = std::chrono::seconds(5),
+              .connect_timeout = connect_timeout,
               .redial_every = redial_every},
-             loop_, runtime_, logger_) {
+             loop_, runtime_, logger_),
+      hello_client_(connect_timeout, plaintext_, loop_, runtime_) {
   int port = 0;
   grpc::ServerBuilder builder;
   builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);

@@ -95,7 +95,8 @@ class DiallingPeer {
 // Node n2 of a cluster of n1 to n4. It has its topology, and links only with those the test says.
 class LinksWorld {
  public:
-  explicit LinksWorld(Duration redial_every = std::chrono::milliseconds(5));
+  explicit LinksWorld(Duration redial_every = std::chrono::milliseconds(5),
+                      Duration connect_timeout = std::chrono::seconds(60));
   ~LinksWorld();
 
   void SetTargets(std::vector<node::LinkTarget> targets,
@@ -160,7 +161,7 @@ class LinksWorld {
   EventLoop loop_{runtime_};
   Credentials plaintext_;
   Links links_;
-  HelloClient hello_client_{std::chrono::seconds(60), plaintext_, loop_, runtime_};
+  HelloClient hello_client_;
   Refusals refusals_{logger_, clock_};
   PeerService service_{loop_, runtime_, links_, plaintext_, refusals_};
   Wire wire_{links_};
