@@ -60,6 +60,12 @@ bool IsOutage(const Reply& reply) {
                               reply.text.starts_with(CodeOf(Reason::kOverloaded)));
 }
 
+size_t FootprintOf(const Reply& reply) {
+  size_t bytes = sizeof reply + reply.text.size();
+  for (const Reply& item : reply.items) bytes += FootprintOf(item);
+  return bytes;
+}
+
 void Encode(const Reply& reply, Protocol protocol, std::string& out) {
   using Kind = Reply::Kind;
   const bool is_resp3 = protocol == Protocol::kResp3;

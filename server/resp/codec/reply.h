@@ -67,6 +67,9 @@ struct Reply {
 // Whether `reply` is such an error.
 [[nodiscard]] bool IsOutage(const Reply& reply);
 
+// The memory that `reply` takes. Its encoding is smaller.
+[[nodiscard]] size_t FootprintOf(const Reply& reply);
+
 // Appends `reply` to `out`.
 void Encode(const Reply& reply, Protocol protocol, std::string& out);
 

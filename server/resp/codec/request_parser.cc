@@ -17,6 +17,12 @@ RequestParser::Malformed TooLarge(std::string_view what, size_t max_bytes) {
   return {fmt::format("{}: a request may have {}", what, FormatBytes(max_bytes))};
 }
 
+// A string that has grown piece by piece may take twice the memory that is counted for it.
+void DropSpareCapacity(std::string& text) {
+  constexpr size_t kMaxSpareBytes = 4096;
+  if (text.capacity() - text.size() > kMaxSpareBytes) text.shrink_to_fit();
+}
+
 bool IsBlank(char c) {
   return c == ' ' || c == '\t' || c == '\r';
 }
@@ -98,6 +104,7 @@ Parsed RequestParser::Next(std::string_view& input, size_t max_bytes) {
     if (line.ends_with('\r')) line.remove_suffix(1);
     parsed = OnLine(line, max_bytes);
     line_.clear();
+    DropSpareCapacity(line_);
   }
   return parsed;
 }
@@ -141,6 +148,7 @@ Parsed RequestParser::ReadBulk(std::string_view& input) {
   if (bulk_left_ > 0) return NeedsMore{};
   if (!word.ends_with("\r\n")) return Malformed{"a bulk string is longer than its length says"};
   word.resize(word.size() - 2);
+  DropSpareCapacity(word);
   if (--words_left_ > 0) return NeedsMore{};
   announced_ = 0;
   return std::exchange(words_, {});

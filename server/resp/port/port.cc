@@ -163,11 +163,9 @@ std::optional<std::string> Port::WhyNotOneMore() {
         "the open files)",
         most);
   }
-  uint64_t bytes = 0;
-  for (const auto& orphan : orphans_) bytes += orphan.expired() ? 0 : orphan.lock()->bytes();
+  const uint64_t bytes = commons_.running_bytes;
   if (bytes <= limits.max_inflight_bytes) return std::nullopt;
-  return fmt::format("commands of closed connections still take {} (limits.max_inflight_bytes)",
-                     FormatBytes(bytes));
+  return fmt::format("running commands take {} (limits.max_inflight_bytes)", FormatBytes(bytes));
 }
 
 void Port::Read(uint64_t id, Connection& connection) {
@@ -181,8 +179,10 @@ void Port::Read(uint64_t id, Connection& connection) {
   if (connection.session == nullptr) OpenSession(id, connection);
   if (read.has_ended) return connection.session->OnClientLeft();
   connection.session->OnInput({buffer_.data(), read.bytes});
-  if (connection.session->spoke_http())
-    Close(id, "it speaks HTTP or gRPC, and this is resp_listen");
+  if (connection.session->spoke_http()) {
+    return Close(id, "it speaks HTTP or gRPC, and this is resp_listen");
+  }
+  KeepBudget(connection);  // Before its tasks begin, and can no longer be dropped.
 }
 
 void Port::OpenSession(uint64_t id, Connection& connection) {
@@ -210,7 +210,7 @@ void Port::Serve(uint64_t id) {
     if (connection.has_hung_up) session->OnClientHungUp();
     session->Advance();
     ReportWrongDatabase(connection);
-    const size_t unsent = session->unsent().size();
+    const size_t unsent = session->unsent_bytes();
     const auto written = unsent > 0 ? connection.socket.Write(session->unsent()) : Socket::Moved();
     session->OnSent(written.bytes);
     if (written.is_broken || (session->is_over() && connection.socket.Linger())) return Close(id);
@@ -220,15 +220,13 @@ void Port::Serve(uint64_t id) {
     // A flush has to learn that its client has left. EPOLLRDHUP stays set, so it is awaited once.
     if (!session->wants_input()) events = connection.has_hung_up ? 0 : uint32_t{EPOLLRDHUP};
     if (written.bytes < unsent) events |= EPOLLOUT;
-    bytes_ += session->bytes();
-    bytes_ -= std::exchange(connection.bytes, session->bytes());
   } else if (stop_at_) {
     return Close(id);
   }
   if (std::exchange(connection.events, events) != events) {
     Watch(EPOLL_CTL_MOD, connection.socket.fd(), events, id);
   }
-  KeepBudget();
+  if (connection.session != nullptr) KeepBudget(connection);
 }
 
 // Libraries hide a refused SELECT, so the operator may be the only one who can notice it.
@@ -239,12 +237,17 @@ void Port::ReportWrongDatabase(Connection& connection) {
   options_.on_wrong_database(connection.host);
 }
 
-void Port::KeepBudget() {
+void Port::KeepBudget(Connection& changed) {
+  constexpr size_t kHarmlessBytes = 4096;
+  const size_t before = std::exchange(changed.bytes, changed.session->bytes());
+  bytes_ = bytes_ - before + changed.bytes;
   const uint64_t budget = backend_.settings().limits.max_inflight_bytes;
   // A client that is alone may still get the largest reply.
-  while (bytes_ > budget && (connections_.size() > 1 || bytes_ > 2 * Workspace::kMaxWork)) {
+  while (bytes_ + commons_.running_bytes > budget &&
+         (connections_.size() > 1 || bytes_ > 2 * Workspace::kMaxWork)) {
     const auto largest = std::ranges::max_element(
         connections_, {}, [](const auto& one) { return one.second->bytes; });
+    if (largest->second->bytes <= kHarmlessBytes) return;
     Close(largest->first,
           fmt::format("it holds {} of requests and unread replies, and all together more than {} "
                       "(limits.max_inflight_bytes)",
@@ -256,8 +259,8 @@ void Port::Tick() {
   const bool knows_cluster = backend_.cluster().partitions > 0;
   backend_.After(knows_cluster ? kTickEvery : kTickEvery / 10, [this] { Tick(); });
   backend_.LookAtCluster();
-  std::erase_if(orphans_, [](const auto& orphan) { return orphan.expired(); });
-  held_bytes_.Set(bytes_);
+  held_bytes_.Set(bytes_ + commons_.running_bytes + commons_.walk_memory.bytes() +
+                  commons_.reply_memory.bytes());
   conflicts_.Set(commons_.scheduler.conflicts());
   std::vector<uint64_t> strangers;
   const Instant now = backend_.Now();
@@ -277,8 +280,7 @@ void Port::Close(uint64_t id, std::string_view why_dropped) {
   const std::shared_ptr<Session>& session = connection->session;
   bytes_ -= connection->bytes;
   open_connections_.Subtract(1);
-  if (session != nullptr) session->OnClientLeft();
-  if (session.use_count() > 1) orphans_.push_back(session);
+  if (session != nullptr) session->Close();
   if (why_dropped.empty() && session != nullptr &&
       session->dialogue().client().wrong_passwords > 0) {
     why_dropped = "it has given a wrong user or password";

@@ -2,7 +2,8 @@
 // README.md explains how a command is served.
 //
 // All connections together may hold limits.max_inflight_bytes. Beyond that the one that holds most
-// is closed, so that a client that does not read harms no other.
+// is closed, so that a client that does not read harms no other. Running commands count too, but
+// closing would not free them. What they collect is limited by a MemoryPool.
 //
 // Owns: one thread, which does all of this. Threading: its methods are for one other thread.
 #pragma once
@@ -101,7 +102,7 @@ class Port {
   void MarkDue(uint64_t id);
   void Serve(uint64_t id);
   void ReportWrongDatabase(Connection& connection);
-  void KeepBudget();
+  void KeepBudget(Connection& changed);
   [[nodiscard]] std::optional<std::string> WhyNotOneMore();
   void Tick();
   void Close(uint64_t id, std::string_view why_dropped = "");
@@ -118,9 +119,7 @@ class Port {
   uint64_t last_id_;
   std::vector<uint64_t> due_;  // The connections that have something to do.
   std::vector<char> buffer_;
-  uint64_t bytes_ = 0;
-  std::vector<std::weak_ptr<Session>>
-      orphans_;  // Their connections are closed, and tasks still run.
+  uint64_t bytes_ = 0;  // Of all sessions, without their running tasks.
   std::optional<Instant> stop_at_;
   std::thread thread_;
 

@@ -240,9 +240,13 @@ Task Dialogue::EvalSha(Words& words) {
   return InterpretCall(*FindCommand(kMayWrite ? "eval" : "eval_ro"), std::move(words));
 }
 
-Task Dialogue::Reset(Words& /*words*/) {
+void Dialogue::DropTransaction() {
   multi_.reset();
   (void)TakeWatched();
+}
+
+Task Dialogue::Reset(Words& /*words*/) {
+  DropTransaction();
   wants_other_database_ = false;
   client_.user.reset();
   client_.protocol = Protocol::kResp2;

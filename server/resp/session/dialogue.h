@@ -31,6 +31,9 @@ class Dialogue {
   // One task, but for a DEL or EXISTS of more keys than one round takes.
   [[nodiscard]] absl::InlinedVector<Task, 1> Interpret(Words words);
 
+  // Drops an open MULTI and what is watched.
+  void DropTransaction();
+
   [[nodiscard]] const Client& client() const { return client_; }
   [[nodiscard]] bool is_authenticated() const {
     return client_.CallerUnder(backend_.settings()).has_value();

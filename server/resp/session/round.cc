@@ -29,8 +29,9 @@ node::Command CommandOf(std::vector<node::KeyWrite> writes) {
 
 }  // namespace
 
-Round::Round(Backend& backend, std::vector<Task*> tasks, Ended ended)
+Round::Round(Backend& backend, MemoryPool& memory, std::vector<Task*> tasks, Ended ended)
     : backend_(backend),
+      memory_(memory),
       tasks_(std::move(tasks)),
       ended_(std::move(ended)),
       give_up_at_(backend.Now() + kPatience) {
@@ -39,8 +40,8 @@ Round::Round(Backend& backend, std::vector<Task*> tasks, Ended ended)
   SortUnique(reads_);
 }
 
-void Round::Start(Backend& backend, std::vector<Task*> tasks, Ended ended) {
-  const auto round = std::make_shared<Round>(backend, std::move(tasks), std::move(ended));
+void Round::Start(Backend& backend, MemoryPool& memory, std::vector<Task*> tasks, Ended ended) {
+  const auto round = std::make_shared<Round>(backend, memory, std::move(tasks), std::move(ended));
   const auto sum = round->SumOfSteps();
   if (!sum) return round->Read();
   node::KeyWrite increment{.key = std::string(round->reads_.front()),
@@ -113,7 +114,23 @@ void Round::Compute(Workspace& workspace) {
   }
   std::vector<node::KeyWrite> changes = workspace.Changes();
   if (changes.empty()) return End();
+  constexpr uint64_t kSmallReplyBytes = 1024;
+  uint64_t bytes = 0;
+  for (const Reply& reply : replies_) bytes += FootprintOf(reply);
+  const bool are_large = bytes > kSmallReplyBytes * replies_.size();
+  if (are_large && !memory_.TryGrow(share_, bytes)) return AwaitMemory(bytes);
   Ask(CommandOf(std::move(changes)), &Round::OnCommitted);
+}
+
+// Nothing is written yet, so the round drops its replies, and begins again in its turn.
+void Round::AwaitMemory(uint64_t bytes) {
+  replies_.clear();
+  memory_.Grow(share_, bytes, [self = shared_from_this()] {
+    if (self->TryAgainAfter(Duration::zero())) return;
+    self->OnRefused({.reason = Reason::kOverloaded,
+                     .message = "the replies of other writes take this node's memory "
+                                "(limits.max_inflight_bytes); not written, try again"});
+  });
 }
 
 void Round::OnCommitted(node::Result result) {
@@ -153,6 +170,7 @@ bool Round::TryAgainAfter(Duration pause) {
 }
 
 void Round::End() {
+  memory_.Release(share_);
   for (size_t i = 0; i < replies_.size(); ++i) tasks_[i]->reply = std::move(replies_[i]);
   ended_(report_);
 }

@@ -38,9 +38,9 @@ class Round : public std::enable_shared_from_this<Round> {
   using Ended = absl::AnyInvocable<void(const Report&)>;
 
   // The tasks must live until `ended` is called, which is never within this call.
-  static void Start(Backend& backend, std::vector<Task*> tasks, Ended ended);
+  static void Start(Backend& backend, MemoryPool& memory, std::vector<Task*> tasks, Ended ended);
 
-  Round(Backend& backend, std::vector<Task*> tasks, Ended ended);
+  Round(Backend& backend, MemoryPool& memory, std::vector<Task*> tasks, Ended ended);
 
  private:
   void Ask(node::Operation operation, void (Round::*then)(node::Result));
@@ -52,12 +52,15 @@ class Round : public std::enable_shared_from_this<Round> {
   void Read();
   void OnRead(node::Result result);
   void Compute(Workspace& workspace);
+  void AwaitMemory(uint64_t bytes);
   void OnCommitted(node::Result result);
   void OnRefused(const Refusal& refusal);
   [[nodiscard]] bool TryAgainAfter(Duration pause);
   void End();
 
   Backend& backend_;
+  MemoryPool& memory_;
+  MemoryPool::Share share_;  // For `replies_`, if they are large.
   const std::vector<Task*> tasks_;
   Ended ended_;
   const Instant give_up_at_;

@@ -33,7 +33,7 @@ void Scheduler::Run(Group group) {
     waiting_.push_back(std::move(group));
     return DispatchSoon();
   }
-  Round::Start(backend_, std::move(group.tasks),
+  Round::Start(backend_, reply_memory_, std::move(group.tasks),
                [ended = std::move(group.ended)](const Round::Report&) mutable { ended(); });
 }
 
@@ -87,7 +87,7 @@ void Scheduler::Start(Batch batch) {
       if (in_use_.try_emplace(std::string(key), false).second) keys.emplace_back(key);
     }
   }
-  Round::Start(backend_, std::move(tasks),
+  Round::Start(backend_, reply_memory_, std::move(tasks),
                [this, keys = std::move(keys),
                 batch = std::move(batch)](const Round::Report& report) mutable {
                  for (Group& group : batch.groups) group.ended();

@@ -32,7 +32,8 @@ class Scheduler {
     absl::AnyInvocable<void()> ended;
   };
 
-  explicit Scheduler(Backend& backend) : backend_(backend) {}
+  Scheduler(Backend& backend, MemoryPool& reply_memory)
+      : backend_(backend), reply_memory_(reply_memory) {}
 
   void Run(Group group);
 
@@ -59,6 +60,7 @@ class Scheduler {
   void OnRoundEnded(std::vector<std::string> keys, const Round::Report& report);
 
   Backend& backend_;
+  MemoryPool& reply_memory_;
   std::vector<Group> waiting_;
   LookupMap<std::string, bool> in_use_;  // Whether a group waits for the key.
   bool will_dispatch_ = false;

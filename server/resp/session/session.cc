@@ -18,16 +18,20 @@ constexpr size_t kMaxQueuedBytes = size_t{2} << 20U;
 // How many of the first tasks may run at once in the order `per_key`.
 constexpr size_t kWindow = 64;
 
-size_t FootprintOf(const Reply& reply) {
-  size_t bytes = sizeof reply + reply.text.size();
-  for (const Reply& item : reply.items) bytes += FootprintOf(item);
-  return bytes;
-}
-
 size_t FootprintOf(const Task& task) {
   size_t bytes = sizeof task + (task.reply ? FootprintOf(*task.reply) : 0);
   for (const Call& call : task.calls) bytes += sizeof call + BytesOf(call.words);
+  bytes += sizeof(std::string_view) * (task.keys.capacity() + task.reads.capacity());
+  if (task.watched == nullptr) return bytes;
+  // The task keeps watched keys alive after the dialogue has dropped them.
+  for (const std::string_view key : task.keys) bytes += sizeof(Watched::value_type) + key.size();
   return bytes;
+}
+
+// After a plain assignment, a string would keep its memory.
+template <typename T>
+void Free(T& value) {
+  (void)std::exchange(value, T());
 }
 
 }  // namespace
@@ -67,7 +71,7 @@ void Session::Advance() {
     WriteReplies();
   }
   if (is_halted_ && running_ == 0) queue_.clear();
-  if (is_halted_ || queue_.empty() || unsent().size() >= kMaxUnsentBytes) return;
+  if (is_halted_ || queue_.empty() || unsent_bytes() >= kMaxUnsentBytes) return;
   if (commons_.backend.settings().resp.order == config::RespOrder::kPerKey) return BeginByKey();
   if (running_ == 0) BeginInStrictOrder();
 }
@@ -78,7 +82,7 @@ void Session::WriteReplies() {
     // WAIT must not vouch for a write whose outcome is unknown.
     if (is_halted_ && entry.task.has(kBarrier) && entry.task.kind == Task::Kind::kAnswered) return;
     queued_bytes_ -= entry.bytes;
-    if (const auto reply = Join(entry.task)) Encode(*reply, entry.protocol, output_);
+    if (const auto reply = Join(entry.task)) output_.Append(*reply, entry.protocol);
   }
 }
 
@@ -129,6 +133,8 @@ void Session::Begin(std::vector<Entry*> entries) {
   tasks.reserve(entries.size());
   for (Entry* entry : entries) {
     entry->is_running = true;
+    running_bytes_ += entry->bytes;
+    commons_.running_bytes += entry->bytes;
     tasks.push_back(&entry->task);
   }
   ++running_;
@@ -138,7 +144,7 @@ void Session::Begin(std::vector<Entry*> entries) {
   Task& first = *tasks.front();
   Scheduler::Group group{std::move(tasks), std::move(ended)};
   if (!first.has(kWalks)) return commons_.scheduler.Run(std::move(group));
-  RunWalks(first, commons_.backend, commons_.cursors,
+  RunWalks(first, commons_.backend, commons_.cursors, commons_.walk_memory,
            [this, &first, group = std::move(group)]() mutable {
              first.reply ? group.ended() : commons_.scheduler.Run(std::move(group));
            });
@@ -147,13 +153,17 @@ void Session::Begin(std::vector<Entry*> entries) {
 void Session::OnEnded(const std::vector<Entry*>& entries) {
   --running_;
   for (Entry* entry : entries) {
+    running_bytes_ -= entry->bytes;
+    commons_.running_bytes -= entry->bytes;
     const size_t bytes = entry->task.reply ? FootprintOf(*entry->task.reply) : 0;
     entry->bytes += bytes;
     queued_bytes_ += bytes;
     entry->is_running = false;
     entry->task.walked.clear();
+    commons_.walk_memory.Release(entry->task.walk_memory);
     is_halted_ = is_halted_ || entry->task.is_unknown;
   }
+  if (is_closed_) return Close();
   // Some libraries repeat a whole pipeline if its first reply says so.
   if (const auto& reply = entries.front()->task.reply; reply && IsOutage(*reply)) {
     for (Entry& entry : queue_) {
@@ -164,23 +174,31 @@ void Session::OnEnded(const std::vector<Entry*>& entries) {
   on_change_();
 }
 
-void Session::OnSent(size_t bytes) {
-  constexpr size_t kKeptCapacity = size_t{16} << 10U;
-  sent_ += bytes;
-  if (sent_ < output_.size() / 2 + 1) return;
-  output_.erase(0, std::exchange(sent_, 0));
-  if (output_.empty() && output_.capacity() > kKeptCapacity) output_.shrink_to_fit();
+// Running tasks must stay at their addresses.
+void Session::Close() {
+  is_closed_ = true;
+  OnClientLeft();
+  while (!queue_.empty() && !queue_.back().is_running) queue_.pop_back();
+  for (Entry& entry : queue_) {
+    if (!entry.is_running) Free(entry.task);
+  }
+  queued_bytes_ = running_bytes_;
+  dialogue_.DropTransaction();
+  Free(unparsed_);
+  Free(parser_);
+  Free(output_);
 }
 
 bool Session::has_room() const {
   if (!takes_input_) return false;
-  if (queued_bytes_ + unsent().size() < kMaxStrangersBytes) return true;
-  return queued_bytes_ < kMaxQueuedBytes && unsent().size() < kMaxUnsentBytes &&
+  if (queued_bytes_ + unsent_bytes() < kMaxStrangersBytes) return true;
+  return queued_bytes_ < kMaxQueuedBytes && unsent_bytes() < kMaxUnsentBytes &&
          dialogue_.is_authenticated();
 }
 
 size_t Session::bytes() const {
-  return unparsed_.size() + parser_.bytes() + dialogue_.bytes() + queued_bytes_ + output_.size();
+  return unparsed_.size() + parser_.bytes() + dialogue_.bytes() + queued_bytes_ - running_bytes_ +
+         output_.held_bytes();
 }
 
 }  // namespace kvd::resp

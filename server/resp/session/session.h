@@ -21,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/resp/codec/output_buffer.h"
 #include "server/resp/codec/request_parser.h"
 #include "server/resp/session/cursors.h"
 #include "server/resp/session/dialogue.h"
@@ -31,7 +32,10 @@ namespace kvd::resp {
 // What all sessions of a node share.
 struct Commons {
   Backend& backend;
-  Scheduler scheduler{backend};
+  MemoryPool walk_memory{backend};   // What KEYS and its kin have found so far.
+  MemoryPool reply_memory{backend};  // Large replies that wait for their commit.
+  uint64_t running_bytes = 0;        // The requests of running tasks, also of closed connections.
+  Scheduler scheduler{backend, reply_memory};
   ScriptCache scripts = {};
   Cursors cursors = {};
   uint64_t commands = 0;
@@ -69,12 +73,17 @@ class Session : public std::enable_shared_from_this<Session> {
   // Writes the replies that are due, and begins the tasks that may.
   void Advance();
 
-  [[nodiscard]] std::string_view unsent() const { return std::string_view(output_).substr(sent_); }
-  void OnSent(size_t bytes);
+  // The connection is gone. Frees all but the running tasks, which go on.
+  void Close();
+
+  // The next bytes to send. More may follow them.
+  [[nodiscard]] std::string_view unsent() const { return output_.front(); }
+  [[nodiscard]] size_t unsent_bytes() const { return output_.unsent_bytes(); }
+  void OnSent(size_t bytes) { output_.Consume(bytes); }
 
   [[nodiscard]] bool wants_input() const { return has_room() && unparsed_.empty(); }
   [[nodiscard]] bool is_over() const { return !takes_input_ && queue_.empty() && unsent().empty(); }
-  [[nodiscard]] size_t bytes() const;
+  [[nodiscard]] size_t bytes() const;  // The memory that Close() would free.
   [[nodiscard]] const Dialogue& dialogue() const { return dialogue_; }
   [[nodiscard]] bool spoke_http() const { return spoke_http_; }
 
@@ -102,10 +111,11 @@ class Session : public std::enable_shared_from_this<Session> {
   const std::function<void()> on_change_;
   std::deque<Entry> queue_;
   size_t queued_bytes_ = 0;
+  size_t running_bytes_ = 0;    // A part of `queued_bytes_`.
   size_t running_ = 0;          // Rounds and walks.
   std::optional<Reply> parts_;  // What the parts of a command have answered so far.
-  std::string output_;
-  size_t sent_ = 0;
+  OutputBuffer output_;
+  bool is_closed_ = false;
   bool takes_input_ = true;
   bool is_halted_ = false;
   bool spoke_http_ = false;

@@ -17,6 +17,7 @@
 #include "server/gateway/authorizer.h"
 #include "server/resp/codec/reply.h"
 #include "server/resp/commands/command.h"
+#include "server/resp/session/memory_pool.h"
 
 namespace kvd::resp {
 
@@ -48,6 +49,7 @@ struct Task {
   std::vector<Call> calls = {};
   std::shared_ptr<Watched> watched = nullptr;
   std::vector<Reply> walked = {};  // What the walks among `calls` have found.
+  MemoryPool::Share walk_memory = {};
   gateway::Caller caller = {};  // Of a walk. The rights of other tasks are judged at their arrival.
   Instant arrived_at = {};      // Of a flush.
   bool client_has_left = false;

@@ -22,8 +22,13 @@ using node::ScanWant;
 // The walks of one task on their way. It keeps itself alive until it has ended.
 class Walk : public std::enable_shared_from_this<Walk> {
  public:
-  Walk(Task& task, Backend& backend, Cursors& cursors, absl::AnyInvocable<void()> ended)
-      : task_(task), backend_(backend), cursors_(cursors), ended_(std::move(ended)) {}
+  Walk(Task& task, Backend& backend, Cursors& cursors, MemoryPool& memory,
+       absl::AnyInvocable<void()> ended)
+      : task_(task),
+        backend_(backend),
+        cursors_(cursors),
+        memory_(memory),
+        ended_(std::move(ended)) {}
 
   void StartNext() {
     next_ = std::find_if(next_, task_.calls.end(),
@@ -40,11 +45,18 @@ class Walk : public std::enable_shared_from_this<Walk> {
   friend std::span<const Command> WalkCommands();
 
   static constexpr uint32_t kPageKeys = 1000;
+  static constexpr uint64_t kPageBytes = uint64_t{1} << 20U;
 
   using OnPage = void (Walk::*)(ScanPage&);
 
   // Reads the page that `request_` describes, and then makes that describe the next one.
   void Fetch(OnPage on_page) {
+    // The list of keys may have as much spare capacity as it uses.
+    memory_.Grow(task_.walk_memory, 2 * found_bytes_ + kPageBytes,
+                 [self = shared_from_this(), on_page] { self->AskForPage(on_page); });
+  }
+
+  void AskForPage(OnPage on_page) {
     if (request_.partition && backend_.cluster().partitions == 0) {
       return Fail({Reason::kNodeJoining, "the node is just learning its cluster; try again"});
     }
@@ -73,7 +85,12 @@ class Walk : public std::enable_shared_from_this<Walk> {
     ended_();
   }
 
-  void StartFlush(const Words& /*words*/) { RunFlush(task_, backend_, std::move(ended_)); }
+  // A flush holds a page, and two more copies of each key while it deletes it.
+  void StartFlush(const Words& /*words*/) {
+    memory_.Grow(task_.walk_memory, 3 * kPageBytes, [self = shared_from_this()] {
+      RunFlush(self->task_, self->backend_, std::move(self->ended_));
+    });
+  }
 
   void Collect(ScanPage& page) {
     for (node::ScanEntry& entry : page.entries) {
@@ -170,6 +187,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
   Task& task_;
   Backend& backend_;
   Cursors& cursors_;
+  MemoryPool& memory_;
   absl::AnyInvocable<void()> ended_;
   std::vector<Call>::iterator next_ = task_.calls.begin();
   node::ScanRequest request_;
@@ -193,8 +211,9 @@ std::span<const Command> WalkCommands() {
   return kCommands;
 }
 
-void RunWalks(Task& task, Backend& backend, Cursors& cursors, absl::AnyInvocable<void()> ended) {
-  auto walk = std::make_shared<Walk>(task, backend, cursors, std::move(ended));
+void RunWalks(Task& task, Backend& backend, Cursors& cursors, MemoryPool& memory,
+              absl::AnyInvocable<void()> ended) {
+  auto walk = std::make_shared<Walk>(task, backend, cursors, memory, std::move(ended));
   backend.After(Duration::zero(), [walk = std::move(walk)] { walk->StartNext(); });
 }
 

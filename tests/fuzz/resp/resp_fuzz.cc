@@ -22,7 +22,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     if (session->wants_input()) session->OnInput(half);
     do {
       session->Advance();
-      session->OnSent(session->unsent().size());
+      while (session->unsent_bytes() > 0) session->OnSent(session->unsent().size());
     } while (backend.Step());
   }
   session->EndInput();

@@ -166,6 +166,51 @@ TEST_F(SessionTest, AClientThatDoesNotReadIsNeitherServedNorRead) {
   EXPECT_FALSE(session_.wants_input());
 }
 
+TEST_F(SessionTest, ACrowdOfKeysCommandsTakesTurnsAndAllAreAnswered) {
+  backend_.in_effect.limits.max_inflight_bytes = 32U << 20U;
+  for (int i = 0; i < 2500; ++i) backend_.Put(std::to_string(i), "");
+  int begun = 0;
+  backend_.before = [&](const node::Operation& operation) {
+    if (std::get<node::Scan>(operation).query.range.Contains("0")) ++begun;
+    const auto is_answered = [](const auto& session) { return session->unsent_bytes() > 0; };
+    EXPECT_LE(begun - std::ranges::count_if(sessions_, is_answered), 5);
+    return std::nullopt;
+  };
+  EXPECT_THAT(Crowd("KEYS *"), ElementsAre(StartsWith("*2500 ")));
+  EXPECT_EQ(commons_.walk_memory.bytes(), 0U);
+}
+
+TEST_F(SessionTest, WritesWithLargeRepliesTakeTurnsAndEachIsAppliedOnce) {
+  backend_.in_effect.limits.max_inflight_bytes = 8U << 20U;
+  for (int i = 0; i < 10; ++i) {
+    backend_.Put(std::to_string(i), std::string(1'000'000, 'v'));
+    Send(Connect(), "GETDEL " + std::to_string(i));
+  }
+  while (backend_.keys.size() == 10) ASSERT_TRUE(backend_.Step());
+  EXPECT_EQ(backend_.keys.size(), 8U);
+  Settle();
+  for (size_t i = 1; i <= 10; ++i) EXPECT_THAT(Heard(*sessions_[i]), StartsWith("$1000000 v"));
+  EXPECT_TRUE(backend_.keys.empty());
+  EXPECT_EQ(commons_.reply_memory.bytes(), 0U);
+}
+
+TEST_F(SessionTest, AClosedConnectionKeepsOnlyItsRunningTasksWhichStillCount) {
+  const std::string value(50'000, 'v');
+  Send(session_, "INFO\nSET running " + value);
+  Send(session_, "SET waiting v\nMULTI\nSET queued v");
+  session_.Close();
+  EXPECT_EQ(session_.bytes(), 0U);
+  EXPECT_GT(commons_.running_bytes, value.size());
+  Settle();
+  EXPECT_THAT(backend_.keys, ElementsAre(::testing::Key("running")));
+  EXPECT_EQ(commons_.running_bytes + session_.bytes(), 0U);
+}
+
+TEST_F(SessionTest, TheKeysOfAWaitingWatchCountAfterUnwatch) {
+  Send(session_, "GET k\nWATCH" + Numbered(std::string(1000, 'k'), 50) + "\nUNWATCH");
+  EXPECT_GT(session_.bytes(), 50'000U);
+}
+
 TEST_F(SessionTest, RequestsBeforeAMalformedOneAreAnswered) {
   EXPECT_EQ(Say("SET k v\n*1\n$x\nDEL k"), "+OK -ERR Protocol error: invalid bulk length");
   EXPECT_TRUE(session_.is_over());

@@ -37,8 +37,11 @@ class Talking : public ::testing::Test {
 
   // The replies since the last call, with spaces for line breaks.
   static std::string Heard(Session& session) {
-    std::string heard = absl::StrReplaceAll(std::string(session.unsent()), {{"\r\n", " "}});
-    session.OnSent(session.unsent().size());
+    std::string heard;
+    for (; !session.unsent().empty(); session.OnSent(session.unsent().size())) {
+      heard += session.unsent();
+    }
+    heard = absl::StrReplaceAll(heard, {{"\r\n", " "}});
     return std::string(absl::StripSuffix(heard, " "));
   }
 
