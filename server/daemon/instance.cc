@@ -178,7 +178,7 @@ std::optional<ExitError> Instance::Serve(NodeData::Recovered recovered,
           .self = data_.identity().node_uuid,
           .peer_connect = setup_.file.timeouts.peer_connect,
           .max_connections = setup_.file.limits.max_connections,
-          .response_budget_bytes = setup_.file.limits.max_inflight_bytes,
+          .max_inflight_bytes = setup_.file.limits.max_inflight_bytes,
           .reflection = ServesReflection(setup_),
           .rules = setup_.file.auth.rules,
           .tuning = {.node = setup_.node.name,
@@ -496,7 +496,7 @@ std::vector<std::string> Instance::Reload(const Setup& setup) {
       [in_effect = LimitsOf(setup.file)](node::Node& node, Instant) { node.SetLimits(in_effect); });
   server_->SetMaxConnections(setup_.file.limits.max_connections);
   if (before != setup_.file.limits.max_connections) ExamineFiles();
-  server_->SetResponseBudget(setup_.file.limits.max_inflight_bytes);
+  server_->SetMaxInflightBytes(setup_.file.limits.max_inflight_bytes);
   setup_.memory = {MemoryNeededBy(setup_.file), setup.memory.limit_bytes};
   if (const auto line = DescribeMemory(setup_.file, setup_.memory)) logger_.Write(*line);
   setup_.file.resp.order = setup.file.resp.order;

@@ -36,28 +36,53 @@ std::optional<Refusal> Gateway::Admit(const Caller& caller, const security::Acce
   return refusal;
 }
 
+void Gateway::SetMaxInflightBytes(uint64_t bytes) {
+  request_budget_.SetMaxInflightBytes(bytes);
+  response_budget_.SetCapacity(bytes);
+}
+
+bool Gateway::Begin(const Asking& asking, Instant now) {
+  Call& call = *asking.call;
+  call.begun_ = metrics_.Begin(asking.operation, now);
+  const bool may_be_large = std::holds_alternative<node::Command>(asking.operation) ||
+                            std::holds_alternative<node::AtomicRead>(asking.operation);
+  call.request_bytes_ = may_be_large ? node::SizeOf(asking.operation) : 0;
+  if (request_budget_.Take(call.request_bytes_)) return true;
+  metrics_.End(call.begun_, Reason::kOverloaded, now);
+  return false;
+}
+
+void Gateway::End(const Call& call, std::optional<Reason> refused, Instant now) {
+  request_budget_.GiveBack(call.request_bytes_);
+  metrics_.End(call.begun_, refused, now);
+}
+
 bool Gateway::Post(Asking asking) {
   Call& call = *asking.call;
-  call.begun_ = metrics_.Begin(asking.operation, clock_.Now());
+  if (!Begin(asking, clock_.Now())) return false;
   const uint32_t shard = runtime_.ShardFor(asking.operation);
   auto event = [asking = std::move(asking)](node::Node& node, Instant now) mutable {
     HandOver(asking, node, now);
   };
   if (PostEvent(shard, 1, std::move(event))) return true;
-  metrics_.End(call.begun_, Reason::kOverloaded, clock_.Now());
+  End(call, Reason::kOverloaded, clock_.Now());
   return false;
 }
 
 std::vector<Gateway::Call*> Gateway::Post(std::vector<Asking> asking) {
   const Instant begun = clock_.Now();
-  for (const Asking& one : asking) one.call->begun_ = metrics_.Begin(one.operation, begun);
+  std::vector<Call*> refused;
+  std::erase_if(asking, [&](const Asking& one) {
+    if (Begin(one, begun)) return false;
+    refused.push_back(one.call);
+    return true;
+  });
   std::vector<std::vector<Asking>> dealt(runtime_.shards());
   if (dealt.size() == 1) {
     dealt.front() = std::move(asking);
   } else {
     for (Asking& one : asking) dealt[runtime_.ShardFor(one.operation)].push_back(std::move(one));
   }
-  std::vector<Call*> refused;
   for (uint32_t shard = 0; shard < dealt.size(); ++shard) {
     std::vector<Call*> calls;
     for (const Asking& one : dealt[shard]) calls.push_back(one.call);
@@ -66,7 +91,7 @@ std::vector<Gateway::Call*> Gateway::Post(std::vector<Asking> asking) {
       for (Asking& one : mine) HandOver(one, node, now);
     };
     if (PostEvent(shard, calls.size(), std::move(event))) continue;
-    for (const Call* call : calls) metrics_.End(call->begun_, Reason::kOverloaded, begun);
+    for (const Call* call : calls) End(*call, Reason::kOverloaded, begun);
     refused.insert(refused.end(), calls.begin(), calls.end());
   }
   return refused;
@@ -121,8 +146,7 @@ void Gateway::Answer(std::vector<node::CallAnswer> answers) {
     auto* call = reinterpret_cast<Call*>(one.first.value);
     ResponseBudget::Share share = TakeShare(*call, one.second);
     const auto* refusal = std::get_if<Refusal>(&one.second.result);
-    metrics_.End(call->begun_, refusal == nullptr ? std::nullopt : std::optional(refusal->reason),
-                 now);
+    End(*call, refusal == nullptr ? std::nullopt : std::optional(refusal->reason), now);
     Batch* batch = call->Answer(std::move(one.second), std::move(share));
     if (batch == nullptr) continue;
     const auto known = std::ranges::find(batches, batch, &std::pair<Batch*, uint64_t>::first);

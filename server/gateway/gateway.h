@@ -1,6 +1,7 @@
 // Carries clients' operations to the node and the answers back, for any protocol. The gateway
 // validates an operation, checks the caller's rights, posts it to its shard, limits the memory of
-// unread answers, and updates the metrics. A protocol only parses requests and writes answers.
+// requests and unread answers, and updates the metrics. A protocol only parses requests and writes
+// answers.
 //
 // Threading: thread-safe. No method waits for a shard, except AwaitAnswered().
 #pragma once
@@ -13,6 +14,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/refusal.h"
 #include "server/gateway/authorizer.h"
+#include "server/gateway/request_budget.h"
 #include "server/gateway/request_metrics.h"
 #include "server/gateway/response_budget.h"
 #include "server/node/core/effects.h"
@@ -23,9 +25,13 @@ namespace kvd::gateway {
 
 class Gateway {
  public:
-  // `response_budget_bytes` limits the total size of the values that clients have yet to read.
-  Gateway(runtime::Runtime& runtime, const Authorizer& authorizer, uint64_t response_budget_bytes)
-      : runtime_(runtime), authorizer_(authorizer), response_budget_(response_budget_bytes) {}
+  // `max_inflight_bytes` limits the requests in flight, and once more the values that clients have
+  // yet to read.
+  Gateway(runtime::Runtime& runtime, const Authorizer& authorizer, uint64_t max_inflight_bytes)
+      : runtime_(runtime),
+        authorizer_(authorizer),
+        request_budget_(max_inflight_bytes),
+        response_budget_(max_inflight_bytes) {}
 
   // Collects the answers from one iteration of a shard's event loop, to send them together.
   class Batch {
@@ -53,6 +59,7 @@ class Gateway {
     friend class Gateway;
 
     RequestMetrics::Begun begun_;
+    uint64_t request_bytes_ = 0;  // Taken from the RequestBudget.
   };
 
   struct Asking {
@@ -80,6 +87,8 @@ class Gateway {
   // Passes the node's answers to their calls. REQUIRES: once per posted operation.
   void Answer(std::vector<node::CallAnswer> answers) ABSL_LOCKS_EXCLUDED(mu_);
 
+  void SetMaxInflightBytes(uint64_t bytes);
+
   [[nodiscard]] RequestMetrics& metrics() { return metrics_; }
   [[nodiscard]] ResponseBudget& response_budget() { return response_budget_; }
 
@@ -87,6 +96,10 @@ class Gateway {
   void AwaitAnswered() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
+  // Counts an operation as in flight until End(). Returns false if there is no memory for it.
+  [[nodiscard]] bool Begin(const Asking& asking, Instant now);
+  void End(const Call& call, std::optional<Reason> refused, Instant now);
+
   [[nodiscard]] bool PostEvent(uint32_t shard, uint64_t operations, runtime::Runtime::Event event)
       ABSL_LOCKS_EXCLUDED(mu_);
   static void HandOver(Asking& asking, node::Node& node, Instant now);
@@ -99,6 +112,7 @@ class Gateway {
   const Authorizer& authorizer_;
   const runtime::SteadyClock clock_;
   RequestMetrics metrics_;
+  RequestBudget request_budget_;
   ResponseBudget response_budget_;
   absl::Mutex mu_;
   uint64_t in_flight_ ABSL_GUARDED_BY(mu_) = 0;  // Operations that the node has yet to answer.

@@ -12,7 +12,8 @@ kvd_module(server/rpc
           transport/channel.cc transport/connection_limiter.cc transport/credentials.cc
           transport/event_loop.cc transport/file_budget.cc transport/goaway.cc
           transport/handover.cc transport/library_log.cc transport/lingering_close.cc
-          transport/refusals.cc transport/relay_queue.cc transport/response_timeout.cc
+          transport/receive_quota.cc transport/refusals.cc transport/relay_queue.cc
+          transport/response_timeout.cc
   DEPS kvd_proto kvd_health_proto kvd::common kvd::config kvd::driver kvd::gateway kvd::machine
        kvd::node kvd::observability kvd::raft kvd::runtime kvd::partition kvd::security kvd::topology
        absl::flat_hash_map absl::function_ref absl::synchronization

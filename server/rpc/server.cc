@@ -76,9 +76,10 @@ Server::Server(const Options& options, Credentials& credentials, runtime::Runtim
           options.rules, credentials.uri_prefix(),
           [this](const std::string& key, LogLine line) { refusals_->Tell(key, std::move(line)); }),
       response_timeout_(loop_, logger),
-      gateway_(runtime, authorizer_, options.response_budget_bytes),
+      receive_quota_(options.max_inflight_bytes),
+      gateway_(runtime, authorizer_, options.max_inflight_bytes),
       watches_(runtime, authorizer_, gateway_.metrics()),
-      port_{gateway_, credentials, response_timeout_},
+      port_{gateway_, credentials, response_timeout_, receive_quota_},
       health_(loop_),
       kv_(loop_, port_, watches_),
       admin_(loop_, port_, options.tuning),
@@ -91,7 +92,11 @@ Server::Server(const Options& options, Credentials& credentials, runtime::Runtim
       hello_client_(options.peer_connect, credentials, loop_, runtime),
       limiter_({.max_connections = options.max_connections,
                 .port = Refusals::Port::kClients,
-                .refusals = refusals_}),
+                .refusals = refusals_,
+                .on_accepted =
+                    [this](size_t open) {
+                      loop_.PostAtOnce([this, open] { receive_quota_.SetConnections(open); });
+                    }}),
       peer_limiter_({.max_connections = kMaxPeerConnections,
                      .port = Refusals::Port::kPeers,
                      .refusals = refusals_}) {}
@@ -138,6 +143,7 @@ Status Server::StartClientServer() {
   // gets a helpful refusal. Beyond this limit, gRPC stops decompressing and rejects the message.
   builder.SetMaxReceiveMessageSize(4 * kMaxMessageBytes);
   builder.SetMaxSendMessageSize(kMaxMessageBytes);
+  builder.SetResourceQuota(receive_quota_.quota());
   if (!limiter_.Open(options_.listen, builder, credentials_.ForClients()).ok()) {
     return CannotListen(options_.listen, "listen");
   }
@@ -168,6 +174,11 @@ Status Server::StartPeerServer() {
 void Server::SetRules(std::vector<config::AuthRule> rules) {
   authorizer_.SetRules(std::move(rules));
   loop_.Post([this] { watches_.CheckRights(); });
+}
+
+void Server::SetMaxInflightBytes(uint64_t bytes) {
+  gateway_.SetMaxInflightBytes(bytes);
+  loop_.PostAtOnce([this, bytes] { receive_quota_.SetMaxInflightBytes(bytes); });
 }
 
 void Server::SetServing(bool serving) {

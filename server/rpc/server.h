@@ -30,6 +30,7 @@
 #include "server/rpc/transport/connection_limiter.h"
 #include "server/rpc/transport/credentials.h"
 #include "server/rpc/transport/event_loop.h"
+#include "server/rpc/transport/receive_quota.h"
 #include "server/rpc/transport/refusals.h"
 #include "server/rpc/transport/response_timeout.h"
 #include "server/runtime/runtime.h"
@@ -43,8 +44,8 @@ class Server final : public driver::Transport {
     std::string peer_listen;  // host:port for other nodes.
     Uuid self;
     Duration peer_connect;
-    uint32_t max_connections;        // The connection limit of the client port.
-    uint64_t response_budget_bytes;  // Memory limit for values that clients have yet to read.
+    uint32_t max_connections;     // The connection limit of the client port.
+    uint64_t max_inflight_bytes;  // Sizes the budgets for requests and for unread answers.
     bool reflection;
     std::vector<config::AuthRule> rules;
     AdminService::Tuning tuning;
@@ -78,7 +79,7 @@ class Server final : public driver::Transport {
   [[nodiscard]] Refusals& refusals() { return *refusals_; }
 
   void SetMaxConnections(uint32_t most) { limiter_.SetMaxConnections(most); }
-  void SetResponseBudget(uint64_t bytes) { gateway_.response_budget().SetCapacity(bytes); }
+  void SetMaxInflightBytes(uint64_t bytes);  // REQUIRES: started.
 
   // Refuses new connections, sends GOAWAY to clients, and waits up to `at_most` for them to
   // disconnect. Their remaining requests are answered. Idle clients are not waited for once no
@@ -107,6 +108,7 @@ class Server final : public driver::Transport {
   EventLoop loop_;
   gateway::Authorizer authorizer_;
   ResponseTimeout response_timeout_;
+  ReceiveQuota receive_quota_;
   Gateway gateway_;
   gateway::WatchGateway watches_;  // Used only on the event loop.
   ClientPort port_;

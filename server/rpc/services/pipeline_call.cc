@@ -212,9 +212,11 @@ void PipelineCall::Start(PipelineFlow::Step step) {
       return;
     case Step::kRead:
       return stream_.Read(&bytes_, &read_);
-    case Step::kWrite:
+    case Step::kWrite: {
+      const auto arena = std::move(writing_.arena);  // Only gRPC's copy waits for the client.
       pipelines_.port.response_timeout.Begin(context_, writing_.share.bytes());
       return stream_.Write(*writing_.response, &written_);
+    }
     case Step::kFinish:
       return stream_.Finish(status_, &end_);
   }

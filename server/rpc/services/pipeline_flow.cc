@@ -67,8 +67,9 @@ void PipelineFlow::Add(absl::FunctionRef<void(::kvd::v1::PipelineResponse::Answe
   auto& answer = *waiting_.back().response->add_answers();
   fill(answer);
   constexpr uint64_t kAnswerOverhead = 32;
-  const uint64_t bytes = kAnswerOverhead + (answer.has_scan() ? answer.scan().ByteSizeLong()
-                                                              : answer.get().value().size());
+  const bool may_be_large = answer.has_scan() || answer.has_read() || answer.has_refusal();
+  const uint64_t bytes =
+      kAnswerOverhead + (may_be_large ? answer.ByteSizeLong() : answer.get().value().size());
   Message& last = waiting_.back();
   last.bytes += bytes;
   last.share.Add(std::move(share));

@@ -31,6 +31,7 @@ void WatchCall::Began(bool ok) {
     service_.port.gateway.metrics().CountRefused(std::nullopt, refusal->reason);
     return End(*refusal);
   }
+  service_.port.receive_quota.OnWatchOpened();
   id_ = service_.watches.Open(service_.port.CallerOf(context_),
                               std::get<node::WatchRequest>(std::move(asked)), *this);
 }
@@ -85,7 +86,10 @@ void WatchCall::Gone() {
 
 void WatchCall::DeleteIfDone() {
   if (!is_gone_ || is_busy_) return;
-  if (id_) service_.watches.Close(*id_);
+  if (id_) {
+    service_.watches.Close(*id_);
+    service_.port.receive_quota.OnWatchClosed();
+  }
   delete this;
 }
 

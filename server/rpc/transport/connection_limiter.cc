@@ -30,7 +30,9 @@ namespace {
 // The pause after accept() fails for lack of file descriptors or memory.
 constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 
-constexpr Duration kRecheckEvery = std::chrono::milliseconds(10);
+// How often it looks for closed connections while new ones arrive.
+constexpr Duration kRecheckEvery = std::chrono::seconds(1);
+constexpr Duration kRecheckAtLimitEvery = std::chrono::milliseconds(10);
 
 // The time since the socket last received data or an acknowledgement.
 Duration SilenceOf(int fd) {
@@ -45,6 +47,7 @@ Duration SilenceOf(int fd) {
 ConnectionLimiter::ConnectionLimiter(Options options)
     : kind_(options.port),
       refusals_(std::move(options.refusals)),
+      on_accepted_(std::move(options.on_accepted)),
       max_connections_(options.max_connections),
       stop_(eventfd(0, EFD_CLOEXEC)) {
   KVD_CHECK(stop_ >= 0, "an event can be made");
@@ -146,6 +149,7 @@ void ConnectionLimiter::Admit(int listener, int fd, const std::string& from) {
   }
   const ino_t inode = InodeOf(fd);
   connections_.push_back({fd, inode, from});
+  on_accepted_(connections_.size());
   grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters given;
   given.listener_fd = listener;
   given.fd = fd;
@@ -194,13 +198,14 @@ bool ConnectionLimiter::HasCapacityNow(const std::string& from) const {
          std::ranges::count(connections_, from, &Connection::from) < int64_t{most_of_one};
 }
 
-// Whether the address `from` may open another connection. At the limit, first stops counting the
-// connections that gRPC has closed, but looks for them at most once per kRecheckEvery.
+// Whether the address `from` may open another connection. Now and then, first stops counting the
+// connections that gRPC has closed.
 bool ConnectionLimiter::HasCapacity(const std::string& from) {
-  if (HasCapacityNow(from)) return true;
+  const bool has_capacity = HasCapacityNow(from);
   const Instant now = runtime::SteadyClock().Now();
-  if (now < recheck_at_) return false;
-  recheck_at_ = now + kRecheckEvery;
+  const Duration pause = has_capacity ? kRecheckEvery : kRecheckAtLimitEvery;
+  if (now < checked_at_ + pause) return has_capacity;
+  checked_at_ = now;
   ForgetClosed();
   return HasCapacityNow(from);
 }

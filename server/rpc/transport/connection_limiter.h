@@ -21,6 +21,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -41,6 +42,10 @@ class ConnectionLimiter {
     uint32_t max_connections;
     Refusals::Port port;
     std::shared_ptr<Refusals> refusals;
+
+    // Called on the limiter's thread for each new connection, with the number of open ones. Those
+    // that were closed within the last second may still count.
+    std::function<void(size_t open)> on_accepted = [](size_t) {};
   };
 
   explicit ConnectionLimiter(Options options);
@@ -94,6 +99,7 @@ class ConnectionLimiter {
 
   const Refusals::Port kind_;
   const std::shared_ptr<Refusals> refusals_;  // Shared with connections that outlive `this`.
+  const std::function<void(size_t)> on_accepted_;
   std::atomic<uint32_t> max_connections_;
   std::vector<int> listeners_;
   int stop_ = -1;  // An eventfd that becomes readable to stop the thread.
@@ -104,7 +110,7 @@ class ConnectionLimiter {
 
   // The sockets passed to gRPC. Used only by `thread_`, and by the owner after Close().
   std::vector<Connection> connections_;
-  Instant recheck_at_{};  // The earliest time to look for closed connections again.
+  Instant checked_at_{};                     // When it last looked for closed connections.
   std::optional<LingeringClose> lingering_;  // From Close() until CloseConnections().
 };
 

@@ -8,6 +8,9 @@
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/async_unary_call.h>
 
+#include <memory>
+#include <utility>
+
 #include "common/compat.h"
 #include "server/rpc/transport/bytes_service.h"
 #include "server/rpc/transport/event_loop.h"
@@ -58,6 +61,7 @@ class UnaryCall : public Completion {
 
   // Sends response() if `status` is OK. Nothing may touch the call afterwards.
   void Finish(const grpc::Status& status) {
+    const auto arena = std::move(arena_);  // Only gRPC's copy waits for the client.
     auto* tag = static_cast<Completion*>(this);
     status.ok() ? writer_.Finish(response_, status, tag) : writer_.FinishWithError(status, tag);
   }
@@ -76,8 +80,9 @@ class UnaryCall : public Completion {
   grpc::ServerContext context_;
   grpc::ByteBuffer bytes_;
   Request request_;
-  google::protobuf::Arena arena_;  // A page of a scan has three small parts for each entry.
-  Response& response_ = *compat::NewMessage<Response>(arena_);
+  // A page of a scan has three small parts for each entry.
+  std::unique_ptr<google::protobuf::Arena> arena_ = std::make_unique<google::protobuf::Arena>();
+  Response& response_ = *compat::NewMessage<Response>(*arena_);
   grpc::ServerAsyncResponseWriter<Response> writer_;
   bool finishing_ = false;
   bool is_sent_ = false;

@@ -1,0 +1,40 @@
+// Limits the bytes of large operations from their arrival to their answer. The node has such a
+// limit too, but does not see an operation while it waits in the queue of a shard. That queue
+// counts only events, which is enough for small operations.
+//
+// Threading: thread-safe, without a lock.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+namespace kvd::gateway {
+
+class RequestBudget {
+ public:
+  explicit RequestBudget(uint64_t max_inflight_bytes) { SetMaxInflightBytes(max_inflight_bytes); }
+
+  // The budget is an eighth larger, so that a node that keeps up gives its own, better refusal.
+  void SetMaxInflightBytes(uint64_t bytes) { capacity_ = bytes + bytes / 8; }
+
+  // Returns false if the budget is used up. A small operation always passes.
+  [[nodiscard]] bool Take(uint64_t bytes) {
+    if (bytes < kLargeBytes) return true;
+    if (bytes_ >= capacity_) return false;
+    bytes_ += bytes;
+    return true;
+  }
+
+  // REQUIRES: Take(bytes) has returned true.
+  void GiveBack(uint64_t bytes) {
+    if (bytes >= kLargeBytes) bytes_ -= bytes;
+  }
+
+ private:
+  static constexpr uint64_t kLargeBytes = 2048;
+
+  std::atomic<uint64_t> capacity_ = 0;
+  std::atomic<uint64_t> bytes_ = 0;
+};
+
+}  // namespace kvd::gateway

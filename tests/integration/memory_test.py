@@ -1,0 +1,77 @@
+#!/usr/bin/env python3
+"""The memory of a node whose gRPC clients keep none of the rules of kvd's own.
+
+  PYTHONPATH=tests/support:tests/redis KVD_BIN=build/release/bin/kvd tests/integration/memory_test.py
+"""
+
+import asyncio
+import os
+import tempfile
+import unittest
+from pathlib import Path
+
+import grpc
+from cluster import PATIENCE, await_that
+from wire import RespCluster
+
+MIB = 1 << 20
+PUT_OF_ONE_MIB = b"\x0a\x01k\x12\x80\x80\x40" + bytes(MIB)
+PIPELINED_GET = b"\x0a\x05\x1a\x03\x0a\x01k"
+WATCH_FROM_NOW = b"\x10\x02\x22\x01w\x30\xe0\xd4\x03"  # With progress once a minute.
+
+
+class MemoryTest(unittest.IsolatedAsyncioTestCase):
+    def setUp(self) -> None:
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.cluster = RespCluster(folder, ("n1",), settings="limits: {max_inflight_bytes: 16MiB}")
+        self.addCleanup(self.cluster.end)
+        self.cluster.start_all()
+
+    async def asyncSetUp(self) -> None:
+        asyncio.get_running_loop().set_debug(False)  # It would take a traceback for each call.
+
+    def connect(self) -> grpc.aio.Channel:
+        options = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0)]
+        channel = grpc.aio.insecure_channel(self.cluster.endpoints(), options)
+        self.addAsyncCleanup(channel.close)
+        return channel
+
+    def put(self, request: bytes) -> grpc.aio.UnaryUnaryCall:
+        return self.connect().unary_unary("/kvd.v1.KV/Put")(request, timeout=PATIENCE)
+
+    async def test_a_request_beyond_the_quota_is_cancelled_until_a_reload_raises_it(self) -> None:
+        call = self.put(bytes(64 * MIB))
+        self.assertEqual(await call.code(), grpc.StatusCode.RESOURCE_EXHAUSTED)
+        self.assertIn("RST_STREAM", await call.details())
+        await self.put(PUT_OF_ONE_MIB)
+        self.cluster.reload("limits: {max_inflight_bytes: 256MiB}")
+        await_that("it has reloaded", lambda: "configuration reloaded" in self.cluster.log("n1"))
+        self.assertIn("larger than max", await self.put(bytes(64 * MIB)).details())
+
+    async def test_idle_watches_do_not_use_up_the_quota_and_end_at_a_stop(self) -> None:
+        watches = []
+        for _ in range(10):
+            watch = self.connect().unary_stream("/kvd.v1.KV/Watch")
+            watches += [watch(WATCH_FROM_NOW, timeout=PATIENCE) for _ in range(500)]
+            await asyncio.gather(*(call.read() for call in watches[-500:]))
+        await self.put(PUT_OF_ONE_MIB)
+        self.cluster.stop("n1")
+        for call in watches:
+            with self.assertRaisesRegex(grpc.RpcError, "the node is stopping"):
+                while await call.read() is not grpc.aio.EOF:
+                    pass
+
+    @unittest.skipIf("KVD_SANITIZED" in os.environ, "a sanitizer holds back freed memory")
+    async def test_idle_pipelines_do_not_keep_their_last_answers(self) -> None:
+        await self.put(PUT_OF_ONE_MIB)
+        before = self.cluster.peak_bytes("n1")
+        pipeline = self.connect().stream_stream("/kvd.v1.KV/Pipeline")
+        calls = [pipeline(timeout=PATIENCE) for _ in range(200)]
+        for call in calls:
+            await call.write(PIPELINED_GET)
+            self.assertGreater(len(await call.read()), MIB)
+        self.assertLess(self.cluster.peak_bytes("n1") - before, 100 * MIB)
+
+
+if __name__ == "__main__":
+    unittest.main()
