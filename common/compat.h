@@ -99,6 +99,20 @@ class CoreServerCredentials final : public grpc::ServerCredentials {
 #endif
 };
 
+// If GRPC_VERBOSITY is NONE, turns on one of gRPC's tracers, and with it all lines of the level
+// INFO and above. Returns whether it did, which it never does from gRPC 1.65 on.
+inline bool TraceSilentGrpc([[maybe_unused]] const char* tracer) {
+#if KVD_GRPC_LOGS_BY_ABSEIL
+  return false;
+#else
+  gpr_log_verbosity_init();
+  if (gpr_should_log(GPR_LOG_SEVERITY_ERROR) != 0) return false;
+  grpc_tracer_set_enabled(tracer, 1);
+  gpr_set_log_verbosity(GPR_LOG_SEVERITY_INFO);
+  return true;
+#endif
+}
+
 // Has the effect of GRPC_VERBOSITY=DEBUG after gRPC has read its environment.
 inline void EnableGrpcDebugLog() {
 #if KVD_GRPC_LOGS_BY_ABSEIL

@@ -10,6 +10,9 @@ namespace kvd::rpc {
 
 // While this object exists, the libraries log to `logger`, which must outlive it. Any client can
 // provoke protobuf errors (invalid UTF-8), so those are limited to one line per second.
+//
+// gRPC tells a server of the calls that its quota cancels (receive_quota.h) only in a trace. If
+// GRPC_VERBOSITY is NONE, that trace is turned on and becomes a warning, at most once in 10 s.
 class LibraryLog {
  public:
   explicit LibraryLog(Logger& logger);
