@@ -6,6 +6,7 @@
 #include <charconv>
 #include <utility>
 
+#include "absl/strings/str_join.h"
 #include "common/bytes.h"
 
 namespace kvd::resp {
@@ -145,7 +146,15 @@ Parsed RequestParser::ReadBulk(std::string_view& input) {
   input.remove_prefix(piece.size());
   bulk_left_ -= piece.size();
   std::string& word = words_.back().append(piece);
-  if (bulk_left_ > 0) return NeedsMore{};
+  constexpr size_t kPartBytes = size_t{16} << 10U;
+  if (bulk_left_ > 0) {
+    if (word.size() >= kPartBytes) DropSpareCapacity(parts_.emplace_back(std::exchange(word, {})));
+    return NeedsMore{};
+  }
+  if (!parts_.empty()) {
+    parts_.push_back(std::exchange(word, {}));
+    word = absl::StrJoin(std::exchange(parts_, {}), "");
+  }
   if (!word.ends_with("\r\n")) return Malformed{"a bulk string is longer than its length says"};
   word.resize(word.size() - 2);
   DropSpareCapacity(word);

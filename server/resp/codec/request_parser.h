@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 #include "server/resp/codec/words.h"
 
@@ -48,6 +49,7 @@ class RequestParser {
 
   std::string line_;  // The beginning of a line.
   Words words_;
+  std::vector<std::string> parts_;  // The beginning of the last word, if that is long.
   int64_t words_left_ = 0;
   size_t bulk_left_ = 0;  // Of the last word, with its line break.
   size_t announced_ = 0;  // The size of the request, as far as its heads have told it.
