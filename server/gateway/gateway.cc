@@ -117,7 +117,9 @@ bool Gateway::PostEvent(uint32_t shard, uint64_t operations, runtime::Runtime::E
 
 Refusal Gateway::Overloaded() {
   return {.reason = Reason::kOverloaded,
-          .message = "too many requests are queued at the node asked; try again in 50 ms",
+          .message =
+              "too many requests are queued at the node asked (limits.max_inflight_bytes); try "
+              "again in 50 ms",
           .retry_after = kRetryAfter};
 }
 

@@ -14,8 +14,8 @@ class RequestBudget {
  public:
   explicit RequestBudget(uint64_t max_inflight_bytes) { SetMaxInflightBytes(max_inflight_bytes); }
 
-  // The budget is an eighth larger, so that a node that keeps up gives its own, better refusal.
-  void SetMaxInflightBytes(uint64_t bytes) { capacity_ = bytes + bytes / 8; }
+  // Half, because the node holds a write twice: as an operation and as a log entry.
+  void SetMaxInflightBytes(uint64_t bytes) { capacity_ = bytes / 2; }
 
   // Returns false if the budget is used up. A small operation always passes.
   [[nodiscard]] bool Take(uint64_t bytes) {

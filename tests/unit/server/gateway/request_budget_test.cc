@@ -6,7 +6,7 @@ namespace kvd::gateway {
 namespace {
 
 TEST(RequestBudgetTest, OnlyLargeOperationsAreRefusedAndOnlyWhileItIsUsedUp) {
-  RequestBudget budget(80'000);
+  RequestBudget budget(180'000);
   ASSERT_TRUE(budget.Take(80'000));
   ASSERT_TRUE(budget.Take(10'000));
   EXPECT_TRUE(budget.Take(600));
