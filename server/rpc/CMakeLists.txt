@@ -10,7 +10,8 @@ kvd_module(server/rpc
           services/kv_service.cc services/pipeline_call.cc services/pipeline_flow.cc
           services/watch_call.cc
           transport/channel.cc transport/connection_limiter.cc transport/credentials.cc
-          transport/event_loop.cc transport/file_budget.cc transport/goaway.cc
+          transport/event_loop.cc transport/file_budget.cc transport/flood_meter.cc
+          transport/goaway.cc
           transport/handover.cc transport/library_log.cc transport/lingering_close.cc
           transport/receive_quota.cc transport/refusals.cc transport/relay_queue.cc
           transport/response_timeout.cc

@@ -76,10 +76,11 @@ Server::Server(const Options& options, Credentials& credentials, runtime::Runtim
           options.rules, credentials.uri_prefix(),
           [this](const std::string& key, LogLine line) { refusals_->Tell(key, std::move(line)); }),
       response_timeout_(loop_, logger),
+      flood_meter_(options.max_inflight_bytes),
       receive_quota_(options.max_inflight_bytes),
       gateway_(runtime, authorizer_, options.max_inflight_bytes),
       watches_(runtime, authorizer_, gateway_.metrics()),
-      port_{gateway_, credentials, response_timeout_, receive_quota_},
+      port_{gateway_, credentials, response_timeout_, flood_meter_, receive_quota_},
       health_(loop_),
       kv_(loop_, port_, watches_),
       admin_(loop_, port_, options.tuning),
@@ -93,6 +94,7 @@ Server::Server(const Options& options, Credentials& credentials, runtime::Runtim
       limiter_({.max_connections = options.max_connections,
                 .port = Refusals::Port::kClients,
                 .refusals = refusals_,
+                .flood_meter = &flood_meter_,
                 .on_accepted =
                     [this](size_t open) {
                       loop_.PostAtOnce([this, open] { receive_quota_.SetConnections(open); });
@@ -177,6 +179,7 @@ void Server::SetRules(std::vector<config::AuthRule> rules) {
 }
 
 void Server::SetMaxInflightBytes(uint64_t bytes) {
+  flood_meter_.SetMaxInflightBytes(bytes);
   gateway_.SetMaxInflightBytes(bytes);
   loop_.PostAtOnce([this, bytes] { receive_quota_.SetMaxInflightBytes(bytes); });
 }

@@ -30,6 +30,7 @@
 #include "server/rpc/transport/connection_limiter.h"
 #include "server/rpc/transport/credentials.h"
 #include "server/rpc/transport/event_loop.h"
+#include "server/rpc/transport/flood_meter.h"
 #include "server/rpc/transport/receive_quota.h"
 #include "server/rpc/transport/refusals.h"
 #include "server/rpc/transport/response_timeout.h"
@@ -108,6 +109,7 @@ class Server final : public driver::Transport {
   EventLoop loop_;
   gateway::Authorizer authorizer_;
   ResponseTimeout response_timeout_;
+  FloodMeter flood_meter_;
   ReceiveQuota receive_quota_;
   Gateway gateway_;
   gateway::WatchGateway watches_;  // Used only on the event loop.

@@ -44,6 +44,7 @@ add_test(NAME kvctl.tunnel
 set_tests_properties(kvctl.tunnel PROPERTIES LABELS long FAIL_REGULAR_EXPRESSION "Ran 0 tests"
   ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support;KVD_BIN_DIR=$<TARGET_FILE_DIR:kvd>")
 
-add_test(NAME grpc_memory COMMAND ${KVD_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/memory_test.py)
+add_test(NAME grpc_memory
+  COMMAND ${KVD_PYTHON} -B -W ignore::ResourceWarning ${CMAKE_CURRENT_SOURCE_DIR}/memory_test.py)
 set_tests_properties(grpc_memory PROPERTIES LABELS long FAIL_REGULAR_EXPRESSION "Ran 0 tests"
   ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support:${PROJECT_SOURCE_DIR}/tests/redis;KVD_BIN=$<TARGET_FILE:kvd>")

@@ -39,10 +39,12 @@ class MemoryTest(unittest.IsolatedAsyncioTestCase):
     def put(self, request: bytes) -> grpc.aio.UnaryUnaryCall:
         return self.connect().unary_unary("/kvd.v1.KV/Put")(request, timeout=PATIENCE)
 
-    async def test_a_request_beyond_the_quota_is_cancelled_until_a_reload_raises_it(self) -> None:
+    async def test_a_request_is_cut_off_at_the_limit_until_a_reload_raises_that(self) -> None:
         call = self.put(bytes(64 * MIB))
-        self.assertEqual(await call.code(), grpc.StatusCode.RESOURCE_EXHAUSTED)
-        self.assertIn("RST_STREAM", await call.details())
+        if await call.code() == grpc.StatusCode.UNAVAILABLE:
+            await_that("the log says why", lambda: "because it sent" in self.cluster.log("n1"))
+        else:  # Too slow to count as a flood.
+            self.assertIn("RST_STREAM", await call.details())
         await self.put(PUT_OF_ONE_MIB)
         self.cluster.reload("limits: {max_inflight_bytes: 256MiB}")
         await_that("it has reloaded", lambda: "configuration reloaded" in self.cluster.log("n1"))

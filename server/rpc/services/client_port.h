@@ -11,6 +11,7 @@
 #include "server/gateway/gateway.h"
 #include "server/rpc/codec/convert.h"
 #include "server/rpc/transport/credentials.h"
+#include "server/rpc/transport/flood_meter.h"
 #include "server/rpc/transport/receive_quota.h"
 #include "server/rpc/transport/response_timeout.h"
 
@@ -38,6 +39,7 @@ struct ClientPort {
   Gateway& gateway;
   const Credentials& credentials;
   ResponseTimeout& response_timeout;
+  FloodMeter& flood_meter;
   ReceiveQuota& receive_quota;  // Only for the event loop.
 };
 

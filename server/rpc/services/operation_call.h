@@ -54,6 +54,7 @@ class OperationCall final : public UnaryCall<Api, Request, Response>, public Gat
   void AnnounceNext() override { New(this->method(), parse_, port_); }
 
   void Handle() override {
+    port_.flood_meter.OnDelivered(this->request_bytes());
     Asked asked = parse_(this->request());
     if (const auto refusal = port_.Admit(port_.CallerOf(this->context()), asked)) {
       return Refuse(*refusal);
@@ -66,6 +67,7 @@ class OperationCall final : public UnaryCall<Api, Request, Response>, public Gat
   }
 
   void RefuseMalformed(const Refusal& refusal) override {
+    port_.flood_meter.OnDelivered(this->request_bytes());
     port_.gateway.metrics().CountRefused(std::nullopt, refusal.reason);
     Refuse(refusal);
   }

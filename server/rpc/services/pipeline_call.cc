@@ -95,6 +95,7 @@ void PipelineCall::Stop() {
 }
 
 std::optional<Refusal> PipelineCall::WhyNotTake(Request& request) {
+  pipelines_.port.flood_meter.OnDelivered(bytes_.Length());
   if (auto refusal = Read(bytes_, request)) return refusal;
   if (request.operations_size() <= kMaxOperations) return std::nullopt;
   return BadRequest("operations", fmt::format("a message has {} operations; send at most {} in one",

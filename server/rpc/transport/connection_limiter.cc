@@ -2,10 +2,11 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <linux/tcp.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/eventfd.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -17,6 +18,7 @@
 #include <cstring>
 #include <utility>
 
+#include "common/bytes.h"
 #include "common/check.h"
 #include "common/machine/listen.h"
 #include "config/host_port.h"
@@ -34,6 +36,8 @@ constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 constexpr Duration kRecheckEvery = std::chrono::seconds(1);
 constexpr Duration kRecheckAtLimitEvery = std::chrono::milliseconds(10);
 
+constexpr int kFloodCheckMs = 40;
+
 // The time since the socket last received data or an acknowledgement.
 Duration SilenceOf(int fd) {
   tcp_info info{};
@@ -42,12 +46,24 @@ Duration SilenceOf(int fd) {
   return std::chrono::milliseconds(std::min(info.tcpi_last_data_recv, info.tcpi_last_ack_recv));
 }
 
+// How much this process has read from the socket; 0 if `fd` is none.
+uint64_t BytesReadFrom(int fd) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  int unread = 0;
+  if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return 0;
+  if (ioctl(fd, FIONREAD, &unread) != 0) return 0;
+  const uint64_t received = info.tcpi_bytes_received;
+  return received - std::min(received, static_cast<uint64_t>(unread));
+}
+
 }  // namespace
 
 ConnectionLimiter::ConnectionLimiter(Options options)
     : kind_(options.port),
       refusals_(std::move(options.refusals)),
       on_accepted_(std::move(options.on_accepted)),
+      flood_meter_(options.flood_meter),
       max_connections_(options.max_connections),
       stop_(eventfd(0, EFD_CLOEXEC)) {
   KVD_CHECK(stop_ >= 0, "an event can be made");
@@ -96,12 +112,52 @@ bool ConnectionLimiter::HasLiveConnection(Duration silence) {
 
 void ConnectionLimiter::CloseConnections() {
   lingering_.reset();
-  for (const Connection& connection : connections_) {
-    // Duplicate the descriptor first, because gRPC may close it and its number may be reused.
-    const int fd = fcntl(connection.fd, F_DUPFD_CLOEXEC, 0);
-    if (fd < 0) continue;
-    if (InodeOf(fd) == connection.inode) shutdown(fd, SHUT_RDWR);
-    close(fd);
+  for (const Connection& connection : connections_) connection.Shutdown(/*resets=*/false);
+}
+
+// Duplicates the descriptor first, because gRPC may close it and its number may be reused.
+bool ConnectionLimiter::Connection::Shutdown(bool resets) const {
+  const int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+  if (copy < 0) return false;
+  const bool was_open = InodeOf(copy) == inode && shutdown(copy, SHUT_RDWR) == 0;
+  const linger none{.l_onoff = 1, .l_linger = 0};
+  if (was_open && resets) setsockopt(copy, SOL_SOCKET, SO_LINGER, &none, sizeof none);
+  close(copy);
+  return was_open;
+}
+
+void ConnectionLimiter::MeasureReads() {
+  uint64_t sum = 0;
+  for (Connection& connection : connections_) {
+    if (!flood_meter_->has_backlog()) connection.recent_bytes = 0;
+    const uint64_t read = BytesReadFrom(connection.fd);
+    if (read <= connection.read_bytes || InodeOf(connection.fd) != connection.inode) continue;
+    const uint64_t bytes = read - std::exchange(connection.read_bytes, read);
+    connection.recent_bytes += bytes;
+    sum += bytes;
+  }
+  flood_meter_->OnRead(sum, runtime::SteadyClock().Now());
+}
+
+// A flood takes CPU time. Pacing by that keeps the cost low for many idle connections.
+void ConnectionLimiter::CloseFloods() {
+  constexpr std::clock_t kPausePerConnection = CLOCKS_PER_SEC / 5000;
+  const std::clock_t now = std::clock();
+  if (now - measured_at_ < kPausePerConnection * std::ssize(connections_)) return;
+  measured_at_ = now;
+  MeasureReads();
+  while (true) {
+    Connection& connection = *std::ranges::max_element(connections_, {}, &Connection::recent_bytes);
+    if (!flood_meter_->Sheds(connection.recent_bytes)) return;
+    const uint64_t bytes = std::exchange(connection.recent_bytes, 0);
+    if (!connection.Shutdown(/*resets=*/true)) continue;
+    refusals_->Tell("flood " + connection.from,
+                    {LogLevel::kWarn,
+                     "rpc",
+                     fmt::format("a connection was closed, because it sent {} at once; let the "
+                                 "client send less, or raise limits.max_inflight_bytes",
+                                 FormatBytes(bytes)),
+                     {{"from", connection.from}}});
   }
 }
 
@@ -110,7 +166,10 @@ void ConnectionLimiter::Run() {
   std::vector<pollfd> waiting = {{.fd = stop_, .events = POLLIN, .revents = 0}};
   for (const int fd : listeners_) waiting.push_back({.fd = fd, .events = POLLIN, .revents = 0});
   while (true) {
-    if (poll(waiting.data(), waiting.size(), -1) < 0) continue;  // Interrupted.
+    const bool may_flood = flood_meter_ != nullptr && !connections_.empty();
+    if (may_flood) CloseFloods();
+    const int timeout_ms = may_flood ? kFloodCheckMs : -1;
+    if (poll(waiting.data(), waiting.size(), timeout_ms) < 0) continue;  // Interrupted.
     if (waiting.front().revents != 0) return;
     for (const pollfd& each : waiting) {
       if (each.revents != 0) Accept(each.fd);

@@ -10,7 +10,8 @@
 // connections that it accepts itself. Without that a machine that vanished would occupy its
 // connections for a quarter of an hour.
 //
-// A connection that fails in its TLS handshake is logged and counted.
+// A connection that fails in its TLS handshake is logged and counted. One that floods gRPC
+// (flood_meter.h) is closed.
 //
 // Owns: its listening sockets and a thread. Threading: one thread calls Open(), Start(), Close()
 // and the methods that require Close(), in this order. Any thread may call the others.
@@ -21,6 +22,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <ctime>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -31,6 +33,7 @@
 #include "common/clock.h"
 #include "common/status.h"
 #include "server/rpc/transport/credentials.h"
+#include "server/rpc/transport/flood_meter.h"
 #include "server/rpc/transport/lingering_close.h"
 #include "server/rpc/transport/refusals.h"
 
@@ -42,6 +45,7 @@ class ConnectionLimiter {
     uint32_t max_connections;
     Refusals::Port port;
     std::shared_ptr<Refusals> refusals;
+    FloodMeter* flood_meter = nullptr;  // nullptr: floods are not stopped.
 
     // Called on the limiter's thread for each new connection, with the number of open ones. Those
     // that were closed within the last second may still count.
@@ -84,7 +88,13 @@ class ConnectionLimiter {
   struct Connection {
     int fd = -1;
     ino_t inode = 0;
-    std::string from;  // The remote address, without the port.
+    std::string from;           // The remote address, without the port.
+    uint64_t read_bytes = 0;    // By gRPC, as last measured.
+    uint64_t recent_bytes = 0;  // Of these, since the FloodMeter last had no backlog.
+
+    // Returns false if gRPC has closed it already. Only a reset wakes a client that is blocked in a
+    // write.
+    bool Shutdown(bool resets) const;
   };
 
   void Run();
@@ -96,10 +106,13 @@ class ConnectionLimiter {
   [[nodiscard]] bool HasCapacityNow(const std::string& from) const;
   void LogRejected(const std::string& from) const;
   void ForgetClosed();
+  void MeasureReads();
+  void CloseFloods();
 
   const Refusals::Port kind_;
   const std::shared_ptr<Refusals> refusals_;  // Shared with connections that outlive `this`.
   const std::function<void(size_t)> on_accepted_;
+  FloodMeter* const flood_meter_;
   std::atomic<uint32_t> max_connections_;
   std::vector<int> listeners_;
   int stop_ = -1;  // An eventfd that becomes readable to stop the thread.
@@ -110,7 +123,8 @@ class ConnectionLimiter {
 
   // The sockets passed to gRPC. Used only by `thread_`, and by the owner after Close().
   std::vector<Connection> connections_;
-  Instant checked_at_{};                     // When it last looked for closed connections.
+  Instant checked_at_{};          // When it last looked for closed connections.
+  std::clock_t measured_at_ = 0;  // The CPU time of the process when it last looked for floods.
   std::optional<LingeringClose> lingering_;  // From Close() until CloseConnections().
 };
 

@@ -38,6 +38,7 @@ class UnaryCall : public Completion {
     }
     finishing_ = true;  // The next completion of this call is for its response.
     AnnounceNext();
+    request_bytes_ = bytes_.Length();
     if (const auto refusal = Read(bytes_, request_)) return RefuseMalformed(*refusal);
     Handle();
   }
@@ -73,6 +74,7 @@ class UnaryCall : public Completion {
   [[nodiscard]] const grpc::ServerContext& context() const { return context_; }
   [[nodiscard]] grpc::ServerContext& context() { return context_; }
   [[nodiscard]] Request& request() { return request_; }
+  [[nodiscard]] size_t request_bytes() const { return request_bytes_; }
   [[nodiscard]] Response& response() { return response_; }
 
  private:
@@ -80,6 +82,7 @@ class UnaryCall : public Completion {
   grpc::ServerContext context_;
   grpc::ByteBuffer bytes_;
   Request request_;
+  size_t request_bytes_ = 0;
   // A page of a scan has three small parts for each entry.
   std::unique_ptr<google::protobuf::Arena> arena_ = std::make_unique<google::protobuf::Arena>();
   Response& response_ = *compat::NewMessage<Response>(*arena_);
