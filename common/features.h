@@ -43,6 +43,7 @@ enum class Feature : uint32_t {
   kRollCalls = 6,          // One question to a node confirms the reads of all groups.
   kReigns = 7,             // Owners log their reigns, and cursors of watches name them.
   kCopyClaims = 7,         // A cluster knows which copies write to it.
+  kReplicaChecks = 7,      // Replicas are verified, and damaged nodes take turns to start empty.
 };
 
 constexpr bool Includes(uint32_t level, Feature feature) {

@@ -759,9 +759,18 @@ type NodeLoad struct {
 	RulesVariant uint32 `protobuf:"varint,17,opt,name=rules_variant,json=rulesVariant,proto3" json:"rules_variant,omitempty"`
 	UsersVariant uint32 `protobuf:"varint,18,opt,name=users_variant,json=usersVariant,proto3" json:"users_variant,omitempty"`
 	// The node's last reload of its cluster file failed, so it keeps its earlier settings.
-	ReloadFailed  bool `protobuf:"varint,19,opt,name=reload_failed,json=reloadFailed,proto3" json:"reload_failed,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ReloadFailed bool `protobuf:"varint,19,opt,name=reload_failed,json=reloadFailed,proto3" json:"reload_failed,omitempty"`
+	// The node's replicas that are known to be damaged, and those of them that neither apply nor
+	// serve anything. 2^32 - 1 names the system group. `damaged` may be set without any.
+	DamagedPartitions []uint32 `protobuf:"varint,20,rep,packed,name=damaged_partitions,json=damagedPartitions,proto3" json:"damaged_partitions,omitempty"`
+	HaltedPartitions  []uint32 `protobuf:"varint,21,rep,packed,name=halted_partitions,json=haltedPartitions,proto3" json:"halted_partitions,omitempty"`
+	// Why a damaged node does not copy its data anew yet, for display.
+	RenewalObstacle string `protobuf:"bytes,22,opt,name=renewal_obstacle,json=renewalObstacle,proto3" json:"renewal_obstacle,omitempty"`
+	// The memory that the node's settings may need, and the limit of its cgroup. 0: none, or unknown.
+	MemoryNeededBytes uint64 `protobuf:"varint,23,opt,name=memory_needed_bytes,json=memoryNeededBytes,proto3" json:"memory_needed_bytes,omitempty"`
+	MemoryLimitBytes  uint64 `protobuf:"varint,24,opt,name=memory_limit_bytes,json=memoryLimitBytes,proto3" json:"memory_limit_bytes,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *NodeLoad) Reset() {
@@ -911,6 +920,41 @@ func (x *NodeLoad) GetReloadFailed() bool {
 		return x.ReloadFailed
 	}
 	return false
+}
+
+func (x *NodeLoad) GetDamagedPartitions() []uint32 {
+	if x != nil {
+		return x.DamagedPartitions
+	}
+	return nil
+}
+
+func (x *NodeLoad) GetHaltedPartitions() []uint32 {
+	if x != nil {
+		return x.HaltedPartitions
+	}
+	return nil
+}
+
+func (x *NodeLoad) GetRenewalObstacle() string {
+	if x != nil {
+		return x.RenewalObstacle
+	}
+	return ""
+}
+
+func (x *NodeLoad) GetMemoryNeededBytes() uint64 {
+	if x != nil {
+		return x.MemoryNeededBytes
+	}
+	return 0
+}
+
+func (x *NodeLoad) GetMemoryLimitBytes() uint64 {
+	if x != nil {
+		return x.MemoryLimitBytes
+	}
+	return 0
 }
 
 // What waits for transactions in the partitions that a node owns.
@@ -1378,7 +1422,7 @@ const file_kvd_v1_cluster_proto_rawDesc = "" +
 	"\x06behind\x18\f \x01(\x04H\x00R\x06behind\x88\x01\x01\x12)\n" +
 	"\x0eclock_ahead_ms\x18\r \x01(\x12H\x01R\fclockAheadMs\x88\x01\x01B\t\n" +
 	"\a_behindB\x11\n" +
-	"\x0f_clock_ahead_ms\"\xf9\x04\n" +
+	"\x0f_clock_ahead_ms\"\xde\x06\n" +
 	"\bNodeLoad\x12\x12\n" +
 	"\x04keys\x18\x01 \x01(\x04R\x04keys\x12\x1d\n" +
 	"\n" +
@@ -1398,7 +1442,12 @@ const file_kvd_v1_cluster_proto_rawDesc = "" +
 	"\x05locks\x18\x10 \x01(\v2\r.kvd.v1.LocksR\x05locks\x12#\n" +
 	"\rrules_variant\x18\x11 \x01(\rR\frulesVariant\x12#\n" +
 	"\rusers_variant\x18\x12 \x01(\rR\fusersVariant\x12#\n" +
-	"\rreload_failed\x18\x13 \x01(\bR\freloadFailed\"\xb5\x01\n" +
+	"\rreload_failed\x18\x13 \x01(\bR\freloadFailed\x12-\n" +
+	"\x12damaged_partitions\x18\x14 \x03(\rR\x11damagedPartitions\x12+\n" +
+	"\x11halted_partitions\x18\x15 \x03(\rR\x10haltedPartitions\x12)\n" +
+	"\x10renewal_obstacle\x18\x16 \x01(\tR\x0frenewalObstacle\x12.\n" +
+	"\x13memory_needed_bytes\x18\x17 \x01(\x04R\x11memoryNeededBytes\x12,\n" +
+	"\x12memory_limit_bytes\x18\x18 \x01(\x04R\x10memoryLimitBytes\"\xb5\x01\n" +
 	"\x05Locks\x12\x18\n" +
 	"\aintents\x18\x01 \x01(\rR\aintents\x12\x18\n" +
 	"\awaiters\x18\x02 \x01(\rR\awaiters\x12\x1b\n" +

@@ -109,19 +109,24 @@ class Locks(_message.Message):
     def __init__(self, intents: _Optional[int] = ..., waiters: _Optional[int] = ..., oldest_ms: _Optional[int] = ..., partition: _Optional[int] = ..., home: _Optional[int] = ..., has_transactions: bool = ...) -> None: ...
 
 class NodeLoad(_message.Message):
-    __slots__ = ["awaited_snapshots", "damaged", "disk_bytes", "disk_capacity_bytes", "disk_free_bytes", "disk_full", "disk_stalled", "keys", "largest_partition", "largest_partition_keys", "locks", "reload_failed", "rules_variant", "uptime_ms", "users_variant", "version", "wall_clock_ahead_ms"]
+    __slots__ = ["awaited_snapshots", "damaged", "damaged_partitions", "disk_bytes", "disk_capacity_bytes", "disk_free_bytes", "disk_full", "disk_stalled", "halted_partitions", "keys", "largest_partition", "largest_partition_keys", "locks", "memory_limit_bytes", "memory_needed_bytes", "reload_failed", "renewal_obstacle", "rules_variant", "uptime_ms", "users_variant", "version", "wall_clock_ahead_ms"]
     AWAITED_SNAPSHOTS_FIELD_NUMBER: _ClassVar[int]
     DAMAGED_FIELD_NUMBER: _ClassVar[int]
+    DAMAGED_PARTITIONS_FIELD_NUMBER: _ClassVar[int]
     DISK_BYTES_FIELD_NUMBER: _ClassVar[int]
     DISK_CAPACITY_BYTES_FIELD_NUMBER: _ClassVar[int]
     DISK_FREE_BYTES_FIELD_NUMBER: _ClassVar[int]
     DISK_FULL_FIELD_NUMBER: _ClassVar[int]
     DISK_STALLED_FIELD_NUMBER: _ClassVar[int]
+    HALTED_PARTITIONS_FIELD_NUMBER: _ClassVar[int]
     KEYS_FIELD_NUMBER: _ClassVar[int]
     LARGEST_PARTITION_FIELD_NUMBER: _ClassVar[int]
     LARGEST_PARTITION_KEYS_FIELD_NUMBER: _ClassVar[int]
     LOCKS_FIELD_NUMBER: _ClassVar[int]
+    MEMORY_LIMIT_BYTES_FIELD_NUMBER: _ClassVar[int]
+    MEMORY_NEEDED_BYTES_FIELD_NUMBER: _ClassVar[int]
     RELOAD_FAILED_FIELD_NUMBER: _ClassVar[int]
+    RENEWAL_OBSTACLE_FIELD_NUMBER: _ClassVar[int]
     RULES_VARIANT_FIELD_NUMBER: _ClassVar[int]
     UPTIME_MS_FIELD_NUMBER: _ClassVar[int]
     USERS_VARIANT_FIELD_NUMBER: _ClassVar[int]
@@ -129,22 +134,27 @@ class NodeLoad(_message.Message):
     WALL_CLOCK_AHEAD_MS_FIELD_NUMBER: _ClassVar[int]
     awaited_snapshots: int
     damaged: bool
+    damaged_partitions: _containers.RepeatedScalarFieldContainer[int]
     disk_bytes: int
     disk_capacity_bytes: int
     disk_free_bytes: int
     disk_full: bool
     disk_stalled: bool
+    halted_partitions: _containers.RepeatedScalarFieldContainer[int]
     keys: int
     largest_partition: int
     largest_partition_keys: int
     locks: Locks
+    memory_limit_bytes: int
+    memory_needed_bytes: int
     reload_failed: bool
+    renewal_obstacle: str
     rules_variant: int
     uptime_ms: int
     users_variant: int
     version: str
     wall_clock_ahead_ms: int
-    def __init__(self, keys: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., uptime_ms: _Optional[int] = ..., version: _Optional[str] = ..., disk_free_bytes: _Optional[int] = ..., disk_capacity_bytes: _Optional[int] = ..., disk_full: bool = ..., disk_stalled: bool = ..., largest_partition: _Optional[int] = ..., largest_partition_keys: _Optional[int] = ..., awaited_snapshots: _Optional[int] = ..., damaged: bool = ..., wall_clock_ahead_ms: _Optional[int] = ..., locks: _Optional[_Union[Locks, _Mapping]] = ..., rules_variant: _Optional[int] = ..., users_variant: _Optional[int] = ..., reload_failed: bool = ...) -> None: ...
+    def __init__(self, keys: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., uptime_ms: _Optional[int] = ..., version: _Optional[str] = ..., disk_free_bytes: _Optional[int] = ..., disk_capacity_bytes: _Optional[int] = ..., disk_full: bool = ..., disk_stalled: bool = ..., largest_partition: _Optional[int] = ..., largest_partition_keys: _Optional[int] = ..., awaited_snapshots: _Optional[int] = ..., damaged: bool = ..., wall_clock_ahead_ms: _Optional[int] = ..., locks: _Optional[_Union[Locks, _Mapping]] = ..., rules_variant: _Optional[int] = ..., users_variant: _Optional[int] = ..., reload_failed: bool = ..., damaged_partitions: _Optional[_Iterable[int]] = ..., halted_partitions: _Optional[_Iterable[int]] = ..., renewal_obstacle: _Optional[str] = ..., memory_needed_bytes: _Optional[int] = ..., memory_limit_bytes: _Optional[int] = ...) -> None: ...
 
 class NodeStatus(_message.Message):
     __slots__ = ["address", "behind", "clock_ahead_ms", "load", "name", "owned", "peer_address", "replicas", "silent_ms", "silent_reason", "state", "uuid", "zone"]

@@ -96,6 +96,11 @@ export interface NodeLoad {
   rulesVariant: number;
   usersVariant: number;
   reloadFailed: boolean;
+  damagedPartitions: number[];
+  haltedPartitions: number[];
+  renewalObstacle: string;
+  memoryNeededBytes: bigint;
+  memoryLimitBytes: bigint;
 }
 
 export interface Locks {
@@ -990,6 +995,11 @@ function createBaseNodeLoad(): NodeLoad {
     rulesVariant: 0,
     usersVariant: 0,
     reloadFailed: false,
+    damagedPartitions: [],
+    haltedPartitions: [],
+    renewalObstacle: "",
+    memoryNeededBytes: 0n,
+    memoryLimitBytes: 0n,
   };
 }
 
@@ -1066,6 +1076,35 @@ export const NodeLoad: MessageFns<NodeLoad> = {
     }
     if (message.reloadFailed !== false) {
       writer.uint32(152).bool(message.reloadFailed);
+    }
+    if (message.damagedPartitions.length !== 0) {
+      writer.uint32(162).fork();
+      for (const v of message.damagedPartitions) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.haltedPartitions.length !== 0) {
+      writer.uint32(170).fork();
+      for (const v of message.haltedPartitions) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.renewalObstacle !== "") {
+      writer.uint32(178).string(message.renewalObstacle);
+    }
+    if (message.memoryNeededBytes !== 0n) {
+      if (BigInt.asUintN(64, message.memoryNeededBytes) !== message.memoryNeededBytes) {
+        throw new globalThis.Error("value provided for field message.memoryNeededBytes of type uint64 too large");
+      }
+      writer.uint32(184).uint64(message.memoryNeededBytes);
+    }
+    if (message.memoryLimitBytes !== 0n) {
+      if (BigInt.asUintN(64, message.memoryLimitBytes) !== message.memoryLimitBytes) {
+        throw new globalThis.Error("value provided for field message.memoryLimitBytes of type uint64 too large");
+      }
+      writer.uint32(192).uint64(message.memoryLimitBytes);
     }
     return writer;
   },
@@ -1217,6 +1256,66 @@ export const NodeLoad: MessageFns<NodeLoad> = {
             }
 
             message.reloadFailed = reader.bool();
+            continue;
+          }
+          case 20: {
+            if (tag === 160) {
+              message.damagedPartitions.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 162) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.damagedPartitions.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 21: {
+            if (tag === 168) {
+              message.haltedPartitions.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 170) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.haltedPartitions.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.renewalObstacle = reader.string();
+            continue;
+          }
+          case 23: {
+            if (tag !== 184) {
+              break;
+            }
+
+            message.memoryNeededBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 24: {
+            if (tag !== 192) {
+              break;
+            }
+
+            message.memoryLimitBytes = reader.uint64() as bigint;
             continue;
           }
         }
