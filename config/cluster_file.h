@@ -180,6 +180,7 @@ struct StorageSettings {
   uint64_t write_buffer = 32 * kMiB;
   Compression compression = Compression::kLz4;
   MinFree min_free;
+  Duration scrub_every = std::chrono::hours(7 * 24);  // 0: never.
 
   friend bool operator==(const StorageSettings&, const StorageSettings&) = default;
 };

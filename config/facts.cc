@@ -127,6 +127,7 @@ void AddMachinery(std::vector<Fact>& out, const ClusterFile& file) {
   out.push_back({"storage.write_buffer", FormatSize(file.storage.write_buffer)});
   out.push_back({"storage.compression", Text(kCompressions, file.storage.compression)});
   out.push_back({"storage.min_free", Text(file.storage.min_free)});
+  out.push_back({"storage.scrub_every", FormatDuration(file.storage.scrub_every)});
   out.push_back({"log.level", Text(kLogLevels, file.log.level)});
   out.push_back({"log.format", Text(kLogFormats, file.log.format)});
   out.push_back({"log.file", Text(file.log.file)});

@@ -243,6 +243,8 @@ void ReadStorage(Section in, StorageSettings& out) {
   Set(out.write_buffer, in.Size("write_buffer", {kMiB, kGiB}));
   Set(out.compression, in.OneOf("compression", kCompressions));
   Set(out.min_free, in.Parsed<MinFree>("min_free", KeyKind::kShare, ParseMinFree));
+  Set(out.scrub_every,
+      in.Interval("scrub_every", {.low = seconds(1), .high = hours(365 * 24), .or_zero = true}));
   in.End();
 }
 

@@ -123,8 +123,8 @@ limits:
 timeouts:
   request: 2s                    # A request without a deadline gets this much time.
   request_max: 30s               # Longer deadlines are shortened to this.
-  peer_connect: 5s               # A node has this long to connect to another, TLS included. It must
-                                 # be more than 4 round trips.
+  peer_connect: 5s               # A node has this long to connect to another, TLS included. The time
+                                 # doubles after each timeout, up to 30s.
   drain_delay: 5s                # After SIGTERM a node reports that it is not ready, and goes on
                                  # serving for this long.
   drain_grace: 20s               # After drain_delay, calls in flight have this long to end.
@@ -136,12 +136,15 @@ rebalance:                       # These limits apply to each node that receives
 
 storage:
   block_cache: 256MiB            # Reads are cached in this much memory: 3/4 for values, and 1/4 for
-                                 # blocks and indexes.
+                                 # blocks and indexes. The defaults of this, of write_buffer and of
+                                 # max_inflight_bytes shrink to fit a cgroup's memory limit.
   write_buffer: 32MiB            # The data is flushed after this many bytes of writes, or after a
                                  # minute. This bounds the replay after a crash.
   compression: lz4               # The data on disk is compressed with none, lz4, zstd or snappy.
   min_free: 5%                   # With less free disk space than this share or size, puts are
                                  # refused. Deletes go on.
+  scrub_every: 7d                # Every data file is read and its checksums are verified once in
+                                 # this time. 0 turns this off.
 
 log:
   level: info                    # The lowest level that is logged is trace, debug, info, warn or

@@ -303,6 +303,7 @@ TEST(ParseTest, EachBoundIsEnforcedAndNamed) {
       {"storage: { min_free: 51% }", "at most 50%"},
       {"storage: { min_free: 5.5% }", "neither a share nor a size"},
       {"storage: { min_free: '%' }", "neither a share nor a size"},
+      {"storage: { scrub_every: 999ms }", "must be 0 or 1s..365d"},
       {"rebalance: { max_concurrent: 0 }", "must be 1..64"},
       {"defaults: { shards: 65 }", "defaults.shards is 65, must be 0..64"},
       {"timeouts: { request: 5 }", "request: '5' is not a duration"},
@@ -316,6 +317,12 @@ TEST(ParseTest, EachBoundIsEnforcedAndNamed) {
   for (const auto& [line, message] : bad) {
     EXPECT_THAT(Said(MinimalAnd(line + "\n")), ElementsAre(HasSubstr(message))) << line;
   }
+}
+
+TEST(ParseTest, ScrubbingIsWeeklyUnlessTurnedOff) {
+  EXPECT_EQ(Accepted(MinimalAnd("")).storage.scrub_every, std::chrono::hours(168));
+  EXPECT_EQ(Accepted(MinimalAnd("storage: { scrub_every: 0 }\n")).storage.scrub_every,
+            Duration::zero());
 }
 
 TEST(ParseTest, MinFreeIsAShareOrASize) {
