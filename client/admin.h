@@ -22,6 +22,7 @@
 #include "client/change.h"
 #include "client/client.h"
 #include "client/result.h"
+#include "client/verification.h"
 #include "common/copy_claim.h"
 #include "common/log.h"
 #include "common/types.h"
@@ -85,6 +86,14 @@ class Admin {
   // do. Needs only the right to read the prefix.
   Result<std::vector<CopyClaim>> ListCopyClaims(const std::string& prefix,
                                                 const ClaimOptions& options = {}) const;
+
+  // Has each replica of `partition`, which may be kSystemPartition, verify its files and read its
+  // keys at the same log entry, and compares them. Returns within about a second: repeat the call
+  // until the result is `done`. A further call begins anew. `run` is a random number, the same for
+  // all partitions, for which a node verifies each file once. NODE_TOO_OLD below feature level 7.
+  // The timeout applies to the check of that level, and again to the call.
+  Result<Verification> VerifyPartition(PartitionId partition, uint64_t run,
+                                       CallOptions options = {}) const;
 
  private:
   std::shared_ptr<Core> core_;

@@ -152,6 +152,9 @@ struct Locks {
   bool has_transactions = false;  // One of the node's replicas has ever taken part in one.
 };
 
+// Stands for the system group, the Raft group that stores the cluster's membership.
+inline constexpr PartitionId kSystemPartition{UINT32_MAX};
+
 struct NodeLoad {
   uint64_t keys = 0;
   uint64_t disk_bytes = 0;
@@ -181,6 +184,16 @@ struct NodeLoad {
   uint32_t rules_variant = 0;
   uint32_t users_variant = 0;
   bool reload_failed = false;  // The last reload of the node's cluster file changed nothing.
+
+  // The node's replicas that are known to be damaged, and those of them that neither apply nor
+  // serve anything. Both may include kSystemPartition. `damaged` may be set without any.
+  std::vector<PartitionId> damaged_partitions = {};
+  std::vector<PartitionId> halted_partitions = {};
+  std::string renewal_obstacle = {};  // Why a damaged node does not copy its data anew yet.
+
+  // The memory that the node's settings may need, and the limit of its cgroup. 0: none, or unknown.
+  uint64_t memory_needed_bytes = 0;
+  uint64_t memory_limit_bytes = 0;
 
   // Returns the free share of the disk in percent, rounded down; nullopt: the capacity is unknown.
   [[nodiscard]] std::optional<uint64_t> disk_free_percent() const {

@@ -151,7 +151,9 @@ struct Job {
   uint64_t id = 0;
   JobKind kind = JobKind::kUnknown;
   JobState state = JobState::kUnknown;
-  std::vector<std::string> nodes{};  // The affected node. For kReplace: the old, then the new one.
+  // The affected node. For kReplace: the old, then the new one. While a damaged node restarts with
+  // empty data, there is no new one yet.
+  std::vector<std::string> nodes{};
   std::string asked_by{};
 
   // How many replicas the job had to create when it started, and how many remain. After an abort,

@@ -81,19 +81,26 @@ Result<Job> Abort(Core& core, const v1::AbortJobRequest& request, const CallOpti
                          {.persistent = true, .timeout = options.timeout}));
 }
 
+struct NeededFeature {
+  Feature feature;
+  const char* lack;  // Completes "the cluster ...".
+};
+constexpr NeededFeature kNeedsClaims{Feature::kCopyClaims, "keeps no claims of copies"};
+constexpr NeededFeature kNeedsChecks{Feature::kReplicaChecks, "cannot verify its replicas"};
+
 // Asks for the feature level first, because a call that a node lacks costs the connection to it.
 template <typename Request, typename Message>
-Result<Reply<Message>> CallOfCopies(Core& core,
-                                    Core::Method<v1::Admin::Stub, Request, Message> method,
-                                    const Request& request, const ClaimOptions& options) {
+Result<Reply<Message>> CallWithFeature(Core& core, const NeededFeature& needed,
+                                       Core::Method<v1::Admin::Stub, Request, Message> method,
+                                       const Request& request, const ClaimOptions& options) {
   Caller::Plan plan{.timeout = options.timeout, .stop = options.stop};
   const auto ping = core.Call(&v1::Cluster::Stub::Ping, {}, plan);
   if (!ping.ok()) return ping.error();
-  if (!Includes(ping->response.feature_level(), Feature::kCopyClaims)) {
+  if (!Includes(ping->response.feature_level(), needed.feature)) {
     return Error{.kind = ErrorKind::kRefused,
                  .reason = Reason::kNodeTooOld,
-                 .message = "the cluster of " + ping->answered.endpoint +
-                            " keeps no claims of copies; upgrade all its nodes",
+                 .message = fmt::format("the cluster of {} {}; upgrade all its nodes",
+                                        ping->answered.endpoint, needed.lack),
                  .endpoint = ping->answered.endpoint};
   }
   plan.persistent = true;
@@ -113,7 +120,8 @@ Result<std::monostate> SendCopyClaim(Core& core, const CopyClaim& claim, bool re
     written.set_cluster_id(upstream.cluster.ToBytes());
     written.set_prefix(upstream.prefix);
   }
-  const auto reply = CallOfCopies(core, &v1::Admin::Stub::ClaimCopy, request, options);
+  const auto reply =
+      CallWithFeature(core, kNeedsClaims, &v1::Admin::Stub::ClaimCopy, request, options);
   if (!reply.ok()) return reply.error();
   return std::monostate();
 }
@@ -219,11 +227,25 @@ Result<std::vector<CopyClaim>> Admin::ListCopyClaims(const std::string& prefix,
                                                      const ClaimOptions& options) const {
   v1::ListCopyClaimsRequest request;
   request.set_prefix(prefix);
-  const auto reply = CallOfCopies(*core_, &v1::Admin::Stub::ListCopyClaims, request, options);
+  const auto reply =
+      CallWithFeature(*core_, kNeedsClaims, &v1::Admin::Stub::ListCopyClaims, request, options);
   if (!reply.ok()) return reply.error();
   auto claims = FromProto(reply->response);
   if (!claims) return Nonsense("a list of claims", reply->answered.endpoint);
   return *std::move(claims);
+}
+
+Result<Verification> Admin::VerifyPartition(PartitionId partition, uint64_t run,
+                                            CallOptions options) const {
+  v1::VerifyPartitionRequest request;
+  request.set_partition(partition.value);
+  request.set_run(run);
+  const auto reply = CallWithFeature(*core_, kNeedsChecks, &v1::Admin::Stub::VerifyPartition,
+                                     request, {.timeout = options.timeout});
+  if (!reply.ok()) return reply.error();
+  auto verification = FromProto(reply->response);
+  if (!verification) return Nonsense("a list of replicas", reply->answered.endpoint);
+  return *std::move(verification);
 }
 
 }  // namespace kvd::client

@@ -43,6 +43,12 @@ std::optional<Traffic> TrafficFromProto(const v1::GetStatusResponse& response) {
                  .writes = {traffic.writes().begin(), traffic.writes().end()}};
 }
 
+std::vector<PartitionId> PartitionIdsOf(const google::protobuf::RepeatedField<uint32_t>& numbers) {
+  std::vector<PartitionId> partitions;
+  for (const uint32_t number : numbers) partitions.push_back(PartitionId{number});
+  return partitions;
+}
+
 NodeStatus NodeFromProto(const v1::NodeStatus& node) {
   NodeStatus status{
       .name = node.name(),
@@ -84,6 +90,11 @@ NodeStatus NodeFromProto(const v1::NodeStatus& node) {
     status.load->rules_variant = node.load().rules_variant();
     status.load->users_variant = node.load().users_variant();
     status.load->reload_failed = node.load().reload_failed();
+    status.load->damaged_partitions = PartitionIdsOf(node.load().damaged_partitions());
+    status.load->halted_partitions = PartitionIdsOf(node.load().halted_partitions());
+    status.load->renewal_obstacle = node.load().renewal_obstacle();
+    status.load->memory_needed_bytes = node.load().memory_needed_bytes();
+    status.load->memory_limit_bytes = node.load().memory_limit_bytes();
   }
   return status;
 }
@@ -134,6 +145,25 @@ JobState StateOf(v1::JobState state) {
       return JobState::kAborted;
     default:
       return JobState::kUnknown;
+  }
+}
+
+Verification::State StateOf(v1::VerifyPartitionResponse::State state) {
+  switch (state) {
+    case v1::VerifyPartitionResponse::STATE_READING:
+      return Verification::State::kReading;
+    case v1::VerifyPartitionResponse::STATE_EQUAL:
+      return Verification::State::kEqual;
+    case v1::VerifyPartitionResponse::STATE_DIFFERENT:
+      return Verification::State::kDifferent;
+    case v1::VerifyPartitionResponse::STATE_DAMAGED:
+      return Verification::State::kDamaged;
+    case v1::VerifyPartitionResponse::STATE_MISSING:
+      return Verification::State::kMissing;
+    case v1::VerifyPartitionResponse::STATE_UNREACHABLE:
+      return Verification::State::kUnreachable;
+    default:
+      return Verification::State::kUnknown;
   }
 }
 
@@ -361,6 +391,19 @@ std::optional<std::vector<CopyClaim>> FromProto(const v1::ListCopyClaimsResponse
     }
   }
   return claims;
+}
+
+std::optional<Verification> FromProto(const v1::VerifyPartitionResponse& response) {
+  if (response.done() && response.replicas().empty()) return std::nullopt;
+  Verification verification{.done = response.done()};
+  for (const auto& replica : response.replicas()) {
+    verification.replicas.push_back({.node = replica.node(),
+                                     .state = StateOf(replica.state()),
+                                     .keys = replica.keys(),
+                                     .bytes = replica.bytes(),
+                                     .damaged_files = replica.damaged_files()});
+  }
+  return verification;
 }
 
 }  // namespace kvd::client

@@ -10,6 +10,7 @@
 
 #include "client/answers.h"
 #include "client/change.h"
+#include "client/verification.h"
 #include "common/copy_claim.h"
 
 namespace kvd::v1 {
@@ -22,6 +23,7 @@ class ListJobsResponse;
 class PingResponse;
 class PlanResponse;
 class Served;
+class VerifyPartitionResponse;
 }  // namespace kvd::v1
 
 namespace kvd::client {
@@ -38,5 +40,6 @@ namespace kvd::client {
 [[nodiscard]] std::vector<Group> FromProto(const v1::ListGroupsResponse& response);
 [[nodiscard]] std::optional<std::vector<CopyClaim>> FromProto(
     const v1::ListCopyClaimsResponse& response);
+[[nodiscard]] std::optional<Verification> FromProto(const v1::VerifyPartitionResponse& response);
 
 }  // namespace kvd::client

@@ -19,8 +19,9 @@ kvd_module(client/kvctl
           shell/commands_completion.cc shell/commands_context.cc shell/commands_shell.cc
           shell/completion.cc shell/grouped_puts.cc shell/line_reader.cc shell/shell_syntax.cc
           status/commands_cluster.cc status/commands_node.cc status/commands_top.cc
-          status/crowding.cc status/diagnosis.cc status/health.cc
-          status/outlook.cc status/render_ring.cc status/render_status.cc status/render_top.cc
+          status/commands_verify.cc status/crowding.cc status/diagnosis.cc status/health.cc
+          status/outlook.cc status/partition_list.cc status/render_ring.cc status/render_status.cc
+          status/render_top.cc status/verify_report.cc
           term/console.cc term/escape.cc term/interrupt.cc term/layout.cc term/typed_bytes.cc
           transfer/backup_source.cc transfer/cluster_clock.cc transfer/commands_backup.cc
           transfer/commands_export.cc transfer/commands_import.cc transfer/commands_restore.cc

@@ -53,10 +53,16 @@ std::string LeftOf(const Job& job) {
   return job.has_ended() || !job.left ? std::string() : FormatClock(*job.left);
 }
 
+std::string ShownJobReason(const Job& job) {
+  if (job.reason.empty() && AwaitsRenewedNode(job)) return "the damaged node restarts empty";
+  return job.reason;
+}
+
 // The text after a job's title: its progress, plus its state and reason unless it is running. An
 // aborted job shows no progress, because its counters describe the rollback.
 std::string Figures(const Job& job) {
   if (job.state == JobState::kAborted) return " aborted";
+  if (AwaitsRenewedNode(job)) return fmt::format(" {}", Visible(ShownJobReason(job)));
   std::string out = fmt::format("{:>3}%  {} replicas", PercentDone(job), CopiesOf(job));
   if (job.bytes_total() > 0) out += "  " + FormatBytesOf(job.bytes_done, job.bytes_total());
   if (job.state == JobState::kRunning) {
@@ -84,7 +90,7 @@ Tint JobTint(JobState state) {
 
 std::vector<Table::Cell> RowOf(const Job& job) {
   // The counters of an aborted job describe its rollback, so they are not shown.
-  const bool counts = job.id != 0 && job.state != JobState::kAborted;
+  const bool counts = job.id != 0 && job.state != JobState::kAborted && !AwaitsRenewedNode(job);
   return {{job.id == 0 ? "" : std::to_string(job.id)},
           {std::string(client::JobKindName(job.kind))},
           {fmt::format("{}", fmt::join(job.nodes, ","))},
@@ -93,7 +99,7 @@ std::vector<Table::Cell> RowOf(const Job& job) {
           {RateOf(job)},
           {LeftOf(job)},
           {job.age > Duration::zero() ? FormatAge(job.age) : ""},
-          {job.reason}};
+          {ShownJobReason(job)}};
 }
 
 }  // namespace
@@ -106,6 +112,7 @@ std::string JobTitle(const Job& job) {
 }
 
 uint64_t PercentDone(const Job& job) {
+  if (AwaitsRenewedNode(job)) return 0;
   if (job.copies == 0) return 100;
   return static_cast<uint64_t>(100.0 * static_cast<double>(job.copies_done()) /
                                static_cast<double>(job.copies));
@@ -154,6 +161,11 @@ std::string JobsJson(const std::vector<Job>& jobs) {
   std::string out;
   for (const Job& job : jobs) out += JobJson(job);
   return out;
+}
+
+bool AwaitsRenewedNode(const Job& job) {
+  return job.kind == client::JobKind::kReplace && job.nodes.size() == 1 &&
+         job.state == JobState::kRunning;
 }
 
 }  // namespace kvd::kvctl

@@ -30,4 +30,7 @@ namespace kvd::kvctl {
 [[nodiscard]] std::string JobJson(const client::Job& job);
 [[nodiscard]] std::string JobsJson(const std::vector<client::Job>& jobs);
 
+// Whether the job replaces a damaged node by itself, and that node has yet to restart.
+[[nodiscard]] bool AwaitsRenewedNode(const client::Job& job);
+
 }  // namespace kvd::kvctl

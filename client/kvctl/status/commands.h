@@ -9,9 +9,10 @@
 
 namespace kvd::kvctl {
 
-// All commands that show the cluster's state, including top, ping and log-level below.
+// All commands that show the cluster's state, including those below.
 [[nodiscard]] std::vector<CommandSpec> StatusCommands();
 [[nodiscard]] CommandSpec TopCommand();
+[[nodiscard]] CommandSpec VerifyCommand();
 [[nodiscard]] CommandSpec PingCommand();
 [[nodiscard]] CommandSpec LogLevelCommand();
 

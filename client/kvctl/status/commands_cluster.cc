@@ -283,10 +283,11 @@ std::vector<CommandSpec> StatusCommands() {
        .run = Doctor,
        .text = "examine the cluster, and say what to do",
        .more = "Asks every endpoint and every node, and checks versions, majorities, replicas,\n"
-               "zones, balance, jobs and access rules. For each finding it says what it means\n"
-               "and what to do next. rc 0, or 12 if something is wrong that needs doing; advice\n"
-               "alone is 0.",
+               "zones, balance, memory, jobs and access rules. For each finding it says what it\n"
+               "means and what to do next. rc 0, or 12 if something is wrong that needs doing;\n"
+               "advice alone is 0.",
        .examples = {"kvctl doctor"}},
+      VerifyCommand(),
       {.name = "ring",
        .run = ShowRing,
        .alias = "locate",

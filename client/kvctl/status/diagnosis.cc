@@ -15,6 +15,7 @@
 #include "client/kvctl/status/health.h"
 #include "client/kvctl/status/outlook.h"
 #include "client/kvctl/term/layout.h"
+#include "common/bytes.h"
 
 namespace kvd::kvctl {
 namespace {
@@ -39,6 +40,7 @@ class Examiner {
     if (!found_.status.waiting_for.empty()) return std::move(findings_);  // No cluster yet.
     ExamineReach();
     ExamineDisks();
+    ExamineMemory();
     ExamineVersions();
     ExamineSettings();
     ExamineClocks();
@@ -165,6 +167,26 @@ class Examiner {
          .what = fmt::format("{}", fmt::join(low, ", ")),
          .meaning = "a node that has less left than it keeps free refuses puts to what it owns",
          .next = "make room there, or add a node that takes a share: kvctl help join"});
+  }
+
+  void ExamineMemory() {
+    std::vector<std::string> tight;
+    for (const auto& node : found_.status.nodes) {
+      if (node.state != NodeState::kUp || !node.load) continue;
+      const uint64_t needed = node.load->memory_needed_bytes;
+      const uint64_t limit = node.load->memory_limit_bytes;
+      if (limit == 0 || needed <= limit) continue;
+      tight.push_back(fmt::format("the settings of {} may need {}, but its limit is {}", node.name,
+                                  FormatBytesBeside(needed, limit),
+                                  FormatBytesBeside(limit, needed)));
+    }
+    if (tight.empty()) return;
+    Add({.grade = Grade::kAdvice,
+         .subject = "memory",
+         .what = fmt::format("{}", fmt::join(tight, "; ")),
+         .meaning = "the kernel may kill such a node under load",
+         .next = "raise the limit of its container or service, or lower storage.block_cache, "
+                 "storage.write_buffer or limits.max_inflight_bytes"});
   }
 
   void ExamineVersions() {

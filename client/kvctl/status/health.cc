@@ -4,12 +4,14 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <map>
 #include <utility>
 
-#include <chrono>
+#include "client/kvctl/jobs/render_jobs.h"
 #include "client/kvctl/status/outlook.h"
+#include "client/kvctl/status/partition_list.h"
 #include "client/kvctl/term/layout.h"
 #include "common/bytes.h"
 
@@ -71,9 +73,11 @@ class HealthCheck {
       return std::move(health_);
     }
     for (const NodeStatus& node : status_.nodes) CheckNode(node);
+    CheckHalted();
     CheckUnserved();
     CheckWeakened();
     CheckLinks();
+    for (const NodeStatus& node : status_.nodes) CheckDamage(node);
     for (const NodeStatus& node : status_.nodes) CheckDisk(node);
     for (const NodeStatus& node : status_.nodes) CheckLocks(node);
     if (!status_.halted.empty()) Add({}, status_.halted);
@@ -224,7 +228,6 @@ class HealthCheck {
           "look at the disk of {} (dmesg, smartctl, iostat); stop no other node meanwhile",
           node.name));
     }
-    if (node.load->damaged) CheckDamage(node.name);
     if (!HasFullDisk(node)) return;
     full_disks_.push_back(node.name);
     unwritable_ += node.owned;
@@ -233,22 +236,71 @@ class HealthCheck {
                                FormatBytes(node.load->disk_capacity_bytes)));
   }
 
-  void CheckDamage(const std::string& node) {
-    Add(node, fmt::format("the data of {} is damaged", node));
-    health_.next.push_back(fmt::format(
-        "look at the disk of {}; {}", node,
-        status_.replication >= 3 ? "it copies its data anew, or its log says what it waits for"
-                                 : "there are too few replicas to mend it: restore a backup"));
+  // A node drains before it restarts with empty data.
+  static bool ReportsDamage(const NodeStatus& node) {
+    const bool runs = node.state == NodeState::kUp || node.state == NodeState::kDraining;
+    return runs && node.load && node.load->damaged;
+  }
+
+  void CheckDamage(const NodeStatus& node) {
+    if (!ReportsDamage(node)) return;
+    const client::NodeLoad& load = *node.load;
+    std::string text = fmt::format("the data of {} is damaged", node.name);
+    if (!load.damaged_partitions.empty()) {
+      text += fmt::format(" in {}", PartitionListText(load.damaged_partitions));
+    }
+    if (!load.halted_partitions.empty()) {
+      text += fmt::format("; it has halted {}", PartitionListText(load.halted_partitions));
+    }
+    Add(node.name, std::move(text));
+    if (!load.renewal_obstacle.empty()) {
+      Add(node.name,
+          fmt::format("{} does not copy its data anew yet: {}", node.name, load.renewal_obstacle));
+    }
+    health_.next.push_back(AdviceOnDamage(node.name, status_.replication));
+  }
+
+  // The replicas of `partition` whose nodes are not known to be down.
+  [[nodiscard]] size_t RunningReplicas(PartitionId partition) const {
+    if (ring_ == nullptr || partition.value >= ring_->partitions.size()) return status_.replication;
+    return static_cast<size_t>(std::ranges::count_if(
+        ring_->partitions[partition.value].replicas,
+        [&](uint32_t node) { return ring_->nodes[node].state != NodeState::kDown; }));
+  }
+
+  // Reports partitions that have only halted replicas. These vote, so there may be an owner.
+  void CheckHalted() {
+    std::map<PartitionId, size_t> halted;
+    for (const NodeStatus& node : status_.nodes) {
+      if (!ReportsDamage(node)) continue;
+      for (const PartitionId partition : node.load->halted_partitions) ++halted[partition];
+    }
+    halted.erase(client::kSystemPartition);  // It has no keys of clients.
+    std::vector<PartitionId> unserved;
+    for (const auto& [partition, replicas] : halted) {
+      if (replicas >= RunningReplicas(partition)) unserved.push_back(partition);
+    }
+    if (unserved.empty()) return;
+    all_halted_ = unserved.size();
+    health_.partitions_unavailable += all_halted_;
+    Add({}, fmt::format("every running replica of {} is halted by damage",
+                        PartitionListText(unserved)));
+    if (status_.replication >= 3) {
+      health_.next.emplace_back(
+          "if no node has an intact replica of a partition, restore a backup");
+    }
   }
 
   void SayWhatItMeans() {
     const uint64_t unavailable = health_.partitions_unavailable;
     if (unavailable > 0) {
+      const char* code = all_halted_ > 0 ? "6 or 11" : "6";
       health_.meaning.push_back(
           unavailable >= status_.partitions
-              ? "no key is served: reads and writes are refused (rc 6)"
-              : fmt::format("{} of {} partitions are served; keys in the others are refused (rc 6)",
-                            status_.partitions - unavailable, status_.partitions));
+              ? fmt::format("no key is served: reads and writes are refused (rc {})", code)
+              : fmt::format(
+                    "{} of {} partitions are served; keys in the others are refused (rc {})",
+                    status_.partitions - unavailable, status_.partitions, code));
     } else if (status_.replication > 1 && health_.nodes_up < status_.nodes.size()) {
       health_.meaning.push_back("every key is served" + WhatOneMoreFailureDoes());
     }
@@ -308,7 +360,14 @@ class HealthCheck {
     std::vector<std::string> lost = NamesOf(NodeState::kDown);
     std::ranges::copy(NamesOf(NodeState::kJoining), std::back_inserter(lost));
     for (const std::string& node : lost) {
-      if (const Job* job = FindRemovalOf(node); job != nullptr) {
+      const Job* job = FindRemovalOf(node);
+      if (job != nullptr && AwaitsRenewedNode(*job)) {
+        health_.next.push_back(fmt::format(
+            "{} restarts with empty data (job {}); if it stays down, see journalctl -u kvd@{}",
+            node, job->id, node));
+        continue;
+      }
+      if (job != nullptr) {
         const std::string& by = job->nodes.back();
         health_.next.push_back(
             job->id != 0 ? fmt::format("nothing for {}: job {} takes it out (kvctl jobs {})", node,
@@ -322,13 +381,13 @@ class HealthCheck {
           fmt::format("start {} (journalctl -u kvd@{} says why it stopped){}", node, node,
                       health_.partitions_unavailable == 0 ? IfItIsLost(node) : ""));
     }
-    if (!lost.empty() && health_.partitions_unavailable > 0 && status_.replication > 1) {
+    if (!lost.empty() && health_.partitions_unavailable > all_halted_ && status_.replication > 1) {
       health_.next.emplace_back("if a majority is lost for good: kvd recover --help");
     }
     if (makes_copies_) {
       health_.next.emplace_back("stop no node before it is done: kvctl wait --ready");
     }
-    if (lost.empty() && health_.partitions_unavailable > 0) {
+    if (lost.empty() && health_.partitions_unavailable > all_halted_) {
       health_.next.emplace_back(
           "look again in a second (kvctl status --watch); an election is short");
     }
@@ -365,6 +424,7 @@ class HealthCheck {
   const std::span<const Job> jobs_;
   std::vector<std::string> full_disks_;
   uint64_t unwritable_ = 0;    // Partitions whose owner's disk is full.
+  uint64_t all_halted_ = 0;    // Partitions whose running replicas are all halted.
   bool makes_copies_ = false;  // All nodes are up, but replicas are missing.
   Health health_;
 };
@@ -411,6 +471,14 @@ void CheckReloads(const ClusterStatus& status, Health& health) {
 }
 
 }  // namespace
+
+std::string AdviceOnDamage(const std::string& node, uint32_t replication) {
+  return fmt::format("look at the disk of {}; {}", node,
+                     replication >= 3
+                         ? "it copies its data anew, or kvctl status says what it waits for"
+                         : "there are too few replicas to mend it: restore a backup, or stop it "
+                           "and see what is lost with kvd recover --unreadable");
+}
 
 bool IsDiskLow(const client::NodeLoad& load) {
   constexpr uint64_t kLowPercent = 15;  // As in the alert KvdDiskLow.

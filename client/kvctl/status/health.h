@@ -48,6 +48,9 @@ struct Health {
                                      const client::Ring* ring = nullptr,
                                      std::span<const client::Job> jobs = {});
 
+// The next step for a node that cannot read some of its data.
+[[nodiscard]] std::string AdviceOnDamage(const std::string& node, uint32_t replication);
+
 [[nodiscard]] bool IsDiskLow(const client::NodeLoad& load);
 
 [[nodiscard]] std::string_view HealthName(Health::State state);

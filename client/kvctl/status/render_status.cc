@@ -6,6 +6,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "client/kvctl/status/partition_list.h"
 #include "common/bytes.h"
 
 namespace kvd::kvctl {
@@ -156,6 +157,11 @@ std::string NodesJson(const ClusterStatus& status) {
       object["disk_full"] = node.load->disk_full;
       object["disk_stalled"] = node.load->disk_stalled;
       object["damaged"] = node.load->damaged;
+      object["damaged_partitions"] = PartitionListJson(node.load->damaged_partitions);
+      object["halted_partitions"] = PartitionListJson(node.load->halted_partitions);
+      object["renewal_obstacle"] = Visible(node.load->renewal_obstacle);
+      object["memory_needed_bytes"] = node.load->memory_needed_bytes;
+      object["memory_limit_bytes"] = node.load->memory_limit_bytes;
       object["reload_failed"] = node.load->reload_failed;
       if (node.load->rules_variant != 0) object["rules_variant"] = node.load->rules_variant;
       if (node.load->users_variant != 0) object["users_variant"] = node.load->users_variant;

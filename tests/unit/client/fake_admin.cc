@@ -137,11 +137,29 @@ class FakeAdmin::Service final : public v1::Admin::Service {
     return grpc::Status::OK;
   }
 
+  grpc::Status VerifyPartition(grpc::ServerContext* /*context*/,
+                               const v1::VerifyPartitionRequest* request,
+                               v1::VerifyPartitionResponse* response) override {
+    if (auto refused = Arrived("VerifyPartition", *request)) return *refused;
+    const std::lock_guard lock(mu);
+    const Verified answer = Next(verified);
+    response->set_done(std::ranges::count(answer.states, kReading) == 0);
+    for (const int state : answer.states) {
+      auto* replica = response->add_replicas();
+      replica->set_node(std::string("n").append(std::to_string(response->replicas_size())));
+      replica->set_state(static_cast<v1::VerifyPartitionResponse::State>(state));
+      replica->set_keys(10);
+      replica->set_damaged_files(answer.damaged_files);
+    }
+    return grpc::Status::OK;
+  }
+
   std::mutex mu;
   v1::LogLevel log_level = v1::LOG_LEVEL_INFO;
   std::vector<uint32_t> moved;
   bool plans_nothing = false;
   std::vector<Job> starts;
+  std::vector<Verified> verified;
   std::vector<std::vector<Job>> lists;
   std::optional<grpc::Status> refusal;
   int refusals_left = 0;
@@ -191,6 +209,11 @@ void FakeAdmin::Start(std::vector<Job> jobs) {
 void FakeAdmin::List(std::vector<std::vector<Job>> lists) {
   const std::lock_guard lock(service_->mu);
   service_->lists = std::move(lists);
+}
+
+void FakeAdmin::Verify(std::vector<Verified> answers) {
+  const std::lock_guard lock(service_->mu);
+  service_->verified = std::move(answers);
 }
 
 void FakeAdmin::Refuse(const Refusal& refusal) {

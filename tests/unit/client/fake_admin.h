@@ -30,6 +30,20 @@ class FakeAdmin {
   static constexpr int kDone = 4;
   static constexpr int kAborted = 5;
 
+  // The states of a verified replica, likewise.
+  static constexpr int kReading = 1;
+  static constexpr int kEqual = 2;
+  static constexpr int kDifferent = 3;
+  static constexpr int kDamaged = 4;
+  static constexpr int kMissing = 5;
+  static constexpr int kUnreachable = 6;
+
+  // The replicas of n1, n2 and so on, with 10 keys each. It is done unless one is reading.
+  struct Verified {
+    std::vector<int> states = {};
+    bool damaged_files = false;
+  };
+
   struct Job {
     uint64_t id = 7;
     int kind = kJoin;
@@ -57,6 +71,9 @@ class FakeAdmin {
 
   // What ListJobs answers, likewise. Of a list that is asked for one job that one, or NOT_FOUND.
   void List(std::vector<std::vector<Job>> lists);
+
+  // What VerifyPartition answers, likewise.
+  void Verify(std::vector<Verified> answers);
 
   // What ListGroups answers: each of these partitions is on n1 alone, and should be on n2. Asked
   // for one partition, it answers with that one.

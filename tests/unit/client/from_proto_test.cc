@@ -34,6 +34,22 @@ TEST(FromProtoTest, StateOfANewerNodeIsUnknown) {
   EXPECT_EQ(FromProto(response).nodes[0].state, NodeState::kUnknown);
 }
 
+TEST(FromProtoTest, LoadHasTheDamageAndTheMemoryOfANode) {
+  v1::GetStatusResponse response;
+  v1::NodeLoad& sent = *response.add_nodes()->mutable_load();
+  sent.add_damaged_partitions(UINT32_MAX);
+  sent.add_halted_partitions(3);
+  sent.set_renewal_obstacle("n3 is not up");
+  sent.set_memory_needed_bytes(2);
+  sent.set_memory_limit_bytes(1);
+  const NodeLoad got = *FromProto(response).nodes[0].load;
+  EXPECT_EQ(got.damaged_partitions, std::vector{kSystemPartition});
+  EXPECT_EQ(got.halted_partitions, std::vector{PartitionId{3}});
+  EXPECT_EQ(got.renewal_obstacle, "n3 is not up");
+  EXPECT_EQ(got.memory_needed_bytes, 2U);
+  EXPECT_EQ(got.memory_limit_bytes, 1U);
+}
+
 TEST(FromProtoTest, NonsenseDurationsDoNotOverflow) {
   v1::GetStatusResponse response;
   response.add_nodes()->set_silent_ms(UINT64_MAX);

@@ -90,6 +90,15 @@ TEST_F(DiagnosisTest, AFailedReloadIsWrongWhileTheNodeIsUp) {
   EXPECT_EQ(On("settings").grade, Grade::kFine);
 }
 
+TEST_F(DiagnosisTest, SettingsBeyondAMemoryLimitGetAdvice) {
+  auto& nodes = found_.status.nodes;
+  for (client::NodeStatus& node : nodes) node.load->memory_needed_bytes = 900;
+  nodes[1].load->memory_limit_bytes = 900;
+  nodes[2].load->memory_limit_bytes = 500;
+  EXPECT_EQ(On("memory").grade, Grade::kAdvice);
+  EXPECT_THAT(On("memory").what, StartsWith("the settings of n3 may need 900"));
+}
+
 TEST_F(DiagnosisTest, HealthyClusterIsFineInEveryRespect) {
   const auto findings = Diagnose(found_);
   EXPECT_THAT(findings, Each(::testing::Field(&Finding::grade, Grade::kFine)));

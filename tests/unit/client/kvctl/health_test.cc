@@ -222,6 +222,35 @@ TEST_F(HealthTest, NodesThatAreUpMayStillBeUnwell) {
                                            Says("the data of n3 is damaged")));
 }
 
+TEST_F(HealthTest, DamageIsNamedWithItsPartitionsAndItsObstacle) {
+  Build(3, {});
+  client::NodeLoad& first = status_.nodes[0].load.emplace();
+  first.damaged = true;
+  first.damaged_partitions = {client::kSystemPartition, PartitionId{2}, PartitionId{1}};
+  first.halted_partitions = {PartitionId{2}};
+  first.renewal_obstacle = "n3 is not up";
+  EXPECT_THAT(Judged().problems,
+              ElementsAre(Says("the data of n1 is damaged in partitions 1, 2 and the system group; "
+                               "it has halted partition 2"),
+                          Says("n1 does not copy its data anew yet: n3 is not up")));
+  status_.replication = 1;
+  EXPECT_THAT(CheckHealth(status_).next, ElementsAre(::testing::HasSubstr("recover --unreadable")));
+}
+
+TEST_F(HealthTest, APartitionWithOnlyHaltedReplicasIsNotServed) {
+  client::NodeLoad halted;
+  halted.damaged = true;
+  halted.halted_partitions = {PartitionId{2}, client::kSystemPartition};
+  Build(3, {});
+  status_.nodes[0].load = status_.nodes[1].load = halted;
+  EXPECT_EQ(Judged().partitions_unavailable, 0U);
+  status_.nodes[2].load = halted;
+  EXPECT_EQ(Judged().partitions_unavailable, 1U);
+  Build(3, {2});
+  status_.nodes[0].load = status_.nodes[1].load = halted;
+  EXPECT_EQ(Judged().partitions_unavailable, 1U);
+}
+
 TEST_F(HealthTest, KeysThatStayLockedNameThePartitionThatHasToDecide) {
   Build(3, {});
   client::Locks& locks = status_.nodes[1].load.emplace().locks;

@@ -41,6 +41,13 @@ TEST_F(RunJobsTest, JobsAreATableOrAnObjectEach) {
   EXPECT_EQ(std::ranges::count(console_.out, '\n'), 2);
 }
 
+TEST_F(RunJobsTest, ARenewalHasNoProgressBeforeItsNodeIsBack) {
+  const FakeAdmin::Job renewal{.kind = FakeAdmin::kReplace, .copies = 0, .copies_left = 0};
+  admin().List({std::vector{renewal}});
+  EXPECT_THAT(Out({"jobs"}), HasSubstr("the damaged node restarts empty"));
+  EXPECT_THAT(console_.out, Not(HasSubstr("0/0")));
+}
+
 TEST_F(RunJobsTest, NoneIsNoError) {
   EXPECT_EQ(Do({"jobs"}), ExitCode::kDone);
   EXPECT_EQ(console_.out, "no jobs\n");
